@@ -1,0 +1,123 @@
+//! The APIs that ringlog serves, with their versions.
+//!
+//! The ranges are those of Kafka 4.4, lower ends included. Clients are tested against exactly
+//! these, and several of them guess a broker's features from single versions.
+
+use std::ops::RangeInclusive;
+
+use crate::field::{Field, Malformed, Reader};
+use crate::messages::*;
+
+/// Stands for the first flexible version of a message that has none.
+pub const NEVER: i16 = i16::MAX;
+
+/// A request, with its API and the type of its response.
+pub trait Ask: Into<Request> {
+    const API: ApiKey;
+    type Response: TryFrom<Response>;
+}
+
+macro_rules! apis {
+    ($($api:ident = $key:literal, $versions:expr, $flexible:expr, $ask:ident, $answer:ident;)+) => {
+        #[derive(Copy, Clone, Debug, PartialEq, Eq)]
+        pub enum ApiKey { $($api = $key,)+ }
+
+        #[derive(Clone, Debug, PartialEq, Eq)]
+        pub enum Request { $($api($ask),)+ }
+
+        #[derive(Clone, Debug, PartialEq, Eq)]
+        pub enum Response { $($api($answer),)+ }
+
+        impl ApiKey {
+            pub const ALL: &[ApiKey] = &[$(ApiKey::$api,)+];
+
+            pub fn from_wire(key: i16) -> Option<ApiKey> {
+                match key { $($key => Some(ApiKey::$api),)+ _ => None }
+            }
+
+            pub fn versions(self) -> RangeInclusive<i16> {
+                match self { $(ApiKey::$api => $versions,)+ }
+            }
+
+            pub(crate) fn flexible_from(self) -> i16 {
+                match self { $(ApiKey::$api => $flexible,)+ }
+            }
+        }
+
+        bodies!(Request: $($api $ask)+);
+        bodies!(Response: $($api $answer)+);
+
+        $(impl Ask for $ask {
+            const API: ApiKey = ApiKey::$api;
+            type Response = $answer;
+        })+
+    };
+}
+
+/// Connects [`Request`] or [`Response`] with the messages that it holds.
+macro_rules! bodies {
+    ($any:ident: $($api:ident $message:ident)+) => {
+        impl $any {
+            pub(crate) fn read(api: ApiKey, from: &mut Reader<'_>) -> Result<$any, Malformed> {
+                match api { $(ApiKey::$api => $message::read(from).map($any::$api),)+ }
+            }
+
+            pub(crate) fn body(&self) -> &dyn Field {
+                match self { $($any::$api(message) => message,)+ }
+            }
+        }
+
+        $(impl From<$message> for $any {
+            fn from(message: $message) -> $any {
+                $any::$api(message)
+            }
+        }
+
+        impl TryFrom<$any> for $message {
+            type Error = ();
+
+            fn try_from(any: $any) -> Result<$message, ()> {
+                if let $any::$api(message) = any { Ok(message) } else { Err(()) }
+            }
+        })+
+    };
+}
+
+// Each line has the name, the key, the versions, the first flexible version, and the two messages.
+apis! {
+    Produce = 0, 3..=13, 9, ProduceRequest, ProduceResponse;
+    Fetch = 1, 4..=18, 12, FetchRequest, FetchResponse;
+    ListOffsets = 2, 1..=11, 6, ListOffsetsRequest, ListOffsetsResponse;
+    Metadata = 3, 0..=13, 9, MetadataRequest, MetadataResponse;
+    OffsetCommit = 8, 2..=10, 8, OffsetCommitRequest, OffsetCommitResponse;
+    OffsetFetch = 9, 1..=10, 6, OffsetFetchRequest, OffsetFetchResponse;
+    FindCoordinator = 10, 0..=6, 3, FindCoordinatorRequest, FindCoordinatorResponse;
+    JoinGroup = 11, 0..=9, 6, JoinGroupRequest, JoinGroupResponse;
+    Heartbeat = 12, 0..=4, 4, HeartbeatRequest, HeartbeatResponse;
+    LeaveGroup = 13, 0..=5, 4, LeaveGroupRequest, LeaveGroupResponse;
+    SyncGroup = 14, 0..=5, 4, SyncGroupRequest, SyncGroupResponse;
+    DescribeGroups = 15, 0..=6, 5, DescribeGroupsRequest, DescribeGroupsResponse;
+    ListGroups = 16, 0..=5, 3, ListGroupsRequest, ListGroupsResponse;
+    ApiVersions = 18, 0..=5, 3, ApiVersionsRequest, ApiVersionsResponse;
+    CreateTopics = 19, 2..=7, 5, CreateTopicsRequest, CreateTopicsResponse;
+    DeleteTopics = 20, 1..=6, 4, DeleteTopicsRequest, DeleteTopicsResponse;
+    DeleteRecords = 21, 0..=2, 2, DeleteRecordsRequest, DeleteRecordsResponse;
+    InitProducerId = 22, 0..=5, 2, InitProducerIdRequest, InitProducerIdResponse;
+    OffsetForLeaderEpoch = 23, 2..=4, 4, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse;
+    DescribeAcls = 29, 1..=3, 2, DescribeAclsRequest, DescribeAclsResponse;
+    DescribeConfigs = 32, 1..=4, 4, DescribeConfigsRequest, DescribeConfigsResponse;
+    AlterConfigs = 33, 0..=2, 2, AlterConfigsRequest, AlterConfigsResponse;
+    DescribeLogDirs = 35, 1..=5, 2, DescribeLogDirsRequest, DescribeLogDirsResponse;
+    CreatePartitions = 37, 0..=3, 2, CreatePartitionsRequest, CreatePartitionsResponse;
+    DeleteGroups = 42, 0..=3, 2, DeleteGroupsRequest, DeleteGroupsResponse;
+    ElectLeaders = 43, 0..=2, 2, ElectLeadersRequest, ElectLeadersResponse;
+    IncrementalAlterConfigs = 44, 0..=1, 1,
+        IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse;
+    ListPartitionReassignments = 46, 0..=0, 0,
+        ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse;
+    OffsetDelete = 47, 0..=0, NEVER, OffsetDeleteRequest, OffsetDeleteResponse;
+    DescribeCluster = 60, 0..=2, 0, DescribeClusterRequest, DescribeClusterResponse;
+    DescribeProducers = 61, 0..=0, 0, DescribeProducersRequest, DescribeProducersResponse;
+    DescribeTopicPartitions = 75, 0..=0, 0,
+        DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse;
+}

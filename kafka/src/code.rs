@@ -1,0 +1,73 @@
+//! Kafka's error numbers, as far as the listener and the command line name them.
+
+/// An error number on the wire. The default is 0, which means no error.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
+pub struct Code(pub i16);
+
+macro_rules! codes {
+    ($($name:ident = $number:literal,)+) => {
+        impl Code {
+            $(pub const $name: Code = Code($number);)+
+        }
+
+        impl std::fmt::Display for Code {
+            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                match self.0 {
+                    $($number => f.write_str(stringify!($name)),)+
+                    other => write!(f, "Kafka error {other}"),
+                }
+            }
+        }
+    };
+}
+
+codes! {
+    NONE = 0,
+    OFFSET_OUT_OF_RANGE = 1,
+    UNKNOWN_TOPIC_OR_PARTITION = 3,
+    LEADER_NOT_AVAILABLE = 5,
+    NOT_LEADER_OR_FOLLOWER = 6,
+    REQUEST_TIMED_OUT = 7,
+    OFFSET_METADATA_TOO_LARGE = 12,
+    INVALID_TOPIC_EXCEPTION = 17,
+    INVALID_REQUIRED_ACKS = 21,
+    ILLEGAL_GENERATION = 22,
+    INCONSISTENT_GROUP_PROTOCOL = 23,
+    INVALID_GROUP_ID = 24,
+    UNKNOWN_MEMBER_ID = 25,
+    INVALID_SESSION_TIMEOUT = 26,
+    REBALANCE_IN_PROGRESS = 27,
+    INVALID_COMMIT_OFFSET_SIZE = 28,
+    UNSUPPORTED_VERSION = 35,
+    TOPIC_ALREADY_EXISTS = 36,
+    INVALID_PARTITIONS = 37,
+    INVALID_REPLICATION_FACTOR = 38,
+    INVALID_REPLICA_ASSIGNMENT = 39,
+    INVALID_CONFIG = 40,
+    INVALID_REQUEST = 42,
+    TRANSACTIONAL_ID_AUTHORIZATION_FAILED = 53,
+    SECURITY_DISABLED = 54,
+    KAFKA_STORAGE_ERROR = 56,
+    NON_EMPTY_GROUP = 68,
+    GROUP_ID_NOT_FOUND = 69,
+    FETCH_SESSION_ID_NOT_FOUND = 70,
+    FENCED_LEADER_EPOCH = 74,
+    UNKNOWN_LEADER_EPOCH = 75,
+    UNSUPPORTED_COMPRESSION_TYPE = 76,
+    MEMBER_ID_REQUIRED = 79,
+    GROUP_MAX_SIZE_REACHED = 81,
+    FENCED_INSTANCE_ID = 82,
+    ELECTION_NOT_NEEDED = 84,
+    GROUP_SUBSCRIBED_TO_TOPIC = 86,
+    INVALID_RECORD = 87,
+    UNKNOWN_TOPIC_ID = 100,
+    MISMATCHED_ENDPOINT_TYPE = 114,
+    REBOOTSTRAP_REQUIRED = 129,
+}
+
+impl Code {
+    /// The number that reports this result.
+    pub fn of<T>(result: Result<T, Code>) -> Code {
+        result.err().unwrap_or(Code::NONE)
+    }
+}

@@ -1,0 +1,44 @@
+//! The messages that the consumers of a group send to each other through its coordinator. Newer
+//! versions only add fields at the end, so the fields of version 0 can be read from all of them.
+
+use crate::Malformed;
+use crate::api::NEVER;
+use crate::field::{read_versioned, versioned};
+use crate::messages::TopicPartitions;
+
+/// The protocol type of groups whose members send these messages. Connect's workers have another.
+pub const PROTOCOL_TYPE: &str = "consumer";
+
+table! {
+    /// The topics that a member wants to read.
+    Subscription {
+        topics: Vec<String>,
+        user_data: Option<Vec<u8>>,
+    }
+    /// The partitions that the group's leader gives to a member.
+    Assignment {
+        assigned_partitions: Vec<TopicPartitions>,
+        user_data: Option<Vec<u8>>,
+    }
+}
+
+impl Subscription {
+    pub fn parse(bytes: &[u8]) -> Result<Subscription, Malformed> {
+        read_versioned(bytes, NEVER)
+    }
+
+    pub fn to_bytes(&self) -> Vec<u8> {
+        versioned(0, false, self)
+    }
+}
+
+impl Assignment {
+    /// A member that the leader has not named gets no bytes, which means no partitions.
+    pub fn parse(bytes: &[u8]) -> Result<Assignment, Malformed> {
+        if bytes.is_empty() { Ok(Assignment::default()) } else { read_versioned(bytes, NEVER) }
+    }
+
+    pub fn to_bytes(&self) -> Vec<u8> {
+        versioned(0, false, self)
+    }
+}

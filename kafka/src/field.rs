@@ -1,0 +1,374 @@
+//! Reads and writes single fields: numbers, strings, bytes and lists.
+//!
+//! Each API has a version from which on it is *flexible*: lengths are then varints of the length
+//! plus one, and each struct ends with a list of tagged fields.
+
+use std::ops::{Range, RangeBounds};
+
+use crate::Code;
+use crate::messages::Cursor;
+
+/// Most items in all lists of one request together. An item of one byte may take a hundred in
+/// memory, so the length of the frame alone is too weak a bound.
+pub const ITEMS_MAX: usize = 200_000;
+const STRING_BYTES_MAX: usize = i16::MAX as usize;
+
+pub type TopicId = [u8; 16];
+
+/// The place of record batches. They are never copied here: a reader tells where in the frame they
+/// lie, and a writer leaves a gap for them.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
+pub struct Records {
+    pub at: usize,
+    pub len: usize,
+}
+
+impl Records {
+    pub fn range(self) -> Range<usize> {
+        self.at..self.at + self.len
+    }
+}
+
+/// A frame without its record batches.
+#[derive(Clone, Debug, Default)]
+pub struct Encoded {
+    pub bytes: Vec<u8>,
+    /// The positions in `bytes` at which batches belong, in order. Empty ones are not listed.
+    pub gaps: Vec<(usize, Records)>,
+}
+
+impl Encoded {
+    /// The whole frame, with the batches copied from their places in `source`.
+    pub fn filled_from(mut self, source: &[u8]) -> Vec<u8> {
+        for (pos, records) in self.gaps.into_iter().rev() {
+            let batches = source.get(records.range()).unwrap_or_default();
+            self.bytes.splice(pos..pos, batches.iter().copied());
+        }
+        self.bytes
+    }
+}
+
+#[derive(Copy, Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{field} at byte {pos} {why}")]
+pub struct Malformed {
+    pub field: &'static str,
+    pub pos: usize,
+    pub why: &'static str,
+}
+
+pub trait Field {
+    fn read(from: &mut Reader<'_>) -> Result<Self, Malformed>
+    where
+        Self: Sized;
+    fn write(&self, to: &mut Writer);
+}
+
+/// The size of a length in versions that are not flexible.
+#[derive(Copy, Clone)]
+pub enum Width {
+    Short,
+    Long,
+}
+
+pub struct Reader<'a> {
+    rest: &'a [u8],
+    pos: usize,
+    /// The name of the field that is being read, for errors.
+    field: &'static str,
+    items_left: usize,
+    version: i16,
+    is_flexible: bool,
+}
+
+type ReadTagged<'f> = &'f mut dyn FnMut(usize, &mut Reader<'_>) -> Result<(), Malformed>;
+
+impl<'a> Reader<'a> {
+    pub fn new(bytes: &'a [u8], items_left: usize) -> Reader<'a> {
+        Reader { rest: bytes, pos: 0, field: "", items_left, version: 0, is_flexible: false }
+    }
+
+    pub fn set_version(&mut self, version: i16, is_flexible: bool) {
+        (self.version, self.is_flexible) = (version, is_flexible);
+    }
+
+    pub fn has(&self, versions: impl RangeBounds<i16>) -> bool {
+        versions.contains(&self.version)
+    }
+
+    pub fn field<T: Field>(&mut self, name: &'static str) -> Result<T, Malformed> {
+        self.field = name;
+        T::read(self)
+    }
+
+    /// Calls `read` for each tagged field. A field that it does not read is skipped.
+    pub fn tagged(&mut self, read: ReadTagged<'_>) -> Result<(), Malformed> {
+        if !self.is_flexible {
+            return Ok(());
+        }
+        self.field = "a tagged field";
+        for _ in 0..self.varint()? {
+            let (tag, len) = (self.varint()?, self.varint()?);
+            let pos = self.pos;
+            let mut within = Reader { rest: self.take(len)?, pos, ..*self };
+            read(tag, &mut within)?;
+            self.items_left = within.items_left;
+        }
+        Ok(())
+    }
+
+    fn fault(&self, why: &'static str) -> Malformed {
+        Malformed { field: self.field, pos: self.pos, why }
+    }
+
+    fn take(&mut self, len: usize) -> Result<&'a [u8], Malformed> {
+        let (taken, rest) = self.rest.split_at_checked(len).ok_or(self.fault("is cut short"))?;
+        (self.rest, self.pos) = (rest, self.pos + len);
+        Ok(taken)
+    }
+
+    fn array<const N: usize>(&mut self) -> Result<[u8; N], Malformed> {
+        Ok(self.take(N)?.try_into().unwrap_or([0; N]))
+    }
+
+    fn varint(&mut self) -> Result<usize, Malformed> {
+        let mut value = 0;
+        for shift in [0, 7, 14, 21, 28] {
+            let [byte] = self.array()?;
+            value |= usize::from(byte & 0x7f) << shift;
+            if byte < 0x80 {
+                return Ok(value);
+            }
+        }
+        Err(self.fault("has a varint of more than five bytes"))
+    }
+
+    /// Reads a length or a count; `None` stands for null.
+    fn length(&mut self, width: Width) -> Result<Option<usize>, Malformed> {
+        let length = match width {
+            _ if self.is_flexible => self.varint()?.checked_sub(1),
+            Width::Short => usize::try_from(i16::read(self)?).ok(),
+            Width::Long => usize::try_from(i32::read(self)?).ok(),
+        };
+        match length {
+            Some(length) if length > self.rest.len() => {
+                Err(self.fault("announces more than the frame has"))
+            }
+            length => Ok(length),
+        }
+    }
+}
+
+#[derive(Default)]
+pub struct Writer {
+    out: Encoded,
+    version: i16,
+    is_flexible: bool,
+}
+
+impl Writer {
+    pub fn with_capacity(bytes: usize) -> Writer {
+        let out = Encoded { bytes: Vec::with_capacity(bytes), gaps: Vec::new() };
+        Writer { out, ..Writer::default() }
+    }
+
+    pub fn set_version(&mut self, version: i16, is_flexible: bool) {
+        (self.version, self.is_flexible) = (version, is_flexible);
+    }
+
+    pub fn has(&self, versions: impl RangeBounds<i16>) -> bool {
+        versions.contains(&self.version)
+    }
+
+    /// Writes the list of tagged fields. `None` stands for a field that has its default.
+    pub fn tagged(&mut self, fields: &[Option<(usize, &dyn Field)>]) {
+        if !self.is_flexible {
+            return;
+        }
+        self.varint(fields.iter().flatten().count());
+        for (tag, field) in fields.iter().flatten() {
+            let mut within = Writer { out: Encoded::default(), ..*self };
+            field.write(&mut within);
+            self.varint(*tag);
+            self.varint(within.out.bytes.len());
+            self.put(&within.out.bytes);
+        }
+    }
+
+    pub fn finish(self) -> Encoded {
+        self.out
+    }
+
+    fn put(&mut self, bytes: &[u8]) {
+        self.out.bytes.extend_from_slice(bytes);
+    }
+
+    fn varint(&mut self, mut value: usize) {
+        while value >= 0x80 {
+            self.out.bytes.push(value as u8 | 0x80);
+            value >>= 7;
+        }
+        self.out.bytes.push(value as u8);
+    }
+
+    fn length(&mut self, width: Width, length: Option<usize>) {
+        match width {
+            _ if self.is_flexible => self.varint(length.map_or(0, |length| length + 1)),
+            Width::Short => length.map_or(-1, |length| length as i16).write(self),
+            Width::Long => length.map_or(-1, |length| length as i32).write(self),
+        }
+    }
+}
+
+/// Fields of a fixed size, each with its conversions from bytes and to bytes.
+macro_rules! fixed {
+    ($($kind:ty: $read:expr, $write:expr;)+) => {$(
+        impl Field for $kind {
+            fn read(from: &mut Reader<'_>) -> Result<Self, Malformed> {
+                from.array().map($read)
+            }
+
+            fn write(&self, to: &mut Writer) {
+                let write: fn($kind) -> _ = $write;
+                to.put(&write(*self));
+            }
+        }
+    )+};
+}
+
+fixed! {
+    i8: i8::from_be_bytes, i8::to_be_bytes;
+    i16: i16::from_be_bytes, i16::to_be_bytes;
+    i32: i32::from_be_bytes, i32::to_be_bytes;
+    i64: i64::from_be_bytes, i64::to_be_bytes;
+    bool: |[byte]| byte != 0, |flag| [u8::from(flag)];
+    Code: |bytes| Code(i16::from_be_bytes(bytes)), |code| code.0.to_be_bytes();
+    [u8; 16]: std::convert::identity, std::convert::identity;
+}
+
+/// A field that begins with its length. Such a field may be null where the table says `Option`.
+pub trait Counted: Sized {
+    const WIDTH: Width;
+    fn read_behind(length: usize, from: &mut Reader<'_>) -> Result<Self, Malformed>;
+    fn write_with_length(&self, to: &mut Writer);
+}
+
+impl<T: Counted> Field for T {
+    fn read(from: &mut Reader<'_>) -> Result<T, Malformed> {
+        Option::<T>::read(from)?.ok_or(from.fault("must not be null"))
+    }
+
+    fn write(&self, to: &mut Writer) {
+        self.write_with_length(to);
+    }
+}
+
+impl<T: Counted> Field for Option<T> {
+    fn read(from: &mut Reader<'_>) -> Result<Self, Malformed> {
+        from.length(T::WIDTH)?.map(|length| T::read_behind(length, from)).transpose()
+    }
+
+    fn write(&self, to: &mut Writer) {
+        match self {
+            Some(value) => value.write_with_length(to),
+            None => to.length(T::WIDTH, None),
+        }
+    }
+}
+
+impl Counted for String {
+    const WIDTH: Width = Width::Short;
+
+    /// Bytes that are not UTF-8 are replaced, as a broker replaces them.
+    fn read_behind(length: usize, from: &mut Reader<'_>) -> Result<String, Malformed> {
+        let text = String::from_utf8_lossy(from.take(length.min(STRING_BYTES_MAX + 1))?);
+        match text.len() {
+            0..=STRING_BYTES_MAX => Ok(text.into_owned()),
+            _ => Err(from.fault("is longer than a string may be")),
+        }
+    }
+
+    /// A text that is too long is cut. That happens only to error messages that quote a long name.
+    fn write_with_length(&self, to: &mut Writer) {
+        let (text, _) = self.split_at(self.floor_char_boundary(STRING_BYTES_MAX));
+        to.length(Self::WIDTH, Some(text.len()));
+        to.put(text.as_bytes());
+    }
+}
+
+impl Counted for Vec<u8> {
+    const WIDTH: Width = Width::Long;
+
+    fn read_behind(length: usize, from: &mut Reader<'_>) -> Result<Self, Malformed> {
+        from.take(length).map(<[u8]>::to_vec)
+    }
+
+    fn write_with_length(&self, to: &mut Writer) {
+        to.length(Self::WIDTH, Some(self.len()));
+        to.put(self);
+    }
+}
+
+impl<T: Field> Counted for Vec<T> {
+    const WIDTH: Width = Width::Long;
+
+    fn read_behind(count: usize, from: &mut Reader<'_>) -> Result<Self, Malformed> {
+        let left = from.items_left.checked_sub(count);
+        from.items_left = left.ok_or(from.fault("has more items than one request may have"))?;
+        // Most lists have one item, and a vector that grows by itself begins with room for four.
+        let mut items = Vec::with_capacity(count.min(1));
+        for _ in 0..count {
+            items.push(T::read(from)?);
+        }
+        Ok(items)
+    }
+
+    fn write_with_length(&self, to: &mut Writer) {
+        to.length(Self::WIDTH, Some(self.len()));
+        self.iter().for_each(|item| item.write(to));
+    }
+}
+
+impl Field for Records {
+    /// Null is read as no batches.
+    fn read(from: &mut Reader<'_>) -> Result<Records, Malformed> {
+        let len = from.length(Width::Long)?.unwrap_or(0);
+        let at = from.pos;
+        from.take(len).map(|_| Records { at, len })
+    }
+
+    fn write(&self, to: &mut Writer) {
+        to.length(Width::Long, Some(self.len));
+        if self.len > 0 {
+            to.out.gaps.push((to.out.bytes.len(), *self));
+        }
+    }
+}
+
+/// This is the only struct that may be null. A byte before it says whether it is there.
+impl Field for Option<Cursor> {
+    fn read(from: &mut Reader<'_>) -> Result<Self, Malformed> {
+        (i8::read(from)? >= 0).then(|| Cursor::read(from)).transpose()
+    }
+
+    fn write(&self, to: &mut Writer) {
+        self.as_ref().map_or(-1_i8, |_| 1).write(to);
+        self.iter().for_each(|cursor| cursor.write(to));
+    }
+}
+
+/// Writes a value behind its version, as Kafka keeps messages inside records and other messages.
+pub fn versioned(version: i16, is_flexible: bool, value: &dyn Field) -> Vec<u8> {
+    let mut to = Writer::default();
+    version.write(&mut to);
+    to.set_version(version, is_flexible);
+    value.write(&mut to);
+    to.finish().bytes
+}
+
+/// Reads what [`versioned`] wrote.
+pub fn read_versioned<T: Field>(bytes: &[u8], flexible_from: i16) -> Result<T, Malformed> {
+    let mut from = Reader::new(bytes, ITEMS_MAX);
+    let version = from.field("version")?;
+    from.set_version(version, version >= flexible_from);
+    T::read(&mut from)
+}

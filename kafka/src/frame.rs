@@ -1,0 +1,117 @@
+//! Whole frames: the length, the header, and a request or a response behind them.
+
+use crate::api::{ApiKey, Request, Response};
+use crate::field::{Encoded, Field, ITEMS_MAX, Malformed, Reader, Writer};
+
+/// Bytes that a frame has room for at first. Most responses fit.
+const FIRST_ROOM: usize = 128;
+
+/// The part of a request's header that its response depends on.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct Head {
+    pub api: ApiKey,
+    pub version: i16,
+    pub correlation: i32,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Received {
+    pub head: Head,
+    pub client_id: String,
+    pub request: Request,
+}
+
+/// The reason why a frame is no request that can be served.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Unserved {
+    #[error("this is not a Kafka request: {0}")]
+    Header(#[from] Malformed),
+    #[error("client {client_id:?} asks for Kafka API {key}, which ringlog does not have")]
+    Api { key: i16, client_id: String },
+    #[error(
+        "client {client_id:?} asks for version {} of {:?}; ringlog has {:?}, as Kafka 4 has",
+        head.version, head.api, head.api.versions()
+    )]
+    Version { head: Head, client_id: String },
+    #[error("{:?} version {}: {fault}", head.api, head.version)]
+    Body { head: Head, fault: Malformed },
+}
+
+impl Received {
+    /// Reads a request frame, from its length on. Bytes behind the request are ignored: a broker
+    /// ignores them, and librdkafka sends some.
+    pub fn read(frame: &[u8]) -> Result<Received, Unserved> {
+        let mut from = Reader::new(frame, ITEMS_MAX);
+        from.field::<i32>("the length")?;
+        let (key, version) = (from.field("the API key")?, from.field("the version")?);
+        let correlation = from.field("the correlation id")?;
+        // This string has a length of two bytes in flexible versions, too.
+        let client_id = from.field::<Option<String>>("the client id")?.unwrap_or_default();
+        let Some(api) = ApiKey::from_wire(key) else {
+            return Err(Unserved::Api { key, client_id });
+        };
+        let head = Head { api, version, correlation };
+        if !api.versions().contains(&version) {
+            return Err(Unserved::Version { head, client_id });
+        }
+        from.set_version(version, head.is_flexible());
+        from.tagged(&mut |_, _| Ok(()))?;
+        match Request::read(api, &mut from) {
+            Ok(request) => Ok(Received { head, client_id, request }),
+            Err(fault) => Err(Unserved::Body { head, fault }),
+        }
+    }
+}
+
+impl Head {
+    pub fn respond(self, response: &Response) -> Encoded {
+        self.frame(&[&self.correlation], self.response_has_tags(), response.body())
+    }
+
+    pub fn request(self, client_id: &str, request: &Request) -> Encoded {
+        let (key, client_id) = (self.api as i16, client_id.to_owned());
+        self.frame(&[&key, &self.version, &self.correlation, &client_id], true, request.body())
+    }
+
+    /// Reads the response frame to this request, from its length on.
+    pub fn read_response(self, frame: &[u8]) -> Result<Response, Malformed> {
+        let mut from = Reader::new(frame, usize::MAX);
+        from.field::<i32>("the length")?;
+        let field = "the correlation id";
+        if from.field::<i32>(field)? != self.correlation {
+            return Err(Malformed { field, pos: 4, why: "is that of another request" });
+        }
+        from.set_version(self.version, self.is_flexible());
+        if self.response_has_tags() {
+            from.tagged(&mut |_, _| Ok(()))?;
+        }
+        Response::read(self.api, &mut from)
+    }
+
+    fn is_flexible(self) -> bool {
+        self.version >= self.api.flexible_from()
+    }
+
+    /// The response to ApiVersions always has the oldest header, because the client does not know
+    /// yet which versions the server has.
+    fn response_has_tags(self) -> bool {
+        self.api != ApiKey::ApiVersions
+    }
+
+    fn frame(self, header: &[&dyn Field], has_tags: bool, body: &dyn Field) -> Encoded {
+        let mut to = Writer::with_capacity(FIRST_ROOM);
+        0_i32.write(&mut to);
+        header.iter().for_each(|field| field.write(&mut to));
+        to.set_version(self.version, self.is_flexible());
+        if has_tags {
+            to.tagged(&[]);
+        }
+        body.write(&mut to);
+        let mut frame = to.finish();
+        let records: usize = frame.gaps.iter().map(|(_, records)| records.len).sum();
+        if let Some((length, behind)) = frame.bytes.split_first_chunk_mut() {
+            *length = ((behind.len() + records) as u32).to_be_bytes();
+        }
+        frame
+    }
+}

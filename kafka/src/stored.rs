@@ -1,0 +1,96 @@
+//! The records in which groups and their offsets are kept. They are a broker's, so each of the two
+//! can go on with the other's groups.
+
+use crate::api::NEVER;
+use crate::field::{read_versioned, versioned};
+use crate::{Malformed, TopicId};
+
+/// The compacted topic that holds these records.
+pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
+
+/// The number before a key tells its kind. Old brokers wrote 0 before the keys of offsets.
+const OFFSET_KEY: u8 = 1;
+const GROUP_KEY: u8 = 2;
+/// Both kinds of values are flexible from this version on, and are written in it.
+const VALUE_VERSION: i16 = 4;
+
+table! {
+    OffsetKey {
+        group: String,
+        topic: String,
+        partition: i32,
+    }
+    StoredOffset {
+        offset: i64,
+        leader_epoch: i32 [3..] = -1,
+        metadata: String,
+        commit_timestamp: i64,
+        expire_timestamp: i64 [1..=1] = -1,
+        topic_id: TopicId [4.., tag 0],
+    }
+    StoredGroup {
+        protocol_type: String,
+        generation: i32,
+        protocol: Option<String>,
+        leader: Option<String>,
+        current_state_timestamp: i64 [2..] = -1,
+        members: Vec<StoredMember>,
+    }
+    StoredMember {
+        member_id: String,
+        group_instance_id: Option<String> [3..],
+        client_id: String,
+        client_host: String,
+        rebalance_timeout: i32 [1..] = -1,
+        session_timeout: i32,
+        subscription: Vec<u8>,
+        assignment: Vec<u8>,
+    }
+}
+
+/// One record. `None` is a tombstone: the offset or the group was deleted.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Stored {
+    Offset(OffsetKey, Option<StoredOffset>),
+    Group(String, Option<StoredGroup>),
+}
+
+impl Stored {
+    /// Gives `None` for a broker's records about kinds of groups that ringlog does not have.
+    pub fn parse(key: &[u8], value: Option<&[u8]>) -> Result<Option<Stored>, Malformed> {
+        Ok(match key {
+            [0, 0 | OFFSET_KEY, ..] => {
+                let value = value.map(|value| read_versioned(value, VALUE_VERSION));
+                Some(Stored::Offset(read_versioned(key, NEVER)?, value.transpose()?))
+            }
+            [0, GROUP_KEY, ..] => {
+                let value = value.map(|value| read_versioned(value, VALUE_VERSION));
+                Some(Stored::Group(read_versioned(key, NEVER)?, value.transpose()?))
+            }
+            _ => None,
+        })
+    }
+
+    pub fn key(&self) -> Vec<u8> {
+        match self {
+            Stored::Offset(key, _) => versioned(OFFSET_KEY.into(), false, key),
+            Stored::Group(group, _) => versioned(GROUP_KEY.into(), false, group),
+        }
+    }
+
+    pub fn value(&self) -> Option<Vec<u8>> {
+        match self {
+            Stored::Offset(_, value) => Some(versioned(VALUE_VERSION, true, value.as_ref()?)),
+            Stored::Group(_, value) => Some(versioned(VALUE_VERSION, true, value.as_ref()?)),
+        }
+    }
+
+    /// The partition of the topic that holds this record. As in a broker, it follows from Java's
+    /// hash code of the group's name.
+    pub fn partition(&self, partitions: usize) -> usize {
+        let (Stored::Offset(OffsetKey { group, .. }, _) | Stored::Group(group, _)) = self;
+        let step = |hash: i32, unit| hash.wrapping_mul(31).wrapping_add(i32::from(unit));
+        let hash = group.encode_utf16().fold(0, step);
+        hash.checked_abs().unwrap_or(0) as usize % partitions.max(1)
+    }
+}

@@ -1,0 +1,53 @@
+//! The macro that makes a struct, its reader and its writer from a list of fields.
+
+/// Expands to its first argument. Behind an argument that may be missing stands the fallback.
+macro_rules! first {
+    ($first:expr $(, $rest:expr)*) => {
+        $first
+    };
+}
+
+/// [`crate::messages`] explains the lines.
+macro_rules! table {
+    ($($(#[$doc:meta])* $name:ident {
+        $($field:ident: $kind:ty $([$versions:expr $(, tag $tag:literal)?])? $(= $usual:expr)?,)+
+    })+) => {$(
+        $(#[$doc])*
+        #[derive(Clone, Debug, PartialEq, Eq)]
+        pub struct $name {
+            $(pub $field: $kind,)+
+        }
+
+        impl Default for $name {
+            fn default() -> Self {
+                $name { $($field: first!($($usual,)? Default::default()),)+ }
+            }
+        }
+
+        impl $crate::field::Field for $name {
+            fn read(from: &mut $crate::field::Reader<'_>) -> Result<Self, $crate::Malformed> {
+                let mut read = Self::default();
+                $(if first!($(first!($({ let _ = $tag; false },)? from.has($versions)),)? true) {
+                    read.$field = from.field(stringify!($field))?;
+                })+
+                from.tagged(&mut |_tag, _from| {
+                    $($($(if _tag == $tag && _from.has($versions) {
+                        read.$field = _from.field(stringify!($field))?;
+                    })?)?)+
+                    Ok(())
+                })?;
+                Ok(read)
+            }
+
+            fn write(&self, to: &mut $crate::field::Writer) {
+                $(if first!($(first!($({ let _ = $tag; false },)? to.has($versions)),)? true) {
+                    self.$field.write(to);
+                })+
+                to.tagged(&[$($($(
+                    (to.has($versions) && self.$field != Self::default().$field)
+                        .then_some(($tag, &self.$field)),
+                )?)?)+]);
+            }
+        }
+    )+};
+}
