@@ -24,6 +24,7 @@ mod reserve;
 mod run;
 mod stats;
 pub mod storage;
+mod threads;
 mod topic_config;
 pub mod topics;
 mod units;

@@ -1,0 +1,285 @@
+//! The threads of the shards. Each makes its engine, opens its listeners, and then turns its shard
+//! until that ends.
+
+use std::net::SocketAddr;
+use std::panic::AssertUnwindSafe;
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
+
+use super::RunError;
+use super::config::{ColdReadsFlag, Config, ValidateFlag};
+use super::limits::Shares;
+use crate::format::validate::Depth;
+use crate::io::buffers::Pool;
+use crate::io::engine::{Chosen, EngineKind};
+use crate::io::op::Waker;
+use crate::io::sending::Rates;
+use crate::io::syscall::{SyscallIo, SyscallOptions};
+use crate::io::uring::{UringIo, UringOptions, WritePath};
+use crate::io::{Errno, FileId, Io, affinity, kernel};
+use crate::log::datadir::META;
+use crate::shard::mailbox::{ControlBox, FromShard, ShardBox, ToShard};
+use crate::shard::{ColdReads, FetchConfig, Hello, Shard, ShardConfig};
+use crate::types::{Micros, ShardId};
+
+/// Largest size of one batch after decompression, in bytes. A hostile one could fill the memory.
+const DECOMPRESSED_BYTES_MAX: u64 = 256 << 20;
+
+/// Buffer memory that each ring registers with the kernel, in bytes, if the limit on locked memory
+/// allows it. It is a quarter of the usual limit (8 MiB), which all processes of a user share.
+const ARENA_BYTES: usize = 2 << 20;
+
+/// Sends by reference may hold one part in this many of a shard's memory after the answer.
+const PINNED_PART: usize = 4;
+
+/// Time for which a listening address that is in use is tried again.
+const LISTEN_TRIES_FOR: Duration = Duration::from_secs(2);
+/// Pause between two of these tries.
+const LISTEN_TRY_EVERY: Duration = Duration::from_millis(50);
+
+/// Facts about this machine that the start found out.
+#[derive(Copy, Clone)]
+pub struct Found {
+    pub write_path: WritePath,
+    pub polls_busily: bool,
+    pub shares: Shares,
+    pub rates: Option<Rates>,
+}
+
+/// The message from a shard's thread when its engine and its listener exist.
+struct Born {
+    waker: Waker,
+    address: SocketAddr,
+}
+
+type Introduction = (Hello, Receiver<ToShard>);
+
+/// The threads of all shards.
+pub struct Threads {
+    handles: Vec<JoinHandle<()>>,
+    pub boxes: Vec<ShardBox>,
+    inboxes: Vec<Receiver<ToShard>>,
+    introductions: Vec<SyncSender<Introduction>>,
+    pub addresses: Vec<SocketAddr>,
+}
+
+impl Threads {
+    pub fn start(
+        config: &Config,
+        chosen: &Chosen,
+        found: Found,
+        control: &SyncSender<FromShard>,
+    ) -> Result<Threads, RunError> {
+        let mut threads = Threads {
+            handles: Vec::new(),
+            boxes: Vec::new(),
+            inboxes: Vec::new(),
+            introductions: Vec::new(),
+            addresses: Vec::new(),
+        };
+        for (shard, &core) in config.cores.iter().enumerate() {
+            let id = ShardId(shard as u16);
+            let (born, is_born) = sync_channel(1);
+            let (introduce, introduction) = sync_channel(1);
+            let seed = Seed {
+                id,
+                core,
+                config: config.clone(),
+                kind: chosen.kind,
+                found,
+                control: control.clone(),
+                born,
+                introduction,
+            };
+            let handle = std::thread::Builder::new()
+                .name(format!("shard-{shard}"))
+                .spawn(move || seed.grow())
+                .map_err(|e| RunError::Failed(format!("starting shard {shard}: {e}")))?;
+            let Born { waker, address } = is_born
+                .recv()
+                .unwrap_or_else(|_| Err(RunError::Failed(format!("shard {shard} died"))))?;
+            let (mailbox, inbox) = ShardBox::new(waker);
+            threads.handles.push(handle);
+            threads.boxes.push(mailbox);
+            threads.inboxes.push(inbox);
+            threads.introductions.push(introduce);
+            threads.addresses.push(address);
+        }
+        Ok(threads)
+    }
+
+    /// Tells all shards the addresses of the server. They begin to work now.
+    pub fn introduce(&mut self, hello: Hello) {
+        let inboxes = self.inboxes.drain(..);
+        for (inbox, introduce) in inboxes.zip(self.introductions.drain(..)) {
+            let _ = introduce.send((hello.clone(), inbox));
+        }
+    }
+
+    pub fn join(self) {
+        for handle in self.handles {
+            // The shard itself has reported a panic.
+            let _ = handle.join();
+        }
+    }
+}
+
+/// Everything that a shard's thread needs to start.
+struct Seed {
+    id: ShardId,
+    core: usize,
+    config: Config,
+    kind: EngineKind,
+    found: Found,
+    control: SyncSender<FromShard>,
+    born: SyncSender<Result<Born, RunError>>,
+    introduction: Receiver<Introduction>,
+}
+
+impl Seed {
+    /// Runs a shard's thread from its start to its end.
+    fn grow(self) {
+        if let Err(errno) = affinity::pin(self.core) {
+            tracing::warn!("shard {} is not pinned to core {}: {errno}", self.id, self.core);
+        }
+        let (id, control) = (self.id, self.control.clone());
+        let lived = std::panic::catch_unwind(AssertUnwindSafe(|| match self.kind {
+            EngineKind::Syscall => self.on_calls(),
+            EngineKind::Auto | EngineKind::Uring => self.on_ring(),
+        }));
+        let why = match lived {
+            Ok(Ok(())) => return,
+            Ok(Err(why)) => why,
+            Err(_) => "it panicked; the lines above say where".to_string(),
+        };
+        let _ = control.send(FromShard::Failed { shard: id, why });
+    }
+
+    fn on_calls(self) -> Result<(), String> {
+        let pool = Pool::new(self.config.shard_memory_bytes);
+        let pipes_max = self.found.shares.pipes_per_shard();
+        let options = SyscallOptions::for_sockets(self.found.shares.connections_per_shard);
+        match SyscallIo::new(SyscallOptions { pipes_max, ..options }) {
+            Ok(io) => self.live(io, pool),
+            Err(errno) => self.stillborn(&format!("system calls: {errno}")),
+        }
+    }
+
+    fn on_ring(self) -> Result<(), String> {
+        let pool = Pool::with_arena(self.config.shard_memory_bytes, ARENA_BYTES);
+        let options = UringOptions {
+            write_path: self.found.write_path,
+            pinned_bytes_max: self.config.shard_memory_bytes / PINNED_PART,
+            pipes_max: self.found.shares.pipes_per_shard(),
+            ..UringOptions::default()
+        };
+        let connections = self.found.shares.connections_per_shard;
+        let locked = kernel::memlock().soft.unwrap_or(u64::MAX) / u64::from(self.config.shards);
+        let mut io = match UringIo::for_sockets(options, connections, locked) {
+            Ok(io) => io,
+            Err(error) => return self.stillborn(&error.to_string()),
+        };
+        if self.found.polls_busily {
+            io.poll_busily();
+        }
+        if let Some(arena) = pool.arena()
+            && let Err(why) = io.register_arena(&arena)
+        {
+            tracing::info!("shard {}: {why}", self.id);
+        }
+        self.live(io, pool)
+    }
+
+    fn stillborn(self, why: &str) -> Result<(), String> {
+        let _ = self.born.send(Err(RunError::Engine(why.to_string())));
+        Ok(())
+    }
+
+    fn live<I: Io>(self, mut io: I, pool: Pool) -> Result<(), String> {
+        let mut addr = self.config.listen;
+        if addr.port() != 0 {
+            addr.set_port(addr.port().saturating_add(self.id.0));
+        }
+        let (listener, address) = match listen(&mut io, addr) {
+            Ok(listening) => listening,
+            Err(errno) => {
+                let _ = self.born.send(Err(RunError::Listen { addr, why: errno.to_string() }));
+                return Ok(());
+            }
+        };
+        let _ = self.born.send(Ok(Born { waker: io.waker(), address }));
+        // If the start has failed elsewhere, there is nothing to do.
+        let Ok((hello, inbox)) = self.introduction.recv() else { return Ok(()) };
+        let fetch = fetch_config(&self.config, self.kind, self.found.rates);
+        let config = shard_config(self.id, &self.config, self.found.shares, fetch, hello);
+        let control = ControlBox::new(self.control.clone());
+        let wanted = config.connections_max;
+        let mut shard = Shard::new(io, pool, config, listener, inbox, control);
+        let taken = shard.connections_max();
+        if taken < wanted {
+            tracing::warn!(
+                "shard {}: accepts only {taken} connections at once, not {wanted}, because its \
+                 ring or its memory has no room for more; raise `ulimit -l` or --shard-memory",
+                self.id
+            );
+        }
+        while !shard.is_ended() {
+            shard.tick().map_err(|errno| format!("its engine: {errno}"))?;
+        }
+        Ok(())
+    }
+}
+
+/// Opens a listener. An address that is in use is tried again for a while, because a killed
+/// server's ring may hold its listeners for a moment longer.
+fn listen<I: Io>(io: &mut I, addr: SocketAddr) -> Result<(FileId, SocketAddr), Errno> {
+    let until = Instant::now() + LISTEN_TRIES_FOR;
+    loop {
+        match io.listen(addr) {
+            Err(Errno(libc::EADDRINUSE)) if Instant::now() < until => {
+                std::thread::sleep(LISTEN_TRY_EVERY);
+            }
+            result => return result,
+        }
+    }
+}
+
+fn fetch_config(config: &Config, kind: EngineKind, rates: Option<Rates>) -> FetchConfig {
+    FetchConfig {
+        forced_path: config.fetch_path.forced(),
+        cold_reads: match config.cold_reads {
+            ColdReadsFlag::Cached => ColdReads::Cached,
+            ColdReadsFlag::Dontcache => ColdReads::Dontcache,
+        },
+        rates,
+        has_send_zc: kind != EngineKind::Syscall,
+    }
+}
+
+fn shard_config(
+    id: ShardId,
+    config: &Config,
+    shares: Shares,
+    fetch: FetchConfig,
+    hello: Hello,
+) -> ShardConfig {
+    ShardConfig {
+        id,
+        fetch,
+        depth: match config.validate {
+            ValidateFlag::Deep => Depth::Deep,
+            ValidateFlag::Records => Depth::Records,
+        },
+        decompressed_bytes_max: DECOMPRESSED_BYTES_MAX,
+        frame_bytes_max: config.frame_bytes_max as u32,
+        fetch_bytes_max: config.fetch_bytes_max,
+        in_flight_max: config.in_flight_max,
+        connections_max: shares.connections_per_shard,
+        stop_timeout: Micros(config.stop_timeout.min(Duration::from_secs(3600)).as_micros() as u64),
+        retention_interval: Micros(config.retention_check_interval.as_micros() as u64),
+        syncfs_by: config.storage.flushes_together().then(|| config.data_dirs[0].join(META)),
+        files_max: shares.files_per_shard - 2 * shares.pipes_per_shard(),
+        hello,
+    }
+}
