@@ -42,3 +42,72 @@ transaction.state.log.num.partitions=1
 group.initial.rebalance.delay.ms=0
 EOF
 }
+
+# Becomes a JVM that starts quickly, on `classpath`. Call it with `&` or in a subshell. The flags in
+# `jvm_flags`, if it is set, replace those for a quick start.
+kafka_exec() { # [JVM_FLAGS] CLASS [ARGUMENTS]
+  exec java ${jvm_flags--XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xshare:auto -Xmx1g} \
+    "-Dlog4j2.configurationFile=$kafka_tests/log4j2.yaml" -cp "$classpath" "$@"
+}
+kafka_tests=$PWD/tests/kafka
+
+# Prints the first of ten free ports in a row. They lie below those that the kernel gives to
+# clients, so that no client takes one while a server restarts.
+free_ports() {
+  local first
+  while first=$(($(shuf -i 1000-2999 -n 1) * 10)); do
+    grep -qsFf <(printf ':%04X \n' $(seq "$first" $((first + 9)))) /proc/net/tcp{,6} || break
+  done
+  echo "$first"
+}
+
+# Waits for a line in the output of a process. Fails if the process ends or two minutes pass.
+await_line() { # PID FILE PATTERN
+  for _ in $(seq 1200); do
+    grep -qsE -- "$3" "$2" && return
+    kill -0 "$1" 2>/dev/null || break
+    sleep 0.1
+  done
+  grep -qsE -- "$3" "$2" || { echo "no line in $2 matches: $3" >&2; return 1; }
+}
+
+# Kills processes that the script has started, with all their descendants.
+kill_trees() { # [PID...]
+  local pid
+  for pid; do
+    kill -STOP "$pid" 2>/dev/null || continue
+    kill_trees $(cat /proc/"$pid"/task/*/children 2>/dev/null || pgrep -P "$pid")
+    { kill -9 "$pid" && wait "$pid"; } 2>/dev/null || true
+  done
+}
+
+# Starts a broker on 127.0.0.1, waits until it serves, and sets `server_pid`. Its data go to
+# FOLDER/data and its messages to FOLDER/server.log. A second call starts it again on the same data.
+kafka_start() { # FOLDER PORT [SETTING=VALUE...]
+  local folder=$1 port=$2
+  mkdir -p "$folder"
+  { kafka_properties "$folder/data" "127.0.0.1:$port" "127.0.0.1:$((port + 1))"
+    printf '%s\n' "${@:3}"; } >"$folder/server.properties"
+  [ -d "$folder/data" ] || timeout 120 java -XX:TieredStopAtLevel=1 -cp "$classpath" \
+    kafka.tools.StorageTool format --standalone -t "ringlogTestBroker$(printf %04X "$port")A" \
+    -c "$folder/server.properties" >>"$folder/server.log" 2>&1
+  kafka_exec kafka.Kafka "$folder/server.properties" >>"$folder/server.log" 2>&1 &
+  server_pid=$!
+  # A broker opens its port last of all. In the kernel's table, state 0A means listening.
+  local table=/proc/net/tcp6
+  [ -e "$table" ] || table=/proc/net/tcp
+  await_line "$server_pid" "$table" "$(printf ':%04X 0+:0000 0A' "$port")" ||
+    { tail -n 20 "$folder/server.log" >&2; return 1; }
+}
+
+# Does the same for ringlog with its Kafka listener. The variable `ringlog` names the program.
+ringlog_start() { # FOLDER PORT SHARDS [FLAGS of ringlog serve]
+  local folder=$1 port=$2 shards=$3
+  mkdir -p "$folder"
+  : >"$folder/server.out"
+  "$ringlog" serve --data-dir "$folder/data" --listen 127.0.0.1:0 --kafka "127.0.0.1:$port" \
+    --shards "$shards" --kafka-partitions 4 "${@:4}" >"$folder/server.out" 2>>"$folder/server.log" &
+  server_pid=$!
+  await_line "$server_pid" "$folder/server.out" "^kafka on .*:$((port + shards - 1))" ||
+    { tail -n 20 "$folder/server.log" >&2; return 1; }
+}

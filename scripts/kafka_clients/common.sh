@@ -1,0 +1,63 @@
+# What the suites of scripts/kafka_clients.sh share. A suite redefines the first part as it needs.
+
+# The number of tests that run at the same time, and the time that each may take.
+at_once=2 limit_s=180
+install_tools() { install_jars; }
+start_suite() { start_server "$work/server" 2; }
+list_tests() { sed -n 's/^test_\([a-z0-9_]*\)().*/\1/p' "$suites/$suite.sh"; }
+# Runs a test. Any command that fails ends it; the status SKIPPED means that it skipped itself.
+run_test() { "test_$1"; }
+SKIPPED=77
+
+# ---- Installing
+
+classpath="$root/target/kafka/lib/*"
+install_jars() {
+  [ -z "$(kafka_missing)" ] || fail "$(kafka_missing)"
+  kafka_jars "$root/target/kafka"
+}
+
+install_debian() { # PACKAGE...
+  dpkg -s "$@" >/dev/null 2>&1 && return
+  apt-get update -qq
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "$@"
+}
+
+# ---- Servers and programs
+
+# Starts the server under test, and sets `bootstrap`, `nodes`, `data` and `server_pid`.
+start_server() { # FOLDER SHARDS [PORT]
+  local port=${3:-$(free_ports)}
+  bootstrap=127.0.0.1:$port nodes=$2 data=$1/data
+  if [ "$SERVER" = kafka ]; then
+    nodes=1
+    kafka_start "$1" "$port" num.partitions=4 log.cleaner.backoff.ms=1000 ${BROKER_SETTINGS:-}
+  else
+    ringlog_start "$1" "$port" "$2" --compaction-interval 1s
+  fi
+  servers+=" $server_pid"
+}
+
+# Runs one of Kafka's programs against the server at `bootstrap`.
+tool() ( # CLASS [ARGUMENTS]
+  class=org.apache.kafka.tools.$1
+  [[ $1 != kafka.* ]] || class=$1
+  echo "+ $*" >&2
+  kafka_exec ${tool_flags:-} "$class" --bootstrap-server "$bootstrap" "${@:2}"
+)
+
+# ---- Checks
+
+fail() { echo "$*" >&2; exit 1; }
+
+# Checks that exactly so many lines of standard input match each pattern, and logs the input.
+expect() { # COUNT PATTERN [COUNT PATTERN]...
+  local text found
+  text=$(cat)
+  head -n 400 <<<"$text"
+  while [ $# -gt 0 ]; do
+    found=$(grep -cE -- "$2" <<<"$text" || true)
+    [ "$found" = "$1" ] || fail "expected $1 lines, found $found, that match: $2"
+    shift 2
+  done
+}

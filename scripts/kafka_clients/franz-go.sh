@@ -1,0 +1,29 @@
+# The tests of franz-go's package kgo, unchanged. Only those that use the server are run and counted.
+# The others test the client alone, and some of them dial closed ports.
+
+at_once=4 limit_s=180
+version=v1.22.3
+tree=$cache/franz-go-$version
+
+install_tools() {
+  [ ! -x "$tree/kgo.test" ] || return 0
+  local package=github.com/twmb/franz-go/pkg/kgo
+  mkdir -p "$tree"
+  cd "$tree"
+  [ -e go.mod ] || go mod init suite
+  go get -t "$package@$version"
+  ln -sfn "$(go list -f '{{.Dir}}' "$package")" source
+  go test -c -vet=off -o kgo.test "$package"
+}
+
+list_tests() {
+  awk -F '[ (]' '/^func / { name = $2 }
+    name ~ /^Test/ && /newTestClient|tmpTopic|testClientOpts|getSeedBrokers|adm\(\)/ { print name }' \
+    "$tree"/source/*_test.go | uniq
+}
+
+run_test() {
+  KGO_SEEDS=$bootstrap KGO_TEST_RF=1 KGO_TEST_RECORDS=10000 \
+    "$tree/kgo.test" -test.v -test.parallel 4 -test.timeout "$((limit_s - 5))s" -test.run "^$1\$"
+  grep -aq "^--- PASS: $1 " test.log || exit "$SKIPPED"
+}

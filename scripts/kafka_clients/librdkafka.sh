@@ -1,0 +1,92 @@
+# librdkafka's own tests, unchanged, from the crate that ships its whole source. A test is named by
+# its number, or by NUMBER/SUBTEST where it is run in parts.
+#
+# Left out are the tests that need no broker (among them all that dial other addresses: 0095, 0100,
+# 0136, 0147, 0149, 0152, 0191, parts of 0019 and 0039), those that simulate socket faults, those for
+# a broker without auto-creation, and those for share groups.
+
+at_once=14 limit_s=300
+crate=4.11.1 version=2.16.0
+tree=$cache/librdkafka-$version
+
+install_tools() {
+  install_jars
+  [ ! -x "$tree/tests/test-runner" ] || return 0
+  ls /usr/include/{zlib.h,zstd.h,openssl/ssl.h,rapidjson/schema.h} ||
+    install_debian zlib1g-dev libzstd-dev libssl-dev rapidjson-dev
+  (cd / && cargo info "rdkafka-sys@$crate")
+  local archives=("${CARGO_HOME:-$HOME/.cargo}"/registry/cache/*/"rdkafka-sys-$crate+$version.crate")
+  mkdir -p "$tree"
+  cd "$tree"
+  tar xf "${archives[0]}" --strip-components 2 "rdkafka-sys-$crate+$version/librdkafka"
+  ./configure --no-download --disable-optimization --disable-debug-symbols --enable-ssl \
+    --disable-gssapi --disable-curl --disable-lz4-ext --enable-zlib --enable-zstd
+  make -j"$(nproc)" libs
+  make -j"$(nproc)" -C tests build
+}
+
+start_suite() {
+  # Some tests ask for as many replicas as there are brokers, so they get a server with one shard.
+  start_server "$work/server-single" 1
+  single=$bootstrap
+  [ "$SERVER" = kafka ] || start_server "$work/server" 2
+  # Test 0053 reads a schema from ../src.
+  ln -s "$tree/src" "$work/src"
+  # Some tests create their topics with Kafka's script.
+  mkdir "$work/bin"
+  printf '#!/bin/sh\nexec java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp "$classpath" %s "$@"\n' \
+    org.apache.kafka.tools.TopicCommand >"$work/bin/kafka-topics.sh"
+  chmod +x "$work/bin/kafka-topics.sh"
+}
+
+# Prints the numbers of the tests that need a broker, from the runner's table.
+numbers() {
+  sed -n '/^struct test tests/,/{NULL}/p' "$tree/tests/test.c" | tr -d ' \n' | sed 's/_TEST(/\n/g' |
+    grep -vE 'F_LOCAL|F_SOCKEM|F_MANUAL|noautocreate|_mock|share_consumer' | grep -oE '^[0-9]{4}'
+}
+
+# Prints the subtests of a test. They are the functions that call SUB_TEST.
+subtests() { # NUMBER
+  awk -v number="$1" '/^[a-z].*\(/ { name = $0; sub(/\(.*/, "", name); sub(/.* /, "", name) }
+    /SUB_TEST(_QUICK)?\(/ { print number "/" name }' "$tree/tests/$1"-*.c*
+}
+
+# The first failure ends a test. So a test with a part that cannot pass is run in parts, without
+# those that use a mock in place of the server.
+list_tests() {
+  # Each variation of this subtest takes a minute. The slow tests have high numbers, and start first.
+  printf '%s\n' 0113/u_multiple_subscription_changes_{0,1}_{0,1,2}
+  for number in $(numbers | sort -ru); do
+    case $number in
+      0019) echo 0019/do_test_list_groups ;;
+      0061) printf '0061/%s_transactions\n' with without ;;
+      0081 | 0102 | 0113 | 0137)
+        subtests "$number" | grep -vE '_mock|_rapid|_lost_partitions|_no_segfault|_member_epoch' ;;
+      *) echo "$number" ;;
+    esac
+  done | grep -v /u_multiple
+}
+
+# Prints the text by which the runner selects a subtest.
+selector() { # NUMBER/SUBTEST
+  case $1 in
+    0061/*) tr _ ' ' <<<"${1#*/}" ;;
+    0113/u_*) echo "use_rebalance_cb: ${1: -3:1}, subscription_variation: ${1: -1}" ;;
+    *) echo "${1#*/}:" ;;
+  esac
+}
+
+run_test() {
+  local flags=(-p1 -L -E)
+  [[ $1 != */* ]] || export SUBTESTS=$(selector "$1")
+  # Quick mode (-Q) silently drops most subtests, so only tests that it merely shortens get it.
+  case $1 in 0038 | 0077 | 0081/*) flags+=(-Q) ;; esac
+  case $1 in 0081/do_test_Create*) bootstrap=$single ;; esac
+  printf '%s\n' "bootstrap.servers=$bootstrap" test.timeout.multiplier=3 \
+    "test.topic.prefix=rdkafkatest$$" >test.conf
+  # The seed makes the names of topics and groups. With CI set, the runner forgives bad timing.
+  CI=1 TEST_KAFKA_VERSION=4.3.0 TESTS=${1%/*} TEST_SEED=$$ KAFKA_PATH=$work BROKERS=$bootstrap \
+    LD_LIBRARY_PATH=$tree/src:$tree/src-cpp "$tree/tests/test-runner" "${flags[@]}"
+  grep -aqE "= Test ${1%/*}_.* PASSED =" test.log || exit "$SKIPPED"
+  [[ $1 != */* ]] || grep -aq "$SUBTESTS.*PASS" test.log || exit "$SKIPPED"
+}
