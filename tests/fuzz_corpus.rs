@@ -8,6 +8,8 @@
 #[path = "../fuzz/src/lib.rs"]
 #[allow(unreachable_pub, reason = "there it is a library's root")]
 mod fuzz;
+#[path = "../kafka/tests/frames/mod.rs"]
+mod golden_frames;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -19,8 +21,9 @@ use ringlog::format::checksum::crc32c;
 
 type Target = (&'static str, fn(&[u8]));
 
-const TARGETS: [Target; 6] = [
+const TARGETS: [Target; 7] = [
     ("frame", fuzz::frame::run),
+    ("kafka", fuzz::kafka::run),
     ("batch", fuzz::batch::run),
     ("record", fuzz::record::run),
     ("index", fuzz::index::run),
@@ -71,6 +74,11 @@ fn replay(target: &str) {
 #[test]
 fn hostile_frames_break_nothing() {
     replay("frame");
+}
+
+#[test]
+fn hostile_kafka_frames_break_nothing() {
+    replay("kafka");
 }
 
 #[test]
@@ -142,6 +150,7 @@ fn make_the_seeds() {
     let golden: Vec<(PathBuf, Vec<u8>)> =
         golden.into_iter().map(|path| (path.clone(), fs::read(path).expect("readable"))).collect();
     frames().write();
+    kafka_frames().write();
     batches_and_records(&golden).into_iter().for_each(Seeds::write);
     indexes(&golden).write();
     checkpoints(&golden).write();
@@ -269,4 +278,23 @@ fn shortened(files: &[(String, Vec<u8>)]) -> Vec<(String, Vec<u8>)> {
         }
     }
     kept
+}
+
+/// The oldest and the newest version of each request, and some for the partition that the target
+/// has.
+fn kafka_frames() -> Seeds {
+    use fuzz::kafka_frames::{fetch, frame, produce};
+    let mut seeds = Seeds("kafka", BTreeSet::new());
+    for (request, _) in golden_frames::all() {
+        let head = ringlog_kafka::Received::read(&request).expect("a golden frame").head;
+        let (oldest, newest) = head.api.versions().into_inner();
+        if [oldest, newest].contains(&head.version) {
+            seeds.add(&[&request[4..]]);
+        }
+    }
+    for version in [4, 13] {
+        seeds.add(&[&produce(version, 1, &[(0, &fuzz::shard::batch(&[b"c"]))])[4..]]);
+        seeds.add(&[&frame(version, fetch(&[(0, 1)]), &[])[4..]]);
+    }
+    seeds
 }

@@ -12,6 +12,7 @@ use ringlog::protocol::epochs::*;
 use ringlog::protocol::error::{Detail, ErrorBody, encode_error};
 use ringlog::protocol::fetch::*;
 use ringlog::protocol::frame::{Frame, HEADER, Scan, scan_request, scan_response};
+use ringlog::protocol::groups::GroupsFrame;
 use ringlog::protocol::hello::*;
 use ringlog::protocol::log_dirs::*;
 use ringlog::protocol::metadata::*;
@@ -21,6 +22,8 @@ use ringlog::protocol::stats::*;
 use ringlog::protocol::topics::*;
 use ringlog::protocol::{Message, Request};
 use ringlog::types::{AckLevel, Handle, Offset, ShardId};
+use ringlog_kafka::messages::{ListGroupsRequest, ListGroupsResponse};
+use ringlog_kafka::{ApiKey, Head};
 
 const PAGE: &str = include_str!("../docs/protocol.md");
 const ID: [u8; 16] = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15];
@@ -126,6 +129,7 @@ fn every_example_is_what_the_code_sends() {
     topics(&mut page);
     offsets(&mut page);
     log_dirs(&mut page);
+    groups(&mut page);
     stats(&mut page);
     produce(&mut page);
     fetch(&mut page);
@@ -269,6 +273,14 @@ fn offsets(page: &mut Page) {
         19,
         AbortedResponse { next, known_to: next, transactions },
     );
+}
+
+fn groups(page: &mut Page) {
+    let head = Head { api: ApiKey::ListGroups, version: 0, correlation: 0 };
+    let asked = head.request("", &ListGroupsRequest::default().into()).bytes;
+    check_request("groups", &page.take("groups.request"), 20, &GroupsFrame(&asked));
+    let listed = head.respond(&ListGroupsResponse::default().into()).bytes;
+    check_response("groups", &page.take("groups.response"), Api::Groups, 20, &GroupsFrame(&listed));
 }
 
 fn log_dirs(page: &mut Page) {

@@ -38,6 +38,8 @@ const LAYERS: &[(&str, &[&str])] = &[
             "compaction",
             "log",
             "protocol",
+            "throttle",
+            "client",
             "shard",
         ],
     ),
@@ -153,6 +155,10 @@ const CLOSED_STRUCTS: &[(&str, &str)] = &[
     ("src/log/lookup/mod.rs", "Lookup"),
     ("src/log/lookup/damage.rs", "KnownDamage"),
     ("src/log/health.rs", "Health"),
+    ("src/server/groups/coordinator.rs", "Coordinator"),
+    ("src/server/groups/members.rs", "Members"),
+    ("src/server/groups/offsets.rs", "Offsets"),
+    ("src/shard/kafka/mod.rs", "KafkaPeer"),
     ("src/shard/mod.rs", "Shard"),
     ("src/shard/event_loop.rs", "EventLoop"),
     ("src/shard/figures.rs", "Figures"),
@@ -242,7 +248,7 @@ fn files(dirs: &[&str], extension: &str) -> Vec<Source> {
 }
 
 fn rust() -> Vec<Source> {
-    files(&["src", "wire", "client", "bench", "tests", "fuzz", "examples"], "rs")
+    files(&["src", "wire", "kafka", "client", "bench", "tests", "fuzz", "examples"], "rs")
         .into_iter()
         .filter(|s| !s.path.contains("/target/"))
         .collect()
@@ -442,7 +448,12 @@ fn unsafe_stays_in_its_cage() {
 
 #[test]
 fn outside_bytes_are_never_indexed_or_unwrapped() {
-    for module in ["src/format/mod.rs", "wire/src/format/mod.rs", "wire/src/protocol/mod.rs"] {
+    for module in [
+        "src/format/mod.rs",
+        "wire/src/format/mod.rs",
+        "wire/src/protocol/mod.rs",
+        "kafka/src/lib.rs",
+    ] {
         let text = fs::read_to_string(root().join(module)).expect("module root");
         for lint in ["clippy::indexing_slicing", "clippy::unwrap_used"] {
             assert!(text.contains(lint), "{module} does not deny {lint}");

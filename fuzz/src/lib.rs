@@ -8,8 +8,14 @@ pub mod batch;
 pub mod checkpoint;
 pub mod frame;
 pub mod index;
+pub mod kafka;
 pub mod record;
 pub mod recovery;
 
+#[path = "../../tests/support/kafka.rs"]
+pub mod kafka_frames;
+#[path = "../../tests/shard_sim/harness.rs"]
+#[allow(dead_code, reason = "the fuzz tests use their part of it")]
+pub mod shard;
 #[path = "../../tests/support/mod.rs"]
 mod support;

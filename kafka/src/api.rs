@@ -17,6 +17,16 @@ pub trait Ask: Into<Request> {
     type Response: TryFrom<Response>;
 }
 
+impl ApiKey {
+    /// True for the requests that a group's coordinator answers.
+    pub fn is_about_groups(self) -> bool {
+        use ApiKey::*;
+        matches!(self, JoinGroup | SyncGroup | Heartbeat | LeaveGroup)
+            || matches!(self, OffsetCommit | OffsetFetch | OffsetDelete)
+            || matches!(self, DescribeGroups | ListGroups | DeleteGroups)
+    }
+}
+
 macro_rules! apis {
     ($($api:ident = $key:literal, $versions:expr, $flexible:expr, $ask:ident, $answer:ident;)+) => {
         #[derive(Copy, Clone, Debug, PartialEq, Eq)]

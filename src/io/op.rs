@@ -453,6 +453,12 @@ pub trait Io {
     /// port. Not for the hot path.
     fn listen(&mut self, addr: SocketAddr) -> Result<(FileId, SocketAddr), Errno>;
 
+    /// The address on this machine that a socket's peer has connected to, if it is known. Not for
+    /// the hot path.
+    fn own_address(&self, _socket: FileId) -> Option<SocketAddr> {
+        None
+    }
+
     fn waker(&self) -> Waker;
 
     fn counters(&self) -> IoCounters;

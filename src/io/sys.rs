@@ -335,7 +335,7 @@ fn set_tcp_option(socket: RawFd, option: libc::c_int, value: &[u8]) {
     unsafe { libc::setsockopt(socket, libc::IPPROTO_TCP, option, value.as_ptr().cast(), len) };
 }
 
-fn own_address(socket: RawFd) -> Option<SocketAddr> {
+pub fn own_address(socket: RawFd) -> Option<SocketAddr> {
     let mut storage = empty_address();
     let mut len = size_of::<libc::sockaddr_storage>() as libc::socklen_t;
     let address: *mut libc::sockaddr_storage = &mut storage;

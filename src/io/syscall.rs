@@ -410,6 +410,10 @@ impl Io for SyscallIo {
         self.counters
     }
 
+    fn own_address(&self, socket: FileId) -> Option<SocketAddr> {
+        sys::own_address(self.files.fd(socket).ok()?)
+    }
+
     fn sockets_max(&self) -> usize {
         self.ops_max.saturating_sub(OTHER_OPS_MIN) / 2
     }

@@ -578,6 +578,10 @@ impl Io for UringIo {
         self.counters
     }
 
+    fn own_address(&self, socket: FileId) -> Option<SocketAddr> {
+        sys::own_address(self.files.fd(socket).ok()?)
+    }
+
     fn sockets_max(&self) -> usize {
         sockets_for_ops(self.ops_max)
     }

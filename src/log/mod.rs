@@ -58,6 +58,7 @@ pub use health::PartitionState;
 pub use lookup::aborted::{AbortedList, AbortedLookup, LostIndex};
 pub use lookup::by_offset::{FileRange, Located, OffsetLookup};
 pub use lookup::by_time::{TimeLookup, Timed, When};
+pub use lookup::committed::CommittedLookup;
 pub use lookup::damage::Damage;
 pub use lookup::reader::Step;
 pub use lookup::view::View;

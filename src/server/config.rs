@@ -3,6 +3,7 @@
 //! and the file over the default.
 
 mod file;
+mod kafka;
 mod sample;
 
 use std::collections::BTreeMap;
@@ -27,6 +28,7 @@ use crate::log::LogConfig;
 use crate::policy::flush::FlushPolicy;
 
 pub use file::Sources;
+pub use kafka::KafkaConfig;
 pub use sample::sample;
 
 pub const DEFAULT_LISTEN: &str = "127.0.0.1:7440";
@@ -103,6 +105,22 @@ flags! {
     listen: SocketAddr, "RINGLOG_LISTEN" [value_name = "IP:PORT"];
     /// Host name that clients are told to connect to; without it they keep the one they used
     advertise: String, "RINGLOG_ADVERTISE" [value_name = "HOST"];
+    /// Also serve Kafka's clients, the first shard at this address and shard i on port + i. With
+    /// port 0, each shard takes a free port [default: off]
+    kafka: String, "RINGLOG_KAFKA" [value_name = "HOST:PORT"];
+    /// Address that Kafka's clients are told for the first shard, as it is seen from outside a
+    /// container or NAT [default: the host of --advertise, or the address that a client dialled]
+    kafka_advertise: String, "RINGLOG_KAFKA_ADVERTISE" [value_name = "HOST[:PORT]"];
+    /// Partitions of a topic that a Kafka client creates without naming a number [default: 1]
+    kafka_partitions: u32, "RINGLOG_KAFKA_PARTITIONS" [value_name = "N"];
+    /// Create a topic when a Kafka client uses one that does not exist [default: true]
+    kafka_auto_create: bool, "RINGLOG_KAFKA_AUTO_CREATE"
+        [num_args = 0..=1, default_missing_value = "true"];
+    /// Forget the offsets of a consumer group that had no members for this long [default: 7days]
+    group_retention: Span, "RINGLOG_GROUP_RETENTION" [value_name = "TIME"];
+    /// Time that a group without members waits for further ones when one joins, so that consumers
+    /// who start together need only one rebalance [default: 0s]
+    group_join_delay: Span, "RINGLOG_GROUP_JOIN_DELAY" [value_name = "TIME"];
     /// Serve metrics for Prometheus at http://HOST:PORT/metrics; port 0 takes a free port [default:
     /// off]
     metrics: String, "RINGLOG_METRICS" [value_name = "HOST:PORT"];
@@ -226,6 +244,8 @@ pub struct Config {
     pub data_dirs: Vec<PathBuf>,
     pub listen: SocketAddr,
     pub advertise: Option<String>,
+    #[serde(flatten)]
+    pub kafka: KafkaConfig,
     pub metrics: Option<String>,
     pub shards: u16,
     #[serde(serialize_with = "as_list")]
@@ -316,6 +336,8 @@ pub enum ConfigError {
     Cores { given: String, why: String, allowed: Vec<usize> },
     #[error("--metrics {0:?}: write HOST:PORT, for example 127.0.0.1:9440")]
     Metrics(String),
+    #[error("--{name} {given:?}: {why}")]
+    Address { name: &'static str, given: String, why: String },
     #[error("--topic-default: {0}")]
     TopicDefault(String),
     /// All mistakes in a settings file, one on each line.
@@ -466,6 +488,18 @@ fn compaction(flags: &Flags) -> Result<(Duration, usize, u64), ConfigError> {
     ))
 }
 
+/// The bytes of the largest request, of the largest fetch, and of a shard's buffer memory.
+fn buffers(flags: &Flags) -> Result<(u64, u64, u64), ConfigError> {
+    let frame_max = bounded("frame-max", flags.frame_max, 8 * MIB, (64 * KIB, FRAME_MAX))?;
+    let fetch_max = bounded("fetch-max", flags.fetch_max, 8 * MIB, (4 * KIB, FRAME_MAX / 2))?;
+    let memory = bounded("shard-memory", flags.shard_memory, 256 * MIB, (4 * MIB, 1024 * GIB))?;
+    let least = 2 * frame_max + fetch_max;
+    if memory < least {
+        return Err(ConfigError::Memory { given: Size(memory), least: Size(least) });
+    }
+    Ok((frame_max, fetch_max, memory))
+}
+
 impl Config {
     /// Checks every setting and fills in the defaults. `allowed` has the cores that this process
     /// may run on.
@@ -473,13 +507,7 @@ impl Config {
         let shards = counted("shards", flags.shards.map(u32::from), 1, (1, 64))?;
         let cores =
             resolve_cores(flags.cores.as_deref(), flags.shards.map(|_| shards as u16), allowed)?;
-        let frame_max = bounded("frame-max", flags.frame_max, 8 * MIB, (64 * KIB, FRAME_MAX))?;
-        let fetch_max = bounded("fetch-max", flags.fetch_max, 8 * MIB, (4 * KIB, FRAME_MAX / 2))?;
-        let memory = bounded("shard-memory", flags.shard_memory, 256 * MIB, (4 * MIB, 1024 * GIB))?;
-        let least = 2 * frame_max + fetch_max;
-        if memory < least {
-            return Err(ConfigError::Memory { given: Size(memory), least: Size(least) });
-        }
+        let (frame_max, fetch_max, memory) = buffers(&flags)?;
         bounded("segment-bytes", flags.segment_bytes, GIB, (KIB, 2 * GIB - 1))?;
         let (compaction_interval, compaction_memory_bytes, compaction_rate_bytes) =
             compaction(&flags)?;
@@ -487,6 +515,7 @@ impl Config {
         let defaults = Defaults::new(LogConfig::default(), &topic_defaults);
         let defaults = defaults.map_err(ConfigError::TopicDefault)?.settings();
         Ok(Config {
+            kafka: KafkaConfig::resolve(&flags, cores.len() as u16)?,
             data_dirs: resolve_data_dirs(flags.data_dir.unwrap_or_default())?,
             listen: flags
                 .listen

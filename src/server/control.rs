@@ -7,14 +7,18 @@
 //! `keeping`.
 
 use std::collections::HashMap;
+use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
 use super::config::Config;
+use super::groups::Groups;
 use super::homes::Homes;
+use super::kafka::Job;
 use super::producer_ids::ProducerIds;
 use super::removal::Removals;
+use super::requests::Refused;
 use super::stats::{Counted, StatsAsked};
 use super::topic_config::Defaults;
 use super::topics::TopicFile;
@@ -28,7 +32,9 @@ use crate::io::blocking::Blocking;
 use crate::io::buffers::Pool;
 use crate::log::LogConfig;
 use crate::shard::catalogue::{Catalogue, TopicEntry};
+use crate::shard::kafka::Caller;
 use crate::shard::mailbox::{Closed, FromShard, Recovered, ShardBox, ToShard, Waiter};
+use crate::throttle::LogThrottle;
 use crate::types::{Handle, Micros, ShardId};
 
 /// An error of the control thread: the path or the flag that it is about, and the reason.
@@ -50,17 +56,25 @@ pub struct Asker {
     pub waiter: Waiter,
 }
 
+/// The request that waits for a topic to be created or deleted.
+#[derive(Copy, Clone)]
+pub(super) enum Awaited {
+    Own(Asker),
+    /// A Kafka request, and the number of the topic in its response.
+    Kafka(Caller, usize),
+}
+
 /// A request that waits until shards have done their part.
 pub(super) enum Waiting {
     Create {
-        asker: Asker,
+        asker: Awaited,
         name: String,
         left: Vec<Handle>,
         failed: Option<String>,
         notices: Vec<String>,
     },
     Delete {
-        asker: Asker,
+        asker: Awaited,
         entry: Arc<TopicEntry>,
         left: Vec<Handle>,
         /// Time until the files are removed: Kafka's `file.delete.delay.ms`.
@@ -97,6 +111,12 @@ pub struct Control<I: Io> {
     pub(super) catalogue: Arc<Catalogue>,
     pub(super) shards: Vec<ShardBox>,
     pub(super) waiting: Vec<Waiting>,
+    pub(super) kafka_jobs: Vec<Job>,
+    pub(super) log_not_created: LogThrottle,
+    /// The thread of the consumer groups, once a client has asked about one.
+    pub(super) groups: Option<Groups>,
+    /// The addresses at which the shards serve the own protocol.
+    pub(super) addresses: Vec<SocketAddr>,
     pub(super) counted: Counted,
     /// Handle indexes that belong to no partition and can be given out again.
     pub(super) free: Vec<u32>,
@@ -149,6 +169,10 @@ impl<I: Io> Control<I> {
             catalogue: Arc::default(),
             shards,
             waiting: Vec::new(),
+            kafka_jobs: Vec::new(),
+            log_not_created: LogThrottle::default(),
+            groups: None,
+            addresses: Vec::new(),
             counted: Counted::default(),
             free: Vec::new(),
             next_index: 0,
@@ -175,6 +199,8 @@ impl<I: Io> Control<I> {
     }
 
     pub(super) fn broadcast_catalogue(&self) {
+        // The groups come first: a client that has heard of a topic may commit an offset in it.
+        self.groups.iter().for_each(|groups| groups.topics_changed(&self.catalogue));
         for shard in &self.shards {
             shard.send(ToShard::Catalogue(Arc::clone(&self.catalogue)));
         }
@@ -194,6 +220,7 @@ impl<I: Io> Control<I> {
             FromShard::Request { shard, waiter, api, body } => {
                 self.request(Asker { shard, waiter }, api, &body);
             }
+            FromShard::Kafka(call) => self.kafka_request(call),
             FromShard::Poisoned { handle } => self.poisoned(handle),
             FromShard::LacksSpace => self.lacks_space(),
             FromShard::Snapshot { shard, stages, counters } => {
@@ -248,6 +275,15 @@ impl<I: Io> Control<I> {
 
     pub(super) fn refuse(&self, asker: Asker, code: ErrorCode, why: impl std::fmt::Display) {
         self.answer(asker, code, why.to_string().into_bytes());
+    }
+
+    /// Ends a request that has waited for shards. The body is that of the own protocol.
+    pub(super) fn conclude(&mut self, awaited: Awaited, result: Result<Vec<u8>, Refused>) {
+        match (awaited, result) {
+            (Awaited::Own(asker), Ok(body)) => self.answer(asker, ErrorCode::None, body),
+            (Awaited::Own(asker), Err((code, why))) => self.refuse(asker, code, why),
+            (Awaited::Kafka(caller, item), result) => self.job_advanced(caller, item, result.err()),
+        }
     }
 
     pub(super) fn stop(&mut self) {

@@ -40,7 +40,7 @@ impl<I: Io> Control<I> {
 
     /// For each directory, its partitions of the wanted topics, by topic. If `wanted` is empty, all
     /// topics are wanted.
-    fn held_by_dir(&self, wanted: &[&str]) -> Vec<BTreeMap<&str, Vec<DirPartition>>> {
+    pub(super) fn held_by_dir(&self, wanted: &[&str]) -> Vec<BTreeMap<&str, Vec<DirPartition>>> {
         let mut held: Vec<BTreeMap<&str, Vec<DirPartition>>> =
             self.homes.dirs().iter().map(|_| BTreeMap::new()).collect();
         for topic in self.catalogue.topics() {
@@ -63,7 +63,7 @@ impl<I: Io> Control<I> {
 }
 
 /// Total and usable bytes of a file system; both are -1 if it does not tell.
-fn space(path: &Path) -> (i64, i64) {
+pub(super) fn space(path: &Path) -> (i64, i64) {
     let capped = |bytes: u64| i64::try_from(bytes).unwrap_or(i64::MAX);
     match volume::space(path) {
         Ok(space) => (capped(space.total_bytes), capped(space.usable_bytes)),

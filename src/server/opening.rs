@@ -239,7 +239,7 @@ impl<I: Io> Control<I> {
         let mut entries = Vec::new();
         let mut orders = Vec::new();
         for topic in &topics {
-            let (entry, mut new) = self.entry(topic, false);
+            let (entry, mut new) = self.entry(topic, 0, false);
             entries.push(entry);
             orders.append(&mut new);
         }
@@ -267,17 +267,18 @@ impl<I: Io> Control<I> {
         resolved.settings
     }
 
-    /// Creates a topic's catalogue entry with new handles, and the messages to its shards. The
-    /// partitions of a topic that `is_new` need no recovery.
+    /// Creates a topic's catalogue entry with new handles, and the messages to its shards. It
+    /// has the partitions from `first` on. If `is_new`, they need no recovery.
     pub(super) fn entry(
         &mut self,
         topic: &Topic,
+        first: u32,
         is_new: bool,
     ) -> (Arc<TopicEntry>, Vec<(ShardId, ToShard)>) {
         let settings = self.settings_of(topic);
         let mut partitions = Vec::new();
         let mut orders = Vec::new();
-        for index in 0..topic.partitions {
+        for index in first..topic.partitions {
             let at = self.free.pop().unwrap_or_else(|| {
                 self.next_index += 1;
                 self.next_index - 1

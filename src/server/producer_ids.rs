@@ -122,7 +122,7 @@ impl<I: Io> Control<I> {
         Ok(body)
     }
 
-    fn new_producer(&mut self) -> Result<InitProducerResponse, (ErrorCode, String)> {
+    pub(super) fn new_producer(&mut self) -> Result<InitProducerResponse, (ErrorCode, String)> {
         let mut b = Blocking::patient(&mut self.io, self.pool.clone());
         match self.producer_ids.take(&mut b) {
             Ok(producer_id) => Ok(InitProducerResponse { producer_id, epoch: 0 }),

@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
-use super::control::{Asker, Control, Waiting, legal, topic_id};
+use super::control::{Asker, Awaited, Control, Waiting, legal, topic_id};
 use super::datadir::random_id;
 use super::homes::MANY;
 use super::topic_config::{Defaults, Resolved, Row, canonical, known_name};
@@ -31,7 +31,7 @@ use crate::protocol::topics::{
 };
 use crate::shard::catalogue::{Catalogue, PartitionEntry, STATE_NAMES, TopicEntry, handle_index};
 use crate::shard::mailbox::ToShard;
-use crate::types::Handle;
+use crate::types::{Handle, ShardId};
 
 pub(super) type Refused = (ErrorCode, String);
 
@@ -49,6 +49,14 @@ pub(super) fn body<'a, M: Message<'a>>(message: &M) -> Result<Vec<u8>, Refused> 
         .encode(&mut bytes)
         .map_err(|e| (ErrorCode::UnknownServerError, format!("the answer is too long: {e}")))?;
     Ok(bytes)
+}
+
+/// A topic that was checked and can be created.
+pub(super) struct Planned {
+    pub topic: Topic,
+    pub resolved: Resolved,
+    /// The data directory of each partition.
+    places: Vec<usize>,
 }
 
 impl<I: Io> Control<I> {
@@ -72,7 +80,17 @@ impl<I: Io> Control<I> {
 
     fn create(&mut self, asker: Asker, bytes: &[u8]) -> Result<Option<Vec<u8>>, Refused> {
         let request = CreateRequest::parse(bytes).map_err(invalid)?;
-        let name = request.name.to_string();
+        let planned = self.plan_topic(request.name, request.partitions, &request.configs)?;
+        self.create_topic(Awaited::Own(asker), planned).map(|()| None)
+    }
+
+    pub(super) fn plan_topic(
+        &self,
+        name: &str,
+        partitions: u32,
+        given: &[(&str, &str)],
+    ) -> Result<Planned, Refused> {
+        let name = name.to_string();
         legal(&name)?;
         let exists = self.topics.find(&name).is_some()
             || self
@@ -82,47 +100,66 @@ impl<I: Io> Control<I> {
         if exists {
             return Err((ErrorCode::TopicAlreadyExists, format!("topic {name:?} exists already")));
         }
-        let held: usize = self.topics.topics.iter().map(|t| t.partitions as usize).sum();
-        let room = self.config.partitions_max.saturating_sub(held);
-        if request.partitions == 0 || request.partitions as usize > room {
-            let why = format!(
-                "{} partitions: this server takes 1 to {room} more (--partitions-max)",
-                request.partitions
-            );
-            return Err((ErrorCode::InvalidPartitions, why));
-        }
+        let places = self.places_for(partitions)?;
         let mut configs = BTreeMap::new();
-        for (key, value) in &request.configs {
+        for (key, value) in given {
             let value = canonical(key, value).map_err(wrong)?;
             configs.insert(key.to_string(), value);
         }
-        let Resolved { settings, notices, .. } = self.defaults.resolve(&configs).map_err(wrong)?;
-        let places = self.homes.choose(request.partitions).ok_or_else(|| {
-            (ErrorCode::KafkaStorageError, "every data directory is offline".to_string())
-        })?;
+        let resolved = self.defaults.resolve(&configs).map_err(wrong)?;
+        let settings = &resolved.settings;
         let topic = Topic {
             name,
             id: render_uuid(random_id()),
-            partitions: request.partitions,
+            partitions,
             making: true,
             dirs: self.topics.numbers_of(places.iter().filter_map(|&at| self.homes.number(at))),
             configs,
-            unflushed_bytes: window::of(&settings, self.config.frame_bytes_max),
+            unflushed_bytes: window::of(settings, self.config.frame_bytes_max),
             shows_durable: settings.log.flush.promises_durable(),
         };
-        self.make_topic(topic.clone(), &places)?;
-        let (entry, orders) = self.entry(&topic, true);
+        Ok(Planned { topic, resolved, places })
+    }
+
+    /// Chooses the data directories for this many new partitions, if the server may have them.
+    pub(super) fn places_for(&self, partitions: u32) -> Result<Vec<usize>, Refused> {
+        let held: usize = self.topics.topics.iter().map(|t| t.partitions as usize).sum();
+        let room = self.config.partitions_max.saturating_sub(held);
+        if partitions == 0 || partitions as usize > room {
+            let why = format!(
+                "{partitions} partitions: this server takes 1 to {room} more (--partitions-max)"
+            );
+            return Err((ErrorCode::InvalidPartitions, why));
+        }
+        self.homes.choose(partitions).ok_or_else(|| {
+            (ErrorCode::KafkaStorageError, "every data directory is offline".to_string())
+        })
+    }
+
+    pub(super) fn create_topic(&mut self, asker: Awaited, planned: Planned) -> Result<(), Refused> {
+        self.make_topic(planned.topic.clone(), &planned.places)?;
+        let (entry, orders) = self.entry(&planned.topic, 0, true);
         let left = entry.partitions.iter().map(|p| p.handle).collect();
-        let name = topic.name;
+        self.open_new((asker, left, planned.resolved.notices), entry, orders);
+        Ok(())
+    }
+
+    /// Puts a new or grown topic into the catalogue, and has the shards open its new partitions.
+    /// The request is answered when all that are `left` are open.
+    pub(super) fn open_new(
+        &mut self,
+        (asker, left, notices): (Awaited, Vec<Handle>, Vec<String>),
+        entry: Arc<TopicEntry>,
+        orders: Vec<(ShardId, ToShard)>,
+    ) {
+        let name = entry.name.clone();
+        let others = self.catalogue.topics().iter().filter(|topic| topic.name != name);
+        self.catalogue = Arc::new(Catalogue::new(others.cloned().chain([entry]).collect()));
         self.waiting.push(Waiting::Create { asker, name, left, failed: None, notices });
-        let mut entries = self.catalogue.topics().to_vec();
-        entries.push(entry);
-        self.catalogue = Arc::new(Catalogue::new(entries));
         self.broadcast_catalogue();
         for (shard, order) in orders {
             self.send(shard, order);
         }
-        Ok(None)
     }
 
     /// Writes a topic and all its partitions to the disk. If that fails, it deletes what exists of
@@ -207,7 +244,7 @@ impl<I: Io> Control<I> {
         let (asker, name, failed) = (*asker, name.clone(), failed.take());
         let notices = std::mem::take(notices);
         self.waiting.remove(at);
-        match (failed, self.catalogue.topic(&name)) {
+        let result = match (failed, self.catalogue.topic(&name)) {
             (None, Some(entry)) => {
                 let placed = |p: &crate::shard::catalogue::PartitionEntry| Placed {
                     handle: p.handle,
@@ -215,22 +252,24 @@ impl<I: Io> Control<I> {
                 };
                 let partitions = entry.partitions.iter().map(placed).collect();
                 let notices = notices.iter().map(String::as_str).collect();
-                match body(&CreateResponse { id: entry.id, partitions, notices }) {
-                    Ok(body) => self.answer(asker, ErrorCode::None, body),
-                    Err((code, why)) => self.refuse(asker, code, why),
-                }
+                body(&CreateResponse { id: entry.id, partitions, notices })
             }
-            (Some(why), _) => self.refuse(asker, ErrorCode::KafkaStorageError, why),
+            (Some(why), _) => Err((ErrorCode::KafkaStorageError, why)),
             (None, None) => {
                 let why = format!("topic {name:?} was deleted while it was being created");
-                self.refuse(asker, ErrorCode::UnknownTopicOrPartition, why);
+                Err((ErrorCode::UnknownTopicOrPartition, why))
             }
-        }
+        };
+        self.conclude(asker, result);
     }
 
     fn delete(&mut self, asker: Asker, bytes: &[u8]) -> Result<Option<Vec<u8>>, Refused> {
         let request = DeleteRequest::parse(bytes).map_err(invalid)?;
-        let entry = self.known(request.name)?;
+        self.delete_topic(Awaited::Own(asker), request.name).map(|()| None)
+    }
+
+    pub(super) fn delete_topic(&mut self, asker: Awaited, name: &str) -> Result<(), Refused> {
+        let entry = self.known(name)?;
         let before = self.topics.clone();
         let delay_ms = self.delete_delay_ms(&entry.name);
         let id = self.topics.find(&entry.name).map(|topic| topic.id.clone()).unwrap_or_default();
@@ -250,7 +289,7 @@ impl<I: Io> Control<I> {
             self.send(partition.shard, ToShard::Drop(partition.handle));
         }
         self.waiting.push(Waiting::Delete { asker, entry, left, delay_ms });
-        Ok(None)
+        Ok(())
     }
 
     fn delete_delay_ms(&self, name: &str) -> i64 {
@@ -282,13 +321,10 @@ impl<I: Io> Control<I> {
         }
         let id = render_uuid(Uuid::from_bytes(entry.id));
         self.set_aside(&entry.name, &id, delay_ms);
-        match body(&DeleteResponse) {
-            Ok(body) => self.answer(asker, ErrorCode::None, body),
-            Err((code, why)) => self.refuse(asker, code, why),
-        }
+        self.conclude(asker, body(&DeleteResponse));
     }
 
-    fn known(&self, name: &str) -> Result<Arc<TopicEntry>, Refused> {
+    pub(super) fn known(&self, name: &str) -> Result<Arc<TopicEntry>, Refused> {
         legal(name)?;
         self.catalogue.topic(name).cloned().ok_or_else(|| {
             let why = format!("no topic {name:?}; `ringlog topic list` shows what there is");
@@ -297,7 +333,7 @@ impl<I: Io> Control<I> {
     }
 
     /// A topic's settings in force, with notices about invalid ones.
-    fn resolved(&self, name: &str) -> Resolved {
+    pub(super) fn resolved(&self, name: &str) -> Resolved {
         let none = BTreeMap::new();
         let overrides = self.topics.find(name).map_or(&none, |topic| &topic.configs);
         in_force(&self.defaults, overrides)
@@ -350,12 +386,27 @@ impl<I: Io> Control<I> {
     fn alter(&mut self, bytes: &[u8]) -> Result<Vec<u8>, Refused> {
         let request = AlterRequest::parse(bytes).map_err(invalid)?;
         let entry = self.known(request.name)?;
+        let resolved = self.alter_topic(&entry, &request.changes, false)?;
+        let (configs, notices) = config_entries(&resolved);
+        body(&AlterResponse { configs, notices })
+    }
+
+    /// Gives the settings that are in force after these changes, or that would be.
+    pub(super) fn alter_topic(
+        &mut self,
+        entry: &TopicEntry,
+        changes: &[(&str, Option<&str>)],
+        only_checks: bool,
+    ) -> Result<Resolved, Refused> {
         let before = self.topics.clone();
         let Some(topic) = self.topics.topics.iter_mut().find(|t| t.name == entry.name) else {
             return Err((ErrorCode::UnknownTopicOrPartition, entry.name.clone()));
         };
-        let altered = changed(&self.defaults, &topic.configs, &request.changes).map_err(wrong)?;
+        let altered = changed(&self.defaults, &topic.configs, changes).map_err(wrong)?;
         let resolved = in_force(&self.defaults, &altered);
+        if only_checks {
+            return Ok(resolved);
+        }
         // Recovery relies on this window, so it must be on disk before any shard uses the new
         // policy.
         let window = window::of(&resolved.settings, self.config.frame_bytes_max);
@@ -370,8 +421,7 @@ impl<I: Io> Control<I> {
             let settings = Box::new(resolved.settings.clone());
             self.send(partition.shard, ToShard::Alter(partition.handle, settings));
         }
-        let (configs, notices) = config_entries(&resolved);
-        body(&AlterResponse { configs, notices })
+        Ok(resolved)
     }
 }
 

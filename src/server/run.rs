@@ -44,7 +44,7 @@ pub enum RunError {
     Control(#[from] ControlError),
     #[error("engine: {0}")]
     Engine(String),
-    #[error("listening on {addr}: {why}; choose another address with --listen")]
+    #[error("listening on {addr}: {why}")]
     Listen { addr: SocketAddr, why: String },
     #[error("metrics on {address}: {why}; choose another address with --metrics")]
     Metrics { address: String, why: std::io::Error },
@@ -56,6 +56,8 @@ pub enum RunError {
 pub struct Running {
     /// The listening address of each shard, in order.
     pub addresses: Vec<SocketAddr>,
+    /// The same for Kafka's clients. Empty if they are not served.
+    pub kafka: Vec<SocketAddr>,
     metrics: Option<Metrics>,
     control: SyncSender<FromShard>,
     thread: JoinHandle<Result<(), RunError>>,
@@ -97,6 +99,9 @@ pub fn run(flags: Flags) -> Result<(), RunError> {
     for address in &running.addresses {
         let _unread = writeln!(out, "listening on {address}"); // the log has it too
     }
+    for address in &running.kafka {
+        let _unread = writeln!(out, "kafka on {address}");
+    }
     if let Some(address) = running.metrics() {
         let _unread = writeln!(out, "metrics on http://{address}/metrics");
     }
@@ -132,7 +137,9 @@ fn launch(
         .spawn(move || serve(config, sender, &from_shards, &ready, before_listening))
         .map_err(|e| RunError::Failed(format!("starting the control thread: {e}")))?;
     match is_ready.recv() {
-        Ok(addresses) => Ok(Running { addresses, metrics, control: to_control, thread }),
+        Ok((addresses, kafka)) => {
+            Ok(Running { addresses, kafka, metrics, control: to_control, thread })
+        }
         Err(_) => Err(match thread.join() {
             Ok(Err(error)) => error,
             _ => RunError::Failed("the control thread ended too early".to_string()),
@@ -161,7 +168,7 @@ fn serve(
     mut config: Config,
     sender: SyncSender<FromShard>,
     messages: &Receiver<FromShard>,
-    ready: &SyncSender<Vec<SocketAddr>>,
+    ready: &SyncSender<(Vec<SocketAddr>, Vec<SocketAddr>)>,
     before_listening: impl FnOnce(SyncSender<FromShard>) -> Result<(), RunError>,
 ) -> Result<(), RunError> {
     let mut chosen = choose_engine(&config)?;
@@ -178,21 +185,13 @@ fn serve(
     say_promise(&config, &dirs);
     let polls_busily = busy_poll::choose(config.busy_poll, chosen.kind);
     let found = Found { write_path, polls_busily, shares, rates: figures.fetch };
-    let started = Threads::start(&config, &chosen, found, &sender);
-    let mut threads = match started {
-        // One ring works, but not one for each shard: the locked memory may not suffice.
-        Err(RunError::Engine(why)) if may_fall_back(&config, &chosen) => {
-            tracing::warn!("engine syscall: running on plain system calls, which is slower: {why}");
-            chosen = Chosen { kind: EngineKind::Syscall, why, is_fallback: true };
-            Threads::start(&config, &chosen, found, &sender)?
-        }
-        started => started?,
-    };
+    let mut threads = start_shards(&config, &mut chosen, found, &sender)?;
     let (addresses, boxes) = (threads.addresses.clone(), threads.boxes.clone());
-    threads.introduce(hello(&config, &chosen, &homes, &addresses));
+    threads.introduce(&config, hello(&config, &chosen, &homes, &addresses));
     tracing::debug!("{}", shares.line(homes.found().count()));
     let interval = config.checkpoint_interval;
     let mut control = Control::new(io, config, homes, topics, boxes.clone())?;
+    control.addresses = addresses;
     control.open_all();
     let (mut before_listening, mut measuring) = (Some(before_listening), None);
     let mut cleaner = None;
@@ -212,8 +211,7 @@ fn serve(
             && let Some(begin) = before_listening.take()
         {
             begin(sender.clone())?;
-            tracing::info!("listening on {}", listed(&addresses));
-            let _ = ready.send(addresses.clone());
+            let _ = ready.send(announce(&threads));
             measuring = trials.take().map(|trials| trials.start(sender.clone()));
             cleaner = Some(Cleaner::start(&control.config, sender.clone(), boxes.clone()));
         }
@@ -225,6 +223,32 @@ fn serve(
     threads.join();
     // The locks of the data directories are released last, when `control` is dropped.
     control.failure().map_or(Ok(()), |why| Err(RunError::Failed(why)))
+}
+
+fn start_shards(
+    config: &Config,
+    chosen: &mut Chosen,
+    found: Found,
+    sender: &SyncSender<FromShard>,
+) -> Result<Threads, RunError> {
+    match Threads::start(config, chosen, found, sender) {
+        // One ring works, but not one for each shard: the locked memory may not suffice.
+        Err(RunError::Engine(why)) if may_fall_back(config, chosen) => {
+            tracing::warn!("engine syscall: running on plain system calls, which is slower: {why}");
+            *chosen = Chosen { kind: EngineKind::Syscall, why, is_fallback: true };
+            Threads::start(config, chosen, found, sender)
+        }
+        started => started,
+    }
+}
+
+/// Logs the addresses of both listeners, and gives them.
+fn announce(Threads { addresses, kafka, .. }: &Threads) -> (Vec<SocketAddr>, Vec<SocketAddr>) {
+    tracing::info!("listening on {}", listed(addresses));
+    if !kafka.is_empty() {
+        tracing::info!("Kafka's clients are served on {}", listed(kafka));
+    }
+    (addresses.clone(), kafka.clone())
 }
 
 /// The time until the next checkpoint: a failed one is tried again soon.

@@ -19,6 +19,7 @@ use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::io::uring::{UringIo, UringOptions, WritePath};
 use crate::io::{Errno, FileId, Io, affinity, kernel};
 use crate::log::datadir::META;
+use crate::shard::kafka::cluster::Cluster;
 use crate::shard::mailbox::{ControlBox, FromShard, ShardBox, ToShard};
 use crate::shard::{ColdReads, FetchConfig, Hello, Shard, ShardConfig};
 use crate::types::{Micros, ShardId};
@@ -47,13 +48,14 @@ pub struct Found {
     pub rates: Option<Rates>,
 }
 
-/// The message from a shard's thread when its engine and its listener exist.
+/// The message from a shard's thread when its engine and its listeners exist.
 struct Born {
     waker: Waker,
     address: SocketAddr,
+    kafka: Option<SocketAddr>,
 }
 
-type Introduction = (Hello, Receiver<ToShard>);
+type Introduction = (Hello, Cluster, Receiver<ToShard>);
 
 /// The threads of all shards.
 pub struct Threads {
@@ -62,6 +64,8 @@ pub struct Threads {
     inboxes: Vec<Receiver<ToShard>>,
     introductions: Vec<SyncSender<Introduction>>,
     pub addresses: Vec<SocketAddr>,
+    /// The addresses of the Kafka listener. Empty if it is off.
+    pub kafka: Vec<SocketAddr>,
 }
 
 impl Threads {
@@ -77,6 +81,7 @@ impl Threads {
             inboxes: Vec::new(),
             introductions: Vec::new(),
             addresses: Vec::new(),
+            kafka: Vec::new(),
         };
         for (shard, &core) in config.cores.iter().enumerate() {
             let id = ShardId(shard as u16);
@@ -96,7 +101,7 @@ impl Threads {
                 .name(format!("shard-{shard}"))
                 .spawn(move || seed.grow())
                 .map_err(|e| RunError::Failed(format!("starting shard {shard}: {e}")))?;
-            let Born { waker, address } = is_born
+            let Born { waker, address, kafka } = is_born
                 .recv()
                 .unwrap_or_else(|_| Err(RunError::Failed(format!("shard {shard} died"))))?;
             let (mailbox, inbox) = ShardBox::new(waker);
@@ -105,15 +110,27 @@ impl Threads {
             threads.inboxes.push(inbox);
             threads.introductions.push(introduce);
             threads.addresses.push(address);
+            threads.kafka.extend(kafka);
         }
         Ok(threads)
     }
 
     /// Tells all shards the addresses of the server. They begin to work now.
-    pub fn introduce(&mut self, hello: Hello) {
+    pub fn introduce(&mut self, config: &Config, hello: Hello) {
+        let (host, first_port) = config.kafka.advertised().unzip();
+        let port = |(shard, at): (u16, &SocketAddr)| {
+            first_port.flatten().map_or(at.port(), |first| first + shard)
+        };
+        let cluster = Cluster {
+            id: hello.cluster_id.clone(),
+            first_node: hello.node_id,
+            host: host.or(config.advertise.as_deref()).unwrap_or_default().to_owned(),
+            ports: (0..).zip(&self.kafka).map(port).collect(),
+            creates_topics: config.kafka.creates_topics,
+        };
         let inboxes = self.inboxes.drain(..);
         for (inbox, introduce) in inboxes.zip(self.introductions.drain(..)) {
-            let _ = introduce.send((hello.clone(), inbox));
+            let _ = introduce.send((hello.clone(), cluster.clone(), inbox));
         }
     }
 
@@ -196,26 +213,45 @@ impl Seed {
         Ok(())
     }
 
-    fn live<I: Io>(self, mut io: I, pool: Pool) -> Result<(), String> {
-        let mut addr = self.config.listen;
+    /// Opens this shard's listener. `addr` is the first shard's address, which `flag` has set.
+    fn listen<I: Io>(
+        &self,
+        io: &mut I,
+        mut addr: SocketAddr,
+        flag: &str,
+    ) -> Result<(FileId, SocketAddr), RunError> {
         if addr.port() != 0 {
             addr.set_port(addr.port().saturating_add(self.id.0));
         }
-        let (listener, address) = match listen(&mut io, addr) {
+        listen(io, addr).map_err(|errno| {
+            let why = format!("{errno}; choose another address with --{flag}");
+            RunError::Listen { addr, why }
+        })
+    }
+
+    fn live<I: Io>(self, mut io: I, pool: Pool) -> Result<(), String> {
+        let listening = self.listen(&mut io, self.config.listen, "listen").and_then(|own| {
+            let kafka = self.config.kafka.listen.map(|first| self.listen(&mut io, first, "kafka"));
+            Ok((own, kafka.transpose()?.unzip()))
+        });
+        let ((listener, address), (kafka_listener, kafka)) = match listening {
             Ok(listening) => listening,
-            Err(errno) => {
-                let _ = self.born.send(Err(RunError::Listen { addr, why: errno.to_string() }));
+            Err(error) => {
+                let _ = self.born.send(Err(error));
                 return Ok(());
             }
         };
-        let _ = self.born.send(Ok(Born { waker: io.waker(), address }));
+        let _ = self.born.send(Ok(Born { waker: io.waker(), address, kafka }));
         // If the start has failed elsewhere, there is nothing to do.
-        let Ok((hello, inbox)) = self.introduction.recv() else { return Ok(()) };
+        let Ok((hello, cluster, inbox)) = self.introduction.recv() else { return Ok(()) };
         let fetch = fetch_config(&self.config, self.kind, self.found.rates);
         let config = shard_config(self.id, &self.config, self.found.shares, fetch, hello);
         let control = ControlBox::new(self.control.clone());
         let wanted = config.connections_max;
         let mut shard = Shard::new(io, pool, config, listener, inbox, control);
+        if let Some(listener) = kafka_listener {
+            shard.listen_for_kafka(listener, cluster);
+        }
         let taken = shard.connections_max();
         if taken < wanted {
             tracing::warn!(

@@ -79,7 +79,7 @@ pub struct Topic {
 }
 
 /// Makes a path independent of the directory in which the server was started.
-fn absolute(path: &Path) -> PathBuf {
+pub(super) fn absolute(path: &Path) -> PathBuf {
     std::path::absolute(path).unwrap_or_else(|_| path.to_path_buf())
 }
 

@@ -1,5 +1,6 @@
 //! Answers to requests, on their way from the part that made them to their connection.
 
+use super::kafka::gather::Gather;
 use crate::errors::ErrorCode;
 use crate::io::buffers::Shared;
 use crate::log::HeldFile;
@@ -20,6 +21,8 @@ pub enum Answer {
     /// The response frame of a fetch, which began at `began`. `by_reference`: it is sent without a
     /// copy if it is large enough to gain by that.
     Pieces { pieces: Vec<Piece>, began: Micros, by_reference: bool },
+    /// An unfinished Kafka response, which the answers behind it in the line complete.
+    Gather(Box<Gather>),
 }
 
 /// Part of a response frame: bytes in memory, or a range of a file.

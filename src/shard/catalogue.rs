@@ -5,8 +5,8 @@
 //! offsets there, and any thread may read them.
 
 use std::collections::HashMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use crate::types::{Handle, ShardId};
 
@@ -114,6 +114,8 @@ pub enum Owner {
 pub struct Catalogue {
     topics: Vec<Arc<TopicEntry>>,
     by_name: HashMap<String, usize>,
+    /// Only Kafka's clients name topics by their ids, so this is made when one of them does.
+    by_id: OnceLock<HashMap<[u8; 16], usize>>,
     /// By handle index.
     owners: Vec<Option<(Handle, ShardId)>>,
 }
@@ -129,7 +131,7 @@ impl Catalogue {
             }
             owners[at] = Some((partition.handle, partition.shard));
         }
-        Catalogue { topics, by_name, owners }
+        Catalogue { topics, by_name, by_id: OnceLock::new(), owners }
     }
 
     pub fn topics(&self) -> &[Arc<TopicEntry>] {
@@ -138,6 +140,11 @@ impl Catalogue {
 
     pub fn topic(&self, name: &str) -> Option<&Arc<TopicEntry>> {
         self.by_name.get(name).map(|&at| &self.topics[at])
+    }
+
+    pub fn topic_by_id(&self, id: [u8; 16]) -> Option<&Arc<TopicEntry>> {
+        let index = || self.topics.iter().enumerate().map(|(at, topic)| (topic.id, at)).collect();
+        self.by_id.get_or_init(index).get(&id).map(|&at| &self.topics[at])
     }
 
     pub fn owner(&self, handle: Handle) -> Owner {

@@ -6,6 +6,7 @@
 //! [`EventLoop::turn_again`]; else the shard sleeps in the kernel.
 
 use std::collections::VecDeque;
+use std::net::SocketAddr;
 use std::path::Path;
 
 use super::label::Label;
@@ -151,6 +152,11 @@ impl<I: Io> EventLoop<I> {
     /// Bytes that may still be written on the file system of `dir`, if that can be told.
     pub fn usable_bytes(&self, dir: &Path) -> Option<u64> {
         self.io.usable_bytes(dir)
+    }
+
+    /// The address that a socket's peer has connected to.
+    pub fn own_address(&self, socket: FileId) -> Option<SocketAddr> {
+        self.io.own_address(socket)
     }
 
     /// Number of times that this thread went to sleep.

@@ -1,6 +1,7 @@
 //! The label of an operation says who waits for it. It travels with the operation as its tag, so
 //! that the result finds its way back.
 
+use super::connections::Dialect;
 use super::connections::connection::ConnId;
 use crate::io::Tag;
 use crate::log::LocalTag;
@@ -9,9 +10,9 @@ use crate::log::LocalTag;
 pub enum Label {
     /// Nobody waits for it.
     Ignore,
-    Accept,
+    Accept(Dialect),
     /// A pause after a failed accept is over.
-    AcceptAgain,
+    AcceptAgain(Dialect),
     Receive(ConnId),
     Send(ConnId),
     /// An operation of a partition's log; `local` is the log's own tag for it.
@@ -37,8 +38,8 @@ impl Label {
     pub fn to_tag(self) -> Tag {
         let (kind, rest) = match self {
             Label::Ignore => (0u64, 0u64),
-            Label::Accept => (1, 0),
-            Label::AcceptAgain => (2, 0),
+            Label::Accept(dialect) => (1, dialect as u64),
+            Label::AcceptAgain(dialect) => (2, dialect as u64),
             Label::Receive(id) => (3, u64::from(id.to_bits())),
             Label::Send(id) => (4, u64::from(id.to_bits())),
             Label::Log { slot, local } => {
@@ -57,8 +58,8 @@ impl Label {
         let low = tag.0 as u32;
         match tag.0 >> KIND_SHIFT {
             0 => Label::Ignore,
-            1 => Label::Accept,
-            2 => Label::AcceptAgain,
+            1 => Label::Accept(Dialect::ALL[low as usize]),
+            2 => Label::AcceptAgain(Dialect::ALL[low as usize]),
             3 => Label::Receive(ConnId::from_bits(low)),
             4 => Label::Send(ConnId::from_bits(low)),
             5 => {
@@ -82,8 +83,8 @@ mod tests {
         let id = ConnId::new(9, 3);
         for label in [
             Label::Ignore,
-            Label::Accept,
-            Label::AcceptAgain,
+            Label::Accept(Dialect::Own),
+            Label::AcceptAgain(Dialect::Kafka),
             Label::Receive(id),
             Label::Send(id),
             Label::Log { slot: SLOT_MASK as u32, local: LocalTag(u32::MAX) },

@@ -64,26 +64,34 @@ impl<I: Io> Shard<I> {
             ToShard::Compact(handle, order) => partitions.compact(cx, handle, *order),
             ToShard::RemoveNow => partitions.remove_now(),
             ToShard::Catalogue(catalogue) => self.catalogue = catalogue,
-            ToShard::Reply { to, error, body } => self.control_replied(to, error, &body),
+            ToShard::Groups(mailbox) => parts.forwarder.groups_started(mailbox),
+            ToShard::Reply { to, error, body } => self.control_replied(to, error, body),
             ToShard::Snapshot(empty) => self.snapshot(empty),
             ToShard::Stop => self.begin_stop(),
         }
     }
 
-    /// The control thread's answer: a response body, or a message when it is an error.
-    fn control_replied(&mut self, to: Waiter, error: ErrorCode, body: &[u8]) {
+    /// The answer of another thread: a response body, or a message when it is an error. For a Kafka
+    /// client the body is the whole frame.
+    fn control_replied(&mut self, to: Waiter, error: ErrorCode, body: Vec<u8>) {
         let (id, sequence) = ConnId::of(to);
         let Some(request) = self.connections.pending(id, sequence) else { return };
         let (api, correlation) = (request.api, request.correlation);
+        let is_kafka = self.connections.kafka(id).is_some();
         let answer = match error {
+            ErrorCode::None if is_kafka => Answer::Frame(body),
+            _ if is_kafka => {
+                let (Lent { cx, connections, .. }, _) = &mut self.split();
+                return connections.close_because(cx, id, &String::from_utf8_lossy(&body));
+            }
             ErrorCode::None => {
                 let header = ResponseHeader { api, version: VERSION, error: 0, correlation };
                 let mut frame = header.head(body.len()).to_vec();
-                frame.extend_from_slice(body);
+                frame.extend_from_slice(&body);
                 Answer::Frame(frame)
             }
             code => {
-                let message = String::from_utf8_lossy(body).into_owned();
+                let message = String::from_utf8_lossy(&body).into_owned();
                 Answer::refusal(api, correlation, &(code, message, Detail::None))
             }
         };

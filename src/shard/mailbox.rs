@@ -22,6 +22,7 @@ use crate::policy::flush::FlushMethod;
 use crate::policy::prealloc::Prealloc;
 use crate::shard::catalogue::{Catalogue, Marks};
 use crate::shard::histograms::{Buckets, Counters, Stages};
+use crate::shard::kafka::Call;
 use crate::types::{Handle, Offset, ShardId};
 
 /// Number of messages that a mailbox holds.
@@ -101,7 +102,9 @@ pub enum ToShard {
     /// A disk is full: files of deleted segments are removed at once, not after their delay.
     RemoveNow,
     Catalogue(Arc<Catalogue>),
-    /// The control thread's answer to a forwarded request.
+    /// The thread of the groups has started, with this mailbox.
+    Groups(SyncSender<Box<Call>>),
+    /// The answer to a forwarded request.
     Reply {
         to: Waiter,
         error: ErrorCode,
@@ -244,6 +247,8 @@ pub enum FromShard {
         api: u8,
         body: Vec<u8>,
     },
+    /// A request of the Kafka protocol that the shard cannot answer by itself.
+    Kafka(Box<Call>),
     /// A write or flush of this partition failed: its directory may have failed, too.
     Poisoned {
         handle: Handle,

@@ -18,6 +18,7 @@
 //! | how fetched bytes reach the socket                 | `fetch/send_path.rs`      |
 //! | when logs are planned, flushed, opened, closed     | `partitions/`             |
 //! | a small request, or a new one                      | `requests.rs`             |
+//! | requests of Kafka's clients                        | `kafka/`                  |
 //! | messages of the control thread                     | `mail.rs`, `mailbox.rs`   |
 //! | counters and latencies                             | `histograms.rs`           |
 //!
@@ -26,6 +27,7 @@
 
 pub mod catalogue;
 pub mod histograms;
+pub mod kafka;
 pub mod mailbox;
 
 mod answer;
@@ -58,6 +60,8 @@ use context::{Context, Lent};
 use event_loop::EventLoop;
 use fetch::Fetches;
 use figures::Figures;
+use kafka::Forwarder;
+use kafka::cluster::Cluster;
 use mailbox::{ControlBox, ToShard};
 use partitions::{Heard, Partitions};
 use produce::Produce;
@@ -89,6 +93,7 @@ pub struct Shard<I: Io> {
     partitions: Partitions,
     produce: Produce,
     fetches: Fetches,
+    forwarder: Forwarder,
     /// News of the logs, until they are passed on.
     heard: Heard,
     config: ShardConfig,
@@ -106,6 +111,7 @@ pub struct Shard<I: Io> {
 struct Parts<'a> {
     produce: &'a mut Produce,
     fetches: &'a mut Fetches,
+    forwarder: &'a mut Forwarder,
     heard: &'a mut Heard,
 }
 
@@ -138,6 +144,7 @@ impl<I: Io> Shard<I> {
             partitions: Partitions::new(syncfs_file),
             produce: Produce::new(),
             fetches: Fetches::new(&config.fetch, config.id),
+            forwarder: Forwarder::default(),
             heard: Heard::default(),
             config,
             pool,
@@ -147,6 +154,11 @@ impl<I: Io> Shard<I> {
             control,
             life: Life::Opening,
         }
+    }
+
+    /// Adds a listener for Kafka's clients, before the shard serves. It belongs to the shard's engine.
+    pub fn listen_for_kafka(&mut self, listener: FileId, cluster: Cluster) {
+        self.connections.listen_for_kafka(listener, cluster);
     }
 
     /// All parts at once, each borrowed by itself.
@@ -164,6 +176,7 @@ impl<I: Io> Shard<I> {
         let parts = Parts {
             produce: &mut self.produce,
             fetches: &mut self.fetches,
+            forwarder: &mut self.forwarder,
             heard: &mut self.heard,
         };
         (lent, parts)

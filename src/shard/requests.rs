@@ -4,13 +4,13 @@
 //! Requests about topics and the server's figures go to the control thread, whose answer comes as
 //! mail: the shard never waits for it.
 
-use super::Shard;
 use super::answer::{Answer, Refused};
 use super::catalogue::{STATE_NOT_OPEN, TopicEntry};
 use super::connections::connection::{ConnId, State};
 use super::fetch::request::Ask;
 use super::mailbox::FromShard;
 use super::produce::Taken;
+use super::{Shard, kafka};
 use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::io::buffers::Slice;
@@ -41,12 +41,17 @@ impl<I: Io> Shard<I> {
     }
 
     fn take_requests_of(&mut self, id: ConnId) {
+        let is_kafka = self.connections.kafka(id).is_some();
         for taken in 0.. {
-            let (lent, _) = &mut self.split();
+            let (lent, parts) = &mut self.split();
             let Some(frame) = lent.connections.next_request(&mut lent.cx, id, taken) else {
                 return;
             };
-            if !self.take_request(id, frame) {
+            let goes_on = match is_kafka {
+                true => kafka::take(lent, parts, id, frame),
+                false => self.take_request(id, frame),
+            };
+            if !goes_on {
                 return;
             }
         }
@@ -54,7 +59,7 @@ impl<I: Io> Shard<I> {
 
     /// One whole request frame. False: nothing more is read from this connection for now.
     fn take_request(&mut self, id: ConnId, frame: Slice) -> bool {
-        let (lent, _) = &mut self.split();
+        let (lent, parts) = &mut self.split();
         let split = RequestHeader::split(&Frame { content: &frame[PREFIX..] });
         let Ok((header, body)) = split else {
             lent.connections.close(&mut lent.cx, id);
@@ -62,6 +67,7 @@ impl<I: Io> Shard<I> {
         };
         match header.admit(body.len()) {
             Ok(Api::Produce) => return self.produce(id, &header, frame),
+            Ok(Api::Groups) => return parts.forwarder.take_wrapped(lent, id, &header, frame),
             Ok(api) => self.take_other(id, api, &header, &frame[BODY_AT..]),
             Err(refusal) => {
                 let mut frame = Vec::new();
@@ -124,7 +130,8 @@ impl<I: Io> Shard<I> {
             server: &hello.server,
             features: features::DELETE_RECORDS
                 | features::IDEMPOTENCE
-                | features::ABORTED_TRANSACTIONS,
+                | features::ABORTED_TRANSACTIONS
+                | features::GROUPS,
             limits: Limits {
                 frame_bytes_max: self.config.frame_bytes_max,
                 in_flight_max: self.config.in_flight_max as u32,
@@ -310,7 +317,7 @@ impl<I: Io> Shard<I> {
     }
 }
 
-fn why_not_deleted(refusal: &DeleteRefusal) -> Refused {
+pub(super) fn why_not_deleted(refusal: &DeleteRefusal) -> Refused {
     let (code, detail) = match refusal {
         DeleteRefusal::Policy => (ErrorCode::PolicyViolation, Detail::None),
         DeleteRefusal::OutOfRange { start, high_watermark, .. } => {

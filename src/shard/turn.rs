@@ -84,8 +84,8 @@ impl<I: Io> Shard<I> {
         let (lent, parts) = &mut self.split();
         match (Label::of(done.tag), done.op) {
             (Label::Ignore, _) => {}
-            (Label::Accept, _) => lent.connections.accepted(&mut lent.cx, result),
-            (Label::AcceptAgain, _) => lent.connections.accept_again(&mut lent.cx),
+            (Label::Accept(dialect), _) => lent.connections.accepted(&mut lent.cx, dialect, result),
+            (Label::AcceptAgain(dialect), _) => lent.connections.accept(&mut lent.cx, dialect),
             (Label::Receive(id), Op::Recv { into, .. }) => {
                 lent.connections.received(&mut lent.cx, id, into, result);
             }

@@ -16,10 +16,11 @@ use ringlog::io::sending::SendPath;
 use ringlog::io::sim::{SimIo, SimSocket, World};
 use ringlog::log::{LogConfig, Shown};
 use ringlog::protocol::api::{Message, Request, ResponseHeader, encode_request};
-use ringlog::protocol::frame::{Scan, scan_response};
+use ringlog::protocol::frame::{Frame, PREFIX, Scan, scan_response};
 use ringlog::protocol::produce::{ProduceResponse, request_head};
 use ringlog::shard::catalogue::{self, Catalogue, PartitionEntry, TopicEntry};
 use ringlog::shard::histograms::{Counters, Stages};
+use ringlog::shard::kafka::cluster::Cluster;
 use ringlog::shard::mailbox::{ControlBox, FromShard, PartitionSpec, Settings, ShardBox, ToShard};
 use ringlog::shard::{ColdReads, FetchConfig, Hello, Shard, ShardConfig};
 use ringlog::types::{AckLevel, Handle, Micros, Offset, ShardId};
@@ -51,6 +52,8 @@ pub struct Setup {
     pub frame_bytes_max: u32,
     pub memory_bytes: usize,
     pub in_flight_max: usize,
+    /// The test's connections go to the Kafka listener.
+    pub kafka: bool,
 }
 
 impl Default for Setup {
@@ -63,6 +66,7 @@ impl Default for Setup {
             frame_bytes_max: 8 << 20,
             memory_bytes: 64 << 20,
             in_flight_max: 256,
+            kafka: false,
         }
     }
 }
@@ -121,7 +125,8 @@ impl SimShard {
     pub fn serve_from(world: World, setup: &Setup, clean: bool, point: i64) -> SimShard {
         let mut io = world.engine();
         let any: SocketAddr = "127.0.0.1:0".parse().expect("a literal");
-        let (listener, address) = io.listen(any).expect("the simulator listens");
+        let (listener, mut address) = io.listen(any).expect("the simulator listens");
+        let kafka = setup.kafka.then(|| io.listen(any).expect("the simulator listens"));
         let waker = io.waker();
         let (mail, inbox) = ShardBox::new(waker.clone());
         let (to_control, from) = sync_channel(1024);
@@ -145,7 +150,13 @@ impl SimShard {
             hello: hello(),
         };
         let (pool, control) = (Pool::new(setup.memory_bytes), ControlBox::new(to_control));
-        let shard = Shard::new(io, pool, config, listener, inbox, control);
+        let mut shard = Shard::new(io, pool, config, listener, inbox, control);
+        if let Some((listener, at)) = kafka {
+            let (id, host, ports) = ("test".into(), at.ip().to_string(), vec![at.port()]);
+            let cluster = Cluster { id, first_node: 1, host, ports, creates_topics: false };
+            shard.listen_for_kafka(listener, cluster);
+            address = at;
+        }
         let mut served = SimShard {
             world,
             shard,
@@ -318,14 +329,19 @@ impl Wire {
 
     /// The next response, if it has arrived completely.
     pub fn poll(&mut self) -> Option<Response> {
+        let frame = self.poll_frame()?;
+        let split = ResponseHeader::split(&Frame { content: &frame[PREFIX..] });
+        let (header, body) = split.expect("a whole header");
+        Some(Response { header, body: body.to_vec() })
+    }
+
+    /// The same as bytes, from the length on.
+    pub fn poll_frame(&mut self) -> Option<Vec<u8>> {
         self.received.extend_from_slice(&self.socket.recv());
         let scanned = scan_response(&self.received, u32::MAX).expect("well-formed responses");
         let Scan::Frame(frame) = scanned else { return None };
-        let (header, body) = ResponseHeader::split(&frame).expect("a whole header");
-        let response = Response { header, body: body.to_vec() };
         let len = frame.wire_len();
-        self.received.drain(..len);
-        Some(response)
+        Some(self.received.drain(..len).collect())
     }
 }
 

@@ -8,6 +8,9 @@ mod dropping;
 mod fair;
 mod fetching;
 mod harness;
+mod kafka;
+#[path = "../support/kafka.rs"]
+mod kafka_frames;
 #[path = "../support/said.rs"]
 mod said;
 mod storage;

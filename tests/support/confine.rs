@@ -75,6 +75,16 @@ pub fn with_file_size(command: &mut Command, bytes: u64) {
     unsafe { command.pre_exec(confine) };
 }
 
+/// Limits the heap and the other private memory of a running process, in bytes.
+pub fn limit_memory(pid: u32, bytes: u64) {
+    let (limit, no_old) =
+        (libc::rlimit64 { rlim_cur: bytes, rlim_max: bytes }, std::ptr::null_mut());
+    // SAFETY: `limit` is a local that the call reads, and the old limit is not asked for.
+    let result =
+        unsafe { libc::prlimit64(pid as i32, libc::RLIMIT_DATA, &raw const limit, no_old) };
+    assert_eq!(result, 0, "{}", io::Error::last_os_error());
+}
+
 /// Makes the child ignore SIGHUP, as nohup(1) does.
 pub fn deaf_to_hang_ups(command: &mut Command) {
     let confine = || {

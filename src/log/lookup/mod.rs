@@ -7,6 +7,7 @@
 pub(super) mod aborted;
 pub(super) mod by_offset;
 pub(super) mod by_time;
+pub(super) mod committed;
 pub(super) mod damage;
 pub(super) mod reader;
 pub(super) mod recent;

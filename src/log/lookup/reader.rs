@@ -33,6 +33,18 @@ pub enum Step<T> {
     },
 }
 
+impl<T> Step<T> {
+    /// The result if there is one. Otherwise the same step, for a lookup that this one is a part of.
+    pub fn ready<U>(self) -> Result<T, Step<U>> {
+        match self {
+            Step::Ready(found) => Ok(found),
+            Step::Read { file, pos, max } => Err(Step::Read { file, pos, max }),
+            Step::Open { path, how } => Err(Step::Open { path, how }),
+            Step::Failed { path, errno } => Err(Step::Failed { path, errno }),
+        }
+    }
+}
+
 /// The next thing that has to be done before a segment can be read.
 #[derive(Debug)]
 pub(super) enum Access {

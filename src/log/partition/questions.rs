@@ -1,6 +1,7 @@
 //! Answers questions about a log: its offsets, sizes, counters and state.
 
 use super::Partition;
+use crate::format::snapshot::ProducerEntry;
 use crate::log::acks::Waiter;
 use crate::log::config::LogConfig;
 use crate::log::health::PartitionState;
@@ -119,6 +120,11 @@ impl Partition {
     /// Producers remembered, whether or not they still write.
     pub fn producers_known(&self) -> usize {
         self.producers.len()
+    }
+
+    /// The state of each producer that is remembered.
+    pub fn producers(&self) -> Vec<ProducerEntry> {
+        self.producers.entries()
     }
 
     /// The greatest producer id in the log, as far as its snapshots and batches were read; -1:

@@ -407,8 +407,10 @@ impl Producers {
 
     /// The state as a `.snapshot` file: as of what is staged.
     pub fn snapshot(&self) -> Vec<u8> {
-        let entries: Vec<ProducerEntry> =
-            self.known.iter().map(|(id, known)| known.entry(*id)).collect();
-        render(&entries)
+        render(&self.entries())
+    }
+
+    pub fn entries(&self) -> Vec<ProducerEntry> {
+        self.known.iter().map(|(id, known)| known.entry(*id)).collect()
     }
 }

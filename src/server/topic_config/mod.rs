@@ -8,4 +8,5 @@ mod table;
 mod value;
 
 pub use layers::{Defaults, Resolved, Row, canonical, known_name};
-pub use table::with_effect;
+pub use table::{broker_name, kind_of, with_effect};
+pub use value::Kind;

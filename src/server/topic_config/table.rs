@@ -157,6 +157,17 @@ const SYNONYMS: &[(&str, &str)] = &[
     ("message.max.bytes", "max.message.bytes"),
 ];
 
+/// The name under which a broker has the default for this setting, in the same unit.
+pub fn broker_name(name: &'static str) -> &'static str {
+    let has_same_unit = |brokers: &str| brokers.ends_with(".ms") == name.ends_with(".ms");
+    let found = SYNONYMS.iter().find(|(brokers, topics)| *topics == name && has_same_unit(brokers));
+    found.map_or(name, |(brokers, _)| brokers)
+}
+
+pub fn kind_of(name: &str) -> Option<Kind> {
+    SETTINGS.iter().find(|setting| setting.name == name).map(|setting| setting.kind)
+}
+
 /// Finds a setting by its name.
 ///
 /// # Errors

@@ -1,9 +1,13 @@
 //! New connections: accepted while the shard serves, and closed at once when it has too many.
 
-use super::Connections;
+use std::sync::Arc;
+
 use super::connection::{ConnId, Connection};
+use super::{Connections, Dialect, find};
 use crate::io::{Errno, FileId, Io, Op, Outcome};
 use crate::shard::context::Context;
+use crate::shard::kafka::KafkaPeer;
+use crate::shard::kafka::cluster::Cluster;
 use crate::shard::label::Label;
 use crate::types::Micros;
 
@@ -17,32 +21,39 @@ const SEARCH_EVERY: Micros = Micros(100_000);
 const ACCEPT_AGAIN_AFTER: Micros = Micros(100_000);
 
 impl Connections {
-    /// The partitions are open: connections are taken from now on.
-    pub fn serve<I: Io>(&mut self, cx: &mut Context<'_, I>) {
-        self.is_serving = true;
-        self.accept(cx);
+    pub fn listen_for_kafka(&mut self, listener: FileId, cluster: Cluster) {
+        self.kafka = Some((listener, Arc::new(cluster)));
     }
 
-    fn accept<I: Io>(&mut self, cx: &mut Context<'_, I>) {
-        if !self.is_accepting && self.is_serving {
-            self.is_accepting = true;
-            cx.events.submit(Op::Accept { listener: self.listener }, Label::Accept);
+    /// The partitions are open: connections are taken from now on.
+    pub fn serve<I: Io>(&mut self, cx: &mut Context<'_, I>) {
+        if !std::mem::replace(&mut self.is_serving, true) {
+            Dialect::ALL.into_iter().for_each(|dialect| self.accept(cx, dialect));
         }
     }
 
-    /// The pause after a failed accept is over.
-    pub fn accept_again<I: Io>(&mut self, cx: &mut Context<'_, I>) {
-        self.is_accepting = false;
-        self.accept(cx);
+    /// Waits for the next connection of a listener. Each listener has one accept under way.
+    pub fn accept<I: Io>(&mut self, cx: &mut Context<'_, I>, dialect: Dialect) {
+        let listener = match dialect {
+            Dialect::Own => Some(self.listener),
+            Dialect::Kafka => self.kafka.as_ref().map(|(listener, _)| *listener),
+        };
+        if let Some(listener) = listener.filter(|_| self.is_serving) {
+            cx.events.submit(Op::Accept { listener }, Label::Accept(dialect));
+        }
     }
 
-    pub fn accepted<I: Io>(&mut self, cx: &mut Context<'_, I>, result: Result<Outcome, Errno>) {
-        self.is_accepting = false;
+    pub fn accepted<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        dialect: Dialect,
+        result: Result<Outcome, Errno>,
+    ) {
         let now = cx.events.now();
         match result {
             Ok(Outcome::Accepted { socket, peer, is_near }) => {
                 let peer = peer.map_or("unknown".to_string(), |peer| peer.to_string());
-                self.welcome(cx, socket, peer, is_near);
+                self.welcome(cx, dialect, socket, peer, is_near);
             }
             Ok(other) => unreachable!("accept gave {other:?}"),
             Err(Errno::ECANCELED) => return,
@@ -52,18 +63,18 @@ impl Connections {
                     let times = unsaid + 1;
                     tracing::warn!(shard = %cx.config.id, times, "accept failed: {errno}");
                 }
-                self.is_accepting = true;
                 let at = now.plus(ACCEPT_AGAIN_AFTER);
-                cx.events.submit(Op::Timeout { at }, Label::AcceptAgain);
+                cx.events.submit(Op::Timeout { at }, Label::AcceptAgain(dialect));
                 return;
             }
         }
-        self.accept(cx);
+        self.accept(cx, dialect);
     }
 
     fn welcome<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
+        dialect: Dialect,
         socket: FileId,
         peer: String,
         is_near: bool,
@@ -75,6 +86,11 @@ impl Connections {
         }
         if let Some(id) = self.add(socket, peer, is_near, now) {
             cx.figures.count(|sum| sum.connections_accepted += 1);
+            if let (Dialect::Kafka, Some((_, cluster))) = (dialect, &self.kafka)
+                && let Some(connection) = find(&mut self.slots, id)
+            {
+                connection.kafka = Some(KafkaPeer::new(seen_from(cx, cluster, socket)));
+            }
             self.to_read.push_back(id);
             return;
         }
@@ -120,4 +136,16 @@ impl Connections {
         silent.sort_unstable_by_key(|one| one.moved_at);
         silent.iter().take(needed).map(|one| one.id).collect()
     }
+}
+
+/// The brokers as the client of a socket is told of them. Kafka's protocol cannot say "the host that
+/// you have dialled", so that address is looked up if no host was set.
+fn seen_from<I: Io>(cx: &Context<'_, I>, cluster: &Arc<Cluster>, socket: FileId) -> Arc<Cluster> {
+    if cluster.host.is_empty()
+        && let Some(dialled) = cx.events.own_address(socket)
+    {
+        let host = dialled.ip().to_canonical().to_string();
+        return Arc::new(Cluster { host, ..Cluster::clone(cluster) });
+    }
+    Arc::clone(cluster)
 }

@@ -12,6 +12,7 @@ use crate::log::HeldFile;
 use crate::shard::answer::{Answer, Piece};
 use crate::shard::fetch::read_ahead::Reader;
 use crate::shard::fetch::request::Ask;
+use crate::shard::kafka::KafkaPeer;
 use crate::shard::mailbox::Waiter;
 use crate::types::{Micros, WallMs};
 
@@ -120,6 +121,10 @@ pub struct Connection {
     pub id: ConnId,
     pub socket: FileId,
     pub peer: String,
+    /// Present if the connection came through the Kafka listener.
+    pub kafka: Option<Box<KafkaPeer>>,
+    /// No further request is taken until all that were taken are answered.
+    pub is_paused: bool,
     /// The peer is on this machine.
     pub is_near: bool,
     /// Notes of fetches about the reader behind this connection.
@@ -170,6 +175,8 @@ impl Connection {
             id,
             socket,
             peer,
+            kafka: None,
+            is_paused: false,
             is_near,
             reader: Reader::default(),
             by_reference: false,

@@ -12,11 +12,14 @@ mod send;
 mod stalled;
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 use super::answer::Answer;
 use super::context::Context;
 use super::fetch::read_ahead::Reader;
 use super::fetch::request::Ask;
+use super::kafka::KafkaPeer;
+use super::kafka::cluster::Cluster;
 use super::label::Label;
 use crate::io::{FileId, Io, Op};
 use crate::log::Waiter;
@@ -27,6 +30,17 @@ use connection::{ConnId, Connection, Pending, State};
 use send::Encoded;
 use stalled::Shortage;
 
+/// The protocol that a connection speaks. It is known from the listener that accepted it.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum Dialect {
+    Own,
+    Kafka,
+}
+
+impl Dialect {
+    pub const ALL: [Dialect; 2] = [Dialect::Own, Dialect::Kafka];
+}
+
 pub struct Connections {
     slots: Vec<Option<Connection>>,
     /// By slot: how many connections have been in it.
@@ -34,7 +48,8 @@ pub struct Connections {
     free: Vec<usize>,
     slots_max: usize,
     listener: FileId,
-    is_accepting: bool,
+    /// The listener for Kafka's clients, and the brokers that they are told of.
+    kafka: Option<(FileId, Arc<Cluster>)>,
     /// Connections are taken and read. Not before the partitions are open, nor during a stop.
     is_serving: bool,
     /// Connections with unread bytes, a waiting frame or a receive to start.
@@ -75,7 +90,7 @@ impl Connections {
             free: Vec::new(),
             slots_max,
             listener,
-            is_accepting: false,
+            kafka: None,
             is_serving: false,
             to_read: VecDeque::new(),
             waiting_for_room: Vec::new(),
@@ -167,6 +182,23 @@ impl Connections {
     /// A fetch whose connection has ended: nobody waits for it any more.
     pub fn next_abandoned(&mut self) -> Option<u32> {
         self.abandoned.pop()
+    }
+
+    /// The state of a Kafka client's connection; `None` for all others.
+    pub fn kafka(&mut self, id: ConnId) -> Option<&mut KafkaPeer> {
+        self.get(id)?.kafka.as_deref_mut()
+    }
+
+    /// The next request of this connection is taken only when all before it are answered.
+    pub fn pause_until_answered(&mut self, id: ConnId) {
+        if let Some(connection) = self.get(id) {
+            connection.is_paused = true;
+        }
+    }
+
+    /// The address and port of the peer.
+    pub fn peer(&mut self, id: ConnId) -> String {
+        self.get(id).map(|connection| connection.peer.clone()).unwrap_or_default()
     }
 
     /// True if the peer is on this machine.

@@ -5,7 +5,7 @@ use super::Connections;
 use super::connection::ConnId;
 use crate::io::buffers::{Slice, Window};
 use crate::io::{Errno, Io, Outcome};
-use crate::protocol::frame::{Scan, scan_request};
+use crate::protocol::frame::{Scan, scan_request, scan_response};
 use crate::shard::context::Context;
 use crate::shard::label::Label;
 
@@ -81,9 +81,19 @@ impl Connections {
             self.receive(cx, id, 0);
             return None;
         };
-        match scan_request(window.bytes(), cx.config.frame_bytes_max) {
+        // A paused connection receives until bytes come, so that it is noticed if its peer leaves.
+        if connection.is_paused && connection.pending() > 0 && !window.is_empty() {
+            return None;
+        }
+        let scanned = match connection.kafka {
+            None => scan_request(window.bytes(), cx.config.frame_bytes_max),
+            // Kafka's frames have the same prefix. This scan differs only in not refusing them.
+            Some(_) => scan_response(window.bytes(), cx.config.frame_bytes_max),
+        };
+        match scanned {
             Ok(Scan::NeedMore(missing)) => self.receive(cx, id, missing),
             Ok(Scan::Frame(frame)) => {
+                connection.is_paused = false;
                 let len = frame.wire_len();
                 let frame = connection.take_frame(len);
                 if self.past_bound == Some(id) {

@@ -9,6 +9,7 @@ use crate::shard::answer::{Answer, Piece};
 use crate::shard::context::Context;
 use crate::shard::figures::Figures;
 use crate::shard::histograms::Stage;
+use crate::shard::kafka::gather::Gathered;
 use crate::shard::label::Label;
 use crate::types::Micros;
 
@@ -74,11 +75,30 @@ impl Connections {
     pub fn send<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId) {
         let Some(connection) = find(&mut self.slots, id).filter(|one| !one.closing) else { return };
         connection.is_in_line = false;
-        let encoded = &mut self.encoded;
+        let (encoded, mut was_silent) = (&mut self.encoded, false);
         // Small answers of one turn leave as one slice; a fetch's pieces keep their own.
         while let Some((request, answer)) = connection.pop_ready() {
             let (received, now) = (request.received, cx.events.now());
+            let answer = match &mut connection.kafka {
+                None => answer,
+                Some(peer) => match peer.gather(answer) {
+                    Gathered::Whole(answer) => answer,
+                    Gathered::Produced(frame, settled) => {
+                        encoded.push(&frame, ResponseKind::Produce, received, settled);
+                        continue;
+                    }
+                    Gathered::Nothing => {
+                        was_silent = true;
+                        continue;
+                    }
+                    Gathered::Close(why) => {
+                        encoded.queue_in(connection, cx.pool);
+                        return self.close_because(cx, id, &why);
+                    }
+                },
+            };
             match answer {
+                Answer::Gather(_) => unreachable!("a Kafka connection has taken it"),
                 Answer::Produce { response, settled } => {
                     let frame = response_frame(request.correlation, &response);
                     encoded.push(&frame, ResponseKind::Produce, received, settled);
@@ -95,6 +115,9 @@ impl Connections {
         encoded.queue_in(connection, cx.pool);
         if let Some(op) = connection.next_send() {
             cx.events.submit(op, Label::Send(id));
+        } else if was_silent && !connection.receiving && connection.waiting_frame.is_none() {
+            // The line has become shorter, and no send will end that lets held back requests go on.
+            self.to_read.push_back(id);
         }
     }
 

@@ -78,7 +78,7 @@ impl AbortedSearch {
     }
 }
 
-fn why_lost(lost: &LostIndex) -> String {
+pub(super) fn why_lost(lost: &LostIndex) -> String {
     let dir = lost.path.parent().unwrap_or(&lost.path).display();
     let why = format!(
         "{}: this list of aborted transactions is missing or damaged; to make it anew, stop the \

@@ -8,14 +8,15 @@
 //!                           too few?        -> wait for records, the deadline or a disconnect
 //! ```
 
+use super::aborted::why_lost;
 use super::reply::Source;
 use super::request::{AskPart, Fetch, Found, Phase};
 use super::{Came, Fetches};
 use crate::errors::ErrorCode;
 use crate::io::{Io, Op};
 use crate::log::{
-    AbortedList, AbortedLookup, Diverged, Located, LostIndex, OffsetLookup, Partition, Step,
-    TimeLookup, Timed,
+    AbortedList, AbortedLookup, CommittedLookup, Diverged, Located, LostIndex, OffsetLookup,
+    Partition, Step, TimeLookup, Timed, View,
 };
 use crate::protocol::error::Detail;
 use crate::shard::ColdReads;
@@ -86,7 +87,12 @@ fn locate<I: Io>(
     let looked = lent.partitions.with(part.handle, |partition| {
         let log = partition.log();
         let range = (log.log_start().get(), log.high_watermark().get());
-        (next_step(cx, fetch, part, limits, log, came), range)
+        let (at, step) = (fetch.parts_found(), next_step(cx, fetch, part, limits, log, came));
+        if let (Some(envelope), Ok(Step::Ready(_))) = (&mut fetch.ask.kafka, &step) {
+            let aborted = fetch.committed.as_ref().map(|lookup| lookup.aborted());
+            envelope.transactions(at, log.last_stable().get(), aborted.unwrap_or_default());
+        }
+        (step, range)
     });
     let Some((step, range)) = looked else {
         let (code, message, detail) =
@@ -140,9 +146,17 @@ fn next_step<I: Io>(
         return Err(cut_off(part, &cut, range));
     }
     let (ask, lookup) = (&fetch.ask, &mut fetch.lookup);
+    let of_storage = |why| failed(ErrorCode::KafkaStorageError, why, Detail::None, range);
+    if ask.kafka.is_some() && ask.view == View::Committed {
+        let asked = || Box::new(CommittedLookup::new(offset, max, whole_first));
+        let step = advance(cx, &mut **fetch.committed.get_or_insert_with(asked), log, came);
+        return match step.map_err(of_storage)?.ready() {
+            Ok(found) => found.map(Step::Ready).map_err(|lost| of_storage(why_lost(&lost))),
+            Err(step) => Ok(step),
+        };
+    }
     let asked = || OffsetLookup::new(offset, max, whole_first).with_view(ask.view);
-    advance(cx, lookup.get_or_insert_with(asked), log, came)
-        .map_err(|why| failed(ErrorCode::KafkaStorageError, why, Detail::None, range))
+    advance(cx, lookup.get_or_insert_with(asked), log, came).map_err(of_storage)
 }
 
 fn failed(
@@ -222,6 +236,14 @@ impl Lookup for TimeLookup {
 
     fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> Step<Self::Found> {
         TimeLookup::step(self, partition, bytes)
+    }
+}
+
+impl Lookup for CommittedLookup {
+    type Found = Result<Located, LostIndex>;
+
+    fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> Step<Self::Found> {
+        CommittedLookup::step(self, partition, bytes)
     }
 }
 

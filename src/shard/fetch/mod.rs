@@ -45,6 +45,9 @@ use request::{Fetch, Phase};
 use running::{Asked, Running, Task};
 use send_path::SendPathChooser;
 
+/// With this many fetches and searches under way, Kafka's searches have to be asked for again.
+const RUNNING_MAX: usize = 1 << 17;
+
 /// An operation that has ended for a fetch, and how it went.
 type Came = (Op, Result<Outcome, Errno>);
 
@@ -77,6 +80,11 @@ impl Fetches {
         let NextFetch { sequence, correlation, ask } = next;
         let fetch = Fetch::new(connection, sequence, correlation, ask, lent.cx.events.now());
         self.start(lent, (connection, sequence), Task::Fetch(Box::new(fetch)));
+    }
+
+    /// One Kafka request may start a search in every partition, so it asks this before each.
+    pub fn has_room_for_search(&self) -> bool {
+        self.running.len() < RUNNING_MAX
     }
 
     /// Starts the search for the offset that belongs to a time.
@@ -219,9 +227,15 @@ impl Fetches {
     pub fn end_lookups(&mut self, connections: &mut Connections, handle: Handle, why: &str) {
         for id in self.running.under_way_on(handle) {
             let Some(task) = self.running.get(id) else { continue };
-            let Asked { api, correlation, .. } = task.asked();
-            let refused = (ErrorCode::KafkaStorageError, why.to_owned(), Detail::None);
-            self.finish(connections, id, Answer::refusal(api.to_wire(), correlation, &refused));
+            let answer = match task {
+                Task::Fetch(fetch) => fetch.failed(handle, why.to_owned()),
+                search => {
+                    let Asked { api, correlation, .. } = search.asked();
+                    let refused = (ErrorCode::KafkaStorageError, why.to_owned(), Detail::None);
+                    Answer::refusal(api.to_wire(), correlation, &refused)
+                }
+            };
+            self.finish(connections, id, answer);
         }
     }
 }

@@ -12,13 +12,10 @@ use super::disk_reads::STEP_BYTES;
 use super::request::{Fetch, Phase};
 use super::send_path::Peer;
 use super::{Came, Fetches};
-use crate::errors::ErrorCode;
 use crate::io::buffers::{DIRECT_BLOCK, Shared, Window, blocks_around};
 use crate::io::sending::SendPath;
 use crate::io::{FileId, Io, Op, Outcome};
 use crate::log::FileRange;
-use crate::protocol::api::Api;
-use crate::protocol::error::Detail;
 use crate::shard::ColdReads;
 use crate::shard::answer::{Answer, Piece};
 use crate::shard::connections::connection::ConnId;
@@ -85,6 +82,7 @@ impl Fetches {
         fetch: &mut Fetch,
     ) -> Option<Answer> {
         if fetch.draft.way.is_none() {
+            fetch.seal();
             self.find_sources(lent, fetch);
         }
         let (mut behind_heads, mut blocks) = (0, 0);
@@ -116,7 +114,7 @@ impl Fetches {
             return None;
         };
         lent.cx.figures.count(|sum| sum.fetch_bytes += fetch.total_bytes());
-        window.extend_from_slice(&fetch.frame_head());
+        fetch.begin_frame(&mut window);
         self.write_on(lent, id, fetch, window, 0)
     }
 
@@ -210,6 +208,7 @@ impl Fetches {
             }
         }
         self.head = head;
+        fetch.end_frame(&mut window);
         lent.cx.figures.time(Stage::Read, lent.cx.events.now().since(fetch.located));
         let mut draft = std::mem::take(&mut fetch.draft);
         draft.cut(&mut window);
@@ -421,6 +420,5 @@ fn read_failed(fetch: &Fetch, at: usize, pos: u64, why: &str) -> Answer {
     let offset = fetch.ask.parts[at].offset;
     let message = format!("reading offset {offset} of handle {:#x} at byte {pos}: {why}", handle.0);
     tracing::error!("fetch: {message}");
-    let refused = (ErrorCode::KafkaStorageError, message, Detail::None);
-    Answer::refusal(Api::Fetch.to_wire(), fetch.correlation, &refused)
+    fetch.failed(handle, message)
 }

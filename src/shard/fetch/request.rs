@@ -4,15 +4,19 @@
 //! that the reply may have.
 
 use crate::errors::ErrorCode;
+use crate::io::buffers::Window;
 use crate::io::{Errno, FileId};
-use crate::log::{FileRange, OffsetLookup, Partition, View};
+use crate::log::{CommittedLookup, FileRange, OffsetLookup, Partition, View};
+use crate::protocol::api::Api;
 use crate::protocol::error::{Detail, ErrorBody};
 use crate::protocol::fetch::{
     FRAME_HEAD, FetchRequest, Isolation, PART_HEAD, PartHead, frame_head, part_head,
 };
 use crate::protocol::frame::FRAME_BYTES_CEILING;
+use crate::shard::answer::Answer;
 use crate::shard::connections::connection::ConnId;
 use crate::shard::fetch::reply::{Draft, Source};
+use crate::shard::kafka::fetch::Envelope;
 use crate::types::{Handle, Micros};
 
 /// A fetch request, checked against this server's limits.
@@ -23,6 +27,8 @@ pub struct Ask {
     pub max_wait: Micros,
     pub view: View,
     pub parts: Vec<AskPart>,
+    /// Present if a Kafka client asks: the reply has its bytes around the records.
+    pub kafka: Option<Box<Envelope>>,
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -63,6 +69,7 @@ impl Ask {
             max_wait: wait,
             view: view(request.isolation),
             parts: request.parts.iter().map(part).collect(),
+            kafka: None,
         }
     }
 }
@@ -132,6 +139,8 @@ pub struct Fetch {
     /// Record bytes of `found`, summed as it grows: a request may name 65535 parts.
     found_bytes: u64,
     pub lookup: Option<OffsetLookup>,
+    /// Takes the place of `lookup` for Kafka's readers of committed records.
+    pub committed: Option<Box<CommittedLookup>>,
     pub phase: Phase,
     pub draft: Draft,
 }
@@ -150,6 +159,7 @@ impl Fetch {
             began: now,
             located: now,
             lookup: None,
+            committed: None,
             phase: Phase::Locating,
             draft: Draft::default(),
         }
@@ -159,7 +169,7 @@ impl Fetch {
     pub fn forget_found(&mut self) {
         self.found.clear();
         self.found_bytes = 0;
-        self.lookup = None;
+        (self.lookup, self.committed) = (None, None);
         self.draft = Draft::default();
     }
 
@@ -183,6 +193,9 @@ impl Fetch {
 
     /// A file that the lookup asked for was opened, or not.
     pub fn opened(&mut self, partition: &mut Partition, result: Result<FileId, Errno>) {
+        if let Some(lookup) = &mut self.committed {
+            return lookup.opened(partition, result);
+        }
         let lookup = self.lookup.as_mut().expect("only a lookup asks for files");
         lookup.opened(partition, result);
     }
@@ -191,7 +204,7 @@ impl Fetch {
     pub fn push(&mut self, found: Found) {
         self.found_bytes += u64::from(found.bytes());
         self.found.push(found);
-        self.lookup = None;
+        (self.lookup, self.committed) = (None, None);
     }
 
     pub fn parts_found(&self) -> usize {
@@ -222,19 +235,52 @@ impl Fetch {
         body
     }
 
+    /// The answer when the storage of a partition has failed before any of the reply has left.
+    pub fn failed(&self, handle: Handle, why: String) -> Answer {
+        if let Some(envelope) = &self.ask.kafka {
+            return Answer::Frame(envelope.failed(|part| self.ask.parts[part].handle == handle));
+        }
+        let refused = (ErrorCode::KafkaStorageError, why, Detail::None);
+        Answer::refusal(Api::Fetch.to_wire(), self.correlation, &refused)
+    }
+
+    /// The fetch will be answered with what was found. This comes before the functions below.
+    pub fn seal(&mut self) {
+        if let Some(envelope) = &mut self.ask.kafka {
+            envelope.seal(&self.found);
+        }
+    }
+
     /// Bytes of the reply that are no records.
     pub fn heads_len(&self) -> usize {
+        if let Some(envelope) = &self.ask.kafka {
+            return envelope.len();
+        }
         let head = |found| PART_HEAD + Self::error_body(found).len();
         FRAME_HEAD + self.found.iter().map(head).sum::<usize>()
     }
 
-    pub fn frame_head(&self) -> [u8; FRAME_HEAD] {
-        let parts_len = self.heads_len() - FRAME_HEAD + self.found_bytes as usize;
-        frame_head(self.correlation, self.found.len() as u16, parts_len)
+    /// Writes the bytes that stand before the first part.
+    pub fn begin_frame(&self, out: &mut Window) {
+        if self.ask.kafka.is_none() {
+            let parts_len = self.heads_len() - FRAME_HEAD + self.found_bytes as usize;
+            let parts = self.found.len() as u16;
+            out.extend_from_slice(&frame_head(self.correlation, parts, parts_len));
+        }
+    }
+
+    /// Writes the bytes that stand behind the last part.
+    pub fn end_frame(&self, out: &mut Window) {
+        if let Some(envelope) = &self.ask.kafka {
+            out.extend_from_slice(envelope.tail());
+        }
     }
 
     /// Part `at`'s head and, if it failed, its error body: all of it but the record bytes.
     pub fn part_bytes(&self, at: usize, out: &mut Vec<u8>) {
+        if let Some(envelope) = &self.ask.kafka {
+            return out.extend_from_slice(envelope.before(at));
+        }
         let found = &self.found[at];
         let body = Self::error_body(found);
         let (error, start, high_watermark) = match found {

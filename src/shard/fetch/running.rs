@@ -66,6 +66,10 @@ impl Running {
         entry.0 << SLOT_BITS | slot
     }
 
+    pub fn len(&self) -> usize {
+        self.slots.len() - self.free.len()
+    }
+
     fn entry(&mut self, id: u32) -> Option<&mut (u32, Option<Task>)> {
         let entry = self.slots.get_mut((id & ((1 << SLOT_BITS) - 1)) as usize)?;
         (entry.0 == id >> SLOT_BITS).then_some(entry)
@@ -156,6 +160,7 @@ mod tests {
                 max_wait: Micros(1),
                 view: View::Uncommitted,
                 parts: Vec::new(),
+                kafka: None,
             };
             Task::Fetch(Box::new(Fetch::new(ConnId::new(0, 0), 0, 0, Box::new(ask), Micros(0))))
         };

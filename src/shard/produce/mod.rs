@@ -25,7 +25,7 @@ use crate::log::{BatchSummary, Batches, Refusal, Summaries, Waiter};
 use crate::protocol::api::{BODY_AT, Message};
 use crate::protocol::error::Detail;
 use crate::protocol::produce::{BATCHES_AT, ProduceRequest, ProduceResponse};
-use crate::types::{AckLevel, WallMs};
+use crate::types::{AckLevel, Handle, WallMs};
 use reencode::Reencoding;
 
 /// The result of a produce request.
@@ -41,6 +41,17 @@ pub enum Taken {
     /// The partition has too much that is not settled. The frame is whole and unchanged, and has to
     /// come again.
     NoRoom(Slice),
+}
+
+/// The order to append the batches in some bytes.
+#[derive(Copy, Clone)]
+pub struct Append {
+    pub handle: Handle,
+    pub level: AckLevel,
+    /// The name that the log's ack will have.
+    pub waiter: Waiter,
+    /// The batches reach from this position to the end of the bytes.
+    pub batches_at: usize,
 }
 
 /// Why batches were not staged.
@@ -80,8 +91,20 @@ impl Produce {
             }
         };
         let (handle, level) = (request.handle, request.ack);
+        self.append(cx, partitions, Append { handle, level, waiter, batches_at: BATCHES_AT }, frame)
+    }
+
+    #[inline]
+    pub fn append<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        partitions: &mut Partitions,
+        append: Append,
+        frame: Slice,
+    ) -> Taken {
+        let handle = append.handle;
         let staged = partitions
-            .with(handle, |partition| self.stage(cx, partition, (level, waiter), frame))
+            .with(handle, |partition| self.stage(cx, partition, append, frame))
             .unwrap_or_else(|| {
                 Err(Stop::Refused(partitions.not_here(handle, cx.catalogue, cx.config.id)))
             });
@@ -100,25 +123,25 @@ impl Produce {
         &mut self,
         cx: &mut Context<'_, I>,
         partition: &mut OpenPartition,
-        (level, waiter): (AckLevel, Waiter),
+        Append { level, waiter, batches_at, .. }: Append,
         mut frame: Slice,
     ) -> Result<Taken, Stop> {
-        if !partition.log().can_accept(frame.len() - BATCHES_AT) {
+        if !partition.log().can_accept(frame.len() - batches_at) {
             return Err(Stop::NoRoom(frame));
         }
         let (now, wall) = (cx.events.now(), cx.events.wall());
         let settings = partition.settings();
         let limits = limits_of(cx.config, settings, wall);
         let append_time = if settings.log_append_time { wall } else { -1 };
-        let bytes = (frame.len() - BATCHES_AT) as u64;
+        let bytes = (frame.len() - batches_at) as u64;
         let (frame, checked) = match settings.compression {
-            Some(target) if differs(&frame[BATCHES_AT..], target) => {
+            Some(target) if differs(&frame[batches_at..], target) => {
                 let (reencoding, scratch) = (&mut self.reencoding, &mut self.scratch);
-                reencoding.run(cx, partition, frame, target, &limits, scratch)?
+                reencoding.run(cx, partition, (frame, batches_at), target, &limits, scratch)?
             }
             _ => {
-                let checked = check_all(&mut frame[BATCHES_AT..], &limits, &mut self.scratch)?;
-                drop(frame.split_to(BATCHES_AT));
+                let checked = check_all(&mut frame[batches_at..], &limits, &mut self.scratch)?;
+                drop(frame.split_to(batches_at));
                 (frame, checked)
             }
         };
@@ -166,11 +189,15 @@ impl Produce {
 }
 
 fn refuse<I: Io>(cx: &mut Context<'_, I>, reason: RefusedFor, refused: Refused) -> Taken {
+    count_refused(cx, reason);
+    Taken::Refused(refused)
+}
+
+pub fn count_refused<I: Io>(cx: &mut Context<'_, I>, reason: RefusedFor) {
     cx.figures.count(|sum| {
         sum.produce_requests += 1;
         sum.produce_refused_for(reason);
     });
-    Taken::Refused(refused)
 }
 
 fn limits_of(config: &ShardConfig, topic: &Settings, now_ms: WallMs) -> Limits {

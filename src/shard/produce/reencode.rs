@@ -10,7 +10,6 @@ use crate::format::validate::{Limits, Scratch};
 use crate::io::Io;
 use crate::io::buffers::Slice;
 use crate::log::Summaries;
-use crate::protocol::produce::BATCHES_AT;
 use crate::shard::context::Context;
 use crate::shard::partitions::OpenPartition;
 
@@ -36,7 +35,7 @@ impl Reencoding {
         &mut self,
         cx: &mut Context<'_, I>,
         partition: &mut OpenPartition,
-        frame: Slice,
+        (frame, batches_at): (Slice, usize),
         target: Target,
         limits: &Limits,
         scratch: &mut Scratch,
@@ -51,7 +50,7 @@ impl Reencoding {
         let decompressed_bytes_max = limits.decompressed_bytes_max.min(expanded_max);
         let limits = Limits { decompressed_bytes_max, ..*limits };
         self.stored.clear();
-        let checked = self.reencode_all(&frame[BATCHES_AT..], target, &limits, scratch);
+        let checked = self.reencode_all(&frame[batches_at..], target, &limits, scratch);
         let stored = match checked {
             Ok(_) if !partition.log().can_accept(self.stored.len()) => Err(Stop::NoRoom(frame)),
             checked => checked.map(|checked| (pool.copied_past_bound(&self.stored), checked)),

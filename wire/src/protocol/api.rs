@@ -37,6 +37,7 @@ pub enum Api {
     LogDirs = 14,
     Roll = 15,
     Aborted = 16,
+    Groups = 17,
 }
 
 impl Api {
@@ -59,6 +60,7 @@ impl Api {
         Api::LogDirs,
         Api::Roll,
         Api::Aborted,
+        Api::Groups,
     ];
 
     /// The apis of version 0.1.0. The type of this list has its length, so it cannot grow: use
@@ -98,6 +100,7 @@ impl Api {
             Api::EpochEnd => "end offset for epoch",
             Api::LogDirs => "describe log dirs",
             Api::Aborted => "aborted transactions",
+            Api::Groups => "groups",
         }
     }
 

@@ -54,7 +54,7 @@ impl fmt::Display for Foreign {
             Foreign::Tls => "TLS on a plain port",
             Foreign::Http => "HTTP",
             Foreign::Ssh => "SSH",
-            Foreign::Kafka => "the Kafka protocol (ringlog keeps Kafka's files, not its protocol)",
+            Foreign::Kafka => "the Kafka protocol (use the port of `ringlog serve --kafka`)",
         })
     }
 }

@@ -13,6 +13,8 @@ pub mod features {
     pub const DELETE_RECORDS: u64 = 2;
     /// The server has "aborted transactions", which readers of committed records need.
     pub const ABORTED_TRANSACTIONS: u64 = 4;
+    /// The server has "groups", which members of consumer groups need.
+    pub const GROUPS: u64 = 8;
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

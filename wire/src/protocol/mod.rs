@@ -20,6 +20,7 @@ pub mod epochs;
 pub mod error;
 pub mod fetch;
 pub mod frame;
+pub mod groups;
 pub mod hello;
 pub mod log_dirs;
 pub mod metadata;

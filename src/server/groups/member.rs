@@ -1,0 +1,54 @@
+//! One member of a group, with its requests that wait. `members.rs` decides what becomes of it.
+
+use ringlog_kafka::Code;
+use ringlog_kafka::messages::{JoinGroupRequestProtocol, JoinGroupResponse, SyncGroupResponse};
+use ringlog_kafka::stored::StoredMember;
+
+use super::Round;
+use crate::shard::kafka::Caller;
+use crate::types::WallMs;
+
+#[derive(Default)]
+pub struct Member {
+    /// Its `subscription` stays empty here: that is the metadata of the protocol that was chosen.
+    pub stored: StoredMember,
+    /// The ways of assigning that it can follow, the preferred one first.
+    pub protocols: Vec<JoinGroupRequestProtocol>,
+    /// Its JoinGroup and its SyncGroup, while they wait for their responses.
+    pub joining: Option<Caller>,
+    pub syncing: Option<Caller>,
+    /// It has not asked for its assignment in this generation.
+    pub owes_sync: bool,
+    pub heard_at: WallMs,
+}
+
+impl Member {
+    pub fn metadata(&self, protocol: &str) -> Option<&Vec<u8>> {
+        self.protocols.iter().find(|one| one.name == protocol).map(|one| &one.metadata)
+    }
+
+    /// A member that waits for a response sends no heartbeats, so its session does not run out.
+    pub fn expires_at(&self) -> Option<WallMs> {
+        let waits = self.joining.is_some() || self.syncing.is_some();
+        (!waits).then_some(self.heard_at + i64::from(self.stored.session_timeout))
+    }
+
+    pub fn refuse_waiting(&mut self, error_code: Code, round: &mut Round) {
+        if let Some(caller) = self.joining.take() {
+            round.respond(caller, join_refused(error_code, &self.stored.member_id));
+        }
+        self.refuse_sync(error_code, round);
+    }
+
+    pub fn refuse_sync(&mut self, error_code: Code, round: &mut Round) {
+        if let Some(caller) = self.syncing.take() {
+            self.heard_at = round.now;
+            round.respond(caller, SyncGroupResponse { error_code, ..Default::default() });
+        }
+    }
+}
+
+pub fn join_refused(error_code: Code, member: &str) -> JoinGroupResponse {
+    let (protocol_name, member_id) = (Some(String::new()), member.to_owned());
+    JoinGroupResponse { error_code, protocol_name, member_id, ..Default::default() }
+}

@@ -1,0 +1,516 @@
+//! The members of one group, and its rebalances. The rules are a broker's.
+//!
+//! ```text
+//! Empty -> PreparingRebalance -> CompletingRebalance -> Stable
+//!          all members join      the leader sends       a member comes, goes or changes:
+//!          again                 the assignments        back to PreparingRebalance
+//! ```
+//!
+//! The leader is one of the clients. The server passes subscriptions and assignments on as bytes.
+//! A *static* member has an instance id, and may come back under it without a rebalance.
+
+use std::collections::{BTreeMap, HashSet};
+
+use ringlog_kafka::Code;
+use ringlog_kafka::consumer::{PROTOCOL_TYPE, Subscription};
+use ringlog_kafka::messages::*;
+use ringlog_kafka::stored::{Stored, StoredGroup, StoredMember};
+use uuid::Uuid;
+
+use super::Round;
+use super::member::{Member, join_refused};
+use crate::shard::kafka::Caller;
+use crate::types::WallMs;
+
+/// Most requests look at every member of their group, so there must not be too many.
+const MEMBERS_MAX: usize = 10_000;
+const PROTOCOLS_MAX: usize = 32;
+/// Kafka's `group.max.session.timeout.ms`.
+const SESSION_MS_MAX: i32 = 1_800_000;
+/// Longest name of a group, an instance or a protocol, in bytes.
+pub const NAME_BYTES_MAX: usize = 1024;
+/// Memory of a member beside its texts and bytes, roughly.
+const MEMBER_BYTES: usize = 1024;
+
+/// The states have the names that Kafka's tools show.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
+pub enum State {
+    #[default]
+    Empty,
+    PreparingRebalance,
+    CompletingRebalance,
+    Stable,
+}
+
+/// The member that a request claims to come from.
+#[derive(Copy, Clone)]
+pub struct Claim<'a> {
+    pub member: &'a str,
+    pub instance: Option<&'a str>,
+    pub generation: i32,
+}
+
+/// A request to join, with the client that sent it.
+pub struct Joining {
+    pub caller: Caller,
+    pub client_id: String,
+    pub client_host: String,
+    pub request: JoinGroupRequest,
+    /// Time that a group which was empty waits for further members after this one.
+    pub delay_ms: i64,
+}
+
+#[derive(Default)]
+pub struct Members {
+    group: String,
+    state: State,
+    /// When the group came into its state.
+    since: WallMs,
+    /// The group was empty, and waits for further members until then.
+    gathers_until: Option<WallMs>,
+    generation: i32,
+    protocol_type: String,
+    protocol: String,
+    leader: String,
+    members: BTreeMap<String, Member>,
+    /// Member ids that were given out and have not joined yet, each with the time when it expires.
+    promised: BTreeMap<String, WallMs>,
+}
+
+impl Members {
+    pub fn new(group: &str) -> Members {
+        Members { group: group.to_owned(), ..Members::default() }
+    }
+
+    pub fn from_stored(group: &str, stored: StoredGroup) -> Members {
+        let protocol = stored.protocol.unwrap_or_default();
+        let member = |mut stored: StoredMember| {
+            let metadata = std::mem::take(&mut stored.subscription);
+            let protocols = vec![JoinGroupRequestProtocol { name: protocol.clone(), metadata }];
+            (stored.member_id.clone(), Member { stored, protocols, ..Member::default() })
+        };
+        Members {
+            state: if stored.members.is_empty() { State::Empty } else { State::Stable },
+            since: stored.current_state_timestamp,
+            generation: stored.generation,
+            protocol_type: stored.protocol_type,
+            leader: stored.leader.unwrap_or_default(),
+            members: stored.members.into_iter().map(member).collect(),
+            protocol,
+            ..Members::new(group)
+        }
+    }
+
+    /// Gives each member a whole session to come back after a restart.
+    pub fn resume(&mut self, now: WallMs) {
+        self.members.values_mut().for_each(|member| member.heard_at = now);
+    }
+
+    /// `has_room`: the groups together may take more memory.
+    pub fn join(&mut self, joining: Joining, has_room: bool, round: &mut Round) {
+        let Joining { caller, request, client_id, .. } = &joining;
+        let instance = request.group_instance_id.as_deref();
+        let known = match self.may_join(request, has_room) {
+            Ok(known) => known,
+            Err(code) => return round.respond(*caller, join_refused(code, &request.member_id)),
+        };
+        let mut id = request.member_id.clone();
+        if id.is_empty() {
+            let name = instance.unwrap_or(client_id);
+            id =
+                format!("{}-{}", &name[..name.floor_char_boundary(NAME_BYTES_MAX)], Uuid::new_v4());
+            // The client comes back with this id. If it then has to repeat its request, the group
+            // does not get a second member for it.
+            if instance.is_none() && caller.head.version >= 4 {
+                round.respond(*caller, join_refused(Code::MEMBER_ID_REQUIRED, &id));
+                self.promised.insert(id, round.now + i64::from(request.session_timeout_ms));
+                return;
+            }
+        }
+        self.promised.remove(&id);
+        if joining.delay_ms > 0 && (self.state == State::Empty || self.gathers_until.is_some()) {
+            self.gathers_until = Some(round.now + joining.delay_ms);
+        }
+        self.admit(id, known, joining, round);
+    }
+
+    /// Checks a request to join. Gives the id under which the group knows this member, if any.
+    fn may_join(&self, request: &JoinGroupRequest, has_room: bool) -> Result<Option<String>, Code> {
+        let (id, instance) = (&request.member_id, request.group_instance_id.as_deref());
+        if !(1..=SESSION_MS_MAX).contains(&request.session_timeout_ms) {
+            return Err(Code::INVALID_SESSION_TIMEOUT);
+        }
+        let names = request.protocols.iter().map(|one| one.name.as_str());
+        let mut names = names.chain(instance).chain([request.protocol_type.as_str()]);
+        if request.protocols.len() > PROTOCOLS_MAX || names.any(|one| one.len() > NAME_BYTES_MAX) {
+            return Err(Code::INVALID_REQUEST);
+        }
+        let is_promised = self.promised.contains_key(id);
+        let known = match id.is_empty() || is_promised {
+            true => instance.and_then(|instance| self.by_instance(instance)),
+            false => Some(self.identify(id, instance).map(|()| id)?),
+        };
+        let others = || self.members.iter().filter(|(id, _)| Some(*id) != known);
+        let is_shared = |name| others().all(|(_, other)| other.metadata(name).is_some());
+        if request.protocol_type.is_empty()
+            || (others().next().is_some() && request.protocol_type != self.protocol_type)
+            || !request.protocols.iter().any(|one| is_shared(&one.name))
+        {
+            return Err(Code::INCONSISTENT_GROUP_PROTOCOL);
+        }
+        let is_full = self.members.len() + self.promised.len() >= MEMBERS_MAX;
+        if !has_room || (is_full && known.is_none() && !is_promised) {
+            return Err(Code::GROUP_MAX_SIZE_REACHED);
+        }
+        Ok(known.cloned())
+    }
+
+    /// Takes a member in under `id`, in the place of the `known` one.
+    fn admit(&mut self, id: String, known: Option<String>, joining: Joining, round: &mut Round) {
+        let Joining { caller, client_id, client_host, request, .. } = joining;
+        let replaces = known.as_ref().is_some_and(|known| *known != id);
+        let mut member = known.as_ref().and_then(|id| self.members.remove(id)).unwrap_or_default();
+        let why = if replaces { Code::FENCED_INSTANCE_ID } else { Code::REBALANCE_IN_PROGRESS };
+        member.refuse_waiting(why, round);
+        let is_unchanged = member.protocols == request.protocols;
+        let topics_before = self.topics_of(&member);
+        member.stored = StoredMember {
+            member_id: id.clone(),
+            group_instance_id: request.group_instance_id,
+            client_id,
+            client_host,
+            rebalance_timeout: request.rebalance_timeout_ms,
+            session_timeout: request.session_timeout_ms,
+            ..member.stored
+        };
+        (member.protocols, member.heard_at) = (request.protocols, round.now);
+        let has_same_topics = self.topics_of(&member) == topics_before;
+        self.protocol_type = request.protocol_type;
+        self.members.insert(id.clone(), member);
+        let leads = known.as_ref() == Some(&self.leader);
+        let old_leader = self.leader.clone();
+        if leads {
+            self.leader.clone_from(&id);
+        }
+        match self.state {
+            State::Stable if replaces && has_same_topics && self.vote() == self.protocol => {
+                self.store(round);
+                let mut response = JoinGroupResponse { skip_assignment: leads, ..self.joined(&id) };
+                // An older client cannot be told to skip the assignment, so it is not told that it
+                // leads.
+                if caller.head.version < 9 {
+                    (response.leader, response.members) = (old_leader, Vec::new());
+                }
+                round.respond(caller, response);
+            }
+            // The member has missed its response. A leader joins again to ask for a rebalance.
+            State::Stable if is_unchanged && !replaces && !leads => {
+                round.respond(caller, self.joined(&id))
+            }
+            State::CompletingRebalance if is_unchanged && !replaces => {
+                round.respond(caller, self.joined(&id));
+            }
+            _ => {
+                self.members.entry(id).and_modify(|member| member.joining = Some(caller));
+                self.rebalance(round);
+            }
+        }
+    }
+
+    /// Begins a rebalance unless one is under way, and goes on if nobody is missing.
+    fn rebalance(&mut self, round: &mut Round) {
+        if self.state != State::PreparingRebalance {
+            (self.state, self.since) = (State::PreparingRebalance, round.now);
+            for member in self.members.values_mut() {
+                member.refuse_sync(Code::REBALANCE_IN_PROGRESS, round);
+            }
+        }
+        let expects_more = !self.promised.is_empty() || self.gathers_until.is_some();
+        if !expects_more && self.members.values().all(|one| one.joining.is_some()) {
+            self.next_generation(round);
+        }
+    }
+
+    /// Ends the joining. Members that have not joined are out, but static ones keep their place
+    /// until their session ends.
+    fn next_generation(&mut self, round: &mut Round) {
+        self.members
+            .retain(|_, one| one.joining.is_some() || one.stored.group_instance_id.is_some());
+        (self.since, self.gathers_until) = (round.now, None);
+        let joined = self.members.iter().filter_map(|(id, one)| Some((id.clone(), one.joining?)));
+        let joined: BTreeMap<String, Caller> = joined.collect();
+        if joined.is_empty() && !self.members.is_empty() {
+            return; // nobody could lead, so the wait begins again
+        }
+        self.generation = self.generation.checked_add(1).unwrap_or(1);
+        self.protocol = self.vote();
+        if !joined.contains_key(&self.leader) {
+            self.leader = joined.keys().next().cloned().unwrap_or_default();
+        }
+        if joined.is_empty() {
+            self.state = State::Empty;
+            return self.store(round);
+        }
+        self.state = State::CompletingRebalance;
+        for member in self.members.values_mut() {
+            member.owes_sync = member.joining.take().is_some();
+            member.heard_at = if member.owes_sync { round.now } else { member.heard_at };
+        }
+        for (id, caller) in joined {
+            round.respond(caller, self.joined(&id));
+        }
+    }
+
+    /// The protocol that most members prefer among those that all of them have.
+    fn vote(&self) -> String {
+        let offered = self.members.values().take(1).flat_map(|first| &first.protocols);
+        let is_shared = |name: &&String| self.members.values().all(|m| m.metadata(name).is_some());
+        let shared: Vec<&String> = offered.map(|one| &one.name).filter(is_shared).collect();
+        let votes = |name: &&&String| {
+            let choices = self.members.values().filter_map(|member| {
+                member.protocols.iter().find(|one| shared.contains(&&one.name))
+            });
+            choices.filter(|choice| choice.name == ***name).count()
+        };
+        shared.iter().rev().max_by_key(votes).map(|name| (*name).clone()).unwrap_or_default()
+    }
+
+    fn joined(&self, id: &str) -> JoinGroupResponse {
+        let tell = |member: StoredMember| JoinGroupResponseMember {
+            member_id: member.member_id,
+            group_instance_id: member.group_instance_id,
+            metadata: member.subscription,
+        };
+        JoinGroupResponse {
+            generation_id: self.generation,
+            protocol_type: Some(self.protocol_type.clone()),
+            protocol_name: Some(self.protocol.clone()),
+            leader: self.leader.clone(),
+            member_id: id.to_owned(),
+            members: if id == self.leader { self.all().map(tell).collect() } else { Vec::new() },
+            ..Default::default()
+        }
+    }
+
+    /// Takes a SyncGroup. It is answered when the leader's has come, which has the assignments.
+    pub fn sync(
+        &mut self,
+        caller: Caller,
+        request: SyncGroupRequest,
+        round: &mut Round,
+    ) -> Result<(), Code> {
+        let (id, instance) = (&request.member_id, request.group_instance_id.as_deref());
+        self.heartbeat(
+            Claim { member: id, instance, generation: request.generation_id },
+            round.now,
+        )?;
+        if request.protocol_type.is_some_and(|named| named != self.protocol_type)
+            || request.protocol_name.is_some_and(|named| named != self.protocol)
+        {
+            return Err(Code::INCONSISTENT_GROUP_PROTOCOL);
+        }
+        let member = self.members.get_mut(id).expect("its heartbeat was taken");
+        member.refuse_sync(Code::REBALANCE_IN_PROGRESS, round);
+        (member.syncing, member.owes_sync) = (Some(caller), false);
+        if self.state == State::CompletingRebalance && *id == self.leader {
+            self.members.values_mut().for_each(|member| member.stored.assignment = Vec::new());
+            for SyncGroupRequestAssignment { member_id, assignment } in request.assignments {
+                self.members.entry(member_id).and_modify(|one| one.stored.assignment = assignment);
+            }
+            (self.state, self.since) = (State::Stable, round.now);
+            self.store(round);
+        }
+        for member in self.members.values_mut().filter(|_| self.state == State::Stable) {
+            let Some(caller) = member.syncing.take() else { continue };
+            member.heard_at = round.now;
+            let response = SyncGroupResponse {
+                protocol_type: Some(self.protocol_type.clone()),
+                protocol_name: Some(self.protocol.clone()),
+                assignment: member.stored.assignment.clone(),
+                ..Default::default()
+            };
+            round.respond(caller, response);
+        }
+        Ok(())
+    }
+
+    pub fn heartbeat(&mut self, claim: Claim<'_>, now: WallMs) -> Result<(), Code> {
+        self.hear(claim, now, State::PreparingRebalance)
+    }
+
+    /// A client that is no member may commit while the group is empty. A member may commit until it
+    /// has joined again, and then not before it has its new partitions.
+    pub fn may_commit(&mut self, claim: Claim<'_>, now: WallMs) -> Result<(), Code> {
+        match claim.generation < 0 && self.state == State::Empty {
+            true => Ok(()),
+            false => self.hear(claim, now, State::CompletingRebalance),
+        }
+    }
+
+    /// Checks that a member of this generation speaks, and extends its session.
+    fn hear(&mut self, claim: Claim<'_>, now: WallMs, refused_in: State) -> Result<(), Code> {
+        self.identify(claim.member, claim.instance)?;
+        if claim.generation != self.generation {
+            return Err(Code::ILLEGAL_GENERATION);
+        }
+        self.members.get_mut(claim.member).expect("it was identified").heard_at = now;
+        if self.state == refused_in { Err(Code::REBALANCE_IN_PROGRESS) } else { Ok(()) }
+    }
+
+    fn identify(&self, id: &str, instance: Option<&str>) -> Result<(), Code> {
+        match instance.map(|instance| self.by_instance(instance)) {
+            Some(Some(holder)) if holder != id => Err(Code::FENCED_INSTANCE_ID),
+            Some(Some(_)) | None if self.members.contains_key(id) => Ok(()),
+            _ => Err(Code::UNKNOWN_MEMBER_ID),
+        }
+    }
+
+    fn by_instance(&self, instance: &str) -> Option<&String> {
+        let has_it = |one: &&Member| one.stored.group_instance_id.as_deref() == Some(instance);
+        self.members.values().find(has_it).map(|member| &member.stored.member_id)
+    }
+
+    /// An administrator removes a static member by its instance id alone.
+    pub fn leave(
+        &mut self,
+        id: &str,
+        instance: Option<&str>,
+        round: &mut Round,
+    ) -> Result<(), Code> {
+        let holder = instance.filter(|_| id.is_empty()).and_then(|one| self.by_instance(one));
+        let id = holder.map_or(id, String::as_str).to_owned();
+        if self.promised.remove(&id).is_none() {
+            self.identify(&id, instance)?;
+        }
+        self.remove(|member| member.stored.member_id == id, round);
+        Ok(())
+    }
+
+    /// Removes members and begins a rebalance for that. A rebalance that is under way goes on if it
+    /// has nobody to wait for any more.
+    fn remove(&mut self, is_out: impl Fn(&Member) -> bool, round: &mut Round) {
+        let before = self.members.len();
+        for (_, mut member) in self.members.extract_if(.., |_, member| is_out(member)) {
+            member.refuse_waiting(Code::UNKNOWN_MEMBER_ID, round);
+        }
+        if self.members.len() < before || self.state == State::PreparingRebalance {
+            self.rebalance(round);
+        }
+    }
+
+    /// The time by which all members must have joined, or have asked for their assignments.
+    fn step_ends_at(&self) -> Option<WallMs> {
+        let owed = self.members.values().any(|member| member.owes_sync);
+        let timeout = |member: &Member| match member.stored.rebalance_timeout {
+            ..=0 => member.stored.session_timeout,
+            timeout => timeout,
+        };
+        let longest = || self.members.values().map(timeout).max().unwrap_or(0).max(1);
+        (owed || self.state == State::PreparingRebalance).then(|| self.since + i64::from(longest()))
+    }
+
+    pub fn next_deadline(&self) -> Option<WallMs> {
+        let sessions = self.members.values().filter_map(Member::expires_at);
+        let waits = self.promised.values().copied().chain(self.gathers_until);
+        sessions.chain(waits).chain(self.step_ends_at()).min()
+    }
+
+    /// Acts on the deadlines that have passed.
+    pub fn expire(&mut self, round: &mut Round) {
+        let now = round.now;
+        self.promised.retain(|_, until| *until > now);
+        self.gathers_until.take_if(|until| *until <= now);
+        self.remove(|member| member.expires_at().is_some_and(|at| at <= now), round);
+        match self.state {
+            _ if self.step_ends_at().is_none_or(|at| at > now) => {}
+            State::PreparingRebalance => self.next_generation(round),
+            _ => self.remove(|member| member.owes_sync, round),
+        }
+    }
+
+    fn all(&self) -> impl Iterator<Item = StoredMember> {
+        self.members.values().map(|member| StoredMember {
+            subscription: member.metadata(&self.protocol).cloned().unwrap_or_default(),
+            ..member.stored.clone()
+        })
+    }
+
+    fn store(&self, round: &mut Round) {
+        let has_members = !self.members.is_empty();
+        let group = StoredGroup {
+            protocol_type: self.protocol_type.clone(),
+            generation: self.generation,
+            protocol: has_members.then(|| self.protocol.clone()),
+            leader: has_members.then(|| self.leader.clone()),
+            current_state_timestamp: self.since,
+            members: self.all().collect(),
+        };
+        round.records.push(Stored::Group(self.group.clone(), Some(group)));
+    }
+
+    /// During a rebalance the old assignments no longer hold, so they are not shown.
+    pub fn describe(&self) -> DescribedGroup {
+        let is_stable = self.state == State::Stable;
+        let describe = |member: StoredMember| DescribedGroupMember {
+            member_id: member.member_id,
+            group_instance_id: member.group_instance_id,
+            client_id: member.client_id,
+            client_host: member.client_host,
+            member_metadata: if is_stable { member.subscription } else { Vec::new() },
+            member_assignment: if is_stable { member.assignment } else { Vec::new() },
+        };
+        let ListedGroup { group_id, protocol_type, group_state, .. } = self.listed();
+        DescribedGroup {
+            group_id,
+            group_state,
+            protocol_type,
+            protocol_data: if is_stable { self.protocol.clone() } else { String::new() },
+            members: self.all().map(describe).collect(),
+            ..Default::default()
+        }
+    }
+
+    pub fn listed(&self) -> ListedGroup {
+        ListedGroup {
+            group_id: self.group.clone(),
+            protocol_type: self.protocol_type.clone(),
+            group_state: format!("{:?}", self.state),
+            group_type: "classic".into(),
+        }
+    }
+
+    /// The topics that the members read. `None`: there are members who are no consumers.
+    pub fn topics(&self) -> Option<HashSet<String>> {
+        let all: Option<Vec<_>> = self.members.values().map(|one| self.topics_of(one)).collect();
+        Some(all?.into_iter().flatten().collect())
+    }
+
+    fn topics_of(&self, member: &Member) -> Option<HashSet<String>> {
+        let first = member.protocols.first().filter(|_| self.protocol_type == PROTOCOL_TYPE)?;
+        Some(Subscription::parse(&first.metadata).ok()?.topics.into_iter().collect())
+    }
+
+    /// The time since which the group has had no members.
+    pub fn empty_since(&self) -> Option<WallMs> {
+        (self.state == State::Empty).then_some(self.since)
+    }
+
+    /// True if nobody has ever joined, and nobody is about to.
+    pub fn is_unused(&self) -> bool {
+        self.protocol_type.is_empty() && self.promised.is_empty()
+    }
+
+    pub fn waiting(&self) -> impl Iterator<Item = Caller> {
+        self.members.values().flat_map(|member| [member.joining, member.syncing]).flatten()
+    }
+
+    /// The memory that the members take, roughly.
+    pub fn bytes(&self) -> usize {
+        let of = |Member { stored, protocols, .. }: &Member| {
+            let offered: usize = protocols.iter().map(|p| p.name.len() + p.metadata.len()).sum();
+            offered + stored.assignment.len() + stored.client_id.len() + 3 * stored.member_id.len()
+        };
+        let count = self.members.len() + self.promised.len();
+        count * MEMBER_BYTES + self.members.values().map(of).sum::<usize>()
+    }
+}

@@ -1,0 +1,52 @@
+//! Adds partitions to a topic.
+//!
+//! Their directories are created first, in the order of their numbers, and the topic file is
+//! written afterwards. A start adopts partitions that the topic file does not know, so after a
+//! crash the topic has some of the new ones, without a gap.
+
+use std::sync::Arc;
+
+use super::control::{Awaited, Control, topic_id};
+use super::requests::Refused;
+use crate::errors::ErrorCode;
+use crate::io::Io;
+use crate::io::blocking::Blocking;
+use crate::shard::catalogue::TopicEntry;
+
+impl<I: Io> Control<I> {
+    /// `places` has the data directory of each new partition.
+    pub(super) fn add_partitions(
+        &mut self,
+        awaited: Awaited,
+        entry: &TopicEntry,
+        places: &[usize],
+    ) -> Result<(), Refused> {
+        let at = self.topics.topics.iter().position(|topic| topic.name == entry.name);
+        let at = at.expect("the catalogue has only topics of the topic file");
+        let mut topic = self.topics.topics[at].clone();
+        let (first, id) = (topic.partitions, topic_id(&topic.id));
+        for (index, &place) in (first..).zip(places) {
+            let mut b = Blocking::patient(&mut self.io, self.pool.clone());
+            // An earlier attempt may have begun it. A partition in two places would stop a start.
+            let place = self.homes.place(&topic.name, index).unwrap_or(place);
+            if let Err(error) = self.homes.create(&mut b, place, (&topic.name, index), id) {
+                let why = format!("creating partition {index} of {:?}: {error}", topic.name);
+                self.storage_failed(vec![(place, error)]);
+                return Err((ErrorCode::KafkaStorageError, why));
+            }
+            topic.partitions += 1;
+            topic.dirs.extend(self.topics.numbers_of(self.homes.number(place).into_iter()));
+        }
+        let before = std::mem::replace(&mut self.topics.topics[at], topic.clone());
+        if let Err(error) = self.save_topics() {
+            self.topics.topics[at] = before;
+            return Err((ErrorCode::KafkaStorageError, error.to_string()));
+        }
+        let (added, orders) = self.entry(&topic, first, true);
+        let left = added.partitions.iter().map(|partition| partition.handle).collect();
+        let partitions = [&entry.partitions[..], &added.partitions].concat();
+        let grown = Arc::new(TopicEntry { partitions, ..entry.clone() });
+        self.open_new((awaited, left, Vec::new()), grown, orders);
+        Ok(())
+    }
+}

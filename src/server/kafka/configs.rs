@@ -1,0 +1,223 @@
+//! Kafka's requests about settings. Those of topics can be read and changed. Those of a broker are
+//! the server's, under Kafka's names, and can only be read.
+
+use std::collections::{BTreeMap, HashSet};
+
+use ringlog_kafka::Code;
+use ringlog_kafka::messages::*;
+
+use super::{Fault, reported};
+use crate::io::Io;
+use crate::protocol::topics::ConfigSource;
+use crate::server::control::Control;
+use crate::server::topic_config::{Kind, Row, broker_name, kind_of};
+use crate::shard::kafka::cluster::Cluster;
+use crate::shard::kafka::named::once_each;
+
+/// Kafka's numbers for the things that have settings.
+const TOPIC: i8 = 2;
+const BROKER: i8 = 4;
+
+/// Kafka's numbers for the ways to change a setting.
+const SET: i8 = 0;
+const DELETE: i8 = 1;
+const APPEND: i8 = 2;
+const SUBTRACT: i8 = 3;
+
+/// New values by the names of their settings. `None` removes the topic's own value.
+type Changes = BTreeMap<String, Option<String>>;
+
+pub(super) fn source_number(source: ConfigSource) -> i8 {
+    match source {
+        ConfigSource::Topic => 1,
+        ConfigSource::Server => 4,
+        ConfigSource::Default => 5,
+    }
+}
+
+/// Kafka's number for the type of a setting.
+fn type_number(name: &str) -> i8 {
+    match kind_of(name) {
+        None => 0,
+        Some(Kind::Flag) => 1,
+        Some(Kind::OneOf(_) | Kind::Policy) => 2,
+        Some(Kind::Int { high: i64::MAX, .. }) => 5,
+        Some(Kind::Int { .. } | Kind::GzipLevel) => 3,
+        Some(Kind::Ratio) => 6,
+        Some(Kind::List(_) | Kind::Replicas) => 7,
+    }
+}
+
+/// Describes a setting. Its *synonyms* are the value in force and those that it overrides, among
+/// them the one of `server`.
+fn described(name: &str, row: &Row, server: &Row, read_only: bool) -> DescribedConfig {
+    let of_broker = broker_name(row.name);
+    let layers = [
+        (row.source == ConfigSource::Topic, name, &*row.value, ConfigSource::Topic),
+        (server.source == ConfigSource::Server, of_broker, &server.value, ConfigSource::Server),
+        (!row.default.is_empty(), of_broker, row.default, ConfigSource::Default),
+    ];
+    let synonyms = layers.into_iter().filter(|layer| layer.0).map(|(_, name, value, source)| {
+        let (name, value) = (name.to_owned(), Some(value.to_owned()));
+        DescribeConfigsSynonym { name, value, source: source_number(source) }
+    });
+    DescribedConfig {
+        name: name.to_owned(),
+        value: Some(row.value.clone()),
+        read_only,
+        config_source: source_number(row.source),
+        synonyms: synonyms.collect(),
+        config_type: type_number(row.name),
+        ..Default::default()
+    }
+}
+
+impl<I: Io> Control<I> {
+    pub(super) fn describe_configs(
+        &self,
+        cluster: &Cluster,
+        request: DescribeConfigsRequest,
+    ) -> DescribeConfigsResponse {
+        let server = self.defaults.what_holds(&BTreeMap::new()).rows;
+        let asked =
+            once_each(request.resources, |one| (one.resource_type, one.resource_name.clone()));
+        let results = asked.map(|asked| {
+            let DescribeConfigsResource { resource_type, resource_name, configuration_keys } =
+                asked;
+            let all = match resource_type {
+                TOPIC => self.topic_configs(&resource_name, &server),
+                BROKER => self.broker_configs(cluster, &resource_name, &server),
+                _ => Err(Fault(
+                    Code::INVALID_REQUEST,
+                    "only topics and brokers have settings".into(),
+                )),
+            };
+            let (error_code, error_message) = reported(&all);
+            let keys: HashSet<String> = configuration_keys.into_iter().flatten().collect();
+            let mut configs = all.unwrap_or_default();
+            configs.retain(|one| keys.is_empty() || keys.contains(&one.name));
+            if !request.include_synonyms {
+                configs.iter_mut().for_each(|one| one.synonyms = Vec::new());
+            }
+            DescribeConfigsResult {
+                error_code,
+                error_message,
+                resource_type,
+                resource_name,
+                configs,
+            }
+        });
+        DescribeConfigsResponse { throttle_time_ms: 0, results: results.collect() }
+    }
+
+    fn topic_configs(&self, name: &str, server: &[Row]) -> Result<Vec<DescribedConfig>, Fault> {
+        let rows = self.resolved(&self.known(name)?.name).rows;
+        Ok(rows.iter().zip(server).map(|(row, of)| described(row.name, row, of, false)).collect())
+    }
+
+    fn broker_configs(
+        &self,
+        cluster: &Cluster,
+        id: &str,
+        server: &[Row],
+    ) -> Result<Vec<DescribedConfig>, Fault> {
+        // The empty name asks for the settings that were changed for all brokers while they run.
+        if id.is_empty() {
+            return Ok(Vec::new());
+        }
+        let node = cluster.nodes().find(|node| node.node_id.to_string() == id);
+        let node = node.ok_or(Fault(Code::INVALID_REQUEST, "no broker has this id".into()))?;
+        let (config, kafka) = (&self.config, &self.config.kafka);
+        let dirs: Vec<_> = config.data_dirs.iter().map(|dir| dir.to_string_lossy()).collect();
+        let own = [
+            ("advertised.listeners", format!("PLAINTEXT://{}:{}", node.host, node.port)),
+            ("auto.create.topics.enable", kafka.creates_topics.to_string()),
+            ("broker.id", id.to_owned()),
+            ("default.replication.factor", "1".into()),
+            ("delete.topic.enable", "true".into()),
+            ("fetch.max.bytes", config.fetch_bytes_max.to_string()),
+            ("group.initial.rebalance.delay.ms", kafka.group_join_delay.as_millis().to_string()),
+            ("log.dirs", dirs.join(",")),
+            ("node.id", id.to_owned()),
+            ("num.partitions", kafka.partitions.to_string()),
+            ("offsets.retention.minutes", (kafka.group_retention.as_secs() / 60).to_string()),
+            ("socket.request.max.bytes", config.frame_bytes_max.to_string()),
+        ];
+        let own =
+            own.map(|(name, value)| Row { name, value, source: ConfigSource::Server, default: "" });
+        let rows = own.iter().chain(server);
+        Ok(rows.map(|row| described(broker_name(row.name), row, row, true)).collect())
+    }
+
+    /// The older request: settings that it does not name go back to the server's values.
+    pub(super) fn replace_configs(&mut self, request: AlterConfigsRequest) -> AlterConfigsResponse {
+        let responses = request.resources.into_iter().map(|asked| {
+            let own = self.topics.find(&asked.resource_name).map(|topic| topic.configs.keys());
+            let mut changes: Changes =
+                own.into_iter().flatten().map(|k| (k.clone(), None)).collect();
+            changes.extend(asked.configs.into_iter().map(|one| (one.name, one.value)));
+            let resource = (asked.resource_type, asked.resource_name);
+            self.alter_resource(resource, request.validate_only, |_| Ok(changes))
+        });
+        AlterConfigsResponse { throttle_time_ms: 0, responses: responses.collect() }
+    }
+
+    pub(super) fn change_configs(
+        &mut self,
+        request: IncrementalAlterConfigsRequest,
+    ) -> IncrementalAlterConfigsResponse {
+        let responses = request.resources.into_iter().map(|asked| {
+            let resource = (asked.resource_type, asked.resource_name);
+            self.alter_resource(resource, request.validate_only, |rows| {
+                asked
+                    .configs
+                    .iter()
+                    .map(|one| Ok((one.name.clone(), new_value(one, rows)?)))
+                    .collect()
+            })
+        });
+        IncrementalAlterConfigsResponse { throttle_time_ms: 0, responses: responses.collect() }
+    }
+
+    /// `changes` gets the settings that are in force.
+    fn alter_resource(
+        &mut self,
+        (resource_type, resource_name): (i8, String),
+        only_checks: bool,
+        changes: impl FnOnce(&[Row]) -> Result<Changes, Fault>,
+    ) -> AlteredResource {
+        let alter = || {
+            if resource_type != TOPIC {
+                let why = "only topics can be altered; the server's settings are flags of `ringlog serve`";
+                return Err(Fault(Code::INVALID_REQUEST, why.into()));
+            }
+            let entry = self.known(&resource_name)?;
+            let changes = changes(&self.resolved(&entry.name).rows)?;
+            let changes: Vec<_> = changes.iter().map(|(k, v)| (k.as_str(), v.as_deref())).collect();
+            Ok(self.alter_topic(&entry, &changes, only_checks)?)
+        };
+        let (error_code, error_message) = reported(&alter());
+        AlteredResource { error_code, error_message, resource_type, resource_name }
+    }
+}
+
+fn new_value(change: &ConfigChange, rows: &[Row]) -> Result<Option<String>, Fault> {
+    let name = &change.name;
+    let is_list = matches!(kind_of(name), Some(Kind::List(_) | Kind::Replicas));
+    match (change.config_operation, &change.value) {
+        (DELETE, _) => Ok(None),
+        (SET, Some(value)) => Ok(Some(value.clone())),
+        (operation @ (APPEND | SUBTRACT), Some(value)) if is_list => {
+            let before = rows.iter().find(|row| row.name == name).map_or("", |row| &row.value);
+            let given = || value.split(',').map(str::trim);
+            let removed: HashSet<&str> = given().filter(|_| operation == SUBTRACT).collect();
+            let all = once_each(before.split(',').chain(given()), |item| *item);
+            let kept = all.filter(|item| !item.is_empty() && !removed.contains(item));
+            Ok(Some(kept.collect::<Vec<_>>().join(",")))
+        }
+        (APPEND | SUBTRACT, Some(_)) => {
+            Err(Fault(Code::INVALID_CONFIG, format!("{name:?} is not a list: set it instead")))
+        }
+        _ => Err(Fault(Code::INVALID_REQUEST, format!("{name:?} needs an operation and a value"))),
+    }
+}

@@ -1,0 +1,136 @@
+//! Kafka's requests for the control thread: topics, their settings, producer ids and data
+//! directories. The work itself is that of the own protocol's requests, in `requests.rs`.
+
+mod configs;
+mod topics;
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+
+use ringlog_kafka::messages::*;
+use ringlog_kafka::{Code, Request, Response};
+
+use super::control::Control;
+use super::groups::Groups;
+use super::log_dirs::space;
+use super::requests::Refused;
+use crate::errors::ErrorCode;
+use crate::io::Io;
+use crate::policy::place::shard_of;
+use crate::shard::kafka::Call;
+use crate::shard::kafka::named::code;
+use crate::shard::mailbox::ToShard;
+use crate::types::ShardId;
+
+pub(super) use topics::Job;
+
+/// An error for one item of a request, with a sentence for people.
+struct Fault(Code, String);
+
+impl From<Refused> for Fault {
+    fn from((error, why): Refused) -> Fault {
+        Fault(code(error), why)
+    }
+}
+
+/// The fields `error_code` and `error_message` that report a result.
+fn reported<T>(result: &Result<T, Fault>) -> (Code, Option<String>) {
+    result.as_ref().err().map_or((Code::NONE, None), |Fault(code, why)| (*code, Some(why.clone())))
+}
+
+impl<I: Io> Control<I> {
+    pub(super) fn kafka_request(&mut self, call: Box<Call>) {
+        let caller = call.caller;
+        if caller.head.api.is_about_groups() {
+            if let Err(why) = self.pass_to_groups(call) {
+                caller.fail(&self.shards, ErrorCode::Overloaded, &why);
+            }
+            return;
+        }
+        let cluster = call.cluster.expect("the own protocol carries only requests about groups");
+        let response: Response = match call.request {
+            Request::Metadata(request) => {
+                return self.create_for_metadata(caller, cluster, request);
+            }
+            Request::CreateTopics(request) => return self.create_topics(caller, &cluster, request),
+            Request::CreatePartitions(request) => {
+                return self.grow_topics(caller, &cluster, request);
+            }
+            Request::DeleteTopics(request) => return self.delete_topics(caller, request),
+            Request::DescribeConfigs(request) => self.describe_configs(&cluster, request).into(),
+            Request::AlterConfigs(request) => self.replace_configs(request).into(),
+            Request::IncrementalAlterConfigs(request) => self.change_configs(request).into(),
+            Request::InitProducerId(request) => self.producer_id(&request).into(),
+            Request::DescribeLogDirs(request) => self.dirs_of(caller.shard, &request).into(),
+            _ => unreachable!("shards answer {:?}", caller.head.api),
+        };
+        caller.respond(&self.shards, &response);
+    }
+
+    /// Starts the thread of the groups if this is its first request. From then on the shards send
+    /// such requests to it themselves.
+    fn pass_to_groups(&mut self, call: Box<Call>) -> Result<(), String> {
+        let groups = match &self.groups {
+            Some(groups) => groups,
+            None => {
+                let shards = (self.shards.clone(), self.addresses.clone());
+                let config = self.config.kafka.clone();
+                let groups = Groups::start(Arc::clone(&self.catalogue), shards, config)
+                    .map_err(|error| format!("starting the thread of the groups: {error}"))?;
+                for shard in &self.shards {
+                    shard.send(ToShard::Groups(groups.mailbox().clone()));
+                }
+                self.groups.insert(groups)
+            }
+        };
+        groups.mailbox().try_send(call).map_err(|_| "the groups are busy: try again".into())
+    }
+
+    /// Without transactions a broker always gives a new id, also to a producer that has one.
+    fn producer_id(&mut self, request: &InitProducerIdRequest) -> InitProducerIdResponse {
+        let given = match request.transactional_id {
+            Some(_) => Err(Code::UNSUPPORTED_VERSION),
+            None => self.new_producer().map_err(|(error, _)| code(error)),
+        };
+        InitProducerIdResponse {
+            throttle_time_ms: 0,
+            error_code: Code::of(given),
+            producer_id: given.map_or(-1, |given| given.producer_id),
+            producer_epoch: given.map_or(-1, |given| given.epoch),
+        }
+    }
+
+    /// Kafka's tools ask every broker and add up the answers, so each tells only of its partitions.
+    fn dirs_of(&self, shard: ShardId, request: &DescribeLogDirsRequest) -> DescribeLogDirsResponse {
+        let mut asked: HashMap<&str, HashSet<i32>> = HashMap::new();
+        for topic in request.topics.iter().flatten() {
+            asked.entry(&topic.topic).or_default().extend(&topic.partitions);
+        }
+        let is_wanted = |topic: &str, index: u32| {
+            let is_asked = asked.get(topic).is_some_and(|all| all.contains(&(index as i32)));
+            (is_asked || request.topics.is_none())
+                && shard_of(topic, index, self.shards.len() as u16) == shard
+        };
+        let results = self.homes.dirs().iter().zip(self.held_by_dir(&[])).map(|(dir, held)| {
+            let topics = held.into_iter().map(|(name, all)| {
+                let wanted = all.into_iter().filter(|one| is_wanted(name, one.index));
+                let partitions = wanted.map(|one| DescribeLogDirsPartition {
+                    partition_index: one.index as i32,
+                    partition_size: one.bytes as i64,
+                    ..Default::default()
+                });
+                DescribeLogDirsTopic { name: name.to_owned(), partitions: partitions.collect() }
+            });
+            let (total_bytes, usable_bytes) = space(&dir.path);
+            DescribeLogDirsResult {
+                error_code: dir.failure().map_or(Code::NONE, |_| Code::KAFKA_STORAGE_ERROR),
+                log_dir: super::topics::absolute(&dir.path).display().to_string(),
+                topics: topics.filter(|topic| !topic.partitions.is_empty()).collect(),
+                total_bytes,
+                usable_bytes,
+                is_cordoned: false,
+            }
+        });
+        DescribeLogDirsResponse { results: results.collect(), ..Default::default() }
+    }
+}

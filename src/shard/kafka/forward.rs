@@ -1,0 +1,147 @@
+//! Passes requests on: those about groups to the thread of the groups, the others to the control
+//! thread. Their responses come back as mail.
+
+use std::sync::Arc;
+use std::sync::mpsc::{SyncSender, TrySendError};
+
+use ringlog_kafka::{ApiKey, Head, Received, Request, Response};
+
+use super::LIGHT_BYTES_MAX;
+use super::cluster::Cluster;
+use crate::errors::ErrorCode;
+use crate::io::Io;
+use crate::io::buffers::Slice;
+use crate::protocol::api::{BODY_AT, RequestHeader};
+use crate::protocol::error::Detail;
+use crate::shard::answer::Answer;
+use crate::shard::connections::connection::{ConnId, State};
+use crate::shard::context::Lent;
+use crate::shard::mailbox::{FromShard, ShardBox, ToShard, Waiter};
+use crate::types::ShardId;
+
+/// Large requests of one shard that may wait in the mailboxes of other threads.
+const HEAVY_CALLS_MAX: usize = 4;
+
+/// A request on its way to another thread.
+#[derive(Debug)]
+pub struct Call {
+    pub caller: Caller,
+    pub request: Request,
+    pub client_id: String,
+    /// The client's address and port.
+    pub peer: String,
+    /// The brokers as this client sees them. `None`: the request came within the own protocol.
+    pub cluster: Option<Arc<Cluster>>,
+    /// A large request holds this as long as it exists, so that its shard can count them.
+    _counted: Option<Arc<()>>,
+}
+
+/// The way back to the client of a [`Call`].
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct Caller {
+    pub shard: ShardId,
+    pub waiter: Waiter,
+    pub head: Head,
+}
+
+impl Caller {
+    pub fn respond(self, shards: &[ShardBox], response: &Response) {
+        self.send(shards, ErrorCode::None, self.head.respond(response).bytes);
+    }
+
+    /// Ends the request without a response. A Kafka client loses its connection, and so tries
+    /// again; a client of the own protocol gets the error.
+    pub fn fail(self, shards: &[ShardBox], error: ErrorCode, why: &str) {
+        self.send(shards, error, why.into());
+    }
+
+    fn send(self, shards: &[ShardBox], error: ErrorCode, body: Vec<u8>) {
+        shards[usize::from(self.shard.0)].send(ToShard::Reply { to: self.waiter, error, body });
+    }
+}
+
+#[derive(Default)]
+pub struct Forwarder {
+    /// The mailbox of the thread of the groups. The control thread starts that thread when it gets
+    /// the first request about a group.
+    groups: Option<SyncSender<Box<Call>>>,
+    heavy_calls: Arc<()>,
+}
+
+impl Forwarder {
+    pub fn groups_started(&mut self, mailbox: SyncSender<Box<Call>>) {
+        self.groups = Some(mailbox);
+    }
+
+    /// Takes a request "groups" of the own protocol, whose body is a Kafka request. False: nothing
+    /// more is read from the connection for now.
+    pub fn take_wrapped<I: Io>(
+        &mut self,
+        lent: &mut Lent<'_, I>,
+        conn: ConnId,
+        header: &RequestHeader,
+        frame: Slice,
+    ) -> bool {
+        let why = match Received::read(&frame[BODY_AT..]) {
+            Ok(received) if received.head.api.is_about_groups() => {
+                return self.forward(lent, conn, header, received, frame);
+            }
+            Ok(received) => format!("groups: {:?} is not about a group", received.head.api),
+            Err(unserved) => format!("groups: {unserved}"),
+        };
+        let refused = (ErrorCode::InvalidRequest, why, Detail::None);
+        let answer = Answer::refusal(header.api, header.correlation, &refused);
+        let sequence = lent.connections.expect(conn, header, lent.cx.events.now(), State::Control);
+        lent.connections.answer(conn, sequence, answer);
+        true
+    }
+
+    /// False: the mailbox is full, and `frame` is tried again soon.
+    pub(super) fn forward<I: Io>(
+        &mut self,
+        lent: &mut Lent<'_, I>,
+        conn: ConnId,
+        header: &RequestHeader,
+        Received { head, client_id, request }: Received,
+        frame: Slice,
+    ) -> bool {
+        let is_heavy = frame.len() > LIGHT_BYTES_MAX;
+        let waiter = Waiter(lent.connections.next_waiter(conn).0);
+        let has_room = !is_heavy || Arc::strong_count(&self.heavy_calls) <= HEAVY_CALLS_MAX;
+        let call = Box::new(Call {
+            caller: Caller { shard: lent.cx.config.id, waiter, head },
+            request,
+            client_id,
+            peer: lent.connections.peer(conn),
+            cluster: lent.connections.kafka(conn).map(|peer| Arc::clone(&peer.cluster)),
+            _counted: is_heavy.then(|| Arc::clone(&self.heavy_calls)),
+        });
+        if !has_room || !self.send(lent, call) {
+            lent.connections.wait_for_room(&mut lent.cx, conn, frame);
+            return false;
+        }
+        lent.connections.expect(conn, header, lent.cx.events.now(), State::Control);
+        // Clients count on a request having had its effect before their next one begins. Commits
+        // keep their order in the groups' mailbox, so several of them may share a flush.
+        if is_heavy || head.api != ApiKey::OffsetCommit || self.groups.is_none() {
+            lent.connections.pause_until_answered(conn);
+        }
+        true
+    }
+
+    fn send<I: Io>(&mut self, lent: &mut Lent<'_, I>, call: Box<Call>) -> bool {
+        let Some(groups) = self.groups.as_ref().filter(|_| call.caller.head.api.is_about_groups())
+        else {
+            let has_room = lent.cx.control.has_room();
+            if has_room {
+                lent.cx.control.send(FromShard::Kafka(call));
+            }
+            return has_room;
+        };
+        let sent = groups.try_send(call);
+        if matches!(sent, Err(TrySendError::Disconnected(_))) {
+            self.groups = None;
+        }
+        sent.is_ok()
+    }
+}

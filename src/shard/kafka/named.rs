@@ -1,0 +1,83 @@
+//! Finds the topics and partitions that Kafka's requests name, and gives Kafka's errors for them.
+
+use std::cmp::Ordering;
+use std::collections::HashSet;
+use std::hash::Hash;
+use std::sync::atomic::Ordering::Relaxed;
+
+use ringlog_kafka::{Code, TopicId};
+
+use crate::errors::ErrorCode;
+use crate::shard::catalogue::{Catalogue, PartitionEntry, STATE_NOT_OPEN, TopicEntry};
+use crate::types::{Handle, ShardId};
+
+/// Stands for the id in requests that name a topic by its name.
+pub const NO_ID: TopicId = [0; 16];
+/// Stands for the leader epoch in requests that name none.
+pub const ANY_EPOCH: i32 = -1;
+
+/// A topic that a request names, or the error for all its partitions.
+#[derive(Copy, Clone)]
+pub struct Named<'c>(pub Result<&'c TopicEntry, Code>);
+
+impl<'c> Named<'c> {
+    /// Newer versions of a request have the id, older ones the name.
+    pub fn find(catalogue: &'c Catalogue, name: &str, id: TopicId) -> Named<'c> {
+        let found = match id {
+            NO_ID => catalogue.topic(name).ok_or(Code::UNKNOWN_TOPIC_OR_PARTITION),
+            id => catalogue.topic_by_id(id).ok_or(Code::UNKNOWN_TOPIC_ID),
+        };
+        Named(found.map(|topic| &**topic))
+    }
+
+    pub fn partition(self, index: i32) -> Result<&'c PartitionEntry, Code> {
+        let partitions = &self.0?.partitions;
+        let found = usize::try_from(index).ok().and_then(|index| partitions.get(index));
+        found.ok_or(Code::UNKNOWN_TOPIC_OR_PARTITION)
+    }
+
+    /// The handle of a partition that this shard serves, if the client knows its leader epoch. A
+    /// client with an old epoch must be refused: only then does it ask whether the log was cut.
+    pub fn led_by(self, shard: ShardId, index: i32, known_epoch: i32) -> Result<Handle, Code> {
+        let partition = self.partition(index)?;
+        if partition.shard != shard || !is_open(partition) {
+            return Err(Code::NOT_LEADER_OR_FOLLOWER);
+        }
+        match known_epoch.cmp(&epoch(partition)) {
+            Ordering::Less if known_epoch != ANY_EPOCH => Err(Code::FENCED_LEADER_EPOCH),
+            Ordering::Greater => Err(Code::UNKNOWN_LEADER_EPOCH),
+            _ => Ok(partition.handle),
+        }
+    }
+}
+
+pub fn epoch(partition: &PartitionEntry) -> i32 {
+    partition.marks.epoch.load(Relaxed) as i32
+}
+
+/// False for a partition that is offline, or so new that its shard has not opened it yet.
+pub fn is_open(partition: &PartitionEntry) -> bool {
+    let marks = &partition.marks;
+    marks.segments.load(Relaxed) > 0 && marks.state.load(Relaxed) != STATE_NOT_OPEN
+}
+
+/// Kafka's number for an error. ringlog's own numbers are unknown to Kafka's clients, so they
+/// become errors after which a client tries again.
+pub fn code(error: ErrorCode) -> Code {
+    match error {
+        ErrorCode::NotOwner => Code::NOT_LEADER_OR_FOLLOWER,
+        ErrorCode::StaleHandle => Code::UNKNOWN_TOPIC_OR_PARTITION,
+        ErrorCode::ShuttingDown | ErrorCode::Overloaded => Code::REQUEST_TIMED_OUT,
+        kafkas => Code(kafkas.code()),
+    }
+}
+
+/// Leaves out items whose key came before. A request that names one large thing many times must not
+/// get a response of that many times its size.
+pub fn once_each<T, K: Hash + Eq>(
+    items: impl IntoIterator<Item = T>,
+    key: impl Fn(&T) -> K,
+) -> impl Iterator<Item = T> {
+    let mut seen = HashSet::new();
+    items.into_iter().filter(move |item| seen.insert(key(item)))
+}

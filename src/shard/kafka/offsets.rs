@@ -1,0 +1,170 @@
+//! Kafka's small requests about partitions: ListOffsets, DeleteRecords, OffsetForLeaderEpoch and
+//! DescribeProducers.
+
+use std::collections::HashSet;
+
+use ringlog_kafka::Code;
+use ringlog_kafka::messages::*;
+
+use super::gather::Gather;
+use super::named::{ANY_EPOCH, NO_ID, Named, code};
+use super::{Asking, expect, respond};
+use crate::format::snapshot::ProducerEntry;
+use crate::io::Io;
+use crate::log::Partition;
+use crate::protocol::fetch::Isolation;
+use crate::protocol::offsets::{self as own, special};
+use crate::shard::connections::connection::State;
+use crate::shard::context::Lent;
+use crate::shard::fetch::Fetches;
+use crate::shard::requests::why_not_deleted;
+use crate::types::Handle;
+
+/// Asks for the first offset that is not in remote storage yet. There is no remote storage.
+const EARLIEST_PENDING_UPLOAD: i64 = -6;
+
+pub(super) fn isolation(level: i8) -> Isolation {
+    if level == 0 { Isolation::ReadUncommitted } else { Isolation::ReadCommitted }
+}
+
+/// Refuses a partition that the same request has named before, so that the work and the response
+/// of a request are bounded by the partitions that there are.
+fn only_once(found: Result<Handle, Code>, seen: &mut HashSet<Handle>) -> Result<Handle, Code> {
+    if seen.insert(found?) { found } else { Err(Code::INVALID_REQUEST) }
+}
+
+fn with_log<I: Io, R>(
+    lent: &mut Lent<'_, I>,
+    found: Result<Handle, Code>,
+    work: impl FnOnce(&mut Partition) -> R,
+) -> Result<R, Code> {
+    lent.partitions.with(found?, |open| work(open.log())).ok_or(Code::KAFKA_STORAGE_ERROR)
+}
+
+pub(super) fn list<I: Io>(
+    lent: &mut Lent<'_, I>,
+    fetches: &mut Fetches,
+    Asking { conn, head, .. }: Asking<'_>,
+    request: ListOffsetsRequest,
+) {
+    let first = expect(lent, conn, State::Control);
+    let isolation = isolation(request.isolation_level);
+    let (mut topics, mut open, mut seen) = (Vec::new(), Vec::new(), HashSet::new());
+    for asked in request.topics {
+        let topic = Named::find(lent.cx.catalogue, &asked.name, NO_ID);
+        let mut partitions = Vec::new();
+        for ListOffsetsPartition { partition_index, current_leader_epoch, timestamp } in
+            asked.partitions
+        {
+            let found = topic.led_by(lent.cx.config.id, partition_index, current_leader_epoch);
+            let mut found = only_once(found, &mut seen);
+            if !fetches.has_room_for_search() {
+                found = found.and(Err(Code::REQUEST_TIMED_OUT));
+            }
+            if let Ok(handle) = found {
+                open.push((topics.len(), partitions.len()));
+                let is_remote = timestamp == EARLIEST_PENDING_UPLOAD;
+                let timestamp = if is_remote { special::LATEST_TIERED } else { timestamp };
+                let search = own::ListOffsetsRequest { handle, timestamp, isolation };
+                let sequence = expect(lent, conn, State::Control);
+                fetches.start_search(lent, (conn, sequence), 0, &search);
+            }
+            let (error_code, unknown) = (Code::of(found), Default::default());
+            partitions.push(ListOffsetsPartitionResponse {
+                partition_index,
+                error_code,
+                ..unknown
+            });
+        }
+        topics.push(ListOffsetsTopicResponse { name: asked.name, partitions });
+    }
+    let response = ListOffsetsResponse { throttle_time_ms: 0, topics };
+    lent.connections.answer(conn, first, Gather::answer(head, response.into(), open, false));
+}
+
+pub(super) fn delete_records<I: Io>(
+    lent: &mut Lent<'_, I>,
+    Asking { conn, head, .. }: Asking<'_>,
+    request: DeleteRecordsRequest,
+) {
+    let (first, now) = (expect(lent, conn, State::Control), lent.cx.events.now());
+    let (mut topics, mut open, mut seen) = (Vec::new(), Vec::new(), HashSet::new());
+    for asked in request.topics {
+        let topic = Named::find(lent.cx.catalogue, &asked.name, NO_ID);
+        let mut partitions = Vec::new();
+        for DeleteRecordsPartition { partition_index, offset } in asked.partitions {
+            let found = topic.led_by(lent.cx.config.id, partition_index, ANY_EPOCH);
+            let waiter = lent.connections.next_waiter(conn);
+            let begun = with_log(lent, only_once(found, &mut seen), |log| {
+                log.delete_records(offset, waiter, now).map_err(|why| code(why_not_deleted(&why).0))
+            });
+            let error_code = Code::of(begun.flatten());
+            if error_code == Code::NONE {
+                open.push((topics.len(), partitions.len()));
+                expect(lent, conn, State::DeleteRecords);
+            }
+            partitions.push(DeleteRecordsPartitionResult {
+                partition_index,
+                low_watermark: -1,
+                error_code,
+            });
+        }
+        topics.push(DeleteRecordsTopicResult { name: asked.name, partitions });
+    }
+    let response = DeleteRecordsResponse { throttle_time_ms: 0, topics };
+    lent.connections.answer(conn, first, Gather::answer(head, response.into(), open, false));
+}
+
+pub(super) fn epoch_ends<I: Io>(
+    lent: &mut Lent<'_, I>,
+    Asking { conn, head, .. }: Asking<'_>,
+    request: OffsetForLeaderEpochRequest,
+) {
+    let mut topics = Vec::new();
+    for asked in request.topics {
+        let topic = Named::find(lent.cx.catalogue, &asked.topic, NO_ID);
+        let ends = asked.partitions.into_iter().map(|one| {
+            let found = topic.led_by(lent.cx.config.id, one.partition, one.current_leader_epoch);
+            let end = with_log(lent, found, |log| log.end_offset_for_epoch(one.leader_epoch));
+            let (leader_epoch, end_offset) = match end {
+                Ok(Some((epoch, end))) => (epoch, end.get()),
+                _ => (-1, -1),
+            };
+            let (error_code, partition) = (Code::of(end), one.partition);
+            EpochEndOffset { error_code, partition, leader_epoch, end_offset }
+        });
+        topics.push(OffsetForLeaderTopicResult { topic: asked.topic, partitions: ends.collect() });
+    }
+    respond(lent, conn, head, OffsetForLeaderEpochResponse { throttle_time_ms: 0, topics });
+}
+
+pub(super) fn producers<I: Io>(
+    lent: &mut Lent<'_, I>,
+    Asking { conn, head, .. }: Asking<'_>,
+    request: DescribeProducersRequest,
+) {
+    let state = |entry: ProducerEntry| ProducerState {
+        producer_id: entry.producer_id,
+        producer_epoch: entry.producer_epoch.into(),
+        last_sequence: entry.last_sequence,
+        last_timestamp: entry.timestamp,
+        coordinator_epoch: entry.coordinator_epoch,
+        current_txn_start_offset: entry.current_txn_first_offset,
+    };
+    let (mut topics, mut seen) = (Vec::new(), HashSet::new());
+    for asked in request.topics {
+        let topic = Named::find(lent.cx.catalogue, &asked.name, NO_ID);
+        let partitions = asked.partition_indexes.into_iter().map(|partition_index| {
+            let found = topic.led_by(lent.cx.config.id, partition_index, ANY_EPOCH);
+            let known = with_log(lent, only_once(found, &mut seen), |log| log.producers());
+            PartitionProducers {
+                partition_index,
+                error_code: known.as_ref().err().copied().unwrap_or_default(),
+                error_message: None,
+                active_producers: known.into_iter().flatten().map(state).collect(),
+            }
+        });
+        topics.push(TopicProducers { name: asked.name, partitions: partitions.collect() });
+    }
+    respond(lent, conn, head, DescribeProducersResponse { throttle_time_ms: 0, topics });
+}

@@ -1,0 +1,145 @@
+//! Kafka's Produce: the frame is cut into the batches of its partitions, without a copy, and each
+//! is appended by itself. A refusal concerns only its partition.
+
+use std::collections::VecDeque;
+
+use ringlog_kafka::Code;
+use ringlog_kafka::messages::*;
+use ringlog_kafka::stored::OFFSETS_TOPIC;
+
+use super::gather::Gather;
+use super::named::{ANY_EPOCH, Named};
+use super::{Asking, LIGHT_BYTES_MAX, answer, expect};
+use crate::format::batch::{Codec, parse_header};
+use crate::io::Io;
+use crate::io::buffers::Slice;
+use crate::protocol::api::Api;
+use crate::shard::answer::Answer;
+use crate::shard::connections::connection::{ConnId, State};
+use crate::shard::context::Lent;
+use crate::shard::histograms::RefusedFor;
+use crate::shard::produce::{Append, Produce, Taken, count_refused};
+use crate::types::{AckLevel, Handle};
+
+/// The batches of a request that are not staged yet. If a partition has no room, the request goes
+/// on from there later: a batch that was staged twice would be in its log twice.
+#[derive(Debug)]
+pub struct Staging {
+    level: AckLevel,
+    /// The batch that waits for room is `None` here, because its connection holds it.
+    left: VecDeque<(Handle, Option<Slice>)>,
+    is_heavy: bool,
+}
+
+impl Staging {
+    /// Finds the partitions, and puts the unfinished response into the connection's line.
+    pub(super) fn new<I: Io>(
+        lent: &mut Lent<'_, I>,
+        asking: Asking<'_>,
+        request: ProduceRequest,
+        mut frame: Slice,
+    ) -> Staging {
+        let (mut left, mut open) = (VecDeque::new(), Vec::new());
+        let mut response = ProduceResponse::default();
+        let (mut cut_to, mut other_bytes) = (0, frame.len());
+        for TopicProduceData { name, topic_id, partition_data } in request.topic_data {
+            let topic = Named::find(lent.cx.catalogue, &name, topic_id);
+            let mut partition_responses = Vec::with_capacity(partition_data.len());
+            for PartitionProduceData { index, records } in partition_data {
+                drop(frame.split_to(records.at - cut_to));
+                let batch = frame.split_to(records.len);
+                (cut_to, other_bytes) = (records.range().end, other_bytes - records.len);
+                let mut one =
+                    PartitionProduceResponse { index, base_offset: -1, ..Default::default() };
+                let fault = fault(topic, &batch, request.acks, asking.head.version);
+                match (topic.led_by(lent.cx.config.id, index, ANY_EPOCH), fault) {
+                    (Ok(handle), None) => {
+                        open.push((response.responses.len(), partition_responses.len()));
+                        left.push_back((handle, Some(batch)));
+                    }
+                    (Ok(_), Some((code, why))) => {
+                        count_refused(&mut lent.cx, RefusedFor::Invalid);
+                        (one.error_code, one.error_message) = (code, Some(why.to_owned()));
+                    }
+                    (Err(code), _) => {
+                        count_refused(&mut lent.cx, RefusedFor::Elsewhere);
+                        let nodes = &mut response.node_endpoints;
+                        one.current_leader =
+                            asking.cluster.leader(topic.partition(index), code, nodes);
+                        one.error_code = code;
+                    }
+                }
+                partition_responses.push(one);
+            }
+            response.responses.push(TopicProduceResponse { name, topic_id, partition_responses });
+        }
+        let is_silent = request.acks == 0;
+        answer(lent, asking.conn, Gather::answer(asking.head, response.into(), open, is_silent));
+        // With one replica, acks=1 and acks=all are the same in Kafka, too.
+        let level = if is_silent { AckLevel::None } else { AckLevel::Policy };
+        Staging { level, left, is_heavy: other_bytes > LIGHT_BYTES_MAX }
+    }
+
+    /// Goes on with the batch that has waited for room.
+    pub(super) fn resume<I: Io>(
+        mut self,
+        lent: &mut Lent<'_, I>,
+        produce: &mut Produce,
+        conn: ConnId,
+        batch: Slice,
+    ) -> bool {
+        self.left[0].1 = Some(batch);
+        self.go_on(lent, produce, conn)
+    }
+
+    /// Stages one batch after the other. False: one of them has to wait for room.
+    pub(super) fn go_on<I: Io>(
+        mut self,
+        lent: &mut Lent<'_, I>,
+        produce: &mut Produce,
+        conn: ConnId,
+    ) -> bool {
+        while let Some((handle, batch)) = self.left.pop_front() {
+            let batch = batch.expect("a batch that waited was given back");
+            let waiter = lent.connections.next_waiter(conn);
+            let append = Append { handle, level: self.level, waiter, batches_at: 0 };
+            match produce.append(&mut lent.cx, lent.partitions, append, batch) {
+                Taken::Staged { append_time } => {
+                    expect(lent, conn, State::Produce { append_time });
+                }
+                Taken::Answered(staged) => answer(lent, conn, staged),
+                Taken::Refused(refused) => {
+                    answer(lent, conn, Answer::refusal(Api::Produce.to_wire(), 0, &refused));
+                }
+                Taken::NoRoom(batch) => {
+                    self.left.push_front((handle, None));
+                    lent.connections.wait_for_room(&mut lent.cx, conn, batch);
+                    if let Some(peer) = lent.connections.kafka(conn) {
+                        peer.staging = Some(self);
+                    }
+                    return false;
+                }
+            }
+        }
+        if self.is_heavy {
+            lent.connections.pause_until_answered(conn);
+        }
+        true
+    }
+}
+
+/// Checks the rules that Kafka has beyond those of every append.
+fn fault(topic: Named<'_>, batch: &[u8], acks: i16, version: i16) -> Option<(Code, &'static str)> {
+    let header = parse_header(batch).ok();
+    if !(-1..=1).contains(&acks) {
+        Some((Code::INVALID_REQUIRED_ACKS, "acks must be 0, 1 or all"))
+    } else if topic.0.is_ok_and(|topic| topic.name == OFFSETS_TOPIC) {
+        Some((Code::INVALID_TOPIC_EXCEPTION, "only the server writes to the topic of the groups"))
+    } else if batch.is_empty() || header.is_some_and(|header| header.total_len() < batch.len()) {
+        Some((Code::INVALID_RECORD, "send exactly one batch for a partition"))
+    } else if version < 7 && header.is_some_and(|header| header.codec() == Some(Codec::Zstd)) {
+        Some((Code::UNSUPPORTED_COMPRESSION_TYPE, "zstd needs version 7 of Produce"))
+    } else {
+        None
+    }
+}

@@ -1,0 +1,60 @@
+//! Makes Kafka's requests for the topic `t`, and takes their responses apart.
+
+#![allow(dead_code, reason = "each test file uses its part of this")]
+
+use ringlog_kafka::messages::*;
+use ringlog_kafka::{Ask, Head, Records};
+
+/// A request frame. `batches` has the bytes that the request's records point into.
+pub fn frame<R: Ask>(version: i16, request: R, batches: &[u8]) -> Vec<u8> {
+    head::<R>(version).request("test", &request.into()).filled_from(batches)
+}
+
+pub fn response<R: Ask>(version: i16, frame: &[u8]) -> R::Response {
+    head::<R>(version).read_response(frame).unwrap().try_into().ok().unwrap()
+}
+
+/// Each API has a correlation id of its own, so responses that change places are noticed.
+fn head<R: Ask>(version: i16) -> Head {
+    Head { api: R::API, version, correlation: 100 + R::API as i32 }
+}
+
+/// A frame that appends a batch to each of these partitions. The topic's id is that of the
+/// simulated shards.
+pub fn produce(version: i16, acks: i16, batches: &[(i32, &[u8])]) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    let partitions = batches.iter().map(|(index, batch)| {
+        let records = Records { at: bytes.len(), len: batch.len() };
+        bytes.extend_from_slice(batch);
+        PartitionProduceData { index: *index, records }
+    });
+    let partition_data = partitions.collect();
+    let topic = TopicProduceData { name: "t".into(), topic_id: [7; 16], partition_data };
+    frame(version, ProduceRequest { acks, topic_data: vec![topic], ..Default::default() }, &bytes)
+}
+
+/// The error number and the base offset for each partition.
+pub fn produced(version: i16, frame: &[u8]) -> Vec<(i16, i64)> {
+    let partitions =
+        response::<ProduceRequest>(version, frame).responses.remove(0).partition_responses;
+    partitions.iter().map(|one| (one.error_code.0, one.base_offset)).collect()
+}
+
+/// A fetch of these partitions, each from its offset, that does not wait.
+pub fn fetch(places: &[(i32, i64)]) -> FetchRequest {
+    let partitions = places.iter().map(|&(partition, fetch_offset)| FetchPartition {
+        partition,
+        fetch_offset,
+        partition_max_bytes: 8 << 20,
+        ..Default::default()
+    });
+    let topic =
+        FetchTopic { topic: "t".into(), topic_id: [7; 16], partitions: partitions.collect() };
+    FetchRequest { topics: vec![topic], ..Default::default() }
+}
+
+/// Each partition of a response, with its batches.
+pub fn fetched(version: i16, frame: &[u8]) -> Vec<(Vec<u8>, FetchedPartition)> {
+    let partitions = response::<FetchRequest>(version, frame).responses.remove(0).partitions;
+    partitions.into_iter().map(|one| (frame[one.records.range()].to_vec(), one)).collect()
+}
