@@ -3,18 +3,19 @@
 //! This file has the flags, and makes the command with which a later run can go on.
 //! [`super::reading`] reads the partitions, and [`super::following`] waits for new records.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use clap::Args;
 
 use super::connect::{Server, failed};
 use super::following::Follower;
+use super::group::Member;
 use super::output::{Output, end_with_reader};
 use super::reading::{Printer, Reader, Run, now_ms};
 use super::when::Moment;
 use super::{Failure, again, interrupt, offsets, partitions, when};
-use crate::client::{Backoff, Error, Start};
+use crate::client::{Backoff, Client, Error, Start};
 use crate::protocol::fetch::Isolation;
 
 #[derive(Args, Debug)]
@@ -23,6 +24,7 @@ Examples:
   ringlog consume events > events.txt
   ringlog consume events --offset latest --follow
   ringlog consume events --partition 1 --offset 1000 --count 10 --json
+  ringlog consume events --group billing
   ringlog consume events --time -1h
   ringlog consume events --time 2026-01-01T00:00:00Z
 
@@ -34,6 +36,11 @@ A partition that the server can't serve is left out: standard error says why,
 and the exit code is 1. With --follow it is read as soon as it is back. After
 Ctrl-C, or if the server is gone, the command with which to go on is printed.
 
+With --group, commands that run at the same time share the partitions, also with
+Kafka's consumers. What was written to standard output counts as read, and is
+committed each second and at the end: after kill -9 some records come again. A
+pipe to `head` drops records that count as read, so use --count instead.
+
 With --json each line is an object with partition, offset, timestamp, key, value
 and headers. Bytes that are not UTF-8 are {\"base64\": \"..\"}; null is not the same
 as the empty string.")]
@@ -42,6 +49,10 @@ pub struct Consume {
     /// Read only this partition.
     #[arg(long, value_name = "N")]
     partition: Option<u32>,
+    /// Go on where this consumer group is, and keep its progress on the server. --offset and --time
+    /// then count only for partitions in which the group has no offset yet.
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["partition", "epoch"])]
+    group: Option<String>,
     /// Begin here: earliest, latest or an offset. 0:500,3:latest sets it for partitions 0 and 3
     /// only.
     #[arg(long, default_value = "earliest", value_name = "WHERE", value_parser = begin)]
@@ -161,14 +172,10 @@ impl From<ringlog_client::Error> for Ended {
 
 pub fn run(args: &Consume) -> Result<(), Failure> {
     let started = now_ms();
-    let backoff = match args.follow {
-        true => Backoff::default(),
-        false => Backoff { attempts_max: 3, ..Backoff::default() },
-    };
-    let mut client = args.server.connect_with(backoff)?;
+    let mut client = args.connect()?;
     let chosen = partitions::chosen(&mut client, &args.topic, args.partition)?;
     let progress = Progress::default();
-    let run = Run {
+    let mut run = Run {
         topic: args.topic.clone(),
         begin: args.begin(chosen.count)?,
         skip_damage: args.skip_damage,
@@ -180,7 +187,11 @@ pub fn run(args: &Consume) -> Result<(), Failure> {
         },
         missing: chosen.missing,
         progress: progress.clone(),
+        member: None,
     };
+    if let Some(group) = &args.group {
+        return args.read_in_group(group, run, started);
+    }
     let is_lone = args.partition.is_some() || chosen.count == 1;
     let (has_count, has_epoch) = (args.count.is_some(), args.epoch.is_some());
     let go_on = move || progress.go_on(is_lone, has_count, has_epoch);
@@ -189,18 +200,9 @@ pub fn run(args: &Consume) -> Result<(), Failure> {
         move || format!("ended.{}", go_on())
     });
     if args.follow {
-        end_with_reader()?;
+        end_with_reader(|| ())?;
     }
-    let mut reader = Reader { run, client, epoch: args.epoch, follows: args.follow };
-    let mut read = reader.up_to_ends(&chosen.served).map_err(Ended::from);
-    let Reader { mut run, client, .. } = reader;
-    if args.follow && read.is_ok() && !run.ends() {
-        let topic_id = client.metadata().topic(&args.topic).map_or([0; 16], |topic| topic.id);
-        drop(client); // the follower has connections of its own
-        run.begin.count_from(started);
-        read = Follower::connect(&args.server, &mut run, topic_id)
-            .and_then(|mut follower| follower.follow());
-    }
+    let read = args.read(&mut run, client, &chosen.served, started);
     run.printer.out.finish()?;
     match read {
         // If the server is gone, the command can go on later, so the message says how. Other errors
@@ -213,6 +215,72 @@ pub fn run(args: &Consume) -> Result<(), Failure> {
 }
 
 impl Consume {
+    fn connect(&self) -> Result<Client, Failure> {
+        self.server.connect_with(match self.follow {
+            true => Backoff::default(),
+            false => Backoff { attempts_max: 3, ..Backoff::default() },
+        })
+    }
+
+    /// Prints the records that these partitions have, and with `--follow` those that come.
+    fn read(
+        &self,
+        run: &mut Run,
+        client: Client,
+        served: &[u32],
+        started: i64,
+    ) -> Result<(), Ended> {
+        let mut reader = Reader { run, client, epoch: self.epoch, follows: self.follow };
+        reader.up_to_ends(served)?;
+        let Reader { run, client, .. } = reader;
+        if !self.follow || run.ends() {
+            return Ok(());
+        }
+        let topic_id = client.metadata().topic(&self.topic).map_or([0; 16], |topic| topic.id);
+        drop(client); // the follower has connections of its own
+        run.begin.count_from(started);
+        Follower::connect(&self.server, run, topic_id)?.follow()
+    }
+
+    fn read_in_group(&self, group: &str, mut run: Run, started: i64) -> Result<(), Failure> {
+        const GO_ON: &str = "The same command goes on where the group is.";
+        interrupt::heed(|| format!("ended. {GO_ON}"));
+        let member = Member::start(&self.server, group, &self.topic, run.progress.clone())?;
+        run.member = Some(member.clone());
+        if self.follow {
+            let member = member.clone();
+            end_with_reader(move || drop(member.leave()))?;
+        }
+        let read = loop {
+            let assigned = member.join()?;
+            let mut client = self.connect()?;
+            let mut chosen = partitions::chosen(&mut client, &self.topic, None)?;
+            chosen.narrow(&assigned);
+            run.missing = chosen.missing;
+            let read = self.read(&mut run, client, &chosen.served, started);
+            if read.is_err() || run.is_over() || !member.must_rejoin() {
+                break read;
+            }
+        };
+        if let Err(Ended { why, may_pass: true }) = read {
+            return Err(Failure(format!("{why}. {GO_ON}")));
+        }
+        let left = member.leave();
+        run.printer.out.finish()?;
+        read.map_err(|Ended { why, .. }| {
+            Failure(format!(
+                "{why}\nGroup {group:?} stays where it is. To move it, note its offsets (`ringlog \
+                 groups GROUP`), delete it (--delete), and consume with --offset."
+            ))
+        })?;
+        left?;
+        if interrupt::is_asked() {
+            Err(Failure(format!("stopped. {GO_ON}")))
+        } else {
+            run.missing.end()
+        }
+    }
+
     /// The place at which to begin in a topic with this many partitions.
     fn begin(&self, partitions: u32) -> Result<Begin, Failure> {
         let mut begin = self.offset.clone();
@@ -239,8 +307,8 @@ struct Reached {
     places: BTreeMap<u32, (i64, i32)>,
     /// Records that may still be printed.
     left: u64,
-    /// True once a fetch was answered.
-    any: bool,
+    /// The partitions for which a fetch was answered.
+    fetched: BTreeSet<u32>,
 }
 
 impl Progress {
@@ -261,11 +329,24 @@ impl Progress {
         places
     }
 
+    /// Those of [`Self::places`] that reading has reached, and not only begun at.
+    pub fn written_out(&self) -> BTreeMap<u32, (i64, i32)> {
+        let mut places = BTreeMap::new();
+        self.update(|now| places.extend(now.fetched.iter().map(|one| (*one, now.places[one]))));
+        places
+    }
+
+    pub fn clear(&self) {
+        self.update(|reached| *reached = Reached::default());
+    }
+
     /// Notes that everything before these places has been written out.
     pub fn printed(&self, places: impl IntoIterator<Item = (u32, (i64, i32))>, left: u64) {
         self.update(|reached| {
-            reached.places.extend(places);
-            reached.any = true;
+            for (partition, place) in places {
+                reached.places.insert(partition, place);
+                reached.fetched.insert(partition);
+            }
             reached.left = left;
         });
     }
@@ -274,7 +355,7 @@ impl Progress {
     fn go_on(&self, is_lone: bool, has_count: bool, has_epoch: bool) -> String {
         let mut now = Reached::default();
         self.update(|reached| now = reached.clone());
-        if !now.any {
+        if now.fetched.is_empty() {
             return String::new();
         }
         let mut with = Vec::new();

@@ -19,7 +19,7 @@ use crate::client;
 use crate::errors::ErrorCode;
 
 /// Time that a server gets to restart.
-const RESTARTS_WITHIN: Duration = Duration::from_secs(8);
+pub const RESTARTS_WITHIN: Duration = Duration::from_secs(8);
 /// Longest wait for a record. Then the command looks for signals and for missing partitions.
 const WAIT: Duration = Duration::from_millis(100);
 /// Records after which the output is written out, even if more are there.

@@ -19,6 +19,7 @@ mod explore;
 mod feed;
 mod filling;
 mod following;
+mod group;
 pub mod help;
 mod index_rebuild;
 mod interrupt;
@@ -68,6 +69,8 @@ enum Command {
     Consume(consume::Consume),
     /// Find the offset for a time, or where the log begins or ends.
     Offsets(offsets::Offsets),
+    /// Show consumer groups: their members, offsets and lag.
+    Groups(group::Groups),
     /// Print the server's counters, and the latency of each stage of a request.
     Stats(stats::Stats),
     /// Show live rates, latencies and lag of the server.
@@ -95,7 +98,7 @@ enum Command {
 /// The headings of `--help`, and the commands under each.
 const GROUPS: &[help::Group] = &[
     ("Serve", &["serve", "probe"]),
-    ("Topics and records", &["topic", "produce", "consume", "offsets"]),
+    ("Topics and records", &["topic", "produce", "consume", "offsets", "groups"]),
     ("Watch a server", &["top", "stats"]),
     (
         "Look into files (no server needed)",
@@ -137,6 +140,7 @@ pub fn main() -> ExitCode {
         Command::Produce(args) => produce::run(&args),
         Command::Consume(args) => consume::run(&args),
         Command::Offsets(args) => offsets::run(&args),
+        Command::Groups(args) => group::run(&args),
         Command::Stats(args) => stats::run(&args),
         Command::Top(args) => top::run(&args),
         Command::Dump(args) => dump::run(&args),

@@ -73,11 +73,12 @@ impl Output {
 
 /// Makes the command end with success as soon as nobody reads its standard output any more. This is
 /// for commands that print until they are interrupted: they may wait for hours between two lines,
-/// and would notice the closed pipe only at the next one.
-pub fn end_with_reader() -> Result<(), Failure> {
+/// and would notice the closed pipe only at the next one. `before` runs first.
+pub fn end_with_reader(before: impl FnOnce() + Send + 'static) -> Result<(), Failure> {
     let watched = io::stdout().as_fd().try_clone_to_owned()?;
     std::thread::Builder::new().name("reader".to_owned()).spawn(move || {
         if hangup::wait(watched.as_fd()).is_ok() {
+            before();
             std::process::exit(0);
         }
     })?;

@@ -82,6 +82,12 @@ fn name_of(error: i16) -> String {
 }
 
 impl Chosen {
+    /// Keeps only these partitions.
+    pub fn narrow(&mut self, to: &[u32]) {
+        self.served.retain(|partition| to.contains(partition));
+        self.missing.reasons.retain(|partition, _| to.contains(partition));
+    }
+
     /// Calls `ask` for one partition after the other, and `show` with each answer. A partition
     /// whose storage fails meanwhile is left out, too.
     pub fn each<T>(

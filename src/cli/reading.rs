@@ -4,7 +4,6 @@
 //! Large logs are read here, so records are printed from where the answers lie. The client's
 //! [`Consumer`] shows them there, without a copy of each.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -12,6 +11,7 @@ use ringlog_client::ConsumerRecord;
 use serde::Serialize;
 
 use super::consume::{Begin, Progress};
+use super::group::Member;
 use super::output::{Output, remark};
 use super::partitions::{Missing, is_away};
 use super::{interrupt, json};
@@ -32,13 +32,20 @@ pub struct Run {
     pub printer: Printer,
     pub missing: Missing,
     pub progress: Progress,
+    /// Present with `--group`.
+    pub member: Option<Member>,
 }
 
 impl Run {
     /// True if enough records are printed, the user interrupts, or nobody reads the output any
     /// more.
-    pub fn ends(&self) -> bool {
+    pub fn is_over(&self) -> bool {
         self.printer.is_done() || interrupt::is_asked()
+    }
+
+    /// True if reading has to stop: for good, or because the group shares its partitions anew.
+    pub fn ends(&self) -> bool {
+        self.is_over() || self.member.as_ref().is_some_and(Member::must_rejoin)
     }
 
     /// Writes out what was printed. Only then do these places count as reached: the next offset of
@@ -57,8 +64,8 @@ impl Run {
     }
 }
 
-pub struct Reader {
-    pub run: Run,
+pub struct Reader<'a> {
+    pub run: &'a mut Run,
     pub client: Client,
     /// Leader epoch of the record before the first one to be read, if the user gave it.
     pub epoch: Option<i32>,
@@ -66,15 +73,16 @@ pub struct Reader {
     pub follows: bool,
 }
 
-impl Reader {
+impl Reader<'_> {
     /// Reads each partition up to its present end.
     pub fn up_to_ends(&mut self, partitions: &[u32]) -> Result<(), Error> {
-        let mut places = BTreeMap::new();
+        // A group has brought its offsets.
+        let mut places = self.run.progress.places();
         if self.run.begin.is_by_time() {
             // Finds the first offset of every partition before anything is printed. If the command
             // is interrupted, it can then name the offsets for another run.
             for &partition in partitions {
-                match self.open(partition, None) {
+                match self.open(partition, places.get(&partition).copied()) {
                     Err(error) if is_away(&error) => {} // reading it fails below, and says so
                     Err(error) => return Err(error),
                     Ok(consumer) => {
@@ -108,9 +116,10 @@ impl Reader {
             return Err(Error::Records { topic, partition, offset, what });
         }
         // With an epoch at least one fetch is sent, even if there is nothing to read: the answer
-        // tells if records before this offset were cut.
+        // tells if records before this offset were cut. A group commits only what was fetched.
+        let asks = self.epoch.is_some() || self.run.member.is_some();
         let stop = if self.follows { i64::MAX } else { end };
-        self.read(partition, &mut consumer, (end, stop), self.epoch.is_some())?;
+        self.read(partition, &mut consumer, (end, stop), asks)?;
         consumer.end(&mut self.client);
         Ok(())
     }
@@ -164,12 +173,17 @@ impl Reader {
     /// Prints the records of one fetch.
     fn poll(&mut self, partition: u32, consumer: &mut Consumer, stop: i64) -> Result<(), Error> {
         let printer = &mut self.run.printer;
+        let (mut unprinted, epoch_before) = (stop, consumer.epoch());
         let polled = consumer.poll_through(&mut self.client, |record| {
-            if record.offset < stop {
-                printer.fetched(partition, record);
+            match record.offset < stop && !printer.is_done() {
+                true => printer.fetched(partition, record),
+                false => unprinted = unprinted.min(record.offset),
             }
         });
-        let place = (consumer.position().min(stop), consumer.epoch());
+        // The consumer's epoch is that of the fetch's last record, which may not have been printed.
+        let is_known = consumer.position() <= unprinted || consumer.epoch() == epoch_before;
+        let epoch = if is_known { consumer.epoch() } else { -1 };
+        let place = (consumer.position().min(unprinted), epoch);
         self.run.write_out([(partition, place)]);
         if let Polled { skipped: Some((first, next)), .. } = polled? {
             self.run.tell_skipped(partition, &(first..next));

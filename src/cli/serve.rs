@@ -13,8 +13,8 @@ use crate::server::config::{Config, ConfigError, Flags, Sources, sample};
 
 /// The flags that most people need, in the order of the help. All others are listed as "Advanced",
 /// and only with `--help`, not with `-h`.
-const FIRST: [&str; 7] =
-    ["data_dir", "listen", "flush", "topic_default", "metrics", "config", "check"];
+const FIRST: [&str; 8] =
+    ["data_dir", "listen", "kafka", "flush", "topic_default", "metrics", "config", "check"];
 
 /// The data directory in a printed settings file, if the user has named none.
 const SAMPLE_DIR: &str = "/var/lib/ringlog";
@@ -29,6 +29,7 @@ Examples:
   ringlog serve --data-dir /var/lib/ringlog
   ringlog serve --data-dir d --flush each --shards 1 --engine syscall
   ringlog serve --data-dir d --listen 127.0.0.1:0     (free ports, printed)
+  ringlog serve --data-dir d --kafka 127.0.0.1:9092   (for Kafka's clients)
   ringlog serve --data-dir d --print-config > ringlog.toml
   ringlog serve --config ringlog.toml --check")]
 pub struct Serve {

@@ -38,7 +38,7 @@ pub struct Stats {
 pub fn run(args: &Stats) -> Result<(), Failure> {
     let client = args.server.connect()?;
     if args.watch.is_some() {
-        end_with_reader()?;
+        end_with_reader(|| ())?;
     }
     let mut before: Option<(Instant, admin::Stats)> = None;
     let info = client.info();

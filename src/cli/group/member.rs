@@ -1,0 +1,293 @@
+//! Makes `ringlog consume` a member of a consumer group, beside other such commands and Kafka's
+//! consumers.
+//!
+//! A thread sends the heartbeats and commits what was written out, so a slow reader of the output
+//! does not cost the membership. When the group rebalances, it tells the command to stop reading.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
+use std::time::Duration;
+
+use ringlog_kafka::Code;
+use ringlog_kafka::consumer::{Assignment, PROTOCOL_TYPE, Subscription};
+use ringlog_kafka::messages::*;
+
+use super::Link;
+use crate::cli::Failure;
+use crate::cli::connect::Server;
+use crate::cli::consume::Progress;
+use crate::cli::output::remark;
+
+const HEARTBEAT_EVERY: Duration = Duration::from_secs(1);
+/// The partitions of a command that was killed go to others after this time.
+const SESSION_MS: i32 = 10_000;
+/// A command whose output is blocked has this time to take part in a rebalance.
+const REBALANCE_MS: i32 = 60_000;
+/// The way of assigning partitions that the Java client and librdkafka have by default.
+const ASSIGNOR: &str = "range";
+
+#[derive(Clone)]
+pub struct Member {
+    orders: SyncSender<Order>,
+    must_rejoin: Arc<AtomicBool>,
+}
+
+/// An order to the thread, with the way back for its result.
+enum Order {
+    Join(SyncSender<Result<Vec<u32>, Failure>>),
+    Leave(SyncSender<Result<(), Failure>>),
+}
+
+/// The state of the thread.
+struct Session {
+    link: Link,
+    group: String,
+    topic: String,
+    progress: Progress,
+    /// Empty while the group does not know this member.
+    id: String,
+    generation: i32,
+    /// The number of the topic's partitions when this generation began.
+    partitions: usize,
+    /// The places that the group has, of those in `progress`.
+    committed: BTreeMap<u32, (i64, i32)>,
+}
+
+impl Member {
+    pub fn start(
+        server: &Server,
+        group: &str,
+        topic: &str,
+        progress: Progress,
+    ) -> Result<Member, Failure> {
+        let (orders, ordered) = sync_channel(0);
+        let member = Member { orders, must_rejoin: Arc::default() };
+        let (server, must_rejoin) = (server.clone(), Arc::clone(&member.must_rejoin));
+        let (group, topic) = (group.to_owned(), topic.to_owned());
+        let (failed, has_failed) = sync_channel(1);
+        std::thread::Builder::new().name("group".into()).spawn(move || {
+            let link = match Link::connect(&server) {
+                Ok(link) => link,
+                Err(failure) => return drop(failed.send(failure)),
+            };
+            drop(failed);
+            let (id, committed) = Default::default();
+            Session { link, group, topic, progress, id, generation: -1, partitions: 0, committed }
+                .serve(&ordered, &must_rejoin);
+        })?;
+        has_failed.recv().map_or(Ok(member), Err)
+    }
+
+    pub fn must_rejoin(&self) -> bool {
+        self.must_rejoin.load(Ordering::Relaxed)
+    }
+
+    /// Joins the next generation, and gives the partitions to read in it. The progress begins anew,
+    /// with the group's offsets in these partitions.
+    pub fn join(&self) -> Result<Vec<u32>, Failure> {
+        self.order(Order::Join)
+    }
+
+    /// Commits, and gives the partitions to the other members at once.
+    pub fn leave(&self) -> Result<(), Failure> {
+        self.order(Order::Leave)
+    }
+
+    fn order<T>(&self, order: fn(SyncSender<Result<T, Failure>>) -> Order) -> Result<T, Failure> {
+        let (done, result) = sync_channel(1);
+        self.orders.send(order(done))?;
+        result.recv()?
+    }
+}
+
+impl Session {
+    fn serve(&mut self, orders: &Receiver<Order>, must_rejoin: &AtomicBool) {
+        loop {
+            match orders.recv_timeout(HEARTBEAT_EVERY) {
+                Ok(Order::Join(done)) => {
+                    must_rejoin.store(false, Ordering::Relaxed);
+                    drop(done.send(self.join()));
+                }
+                Ok(Order::Leave(done)) => drop(done.send(self.leave())),
+                Err(RecvTimeoutError::Timeout) if self.id.is_empty() => {}
+                // If an error lasts, the next attempt to join reports it.
+                Err(RecvTimeoutError::Timeout) => {
+                    must_rejoin.fetch_or(!self.beat().unwrap_or(false), Ordering::Relaxed);
+                }
+                Err(RecvTimeoutError::Disconnected) => return,
+            }
+        }
+    }
+
+    fn join(&mut self) -> Result<Vec<u32>, Failure> {
+        self.commit()?;
+        loop {
+            match self.try_join()? {
+                Ok(assigned) => return self.begin(&assigned).map(|()| assigned),
+                Err(Code::UNKNOWN_MEMBER_ID) => self.id.clear(),
+                Err(
+                    Code::MEMBER_ID_REQUIRED
+                    | Code::REBALANCE_IN_PROGRESS
+                    | Code::ILLEGAL_GENERATION,
+                ) => {}
+                Err(code) => return Err(self.refused(code)),
+            }
+        }
+    }
+
+    fn leave(&mut self) -> Result<(), Failure> {
+        self.commit()?;
+        let (group_id, member_id) = (self.group.clone(), std::mem::take(&mut self.id));
+        let members = vec![MemberIdentity { member_id, ..Default::default() }];
+        self.link.ask(LeaveGroupRequest { group_id, members, ..Default::default() }).map(drop)
+    }
+
+    /// False: the member has to join again.
+    fn beat(&mut self) -> Result<bool, Failure> {
+        self.commit()?;
+        let heard = self.link.ask(HeartbeatRequest {
+            group_id: self.group.clone(),
+            generation_id: self.generation,
+            member_id: self.id.clone(),
+            group_instance_id: None,
+        })?;
+        let has_grown = self.link.partitions(&self.topic)?.len() != self.partitions;
+        Ok(heard.error_code == Code::NONE && !has_grown)
+    }
+
+    fn try_join(&mut self) -> Result<Result<Vec<u32>, Code>, Failure> {
+        self.partitions = self.link.partitions(&self.topic)?.len();
+        let metadata =
+            Subscription { topics: vec![self.topic.clone()], user_data: None }.to_bytes();
+        let joined = self.link.ask(JoinGroupRequest {
+            group_id: self.group.clone(),
+            session_timeout_ms: SESSION_MS,
+            rebalance_timeout_ms: REBALANCE_MS,
+            member_id: self.id.clone(),
+            protocol_type: PROTOCOL_TYPE.into(),
+            protocols: vec![JoinGroupRequestProtocol { name: ASSIGNOR.into(), metadata }],
+            ..Default::default()
+        })?;
+        (self.id, self.generation) = (joined.member_id, joined.generation_id);
+        if joined.error_code != Code::NONE {
+            return Ok(Err(joined.error_code));
+        }
+        let assignments = self.assign(joined.members)?;
+        let synced = self.link.ask(SyncGroupRequest {
+            group_id: self.group.clone(),
+            generation_id: self.generation,
+            member_id: self.id.clone(),
+            assignments,
+            ..Default::default()
+        })?;
+        if synced.error_code != Code::NONE {
+            return Ok(Err(synced.error_code));
+        }
+        let topics = Assignment::parse(&synced.assignment)?.assigned_partitions.into_iter();
+        let own = topics.filter(|one| one.topic == self.topic).flat_map(|one| one.partitions);
+        Ok(Ok(own.map(|partition| partition as u32).collect()))
+    }
+
+    /// Gives each reader of a topic an equal range of its partitions. Only the leader is told the
+    /// members, so the others assign nothing.
+    fn assign(
+        &mut self,
+        members: Vec<JoinGroupResponseMember>,
+    ) -> Result<Vec<SyncGroupRequestAssignment>, Failure> {
+        let mut readers: BTreeMap<String, Vec<usize>> = BTreeMap::new();
+        for (at, member) in members.iter().enumerate() {
+            for topic in Subscription::parse(&member.metadata).unwrap_or_default().topics {
+                readers.entry(topic).or_default().push(at);
+            }
+        }
+        let mut shares = vec![Assignment::default(); members.len()];
+        for (topic, readers) in readers {
+            let count = self.link.partitions(&topic)?.len();
+            let first_of = |nth: usize| (nth * count).div_ceil(readers.len()) as i32;
+            for (nth, reader) in readers.iter().enumerate() {
+                let partitions = (first_of(nth)..first_of(nth + 1)).collect();
+                let share = TopicPartitions { topic: topic.clone(), partitions };
+                shares[*reader].assigned_partitions.push(share);
+            }
+        }
+        let assignments = members.into_iter().zip(shares).map(|(member, share)| {
+            SyncGroupRequestAssignment { member_id: member.member_id, assignment: share.to_bytes() }
+        });
+        Ok(assignments.collect())
+    }
+
+    fn begin(&mut self, assigned: &[u32]) -> Result<(), Failure> {
+        let (group, topic) = (&self.group, &self.topic);
+        if assigned.is_empty() {
+            remark(&format!("group {group:?}: other members read all partitions of {topic}"));
+        }
+        let committed = self.link.committed(group)?;
+        self.progress.clear();
+        self.committed.clear();
+        let partitions = self.link.partitions(topic)?;
+        for partition in partitions.iter().filter(|one| assigned.contains(&one.index)) {
+            let (index, start) = (partition.index, partition.start);
+            let Some(&(offset, epoch)) = committed.get(&(topic.clone(), index)) else { continue };
+            if offset < start {
+                remark(&format!(
+                    "{topic}-{index}: offsets {offset} to {} were deleted before group {group:?} \
+                     read them",
+                    start - 1
+                ));
+            }
+            self.progress.begins(index, if offset < start { (start, -1) } else { (offset, epoch) });
+            self.committed.insert(index, (offset, epoch));
+        }
+        Ok(())
+    }
+
+    fn commit(&mut self) -> Result<(), Failure> {
+        let mut new = self.progress.written_out();
+        new.retain(|partition, place| self.committed.get(partition) != Some(place));
+        if new.is_empty() {
+            return Ok(());
+        }
+        let partitions = new.iter().map(|(index, (offset, epoch))| OffsetCommitRequestPartition {
+            partition_index: *index as i32,
+            committed_offset: *offset,
+            committed_leader_epoch: *epoch,
+            committed_metadata: None,
+        });
+        let (name, partitions) = (self.topic.clone(), partitions.collect());
+        let response = self.link.ask(OffsetCommitRequest {
+            group_id: self.group.clone(),
+            generation_id_or_member_epoch: self.generation,
+            member_id: self.id.clone(),
+            topics: vec![OffsetCommitRequestTopic { name, partitions, ..Default::default() }],
+            ..Default::default()
+        })?;
+        let results = response.topics.iter().flat_map(|topic| &topic.partitions);
+        match results.map(|one| one.error_code).find(|code| *code != Code::NONE) {
+            None => {}
+            Some(Code::UNKNOWN_MEMBER_ID | Code::ILLEGAL_GENERATION) => remark(&format!(
+                "group {:?} went on without this member, so its last records will be read again",
+                self.group
+            )),
+            Some(code) => return Err(self.refused(code)),
+        }
+        self.committed.extend(new);
+        Ok(())
+    }
+
+    fn refused(&self, code: Code) -> Failure {
+        let why = match code {
+            Code::INCONSISTENT_GROUP_PROTOCOL => {
+                "its members do not share partitions by the assignor `range`: take another group"
+            }
+            Code::INVALID_GROUP_ID => "a group's name has 1 to 1024 bytes",
+            Code::UNKNOWN_TOPIC_OR_PARTITION => "its topic was deleted",
+            Code::GROUP_MAX_SIZE_REACHED | Code::INVALID_COMMIT_OFFSET_SIZE => {
+                "the server has no room for more members and offsets: delete groups that are unused"
+            }
+            _ => "the server refuses this member",
+        };
+        Failure(format!("group {:?}: {why} ({code})", self.group))
+    }
+}

@@ -1,0 +1,188 @@
+//! `ringlog groups`: lists the consumer groups, or shows one with its members, offsets and lag.
+
+use std::collections::BTreeMap;
+
+use clap::Args;
+use ringlog_kafka::Code;
+use ringlog_kafka::consumer::{Assignment, PROTOCOL_TYPE};
+use ringlog_kafka::messages::{DeleteGroupsRequest, DescribeGroupsRequest, ListGroupsRequest};
+use serde::Serialize;
+
+use super::Link;
+use crate::cli::connect::Server;
+use crate::cli::output::{print_line, remark};
+use crate::cli::{Failure, render};
+
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  ringlog groups
+  ringlog groups billing
+  ringlog groups billing --delete
+
+A group comes from `ringlog consume --group`, or from Kafka's consumers. Its
+offset in a partition is that of the next record that it will read. Its lag is
+the number of offsets from there to the end of the log. A partition in which it
+has no offset yet does not count.")]
+pub struct Groups {
+    /// Show the members and offsets of this group.
+    group: Option<String>,
+    /// Delete the group and its offsets. It must have no members.
+    #[arg(long, requires = "group", conflicts_with = "json")]
+    delete: bool,
+    /// Print one line of JSON for each group.
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    server: Server,
+}
+
+#[derive(Serialize)]
+struct Group {
+    group: String,
+    state: String,
+    lag: i64,
+    members: Vec<GroupMember>,
+    partitions: Vec<Place>,
+}
+
+#[derive(Serialize)]
+struct GroupMember {
+    id: String,
+    instance: Option<String>,
+    client: String,
+    host: String,
+}
+
+/// A partition that a group has an offset in, or that one of its members reads.
+#[derive(Serialize)]
+struct Place {
+    topic: String,
+    partition: u32,
+    offset: Option<i64>,
+    /// `None`: the partition is offline.
+    end: Option<i64>,
+    lag: Option<i64>,
+    member: Option<String>,
+}
+
+pub fn run(args: &Groups) -> Result<(), Failure> {
+    let mut link = Link::connect(&args.server)?;
+    let mut groups = Vec::new();
+    match &args.group {
+        Some(name) if args.delete => return delete(&mut link, name),
+        Some(name) => groups.push(describe(&mut link, name)?.ok_or_else(|| unknown(name))?),
+        None => {
+            for listed in link.ask(ListGroupsRequest::default())?.groups {
+                groups.extend(describe(&mut link, &listed.group_id)?);
+            }
+        }
+    }
+    match &groups[..] {
+        all if args.json => all.iter().try_for_each(|one| print_line(&serde_json::to_string(one)?)),
+        [] => {
+            remark("no groups; `ringlog consume TOPIC --group NAME` makes one");
+            Ok(())
+        }
+        [one] if args.group.is_some() => print_line(&details(one)),
+        all => print_line(&overview(all)),
+    }
+}
+
+fn unknown(name: &str) -> Failure {
+    Failure(format!("there is no group {name:?}. `ringlog groups` shows all groups"))
+}
+
+fn delete(link: &mut Link, name: &str) -> Result<(), Failure> {
+    let response = link.ask(DeleteGroupsRequest { groups_names: vec![name.to_owned()] })?;
+    match response.results.first().map_or(Code::GROUP_ID_NOT_FOUND, |one| one.error_code) {
+        Code::NONE => print_line(&format!("deleted group {}", shown(name))),
+        Code::GROUP_ID_NOT_FOUND => Err(unknown(name)),
+        Code::NON_EMPTY_GROUP => {
+            Err(Failure(format!("group {name:?} has members: stop them first")))
+        }
+        code => Err(Failure(format!("group {name:?} is not deleted: {code}"))),
+    }
+}
+
+fn describe(link: &mut Link, name: &str) -> Result<Option<Group>, Failure> {
+    let request = DescribeGroupsRequest { groups: vec![name.to_owned()], ..Default::default() };
+    let described = link.ask(request)?.groups.pop().filter(|one| one.error_code == Code::NONE);
+    let Some(described) = described else { return Ok(None) };
+    let committed = link.committed(name)?;
+    let mut readers: BTreeMap<String, BTreeMap<u32, Option<String>>> = BTreeMap::new();
+    for (topic, partition) in committed.keys() {
+        readers.entry(topic.clone()).or_default().insert(*partition, None);
+    }
+    for member in described.members.iter().filter(|_| described.protocol_type == PROTOCOL_TYPE) {
+        let assignment = Assignment::parse(&member.member_assignment).unwrap_or_default();
+        for share in assignment.assigned_partitions {
+            let reads = |index| (index as u32, Some(member.member_id.clone()));
+            readers.entry(share.topic).or_default().extend(share.partitions.into_iter().map(reads));
+        }
+    }
+    let mut partitions = Vec::new();
+    for (topic, readers) in readers {
+        let logs = link.partitions(&topic)?;
+        for (partition, member) in readers {
+            let offset = committed.get(&(topic.clone(), partition)).map(|(offset, _)| *offset);
+            let log = logs.get(partition as usize).filter(|log| log.error == 0);
+            let end = log.map(|log| log.high_watermark);
+            let lag = end.zip(offset).map(|(end, offset)| end.saturating_sub(offset));
+            partitions.push(Place { topic: topic.clone(), partition, offset, end, lag, member });
+        }
+    }
+    let members = described.members.into_iter().map(|member| GroupMember {
+        id: member.member_id,
+        instance: member.group_instance_id,
+        client: member.client_id,
+        host: member.client_host.trim_start_matches('/').to_owned(),
+    });
+    let lags = partitions.iter().filter_map(|place| place.lag.filter(|lag| *lag > 0));
+    let lag = lags.fold(0, i64::saturating_add);
+    let (group, state) = (described.group_id, described.group_state);
+    Ok(Some(Group { group, state, lag, members: members.collect(), partitions }))
+}
+
+/// Clients choose these names, and a terminal must not take them for commands.
+fn shown(name: &str) -> String {
+    let show = |c: char| if c.is_control() { c.escape_debug().to_string() } else { c.to_string() };
+    name.chars().map(show).collect()
+}
+
+fn overview(groups: &[Group]) -> String {
+    let mut table = render::table(&["group", "state", "members", "lag", "topics"]);
+    for one in groups {
+        let mut topics: Vec<String> = one.partitions.iter().map(|at| shown(&at.topic)).collect();
+        topics.dedup();
+        let (members, lag) = (one.members.len().to_string(), one.lag.to_string());
+        table.add_row([shown(&one.group), one.state.clone(), members, lag, topics.join(", ")]);
+    }
+    render::lines(&table)
+}
+
+/// Member ids are long, so the table of partitions names each member by a number.
+fn details(Group { group, state, lag, members, partitions }: &Group) -> String {
+    let mut text =
+        format!("group {}: {state}, members: {}, lag: {lag}", shown(group), members.len());
+    if !partitions.is_empty() {
+        let mut table = render::table(&["topic", "partition", "offset", "end", "lag", "member"]);
+        for place in partitions {
+            let member = members.iter().position(|one| Some(&one.id) == place.member.as_ref());
+            let member = member.map(|at| at as i64 + 1);
+            let numbers =
+                [Some(place.partition.into()), place.offset, place.end, place.lag, member];
+            let numbers = numbers.map(|number| number.map_or("-".into(), |n| n.to_string()));
+            table.add_row([shown(&place.topic)].into_iter().chain(numbers).collect::<Vec<_>>());
+        }
+        text = format!("{text}\n\n{}", render::lines(&table));
+    }
+    if !members.is_empty() {
+        let mut table = render::left_table(&["member", "host", "id"]);
+        for (number, one) in (1..).zip(members) {
+            table.add_row([format!("{number}"), shown(&one.host), shown(&one.id)]);
+        }
+        text = format!("{text}\n\n{}", render::lines(&table));
+    }
+    text
+}
