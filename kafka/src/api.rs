@@ -128,6 +128,7 @@ apis! {
     OffsetDelete = 47, 0..=0, NEVER, OffsetDeleteRequest, OffsetDeleteResponse;
     DescribeCluster = 60, 0..=2, 0, DescribeClusterRequest, DescribeClusterResponse;
     DescribeProducers = 61, 0..=0, 0, DescribeProducersRequest, DescribeProducersResponse;
+    ListConfigResources = 74, 0..=1, 0, ListConfigResourcesRequest, ListConfigResourcesResponse;
     DescribeTopicPartitions = 75, 0..=0, 0,
         DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse;
 }

@@ -8,6 +8,7 @@ use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use ringlog_kafka::stored::OFFSETS_TOPIC;
 use uuid::Uuid;
 
 use super::control::{Control, ControlError, Phase, fault, topic_id};
@@ -261,7 +262,8 @@ impl<I: Io> Control<I> {
             tracing::error!("topic {name:?}: {why}; serving it with its other settings");
             self.defaults.what_holds(&topic.configs)
         });
-        for notice in &resolved.notices {
+        // The server itself has chosen the settings of the groups' topic.
+        for notice in resolved.notices.iter().filter(|_| topic.name != OFFSETS_TOPIC) {
             tracing::warn!("topic {:?}: {notice}", topic.name);
         }
         resolved.settings

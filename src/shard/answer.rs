@@ -23,6 +23,8 @@ pub enum Answer {
     Pieces { pieces: Vec<Piece>, began: Micros, by_reference: bool },
     /// An unfinished Kafka response, which the answers behind it in the line complete.
     Gather(Box<Gather>),
+    /// A refusal for such a response, with the places of the records that lack a key.
+    Keyless(Box<(Refused, Vec<i32>)>),
 }
 
 /// Part of a response frame: bytes in memory, or a range of a file.

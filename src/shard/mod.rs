@@ -156,7 +156,7 @@ impl<I: Io> Shard<I> {
         }
     }
 
-    /// Adds a listener for Kafka's clients, before the shard serves. It belongs to the shard's engine.
+    /// Adds a listener for Kafka's clients, before the shard serves. It belongs to its engine.
     pub fn listen_for_kafka(&mut self, listener: FileId, cluster: Cluster) {
         self.connections.listen_for_kafka(listener, cluster);
     }

@@ -93,6 +93,7 @@ impl<I: Io> Shard<I> {
             }
             Taken::Answered(answer) => self.answer(id, header, answer),
             Taken::Refused(refused) => self.refuse(id, header, &refused),
+            Taken::Keyless(keyless) => self.refuse(id, header, &keyless.0),
             Taken::NoRoom(frame) => {
                 lent.connections.wait_for_room(&mut lent.cx, id, frame);
                 return false;

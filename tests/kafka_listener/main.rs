@@ -1,5 +1,5 @@
 //! The Kafka listener of a real server: brokers, administration, groups, and hostile frames.
-//! Appends and fetches are in `shard_sim/kafka.rs`, and stock clients in `scripts/kafka_clients.sh`.
+//! Appends and fetches are in `shard_sim/kafka.rs`, stock clients in `scripts/kafka_clients.sh`.
 
 mod admin;
 mod command_line;

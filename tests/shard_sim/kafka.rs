@@ -1,6 +1,7 @@
 //! Kafka's appends and fetches on a simulated shard.
 
-use ringlog::format::batch::{assign, scan};
+use ringlog::format::batch::{Codec, assign, scan};
+use ringlog::format::builder::BatchBuilder;
 use ringlog::format::name::{FileKind, file_name};
 use ringlog::types::Micros;
 use ringlog_kafka::messages::*;
@@ -102,6 +103,18 @@ fn a_refusal_concerns_only_its_partition() {
     assert_eq!(client.produce(&sent), [(2, -1), (3, -1), (0, 0), (10, -1), (87, -1), (87, -1)]);
     assert_eq!(produced(9, &client.call(&produce(9, 2, &[(0, &good)]))), [(21, -1)]);
     assert_eq!(client.ends(), [0, 1, 0]);
+}
+
+#[test]
+fn a_producer_is_told_which_records_lack_a_key() {
+    let mut client = Client::new(&setup().log(|log| log.compacted = true));
+    let mut builder = BatchBuilder::new();
+    for key in [Some(&b"a"[..]), None, Some(b"c"), None] {
+        builder.append(key, Some(b"value"), &[], 1_000);
+    }
+    let answer = client.call(&produce(9, 1, &[(0, builder.finish(Codec::Lz4, None).unwrap())]));
+    let told = &response::<ProduceRequest>(9, &answer).responses[0].partition_responses[0];
+    assert!(told.record_errors.iter().map(|one| one.batch_index).eq([1, 3]), "{told:?}");
 }
 
 #[test]

@@ -211,3 +211,18 @@ table! {
         is_future_key: bool,
     }
 }
+
+table! {
+    ListConfigResourcesRequest {
+        resource_types: Vec<i8> [1..],
+    }
+    ListConfigResourcesResponse {
+        throttle_time_ms: i32,
+        error_code: Code,
+        config_resources: Vec<ConfigResource>,
+    }
+    ConfigResource {
+        resource_name: String,
+        resource_type: i8 [1..],
+    }
+}

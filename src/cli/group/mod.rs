@@ -1,5 +1,6 @@
-//! Consumer groups on the command line: `ringlog groups` is in `show`, and `ringlog consume --group`
-//! in `member`. Both send Kafka's requests within the own protocol, so they need no Kafka listener.
+//! Consumer groups on the command line: `show` is `ringlog groups`, and `member` serves `ringlog
+//! consume --group`. Both send Kafka's requests within the own protocol, so they need no Kafka
+//! listener.
 
 mod member;
 mod show;

@@ -34,7 +34,7 @@ pub enum Step<T> {
 }
 
 impl<T> Step<T> {
-    /// The result if there is one. Otherwise the same step, for a lookup that this one is a part of.
+    /// The result if there is one. Otherwise the same step, for a lookup that contains this one.
     pub fn ready<U>(self) -> Result<T, Step<U>> {
         match self {
             Step::Ready(found) => Ok(found),

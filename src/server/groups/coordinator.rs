@@ -20,8 +20,10 @@ use crate::shard::kafka::named::{NO_ID, once_each};
 use crate::shard::kafka::{Call, Caller};
 use crate::types::WallMs;
 
-/// Memory that all groups together may take. Beyond it nobody joins, and no offset is added.
+/// Memory that all groups together may take. Beyond it no member and no offset is added.
 const BYTES_MAX: usize = 256 << 20;
+/// Members that are there already may rebalance up to this bound, so that their groups go on.
+const REBALANCE_BYTES_MAX: usize = 2 * BYTES_MAX;
 /// Memory of a group without members and offsets, roughly.
 const GROUP_BYTES: usize = 4096;
 /// Kafka's `offsets.retention.check.interval.ms`.
@@ -163,25 +165,13 @@ impl Coordinator {
         let (version, has_room) = (caller.head.version, self.bytes < BYTES_MAX);
         let response: Response = match request {
             Request::JoinGroup(request) => {
-                let name = request.group_id.clone();
-                if let Err(code) = legal(&name) {
-                    return round.respond(caller, join_refused(code, ""));
-                }
                 let client_host =
                     peer.parse().map_or(peer, |at: SocketAddr| format!("/{}", at.ip()));
                 let delay_ms = self.join_delay_ms;
-                let joining = Joining { caller, client_id, client_host, request, delay_ms };
-                return self.with(&name, |group| group.members.join(joining, has_room, round));
+                return self
+                    .join(Joining { caller, client_id, client_host, request, delay_ms }, round);
             }
-            Request::SyncGroup(request) => {
-                let name = request.group_id.clone();
-                let taken = match has_room || request.assignments.is_empty() {
-                    true => self.with(&name, |group| group.members.sync(caller, request, round)),
-                    false => Err(Code::REBALANCE_IN_PROGRESS), // its next join tells the reason
-                };
-                let Err(error_code) = taken else { return };
-                SyncGroupResponse { error_code, ..Default::default() }.into()
-            }
+            Request::SyncGroup(request) => return self.sync(caller, request, round),
             Request::Heartbeat(request) => {
                 let (member, instance) = (&request.member_id, request.group_instance_id.as_deref());
                 let claim = Claim { member, instance, generation: request.generation_id };
@@ -208,6 +198,27 @@ impl Coordinator {
             _ => unreachable!("{:?} is not about groups", caller.head.api),
         };
         round.respond(caller, response);
+    }
+
+    fn join(&mut self, joining: Joining, round: &mut Round) {
+        let (name, is_new) =
+            (joining.request.group_id.clone(), joining.request.member_id.is_empty());
+        let has_room = self.bytes < if is_new { BYTES_MAX } else { REBALANCE_BYTES_MAX };
+        match legal(&name) {
+            Ok(()) => self.with(&name, |group| group.members.join(joining, has_room, round)),
+            Err(code) => round.respond(joining.caller, join_refused(code, "")),
+        }
+    }
+
+    fn sync(&mut self, caller: Caller, request: SyncGroupRequest, round: &mut Round) {
+        let name = request.group_id.clone();
+        let taken = match self.bytes < REBALANCE_BYTES_MAX {
+            true => self.with(&name, |group| group.members.sync(caller, request, round)),
+            false => Err(Code::REBALANCE_IN_PROGRESS), // its next join tells the reason
+        };
+        if let Err(error_code) = taken {
+            round.respond(caller, SyncGroupResponse { error_code, ..Default::default() });
+        }
     }
 
     fn leave(

@@ -69,8 +69,8 @@ impl<'a> Store<'a> {
             }
             if reading.unreadable > 0 {
                 tracing::error!(
-                    "{OFFSETS_TOPIC}-{}: {} places are damaged or are no records of groups, so some \
-                     groups may go on at older offsets; `ringlog verify` says more",
+                    "{OFFSETS_TOPIC}-{}: {} places are damaged or are no records of groups, so \
+                     some groups may go on at older offsets; `ringlog verify` says more",
                     partition.index,
                     reading.unreadable
                 );
@@ -104,7 +104,7 @@ impl<'a> Store<'a> {
         let mut next = offset + 1;
         for batch in scan(part.bytes) {
             if !batch.crc_ok() {
-                // Its offsets cannot be trusted either, so the next fetch goes on from the last ones.
+                // Its offsets cannot be trusted either, so they do not move the next fetch.
                 reading.unreadable += 1;
                 continue;
             }

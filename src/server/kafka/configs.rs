@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, HashSet};
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 
-use super::{Fault, reported};
+use super::{Fault, counted, reported};
 use crate::io::Io;
 use crate::protocol::topics::ConfigSource;
 use crate::server::control::Control;
@@ -35,10 +35,10 @@ pub(super) fn source_number(source: ConfigSource) -> i8 {
     }
 }
 
-/// Kafka's number for the type of a setting.
+/// Kafka's number for the type of a setting. Those that only brokers have count as text.
 fn type_number(name: &str) -> i8 {
     match kind_of(name) {
-        None => 0,
+        None => 2,
         Some(Kind::Flag) => 1,
         Some(Kind::OneOf(_) | Kind::Policy) => 2,
         Some(Kind::Int { high: i64::MAX, .. }) => 5,
@@ -110,6 +110,24 @@ impl<I: Io> Control<I> {
         DescribeConfigsResponse { throttle_time_ms: 0, results: results.collect() }
     }
 
+    /// Version 0 asks only for subscriptions to clients' metrics, of which there are none.
+    pub(super) fn list_resources(
+        &self,
+        cluster: &Cluster,
+        types: &[i8],
+        version: i16,
+    ) -> ListConfigResourcesResponse {
+        let [has_topics, has_brokers] =
+            [TOPIC, BROKER].map(|kind| version > 0 && (types.is_empty() || types.contains(&kind)));
+        let topics = self.catalogue.topics().iter().filter(|_| has_topics);
+        let brokers = cluster.nodes().filter(|_| has_brokers);
+        let named = |resource_type, resource_name| ConfigResource { resource_name, resource_type };
+        let all = topics
+            .map(|topic| named(TOPIC, topic.name.clone()))
+            .chain(brokers.map(|node| named(BROKER, node.node_id.to_string())));
+        ListConfigResourcesResponse { config_resources: all.collect(), ..Default::default() }
+    }
+
     fn topic_configs(&self, name: &str, server: &[Row]) -> Result<Vec<DescribedConfig>, Fault> {
         let rows = self.resolved(&self.known(name)?.name).rows;
         Ok(rows.iter().zip(server).map(|(row, of)| described(row.name, row, of, false)).collect())
@@ -151,13 +169,14 @@ impl<I: Io> Control<I> {
 
     /// The older request: settings that it does not name go back to the server's values.
     pub(super) fn replace_configs(&mut self, request: AlterConfigsRequest) -> AlterConfigsResponse {
-        let responses = request.resources.into_iter().map(|asked| {
+        let asked = counted(&request.resources, |one| (one.resource_type, &one.resource_name));
+        let responses = asked.map(|(asked, is_once)| {
             let own = self.topics.find(&asked.resource_name).map(|topic| topic.configs.keys());
             let mut changes: Changes =
                 own.into_iter().flatten().map(|k| (k.clone(), None)).collect();
-            changes.extend(asked.configs.into_iter().map(|one| (one.name, one.value)));
-            let resource = (asked.resource_type, asked.resource_name);
-            self.alter_resource(resource, request.validate_only, |_| Ok(changes))
+            changes.extend(asked.configs.iter().cloned().map(|one| (one.name, one.value)));
+            let resource = (asked.resource_type, asked.resource_name.clone());
+            self.alter_resource(resource, request.validate_only, |_| is_once.map(|()| changes))
         });
         AlterConfigsResponse { throttle_time_ms: 0, responses: responses.collect() }
     }
@@ -166,9 +185,11 @@ impl<I: Io> Control<I> {
         &mut self,
         request: IncrementalAlterConfigsRequest,
     ) -> IncrementalAlterConfigsResponse {
-        let responses = request.resources.into_iter().map(|asked| {
-            let resource = (asked.resource_type, asked.resource_name);
+        let asked = counted(&request.resources, |one| (one.resource_type, &one.resource_name));
+        let responses = asked.map(|(asked, is_once)| {
+            let resource = (asked.resource_type, asked.resource_name.clone());
             self.alter_resource(resource, request.validate_only, |rows| {
+                is_once?;
                 asked
                     .configs
                     .iter()
@@ -188,7 +209,7 @@ impl<I: Io> Control<I> {
     ) -> AlteredResource {
         let alter = || {
             if resource_type != TOPIC {
-                let why = "only topics can be altered; the server's settings are flags of `ringlog serve`";
+                let why = "only topics can be altered; other settings are flags of `ringlog serve`";
                 return Err(Fault(Code::INVALID_REQUEST, why.into()));
             }
             let entry = self.known(&resource_name)?;

@@ -5,6 +5,7 @@ mod configs;
 mod topics;
 
 use std::collections::{HashMap, HashSet};
+use std::hash::Hash;
 use std::sync::Arc;
 
 use ringlog_kafka::messages::*;
@@ -38,6 +39,19 @@ fn reported<T>(result: &Result<T, Fault>) -> (Code, Option<String>) {
     result.as_ref().err().map_or((Code::NONE, None), |Fault(code, why)| (*code, Some(why.clone())))
 }
 
+/// Gives each item of a request once, with an error if the request names it several times.
+fn counted<'r, T, K: Hash + Eq>(
+    items: &'r [T],
+    key: fn(&'r T) -> K,
+) -> impl Iterator<Item = (&'r T, Result<(), Fault>)> {
+    let mut times: HashMap<K, usize> = HashMap::new();
+    items.iter().for_each(|item| *times.entry(key(item)).or_default() += 1);
+    items.iter().filter_map(move |item| match times.remove(&key(item))? {
+        1 => Some((item, Ok(()))),
+        _ => Some((item, Err(Fault(Code::INVALID_REQUEST, "the request names it twice".into())))),
+    })
+}
+
 impl<I: Io> Control<I> {
     pub(super) fn kafka_request(&mut self, call: Box<Call>) {
         let caller = call.caller;
@@ -58,6 +72,9 @@ impl<I: Io> Control<I> {
             }
             Request::DeleteTopics(request) => return self.delete_topics(caller, request),
             Request::DescribeConfigs(request) => self.describe_configs(&cluster, request).into(),
+            Request::ListConfigResources(request) => {
+                self.list_resources(&cluster, &request.resource_types, caller.head.version).into()
+            }
             Request::AlterConfigs(request) => self.replace_configs(request).into(),
             Request::IncrementalAlterConfigs(request) => self.change_configs(request).into(),
             Request::InitProducerId(request) => self.producer_id(&request).into(),

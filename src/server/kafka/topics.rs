@@ -1,7 +1,6 @@
 //! Kafka's requests that create, grow and delete topics. One request may name many topics. It is a
 //! [`Job`] until the shards have done their part for all of them.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
 use ringlog_kafka::messages::*;
@@ -9,7 +8,7 @@ use ringlog_kafka::stored::OFFSETS_TOPIC;
 use ringlog_kafka::{Code, Response};
 
 use super::configs::source_number;
-use super::{Fault, reported};
+use super::{Fault, counted, reported};
 use crate::io::Io;
 use crate::server::control::{Awaited, Control, topic_id};
 use crate::server::requests::Refused;
@@ -233,19 +232,6 @@ impl<I: Io> Control<I> {
 
 fn invalid(why: &str) -> Fault {
     Fault(Code::INVALID_REQUEST, why.to_owned())
-}
-
-/// Gives each topic of a request once, with an error if the request names it several times.
-fn counted<T>(
-    topics: &[T],
-    name: fn(&T) -> &String,
-) -> impl Iterator<Item = (&T, Result<(), Fault>)> {
-    let mut times: HashMap<&String, usize> = HashMap::new();
-    topics.iter().for_each(|topic| *times.entry(name(topic)).or_default() += 1);
-    topics.iter().filter_map(move |topic| match times.remove(name(topic))? {
-        1 => Some((topic, Ok(()))),
-        _ => Some((topic, Err(invalid("the request names this topic twice")))),
-    })
 }
 
 fn not_internal(name: &str) -> Result<(), Fault> {

@@ -138,8 +138,8 @@ impl Connections {
     }
 }
 
-/// The brokers as the client of a socket is told of them. Kafka's protocol cannot say "the host that
-/// you have dialled", so that address is looked up if no host was set.
+/// The brokers as the client of a socket is told of them. Kafka's protocol cannot say "the host
+/// that you have dialled", so that address is looked up if no host was set.
 fn seen_from<I: Io>(cx: &Context<'_, I>, cluster: &Arc<Cluster>, socket: FileId) -> Arc<Cluster> {
     if cluster.host.is_empty()
         && let Some(dialled) = cx.events.own_address(socket)

@@ -98,7 +98,9 @@ impl Connections {
                 },
             };
             match answer {
-                Answer::Gather(_) => unreachable!("a Kafka connection has taken it"),
+                Answer::Gather(_) | Answer::Keyless(_) => {
+                    unreachable!("a Kafka connection has taken it")
+                }
                 Answer::Produce { response, settled } => {
                     let frame = response_frame(request.correlation, &response);
                     encoded.push(&frame, ResponseKind::Produce, received, settled);

@@ -5,6 +5,7 @@
 //! then one for each partition that was not refused at once. Those are answered as in the own
 //! protocol. When they leave the line, in order, each fills in its partition.
 
+use ringlog_kafka::messages::BatchIndexAndErrorMessage;
 use ringlog_kafka::{Code, Head, Response};
 
 use super::KafkaPeer;
@@ -87,6 +88,14 @@ impl Gather {
                 let one = &mut all.responses[topic].partition_responses[at];
                 let (code, why) = body_of(frame).expect_err("an append's frame is a refusal");
                 (one.error_code, one.error_message) = (code, Some(why.to_owned()));
+            }
+            (Response::Produce(all), Answer::Keyless(keyless)) => {
+                let one = &mut all.responses[topic].partition_responses[at];
+                let named =
+                    |&batch_index| BatchIndexAndErrorMessage { batch_index, ..Default::default() };
+                one.record_errors = keyless.1.iter().map(named).collect();
+                one.error_code = Code::INVALID_RECORD;
+                one.error_message = Some("the topic is compacted: every record needs a key".into());
             }
             (Response::ListOffsets(all), Answer::Frame(frame)) => {
                 let one = &mut all.topics[topic].partitions[at];

@@ -38,6 +38,8 @@ pub enum Taken {
     /// The producer waits for no ack: this is the answer.
     Answered(Answer),
     Refused(Refused),
+    /// The topic is compacted, and the records at these places in a batch have no key.
+    Keyless(Box<(Refused, Vec<i32>)>),
     /// The partition has too much that is not settled. The frame is whole and unchanged, and has to
     /// come again.
     NoRoom(Slice),
@@ -57,6 +59,7 @@ pub struct Append {
 /// Why batches were not staged.
 enum Stop {
     Refused(Refused),
+    Keyless(Box<(Refused, Vec<i32>)>),
     /// The log doesn't take the append.
     ByLog(Refusal),
     NoRoom(Slice),
@@ -111,6 +114,10 @@ impl Produce {
         match staged {
             Ok(taken) => taken,
             Err(Stop::Refused(refused)) => refuse(cx, refusals::reason_of_code(refused.0), refused),
+            Err(Stop::Keyless(keyless)) => {
+                count_refused(cx, RefusedFor::Invalid);
+                Taken::Keyless(keyless)
+            }
             Err(Stop::ByLog(refusal)) => {
                 refuse(cx, refusals::reason(&refusal), refusals::answer(&refusal))
             }
@@ -219,9 +226,19 @@ fn batch_len(rest: &[u8]) -> usize {
     claimed_len(rest).map_or(rest.len(), |len| len.min(rest.len()))
 }
 
-fn summary_of(checked: Result<Checked, validate::Refused>) -> Result<BatchSummary, Stop> {
+fn summary_of(
+    checked: Result<Checked, validate::Refused>,
+    batch: &[u8],
+    limits: &Limits,
+) -> Result<BatchSummary, Stop> {
     let refused = |code, message| Stop::Refused((code, message, Detail::None));
-    let checked = checked.map_err(|error| refused(error.code(), error.to_string()))?;
+    let checked = checked.map_err(|error| match error {
+        validate::Refused::NoKey { .. } => {
+            let refused = (error.code(), error.to_string(), Detail::None);
+            Stop::Keyless(Box::new((refused, refusals::keyless(batch, limits).unwrap_or_default())))
+        }
+        _ => refused(error.code(), error.to_string()),
+    })?;
     BatchSummary::of(&checked.header)
         .ok_or_else(|| refused(ErrorCode::InvalidRecord, "impossible counts".to_string()))
 }
@@ -232,7 +249,7 @@ fn check_all(bytes: &mut [u8], limits: &Limits, scratch: &mut Scratch) -> Result
     let mut rest = bytes;
     loop {
         let (one, behind) = rest.split_at_mut(batch_len(rest));
-        summaries.push(summary_of(check_produce(one, limits, scratch))?);
+        summaries.push(summary_of(check_produce(one, limits, scratch), one, limits)?);
         if behind.is_empty() {
             return Ok(summaries);
         }

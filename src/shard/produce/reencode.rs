@@ -74,8 +74,8 @@ impl Reencoding {
         loop {
             let (one, behind) = rest.split_at(batch_len(rest));
             let stored = &mut self.stored;
-            summaries
-                .push(summary_of(self.reencoder.reencode(one, target, limits, scratch, stored))?);
+            let checked = self.reencoder.reencode(one, target, limits, scratch, stored);
+            summaries.push(summary_of(checked, one, limits)?);
             if behind.is_empty() {
                 return Ok(summaries);
             }

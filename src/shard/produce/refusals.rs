@@ -2,10 +2,28 @@
 //! tell it apart.
 
 use crate::errors::ErrorCode;
+use crate::format::batch::parse_header;
+use crate::format::unpack::Unpacker;
+use crate::format::validate::Limits;
 use crate::log::{AckError, Refusal};
 use crate::protocol::error::Detail;
 use crate::shard::answer::Refused;
 use crate::shard::histograms::RefusedFor;
+
+/// Records that one refusal names at most.
+const KEYLESS_MAX: usize = 1000;
+
+/// The places of the records without a key in a batch. Kafka's producers tell their programs which
+/// records were at fault.
+#[cold]
+pub fn keyless(batch: &[u8], limits: &Limits) -> Option<Vec<i32>> {
+    // Records are held whole here, so this stops long before the check of the batch would.
+    let mut unpacker = Unpacker::new(limits.decompressed_bytes_max / 16);
+    let mut records = unpacker.open_bytes(batch, &parse_header(batch).ok()?).ok()?;
+    let has_key = std::iter::from_fn(|| Some(records.next()?.ok()?.record.key.is_some()));
+    let places = (0..).zip(has_key).filter_map(|(place, has_key)| (!has_key).then_some(place));
+    Some(places.take(KEYLESS_MAX).collect())
+}
 
 /// The answer to a client whose batches the log doesn't take.
 pub fn answer(refusal: &Refusal) -> Refused {
