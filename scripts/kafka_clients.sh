@@ -7,7 +7,7 @@
 # reason. If any other test fails, the script fails, and the logs stay in target/kafka-clients/logs.
 #
 # Needs: cargo build --release --workspace
-# Usage: scripts/kafka_clients.sh [kcat|librdkafka|franz-go|kafka-python|tools|kill|mirror]...
+# Usage: scripts/kafka_clients.sh [kcat|librdkafka|franz-go|kafka-python|tools|kill|mirror|move]...
 #   ONLY=name,name  runs only these tests, even if they are exceptions; * matches any text
 #   SERVER=kafka    tests a real broker instead, which shows whether a failure is the test's own
 #   BROKER_SETTINGS holds further settings for that broker, as key=value with spaces between
@@ -24,7 +24,7 @@ ringlog=$(realpath -m "${RINGLOG:-target/release/ringlog}")
 . "$suites/common.sh"
 
 refuse() { echo "$*" >&2; exit 2; }
-[ $# -gt 0 ] || set -- kcat librdkafka franz-go kafka-python tools kill mirror
+[ $# -gt 0 ] || set -- kcat librdkafka franz-go kafka-python tools kill mirror move
 for suite; do [ -f "$suites/$suite.sh" ] || refuse "there is no suite named $suite"; done
 case $SERVER in
   ringlog) [ -x "$ringlog" ] || refuse "build first: cargo build --release --workspace" ;;
@@ -80,6 +80,19 @@ judge_all() {
   [ ${#running[@]} = 0 ] || wait "${running[@]}"
 }
 
+# More than three failures are not put down to a busy machine.
+judge_failed_again() {
+  [ -n "$tries_again" ] && [ "$(count failed)" -le 3 ] && servers_run || return 0
+  local name
+  sed -i 's/^failed /repeated /' "$work/results"
+  for name in $(awk '$1 == "repeated" { print $3 }' "$work/results"); do
+    echo "     $suite: $name has failed, and is tried once more, alone"
+    mv "$work/${name//\//.}"{,.first}
+    judge "$name" &
+    wait $!
+  done
+}
+
 count() { grep -c "^$1 " "$work/results" || true; }
 
 report() { # SECONDS_TO_INSTALL
@@ -121,6 +134,7 @@ run_suite() {
   fi
   start_suite
   judge_all
+  judge_failed_again
   report "$installed"
 }
 

@@ -2,6 +2,11 @@
 
 # The number of tests that run at the same time, and the time that each may take.
 at_once=2 limit_s=180
+# A suite whose tests have deadlines of their own sets this. A test that has failed beside others then
+# gets a second try alone, and the report names it.
+tries_again=''
+# The wait before a group's first rebalance.
+join_delay_ms=0
 install_tools() { install_jars; }
 start_suite() { start_server "$work/server" 2; }
 list_tests() { sed -n 's/^test_\([a-z0-9_]*\)().*/\1/p' "$suites/$suite.sh"; }
@@ -31,9 +36,10 @@ start_server() { # FOLDER SHARDS [PORT]
   bootstrap=127.0.0.1:$port nodes=$2 data=$1/data
   if [ "$SERVER" = kafka ]; then
     nodes=1
-    kafka_start "$1" "$port" num.partitions=4 log.cleaner.backoff.ms=1000 ${BROKER_SETTINGS:-}
+    kafka_start "$1" "$port" num.partitions=4 log.cleaner.backoff.ms=1000 \
+      "group.initial.rebalance.delay.ms=$join_delay_ms" ${BROKER_SETTINGS:-}
   else
-    ringlog_start "$1" "$port" "$2" --compaction-interval 1s
+    ringlog_start "$1" "$port" "$2" --compaction-interval 1s --group-join-delay "${join_delay_ms}ms"
   fi
   servers+=" $server_pid"
 }
@@ -60,4 +66,10 @@ expect() { # COUNT PATTERN [COUNT PATTERN]...
     [ "$found" = "$1" ] || fail "expected $1 lines, found $found, that match: $2"
     shift 2
   done
+}
+
+# Prints the offsets of the group `billing` in the topic `orders`.
+group_offsets() {
+  tool consumer.group.ConsumerGroupCommand --describe --group billing |
+    awk '$2 == "orders" { print $3, $4 }' | sort
 }

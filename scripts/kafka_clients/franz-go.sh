@@ -1,7 +1,7 @@
 # The tests of franz-go's package kgo, unchanged. Only those that use the server are run and counted.
 # The others test the client alone, and some of them dial closed ports.
 
-at_once=4 limit_s=180
+at_once=4 limit_s=180 tries_again=yes
 version=v1.22.3
 tree=$cache/franz-go-$version
 

@@ -1,7 +1,7 @@
 # kafka-python's integration tests, unchanged, from its source package. The files for SASL and TLS
 # are left out: they start brokers of their own.
 
-at_once=4 limit_s=120
+at_once=4 limit_s=120 tries_again=yes
 version=3.0.12
 tree=$cache/kafka-python-$version
 

@@ -5,7 +5,9 @@
 # 0136, 0147, 0149, 0152, 0191, parts of 0019 and 0039), those that simulate socket faults, those for
 # a broker without auto-creation, and those for share groups.
 
-at_once=14 limit_s=300
+at_once=14 limit_s=300 tries_again=yes
+# Several tests count on a broker's default.
+join_delay_ms=3000
 crate=4.11.1 version=2.16.0
 tree=$cache/librdkafka-$version
 

@@ -26,14 +26,10 @@ records() { # [FLAGS of the console consumer]
     --command-property metadata.max.age.ms=1000 "$@" | sort
 }
 
-group_offsets() {
-  tool consumer.group.ConsumerGroupCommand --describe --group billing |
-    awk '$2 == "orders" { print $3, $4 }' | sort
-}
-
 test_topic_and_group() {
-  tool TopicCommand --create --topic orders --partitions 4 \
-    $([ "$SERVER" = kafka ] || echo --config flush.policy=group)
+  tool TopicCommand --create --topic orders --partitions 4
+  [ "$SERVER" = kafka ] ||
+    tool kafka.admin.ConfigCommand --alter --topic orders --add-config flush.policy=group
   seq 2000 | sed 's/.*/number:&\tkey &\tvalue &/' |
     tool ConsoleProducer --topic orders --reader-property=parse.{headers,key}=true
   records --group billing >source.records
