@@ -73,15 +73,11 @@ pub struct Rate {
 }
 
 impl Rate {
+    /// The way to begin with. It is never `splice`: that works on the kernel's threads, so a shard
+    /// cannot see what it costs, and a wrong choice of it would never be corrected.
     pub fn best(&self) -> SendPath {
-        let others = [(SendPath::Sendfile, self.sendfile), (SendPath::Splice, self.splice)];
-        let mut best = (SendPath::Send, self.send);
-        for other in others {
-            if u64::from(other.1) * 100 > u64::from(best.1) * u64::from(100 + LEAD) {
-                best = other;
-            }
-        }
-        best.0
+        let leads = u64::from(self.sendfile) * 100 > u64::from(self.send) * u64::from(100 + LEAD);
+        if leads { SendPath::Sendfile } else { SendPath::Send }
     }
 }
 
@@ -111,7 +107,6 @@ mod tests {
         assert_eq!(best(0, 0, 0), SendPath::Send);
         assert_eq!(best(1000, 1090, 1100), SendPath::Send);
         assert_eq!(best(1000, 1200, 1300), SendPath::Sendfile);
-        assert_eq!(best(1000, 1050, 1600), SendPath::Splice);
         assert_eq!(SIZES.map(|bytes| size_class(u64::from(bytes))), [0, 1, 2]);
     }
 }

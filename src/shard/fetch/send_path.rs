@@ -13,7 +13,7 @@
 //!        -> else: the next rival has its turn, after a longer pause
 //! ```
 //! A run in which the shard did much else says nothing and is dropped. Splices work on threads of
-//! the kernel, which a shard's clock does not see: they are never on trial.
+//! the kernel, which a shard's clock does not see: only `--fetch-path` chooses them.
 //!
 //! The log says what is chosen and why, at the start and when it changes.
 
@@ -174,7 +174,7 @@ impl SendPathChooser {
             Some(_) => {}
             None => {
                 choice.replies += 1;
-                if choice.replies >= choice.pause && choice.best != SendPath::Splice {
+                if choice.replies >= choice.pause {
                     choice.replies = 0;
                     self.run = Some(TrialRun::new(at, choice.best, None));
                 }
@@ -289,6 +289,13 @@ mod tests {
         let rest = replies - used.iter().max().unwrap();
         assert!(replies != SETTLED || rest * 40 < replies, "{rest} of {replies} for trials");
         most.unwrap()
+    }
+
+    #[test]
+    fn a_start_never_chooses_a_way_that_trials_cannot_correct() {
+        let lucky = Rate { bytes: 1 << 20, send: 1000, sendfile: 3000, splice: 4000 };
+        let mut paths = SendPathChooser::with(None, Some(&Rates([lucky; SIZES.len()])), true);
+        assert_eq!(paths.choose(Peer::Near, 1 << 20), SendPath::Sendfile);
     }
 
     #[test]
