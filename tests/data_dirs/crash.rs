@@ -296,3 +296,32 @@ fn logs_made_together_survive_an_error_of_their_file_system() {
         }
     }
 }
+
+#[test]
+fn a_topic_that_grows_during_a_crash_has_only_sound_partitions_and_all_that_were_acked() {
+    for seed in 0.. {
+        let world = World::new(seed);
+        let mut server = Server::start(&world, &DIRS).unwrap();
+        server.create("t", 1, &[]).unwrap();
+        world.cut_after(seed / 3);
+        let (was_acked, was_cut) = (server.grow("t", 3), world.stopped());
+        drop(server);
+        if seed % 3 == 0 {
+            world.kill()
+        } else {
+            world.power_cut()
+        }
+        let mut server = Server::start(&world, &DIRS).unwrap();
+        let count = server.topic("t").unwrap().partitions.len();
+        assert!(count == 3 || !was_acked, "seed {seed}: {count} partitions");
+        assert!(server.grow("t", 4), "seed {seed}");
+        drop(server);
+        world.power_cut();
+        let server = Server::start(&world, &DIRS).unwrap();
+        assert_eq!(server.logs.len(), 4, "seed {seed}: {:?}", server.offline);
+        if !was_cut {
+            assert!(was_acked && seed > 60, "the cuts hit nothing");
+            break;
+        }
+    }
+}

@@ -22,10 +22,14 @@ use ringlog::server::homes::Homes;
 use ringlog::server::measured::Figures;
 use ringlog::server::storage::Storage;
 use ringlog::shard::catalogue::{Catalogue, STATE_NOT_OPEN, TopicEntry};
+use ringlog::shard::kafka::cluster::Cluster;
+use ringlog::shard::kafka::{Call, Caller};
 use ringlog::shard::mailbox::{
     Closed, FromShard, PartitionSpec, Recovered, ShardBox, ToShard, Waiter,
 };
 use ringlog::types::{Handle, Micros, ShardId};
+use ringlog_kafka::messages::{CreatePartitionsRequest, CreatePartitionsTopic};
+use ringlog_kafka::{ApiKey, Code, Head, Response};
 
 /// The answer to a request: the response's body, or an error with its text.
 pub type Answer = Result<Vec<u8>, (ErrorCode, String)>;
@@ -179,6 +183,26 @@ impl Server {
     pub fn alter(&mut self, name: &str, key: &str, value: &str) -> Answer {
         let request = AlterRequest { name, changes: vec![(key, Some(value))] };
         self.request(&request).expect("an answer")
+    }
+
+    /// Asks for more partitions, as only Kafka's clients can. True if that was acked.
+    pub fn grow(&mut self, name: &str, count: i32) -> bool {
+        let head = Head { api: ApiKey::CreatePartitions, version: 3, correlation: 0 };
+        let topics = vec![CreatePartitionsTopic { name: name.into(), count, assignments: None }];
+        let (id, host, ports) = Default::default();
+        let cluster = Cluster { id, first_node: 1, host, ports, creates_topics: false };
+        self.control.handle(FromShard::Kafka(Box::new(Call {
+            caller: Caller { shard: ShardId(0), waiter: Waiter(1), head },
+            request: CreatePartitionsRequest { topics, ..Default::default() }.into(),
+            client_id: String::new(),
+            peer: String::new(),
+            cluster: Some(Arc::new(cluster)),
+            counted: None,
+        })));
+        self.pump();
+        let response = self.answers.pop().map(|frame| head.read_response(&frame.unwrap()).unwrap());
+        let Some(Response::CreatePartitions(all)) = response else { return false };
+        all.results[0].error_code == Code::NONE
     }
 
     pub fn delete(&mut self, name: &str) -> Answer {

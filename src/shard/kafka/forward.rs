@@ -33,7 +33,7 @@ pub struct Call {
     /// The brokers as this client sees them. `None`: the request came within the own protocol.
     pub cluster: Option<Arc<Cluster>>,
     /// A large request holds this as long as it exists, so that its shard can count them.
-    _counted: Option<Arc<()>>,
+    pub counted: Option<Arc<()>>,
 }
 
 /// The way back to the client of a [`Call`].
@@ -114,7 +114,7 @@ impl Forwarder {
             client_id,
             peer: lent.connections.peer(conn),
             cluster: lent.connections.kafka(conn).map(|peer| Arc::clone(&peer.cluster)),
-            _counted: is_heavy.then(|| Arc::clone(&self.heavy_calls)),
+            counted: is_heavy.then(|| Arc::clone(&self.heavy_calls)),
         });
         if !has_room || !self.send(lent, call) {
             lent.connections.wait_for_room(&mut lent.cx, conn, frame);
