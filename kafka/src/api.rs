@@ -108,6 +108,7 @@ apis! {
     SyncGroup = 14, 0..=5, 4, SyncGroupRequest, SyncGroupResponse;
     DescribeGroups = 15, 0..=6, 5, DescribeGroupsRequest, DescribeGroupsResponse;
     ListGroups = 16, 0..=5, 3, ListGroupsRequest, ListGroupsResponse;
+    SaslHandshake = 17, 0..=1, NEVER, SaslHandshakeRequest, SaslHandshakeResponse;
     ApiVersions = 18, 0..=5, 3, ApiVersionsRequest, ApiVersionsResponse;
     CreateTopics = 19, 2..=7, 5, CreateTopicsRequest, CreateTopicsResponse;
     DeleteTopics = 20, 1..=6, 4, DeleteTopicsRequest, DeleteTopicsResponse;

@@ -20,8 +20,8 @@ const STARTS_WITHIN: Duration = Duration::from_secs(2);
 
 const NAME_ANOTHER: &str = "Name another server with --server or RINGLOG_SERVER.";
 const CLOSED: &str = "It accepted the connection and closed it without an answer. A ringlog server \
-                      does so when it has too many connections. Other programs do so, too, for \
-                      example a Kafka broker.";
+                      does so when it has too many connections, and on the ports of --kafka. \
+                      Other programs do so, too, for example a Kafka broker.";
 
 #[derive(Args, Clone, Debug)]
 pub struct Server {

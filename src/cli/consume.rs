@@ -39,7 +39,8 @@ Ctrl-C, or if the server is gone, the command with which to go on is printed.
 With --group, commands that run at the same time share the partitions, also with
 Kafka's consumers. What was written to standard output counts as read, and is
 committed each second and at the end: after kill -9 some records come again. A
-pipe to `head` drops records that count as read, so use --count instead.
+pipe to `head` drops records that count as read, so use --count instead. A
+server that restarts is waited for, for 8 seconds.
 
 With --json each line is an object with partition, offset, timestamp, key, value
 and headers. Bytes that are not UTF-8 are {\"base64\": \"..\"}; null is not the same
@@ -267,12 +268,14 @@ impl Consume {
         }
         let left = member.leave();
         run.printer.out.finish()?;
-        read.map_err(|Ended { why, .. }| {
-            Failure(format!(
+        if let Err(Ended { why, .. }) = read {
+            // If the topic is gone, this says so. The group's offsets have gone with it.
+            partitions::chosen(&mut self.connect()?, &self.topic, None)?;
+            return Err(Failure(format!(
                 "{why}\nGroup {group:?} stays where it is. To move it, note its offsets (`ringlog \
                  groups GROUP`), delete it (--delete), and consume with --offset."
-            ))
-        })?;
+            )));
+        }
         left?;
         if interrupt::is_asked() {
             Err(Failure(format!("stopped. {GO_ON}")))

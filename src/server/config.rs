@@ -350,6 +350,8 @@ pub enum ConfigError {
 const KIB: u64 = 1 << 10;
 const MIB: u64 = 1 << 20;
 const GIB: u64 = 1 << 30;
+/// The default of `--partitions-max`.
+const PARTITIONS_MAX: u32 = 65536;
 /// Largest frame that the protocol allows, in bytes.
 const FRAME_MAX: u64 = 256 * MIB;
 
@@ -511,6 +513,8 @@ impl Config {
         bounded("segment-bytes", flags.segment_bytes, GIB, (KIB, 2 * GIB - 1))?;
         let (compaction_interval, compaction_memory_bytes, compaction_rate_bytes) =
             compaction(&flags)?;
+        let partitions_max =
+            counted("partitions-max", flags.partitions_max, PARTITIONS_MAX, (1, 1 << 20))?;
         let topic_defaults = topic_defaults(&flags)?;
         let defaults = Defaults::new(LogConfig::default(), &topic_defaults);
         let defaults = defaults.map_err(ConfigError::TopicDefault)?.settings();
@@ -541,7 +545,7 @@ impl Config {
             in_flight_max: counted("in-flight-max", flags.in_flight_max, 256, (1, 65536))?,
             connections_max: counted("connections-max", flags.connections_max, 8192, (1, 65536))?,
             shard_memory_bytes: memory as usize,
-            partitions_max: counted("partitions-max", flags.partitions_max, 65536, (1, 1 << 20))?,
+            partitions_max,
             cut_bytes_max: flags.cut_bytes_max.map_or(8 * GIB, |size| size.0),
             topic_defaults,
             checkpoint_interval: flags

@@ -163,8 +163,10 @@ fn settings_are_changed_and_shown_with_their_sources() {
 }
 
 #[test]
-fn transactions_are_refused_with_the_reason() {
+fn transactions_and_logins_are_refused_with_the_reason() {
     let served = Served::new(&[]);
+    let login = served.connect(0).ask(1, SaslHandshakeRequest { mechanism: "PLAIN".into() });
+    assert_eq!(login.error_code, Code::UNSUPPORTED_SASL_MECHANISM);
     let request = FindCoordinatorRequest {
         key_type: 1,
         coordinator_keys: vec!["id".into()],

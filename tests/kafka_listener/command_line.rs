@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 use std::ops::Range;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use crate::process::{ringlog, told};
 use crate::{Served, eventually};
@@ -97,4 +97,22 @@ fn the_name_of_a_group_stays_text() {
     let served = Served::without_listener();
     served.run("consume t --group a\x1b[2J\nb");
     assert!(served.run("groups").contains("a\\u{1b}[2J\\nb"));
+}
+
+#[test]
+fn a_member_says_why_it_ends_when_its_topic_or_its_server_is_gone() {
+    for why in ["there is no topic t", "Connection refused"] {
+        let mut served = Served::without_listener();
+        served.produce(1, 0..1);
+        let mut command = served.command("consume t --group g --follow");
+        let member = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
+        eventually("its commit", || served.run("groups --json").contains("\"offset\":1"));
+        match why.contains("topic") {
+            true => served.server.client().delete_topic("t").unwrap(),
+            false => assert!(served.server.stop().success()),
+        }
+        let output = member.wait_with_output().unwrap();
+        let said = told(&output);
+        assert!(!output.status.success() && said.lines().last().unwrap().contains(why), "{said}");
+    }
 }

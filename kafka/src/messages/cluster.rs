@@ -246,3 +246,13 @@ table! {
         permission_type: i8,
     }
 }
+
+table! {
+    SaslHandshakeRequest {
+        mechanism: String,
+    }
+    SaslHandshakeResponse {
+        error_code: Code,
+        mechanisms: Vec<String>,
+    }
+}

@@ -11,9 +11,9 @@ use std::time::{Duration, Instant};
 use ringlog_kafka::messages::OffsetFetchRequest;
 use ringlog_kafka::{ApiKey, Ask, Head};
 
-use super::Failure;
 use super::connect::Server;
 use super::following::RESTARTS_WITHIN;
+use super::{Failure, interrupt};
 use crate::client::{Client, Connection, Error};
 use crate::protocol::api::Request;
 use crate::protocol::groups::GroupsFrame;
@@ -35,6 +35,8 @@ type Committed = BTreeMap<(String, u32), (i64, i32)>;
 struct Link {
     client: Client,
     connection: Connection,
+    /// Set from a failed request until the next one that succeeds.
+    lost_at: Option<Instant>,
 }
 
 impl Link {
@@ -46,21 +48,31 @@ impl Link {
                 "the server at {address} is too old for groups: upgrade it"
             )));
         }
-        Ok(Link { connection: Connection::open(client.dialled(), client.options())?, client })
+        Ok(Link {
+            connection: Connection::open(client.dialled(), client.options())?,
+            client,
+            lost_at: None,
+        })
     }
 
     fn call<'a>(&mut self, request: &impl Request<'a>, within: Duration) -> Result<(), Error> {
-        let mut called = self.connection.call_within(request, within);
-        let lost_at = Instant::now();
-        while called.as_ref().is_err_and(Error::may_pass) && lost_at.elapsed() < RESTARTS_WITHIN {
+        loop {
+            let Err(error) = self.try_call(request, within) else { return Ok(()) };
+            let is_late = self.lost_at.get_or_insert_with(Instant::now).elapsed() > RESTARTS_WITHIN;
+            if !error.may_pass() || is_late || interrupt::is_asked() {
+                return Err(error);
+            }
             std::thread::sleep(RECONNECT_EVERY);
-            called =
-                Connection::open(self.client.dialled(), self.client.options()).and_then(|new| {
-                    self.connection = new;
-                    self.connection.call_within(request, within)
-                });
         }
-        called
+    }
+
+    fn try_call<'a>(&mut self, request: &impl Request<'a>, within: Duration) -> Result<(), Error> {
+        if self.lost_at.is_some() {
+            self.connection = Connection::open(self.client.dialled(), self.client.options())?;
+        }
+        self.connection.call_within(request, within)?;
+        self.lost_at = None;
+        Ok(())
     }
 
     fn ask<R: Ask>(&mut self, request: R) -> Result<R::Response, Failure> {

@@ -54,7 +54,7 @@ struct GroupMember {
     host: String,
 }
 
-/// A partition that a group has an offset in, or that one of its members reads.
+/// A partition of a topic that a group has offsets in, or that its members read.
 #[derive(Serialize)]
 struct Place {
     topic: String,
@@ -122,8 +122,11 @@ fn describe(link: &mut Link, name: &str) -> Result<Option<Group>, Failure> {
         }
     }
     let mut partitions = Vec::new();
-    for (topic, readers) in readers {
+    for (topic, mut readers) in readers {
         let logs = link.partitions(&topic)?;
+        for log in &logs {
+            readers.entry(log.index).or_default();
+        }
         for (partition, member) in readers {
             let offset = committed.get(&(topic.clone(), partition)).map(|(offset, _)| *offset);
             let log = logs.get(partition as usize).filter(|log| log.error == 0);
@@ -165,6 +168,10 @@ fn overview(groups: &[Group]) -> String {
 fn details(Group { group, state, lag, members, partitions }: &Group) -> String {
     let mut text =
         format!("group {}: {state}, members: {}, lag: {lag}", shown(group), members.len());
+    let unread = partitions.iter().filter(|place| place.offset.is_none()).count();
+    if unread > 0 {
+        text += &format!(", partitions without an offset: {unread}");
+    }
     if !partitions.is_empty() {
         let mut table = render::table(&["topic", "partition", "offset", "end", "lag", "member"]);
         for place in partitions {

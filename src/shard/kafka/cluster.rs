@@ -99,6 +99,11 @@ impl Cluster {
             Request::ListPartitionReassignments(_) => {
                 ListPartitionReassignmentsResponse::default().into()
             }
+            // Without this response, the Java client tries again until its time is up.
+            Request::SaslHandshake(_) => {
+                let error_code = Code::UNSUPPORTED_SASL_MECHANISM;
+                SaslHandshakeResponse { error_code, mechanisms: Vec::new() }.into()
+            }
             Request::DescribeAcls(_) => Response::DescribeAcls(DescribeAclsResponse {
                 error_code: Code::SECURITY_DISABLED,
                 error_message: Some("ringlog has no access control".into()),

@@ -118,7 +118,14 @@ fn refuse<I: Io>(lent: &mut Lent<'_, I>, conn: ConnId, unserved: &Unserved) -> b
         return true;
     }
     lent.cx.figures.count(|sum| sum.frames_refused += 1);
-    lent.connections.close_because(&mut lent.cx, conn, &unserved.to_string());
+    let why = match unserved {
+        // The hello of the own protocol reads as version 0 of Produce.
+        Unserved::Version { client_id, .. } if client_id.starts_with("ringlog") => {
+            format!("client {client_id:?} speaks ringlog's protocol: use the port of --listen")
+        }
+        _ => unserved.to_string(),
+    };
+    lent.connections.close_because(&mut lent.cx, conn, &why);
     false
 }
 
