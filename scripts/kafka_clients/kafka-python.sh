@@ -1,5 +1,5 @@
 # kafka-python's integration tests, unchanged, from its source package. The files for SASL and TLS
-# are left out: they start brokers of their own.
+# are left out: they start brokers of their own. bootstrap_first.py avoids a race in the client.
 
 at_once=4 limit_s=120 tries_again=yes
 version=3.0.12
@@ -24,8 +24,11 @@ list_tests() {
 }
 
 run_test() {
-  KAFKA_URI=kafka://$bootstrap KAFKA_VERSION=4.3.0 KAFKA_ROOT=$PWD PYTHONPATH=$tree \
-    "$tree/venv/bin/pytest" -p no:cacheprovider -ra --log-level INFO --timeout $((limit_s - 10)) \
+  # This test expects the records of six partitions from one poll, so they must be on one node.
+  [ "$1" != test_delete_records ] || start_server "$PWD/server" 1
+  KAFKA_URI=kafka://$bootstrap KAFKA_VERSION=4.3.0 KAFKA_ROOT=$PWD PYTHONPATH=$tree:$suites \
+    PYTHONPYCACHEPREFIX=$tree/compiled "$tree/venv/bin/pytest" -p bootstrap_first \
+    -p no:cacheprovider -ra --log-level INFO --timeout $((limit_s - 10)) \
     "$(grep -l "^def $1(" "$tree"/test/integration/test_*.py)::$1"
   grep -qE '^=.* [0-9]+ passed' test.log || exit "$SKIPPED"
 }
