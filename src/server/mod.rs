@@ -34,3 +34,6 @@ mod units;
 mod window;
 
 pub use run::{RunError, Running, run, start};
+
+/// Largest size of one batch after decompression, in bytes. A hostile one could fill the memory.
+const DECOMPRESSED_BYTES_MAX: u64 = 256 << 20;

@@ -7,6 +7,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use super::DECOMPRESSED_BYTES_MAX;
 use super::RunError;
 use super::config::{ColdReadsFlag, Config, ValidateFlag};
 use super::limits::Shares;
@@ -23,9 +24,6 @@ use crate::shard::kafka::cluster::Cluster;
 use crate::shard::mailbox::{ControlBox, FromShard, ShardBox, ToShard};
 use crate::shard::{ColdReads, FetchConfig, Hello, Shard, ShardConfig};
 use crate::types::{Micros, ShardId};
-
-/// Largest size of one batch after decompression, in bytes. A hostile one could fill the memory.
-const DECOMPRESSED_BYTES_MAX: u64 = 256 << 20;
 
 /// Buffer memory that each ring registers with the kernel, in bytes, if the limit on locked memory
 /// allows it. It is a quarter of the usual limit (8 MiB), which all processes of a user share.

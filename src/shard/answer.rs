@@ -24,7 +24,7 @@ pub enum Answer {
     /// An unfinished Kafka response, which the answers behind it in the line complete.
     Gather(Box<Gather>),
     /// A refusal for such a response, with the places of the records that lack a key.
-    Keyless(Box<(Refused, Vec<i32>)>),
+    Keyless(Vec<i32>),
 }
 
 /// Part of a response frame: bytes in memory, or a range of a file.

@@ -309,8 +309,7 @@ impl<I: Io> Shard<I> {
 
     /// Answers a request that is not in its connection's line yet. The answer leaves in its turn.
     fn answer(&mut self, id: ConnId, header: &RequestHeader, answer: Answer) {
-        let sequence = self.expect(id, header, State::Control);
-        self.connections.answer(id, sequence, answer);
+        self.connections.answer_new(id, header, self.events.now(), answer);
     }
 
     fn expect(&mut self, id: ConnId, header: &RequestHeader, state: State) -> u32 {

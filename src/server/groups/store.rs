@@ -21,6 +21,7 @@ use crate::protocol::error::{Detail, ErrorBody};
 use crate::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
 use crate::protocol::produce::ProduceRequest;
 use crate::protocol::topics::{AlterRequest, CreateRequest};
+use crate::server::DECOMPRESSED_BYTES_MAX;
 use crate::shard::catalogue::{PartitionEntry, TopicEntry};
 use crate::types::{AckLevel, ShardId, WallMs};
 
@@ -37,7 +38,6 @@ const BATCH_BYTES_MAX: usize = 1 << 20;
 /// Bytes that a batch with one record has beside the key and the value, at most.
 const BATCH_OVERHEAD: usize = 128;
 const FETCH_BYTES: u32 = 1 << 20;
-const EXPANDED_BYTES_MAX: u64 = 256 << 20;
 /// The key of the record by which a broker commits a transaction.
 const COMMIT_MARKER: [u8; 4] = [0, 0, 0, 1];
 
@@ -61,7 +61,7 @@ impl<'a> Store<'a> {
     pub fn read(&mut self, replay: &mut dyn FnMut(Stored)) -> Result<(), String> {
         let Some(topic) = self.topic.clone() else { return Ok(()) };
         for partition in &topic.partitions {
-            let unpacker = Unpacker::new(EXPANDED_BYTES_MAX);
+            let unpacker = Unpacker::new(DECOMPRESSED_BYTES_MAX);
             let mut reading = Reading { unpacker, open: HashMap::new(), unreadable: 0 };
             let mut offset = partition.marks.now().start;
             while let Some(next) = self.read_from(partition, offset, &mut reading, replay)? {

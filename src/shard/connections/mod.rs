@@ -147,6 +147,12 @@ impl Connections {
         }
     }
 
+    /// Puts a request in its connection's line, together with its answer.
+    pub fn answer_new(&mut self, id: ConnId, header: &RequestHeader, now: Micros, answer: Answer) {
+        let sequence = self.expect(id, header, now, State::Control);
+        self.answer(id, sequence, answer);
+    }
+
     /// Puts a connection in the line of those that have answers to send, if it is not there yet.
     fn wants_to_answer(&mut self, id: ConnId) {
         if let Some(connection) = self.get(id)

@@ -91,8 +91,7 @@ impl Forwarder {
         };
         let refused = (ErrorCode::InvalidRequest, why, Detail::None);
         let answer = Answer::refusal(header.api, header.correlation, &refused);
-        let sequence = lent.connections.expect(conn, header, lent.cx.events.now(), State::Control);
-        lent.connections.answer(conn, sequence, answer);
+        lent.connections.answer_new(conn, header, lent.cx.events.now(), answer);
         true
     }
 

@@ -89,11 +89,11 @@ impl Gather {
                 let (code, why) = body_of(frame).expect_err("an append's frame is a refusal");
                 (one.error_code, one.error_message) = (code, Some(why.to_owned()));
             }
-            (Response::Produce(all), Answer::Keyless(keyless)) => {
+            (Response::Produce(all), Answer::Keyless(places)) => {
                 let one = &mut all.responses[topic].partition_responses[at];
                 let named =
                     |&batch_index| BatchIndexAndErrorMessage { batch_index, ..Default::default() };
-                one.record_errors = keyless.1.iter().map(named).collect();
+                one.record_errors = places.iter().map(named).collect();
                 one.error_code = Code::INVALID_RECORD;
                 one.error_message = Some("the topic is compacted: every record needs a key".into());
             }

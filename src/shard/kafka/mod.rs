@@ -139,8 +139,7 @@ fn expect<I: Io>(lent: &mut Lent<'_, I>, conn: ConnId, state: State) -> u32 {
 }
 
 fn answer<I: Io>(lent: &mut Lent<'_, I>, conn: ConnId, answer: Answer) {
-    let sequence = expect(lent, conn, State::Control);
-    lent.connections.answer(conn, sequence, answer);
+    lent.connections.answer_new(conn, &NO_HEADER, lent.cx.events.now(), answer);
 }
 
 fn respond<I: Io>(lent: &mut Lent<'_, I>, conn: ConnId, head: Head, response: impl Into<Response>) {

@@ -111,7 +111,7 @@ impl Staging {
                 Taken::Refused(refused) => {
                     answer(lent, conn, Answer::refusal(Api::Produce.to_wire(), 0, &refused));
                 }
-                Taken::Keyless(keyless) => answer(lent, conn, Answer::Keyless(keyless)),
+                Taken::Keyless(keyless) => answer(lent, conn, Answer::Keyless(keyless.1)),
                 Taken::NoRoom(batch) => {
                     self.left.push_front((handle, None));
                     lent.connections.wait_for_room(&mut lent.cx, conn, batch);
