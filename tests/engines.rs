@@ -363,12 +363,7 @@ fn timers_cancels_and_wakes() {
 /// together with the next receive.
 #[test]
 fn a_direct_write_costs_no_enter_of_its_own() {
-    let options = UringOptions { write_path: WritePath::Direct, ..UringOptions::default() };
-    let io = match UringIo::new(options) {
-        Ok(ring) => Boxed(Box::new(ring)),
-        Err(error) => return println!("skipped: {error}"),
-    };
-    let mut rig = Rig { io, pool: Pool::new(1 << 20) };
+    let Some(mut rig) = ring_with_direct_writes() else { return };
     let dir = tempfile::tempdir().unwrap();
     let (listener, addr) = rig.listen();
     let (socket, mut peer) = rig.pair(listener, addr);
@@ -393,6 +388,39 @@ fn a_direct_write_costs_no_enter_of_its_own() {
         peer.write_all(b"next").unwrap();
         assert_eq!(rig.finish(1)[0].tag, Tag(1));
     }
+}
+
+/// A ring whose own thread does buffered writes; `None` where io_uring is forbidden.
+fn ring_with_direct_writes() -> Option<Rig> {
+    let options = UringOptions { write_path: WritePath::Direct, ..UringOptions::default() };
+    let ring = UringIo::new(options).inspect_err(|error| println!("skipped: {error}")).ok()?;
+    Some(Rig { io: Boxed(Box::new(ring)), pool: Pool::new(1 << 20) })
+}
+
+/// A turn submits its receives first, then its writes, and its answers last.
+#[test]
+fn an_answer_waits_neither_for_the_writes_nor_for_the_receives_of_its_turn() {
+    let Some(mut rig) = ring_with_direct_writes() else { return };
+    let dir = tempfile::tempdir().unwrap();
+    let (listener, addr) = rig.listen();
+    let (socket, mut peer) = rig.pair(listener, addr);
+    let path = dir.path().join("log");
+    let file = rig.open(&path, CREATE);
+    let bufs = |rig: &Rig| Group::of(rig.pool.copied(b"batch").unwrap());
+    peer.write_all(b"next").unwrap();
+    rig.submit(Op::Recv { socket, into: rig.pool.window(4096).unwrap() }, 1);
+    rig.submit(Op::Write { file, pos: 0, bufs: bufs(&rig), how: WriteHow::Plain }, 2);
+    rig.submit(Op::Send { socket, bufs: bufs(&rig), more: false }, 3);
+    assert_eq!(std::fs::read(&path).unwrap(), b"", "the write waits for the answer");
+    let mut done = Vec::new();
+    rig.io.reap(Wait::Forever, &mut done).unwrap();
+    assert_eq!(done.iter().map(|done| done.tag).collect::<Vec<_>>(), [Tag(2), Tag(3)]);
+    // A second write does not hold the receive back again. Its file is closed only after it.
+    rig.submit(Op::Write { file, pos: 5, bufs: bufs(&rig), how: WriteHow::Plain }, 4);
+    rig.submit(Op::Close { file }, 5);
+    rig.io.reap(Wait::Forever, &mut done).unwrap();
+    assert!(done.iter().any(|done| done.tag == Tag(1)), "receives starve");
+    assert_eq!(std::fs::read(&path).unwrap(), b"batchbatch");
 }
 
 /// A lone client's requests are looked out for instead of slept for. Timers and wake-ups from other

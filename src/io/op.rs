@@ -417,6 +417,15 @@ pub trait Io {
     /// `reap`, which submits all queued ops with one call.
     fn submit(&mut self, op: Op, tag: Tag) -> Result<Token, Refused>;
 
+    /// Carries out the ops that the engine has kept for this thread, such as buffered writes.
+    /// `reap` does that too. Call this first if their time must not count as a wait.
+    ///
+    /// # Errors
+    /// Only when the engine itself is broken.
+    fn do_postponed(&mut self) -> Result<(), Errno> {
+        Ok(())
+    }
+
     /// Submits what is queued, waits as `wait` says, and appends every finished op to `done`.
     ///
     /// # Errors

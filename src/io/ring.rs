@@ -191,8 +191,17 @@ impl Ring {
         self.uring.submission().cq_overflow()
     }
 
+    /// Submits what is queued. Work that the kernel has kept for this thread is not done yet.
+    pub fn submit(&mut self) -> Result<(), Errno> {
+        self.enter_with(self.enter_flags & !ENTER_GETEVENTS, 0, None)
+    }
+
     /// Submits what is queued and waits for `min` completions, for at most `timeout`.
     pub fn enter(&mut self, min: u32, timeout: Option<Duration>) -> Result<(), Errno> {
+        self.enter_with(self.enter_flags, min, timeout)
+    }
+
+    fn enter_with(&mut self, flags: u32, min: u32, timeout: Option<Duration>) -> Result<(), Errno> {
         let to_submit = self.uring.submission().len() as u32;
         let timespec = timeout
             .map(|t| KernelTimespec { sec: t.as_secs() as i64, nsec: t.subsec_nanos().into() });
@@ -206,7 +215,7 @@ impl Ring {
                 self.enter_fd,
                 to_submit,
                 min,
-                self.enter_flags,
+                flags,
                 std::ptr::from_ref(&arg),
                 size_of::<WaitArg>(),
             )

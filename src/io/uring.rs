@@ -1,8 +1,8 @@
 //! The engine on io_uring: ops become submission entries, and completions become [`Done`]s.
 //!
 //! The engine owns every op in flight, with all memory that its entry points at, until the last
-//! completion. It reuses a file's slot only when no entry can name it any more. It enters the
-//! kernel once a turn, unless a queue is full.
+//! completion. It reuses a file's slot only when no entry can name it any more. `order.rs` says
+//! when the ops of a turn reach the kernel.
 //!
 //! Some ops have no entry (such as sendfile, shutdown and list) and are system calls here. So are
 //! buffered writes on file systems where the ring would hand them to a worker thread.
@@ -10,6 +10,7 @@
 mod busy_poll;
 mod closing;
 mod complete;
+mod order;
 mod room;
 mod sending;
 mod waiting;
@@ -137,12 +138,16 @@ pub struct UringIo {
     /// For each slot of `files`, whether it is in the ring's table of fixed files.
     fixed: Vec<bool>,
     slots: Inflight<Slot>,
-    /// Slots whose entry the kernel has or will get.
+    /// Slots whose op the kernel has or will get.
     kernel_ops: usize,
     /// Slots that are `unheard`.
     unheard: usize,
     ready: VecDeque<Done>,
-    /// The last turn left its entries in the queue, so this one submits them.
+    /// Receives that enter the queue behind all other entries of their turn.
+    receives: VecDeque<squeue::Entry>,
+    /// Buffered writes that this thread does at the end of the turn.
+    writes: VecDeque<Token>,
+    /// The last turn did not ask the kernel for completions, so this one does.
     held_back: bool,
     busy_poll: BusyPoll,
     timers: Timers,
@@ -192,6 +197,8 @@ impl UringIo {
             kernel_ops: 0,
             unheard: 0,
             ready: VecDeque::with_capacity(options.entries as usize),
+            receives: VecDeque::with_capacity(options.entries as usize),
+            writes: VecDeque::with_capacity(options.entries as usize),
             held_back: false,
             busy_poll: BusyPoll::off(),
             timers: Timers::default(),
@@ -359,10 +366,14 @@ impl UringIo {
     }
 
     fn insert_and_push(&mut self, op: Op, tag: Tag, parts: Parts, entry: squeue::Entry) -> Token {
+        let is_receive = matches!(op, Op::Recv { .. });
         let token = self.slots.insert(Slot::new(op, tag, parts));
         assert!(token.0 < OWN, "tokens stay below our own user_data");
         self.kernel_ops += 1;
-        self.push(entry.user_data(token.0));
+        match is_receive {
+            true => self.postpone_receive(entry.user_data(token.0)),
+            false => self.push(entry.user_data(token.0)),
+        }
         token
     }
 
@@ -376,18 +387,6 @@ impl UringIo {
             None => entries::on_path(&slot.op, &mut slot.parts),
         };
         self.push(entry.user_data(token.0));
-    }
-
-    /// Does a buffered write on this thread.
-    fn write_direct(&mut self, op: Op, tag: Tag) -> Token {
-        let Op::Write { file, pos, bufs, .. } = &op else { unreachable!("only writes") };
-        self.counters.calls += 1;
-        let written = self
-            .files
-            .fd(*file)
-            .and_then(|fd| sys::write_at(fd, bufs, *pos, &mut self.iovecs))
-            .map(Outcome::Bytes);
-        self.answer(op, tag, written)
     }
 
     /// True if this thread does the write itself, because the ring would hand it to a worker. Not
@@ -430,6 +429,8 @@ impl UringIo {
             // These run to their end: a close that stops half way would lose the descriptor.
             return self.answer(op, tag, Ok(Outcome::Nothing));
         }
+        // The kernel finds only entries that came before the cancel.
+        self.queue_receives();
         let entry = opcode::AsyncCancel::new(token.0).build();
         self.insert_and_push(op, tag, Parts::None, entry)
     }
@@ -449,14 +450,6 @@ impl UringIo {
     fn is_full(&self) -> bool {
         let in_kernel = self.slots.len() + self.pins.sends;
         self.in_flight() >= self.ops_max || in_kernel >= self.ops_max
-    }
-
-    fn enter(&mut self, min: u32, timeout: Option<Duration>) -> Result<(), Errno> {
-        self.flush_deferred();
-        self.held_back = false;
-        self.counters.enters += 1;
-        self.counters.cq_overflows += u64::from(self.ring.is_overflown());
-        self.ring.enter(min, timeout)
     }
 }
 
@@ -487,7 +480,7 @@ impl Io for UringIo {
             Op::Sendfile { .. } => self.start_sendfile(op, tag),
             Op::Splice { .. } => self.start_splice(op, tag),
             Op::Write { file, how, .. } if self.writes_directly(file, how) => {
-                self.write_direct(op, tag)
+                self.postpone_write(file, op, tag)
             }
             Op::Shutdown { socket } => {
                 self.counters.calls += 1;
@@ -510,7 +503,16 @@ impl Io for UringIo {
         })
     }
 
+    fn do_postponed(&mut self) -> Result<(), Errno> {
+        if !self.writes.is_empty() {
+            self.submit_without_receiving()?;
+            self.do_writes();
+        }
+        Ok(())
+    }
+
     fn reap(&mut self, wait: Wait, done: &mut Vec<Done>) -> Result<(), Errno> {
+        self.do_postponed()?;
         let deadline = match wait {
             Wait::Until(at) => Some(at),
             Wait::No | Wait::Forever => None,

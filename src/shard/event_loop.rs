@@ -91,6 +91,7 @@ impl<I: Io> EventLoop<I> {
     /// and reads the clock. Gives the time asleep.
     pub fn reap(&mut self, wait: Wait) -> Result<Micros, Errno> {
         self.submit_backlog();
+        self.io.do_postponed()?;
         self.needs_turn = false;
         // A busy turn reads the clock once; one that sleeps can afford to read it twice.
         let asleep_since = (!matches!(wait, Wait::No)).then(|| self.io.now());

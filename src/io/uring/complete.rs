@@ -175,6 +175,8 @@ impl UringIo {
     /// completion. Descriptors that still arrive are closed when the table is dropped. Peers that
     /// do not take what is sent from our memory are cut off.
     pub(super) fn quiesce(&mut self) -> Result<(), Errno> {
+        self.do_writes();
+        self.queue_receives();
         let begun = sys::now();
         let mut is_cancelled = false;
         while self.kernel_ops > 0 || self.wake_armed || !self.deferred.is_empty() {

@@ -1,6 +1,8 @@
 //! Enters the kernel at the end of a turn: to submit what is queued, and to wait for a completion
 //! if there is nothing else to do.
 
+use std::time::Duration;
+
 use super::UringIo;
 use super::busy_poll::{GAP_MAX, LOOK_MAX, Look};
 use crate::io::op::Errno;
@@ -8,19 +10,32 @@ use crate::io::sys;
 use crate::types::Micros;
 
 impl UringIo {
+    /// Submits all entries, and waits for `min` completions.
+    pub(super) fn enter(&mut self, min: u32, timeout: Option<Duration>) -> Result<(), Errno> {
+        self.queue_receives();
+        self.flush_deferred();
+        self.held_back = false;
+        self.counters.enters += 1;
+        self.counters.cq_overflows += u64::from(self.ring.is_overflown());
+        self.ring.enter(min, timeout)
+    }
+
+    fn has_unsubmitted(&mut self) -> bool {
+        !self.deferred.is_empty() || !self.receives.is_empty() || self.ring.has_entries()
+    }
+
     /// Submits what is queued without a sleep. If the caller gets results of direct calls in this
-    /// turn anyway, its entries may wait for the next one: those that the results lead to, such as
-    /// the answer to an append, then leave in the same system call.
+    /// turn anyway, receives wait for the next one. The answers to those results then leave first,
+    /// and in the same system call.
     pub(super) fn submit_soon(&mut self) -> Result<(), Errno> {
-        let is_urgent = !self.deferred.is_empty() || self.ring.holds_completions();
-        if !is_urgent && !self.ring.has_entries() {
-            return Ok(());
+        self.held_back = !self.held_back && !self.ready.is_empty();
+        if self.held_back {
+            return self.submit_without_receiving();
         }
-        if !is_urgent && !self.held_back && !self.ready.is_empty() {
-            self.held_back = true;
-            return Ok(());
+        match self.has_unsubmitted() || self.ring.holds_completions() {
+            true => self.enter(0, None),
+            false => Ok(()),
         }
-        self.enter(0, None)
     }
 
     /// Sleeps once, until `deadline` at most. Returns true if a wake-up ended the sleep.
@@ -49,7 +64,7 @@ impl UringIo {
 
     /// Looks for the next completion for a while, and sleeps if none comes.
     fn look_out(&mut self, until: Option<Micros>) -> Result<(), Errno> {
-        if !self.deferred.is_empty() || self.ring.has_entries() {
+        if self.has_unsubmitted() {
             self.enter(0, None)?;
         }
         let from = sys::now();

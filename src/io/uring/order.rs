@@ -1,0 +1,66 @@
+//! The order in which the ops of a turn reach the kernel:
+//!
+//! 1. Entries that start work elsewhere: answers, flushes, transfers of the disk.
+//! 2. Buffered writes that this thread does itself.
+//! 3. Receives.
+//!
+//! Writes and receives copy bytes on this thread, which can take milliseconds. In this order,
+//! clients and the disk work meanwhile, and do not wait behind those copies.
+
+use io_uring::squeue;
+
+use super::{Slot, UringIo};
+use crate::io::entries::Parts;
+use crate::io::op::{Errno, FileId, Op, Tag, Token};
+use crate::io::sys;
+
+impl UringIo {
+    /// Keeps a receive out of the queue until the kernel is asked for completions.
+    pub(super) fn postpone_receive(&mut self, entry: squeue::Entry) {
+        if self.receives.len() == self.receives.capacity() {
+            self.queue_receives();
+        }
+        self.receives.push_back(entry);
+    }
+
+    pub(super) fn queue_receives(&mut self) {
+        while let Some(entry) = self.receives.pop_front() {
+            self.push(entry);
+        }
+    }
+
+    /// Keeps a buffered write for the end of the turn. Its file stays open until then.
+    pub(super) fn postpone_write(&mut self, file: FileId, op: Op, tag: Tag) -> Token {
+        if let Err(errno) = self.files.fd(file) {
+            return self.answer(op, tag, Err(errno));
+        }
+        if self.writes.len() == self.writes.capacity() {
+            self.do_writes();
+        }
+        self.files.hold(file);
+        self.kernel_ops += 1;
+        let token = self.slots.insert(Slot::new(op, tag, Parts::None));
+        self.writes.push_back(token);
+        token
+    }
+
+    pub(super) fn do_writes(&mut self) {
+        while let Some(token) = self.writes.pop_front() {
+            let slot = self.slots.get(token).expect("a postponed write keeps its slot");
+            let Op::Write { file, pos, bufs, .. } = &slot.op else { unreachable!("only writes") };
+            self.counters.calls += 1;
+            let written = sys::write_at(self.files.held_fd(*file), bufs, *pos, &mut self.iovecs);
+            self.end(token, written);
+        }
+    }
+
+    /// Submits the queued entries. No receive copies its bytes in this call, not even an older one.
+    pub(super) fn submit_without_receiving(&mut self) -> Result<(), Errno> {
+        self.flush_deferred();
+        if !self.ring.has_entries() {
+            return Ok(());
+        }
+        self.counters.enters += 1;
+        self.ring.submit()
+    }
+}
