@@ -73,15 +73,16 @@ fn latencies(stats: &admin::Stats) -> Result<Vec<Latency>, Failure> {
 }
 
 /// Ratios of two counters: the label, the numerator, the denominator.
-const DERIVED: [(&str, &str, &str); 7] = [
+const DERIVED: [(&str, &str, &str); 8] = [
     ("batches a write", "batches", "writes"),
     ("waiters a flush", "flush_waiters", "flushes"),
     ("enters a request", "io_enters", "requests"),
     ("sleeps a request", "sleeps", "requests"),
-    // The server's `--fetch-path auto` chooses by these three.
+    // The server's `--fetch-path auto` chooses by these four.
     ("fetch by send, MB a second of its thread", "trial_bytes_send", "trial_us_send"),
     ("fetch by send-zc, MB a second of its thread", "trial_bytes_send_zc", "trial_us_send_zc"),
     ("fetch by sendfile, MB a second of its thread", "trial_bytes_sendfile", "trial_us_sendfile"),
+    ("fetch by splice, MB a second of its thread", "trial_bytes_splice", "trial_us_splice"),
 ];
 
 fn counter(stats: &admin::Stats, name: &str) -> Option<u64> {

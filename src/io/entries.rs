@@ -163,20 +163,6 @@ pub fn by_reference(
     on!(target, |fd| opcode::SendZc::new(fd, at, len).flags(flags).buf_index(index).build())
 }
 
-/// The first half of a splice: it moves as much of the file into the pipe as fits.
-pub fn into_pipe(passage: &Passage, file: RawFd, pos: u64, len: u32) -> squeue::Entry {
-    let (from, to) = (types::Fd(file), types::Fd(passage.entry()));
-    opcode::Splice::new(from, pos as i64, to, -1, passage.fit(len)).build()
-}
-
-/// The second half of a splice: it moves all that the pipe holds to the socket, or gives EAGAIN
-/// when the socket is full.
-pub fn out_of_pipe(passage: &Passage, socket: RawFd) -> squeue::Entry {
-    let (from, to) = (types::Fd(passage.exit()), types::Fd(socket));
-    let entry = opcode::Splice::new(from, -1, to, -1, passage.inside);
-    entry.flags(libc::SPLICE_F_NONBLOCK).build()
-}
-
 /// Returns the position where a read-ahead goes on, and how many bytes are left from there.
 fn left_ahead(parts: &Parts, pos: u64, len: u32) -> (u64, libc::off_t) {
     let from = if let Parts::Ahead(from) = parts { *from } else { pos };

@@ -27,12 +27,9 @@ pub struct Pipes {
 pub struct Passage {
     pipe: Pipe,
     /// Bytes that left the file and are not at the socket yet.
-    pub inside: u32,
+    inside: u32,
     /// Bytes that reached the socket.
-    pub through: u32,
-    /// True while the splice waits until the full socket has room again. Only the ring engine uses
-    /// this.
-    pub is_stuck: bool,
+    through: u32,
 }
 
 impl Pipes {
@@ -52,7 +49,7 @@ impl Pipes {
             }
             None => return None,
         };
-        Some(Passage { pipe, inside: 0, through: 0, is_stuck: false })
+        Some(Passage { pipe, inside: 0, through: 0 })
     }
 
     /// Takes a pipe back. If it still holds bytes of an unfinished splice, it is closed.
@@ -65,25 +62,24 @@ impl Pipes {
 }
 
 impl Passage {
-    pub fn exit(&self) -> RawFd {
+    fn exit(&self) -> RawFd {
         self.pipe.exit.as_raw_fd()
     }
 
-    pub fn entry(&self) -> RawFd {
+    fn entry(&self) -> RawFd {
         self.pipe.entry.as_raw_fd()
     }
 
     /// Number of bytes to let into the pipe at once, for a range of `len` bytes.
-    pub fn fit(&self, len: u32) -> u32 {
+    fn fit(&self, len: u32) -> u32 {
         len.min(self.pipe.room)
     }
 
-    /// Counts bytes that went to the socket. Returns true if the pipe is empty now.
-    pub fn let_out(&mut self, bytes: u32) -> bool {
+    /// Counts bytes that went to the socket.
+    fn let_out(&mut self, bytes: u32) {
         assert!(bytes <= self.inside, "{bytes} left a pipe that held {}", self.inside);
         self.inside -= bytes;
         self.through += bytes;
-        self.inside == 0
     }
 
     /// The result of a splice that an error ended. If bytes have reached the socket, their number
@@ -101,7 +97,7 @@ impl Passage {
         while self.inside > 0 {
             match sys::splice(self.exit(), None, socket, self.inside) {
                 Ok(0) => return self.ended(Errno(libc::EPIPE)),
-                Ok(bytes) => drop(self.let_out(bytes)),
+                Ok(bytes) => self.let_out(bytes),
                 Err(errno) if errno.is_transient() => return Err(errno),
                 Err(errno) => return self.ended(errno),
             }

@@ -54,8 +54,8 @@ pub fn size_class(bytes: u64) -> usize {
     }
 }
 
-/// Another way replaces `send` only if it is faster by more than this many percent. Figures from a
-/// few milliseconds are not more exact than that.
+/// A way counts as faster only if it leads by more than this many percent. Figures from a few
+/// milliseconds are not more exact than that.
 const LEAD: u32 = 10;
 
 /// Speeds for one size of reply, in MB per second of processor time, over loopback and from the
@@ -73,11 +73,20 @@ pub struct Rate {
 }
 
 impl Rate {
-    /// The way to begin with. It is never `splice`: that works on the kernel's threads, so a shard
-    /// cannot see what it costs, and a wrong choice of it would never be corrected.
+    /// The way to begin with. Small replies are copied unless that is clearly slower, large ones
+    /// only if it is clearly faster: the measured file stays in the processor's cache, and a log
+    /// does not.
     pub fn best(&self) -> SendPath {
-        let leads = u64::from(self.sendfile) * 100 > u64::from(self.send) * u64::from(100 + LEAD);
-        if leads { SendPath::Sendfile } else { SendPath::Send }
+        let leads = |one, other| u64::from(one) * 100 > u64::from(other) * u64::from(100 + LEAD);
+        let (by_page, rate) = match leads(self.splice, self.sendfile) {
+            true => (SendPath::Splice, self.splice),
+            false => (SendPath::Sendfile, self.sendfile),
+        };
+        let copies = match self.bytes > SIZES[0] && rate > 0 {
+            true => leads(self.send, rate),
+            false => !leads(rate, self.send),
+        };
+        if copies { SendPath::Send } else { by_page }
     }
 }
 
@@ -107,6 +116,9 @@ mod tests {
         assert_eq!(best(0, 0, 0), SendPath::Send);
         assert_eq!(best(1000, 1090, 1100), SendPath::Send);
         assert_eq!(best(1000, 1200, 1300), SendPath::Sendfile);
+        assert_eq!(best(1000, 1050, 1600), SendPath::Splice);
+        let large = |send| Rate { bytes: 1 << 20, send, sendfile: 1000, splice: 1000 }.best();
+        assert_eq!([large(1090), large(1200)], [SendPath::Sendfile, SendPath::Send]);
         assert_eq!(SIZES.map(|bytes| size_class(u64::from(bytes))), [0, 1, 2]);
     }
 }

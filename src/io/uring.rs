@@ -5,7 +5,7 @@
 //! when the ops of a turn reach the kernel.
 //!
 //! Some ops have no entry (such as sendfile, shutdown and list) and are system calls here. So are
-//! buffered writes on file systems where the ring would hand them to a worker thread.
+//! splices and buffered writes, where the ring would hand them to a worker thread.
 
 mod busy_poll;
 mod closing;
@@ -477,8 +477,7 @@ impl Io for UringIo {
                 self.start_head(op, tag)
             }
             Op::SendZc { .. } => self.start_send_zc(op, tag),
-            Op::Sendfile { .. } => self.start_sendfile(op, tag),
-            Op::Splice { .. } => self.start_splice(op, tag),
+            Op::Sendfile { .. } | Op::Splice { .. } => self.start_pages(op, tag),
             Op::Write { file, how, .. } if self.writes_directly(file, how) => {
                 self.postpone_write(file, op, tag)
             }

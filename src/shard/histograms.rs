@@ -332,6 +332,10 @@ counters! {
     trial_bytes_sendfile: Total,
     /// Thread time of the trials of sendfile.
     trial_us_sendfile: Total,
+    /// Bytes of the trials of splice.
+    trial_bytes_splice: Total,
+    /// Thread time of the trials of splice.
+    trial_us_splice: Total,
     /// Requests that had to wait because a bound was reached.
     backpressure: Total,
     /// Writes of record batches.
@@ -421,7 +425,7 @@ impl Counters {
             SendPath::Send => (&mut self.trial_bytes_send, &mut self.trial_us_send),
             SendPath::SendZc => (&mut self.trial_bytes_send_zc, &mut self.trial_us_send_zc),
             SendPath::Sendfile => (&mut self.trial_bytes_sendfile, &mut self.trial_us_sendfile),
-            SendPath::Splice => unreachable!("no thread time tells what a splice costs"),
+            SendPath::Splice => (&mut self.trial_bytes_splice, &mut self.trial_us_splice),
         };
         *all += bytes;
         *us += took.0;

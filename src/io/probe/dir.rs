@@ -306,7 +306,7 @@ fn try_inline(dir: &Path) -> Result<bool, Errno> {
 }
 
 /// The name of the kernel's workers for a ring of this thread. They are threads of this process.
-pub(super) fn worker_name() -> String {
+fn worker_name() -> String {
     // SAFETY: gettid(2) takes no memory and cannot fail.
     format!("iou-wrk-{}", unsafe { libc::gettid() })
 }

@@ -77,7 +77,7 @@ fn on_ring(features: &Features, dir: &DirFacts) -> Vec<OpPath> {
         row("accept", Path::RingInline, "the ring itself waits for a connection"),
         row("receive, send", Path::RingInline, "the ring itself waits until the socket is ready"),
         row("sendfile", Path::Direct, "the ring only waits while the socket is full"),
-        row("splice", Path::RingWorker, worker),
+        row("splice", Path::Direct, "the ring would hand it to a worker thread"),
         row("read", Path::RingInline, "the ring itself waits for the disk"),
         row("read ahead", Path::RingWorker, worker),
         write,

@@ -2,14 +2,13 @@
 //!
 //! Each way in turn sends a file from the page cache to a consumer, over loopback. Processor time
 //! counts, because other load disturbs it less than elapsed time, and the server may serve
-//! meanwhile. It includes the kernel's workers for the ring, which do the splices. The figures say
-//! nothing about peers on other machines.
+//! meanwhile. The figures say nothing about peers on other machines.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 
-use super::dir::{trial_path, worker_name};
+use super::dir::trial_path;
 use super::figures::Measured;
 use crate::io::affinity;
 use crate::io::blocking::Blocking;
@@ -142,20 +141,6 @@ fn consume(mut stream: TcpStream) {
     }
 }
 
-/// Processor time of the kernel's workers for this thread's ring. They are named after this thread.
-fn ring_time() -> Micros {
-    let name = worker_name();
-    let tasks = std::fs::read_dir("/proc/self/task").into_iter().flatten().flatten();
-    let of = |task: std::fs::DirEntry| {
-        let text = |file: &str| std::fs::read_to_string(task.path().join(file)).ok();
-        let is_its = text("comm")?.trim_end() == name;
-        // The first number is the time on a processor, in nanoseconds.
-        let nanos: u64 = text("schedstat")?.split(' ').next()?.parse().ok()?;
-        is_its.then_some(nanos / 1000)
-    };
-    Micros(tasks.filter_map(of).sum())
-}
-
 /// Makes a file for the largest reply, with its bytes in the page cache. Its name is removed, so it
 /// is gone when it is closed.
 fn trial_file<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<FileId, Errno> {
@@ -198,14 +183,14 @@ impl<I: Io> Trial<'_, '_, I> {
                 break;
             }
         }
-        let (began, began_ring) = (sys::thread_time(), ring_time());
+        let began = sys::thread_time();
         let mut bytes = 0;
         loop {
             self.reply(way, len)?;
             bytes += u64::from(len);
             let own = sys::thread_time().since(began).0;
             if own >= TURN.0 {
-                return Ok(Spent { bytes, us: own + ring_time().since(began_ring).0 });
+                return Ok(Spent { bytes, us: own });
             }
         }
     }

@@ -62,10 +62,7 @@ impl UringIo {
         // The token of an op that is already done finds nothing.
         let Some(slot) = self.slots.get_mut(token) else { return };
         match (&slot.op, result) {
-            (Op::Splice { .. }, _) if matches!(slot.parts, Parts::Passage(_)) => {
-                self.on_spliced(token, result);
-            }
-            (Op::Sendfile { .. } | Op::Splice { .. }, Ok(_)) => self.on_room(token),
+            (Op::Sendfile { .. } | Op::Splice { .. }, Ok(_)) => self.send_pages(token),
             (&Op::ReadOnce { file, .. }, Err(Errno(libc::EOPNOTSUPP)))
                 if matches!(slot.parts, Parts::Once) =>
             {
@@ -133,8 +130,9 @@ impl UringIo {
             }
             Parts::Closing(raw) => return closed(raw, result),
             Parts::Passage(passage) => {
+                let sent = result.or_else(|errno| passage.ended(errno));
                 self.pipes.put(passage);
-                None
+                return sent.map(Outcome::Bytes);
             }
             Parts::None
             | Parts::Once
@@ -227,9 +225,11 @@ fn is_repeated(op: &Op, errno: Errno) -> bool {
             errno,
             Errno::EAGAIN | Errno::EINTR | Errno(libc::ENOMEM | libc::EOPNOTSUPP | libc::ENOBUFS)
         ),
-        Op::Read { .. } | Op::ReadOnce { .. } | Op::Write { .. } | Op::Sendfile { .. } => {
-            errno == Errno(libc::ENOMEM)
-        }
+        Op::Read { .. }
+        | Op::ReadOnce { .. }
+        | Op::Write { .. }
+        | Op::Sendfile { .. }
+        | Op::Splice { .. } => errno == Errno(libc::ENOMEM),
         _ => false,
     }
 }

@@ -4,7 +4,7 @@
 //! After a zero-copy send was answered, the network may still read its memory. That memory is held
 //! here, within limits.
 
-use super::UringIo;
+use super::{Slot, UringIo};
 use crate::io::buffers::Group;
 use crate::io::entries::{self, Parts};
 use crate::io::op::{Errno, FileId, Op, Outcome, Tag, Token};
@@ -166,107 +166,45 @@ impl UringIo {
         }
     }
 
-    /// Calls sendfile(2) at once. If the socket is full, an entry polls until it has room.
-    pub(super) fn start_sendfile(&mut self, op: Op, tag: Tag) -> Token {
-        let (Op::Sendfile { socket, file, pos, len } | Op::Splice { socket, file, pos, len }) = op
-        else {
-            unreachable!("only what sends a file")
+    /// Starts a sendfile or a splice by system calls. If the socket is full, an entry polls until
+    /// it has room. The ring's own splices are slower: it hands each one to a worker thread.
+    pub(super) fn start_pages(&mut self, op: Op, tag: Tag) -> Token {
+        let (Op::Sendfile { socket, file, .. } | Op::Splice { socket, file, .. }) = op else {
+            unreachable!("only ops that send a file")
         };
-        let fds = self.files.fd(socket).and_then(|to| Ok((to, self.files.fd(file)?)));
-        let (to, from) = match fds {
-            Ok(fds) => fds,
-            Err(errno) => return self.answer(op, tag, Err(errno)),
-        };
-        self.counters.calls += 1;
-        match sys::sendfile(to, from, pos, len) {
-            Err(Errno::EAGAIN | Errno::EINTR) => {
-                self.files.hold(file);
-                self.start_entry(op, tag)
-            }
-            result => self.answer(op, tag, result.map(Outcome::Bytes)),
+        if let Err(errno) = self.files.fd(socket).and_then(|_| self.files.fd(file)) {
+            return self.answer(op, tag, Err(errno));
         }
-    }
-
-    /// Tries a sendfile again, because its socket has room.
-    pub(super) fn on_room(&mut self, token: Token) {
-        let slot = self.slots.get(token).expect("checked by the caller");
-        let (Op::Sendfile { socket, file, pos, len } | Op::Splice { socket, file, pos, len }) =
-            slot.op
-        else {
-            unreachable!("only what sends a file")
-        };
-        let cancelled = slot.cancelled;
-        self.counters.calls += 1;
-        match sys::sendfile(self.files.held_fd(socket), self.files.held_fd(file), pos, len) {
-            Err(Errno::EAGAIN | Errno::EINTR) if !cancelled => self.resubmit(token),
-            Err(Errno::EAGAIN | Errno::EINTR) => self.end(token, Err(Errno::ECANCELED)),
-            result => self.end(token, result),
-        }
-    }
-
-    /// Starts a splice: one entry moves bytes from the file into a pipe, and another one from there
-    /// to the socket. If no pipe is free, sendfile(2) does it.
-    pub(super) fn start_splice(&mut self, op: Op, tag: Tag) -> Token {
-        let Op::Splice { socket, file, pos, len } = op else { unreachable!("only splices") };
-        let fds = self.files.fd(socket).and_then(|_| self.files.fd(file));
-        let from = match fds {
-            Ok(from) => from,
-            Err(errno) => return self.answer(op, tag, Err(errno)),
-        };
-        let passage = match self.pipes.take() {
-            Some(passage) if len > 0 => passage,
-            unused => {
-                unused.into_iter().for_each(|passage| self.pipes.put(passage));
-                return self.start_sendfile(op, tag);
-            }
+        let parts = match op {
+            Op::Splice { len: 1.., .. } => self.pipes.take().map_or(Parts::None, Parts::Passage),
+            _ => Parts::None,
         };
         self.files.hold(socket);
         self.files.hold(file);
-        self.counters.punted += 1;
-        let entry = entries::into_pipe(&passage, from, pos, len);
-        self.insert_and_push(op, tag, Parts::Passage(passage), entry)
+        self.kernel_ops += 1;
+        let token = self.slots.insert(Slot::new(op, tag, parts));
+        self.send_pages(token);
+        token
     }
 
-    /// Continues a splice after one of its two halves, or the wait for room between them, has
-    /// ended.
-    pub(super) fn on_spliced(&mut self, token: Token, result: Result<u32, Errno>) {
+    /// Sends as much as the socket takes: through the op's pipe, or by sendfile(2) if it has none.
+    pub(super) fn send_pages(&mut self, token: Token) {
         let slot = self.slots.get_mut(token).expect("checked by the caller");
-        let Op::Splice { socket, .. } = slot.op else { unreachable!("only splices") };
-        let Parts::Passage(passage) = &mut slot.parts else { unreachable!("a splice has a pipe") };
-        let room_came = std::mem::take(&mut passage.is_stuck);
-        match result {
-            Ok(_) if room_came => {}
-            Ok(bytes) if passage.inside == 0 => {
-                passage.inside = bytes;
-                if bytes == 0 {
-                    return self.end(token, Ok(0));
-                }
-            }
-            Ok(0) => return self.end_spliced(token, Errno(libc::EPIPE)),
-            Ok(bytes) => {
-                if passage.let_out(bytes) {
-                    let through = passage.through;
-                    return self.end(token, Ok(through));
-                }
-            }
-            Err(Errno::EAGAIN) if passage.inside > 0 && !slot.cancelled => {
-                passage.is_stuck = true;
-                return self.resubmit(token);
-            }
-            Err(errno) => return self.end_spliced(token, errno),
+        let (Op::Sendfile { socket, file, pos, len } | Op::Splice { socket, file, pos, len }) =
+            slot.op
+        else {
+            unreachable!("only ops that send a file")
+        };
+        let (to, from) = (self.files.held_fd(socket), self.files.held_fd(file));
+        self.counters.calls += 1;
+        let sent = match &mut slot.parts {
+            Parts::Passage(passage) => passage.carry(to, from, pos, len),
+            _ => sys::sendfile(to, from, pos, len),
+        };
+        match sent {
+            Err(Errno::EAGAIN | Errno::EINTR) if !slot.cancelled => self.resubmit(token),
+            Err(Errno::EAGAIN | Errno::EINTR) => self.end(token, Err(Errno::ECANCELED)),
+            result => self.end(token, result),
         }
-        if slot.cancelled {
-            return self.end_spliced(token, Errno::ECANCELED);
-        }
-        self.counters.punted += 1;
-        let entry = entries::out_of_pipe(passage, self.files.held_fd(socket));
-        self.push(entry.user_data(token.0));
-    }
-
-    fn end_spliced(&mut self, token: Token, errno: Errno) {
-        let slot = self.slots.get(token).expect("checked by the caller");
-        let Parts::Passage(passage) = &slot.parts else { unreachable!("a splice has a pipe") };
-        let result = passage.ended(errno);
-        self.end(token, result);
     }
 }

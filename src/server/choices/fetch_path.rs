@@ -20,7 +20,7 @@ pub enum FetchPathFlag {
     /// Send the records from the page cache with sendfile(2); records that are not cached go by
     /// send
     Sendfile,
-    /// Like sendfile, but through a pipe and io_uring
+    /// Like sendfile, but with splice(2) through a pipe of 1 MiB
     Splice,
 }
 

@@ -12,8 +12,7 @@
 //!        -> better twice in a row: the rival is the best way from now on
 //!        -> else: the next rival has its turn, after a longer pause
 //! ```
-//! A run in which the shard did much else says nothing and is dropped. Splices work on threads of
-//! the kernel, which a shard's clock does not see: only `--fetch-path` chooses them.
+//! A run in which the shard did much else says nothing and is dropped.
 //!
 //! The log says what is chosen and why, at the start and when it changes.
 
@@ -240,7 +239,7 @@ impl SendPathChooser {
         choice.wins = 0;
         // The next in turn that can run here and is not the best already.
         let by_reference = is_far && self.has_send_zc;
-        let turn = [SendPath::Send, SendPath::Sendfile, SendPath::SendZc];
+        let turn = [SendPath::Send, SendPath::Sendfile, SendPath::SendZc, SendPath::Splice];
         let from = turn.iter().position(|way| *way == choice.rival).unwrap_or(0);
         let may =
             |way: &SendPath| *way != choice.best && (*way != SendPath::SendZc || by_reference);
@@ -292,10 +291,14 @@ mod tests {
     }
 
     #[test]
-    fn a_start_never_chooses_a_way_that_trials_cannot_correct() {
+    fn trials_take_splice_up_and_give_it_up() {
         let lucky = Rate { bytes: 1 << 20, send: 1000, sendfile: 3000, splice: 4000 };
         let mut paths = SendPathChooser::with(None, Some(&Rates([lucky; SIZES.len()])), true);
-        assert_eq!(paths.choose(Peer::Near, 1 << 20), SendPath::Sendfile);
+        assert_eq!(paths.choose(Peer::Near, 1 << 20), SendPath::Splice);
+        serve(&mut paths, Peer::Near, 20_000, |way| 100 + 50 * u64::from(way == SendPath::Splice));
+        let cheap = |way| 100 - 50 * u64::from(way == SendPath::Splice);
+        assert_ne!(serve(&mut paths, Peer::Near, 1000, cheap), SendPath::Splice);
+        assert_eq!(serve(&mut paths, Peer::Near, 200_000, cheap), SendPath::Splice);
     }
 
     #[test]
