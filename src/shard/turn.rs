@@ -17,6 +17,8 @@ use crate::types::{Micros, Offset};
 const TRY_AGAIN_AFTER: Micros = Micros(200);
 /// Buffer memory that nobody needs goes back to the system this often.
 const TRIM_EVERY: Micros = Micros(5_000_000);
+/// Most fetches of one connection that are answered before other connections have their turn.
+const FETCHES_A_SEND_MAX: usize = 16;
 
 impl<I: Io> Shard<I> {
     /// One turn. Sleeps in the kernel when there is nothing to do.
@@ -139,6 +141,17 @@ impl<I: Io> Shard<I> {
         for _ in 0..self.connections.to_answer() {
             let Some(id) = self.connections.next_to_answer() else { break };
             let (lent, parts) = &mut self.split();
+            // A send costs more than a small fetch, so fetches that are in line share one.
+            for _ in 1..FETCHES_A_SEND_MAX {
+                if !lent.connections.has_fetch_behind_answer(id) {
+                    break;
+                }
+                lent.connections.queue_answers(&mut lent.cx, id);
+                if !lent.connections.has_room_for_answers(id) {
+                    break;
+                }
+                parts.fetches.start_next(lent, id);
+            }
             lent.connections.send(&mut lent.cx, id);
             // The next request in line may be a fetch that was waiting for its turn.
             parts.fetches.start_next(lent, id);

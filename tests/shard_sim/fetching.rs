@@ -61,6 +61,27 @@ fn every_path_gives_the_same_replies_hot_and_cold() {
     }
 }
 
+#[test]
+fn small_fetches_in_line_share_a_send_and_do_not_wait_for_one_that_waits() {
+    let (mut server, mut wire) = filled(&Setup::default());
+    let handle = server.handles[0];
+    // The simulated page cache always has the first batch. The lengths tell the replies apart.
+    let parts: Vec<_> = (100..132).map(|max| [part(handle, 0, max)]).collect();
+    let one_by_one = parts.iter().map(|parts| server.call(&mut wire, &ask(parts, 999, 1, 0)).body);
+    let one_by_one: Vec<Vec<u8>> = one_by_one.collect();
+    let (before, began) = (server.counters().io_submitted, server.world.now());
+    for parts in &parts {
+        wire.send(&ask(parts, 999, 1, 0));
+    }
+    wire.send(&ask(&[part(handle, 7, 1)], 1, 1, 20_000));
+    for expected in one_by_one {
+        assert_eq!(server.response(&mut wire).body, expected);
+    }
+    assert!(server.world.now().since(began) < Micros(20_000), "they waited for the last fetch");
+    let ops = server.counters().io_submitted - before;
+    assert!(ops < parts.len() as u64 / 2, "{ops} operations for {} fetches", parts.len());
+}
+
 /// Each read of old records takes the disk a second. Clients that read the end of the log or write
 /// notice nothing.
 #[test]

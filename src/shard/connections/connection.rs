@@ -325,6 +325,11 @@ impl Connection {
         matches!(self.pending.front().map(|request| &request.state), Some(State::Ready(_)))
     }
 
+    pub fn has_fetch_behind_answer(&self) -> bool {
+        let second = self.pending.get(1).map(|request| &request.state);
+        matches!(second, Some(State::FetchQueued(_))) && self.has_ready()
+    }
+
     /// The next send, if none is in flight.
     pub fn next_send(&mut self) -> Option<Op> {
         if self.sending {

@@ -70,11 +70,29 @@ impl Connections {
         self.to_answer.pop_front()
     }
 
-    /// Moves the answers whose turn has come into the connection's output, and starts the next
-    /// send.
+    /// Starts the next send, with all answers whose turn has come.
     pub fn send<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId) {
-        let Some(connection) = find(&mut self.slots, id).filter(|one| !one.closing) else { return };
+        self.queue_answers(cx, id);
+        let Some(connection) = self.get(id).filter(|one| !one.closing) else { return };
         connection.is_in_line = false;
+        if let Some(op) = connection.next_send() {
+            cx.events.submit(op, Label::Send(id));
+        }
+    }
+
+    /// True if the next answer is followed by a fetch that has not begun.
+    pub fn has_fetch_behind_answer(&mut self, id: ConnId) -> bool {
+        self.get(id).is_some_and(|connection| connection.has_fetch_behind_answer())
+    }
+
+    /// True if the connection's output is so short that more answers should leave with it.
+    pub fn has_room_for_answers(&mut self, id: ConnId) -> bool {
+        self.get(id).is_some_and(|connection| !connection.owes_too_much())
+    }
+
+    /// Moves the answers whose turn has come into the connection's output.
+    pub fn queue_answers<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId) {
+        let Some(connection) = find(&mut self.slots, id).filter(|one| !one.closing) else { return };
         let (encoded, mut was_silent) = (&mut self.encoded, false);
         // Small answers of one turn leave as one slice; a fetch's pieces keep their own.
         while let Some((request, answer)) = connection.pop_ready() {
@@ -115,10 +133,8 @@ impl Connections {
             }
         }
         encoded.queue_in(connection, cx.pool);
-        if let Some(op) = connection.next_send() {
-            cx.events.submit(op, Label::Send(id));
-        } else if was_silent && !connection.receiving && connection.waiting_frame.is_none() {
-            // The line has become shorter, and no send will end that lets held back requests go on.
+        if was_silent && !connection.receiving && connection.waiting_frame.is_none() {
+            // The line has become shorter without a send, whose end would let more requests in.
             self.to_read.push_back(id);
         }
     }
