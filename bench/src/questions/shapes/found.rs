@@ -8,6 +8,7 @@ use super::tell::short;
 use crate::figures::row::{Bound, Row};
 use crate::questions::flags::Engine;
 use crate::stats::median;
+use crate::stats::ratio::{Certainty, Compared};
 use crate::turns::evidence::Evidence;
 use crate::turns::figure::Figure;
 use crate::work::task::Case;
@@ -72,6 +73,7 @@ impl Map {
                 median(&mut turns.ratios(uring, syscall, figure))
             };
             let (rate_times, cpu_times) = (times(Figure::Throughput), times(Figure::Cpu));
+            let compared = |figure| turns.compare(both?, figure, 1, true);
             all.push(Found {
                 name: cell.name(),
                 cell: *cell,
@@ -84,6 +86,8 @@ impl Map {
                 syscall,
                 rate_times,
                 cpu_times,
+                rate_compared: compared(Figure::Throughput),
+                cpu_compared: compared(Figure::Cpu),
                 rate: rate_times.map(Standing::of),
                 cpu: cpu_times.map(|times| Standing::of(1.0 / times)),
                 expected: None,
@@ -197,6 +201,9 @@ pub struct Found {
     pub rate_times: Option<f64>,
     /// Processor time of io_uring as a multiple of that of system calls.
     pub cpu_times: Option<f64>,
+    /// The same two comparisons with their intervals, judged as `ringlog-bench compare` does.
+    pub rate_compared: Option<Compared>,
+    pub cpu_compared: Option<Compared>,
     pub rate: Option<Standing>,
     pub cpu: Option<Standing>,
     /// Requests a second that the neighbours let one expect, if the cell is far below that.
@@ -212,6 +219,20 @@ impl Found {
             Engine::Syscall => self.syscall.as_ref(),
             _ => self.uring.as_ref(),
         }
+    }
+
+    /// The standing of io_uring as far as it is sure. A lower rate outweighs saved processor time,
+    /// and a higher rate outweighs more of it. `None` unless both engines were measured.
+    pub fn sure_standing(&self) -> Option<Standing> {
+        let is_more = |compared: &Option<Compared>| {
+            let sure = compared.as_ref().filter(|it| it.certainty == Certainty::Sure);
+            sure.map(|it| it.times > 1.0)
+        };
+        self.rate.map(|_| match (is_more(&self.rate_compared), is_more(&self.cpu_compared)) {
+            (Some(true), _) | (None, Some(false)) => Standing::Ahead,
+            (Some(false), _) | (None, Some(true)) => Standing::Behind,
+            (None, None) => Standing::Equal,
+        })
     }
 
     pub fn is_measured(&self) -> bool {

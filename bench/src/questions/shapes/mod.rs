@@ -161,6 +161,7 @@ fn doubtful(map: &Map, turns: &[Turn]) -> Vec<Case> {
 mod tests {
     use std::time::Duration;
 
+    use super::found::Standing;
     use super::*;
     use crate::figures::row::{Arm, Label, Measured, Row, Work};
     use crate::machine::meter::{Idle, Window};
@@ -194,6 +195,22 @@ mod tests {
             turns.extend(slow.map(|case| turn(case, block, 100)));
         }
         assert_eq!(doubtful(&map, &turns), []);
+    }
+
+    #[test]
+    fn many_turns_alone_make_no_difference_sure() {
+        let cells = Cell::all().take(3).collect();
+        let map = Map::new(cells, vec![Engine::Uring, Engine::Syscall], false);
+        let rates = [[1200, 1210, 1190], [800, 790, 810], [800, 700, 1700]];
+        let mut turns = Vec::new();
+        for (cell, rates) in map.cells.iter().zip(rates) {
+            for (block, rate) in (1..).zip(rates.repeat(3)) {
+                turns.push(turn(map.case(*cell, Engine::Uring).unwrap(), block, rate));
+                turns.push(turn(map.case(*cell, Engine::Syscall).unwrap(), block, 1000));
+            }
+        }
+        let sure: Vec<_> = map.found(Evidence(&turns)).iter().map(Found::sure_standing).collect();
+        assert_eq!(sure, [Standing::Ahead, Standing::Behind, Standing::Equal].map(Some));
     }
 
     #[test]

@@ -154,9 +154,18 @@ fn how_sure(found: &[Found]) -> Sentence {
         ..=2 => Sentence::new(
             "A first look",
             "most shapes had only a turn or two on each engine, so single figures may be off; \
-             '--rounds 7' makes sure, and '--only' chooses a part of the map.",
+             '--rounds 15' says more, and '--only' chooses a part of the map.",
         ),
-        turns => Sentence::new("Sure", format!("each shape had at least {turns} turns.")),
+        turns => match standings(found, Found::sure_standing) {
+            Some([ahead, behind, open]) => Sentence::new(
+                "Sure",
+                format!(
+                    "by rate, or else by processor time, io_uring is ahead in {ahead} shapes and \
+                     behind in {behind}. In {open}, {turns} turns show no sure difference."
+                ),
+            ),
+            None => Sentence::new("Medians", format!("each shape had at least {turns} turns.")),
+        },
     }
 }
 
