@@ -69,6 +69,8 @@ fn small_fetches_in_line_share_a_send_and_do_not_wait_for_one_that_waits() {
     let parts: Vec<_> = (100..132).map(|max| [part(handle, 0, max)]).collect();
     let one_by_one = parts.iter().map(|parts| server.call(&mut wire, &ask(parts, 999, 1, 0)).body);
     let one_by_one: Vec<Vec<u8>> = one_by_one.collect();
+    // A real send ends at once. Behind a slow one, replies would gather in any case.
+    server.world.faults(|faults| faults.other_us = 0);
     let (before, began) = (server.counters().io_submitted, server.world.now());
     for parts in &parts {
         wire.send(&ask(parts, 999, 1, 0));
