@@ -9,11 +9,12 @@ use toml::{Spanned, Table, Value};
 use crate::work::task::{Case, Task};
 
 /// Names and texts of the questions that come with the program.
-pub const BUILT_IN: [(&str, &str); 9] = [
+pub const BUILT_IN: [(&str, &str); 10] = [
     ("scale", include_str!("../../../experiments/scale.toml")),
     ("ceiling", include_str!("../../../experiments/ceiling.toml")),
     ("prealloc", include_str!("../../../experiments/prealloc.toml")),
     ("fetch-paths", include_str!("../../../experiments/fetch-paths.toml")),
+    ("connections", include_str!("../../../experiments/connections.toml")),
     ("neighbours", include_str!("../../../experiments/neighbours.toml")),
     ("compaction", include_str!("../../../experiments/compaction.toml")),
     ("client", include_str!("../../../experiments/client.toml")),
