@@ -125,6 +125,23 @@ fn no_zeros_lie_ahead_where_they_cost_more_than_they_give() {
     }
 }
 
+/// Trials take place under the first load. The second one must not have to wait for the next trial.
+#[test]
+fn the_choice_of_zeros_follows_a_new_load_at_once_also_after_a_trial() {
+    let [small, large] = [4000, 200_000].map(|len| batch(&[&vec![7; len]], Codec::None, 0));
+    for (first, second, wants_zeros) in [(&small, &large, false), (&large, &small, true)] {
+        let prealloc = Prealloc::Auto { worth_below: 32 << 10 };
+        let costs = FlushCosts { always: 20_000, growth: 8000, zeros: 1000, ..NO_COSTS };
+        let mut load = Load::new(LogConfig { prealloc, ..LogConfig::default() }, costs);
+        let until_a_trial_is_over = if wants_zeros { 1300 } else { 5000 };
+        (0..until_a_trial_is_over).for_each(|_| load.append(first));
+        (0..30).for_each(|_| load.append(second));
+        let before = load.all_zeros;
+        (0..200).for_each(|_| load.append(second));
+        assert_eq!(load.all_zeros > before, wants_zeros);
+    }
+}
+
 #[test]
 fn writes_are_durable_by_themselves_where_that_is_faster() {
     for (durable_write, first) in [(3000, FlushMethod::Fdatasync), (6000, FlushMethod::Dsync)] {

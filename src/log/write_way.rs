@@ -17,6 +17,9 @@ use crate::policy::prealloc::Prealloc;
 use crate::policy::trials::{Released, Trials, Verdict};
 use crate::types::Micros;
 
+/// The result of a trial of zeros holds for flushes that differ from its own by up to this factor.
+const SIMILAR_FLUSHES: u64 = 4;
+
 /// A way of writing.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) struct WriteWay {
@@ -89,6 +92,8 @@ pub(super) struct WayChooser {
     question: Question,
     /// The best way, once a rival has been tried.
     best: Option<WriteWay>,
+    /// The usual size of a flush when `best` was set, in bytes.
+    best_flush_bytes: u64,
     /// The way in which the last acks were released, and whether it had taken effect by then.
     last: Option<WriteWay>,
     has_taken_effect: bool,
@@ -105,7 +110,7 @@ impl WayChooser {
             waits_for_company: false,
         };
         if let Some(best) = self.best {
-            if Question::Zeros.is_open(config, policy) {
+            if Question::Zeros.is_open(config, policy) && self.still_holds(best.prealloc, rate) {
                 way.prealloc = best.prealloc;
             }
             if Question::FlushMethod.is_open(config, policy) {
@@ -121,12 +126,23 @@ impl WayChooser {
         }
     }
 
+    /// True if the last trial says something about the present flushes. Zeros that paid also pay
+    /// for smaller flushes, but maybe not for much larger ones, and the other way round.
+    fn still_holds(&self, best: Prealloc, rate: &Rate) -> bool {
+        let fits = match best {
+            Prealloc::Zero => rate.flush_bytes() / SIMILAR_FLUSHES <= self.best_flush_bytes,
+            _ => rate.flush_bytes() >= self.best_flush_bytes / SIMILAR_FLUSHES,
+        };
+        // The two ways of a trial must stay the same until it ends.
+        fits || self.trials.tries_rival()
+    }
+
     /// Acks were released that had waited for the disk. `way` holds now, `has_zeros` says whether
     /// the next append goes into zeros, and all before `durable_bytes` is on the disk.
     pub fn released(
         &mut self,
         waits: DurableWaits,
-        durable_bytes: u64,
+        (durable_bytes, rate): (u64, &Rate),
         (way, has_zeros): (WriteWay, bool),
         (config, policy, dir): (&LogConfig, FlushPolicy, &Path),
         now: Micros,
@@ -148,13 +164,13 @@ impl WayChooser {
         let was_tried = self.trials.tries_rival();
         let verdict = self.trials.released(&released, self.has_taken_effect, now);
         if self.trials.tries_rival() && !was_tried {
-            self.best = Some(way);
+            (self.best, self.best_flush_bytes) = (Some(way), rate.flush_bytes());
         }
         let Some(verdict) = verdict else { return };
         if verdict.is_rival_better {
             let before = way.rival(self.question, config.direct);
             log_change(self.question, (before, way), &verdict, dir);
-            self.best = Some(way);
+            (self.best, self.best_flush_bytes) = (Some(way), rate.flush_bytes());
         }
         self.question = self.question.next();
     }

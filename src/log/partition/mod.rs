@@ -310,7 +310,13 @@ impl Partition {
             let active = self.segments.active();
             let has_zeros = active.room().has_zeros(active.progress().staged().pos);
             let log = (config, policy, dir.as_path());
-            self.way.released(waits, settled.bytes, (way, has_zeros), log, now);
+            self.way.released(
+                waits,
+                (settled.bytes, self.prealloc.rate()),
+                (way, has_zeros),
+                log,
+                now,
+            );
         }
     }
 
