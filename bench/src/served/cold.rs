@@ -163,7 +163,7 @@ impl Heat {
             Heat::Hot { resident: None } => measured.flags.push("hot, but not proven".into()),
             Heat::Hot { resident: Some(share) } if share < 0.999 => {
                 let percent = share * 100.0;
-                measured.doubt = Some(format!("not hot: only {percent:.0} % was in the cache"));
+                measured.doubt = Some(format!("not hot: only {percent:.1} % was in the cache"));
             }
             Heat::Hot { .. } => {}
             Heat::Cold { before, below } => {

@@ -112,7 +112,8 @@ fn look_around(all: &mut [Found]) {
     for load in Load::ALL {
         let rate = |clients, size| {
             let cell = Cell { load, size, clients };
-            Some(all.iter().find(|one| one.cell == cell)?.main()?.requests_per_s)
+            let one = all.iter().find(|one| one.cell == cell && !one.is_too_short())?;
+            Some(one.main()?.requests_per_s)
         };
         let row = |clients| (0..SIZES.len()).map(|size| rate(clients, size)).collect();
         let rates: Rates = (0..CLIENTS.len()).map(row).collect();
@@ -158,6 +159,8 @@ pub struct Side {
     pub sleeps: Option<f64>,
     /// True if the core of the client was the limit.
     pub is_limited_by_client: bool,
+    /// Number of requests in a turn.
+    pub requests: f64,
 }
 
 impl Side {
@@ -179,6 +182,7 @@ impl Side {
             other_calls: median(|row, requests| Some(row.calls?.others as f64 / requests)),
             sleeps: median(|row, requests| Some(row.calls?.sleeps as f64 / requests)),
             is_limited_by_client: limited * 2 > own.len(),
+            requests: median(|_, requests| Some(requests))?,
         })
     }
 }
@@ -243,6 +247,13 @@ impl Found {
         self.main().map_or(0, |side| side.turns)
     }
 
+    /// True if turns ended before the requests in flight were replaced even once. Such turns
+    /// measure only how a load begins and ends.
+    pub fn is_too_short(&self) -> bool {
+        let in_flight = f64::from(self.connections * self.window);
+        self.main().is_some_and(|side| side.requests < 2.0 * in_flight)
+    }
+
     pub fn is_limited_by_client(&self) -> bool {
         self.main().is_some_and(|side| side.is_limited_by_client)
     }
@@ -274,11 +285,12 @@ impl Found {
         let Some(side) = self.main() else { return "-".into() };
         let mark = |is_set, mark| if is_set { mark } else { "" };
         format!(
-            "{}{}{}{}",
+            "{}{}{}{}{}",
             short(side.requests_per_s),
             mark(side.is_limited_by_client, "+"),
             mark(self.rate == Some(Standing::Behind), "<"),
-            mark(self.expected.is_some(), "!")
+            mark(self.expected.is_some(), "!"),
+            mark(self.is_too_short(), "?")
         )
     }
 }

@@ -23,6 +23,7 @@ pub fn tell(map: &Map, survey: &Survey<'_>) -> Told {
             processor(&found),
             worst(&found),
             client(&found),
+            too_short(&found),
             failed(&found),
             missing(&found, survey),
             how_sure(&found),
@@ -118,6 +119,16 @@ fn client(found: &[Found]) -> Sentence {
         count => Sentence::new(
             "The client was the limit",
             format!("in {count} shapes; there the server may take more."),
+        ),
+    }
+}
+
+fn too_short(found: &[Found]) -> Sentence {
+    match found.iter().filter(|one| one.is_too_short()).count() {
+        0 => Sentence::default(),
+        count => Sentence::new(
+            format!("Turns were too short in {count} shapes ('?')"),
+            "raise '--seconds' or '--max-write', or measure them alone with '--record'.",
         ),
     }
 }
