@@ -365,11 +365,17 @@ impl UringIo {
         self.insert_and_push(op, tag, parts, entry)
     }
 
-    fn insert_and_push(&mut self, op: Op, tag: Tag, parts: Parts, entry: squeue::Entry) -> Token {
-        let is_receive = matches!(op, Op::Recv { .. });
+    /// Gives an op a slot, which it keeps until `end`.
+    fn insert(&mut self, op: Op, tag: Tag, parts: Parts) -> Token {
         let token = self.slots.insert(Slot::new(op, tag, parts));
         assert!(token.0 < OWN, "tokens stay below our own user_data");
         self.kernel_ops += 1;
+        token
+    }
+
+    fn insert_and_push(&mut self, op: Op, tag: Tag, parts: Parts, entry: squeue::Entry) -> Token {
+        let is_receive = matches!(op, Op::Recv { .. });
+        let token = self.insert(op, tag, parts);
         match is_receive {
             true => self.postpone_receive(entry.user_data(token.0)),
             false => self.push(entry.user_data(token.0)),

@@ -9,7 +9,7 @@
 
 use io_uring::squeue;
 
-use super::{Slot, UringIo};
+use super::UringIo;
 use crate::io::entries::Parts;
 use crate::io::op::{Errno, FileId, Op, Tag, Token};
 use crate::io::sys;
@@ -38,8 +38,7 @@ impl UringIo {
             self.do_writes();
         }
         self.files.hold(file);
-        self.kernel_ops += 1;
-        let token = self.slots.insert(Slot::new(op, tag, Parts::None));
+        let token = self.insert(op, tag, Parts::None);
         self.writes.push_back(token);
         token
     }

@@ -4,7 +4,7 @@
 //! After a zero-copy send was answered, the network may still read its memory. That memory is held
 //! here, within limits.
 
-use super::{Slot, UringIo};
+use super::UringIo;
 use crate::io::buffers::Group;
 use crate::io::entries::{self, Parts};
 use crate::io::op::{Errno, FileId, Op, Outcome, Tag, Token};
@@ -181,8 +181,7 @@ impl UringIo {
         };
         self.files.hold(socket);
         self.files.hold(file);
-        self.kernel_ops += 1;
-        let token = self.slots.insert(Slot::new(op, tag, parts));
+        let token = self.insert(op, tag, parts);
         self.send_pages(token);
         token
     }
