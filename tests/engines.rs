@@ -397,7 +397,7 @@ fn ring_with_direct_writes() -> Option<Rig> {
     Some(Rig { io: Boxed(Box::new(ring)), pool: Pool::new(1 << 20) })
 }
 
-/// A turn submits its receives first, then its writes, and its answers last.
+/// A shard hands over receives, then writes, then answers. The engine reverses that order.
 #[test]
 fn an_answer_waits_neither_for_the_writes_nor_for_the_receives_of_its_turn() {
     let Some(mut rig) = ring_with_direct_writes() else { return };

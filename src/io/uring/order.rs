@@ -53,7 +53,7 @@ impl UringIo {
         }
     }
 
-    /// Submits the queued entries. No receive copies its bytes in this call, not even an older one.
+    /// Submits the queued entries. Postponed receives stay out, and no completions are asked for.
     pub(super) fn submit_without_receiving(&mut self) -> Result<(), Errno> {
         self.flush_deferred();
         if !self.ring.has_entries() {
