@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 
+use super::SECONDS;
 use super::cells::{CLIENTS, Cell, Load, SIZES};
 use super::cliffs::{Rates, expected};
 use super::tell::short;
@@ -248,10 +249,12 @@ impl Found {
     }
 
     /// True if turns ended before the requests in flight were replaced even once. Such turns
-    /// measure only how a load begins and ends.
+    /// measure only how a load begins and ends. If they had their usual time, the cell is slow.
     pub fn is_too_short(&self) -> bool {
         let in_flight = f64::from(self.connections * self.window);
-        self.main().is_some_and(|side| side.requests < 2.0 * in_flight)
+        self.main().is_some_and(|side| {
+            side.requests < 2.0 * in_flight && side.requests < side.requests_per_s * SECONDS
+        })
     }
 
     pub fn is_limited_by_client(&self) -> bool {

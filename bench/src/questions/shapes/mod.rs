@@ -187,23 +187,27 @@ mod tests {
         let cells = Cell::all().filter(|cell| cell.load == Load::ProduceOs && cell.clients == 2);
         let map = Map::new(cells.collect(), vec![Engine::Uring, Engine::Syscall], false);
         let slow = [Engine::Uring, Engine::Syscall].map(|it| map.case(map.cells[2], it).unwrap());
-        let rate = |case: &Case| if slow.contains(&case) { 200 } else { 1000 };
+        let rate = |case: &Case| if slow.contains(&case) { 100 } else { 1000 };
         let mut turns: Vec<Turn> =
             map.cases().map(|(_, case)| turn(&case, 1, rate(&case))).collect();
         for block in 2..=TURNS_BELIEVED as u32 {
             assert_eq!(doubtful(&map, &turns).iter().collect::<Vec<_>>(), slow);
-            turns.extend(slow.map(|case| turn(case, block, 200)));
+            turns.extend(slow.map(|case| turn(case, block, 100)));
         }
         assert_eq!(doubtful(&map, &turns), []);
     }
 
     #[test]
-    fn a_turn_that_ends_with_its_first_requests_shows_no_cliff() {
+    fn a_turn_that_ends_with_its_first_requests_shows_a_cliff_only_if_it_was_long() {
         let cells = Cell::all().filter(|cell| cell.load == Load::ProduceOs && cell.clients == 5);
         let map = Map::new(cells.collect(), vec![Engine::Uring], false);
         let of = |(cell, case)| turn(&case, 1, if cell == 2 { 1000 } else { 9000 });
-        let found = map.found(Evidence(&map.cases().map(of).collect::<Vec<_>>()));
-        assert_eq!((found[2].rate_text().as_str(), cliffs(&found).len()), ("1.0k?", 0));
+        let mut turns: Vec<Turn> = map.cases().map(of).collect();
+        for (seconds, text, count) in [(1.0, "1.0k!", 1), (0.25, "4.0k?", 0)] {
+            turns[2].row.seconds = seconds;
+            let found = map.found(Evidence(&turns));
+            assert_eq!((found[2].rate_text().as_str(), cliffs(&found).len()), (text, count));
+        }
     }
 
     #[test]
@@ -227,7 +231,7 @@ mod tests {
         let cells = Cell::all().filter(|cell| cell.load == Load::Fetch && cell.clients == 3);
         let map = Map::new(cells.collect(), vec![Engine::Uring, Engine::Syscall], false);
         let unlucky = map.case(map.cells[1], Engine::Uring).unwrap();
-        let rate = |case: &Case| if case == unlucky { 600 } else { 1000 };
+        let rate = |case: &Case| if case == unlucky { 500 } else { 1000 };
         let mut turns: Vec<Turn> =
             map.cases().map(|(_, case)| turn(&case, 1, rate(&case))).collect();
         assert_eq!(cliffs(&map.found(Evidence(&turns))).len(), 1);
