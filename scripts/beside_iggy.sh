@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs Apache Iggy's own benchmark against its server, and ringlog-bench against ringlog, in turns.
 # One and four producers send 1,000-byte records and wait for each ack; neither server waits for the
-# disk. Prints records a second and how many times as fast ringlog was (medians of three turns).
+# disk. Prints records a second and how many times as fast ringlog was (medians of five turns).
 #
 # IGGY is a folder with the programs iggy-server and iggy-bench, built from github.com/apache/iggy:
 #   cargo build --release -p server -p iggy-bench
@@ -19,24 +19,33 @@ end() {
 trap end EXIT
 export IGGY_SYSTEM_PATH=$scratch/iggy IGGY_ROOT_USERNAME=iggy IGGY_ROOT_PASSWORD=iggy
 
-# Records in a request, producers, and requests for about a second of Iggy.
-shapes=("1000 1 1200" "64 1 10000" "1 1 30000" "1000 4 300" "64 4 2500" "1 4 7500")
+# Records in a request, producers, and the requests of each producer.
+shapes=("1000 1 800" "64 1 8000" "1 1 20000" "1000 4 200" "64 4 2000" "1 4 7500")
+
+# Uses and frees more memory than a turn fills. In a virtual machine, other free pages may have to
+# come from the host first, which takes longer than either server does.
+ready_pages() { dd if=/dev/zero of=/dev/null bs=2000M count=1 status=none; }
 
 run_iggy() {
-  rm -rf "$IGGY_SYSTEM_PATH"
   (cd "$scratch" && exec "$iggy/iggy-server") >"$scratch/iggy.log" 2>&1 &
   server=$!
   sleep 2
+  ready_pages
   (cd "$scratch" && "$iggy/iggy-bench" -m 1000 -P "$1" -b "$3" pinned-producer -p "$2" tcp) 2>&1 |
     sed 's/\x1b\[[0-9;]*m//g' | grep -oE 'Total throughput: [0-9.]+ MB/s, [0-9]+' | grep -oE '[0-9]+$'
   kill "$server"
   wait "$server" 2>/dev/null || true
   server=
+  rm -rf "$IGGY_SYSTEM_PATH"
 }
 
+# A turn ends after as many bytes as Iggy's: the records get half of --max-write.
 run_ringlog() {
+  sleep 2
+  ready_pages
   target/release/ringlog-bench produce --flags="--flush os" --record 1000 --batch "$1" \
-    --connections "$2" --window 1 --rounds 1 --seconds 1 --dir "$scratch" --json 2>/dev/null |
+    --connections "$2" --window 1 --rounds 1 --seconds 10 --max-write $((2000 * $1 * $2 * $3)) \
+    --dir "$scratch" --json 2>/dev/null |
     grep -oE '"records_per_s": ?[0-9.]+' | head -n 1 | grep -oE '[0-9.]+$'
 }
 
@@ -46,9 +55,9 @@ printf '%-34s %12s %12s %6s\n' 'records a request, producers' iggy ringlog times
 for shape in "${shapes[@]}"; do
   read -r batch producers requests <<<"$shape"
   theirs=() ours=()
-  for _ in 1 2 3; do
+  for _ in 1 2 3 4 5; do
     theirs+=("$(run_iggy "$batch" "$producers" "$requests")")
-    ours+=("$(run_ringlog "$batch" "$producers")")
+    ours+=("$(run_ringlog "$batch" "$producers" "$requests")")
   done
   awk -v name="$batch, $producers" -v a="$(median "${theirs[@]}")" -v b="$(median "${ours[@]}")" \
     'BEGIN { printf "%-34s %12.0f %12.0f %6.2f\n", name, a, b, b / a }'
