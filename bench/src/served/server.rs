@@ -15,7 +15,7 @@ use ringlog::protocol::hello::{HelloRequest, HelloResponse, ShardAddress};
 use ringlog::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta};
 use ringlog::protocol::stats::{StatsRequest, StatsResponse, flags};
 use ringlog::protocol::topics::{CreateRequest, CreateResponse, DeleteRequest, DeleteResponse};
-use ringlog::server::config::Flags;
+use ringlog::server::config::{BusyPollFlag, Flags};
 use ringlog::server::run;
 use ringlog::types::Handle;
 
@@ -48,12 +48,19 @@ pub struct Serve {
 }
 
 /// Runs the server in the child process, on one core if `cpu` is given.
-pub fn serve(Serve { cpu, flags }: Serve) -> Result<(), String> {
+pub fn serve(Serve { cpu, mut flags }: Serve) -> Result<(), String> {
     sys::end_with_parent().map_err(|error| format!("prctl: {error}"))?;
     if let Some(cpu) = cpu {
-        sys::pin_to(cpu).map_err(|error| format!("pinning to core {cpu}: {error}"))?;
+        pin(&mut flags, cpu).map_err(|error| format!("pinning to core {cpu}: {error}"))?;
     }
     run(flags).map_err(|error| error.to_string())
+}
+
+/// Binds the server to one core. Busy polling is decided first, because afterwards the server would
+/// think that its clients need the same core.
+fn pin(flags: &mut Flags, cpu: usize) -> io::Result<()> {
+    flags.busy_poll = Some(flags.busy_poll.unwrap_or(BusyPollFlag::Auto).decided());
+    sys::pin_to(cpu)
 }
 
 /// Settings for the start of a server.
@@ -449,6 +456,20 @@ mod tests {
             head[4]
         });
         (addr, asked)
+    }
+
+    #[test]
+    fn the_measured_server_polls_as_one_that_a_user_starts() {
+        let decided = |flags: &Flags| flags.busy_poll.unwrap_or(BusyPollFlag::Auto).decided();
+        for busy_poll in [None, Some(BusyPollFlag::Off)] {
+            let mut flags = Flags { busy_poll, ..Flags::default() };
+            let unpinned = decided(&flags);
+            let pinned = std::thread::spawn(move || {
+                pin(&mut flags, sys::allowed_cpus().unwrap()[0]).unwrap();
+                decided(&flags)
+            });
+            assert_eq!(pinned.join().unwrap(), unpinned);
+        }
     }
 
     #[test]

@@ -15,14 +15,30 @@ pub enum BusyPollFlag {
     /// With io_uring, look for its next request for up to 50 us before sleeping, unless the server
     /// has only one core or a limit on its processor time
     Auto,
+    /// The same, also with only one core or a limit; for a server that has its cores to itself
+    On,
     /// Always sleep at once
     Off,
 }
 
+impl BusyPollFlag {
+    /// Decides `Auto` by the cores and the limit that this thread has now. A program calls it
+    /// before it binds the server to one of its cores.
+    pub fn decided(self) -> BusyPollFlag {
+        match by_machine(self, EngineKind::Uring, cores(), Quota::read()) {
+            (true, _) => BusyPollFlag::On,
+            (false, _) => BusyPollFlag::Off,
+        }
+    }
+}
+
+fn cores() -> usize {
+    affinity::allowed_cores().map_or(1, |cores| cores.len())
+}
+
 /// Chooses for all shards.
 pub fn choose(asked: BusyPollFlag, engine: EngineKind) -> bool {
-    let cores = affinity::allowed_cores().map_or(1, |cores| cores.len());
-    let (is_on, why) = by_machine(asked, engine, cores, Quota::read());
+    let (is_on, why) = by_machine(asked, engine, cores(), Quota::read());
     log("busy poll", if is_on { "on" } else { "off" }, why);
     is_on
 }
@@ -36,7 +52,8 @@ fn by_machine(
 ) -> (bool, &'static str) {
     match asked {
         BusyPollFlag::Off => (false, ASKED_FOR),
-        BusyPollFlag::Auto if engine == EngineKind::Syscall => (false, "there is no ring"),
+        _ if engine == EngineKind::Syscall => (false, "there is no ring"),
+        BusyPollFlag::On => (true, ASKED_FOR),
         BusyPollFlag::Auto if cores < 2 => (false, "clients need the only core"),
         BusyPollFlag::Auto if quota.cores.is_some() => (false, "processor time is limited"),
         BusyPollFlag::Auto => (true, "it saves a lone client the time to wake the shard"),
@@ -54,6 +71,7 @@ mod tests {
         assert!(choose(BusyPollFlag::Auto, 2, free));
         assert!(!choose(BusyPollFlag::Auto, 1, free));
         assert!(!choose(BusyPollFlag::Auto, 2, limited));
+        assert!(choose(BusyPollFlag::On, 1, limited));
         assert!(!choose(BusyPollFlag::Off, 2, free));
     }
 }
