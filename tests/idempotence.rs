@@ -180,6 +180,8 @@ fn one_life(driver: &mut Driver, model: &mut Model, dice: &mut Prng) {
         }
         check_acks(driver, &mut ends);
     }
+    // Time has to pass now: the last flush may wait a moment for more producers.
+    driver.tick_until(|driver| driver.acks.len() >= ends.len()).unwrap();
     driver.rest().unwrap();
     check_acks(driver, &mut ends);
     assert_eq!(ends.len(), 0, "acks that never came");

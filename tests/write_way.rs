@@ -158,7 +158,7 @@ fn writes_are_durable_by_themselves_where_that_is_faster() {
     }
 }
 
-/// Sixteen producers append again as soon as they get their acks. At first a flush covers one half
+/// Sixteen producers append again as soon as they get their acks. The first flush covers one half
 /// of them while the other half waits for the next one.
 #[test]
 fn all_producers_share_each_flush_of_a_slow_disk() {
@@ -185,6 +185,6 @@ fn all_producers_share_each_flush_of_a_slow_disk() {
         }
         (0..answered).for_each(|_| append(&mut driver));
     }
-    assert_eq!(acks_a_flush[..1000].iter().sum::<usize>(), 8 * 1000);
+    assert_eq!((acks_a_flush[0], &acks_a_flush[2..100]), (8, &[16; 98][..]));
     assert!(acks_a_flush[7000..].iter().sum::<usize>() > 15 * 1000);
 }

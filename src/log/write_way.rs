@@ -107,7 +107,7 @@ impl WayChooser {
         let mut way = WriteWay {
             prealloc: config.prealloc.under(policy, config.direct, rate.flush_bytes()),
             flush_method: config.flush_method,
-            waits_for_company: false,
+            waits_for_company: Question::Company.is_open(config, policy),
         };
         if let Some(best) = self.best {
             if Question::Zeros.is_open(config, policy) && self.still_holds(best.prealloc, rate) {

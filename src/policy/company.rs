@@ -3,7 +3,7 @@
 //! Producers that wait for their acks send again as soon as these arrive. A flush that began at
 //! once would cover only those who were not answered, and the others would wait for the one after
 //! it: each ack would take two flushes. If the flush waits a moment, it covers them all. That pays
-//! if a flush takes much longer than the producers need to send again, which each log finds out by
+//! if a flush takes much longer than the producers need to send again, which each log checks by
 //! trials (`log::write_way`). Producers that don't wait for acks come no sooner for it, so the wait
 //! is given up where it fails.
 
@@ -13,7 +13,8 @@ use crate::types::Micros;
 const WAIT_PART: u64 = 2;
 /// The wait has succeeded if this share of the producers came back, in percent.
 const ENOUGH: u64 = 75;
-/// Number of flushes that begin at once after a failed wait. Each further one doubles it.
+/// Number of flushes that begin at once after a failed wait. Each further one doubles it, and a
+/// wait that succeeds halves it: that may have been chance.
 const PAUSE: std::ops::RangeInclusive<u32> = 2..=64;
 
 /// The last flush of one log, and the producers that it answered.
@@ -39,6 +40,8 @@ struct Answered {
     back_at: u64,
     /// The flush waits no longer than until this time.
     until: Micros,
+    /// True if a flush was held back for them.
+    was_awaited: bool,
 }
 
 impl Default for Company {
@@ -68,27 +71,32 @@ impl Company {
     pub fn answered(&mut self, acks: u64, now: Micros) {
         if let Some(began) = self.flush_began.take() {
             let took = now.since(began).0;
-            let mean =
-                if self.flush_time.0 == 0 { took } else { (3 * self.flush_time.0 + took) / 4 };
-            self.flush_time = Micros(mean);
+            // A single flush that stood still must not make the next ones wait long.
+            self.flush_time = Micros(match self.flush_time.0 {
+                0 => took,
+                mean => (3 * mean + took.min(2 * mean)).div_ceil(4),
+            });
         }
         let until = now.plus(Micros(self.flush_time.0 / WAIT_PART));
-        self.answered = Some(Answered { acks, back_at: self.appends + acks, until });
+        self.answered =
+            Some(Answered { acks, back_at: self.appends + acks, until, was_awaited: false });
     }
 
     /// A flush is due. Gives the time until which it should wait for more appends; `None` if it
     /// should begin now. `is_written`: it would cover everything that was appended.
     pub fn wait_until(&mut self, is_written: bool, now: Micros) -> Option<Micros> {
-        let Answered { acks, back_at, until } = self.answered?;
+        let answered = self.answered.as_mut()?;
+        let Answered { acks, back_at, until, was_awaited } = *answered;
         let missing = back_at.saturating_sub(self.appends);
         if self.paused == 0 && (missing > 0 || !is_written) && now < until {
+            answered.was_awaited |= missing > 0;
             return Some(until);
         }
         self.answered = None;
-        if self.paused > 0 {
-            self.paused -= 1;
+        if !was_awaited {
+            self.paused = self.paused.saturating_sub(1);
         } else if (acks - missing) * 100 >= acks * ENOUGH {
-            self.pause = *PAUSE.start();
+            self.pause = (self.pause / 2).max(*PAUSE.start());
         } else {
             self.paused = self.pause;
             self.pause = (self.pause * 2).min(*PAUSE.end());
@@ -143,6 +151,34 @@ mod tests {
     fn producers_that_come_back_soon_share_each_flush() {
         let (acks, wait) = serve(100, None);
         assert!(acks > 15.5 && wait < 1200.0, "{acks} acks a flush, after {wait} us");
+    }
+
+    /// Single appends come slowly, and every third one happens to arrive during a flush.
+    #[test]
+    fn appends_that_come_by_chance_are_seldom_held_back() {
+        let (mut company, mut held_back) = (Company::default(), 0);
+        for flush in 0..3000 {
+            let ends = Micros((3 * flush + 1) * FLUSH_US);
+            company.flush_begins(Micros(ends.0 - FLUSH_US));
+            company.answered(1, ends);
+            match flush % 3 {
+                0 => held_back += u32::from(company.wait_until(true, ends).is_some()),
+                _ => company.appended(),
+            }
+            assert_eq!(company.wait_until(true, ends.plus(Micros(FLUSH_US))), None);
+        }
+        assert!(held_back < 60, "{held_back} of 3000");
+    }
+
+    #[test]
+    fn a_stall_of_the_disk_is_not_followed_by_a_long_wait() {
+        let (mut company, mut now) = (Company::default(), Micros(0));
+        for took in [FLUSH_US, 500 * FLUSH_US] {
+            company.flush_begins(now);
+            now = now.plus(Micros(took));
+            company.answered(1, now);
+        }
+        assert!(company.wait_until(true, now).unwrap().since(now) < Micros(FLUSH_US));
     }
 
     #[test]
