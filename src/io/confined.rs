@@ -9,7 +9,7 @@ use std::process::{Command, Output};
 use super::blocking::Blocking;
 use super::buffers::{Group, Pool};
 use super::engine::{EngineKind, choose};
-use super::kernel::{self, Version};
+use super::kernel;
 use super::op::{Errno, Io, Op, OpenHow, Outcome, WriteHow};
 use super::probe::Features;
 use super::setup::{KERNEL_MIN, SetupError};
@@ -23,17 +23,26 @@ const MODULE: &str = "io::confined";
 
 /// Makes io_uring_setup(2) fail with `errno` in this process and in every program that it executes.
 fn forbid_ring(errno: libc::c_int) -> io::Result<()> {
+    refuse_rings_above(0, errno)
+}
+
+/// Like [`forbid_ring`], but only for rings with more than `entries` submission entries.
+fn refuse_rings_above(entries: u32, errno: libc::c_int) -> io::Result<()> {
+    // Offsets in `seccomp_data`: the system call's number, and the low half of its first argument.
+    let (number, argument) = (0, if cfg!(target_endian = "big") { 20 } else { 16 });
     let step =
         |code: u32, jt: u8, jf: u8, k: u32| libc::sock_filter { code: code as u16, jt, jf, k };
-    let (load, equal, answer) = (
+    let (load, equal, greater, answer) = (
         libc::BPF_LD | libc::BPF_W | libc::BPF_ABS,
         libc::BPF_JMP | libc::BPF_JEQ | libc::BPF_K,
+        libc::BPF_JMP | libc::BPF_JGT | libc::BPF_K,
         libc::BPF_RET | libc::BPF_K,
     );
     let mut filter = [
-        // The first field of seccomp_data is the number of the system call.
-        step(load, 0, 0, 0),
-        step(equal, 0, 1, IO_URING_SETUP),
+        step(load, 0, 0, number),
+        step(equal, 0, 3, IO_URING_SETUP),
+        step(load, 0, 0, argument),
+        step(greater, 0, 1, entries),
         step(answer, 0, 0, libc::SECCOMP_RET_ERRNO | errno as u32),
         step(answer, 0, 0, libc::SECCOMP_RET_ALLOW),
     ];
@@ -134,21 +143,43 @@ fn every_test_of_io_passes_where_the_ring_is_forbidden() {
     assert!(!text.contains(" 0 passed"), "{text}");
 }
 
+/// Only some kernels count rings as locked memory. The filter refuses rings as those kernels do, so
+/// that the fallback is tested on all of them.
 #[test]
 fn little_locked_memory_makes_a_smaller_ring_none_makes_a_message() {
-    // Linux 5.12 to 6.14 did not count rings as locked memory.
-    if kernel::running() >= Version::new(6, 15) && ring_is_possible() {
-        run_inner("inner_ring_is_small", || limit_memlock(64 << 10));
-        run_inner("inner_ring_has_no_memory", || limit_memlock(0));
+    if ring_is_possible() {
+        run_inner("inner_ring_is_small", || refuse_rings_above(256, libc::ENOMEM));
+        run_inner("inner_ring_has_no_memory", || {
+            limit_memlock(0).and_then(|()| forbid_ring(libc::ENOMEM))
+        });
     }
 }
 
 #[test]
-#[ignore = "run by another test, in a child with 64 KiB of locked memory"]
+#[ignore = "run by another test, in a child that gets only small rings"]
 fn inner_ring_is_small() {
-    assert_eq!(kernel::memlock().soft, Some(64 << 10));
-    let io = UringIo::new(UringOptions::default()).unwrap();
-    assert!(io.entries() < UringOptions::default().entries, "{} entries", io.entries());
+    assert_eq!(UringIo::new(UringOptions::default()).unwrap().entries(), 256);
+}
+
+#[test]
+fn a_ring_is_as_large_as_this_kernel_allows_under_a_memlock_limit() {
+    if ring_is_possible() {
+        run_inner("inner_ring_follows_the_kernel", || limit_memlock(64 << 10));
+        run_inner("inner_ring_follows_the_kernel", || limit_memlock(0));
+    }
+}
+
+#[test]
+#[ignore = "run by another test, in a child with little or no locked memory"]
+fn inner_ring_follows_the_kernel() {
+    assert!(kernel::memlock().soft.is_some_and(|bytes| bytes <= 64 << 10));
+    let wanted = UringOptions::default().entries;
+    let counts_rings = io_uring::IoUring::new(wanted).is_err();
+    match UringIo::new(UringOptions::default()) {
+        Ok(io) => assert_eq!(io.entries() < wanted, counts_rings, "{} entries", io.entries()),
+        // The limit is shared by all processes of a user, so other tests may have used it up.
+        Err(error) => assert!(counts_rings && matches!(error, SetupError::Memlock { .. })),
+    }
 }
 
 #[test]
