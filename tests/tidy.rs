@@ -126,7 +126,7 @@ const UNSAFE_ELSEWHERE: &[&str] = &[
     "bench/src/sys/process.rs",
     "bench/src/sys/receive.rs",
     "tests/support/confine.rs",
-    "tests/support/counting.rs",
+    "tests/allocations/counting.rs",
 ];
 
 /// Structs whose fields are private, by the file that defines them: only that file and the modules

@@ -13,9 +13,11 @@ pub mod record;
 pub mod recovery;
 
 #[path = "../../tests/support/kafka.rs"]
+#[allow(dead_code, reason = "the fuzz tests use their part of it")]
 pub mod kafka_frames;
-#[path = "../../tests/shard_sim/harness.rs"]
+#[path = "../../tests/sim/shard/harness.rs"]
 #[allow(dead_code, reason = "the fuzz tests use their part of it")]
 pub mod shard;
-#[path = "../../tests/support/mod.rs"]
+#[path = "../../tests/support/driver.rs"]
+#[allow(dead_code, reason = "the fuzz tests use their part of it")]
 mod support;

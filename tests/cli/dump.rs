@@ -16,8 +16,8 @@ use ringlog::format::name::{FileKind, FileState, SegmentFile};
 
 use serde_json::Value;
 
-use super::fixtures::TOPICS;
 use super::{golden, ringlog, told};
+use crate::support::golden::TOPICS;
 
 /// Names of a partition's segment files of these kinds, in order, as arguments relative to the data
 /// directory.

@@ -6,8 +6,8 @@ use std::path::Path;
 use ringlog::format::batch;
 use serde_json::Value;
 
-use super::fixtures::{TOPICS, copy_dir};
 use super::{golden, ringlog, told};
+use crate::support::golden::{TOPICS, copy_dir};
 
 fn explore(dir: &Path, args: &[&str]) -> (i32, String, String) {
     told(&ringlog().arg("explore").arg(dir).args(args).output().expect("runs"))

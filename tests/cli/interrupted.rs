@@ -5,8 +5,8 @@ use std::io::{Read, Write};
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, Command, Stdio};
 
-use super::confine::hearing;
 use super::server::Server;
+use crate::support::confine::hearing;
 
 const SIGINT: i32 = 2;
 const SIGTERM: i32 = 15;

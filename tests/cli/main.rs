@@ -2,14 +2,10 @@
 
 mod away;
 mod compact;
-#[path = "../support/confine.rs"]
-mod confine;
 mod cut;
 mod dirs;
 mod dump;
 mod explore;
-#[path = "../support/golden.rs"]
-mod fixtures;
 mod interrupted;
 mod keys;
 mod limits;
@@ -25,6 +21,8 @@ mod shell;
 mod shortened;
 mod start;
 mod strangers;
+#[path = "../support/mod.rs"]
+mod support;
 mod top;
 mod typed;
 mod usage;
@@ -32,7 +30,7 @@ mod verify;
 
 use std::process::{Command, Output};
 
-use fixtures::golden;
+use support::golden::golden;
 
 /// The binary, without the ringlog settings of whoever runs the tests.
 fn ringlog() -> Command {

@@ -9,8 +9,8 @@ use ringlog::format::batch::{self, Codec};
 use ringlog::format::builder::BatchBuilder;
 use serde_json::Value;
 
-use super::fixtures::copy_dir;
 use super::{golden, ringlog, told};
+use crate::support::golden::copy_dir;
 
 /// Makes the page of a partition. Returns it with the data inside.
 fn page(dir: &Path, args: &[&str]) -> (String, Value) {

@@ -8,8 +8,8 @@ use ringlog::format::snapshot;
 use ringlog::io::lock::{DirLock, WithoutLocks};
 use tempfile::TempDir;
 
-use super::fixtures::{TOPICS, copy_dir};
 use super::{golden, ringlog, told};
+use crate::support::golden::{TOPICS, copy_dir};
 
 fn rebuild(dir: &Path, args: &[&str]) -> (i32, String, String) {
     let mut command = ringlog();

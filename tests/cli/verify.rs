@@ -10,9 +10,9 @@ use ringlog::tools::findings::{Finding, Watch};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::fixtures::copy_dir;
 use super::server::Server;
 use super::{golden, ringlog, told};
+use crate::support::golden::copy_dir;
 
 const LOG: &str = "00000000000000000000.log";
 

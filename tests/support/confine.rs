@@ -1,7 +1,6 @@
 //! Starts a program under tighter limits: without io_uring, with little locked memory, with short
 //! files, or with signals ignored.
 
-#![allow(dead_code, reason = "each test file uses its part of this")]
 #![expect(unsafe_code, reason = "what a child may do is taken away between fork and exec")]
 
 use std::io;

@@ -1,7 +1,5 @@
 //! The engines that this machine allows, for tests that start a server on each.
 
-#![allow(dead_code, reason = "each test file uses its part of this")]
-
 use ringlog::io::probe::Features;
 use ringlog::server::config::EngineFlag;
 

@@ -1,7 +1,5 @@
 //! Finds the golden files, which a real Kafka broker wrote, and lists their topics.
 
-#![allow(dead_code, reason = "each test file uses its part of this")]
-
 use std::path::{Path, PathBuf};
 
 use base64::Engine;

@@ -1,7 +1,5 @@
 //! Makes Kafka's requests for the topic `t`, and takes their responses apart.
 
-#![allow(dead_code, reason = "each test file uses its part of this")]
-
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{Ask, Head, Records};
 

@@ -1,7 +1,5 @@
 //! Limits that a server sets for a client's batches, for tests that check batches without a server.
 
-#![allow(dead_code, reason = "each test file uses its part of this")]
-
 use ringlog::format::validate::{Depth, Limits};
 
 /// The time that the server's clock shows, in milliseconds since 1970.

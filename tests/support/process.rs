@@ -1,7 +1,5 @@
 //! Runs the `ringlog` binary as users do: a server in a process of its own, and single commands.
 
-#![allow(dead_code, reason = "each test file uses its part of this")]
-
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Output, Stdio};

@@ -1,7 +1,5 @@
 //! Captures what a piece of work writes to the log.
 
-#![allow(dead_code, reason = "each test file uses its part of this")]
-
 use std::cell::RefCell;
 use std::io::Write;
 use std::sync::Once;

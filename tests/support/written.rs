@@ -1,7 +1,5 @@
 //! Makes logs with transactions, as a Kafka broker writes them: ringlog itself begins none.
 
-#![allow(dead_code, reason = "each test file uses its part of this")]
-
 use ringlog::format::batch::{self, Attributes, Codec};
 use ringlog::format::builder::BatchBuilder;
 

@@ -1,0 +1,49 @@
+//! Checks that the flags of `ringlog-bench` 0.1.0 and the fields of its JSON still exist, because
+//! scripts use them.
+//!
+//! `scripts/record_release.py` recorded them in `released/`. If a test fails, fix the program and
+//! leave the recording as it is.
+
+#[path = "../../../tests/compat/fields.rs"]
+mod fields;
+
+use std::process::{Command, Output};
+
+fn bench(args: &[&str]) -> Output {
+    Command::new(env!("CARGO_BIN_EXE_ringlog-bench")).args(args).output().expect("runs")
+}
+
+/// With `--help` at its end, a command line is parsed, but nothing is measured.
+#[test]
+fn every_flag_is_still_there() {
+    let mut lost = Vec::new();
+    for line in include_str!("../released/flags.txt").lines() {
+        let args: Vec<&str> = line.split(' ').skip(1).chain(["--help"]).collect();
+        let output = bench(&args);
+        if !output.status.success() {
+            let errors = String::from_utf8_lossy(&output.stderr);
+            lost.push(format!("{line}\n    {}", errors.lines().next().unwrap_or_default()));
+        }
+    }
+    assert!(
+        lost.is_empty(),
+        "these command lines worked and are refused now:\n{}",
+        lost.join("\n")
+    );
+}
+
+#[test]
+fn json_keeps_its_fields_and_their_types() {
+    let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("a directory");
+    let dir = dir.path().to_str().expect("a plain path");
+    for asked in include_str!("../released/json-fields.txt").split("$ ").skip(1) {
+        let (line, wanted) = asked.split_once('\n').expect("a command and its fields");
+        let args: Vec<&str> = line.split(' ').chain(["--dir", dir]).collect();
+        let output = bench(&args);
+        let errors = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success(), "`ringlog-bench {line}` fails now: {errors}");
+        // The JSON has many lines, and `check_fields` expects one line for each value.
+        let value: serde_json::Value = serde_json::from_slice(&output.stdout).expect("JSON");
+        fields::check_fields(&format!("ringlog-bench {line}"), &value.to_string(), wanted.lines());
+    }
+}

@@ -1,0 +1,9 @@
+//! Tests that count allocations. They have a binary of their own because it replaces the global
+//! allocator.
+
+mod counting;
+mod hostile_batches;
+mod hostile_frames;
+mod steady_state;
+#[path = "../support/mod.rs"]
+mod support;

@@ -1,0 +1,169 @@
+//! Crash tests with idempotent producers: the same random run is stopped after every single step,
+//! and the producers send again what was not acked. Each record is in the log exactly once, and
+//! those of a producer are in order, wherever and however often the run was stopped.
+//!
+//! `RINGLOG_SEED=n` replays one seed.
+
+use std::collections::VecDeque;
+
+use crate::support::{Driver, Stopped, create_topic, offset, sequenced, world};
+use ringlog::io::sim::{Prng, World};
+use ringlog::log::{LogConfig, Refusal, Waiter};
+use ringlog::types::{AckLevel, Micros};
+
+const BATCHES: usize = 14;
+/// Batches that one producer keeps in flight. Kafka would remember fewer.
+const PIPELINE: usize = 8;
+
+/// A producer on another machine, which does not crash.
+struct Sender {
+    id: i64,
+    /// The first sequence number. For one producer, the numbers pass their greatest value and begin
+    /// again at 0.
+    begin: i32,
+    acked: usize,
+    /// Batches sent since the last start, in order. `None` if the server has said that the batch is
+    /// stored.
+    under_way: VecDeque<Option<Waiter>>,
+}
+
+impl Sender {
+    fn batch(&self, number: usize) -> Vec<u8> {
+        let values: Vec<String> =
+            (0..2).map(|record| format!("{} {}", self.id, 2 * number + record)).collect();
+        let values: Vec<&[u8]> = values.iter().map(|value| value.as_bytes()).collect();
+        // The records have old times, as those of an archive have. The producer must not count as
+        // silent for that.
+        sequenced(self.id, 0, self.sequence(number), &values, 1000)
+    }
+
+    fn sequence(&self, number: usize) -> i32 {
+        ((i64::from(self.begin) + 2 * number as i64) % (1 << 31)) as i32
+    }
+
+    fn send(&mut self, driver: &mut Driver) {
+        let number = self.acked + self.under_way.len();
+        if self.under_way.len() == PIPELINE || number == BATCHES {
+            return;
+        }
+        match driver.append(&self.batch(number), AckLevel::Durable) {
+            Ok((waiter, _)) => self.under_way.push_back(Some(waiter)),
+            Err(Refusal::OutOfOrder { next, is_current: true, first, .. }) => {
+                let ahead = next.wrapping_sub(first) & i32::MAX;
+                assert!((2..1000).contains(&ahead), "{first} where {next} is due: acked, and lost");
+                self.under_way.push_back(None);
+            }
+            Err(refusal) => panic!("producer {}: {refusal}", self.id),
+        }
+    }
+
+    fn take(&mut self, waiter: Waiter) {
+        let Some(at) = self.under_way.iter().position(|one| *one == Some(waiter)) else { return };
+        let skipped = self.under_way.drain(..=at).rev().skip(1);
+        assert!(skipped.into_iter().all(|one| one.is_none()), "acks out of order");
+        self.acked += at + 1;
+    }
+}
+
+fn config() -> LogConfig {
+    LogConfig {
+        segment_bytes: 600,
+        group_bytes_max: 400,
+        producer_expiration_ms: 1_000,
+        ..LogConfig::default()
+    }
+}
+
+/// Sends until everything is acked or the simulated machine stops.
+fn live(world: &World, senders: &mut [Sender], dice: &mut Prng) -> Result<(), Stopped> {
+    senders.iter_mut().for_each(|sender| sender.under_way.clear());
+    let mut driver = Driver::start(world, config()).map_err(|_| Stopped)?;
+    let stop_at = dice.below(40);
+    for turn in 0.. {
+        for sender in senders.iter_mut() {
+            (0..dice.below(4)).for_each(|_| sender.send(&mut driver));
+        }
+        driver.poll()?;
+        driver.world.advance(Micros(dice.below(300)));
+        for ack in std::mem::take(&mut driver.acks) {
+            ack.result.map_err(|_| Stopped)?;
+            senders.iter_mut().for_each(|sender| sender.take(ack.waiter));
+        }
+        if dice.below(8) == 0 {
+            driver.checkpoint()?;
+        }
+        if senders.iter().all(|sender| sender.acked == BATCHES) {
+            return driver.stop();
+        }
+        if turn == stop_at {
+            // A clean stop in the middle. Requests that fail because of it are sent again, too.
+            return driver.stop().and(Err(Stopped));
+        }
+        assert!(turn < 10_000, "acks that never come");
+    }
+    Ok(())
+}
+
+fn judge(world: &World, what: &str) {
+    let mut driver = Driver::start(world, config()).unwrap();
+    let got = driver.consume(offset(0), 4000).unwrap();
+    assert!(got.iter().map(|(at, _)| *at).eq(0..got.len() as i64), "{what}: offsets");
+    for id in [3, 4] {
+        let mine: Vec<String> = got
+            .iter()
+            .map(|(_, value)| String::from_utf8(value.clone()).unwrap())
+            .filter_map(|value| Some(value.strip_prefix(&format!("{id} "))?.to_string()))
+            .collect();
+        let sent: Vec<String> = (0..2 * BATCHES).map(|number| number.to_string()).collect();
+        assert_eq!(mine, sent, "{what}: producer {id}");
+    }
+}
+
+fn seeds() -> Vec<u64> {
+    match std::env::var("RINGLOG_SEED") {
+        Ok(seed) => vec![seed.parse().expect("a number")],
+        Err(_) => (0..12).collect(),
+    }
+}
+
+#[test]
+fn each_record_is_stored_once_and_in_order_wherever_the_run_stops() {
+    for seed in seeds() {
+        for cut in 0.. {
+            let what = format!("seed {seed}, cut {cut}");
+            let (world, mut dice) = (world(seed), Prng::new(seed));
+            let mut io = world.engine();
+            create_topic(&world, &mut io);
+            drop(io);
+            let mut senders = [(3, 0), (4, i32::MAX - 9)].map(|(id, begin)| Sender {
+                id,
+                begin,
+                acked: 0,
+                under_way: VecDeque::new(),
+            });
+            world.cut_after(cut);
+            let mut cuts = 0;
+            while live(&world, &mut senders, &mut dice).is_err() {
+                if world.stopped() {
+                    cuts += 1;
+                    match (seed + cuts) % 3 {
+                        0 => world.kill(),
+                        _ => world.power_cut(),
+                    }
+                    if cuts < 3 {
+                        // The next stop may also come during recovery.
+                        world.cut_after(dice.below(1 + cut));
+                    }
+                }
+            }
+            if world.stopped() {
+                world.power_cut();
+            }
+            world.cut_after(1 << 40);
+            judge(&world, &what);
+            if cuts == 0 {
+                break;
+            }
+        }
+    }
+}

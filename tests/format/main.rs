@@ -1,0 +1,11 @@
+//! Tests that need only bytes: record batches, Kafka's files and the native protocol.
+
+mod cases;
+mod golden;
+mod golden_legacy;
+mod props;
+mod protocol;
+mod protocol_doc;
+mod reencode;
+#[path = "../support/mod.rs"]
+mod support;

@@ -1,0 +1,297 @@
+//! From logs with transactions, consumers get exactly what Kafka's consumer gets: in both isolation
+//! levels, and through each client API. If the server cannot tell what was aborted, they say so.
+
+#[allow(dead_code, reason = "this file uses its part of it")]
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, SystemTime};
+
+use crate::support::fake;
+use crate::support::fake::Log;
+use crate::support::fake::ends::log_server;
+use crate::support::golden::{copy_dir, golden};
+use crate::support::one_shard::serve;
+use crate::support::written;
+use ringlog::client::{Backoff, Client, Consumer, ConsumerOptions, Error, Options, Start};
+use ringlog::errors::ErrorCode;
+use ringlog::protocol::offsets::special;
+use ringlog::server::Running;
+use ringlog_client::{ConsumerRecord, Isolation, blocking};
+
+const STATES: [&str; 4] = ["1-before", "2-cleaned", "3-more", "4-cleaned"];
+const TOPICS: [&str; 2] = ["comp-transactions", "comp-txdrop"];
+const LEVELS: [(Isolation, &str); 2] =
+    [(Isolation::ReadUncommitted, "uncommitted"), (Isolation::ReadCommitted, "committed")];
+
+/// Starts a server on a copy of a broker's data directory.
+fn serve_copy(state: &str, prepare: impl FnOnce(&Path)) -> (Running, tempfile::TempDir) {
+    let dir = tempfile::tempdir().unwrap();
+    copy_dir(&golden("compaction").join(state), dir.path());
+    prepare(dir.path());
+    (serve(dir.path()), dir)
+}
+
+/// The records that Kafka's consumer read, a line each: offset, time, key and value.
+fn wanted(state: &str, topic: &str, level: &str) -> Vec<String> {
+    let name = format!("compaction/{state}-read/{topic}.read_{level}.tsv");
+    fs::read_to_string(golden(&name)).unwrap().lines().map(str::to_owned).collect()
+}
+
+fn line(offset: i64, ms: i64, key: Option<&[u8]>, value: Option<&[u8]>) -> String {
+    let text = |bytes: Option<&[u8]>| {
+        bytes.map_or("<null>".into(), |bytes| String::from_utf8(bytes.to_vec()).unwrap())
+    };
+    format!("{offset}\t{ms}\t{}\t{}", text(key), text(value))
+}
+
+fn line_of(record: &ConsumerRecord) -> String {
+    let since = record.time.duration_since(SystemTime::UNIX_EPOCH).unwrap();
+    line(record.offset, since.as_millis() as i64, record.key.as_deref(), record.value.as_deref())
+}
+
+fn raw_client(address: &str) -> Client {
+    Client::connect(address, Options::default(), Backoff::default()).unwrap()
+}
+
+/// A consumer that gets at most `max_bytes` with each fetch, but for a batch that is larger.
+fn raw(client: &mut Client, topic: &str, isolation: Isolation, max_bytes: u32) -> Consumer {
+    let max_wait = Duration::ZERO;
+    let options = ConsumerOptions { max_bytes, max_wait, isolation, ..Default::default() };
+    Consumer::new(client, topic, 0, Start::Earliest, options).unwrap()
+}
+
+/// Reads up to `end`. Errors stand among the lines, and reading goes on after them.
+fn read_to(consumer: &mut Consumer, end: i64) -> Vec<Result<String, Error>> {
+    let mut read = Vec::new();
+    while consumer.position() < end {
+        let polled = consumer.poll(|r| read.push(Ok(line(r.offset, r.timestamp, r.key, r.value))));
+        read.extend(polled.err().map(Err));
+        assert!(read.len() < 10_000, "no end");
+    }
+    read
+}
+
+fn all(consumer: &mut Consumer, end: i64) -> Vec<String> {
+    read_to(consumer, end).into_iter().map(Result::unwrap).collect()
+}
+
+async fn read_async(address: &str, topic: &str, level: Isolation) -> Vec<String> {
+    let client = ringlog_client::Client::connect(address).await.unwrap();
+    let builder = client.consumer(topic).isolation(level).stop_at_end();
+    let (mut consumer, mut read) = (builder.open().await.unwrap(), Vec::new());
+    while let Some(record) = consumer.recv().await.unwrap() {
+        read.push(line_of(&record));
+    }
+    read
+}
+
+/// This covers logs before and after compaction, which removes aborted records, their markers, and
+/// at last their lines in the index.
+#[test]
+fn every_client_reads_what_kafkas_consumer_reads() {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    for state in STATES {
+        let (server, _dir) = serve_copy(state, |_| {});
+        let address = server.addresses[0].to_string();
+        let (mut client, new) =
+            (raw_client(&address), blocking::Client::connect(&address).unwrap());
+        for (topic, (level, name)) in TOPICS.iter().flat_map(|topic| LEVELS.map(|l| (*topic, l))) {
+            let (what, wanted) = (format!("{state} {topic} {name}"), wanted(state, topic, name));
+            let end = client.find_offset(topic, 0, special::LATEST, level).unwrap().offset;
+            for max_bytes in [1, 300, 1 << 20] {
+                let mut consumer = raw(&mut client, topic, level, max_bytes);
+                assert_eq!(all(&mut consumer, end), wanted, "{what}, {max_bytes} bytes a fetch");
+            }
+            // Reading may begin in the middle of a transaction.
+            let mut consumer = raw(&mut client, topic, level, 1 << 20);
+            for from in 0..=end {
+                consumer.seek(from);
+                let offset = |line: &&String| line.split('\t').next().unwrap().parse::<i64>();
+                let rest = wanted.iter().skip_while(|line| offset(line).unwrap() < from);
+                assert!(all(&mut consumer, end).iter().eq(rest), "{what} from {from}");
+            }
+            let builder = new.consumer(topic).isolation(level).stop_at_end();
+            let read = builder.open().unwrap().map(|record| line_of(&record.unwrap()));
+            assert_eq!(read.collect::<Vec<_>>(), wanted, "{what}, blocking");
+            let read = runtime.block_on(read_async(&address, topic, level));
+            assert_eq!(read, wanted, "{what}, async");
+        }
+        server.stop().unwrap();
+    }
+    let lens = LEVELS.map(|(_, level)| wanted("1-before", TOPICS[0], level).len());
+    assert!(lens[0] > lens[1], "some were aborted");
+}
+
+fn remove_indexes(dir: &Path) {
+    for entry in fs::read_dir(dir.join("comp-transactions-0")).unwrap() {
+        let path = entry.unwrap().path();
+        if path.extension().is_some_and(|extension| extension == "txnindex") {
+            fs::remove_file(path).unwrap();
+        }
+    }
+}
+
+/// Files that vanish while the server runs are named, and nothing is handed out that may have been
+/// aborted. The consumer goes on once they are back.
+#[test]
+fn a_consumer_says_which_index_was_lost() {
+    let (server, dir) = serve_copy("1-before", |_| {});
+    let address = server.addresses[0].to_string();
+    remove_indexes(dir.path());
+    let client = blocking::Client::connect(&address).unwrap();
+    let builder = client.consumer(TOPICS[0]).isolation(Isolation::ReadCommitted).stop_at_end();
+    let mut consumer = builder.open().unwrap();
+    for _ in 0..2 {
+        let mut read = Vec::new();
+        let error = loop {
+            match consumer.recv() {
+                Ok(record) => read.push(record.expect("no end before the error").offset),
+                Err(error) => break error,
+            }
+        };
+        assert_eq!(error.server_code(), Some(ErrorCode::KafkaStorageError));
+        let text = error.to_string();
+        assert!(text.contains(".txnindex") && text.contains("index-rebuild --all"), "{text}");
+    }
+    let from = golden("compaction/1-before/comp-transactions-0");
+    for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
+        if entry.path().extension().is_some_and(|extension| extension == "txnindex") {
+            fs::copy(entry.path(), dir.path().join("comp-transactions-0").join(entry.file_name()))
+                .unwrap();
+        }
+    }
+    // The next request may have been under way before.
+    let mut next = consumer.recv();
+    if next.is_err() {
+        next = consumer.recv();
+    }
+    let next = line_of(&next.unwrap().unwrap());
+    let rest = [next].into_iter().chain(consumer.map(|record| line_of(&record.unwrap())));
+    assert!(wanted("1-before", TOPICS[0], "committed").ends_with(&rest.collect::<Vec<_>>()));
+    server.stop().unwrap();
+}
+
+/// If the files were gone before the server started, only the markers in the log say what was
+/// aborted. A consumer that has handed out aborted records by then says so, and the command that it
+/// names makes the files anew.
+#[test]
+fn a_hole_in_the_servers_list_never_goes_unnoticed() {
+    let topic = TOPICS[0];
+    let (server, dir) = serve_copy("1-before", remove_indexes);
+    let mut client = raw_client(&server.addresses[0].to_string());
+    let (wanted, committed) = (wanted("1-before", topic, "committed"), Isolation::ReadCommitted);
+    let end = client.find_offset(topic, 0, special::LATEST, committed).unwrap().offset;
+    for max_bytes in [1, 1 << 20] {
+        let read = read_to(&mut raw(&mut client, topic, committed, max_bytes), end);
+        let (lines, errors): (Vec<_>, Vec<_>) = read.into_iter().partition(Result::is_ok);
+        let lines: Vec<_> = lines.into_iter().map(Result::unwrap).collect();
+        assert!(wanted.iter().all(|line| lines.contains(line)), "no record is missing");
+        assert!(lines.len() > wanted.len() && !errors.is_empty(), "{max_bytes}: {errors:?}");
+        for error in errors {
+            let text = error.unwrap_err().to_string();
+            assert!(text.contains("`ringlog index-rebuild --all`"), "{text}");
+        }
+    }
+    server.stop().unwrap();
+
+    let mut command = Command::new(env!("CARGO_BIN_EXE_ringlog"));
+    let partition = dir.path().join("comp-transactions-0");
+    let rebuilt = command.args(["index-rebuild", "--all"]).arg(partition).output().unwrap();
+    assert!(rebuilt.status.success(), "{}", String::from_utf8_lossy(&rebuilt.stderr));
+    let server = serve(dir.path());
+    let mut client = raw_client(&server.addresses[0].to_string());
+    assert_eq!(all(&mut raw(&mut client, topic, committed, 1), end), wanted);
+    server.stop().unwrap();
+}
+
+/// A transaction that a broker left open stays so. Readers of committed records end before it, also
+/// when more records follow, and those who begin with the latest record begin there.
+#[test]
+fn readers_of_committed_records_end_before_an_open_transaction() {
+    let dir = tempfile::tempdir().unwrap();
+    let server = serve(dir.path());
+    let create = |server: &Running| {
+        let client = blocking::Client::connect(&server.addresses[0].to_string()).unwrap();
+        client.ensure_topic("t", 1, &[]).unwrap();
+        client
+    };
+    create(&server);
+    server.stop().unwrap();
+    let log = dir.path().join("t-0/00000000000000000000.log");
+    fs::write(log, written::log_with_transactions()).unwrap();
+    let server = serve(dir.path());
+    let client = create(&server);
+    client.producer("t").open().unwrap().send("later").unwrap();
+    let offsets = |level, start| {
+        let builder = client.consumer("t").from(start).isolation(level).stop_at_end();
+        let mut consumer = builder.open().unwrap();
+        let read: Vec<_> = consumer.by_ref().map(|record| record.unwrap().offset).collect();
+        (read, consumer.positions()[0].offset)
+    };
+    use ringlog_client::Start::{Earliest, Latest};
+    let all = vec![0, 1, 2, 4, 5, 6, 7, 8];
+    assert_eq!(offsets(Isolation::ReadUncommitted, Earliest), (all, 9));
+    assert_eq!(offsets(Isolation::ReadCommitted, Earliest), (vec![4], 5));
+    assert_eq!(offsets(Isolation::ReadCommitted, Latest), (vec![], 5));
+    let mut follower = client.consumer("t").isolation(Isolation::ReadCommitted).open().unwrap();
+    assert_eq!(follower.recv().unwrap().unwrap().offset, 4);
+    assert_eq!(follower.recv_within(Duration::from_millis(50)).unwrap(), None);
+    server.stop().unwrap();
+}
+
+/// A server of an earlier version cannot say what was aborted. Readers of committed records get an
+/// error in place of records that may have been, and all other records as ever.
+#[test]
+fn an_old_server_gives_readers_of_committed_records_nothing_doubtful() {
+    let mut log = Log::default();
+    log.append(0, &fake::ends::batch_of(&["plain"], ringlog::format::batch::Codec::None));
+    let log = Arc::new(Mutex::new(log));
+    let address = log_server(&log, 1).remove(0);
+    let mut client = raw_client(&address);
+    let new = blocking::Client::connect(&address).unwrap();
+    let builder = || new.consumer("t").isolation(Isolation::ReadCommitted).stop_at_end();
+    assert_eq!(all(&mut raw(&mut client, "t", Isolation::ReadCommitted, 1), 1).len(), 1);
+    assert_eq!(builder().open().unwrap().map(Result::unwrap).count(), 1);
+
+    log.lock().unwrap().bytes.insert(0, written::log_with_transactions());
+    let mut consumer = raw(&mut client, "t", Isolation::ReadCommitted, 1 << 20);
+    for _ in 0..2 {
+        let error = consumer.poll(|record| panic!("{record:?}")).unwrap_err();
+        assert_eq!(error.server_code(), Some(ErrorCode::UnsupportedVersion));
+        assert!(error.to_string().contains("fake 1 cannot tell"), "{error}");
+    }
+    let mut consumer = builder().open().unwrap();
+    for _ in 0..2 {
+        let error = consumer.recv().unwrap_err();
+        assert_eq!(error.server_code(), Some(ErrorCode::UnsupportedVersion), "{error}");
+    }
+    let read = all(&mut raw(&mut client, "t", Isolation::ReadUncommitted, 1), 8);
+    assert_eq!(read.len(), 7, "all but the marker");
+}
+
+#[test]
+fn the_consume_command_prints_what_kafkas_consumer_reads() {
+    let (server, _dir) = serve_copy("1-before", |_| {});
+    let address = server.addresses[0].to_string();
+    for (topic, (_, level)) in TOPICS.iter().flat_map(|topic| LEVELS.map(|level| (topic, level))) {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_ringlog"));
+        command.args(["consume", topic, "--isolation", &format!("read_{level}"), "--json"]);
+        let output = command.args(["--server", &address]).output().unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        let lines = serde_json::Deserializer::from_slice(&output.stdout).into_iter();
+        let printed = lines.map(|record: Result<serde_json::Value, _>| {
+            let record = record.unwrap();
+            let (offset, ms) = (record["offset"].as_i64(), record["timestamp"].as_i64());
+            let text = |name: &str| record[name].as_str().map(str::as_bytes);
+            line(offset.unwrap(), ms.unwrap(), text("key"), text("value"))
+        });
+        assert_eq!(
+            printed.collect::<Vec<_>>(),
+            wanted("1-before", topic, level),
+            "{topic} {level}"
+        );
+    }
+    server.stop().unwrap();
+}

@@ -1,0 +1,3 @@
+//! Compaction in a running server.
+
+mod live;

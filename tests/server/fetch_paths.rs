@@ -1,0 +1,359 @@
+//! Real servers: every way to send a log's bytes to a socket gives the file's own bytes, on every
+//! engine, whether they are cached or not.
+
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use crate::support::engines::{engines, flag_of};
+use clap::ValueEnum;
+use ringlog::client::{Backoff, Client, Options, Producer, ProducerOptions};
+use ringlog::format::batch;
+use ringlog::io::blocking::Blocking;
+use ringlog::io::buffers::Pool;
+use ringlog::io::op::{Io, Op, OpenHow};
+use ringlog::io::syscall::{SyscallIo, SyscallOptions};
+use ringlog::protocol::api::{ResponseHeader, encode_request};
+use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
+use ringlog::protocol::frame::{Scan, scan_response};
+use ringlog::protocol::stats::flags;
+use ringlog::server::config::{ColdReadsFlag, EngineFlag, FetchPathFlag, Flags};
+use ringlog::server::{Running, start};
+use ringlog::tools::findings::{Finding, Watch};
+use ringlog::types::{Handle, ShardId};
+
+/// The file in which a server keeps what it has measured.
+const MEASURED: &str = "data/ringlog-measured.toml";
+const VALUES: usize = 60;
+const VALUE_BYTES: usize = 100_000;
+
+fn flags_for(dir: &Path, engine: EngineFlag, path: FetchPathFlag) -> Flags {
+    Flags {
+        data_dir: Some(vec![dir.join("data")]),
+        listen: Some("127.0.0.1:0".parse().unwrap()),
+        engine: Some(engine),
+        shards: Some(1),
+        fetch_path: Some(path),
+        ..Flags::default()
+    }
+}
+
+fn client(server: &Running) -> Client {
+    let address = server.addresses[0].to_string();
+    Client::connect(&address, Options::default(), Backoff::default()).unwrap()
+}
+
+/// Produces some megabytes into several segments. Returns the bytes of all batches, one after the
+/// other.
+fn fill(client: &mut Client, dir: &Path) -> Vec<u8> {
+    client.create_topic("t", 1, &[("segment.bytes", "2000000")]).unwrap();
+    let mut producer = Producer::new(client, "t", 0, ProducerOptions::default()).unwrap();
+    for n in 0..VALUES {
+        let value: Vec<u8> = (0..VALUE_BYTES - n).map(|at| (at % 251 + n) as u8).collect();
+        producer.send(None, Some(&value), &[], 1_700_000_000_000).unwrap();
+    }
+    producer.finish().unwrap();
+    client.flush("t", 0).unwrap();
+    let files: Vec<_> = logs(dir).iter().map(|log| std::fs::read(log).unwrap()).collect();
+    files.iter().flat_map(|file| batch::scan(file).flat_map(|found| found.bytes)).copied().collect()
+}
+
+fn logs(dir: &Path) -> Vec<PathBuf> {
+    let entries = std::fs::read_dir(dir.join("data/t-0")).unwrap();
+    let mut logs: Vec<_> = entries.map(|entry| entry.unwrap().path()).collect();
+    logs.retain(|path| path.extension().is_some_and(|extension| extension == "log"));
+    logs.sort();
+    logs
+}
+
+/// Drops the logs from the page cache, as far as the file system lets go of them.
+fn chill(dir: &Path) {
+    let mut io = SyscallIo::new(SyscallOptions::inline()).unwrap();
+    let mut b = Blocking::new(&mut io, Pool::new(1 << 20));
+    for log in logs(dir) {
+        let file = b.open(&log, OpenHow { write: true, ..OpenHow::default() }).unwrap();
+        b.fdatasync(file).unwrap();
+        b.drop_cache(file).unwrap();
+        b.close(file).unwrap();
+    }
+}
+
+fn ask(parts: &[FetchPart], max_bytes: u32) -> FetchRequest<'_> {
+    FetchRequest {
+        max_bytes,
+        min_bytes: 1,
+        max_wait_ms: 0,
+        isolation: Isolation::ReadUncommitted,
+        parts: Parts::List(parts),
+    }
+}
+
+fn part(handle: Handle, offset: i64, max_bytes: u32) -> FetchPart {
+    FetchPart { handle, offset, last_epoch: -1, max_bytes }
+}
+
+/// Reads the whole log, fetch by fetch, and compares every reply with the files.
+fn read_all(client: &mut Client, handle: Handle, max: u32, files: &[u8], what: &str) {
+    let mut connection = client.open(ShardId(0)).unwrap();
+    let (mut offset, mut pos) = (0, 0);
+    while pos < files.len() {
+        connection.call(&ask(&[part(handle, offset, max)], max)).unwrap();
+        let response: FetchResponse<'_> = connection.response().unwrap();
+        let bytes = response.parts[0].bytes;
+        assert!(!bytes.is_empty(), "{what}: nothing at {offset}");
+        assert!(*bytes == files[pos..pos + bytes.len()], "{what}: other bytes at {offset}");
+        for found in batch::scan(bytes) {
+            offset = found.header.next_offset();
+            pos += found.header.total_len();
+        }
+    }
+    assert_eq!((offset, pos), (VALUES as i64, files.len()), "{what}");
+}
+
+/// Sends a fetch whose reply the test reads from the socket itself.
+fn raw_fetch(server: &Running, handle: Handle) -> TcpStream {
+    let mut stream = TcpStream::connect(server.addresses[0]).unwrap();
+    let mut frame = Vec::new();
+    encode_request(&ask(&[part(handle, 0, 8 << 20)], 8 << 20), 1, &mut frame).unwrap();
+    stream.write_all(&frame).unwrap();
+    stream
+}
+
+fn read_slowly(mut stream: TcpStream, files: &[u8], what: &str) {
+    let mut bytes = Vec::new();
+    loop {
+        if let Scan::Frame(frame) = scan_response(&bytes, u32::MAX).unwrap() {
+            let (header, body) = ResponseHeader::split(&frame).unwrap();
+            assert!(header.is_ok(), "{what}");
+            let response = <FetchResponse<'_> as ringlog::protocol::Message<'_>>::parse(body);
+            let found = response.unwrap().parts[0].bytes.to_vec();
+            assert!(!found.is_empty() && found == files[..found.len()], "{what}: slow reader");
+            return;
+        }
+        std::thread::sleep(Duration::from_millis(2));
+        let mut more = vec![0; 100_000];
+        let got = stream.read(&mut more).unwrap();
+        assert!(got > 0, "{what}: closed on a slow reader");
+        bytes.extend_from_slice(&more[..got]);
+    }
+}
+
+fn counter(client: &mut Client, name: &str) -> u64 {
+    let stats = client.stats(flags::COUNTERS).unwrap();
+    stats.counters.iter().find(|(known, _)| known == name).expect(name).1
+}
+
+#[test]
+fn every_path_gives_the_files_bytes_hot_and_cold_on_every_engine() {
+    for engine in engines() {
+        for path in FetchPathFlag::value_variants() {
+            // The directory is next to the source code, usually on a disk: a file system in memory
+            // has no cache to drop.
+            let dir = tempfile::tempdir_in(env!("CARGO_MANIFEST_DIR")).unwrap();
+            let cold_reads = match *path {
+                FetchPathFlag::Send | FetchPathFlag::Splice => ColdReadsFlag::Dontcache,
+                _ => ColdReadsFlag::Cached,
+            };
+            let flags = flags_for(dir.path(), flag_of(engine), *path);
+            let server = start(Flags { cold_reads: Some(cold_reads), ..flags }).unwrap();
+            let mut client = client(&server);
+            let files = fill(&mut client, dir.path());
+            let handle = client.partition("t", 0).unwrap().handle;
+            let what = format!("{engine} {path:?}");
+            read_all(&mut client, handle, 1 << 20, &files, &what);
+            for max in [100, 300_000, 8 << 20] {
+                chill(dir.path());
+                read_all(&mut client, handle, max, &files, &format!("{what}, cold, {max}"));
+            }
+            chill(dir.path());
+            for _ in 0..3 {
+                let mut left = raw_fetch(&server, handle);
+                left.read_exact(&mut [0; 1000]).unwrap();
+            }
+            read_slowly(raw_fetch(&server, handle), &files, &what);
+            let used = match path {
+                FetchPathFlag::Auto => "fetch_bytes",
+                FetchPathFlag::Send => "fetch_bytes_send",
+                FetchPathFlag::SendZc => "fetch_bytes_send_zc",
+                FetchPathFlag::Sendfile => "fetch_bytes_sendfile",
+                FetchPathFlag::Splice => "fetch_bytes_splice",
+            };
+            assert!(counter(&mut client, used) > 1 << 20, "{what}");
+            let by_reference = counter(&mut client, "io_by_reference");
+            let wanted = engine == "uring" && *path == FetchPathFlag::SendZc;
+            assert_eq!(by_reference > 0, wanted, "{what}");
+            server.stop().unwrap();
+        }
+    }
+}
+
+/// Number of the logs' bytes that are in the page cache.
+fn cached_bytes(dir: &Path) -> usize {
+    const PAGE: usize = 4096;
+    let mut io = SyscallIo::new(SyscallOptions::inline()).unwrap();
+    let mut cached = 0;
+    for log in logs(dir) {
+        let file = Blocking::new(&mut io, Pool::new(1 << 20)).open(&log, OpenHow::default());
+        let (file, len) = (file.unwrap(), std::fs::metadata(&log).unwrap().len());
+        let pages = (0..len).step_by(PAGE);
+        cached += PAGE * pages.filter(|pos| io.is_resident(file, *pos, 1)).count();
+    }
+    cached
+}
+
+/// True if this kernel (from Linux 6.14 on) and this file system can read without leaving anything
+/// in the page cache.
+fn can_leave_nothing(dir: &Path) -> bool {
+    chill(dir);
+    let mut io = SyscallIo::new(SyscallOptions::default()).unwrap();
+    let pool = Pool::new(1 << 20);
+    let mut b = Blocking::new(&mut io, pool.clone());
+    let file = b.open(&logs(dir)[0], OpenHow::default()).unwrap();
+    let into = pool.window(64 << 10).unwrap();
+    b.run(Op::ReadOnce { file, pos: 0, max: 64 << 10, into }).unwrap();
+    !io.is_resident(file, 0, 1)
+}
+
+/// With `--cold-reads dontcache`, readers of old records leave next to nothing in the page cache,
+/// however much they ask for and however it is sent.
+#[test]
+fn cold_reads_that_spare_the_cache_leave_next_to_nothing_in_it() {
+    for engine in engines() {
+        for path in [FetchPathFlag::Auto, FetchPathFlag::Send, FetchPathFlag::Sendfile] {
+            let dir = tempfile::tempdir_in(env!("CARGO_MANIFEST_DIR")).unwrap();
+            let flags = flags_for(dir.path(), flag_of(engine), path);
+            let cold_reads = Some(ColdReadsFlag::Dontcache);
+            let server = start(Flags { cold_reads, ..flags }).unwrap();
+            let mut client = client(&server);
+            let files = fill(&mut client, dir.path());
+            let handle = client.partition("t", 0).unwrap().handle;
+            if !can_leave_nothing(dir.path()) {
+                return println!("skipped: no RWF_DONTCACHE here (Linux 6.14, ext4, XFS or btrfs)");
+            }
+            for max in [100, 300_000, 1 << 20, 8 << 20] {
+                let what = format!("{engine} {path:?}, {max}");
+                chill(dir.path());
+                read_all(&mut client, handle, max, &files, &what);
+                let left = cached_bytes(dir.path());
+                assert!(left < files.len() / 20, "{what}: {left} of {} bytes stay", files.len());
+            }
+            server.stop().unwrap();
+        }
+    }
+}
+
+/// Waits until the server has written down new measurements, which differ from `before`.
+fn measured(dir: &Path, before: &str) -> String {
+    for _ in 0..6_000 {
+        let text = std::fs::read_to_string(dir.join(MEASURED)).unwrap_or_default();
+        if !text.is_empty() && text != before {
+            return text;
+        }
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    panic!("nothing was measured within a minute; the file still says {before:?}");
+}
+
+/// The first start answers clients before it has measured the machine, and durable acks go on
+/// meanwhile.
+#[test]
+fn a_first_start_serves_while_it_measures() {
+    let dir = tempfile::tempdir().unwrap();
+    let server = start(flags_for(dir.path(), EngineFlag::Syscall, FetchPathFlag::Auto)).unwrap();
+    let mut client = client(&server);
+    client.create_topic("t", 1, &[("flush.policy", "group")]).unwrap();
+    assert!(!dir.path().join(MEASURED).exists(), "it was measured before the first answer");
+    let mut producer = Producer::new(&mut client, "t", 0, ProducerOptions::default()).unwrap();
+    while !dir.path().join(MEASURED).exists() {
+        producer.send(None, Some(b"durable"), &[], 1_700_000_000_000).unwrap();
+        producer.finish().unwrap();
+    }
+    let text = measured(dir.path(), "");
+    assert!(text.contains("sendfile = ") && text.contains("grows_us = "), "{text}");
+    server.stop().unwrap();
+}
+
+#[test]
+fn what_auto_measured_is_remembered_until_the_machine_changes() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join(MEASURED);
+    let begin = |recalibrate| {
+        let flags = flags_for(dir.path(), EngineFlag::Syscall, FetchPathFlag::Auto);
+        start(Flags { recalibrate: Some(recalibrate), ..flags }).unwrap()
+    };
+    let anew = |recalibrate, before: &str| {
+        let server = begin(recalibrate);
+        let text = measured(dir.path(), before);
+        server.stop().unwrap();
+        text
+    };
+    // The `again` line lists figures that other programs disturbed, and the next start would
+    // measure those anew. This test is not about that, so the line is removed.
+    let first = with_lines(&anew(false, ""), "again = ", "");
+    // No measurement gives this figure. If it is still there later, the server has not measured
+    // again.
+    let planted = with_lines(&first, "splice = ", "splice = 1");
+    std::fs::write(&file, &planted).unwrap();
+    let server = begin(false);
+    std::thread::sleep(Duration::from_millis(500));
+    server.stop().unwrap();
+    assert_eq!(std::fs::read_to_string(&file).unwrap(), planted, "remembered");
+    anew(true, &planted);
+    for outdated in [
+        planted.replace("kernel = \"", "kernel = \"another "),
+        // This says that the disk takes a MiB of zeros in a microsecond.
+        with_lines(&first, "zeros_us = ", "zeros_us = 1"),
+        "nonsense".to_string(),
+    ] {
+        std::fs::write(&file, &outdated).unwrap();
+        let after = anew(false, &outdated);
+        assert!(after.contains("sendfile = ") && !after.contains("another "), "{after}");
+        assert!(!after.contains("zeros_us = 1\n"), "{after}");
+    }
+}
+
+/// A server that is killed while it tries the disk leaves a file. `verify` says what it is, and the
+/// next start removes it.
+#[test]
+fn what_a_killed_trial_of_the_disk_left_does_no_harm() {
+    let dir = tempfile::tempdir().unwrap();
+    let flags = || flags_for(dir.path(), EngineFlag::Syscall, FetchPathFlag::Send);
+    start(flags()).unwrap().stop().unwrap();
+    // No process has the number in the first name, and process 1 is running.
+    let [left, of_another] = [".ringlog-probe-4194999-17", ".ringlog-probe-1-17"]
+        .map(|name| dir.path().join("data").join(name));
+    for path in [&left, &of_another] {
+        std::fs::write(path, "zeros").unwrap();
+    }
+    let mut watch = Heard::default();
+    ringlog::tools::verify::run(&dir.path().join("data"), &mut watch).unwrap();
+    assert_eq!(watch.findings, Vec::<String>::new());
+    assert_eq!(watch.notes.iter().filter(|note| note.contains("harmless")).count(), 2);
+    start(flags()).unwrap().stop().unwrap();
+    assert!(!left.exists() && of_another.exists());
+}
+
+#[derive(Default)]
+struct Heard {
+    findings: Vec<String>,
+    notes: Vec<String>,
+}
+
+impl Watch for Heard {
+    fn finding(&mut self, finding: Finding) {
+        self.findings.push(format!("{finding:?}"));
+    }
+
+    fn note(&mut self, _: &Path, text: String) {
+        self.notes.push(text);
+    }
+
+    fn progress(&mut self, _: u64) {}
+}
+
+/// Replaces every line that begins with `name` by `line`.
+fn with_lines(text: &str, name: &str, line: &str) -> String {
+    let lines = text.lines().map(|old| if old.starts_with(name) { line } else { old });
+    lines.map(|line| format!("{line}\n")).collect()
+}

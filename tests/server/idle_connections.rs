@@ -1,0 +1,65 @@
+//! Thousands of idle connections: the shard still answers other clients, refuses connections at
+//! once when it has no room, and stops when told to.
+
+use crate::support::confine;
+use std::io::Read;
+use std::net::TcpStream;
+use std::process::Command;
+use std::time::Duration;
+
+use crate::support::engines::engines;
+use crate::support::process::{Server, ringlog, told};
+
+/// More connections than the completion queue of an ordinary ring has entries.
+const CROWD: usize = 5000;
+
+/// Opens this many connections that send nothing. Some may be closed by the server at once.
+fn crowd(server: &Server, count: usize) -> Vec<TcpStream> {
+    ringlog::io::signal::raise_nofile().unwrap();
+    (0..count).map(|_| TcpStream::connect(&server.addresses[0]).unwrap()).collect()
+}
+
+/// Checks that the commands work that an operator tries when a server seems stuck.
+fn answers(server: &Server, topic: &str) {
+    for args in [&["topic", "create", topic][..], &["stats"], &["offsets", topic]] {
+        let output = ringlog(args).args(["--server", &server.addresses[0]]).output().unwrap();
+        assert!(output.status.success(), "{args:?}: {}", told(&output));
+    }
+}
+
+#[test]
+fn thousands_of_idle_connections_leave_the_server_to_others() {
+    let dir = tempfile::tempdir().unwrap();
+    for engine in engines() {
+        let mut server = Server::start(&dir.path().join(engine), 1, &["--engine", engine], |_| ());
+        let idle = crowd(&server, CROWD);
+        answers(&server, "t");
+        assert!(server.stop().success(), "{engine}: {}", server.told());
+        drop(idle);
+    }
+}
+
+/// With little locked memory the ring is small, so it has room for fewer connections.
+#[test]
+fn idle_connections_cannot_fill_the_ring_of_a_small_locked_memory_limit() {
+    let dir = tempfile::tempdir().unwrap();
+    for (locked, count) in [(64 << 10, 500), (16 << 10, 500)] {
+        let little = |command: &mut Command| confine::with_memlock(command, locked);
+        let data = dir.path().join(locked.to_string());
+        let mut server = Server::start(&data, 1, &[], little);
+        let mut idle = crowd(&server, count);
+        // A connection too many is closed at once and not left waiting.
+        let refused = idle.iter().filter(|socket| is_closed(socket)).count();
+        if refused == 0 {
+            answers(&server, "t");
+        }
+        idle.truncate(count / 20);
+        answers(&server, "u");
+        assert!(server.stop().success(), "{locked}: {}", server.told());
+    }
+}
+
+fn is_closed(mut socket: &TcpStream) -> bool {
+    socket.set_read_timeout(Some(Duration::from_millis(1))).unwrap();
+    matches!(socket.read(&mut [0]), Ok(0))
+}

@@ -1,0 +1,178 @@
+//! Shards as brokers, and the requests of Kafka's admin clients.
+
+use ringlog_kafka::messages::*;
+use ringlog_kafka::{ApiKey, Code};
+
+use super::{Peer, Served};
+use crate::support::kafka::{fetch, frame, response};
+
+#[test]
+fn each_shard_is_a_broker_that_serves_and_reports_only_its_partitions() {
+    let served = Served::new(&[]);
+    let all = served
+        .connect(0)
+        .ask(0, MetadataRequest { topics: Some(Vec::new()), ..Default::default() });
+    for (shard, broker) in all.brokers.iter().enumerate() {
+        assert_eq!(format!("{}:{}", broker.host, broker.port), served.address(shard));
+        let mut peer = served.connect(shard);
+        let mut led = Vec::new();
+        for one in &all.topics[0].partitions {
+            let answer = peer.ask(12, fetch(&[(one.partition_index, 0)]));
+            let told = &answer.responses[0].partitions[0];
+            match told.error_code {
+                Code::NONE if one.leader_id == broker.node_id => led.push(one.partition_index),
+                code => assert_eq!((code.0, told.current_leader.leader_id), (6, one.leader_id)),
+            }
+        }
+        let dirs = peer.ask(4, DescribeLogDirsRequest::default());
+        let reported = dirs.results[0].topics[0].partitions.iter().map(|one| one.partition_index);
+        assert!(led.len() == 2 && reported.eq(led));
+    }
+}
+
+#[test]
+fn clients_are_told_the_advertised_address() {
+    let served = Served::new(&["--kafka-advertise=log.example:19092"]);
+    let brokers = served.connect(1).ask(12, MetadataRequest::default()).brokers;
+    let told: Vec<_> = brokers.iter().map(|one| (one.node_id, &*one.host, one.port)).collect();
+    assert_eq!(told, [(1, "log.example", 19092), (2, "log.example", 19093)]);
+}
+
+#[test]
+fn a_client_that_is_too_new_is_told_the_versions_to_try() {
+    let served = Served::new(&[]);
+    let mut peer = served.connect(0);
+    let answer = peer.call(&frame(127, ApiVersionsRequest::default(), &[])).unwrap();
+    let refused = response::<ApiVersionsRequest>(0, &answer);
+    assert_eq!(refused.error_code, Code::UNSUPPORTED_VERSION);
+    assert_eq!(refused.api_keys, [ApiVersion { api_key: 18, min_version: 0, max_version: 5 }]);
+    let all = peer.ask(3, ApiVersionsRequest::default()).api_keys;
+    assert_eq!((all.len(), all[0].min_version), (ApiKey::ALL.len(), 0));
+    let mistaken = peer.ask(5, ApiVersionsRequest { node_id: 2, ..Default::default() });
+    assert_eq!(mistaken.error_code, Code::REBOOTSTRAP_REQUIRED);
+}
+
+#[test]
+fn a_topic_is_created_by_use_only_if_client_and_server_allow_it() {
+    let unknown = (Code::UNKNOWN_TOPIC_OR_PARTITION, 0);
+    let served = Served::new(&["--kafka-partitions=3"]);
+    let mut peer = served.connect(1);
+    assert_eq!(peer.topic("new", false), unknown);
+    assert_eq!(peer.topic("new", true), (Code::NONE, 3));
+    assert_eq!(peer.topic("../new", true), (Code::INVALID_TOPIC_EXCEPTION, 0));
+    assert_eq!(Served::new(&["--kafka-auto-create=false"]).connect(0).topic("new", true), unknown);
+}
+
+#[test]
+fn each_topic_of_a_request_has_its_own_result_and_a_check_changes_nothing() {
+    let served = Served::new(&[]);
+    let mut peer = served.connect(0);
+    let asked = [
+        ("a", 2, 1),
+        ("t", 1, 1),
+        ("b", 1, 2),
+        ("c", i32::MAX, 1),
+        ("d", -1, -1),
+        ("__consumer_offsets", 1, 1),
+    ];
+    let topics = asked.map(|(name, num_partitions, replication_factor)| CreatableTopic {
+        name: name.into(),
+        num_partitions,
+        replication_factor,
+        ..Default::default()
+    });
+    for (validate_only, partitions) in [(true, 0), (false, 2)] {
+        let request = CreateTopicsRequest { topics: topics.to_vec(), timeout_ms: 0, validate_only };
+        let results = peer.ask(7, request).topics;
+        assert_eq!(
+            results.iter().map(|one| one.error_code.0).collect::<Vec<_>>(),
+            [0, 36, 38, 37, 0, 42]
+        );
+        assert!(results[2].error_message.as_ref().unwrap().contains("no replication"));
+        assert_eq!(peer.topic("a", false).1, partitions);
+    }
+    let topic_names = ["a", "b", "d"].map(String::from).into();
+    let results = peer.ask(5, DeleteTopicsRequest { topic_names, ..Default::default() }).responses;
+    assert_eq!(results.iter().map(|one| one.error_code.0).collect::<Vec<_>>(), [0, 3, 0]);
+    assert_eq!(peer.ask(12, MetadataRequest::default()).topics.len(), 1);
+}
+
+#[test]
+fn added_partitions_are_served_listed_in_pages_and_kept() {
+    let served = Served::new(&[]);
+    let mut peer = served.connect(0);
+    for (count, code) in [(4, Code::INVALID_PARTITIONS), (7, Code::NONE)] {
+        let topics = vec![CreatePartitionsTopic { name: "t".into(), count, assignments: None }];
+        let grown = peer.ask(3, CreatePartitionsRequest { topics, ..Default::default() });
+        assert_eq!(grown.results[0].error_code, code);
+    }
+    assert_eq!(peer.topic("t", false), (Code::NONE, 7));
+    let served = served.killed_and_restarted();
+    let (mut peer, mut cursor) = (served.connect(1), None);
+    for wanted in [0..3, 3..6, 6..7] {
+        let request = DescribeTopicPartitionsRequest {
+            topics: Vec::new(),
+            response_partition_limit: 3,
+            cursor,
+        };
+        let page = peer.ask(0, request);
+        assert!(page.topics[0].partitions.iter().map(|one| one.partition_index).eq(wanted));
+        cursor = page.next_cursor;
+    }
+    assert_eq!(cursor, None);
+}
+
+/// The value of a setting of `t`, then those that it overrides, each with its source.
+fn layers(peer: &mut Peer, name: &str) -> Vec<String> {
+    let (resource_name, configuration_keys) = ("t".into(), Some(vec![name.into()]));
+    let resources =
+        vec![DescribeConfigsResource { resource_type: 2, resource_name, configuration_keys }];
+    let request =
+        DescribeConfigsRequest { resources, include_synonyms: true, ..Default::default() };
+    let synonyms = peer.ask(4, request).results.remove(0).configs.remove(0).synonyms.into_iter();
+    synonyms.map(|one| format!("{} {}={}", one.source, one.name, one.value.unwrap())).collect()
+}
+
+#[test]
+fn settings_are_changed_and_shown_with_their_sources() {
+    let served = Served::new(&["--topic-default=retention.ms=5000"]);
+    let mut peer = served.connect(0);
+    let mut change = |name: &str, config_operation, value: &str, validate_only| {
+        let configs =
+            vec![ConfigChange { name: name.into(), config_operation, value: Some(value.into()) }];
+        let resources =
+            vec![ResourceChanges { resource_type: 2, resource_name: "t".into(), configs }];
+        peer.ask(1, IncrementalAlterConfigsRequest { resources, validate_only }).responses[0]
+            .error_code
+    };
+    assert_eq!(change("retention.ms", 0, "7", false), Code::NONE);
+    assert_eq!(change("retention.ms", 0, "8", true), Code::NONE);
+    assert_eq!(change("retention.ms", 0, "soon", false), Code::INVALID_CONFIG);
+    assert_eq!(change("cleanup.policy", 2, "compact", false), Code::NONE);
+    assert_eq!(change("cleanup.policy", 3, "delete", false), Code::NONE);
+    let wanted = ["1 retention.ms=7", "4 log.retention.ms=5000", "5 log.retention.ms=604800000"];
+    assert_eq!(layers(&mut peer, "retention.ms"), wanted);
+    assert_eq!(layers(&mut peer, "cleanup.policy")[0], "1 cleanup.policy=compact");
+    let resources = vec![AlterConfigsResource {
+        resource_type: 2,
+        resource_name: "t".into(),
+        configs: Vec::new(),
+    }];
+    peer.ask(2, AlterConfigsRequest { resources, validate_only: false });
+    assert_eq!(layers(&mut peer, "retention.ms"), wanted[1..]);
+}
+
+#[test]
+fn transactions_and_logins_are_refused_with_the_reason() {
+    let served = Served::new(&[]);
+    let login = served.connect(0).ask(1, SaslHandshakeRequest { mechanism: "PLAIN".into() });
+    assert_eq!(login.error_code, Code::UNSUPPORTED_SASL_MECHANISM);
+    let request = FindCoordinatorRequest {
+        key_type: 1,
+        coordinator_keys: vec!["id".into()],
+        ..Default::default()
+    };
+    let refused = served.connect(0).ask(6, request).coordinators.remove(0);
+    assert_eq!(refused.error_code, Code::UNSUPPORTED_VERSION);
+    assert!(refused.error_message.unwrap().contains("remove transactional.id"));
+}

@@ -1,0 +1,17 @@
+//! Real servers on the loopback interface, in this process or as child processes, and their
+//! clients.
+
+mod basics;
+mod client;
+mod compaction;
+mod data_dirs;
+mod deleted_records;
+mod environment;
+mod fetch_paths;
+mod idle_connections;
+mod kafka;
+mod kill;
+mod metrics;
+mod signals;
+#[path = "../support/mod.rs"]
+mod support;

@@ -1,0 +1,57 @@
+//! Signals that would end the process by default. When the terminal closes, the server stops in
+//! good order. When a file has reached its size limit, only that append fails.
+
+use std::process::Command;
+
+use crate::support::confine;
+use crate::support::process::Server;
+use ringlog::client::{Client, Producer, ProducerOptions};
+
+fn produce(client: &mut Client, topic: &str, value: &[u8]) -> Result<(), String> {
+    let mut producer = Producer::new(client, topic, 0, ProducerOptions::default()).unwrap();
+    let sent = producer.send(None, Some(value), &[], 1).and_then(|()| producer.finish());
+    let acks = producer.drain_acks().map(|ack| ack.result.map_err(|error| error.to_string()));
+    acks.collect::<Result<Vec<_>, _>>()?;
+    sent.map_err(|error| error.to_string())
+}
+
+#[test]
+fn a_closed_terminal_stops_the_server_in_order() {
+    let dir = tempfile::tempdir().unwrap();
+    let data = dir.path().join("data");
+    let hearing = |command: &mut Command| confine::hearing(command, libc::SIGHUP);
+    let mut server = Server::start(&data, 1, &[], hearing);
+    server.signal("HUP");
+    assert!(server.child.wait().unwrap().success(), "{}", server.told());
+    assert!(data.join(".kafka_cleanshutdown").exists(), "{}", server.told());
+}
+
+#[test]
+fn a_server_under_nohup_outlives_its_terminal() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut server = Server::start(&dir.path().join("data"), 1, &[], confine::deaf_to_hang_ups);
+    server.signal("HUP");
+    server.client().create_topic("t", 1, &[]).unwrap();
+    assert!(server.stop().success());
+}
+
+#[test]
+fn a_limit_on_the_size_of_files_refuses_one_append_and_harms_nothing() {
+    let dir = tempfile::tempdir().unwrap();
+    let short = |command: &mut Command| confine::with_file_size(command, 1 << 20);
+    let server = Server::start(&dir.path().join("data"), 1, &[], short);
+    let mut client = server.client();
+    client.create_topic("t", 1, &[]).unwrap();
+    client.create_topic("other", 1, &[]).unwrap();
+    produce(&mut client, "t", &[7; 900 << 10]).unwrap();
+    let refused = produce(&mut client, "t", &[7; 900 << 10]).unwrap_err();
+    assert!(refused.contains("ulimit -f"), "{refused}");
+    produce(&mut client, "other", b"x").unwrap();
+    // A moment later, the partition accepts a record that still fits.
+    let fits = (0..100).any(|_| {
+        std::thread::sleep(std::time::Duration::from_millis(100));
+        produce(&mut client, "t", b"x").is_ok()
+    });
+    assert!(fits, "{}", server.told());
+    assert!(!server.lines("WARN").is_empty(), "the limit is told at the start");
+}

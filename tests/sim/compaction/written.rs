@@ -1,0 +1,104 @@
+//! Writes small logs, and reads what is left of them.
+
+use std::path::Path;
+
+use ringlog::format::batch::{self, Attributes, Codec};
+use ringlog::format::builder::BatchBuilder;
+use ringlog::format::name::{FileKind, file_name};
+use ringlog::format::stored;
+use ringlog::format::unpack::Unpacker;
+use ringlog::io::sim::{Prng, World};
+
+use super::offline::{DIR, files};
+
+/// The time of the first record, in milliseconds. Each record is a millisecond later.
+pub const T: i64 = 1_700_000_000_000;
+
+/// A key, and its value or `None` for a tombstone.
+pub type Pair = (String, Option<String>);
+
+pub fn pair(key: &str, value: &str) -> Pair {
+    (key.into(), Some(value.into()))
+}
+
+/// Closed segments and one that still grows, each a list of batches.
+pub struct Log {
+    pub codec: Codec,
+    segments: Vec<(i64, Vec<u8>)>,
+    next: i64,
+}
+
+impl Log {
+    pub fn new(codec: Codec) -> Log {
+        Log { codec, segments: Vec::new(), next: 0 }
+    }
+
+    /// Adds a segment with these batches.
+    pub fn segment(&mut self, batches: &[&[Pair]]) {
+        let (base, mut bytes) = (self.next, Vec::new());
+        for records in batches {
+            let mut builder = BatchBuilder::new();
+            for (at, (key, value)) in (self.next..).zip(*records) {
+                let value = value.as_deref().map(str::as_bytes);
+                builder.append(Some(key.as_bytes()), value, &[], T + at);
+            }
+            builder.attributes(Attributes(0));
+            let mut batch = builder.finish(self.codec, None).unwrap().to_vec();
+            batch::assign(&mut batch, self.next, 0).unwrap();
+            bytes.extend(batch);
+            self.next += records.len() as i64;
+        }
+        self.segments.push((base, bytes));
+    }
+
+    /// Adds segments with records whose keys repeat, and a few tombstones.
+    pub fn random(seed: u64, closed: usize) -> Log {
+        let (mut prng, mut log) = (Prng::new(seed), Log::new(Codec::None));
+        for _ in 0..closed {
+            let mut record = || {
+                let key = format!("key {}", prng.below(9));
+                let value = (prng.below(5) > 0).then(|| format!("value {}", prng.below(1000)));
+                (key, value)
+            };
+            let batches: Vec<Vec<Pair>> =
+                (0..4).map(|_| (0..3).map(|_| record()).collect()).collect();
+            log.segment(&batches.iter().map(Vec::as_slice).collect::<Vec<_>>());
+        }
+        log.segment(&[&[pair("last", "of all")]]);
+        log
+    }
+
+    pub fn store(&self, world: &World) {
+        world.make_dir_durably(DIR);
+        for (base, bytes) in &self.segments {
+            let path = Path::new(DIR).join(file_name(*base, FileKind::Log));
+            world.write_file_durably(path, bytes.clone());
+        }
+    }
+
+    /// Base offset of the segment that still grows.
+    pub fn growing(&self) -> i64 {
+        self.segments.last().unwrap().0
+    }
+
+    pub fn end(&self) -> i64 {
+        self.next
+    }
+}
+
+/// All records of the log in the simulated directory, with their offsets.
+pub fn records(world: &World) -> Vec<(i64, Pair)> {
+    let mut unpacker = Unpacker::new(1 << 24);
+    let mut all = Vec::new();
+    for (_, bytes) in files(world).iter().filter(|(name, _)| name.ends_with(".log")) {
+        for found in stored::scan(bytes) {
+            let mut records = unpacker.open(&found).unwrap();
+            while let Some(unpacked) = records.next() {
+                let record = unpacked.unwrap().record;
+                let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).unwrap();
+                all.push((record.offset, (text(record.key.unwrap()), record.value.map(text))));
+            }
+        }
+    }
+    all
+}

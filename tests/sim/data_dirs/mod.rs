@@ -1,0 +1,9 @@
+//! One server with several data directories, on the simulated machine: where partitions go, what a
+//! start refuses, what a failed directory takes offline, and what a crash leaves of topics and
+//! checkpoints.
+
+mod crash;
+mod epochs;
+mod failing;
+mod harness;
+mod places;

@@ -1,0 +1,190 @@
+//! Readers of committed records are told which transactions were aborted: all of them, whatever the
+//! log looks like, or that it cannot be told.
+
+use std::path::PathBuf;
+
+use crate::support::written::Written;
+use crate::support::{Driver, log_dir, offset, params, world};
+use ringlog::format::name::{FileKind, file_name};
+use ringlog::format::txn_index::{self, AbortedTxn};
+use ringlog::io::Io;
+use ringlog::io::blocking::Blocking;
+use ringlog::io::buffers::Pool;
+use ringlog::io::sim::{Prng, World};
+use ringlog::log::{AbortedLookup, LogConfig, LostIndex, Step};
+use ringlog::types::{Micros, Offset};
+
+/// The most transactions in one answer.
+const LISTED_MAX: usize = 1024;
+/// Producers of the random log.
+const PRODUCERS: u64 = 4;
+/// A producer whose transaction spans almost all of the random log, and is aborted.
+const LONG: i64 = 70;
+/// A producer whose transaction never ends.
+const ENDLESS: i64 = 80;
+
+fn index(base: i64) -> PathBuf {
+    log_dir().join(file_name(base, FileKind::TxnIndex))
+}
+
+fn open(world: &World) -> Driver {
+    let config = LogConfig { file_delete_delay_ms: 0, ..LogConfig::default() };
+    Driver::open_with(world, world.engine(), params(config)).unwrap()
+}
+
+/// Plants a log in which producers begin, commit and abort transactions at random. It has more
+/// aborted ones than an answer may have. Gives the base offsets of its segments.
+fn plant(world: &World, seed: u64) -> Vec<i64> {
+    let (mut dice, mut log) = (Prng::new(seed), Written::default());
+    let mut open = [false; PRODUCERS as usize];
+    let mut bases = Vec::new();
+    log.data(Some((LONG, 0)), 1);
+    for step in 0..14_000 {
+        match step {
+            13_000 => log.marker(LONG, false),
+            13_500 => log.data(Some((ENDLESS, 0)), 1),
+            _ => {}
+        }
+        let producer = dice.below(PRODUCERS);
+        let is_open = &mut open[producer as usize];
+        match dice.below(4) {
+            0 if *is_open => {
+                log.marker(producer as i64, true);
+                *is_open = false;
+            }
+            1 | 2 if *is_open => {
+                log.marker(producer as i64, false);
+                *is_open = false;
+            }
+            _ => {
+                log.data(Some((producer as i64, 0)), 1 + dice.below(3) as i64);
+                *is_open = true;
+            }
+        }
+        // The first segment has more than half of all transactions, the others have a few each.
+        if step % 1_000 == 999 && step > 8_000 {
+            let base = bases.last().map_or(0, |(next, _)| *next);
+            let path = log_dir().join(file_name(base, FileKind::Log));
+            world.write_file_durably(path, std::mem::take(&mut log.bytes));
+            bases.push((log.next, base));
+        }
+    }
+    bases.into_iter().map(|(_, base)| base).collect()
+}
+
+/// Everything that the index files list.
+fn listed(world: &World, bases: &[i64]) -> Vec<AbortedTxn> {
+    let files = bases.iter().filter_map(|base| world.read_file(index(*base)));
+    files
+        .flat_map(|bytes| txn_index::entries(&bytes).map(Result::unwrap).collect::<Vec<_>>())
+        .collect()
+}
+
+/// From any offset on, the answers together have every aborted transaction that ends there or
+/// later. What each says about its completeness is true.
+#[test]
+fn every_aborted_transaction_is_listed_from_any_offset() {
+    let world = world(1);
+    let bases = plant(&world, 5);
+    let mut driver = open(&world);
+    let all = listed(&world, &bases);
+    assert!(all.len() > 3 * LISTED_MAX && bases.len() > 4, "{} {}", all.len(), bases.len());
+    let (stable, end) = (driver.log.last_stable(), driver.log.high_watermark().get());
+    assert!(stable.get() < end, "a transaction is open");
+    let mut dice = Prng::new(6);
+    let any = (0..40).map(|_| dice.below(end as u64) as i64);
+    for from in any.chain([0, stable.get(), end, end + 1]).collect::<Vec<_>>() {
+        let wanted: Vec<_> = all.iter().filter(|one| one.last_offset >= from).copied().collect();
+        let (mut found, mut next) = (Vec::new(), offset(from));
+        loop {
+            let list = driver.aborted(next).unwrap().unwrap();
+            let count = list.transactions.len();
+            found.extend(list.transactions);
+            let behind = wanted[found.len()..].iter().map(|one| one.first_offset).min();
+            assert!(behind.is_none_or(|first| first >= list.known_to.get()), "from {from}");
+            if count < LISTED_MAX {
+                assert_eq!(list.known_to, stable);
+                break;
+            }
+            assert!(count == LISTED_MAX && list.next > next, "{count}");
+            next = list.next;
+        }
+        assert_eq!(found, wanted, "from {from}");
+    }
+}
+
+fn remove(world: &World, path: &std::path::Path) {
+    let mut io = world.engine();
+    Blocking::new(&mut io, Pool::new(1 << 20)).unlink(path).unwrap();
+}
+
+/// If an index file is gone or damaged, nothing is listed: a list with holes would make readers
+/// take aborted records for committed ones.
+#[test]
+fn a_lost_index_is_named_and_nothing_is_invented() {
+    let world = world(2);
+    let bases = plant(&world, 7);
+    let path = index(bases[1]);
+    open(&world).stop().unwrap();
+    let sound = world.read_file(&path).unwrap();
+    let harm: [&dyn Fn(); 5] = [
+        &|| remove(&world, &path),
+        &|| world.write_file_durably(&path, Vec::new()),
+        &|| world.write_file_durably(&path, sound[..sound.len() - 1].to_vec()),
+        &|| world.write_file_durably(&path, vec![9; sound.len()]),
+        &|| world.write_file_durably(&path, [&sound[34..68], &sound[..34], &sound[68..]].concat()),
+    ];
+    for (number, harm) in harm.iter().enumerate() {
+        world.write_file_durably(&path, sound.clone());
+        let mut driver = open(&world);
+        let from = offset(bases[1]);
+        assert!(driver.aborted(from).unwrap().is_ok());
+        harm();
+        assert_eq!(
+            driver.aborted(from).unwrap(),
+            Err(LostIndex { path: path.clone() }),
+            "{number}"
+        );
+        assert!(driver.aborted(offset(bases[2])).unwrap().is_ok(), "the next one is sound");
+    }
+}
+
+/// Retention removes the segment whose index a lookup is about to open or has open. The lookup goes
+/// on with the segments that are left.
+#[test]
+fn a_lookup_goes_on_when_its_segment_is_deleted() {
+    for is_open in [false, true] {
+        let world = world(3);
+        let bases = plant(&world, 9);
+        let mut driver = open(&world);
+        driver.settle().unwrap();
+        let all = listed(&world, &bases);
+        let mut lookup = AbortedLookup::new(Offset::ZERO);
+        let Step::Open { path, .. } = lookup.step(&mut driver.log, None) else { panic!("closed") };
+        assert_eq!(path, index(0));
+        if is_open {
+            let opened = driver.open_to_read(&path).unwrap();
+            lookup.opened(&mut driver.log, opened);
+            assert!(matches!(lookup.step(&mut driver.log, None), Step::Read { .. }));
+        }
+        driver.log.set_config(LogConfig {
+            retention_bytes: driver.log.size_bytes() as i64 / 4,
+            ..driver.log.config().clone()
+        });
+        driver.log.retain(driver.io.wall_ms());
+        driver.settle().unwrap();
+        world.advance(Micros::from_ms(10));
+        driver.settle().unwrap();
+        let start = driver.log.log_start().get();
+        assert!(start >= bases[1], "the first segment is gone");
+        let opened = driver.open_to_read(&path).unwrap();
+        assert!(opened.is_err(), "the file is gone");
+        if !is_open {
+            lookup.opened(&mut driver.log, opened);
+        }
+        let found = driver.finish_aborted(lookup).unwrap().unwrap();
+        let left = all.iter().skip_while(|one| one.last_offset < start).copied();
+        assert_eq!(found.transactions, left.take(LISTED_MAX).collect::<Vec<_>>());
+        assert!(!found.transactions.is_empty());
+    }
+}

@@ -1,0 +1,6 @@
+//! Recovery of one log from the files that a crash, damage or a Kafka broker left.
+
+mod broker_leftovers;
+mod cases;
+mod golden;
+mod keeps;

@@ -1,0 +1,56 @@
+//! The client's end of tests against the fake server: clients over each transport, and a fake
+//! server that answers from one log.
+
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use ringlog::client::{Backoff, Client, Options, Transport, uring};
+use ringlog::format::batch::Codec;
+use ringlog::format::builder::BatchBuilder;
+
+use super::{Log, start_shards};
+
+/// Timeout of requests that must succeed, also on a loaded machine. No test waits this long.
+pub const LONG: Duration = Duration::from_secs(30);
+/// Timeout of requests that must fail: a test waits for all of it.
+pub const SHORT: Duration = Duration::from_millis(40);
+
+pub fn transports() -> Vec<Transport> {
+    match uring::probe() {
+        Ok(()) => vec![Transport::Blocking, Transport::Uring],
+        Err(error) => {
+            eprintln!("skipped for tokio-uring: io_uring cannot be used here ({error})");
+            vec![Transport::Blocking]
+        }
+    }
+}
+
+pub fn options(transport: Transport) -> Options {
+    Options { transport, request_timeout: LONG, ..Options::default() }
+}
+
+pub fn quick() -> Backoff {
+    Backoff { first: Duration::from_millis(1), cap: Duration::from_millis(5), attempts_max: 20 }
+}
+
+pub fn client(address: &str, transport: Transport) -> Client {
+    Client::connect(address, options(transport), quick()).unwrap()
+}
+
+pub fn batch_of(values: &[&str], codec: Codec) -> Vec<u8> {
+    let mut builder = BatchBuilder::new();
+    for value in values {
+        builder.append(None, Some(value.as_bytes()), &[], 1);
+    }
+    builder.finish(codec, None).unwrap().to_vec()
+}
+
+/// Starts a fake server whose shards all answer from `log`, and returns their addresses.
+pub fn log_server(log: &Arc<Mutex<Log>>, shards: u16) -> Vec<String> {
+    let log = Arc::clone(log);
+    start_shards(shards, move |_, mut peer| {
+        while let Some((header, body)) = peer.next_after_hello() {
+            log.lock().unwrap().serve(&mut peer, &header, &body);
+        }
+    })
+}
