@@ -8,9 +8,11 @@ mod data_dirs;
 mod deleted_records;
 mod environment;
 mod fetch_paths;
+mod groups;
 mod idle_connections;
 mod kafka;
 mod kill;
+mod memory;
 mod metrics;
 mod signals;
 #[path = "../support/mod.rs"]

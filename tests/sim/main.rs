@@ -6,6 +6,7 @@ mod data_dirs;
 mod log;
 mod recovery;
 mod shard;
+mod state_store;
 #[path = "../support/mod.rs"]
 mod support;
 mod world;

@@ -18,49 +18,49 @@ use ringlog_kafka::messages::*;
 use ringlog_kafka::{Ask, Code};
 
 /// A test fails if it has waited for this long.
-const PATIENCE: Duration = Duration::from_secs(60);
+pub const PATIENCE: Duration = Duration::from_secs(60);
 
 /// A server with two shards, and with the topic `t` of four partitions.
-struct Served {
-    server: Server,
-    flags: Vec<&'static str>,
-    dir: tempfile::TempDir,
+pub struct Served {
+    pub server: Server,
+    pub flags: Vec<&'static str>,
+    pub dir: tempfile::TempDir,
 }
 
 impl Served {
-    fn new(flags: &[&'static str]) -> Served {
+    pub fn new(flags: &[&'static str]) -> Served {
         let served =
             Served::on(tempfile::tempdir().unwrap(), [&["--kafka=127.0.0.1:0"], flags].concat());
         served.server.client().create_topic("t", 4, &[]).unwrap();
         served
     }
 
-    fn on(dir: tempfile::TempDir, flags: Vec<&'static str>) -> Served {
+    pub fn on(dir: tempfile::TempDir, flags: Vec<&'static str>) -> Served {
         Served { server: Server::start(&dir.path().join("data"), 2, &flags, |_| {}), flags, dir }
     }
 
-    fn killed_and_restarted(self) -> Served {
+    pub fn killed_and_restarted(self) -> Served {
         self.server.kill();
         Served::on(self.dir, self.flags)
     }
 
-    fn address(&self, shard: usize) -> String {
+    pub fn address(&self, shard: usize) -> String {
         let line = self.server.lines("Kafka's clients are served on").remove(0);
         line.split_once(" on ").unwrap().1.split(", ").nth(shard).unwrap().to_owned()
     }
 
-    fn connect(&self, shard: usize) -> Peer {
+    pub fn connect(&self, shard: usize) -> Peer {
         let stream = TcpStream::connect(self.address(shard)).unwrap();
         stream.set_read_timeout(Some(PATIENCE)).unwrap();
         Peer(stream)
     }
 }
 
-struct Peer(TcpStream);
+pub struct Peer(pub TcpStream);
 
 impl Peer {
     /// The next frame; `None` if the server has closed the connection.
-    fn next(&mut self) -> Option<Vec<u8>> {
+    pub fn next(&mut self) -> Option<Vec<u8>> {
         let mut length = [0; 4];
         if let Err(error) = self.0.read_exact(&mut length) {
             assert_ne!(error.kind(), ErrorKind::WouldBlock, "neither a response nor a close");
@@ -72,26 +72,26 @@ impl Peer {
         Some(frame)
     }
 
-    fn call(&mut self, frame: &[u8]) -> Option<Vec<u8>> {
+    pub fn call(&mut self, frame: &[u8]) -> Option<Vec<u8>> {
         self.0.write_all(frame).ok()?;
         self.next()
     }
 
-    fn send<R: Ask>(&mut self, version: i16, request: R) {
+    pub fn send<R: Ask>(&mut self, version: i16, request: R) {
         self.0.write_all(&kafka_frames::frame(version, request, &[])).unwrap();
     }
 
-    fn receive<R: Ask>(&mut self, version: i16) -> R::Response {
+    pub fn receive<R: Ask>(&mut self, version: i16) -> R::Response {
         kafka_frames::response::<R>(version, &self.next().expect("a response"))
     }
 
-    fn ask<R: Ask>(&mut self, version: i16, request: R) -> R::Response {
+    pub fn ask<R: Ask>(&mut self, version: i16, request: R) -> R::Response {
         self.send(version, request);
         self.receive::<R>(version)
     }
 
     /// The error and the number of partitions in a topic's metadata.
-    fn topic(&mut self, name: &str, allow_auto_topic_creation: bool) -> (Code, usize) {
+    pub fn topic(&mut self, name: &str, allow_auto_topic_creation: bool) -> (Code, usize) {
         let topics =
             Some(vec![MetadataRequestTopic { name: Some(name.into()), topic_id: [0; 16] }]);
         let request = MetadataRequest { topics, allow_auto_topic_creation, ..Default::default() };
@@ -101,7 +101,7 @@ impl Peer {
     }
 }
 
-fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
+pub fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
     let began = Instant::now();
     while !holds() {
         assert!(began.elapsed() < PATIENCE, "it never happened: {what}");

@@ -1,0 +1,1 @@
+//! Consumer groups and their committed offsets in a real server.

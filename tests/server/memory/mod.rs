@@ -1,0 +1,1 @@
+//! The memory budget, large requests and the listeners of a real server.

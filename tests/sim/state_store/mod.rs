@@ -1,0 +1,1 @@
+//! The state store and its internal appends and reads, with power cuts.
