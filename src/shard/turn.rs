@@ -130,9 +130,7 @@ impl<I: Io> Shard<I> {
         for (handle, why) in heard.replaced.drain(..) {
             fetches.end_lookups(lent.connections, handle, &why);
         }
-        for fetch in heard.woken.drain(..) {
-            fetches.wake(lent, fetch);
-        }
+        fetches.notify(lent, &mut heard.woken);
     }
 
     /// Sends the answers that are ready. Sending may ready more: those take the next turn, which

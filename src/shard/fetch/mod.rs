@@ -149,6 +149,15 @@ impl Fetches {
         self.step(lent, id, None);
     }
 
+    /// Resumes the fetches that wait on partitions which have changed, and empties the list.
+    pub fn notify<I: Io>(&mut self, lent: &mut Lent<'_, I>, woken: &mut Vec<u32>) {
+        woken.sort_unstable();
+        woken.dedup();
+        for id in woken.drain(..) {
+            self.wake(lent, id);
+        }
+    }
+
     /// An operation of a fetch has ended.
     pub fn done<I: Io>(&mut self, lent: &mut Lent<'_, I>, id: u32, came: Came) {
         match came {
