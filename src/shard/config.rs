@@ -52,6 +52,34 @@ pub struct ShardConfig {
     pub hello: Hello,
 }
 
+/// The bounds on a shard's memory outside its buffer pool, and on Kafka's requests.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct ShardLimits {
+    /// Largest Kafka request. A large Produce request is taken batch by batch, so this needs no
+    /// memory.
+    pub kafka_request_bytes_max: usize,
+    /// Largest batch of such a request, and largest Kafka request of any other kind. These are
+    /// buffered whole.
+    pub kafka_buffered_bytes_max: usize,
+    /// Most items in all lists of one Kafka request together.
+    pub kafka_items_max: usize,
+    /// Memory for decoded requests that wait for their response. Reads and writes each have this
+    /// much.
+    pub decoded_bytes_max: usize,
+    /// Kernel memory for socket buffers above the smallest size. `None` leaves their size to TCP's
+    /// autotuning.
+    pub socket_bytes: Option<usize>,
+    /// Memory for the offset and time indexes of all logs.
+    pub index_bytes_max: usize,
+    /// Most idempotent producers that are remembered, counted once for each partition.
+    pub producers_max: usize,
+}
+
+impl ShardLimits {
+    /// Memory that an item of a Kafka request takes when it is decoded, with its response.
+    pub const ITEM_BYTES: usize = 512;
+}
+
 /// The answer to hello, which is the same for every shard.
 #[derive(Clone, Debug)]
 pub struct Hello {

@@ -66,6 +66,7 @@ use mailbox::{ControlBox, ToShard};
 use partitions::{Heard, Partitions};
 use produce::Produce;
 
+pub(crate) use config::ShardLimits;
 pub use config::{ColdReads, FetchConfig, Hello, ShardConfig};
 pub use partitions::traffic;
 
