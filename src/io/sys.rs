@@ -329,10 +329,25 @@ pub fn set_up_connection(socket: RawFd, peer: Option<SocketAddr>) -> bool {
     is_near
 }
 
+/// Turns on TCP keepalive, which accepted sockets inherit from their listener. The kernel then ends
+/// an idle connection two minutes after the last sign of its peer.
+fn enable_keepalive(listener: RawFd) {
+    let on: libc::c_int = 1;
+    set_option(listener, libc::SOL_SOCKET, libc::SO_KEEPALIVE, &on.to_ne_bytes());
+    let (idle_s, interval_s, probes): (libc::c_int, libc::c_int, libc::c_int) = (60, 10, 6);
+    set_tcp_option(listener, libc::TCP_KEEPIDLE, &idle_s.to_ne_bytes());
+    set_tcp_option(listener, libc::TCP_KEEPINTVL, &interval_s.to_ne_bytes());
+    set_tcp_option(listener, libc::TCP_KEEPCNT, &probes.to_ne_bytes());
+}
+
 fn set_tcp_option(socket: RawFd, option: libc::c_int, value: &[u8]) {
+    set_option(socket, libc::IPPROTO_TCP, option, value);
+}
+
+fn set_option(socket: RawFd, level: libc::c_int, option: libc::c_int, value: &[u8]) {
     let len = value.len() as libc::socklen_t;
     // SAFETY: `value` is borrowed for the call, which reads `len` bytes of it.
-    unsafe { libc::setsockopt(socket, libc::IPPROTO_TCP, option, value.as_ptr().cast(), len) };
+    unsafe { libc::setsockopt(socket, level, option, value.as_ptr().cast(), len) };
 }
 
 pub fn own_address(socket: RawFd) -> Option<SocketAddr> {
@@ -349,6 +364,7 @@ pub fn own_address(socket: RawFd) -> Option<SocketAddr> {
 pub fn listen(addr: SocketAddr, nonblocking: bool) -> Result<(OwnedFd, SocketAddr), Errno> {
     let listener = TcpListener::bind(addr).map_err(|e| errno_of(&e))?;
     listener.set_nonblocking(nonblocking).map_err(|e| errno_of(&e))?;
+    enable_keepalive(listener.as_raw_fd());
     let bound = listener.local_addr().map_err(|e| errno_of(&e))?;
     // SAFETY: listen(2) takes no memory; on a listening socket it only changes the backlog.
     check_call(unsafe { libc::listen(listener.as_raw_fd(), BACKLOG) })?;
