@@ -91,11 +91,18 @@ fn settled(sources: &Sources, is_sample: bool) -> Result<(Config, Config), Confi
         flags.data_dir.get_or_insert_with(|| vec![SAMPLE_DIR.into()]);
     }
     let plain = Flags { data_dir: flags.data_dir.clone(), ..Flags::default() };
-    Ok((Config::resolve(flags, &cores)?, Config::resolve(plain, &cores)?))
+    // A printed file may be used on another machine, so it must not depend on this one's memory.
+    if is_sample {
+        return Ok((Config::resolve(flags, &cores)?, Config::resolve(plain, &cores)?));
+    }
+    Ok((Config::fitted(flags, &cores)?, Config::fitted(plain, &cores)?))
 }
 
 /// Prints the settings that differ from their defaults, and where each of them was set.
 fn report(sources: &Sources, config: &Config, defaults: &Config) -> Result<(), Failure> {
+    for contradiction in config.contradictions() {
+        remark(&format!("warning: {contradiction}"));
+    }
     let defaults = defaults.settings();
     let mut lines = vec!["the settings are sound".to_owned()];
     for (key, value) in config.settings() {

@@ -53,6 +53,13 @@ impl Quota {
     }
 }
 
+/// The memory of the whole machine, if `/proc` tells it.
+pub(crate) fn machine_memory_bytes() -> Option<u64> {
+    let info = std::fs::read_to_string("/proc/meminfo").ok()?;
+    let total = info.lines().find_map(|line| line.strip_prefix("MemTotal:"))?;
+    total.trim().strip_suffix(" kB")?.parse::<u64>().ok().map(|kib| kib << 10)
+}
+
 /// The directories of a group and of all groups above it. In a container, `path` may be one of the
 /// host's, which does not exist here. The mount itself is the container's own group then, and it is
 /// the last entry.

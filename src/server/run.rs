@@ -13,7 +13,6 @@ use super::choices::{busy_poll, write_path};
 use super::cleaner::Cleaner;
 use super::config::{Config, ConfigError, EngineFlag, Flags};
 use super::control::{Control, ControlError, Phase};
-use super::fitting;
 use super::homes::Homes;
 use super::limits::Shares;
 use super::measured;
@@ -22,12 +21,11 @@ use super::storage::Storage;
 use super::threads::{Found, Threads};
 use crate::io::blocking::Blocking;
 use crate::io::buffers::Pool;
-use crate::io::cgroup::Quota;
 use crate::io::engine::{self, Chosen, EngineKind};
 use crate::io::probe::dir::remove_leftovers;
 use crate::io::probe::{DirFacts, Features};
 use crate::io::syscall::{SyscallIo, SyscallOptions};
-use crate::io::{affinity, kernel, signal};
+use crate::io::{affinity, heap, kernel, signal};
 use crate::shard::Hello;
 use crate::shard::mailbox::{FromShard, MAILBOX_MESSAGES_MAX};
 use crate::types::AckLevel;
@@ -117,12 +115,17 @@ pub fn start(flags: Flags) -> Result<Running, RunError> {
 /// Starts a server, and calls `before_listening` just before it says that it listens: whoever hears
 /// that may send it a signal at once.
 fn launch(
-    mut flags: Flags,
+    flags: Flags,
     before_listening: impl FnOnce(SyncSender<FromShard>) -> Result<(), RunError> + Send + 'static,
 ) -> Result<Running, RunError> {
     let cores = affinity::allowed_cores().map_err(|e| RunError::Failed(e.to_string()))?;
-    fitting::fit(&mut flags, Quota::read(), cores.len());
-    let config = Config::resolve(flags, &cores)?;
+    let config = Config::fitted(flags, &cores)?;
+    for contradiction in config.contradictions() {
+        tracing::warn!("{contradiction}");
+    }
+    if config.memory.is_small() {
+        heap::return_freed_memory();
+    }
     for (key, value) in config.settings() {
         tracing::debug!("setting {key} = {value}");
     }

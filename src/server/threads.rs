@@ -7,7 +7,6 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use super::DECOMPRESSED_BYTES_MAX;
 use super::RunError;
 use super::config::{ColdReadsFlag, Config, ValidateFlag};
 use super::limits::Shares;
@@ -305,7 +304,7 @@ fn shard_config(
             ValidateFlag::Deep => Depth::Deep,
             ValidateFlag::Records => Depth::Records,
         },
-        decompressed_bytes_max: DECOMPRESSED_BYTES_MAX,
+        decompressed_bytes_max: config.memory.decompressed_bytes_max,
         frame_bytes_max: config.frame_bytes_max as u32,
         fetch_bytes_max: config.fetch_bytes_max,
         in_flight_max: config.in_flight_max,

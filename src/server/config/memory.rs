@@ -1,0 +1,270 @@
+//! The memory budget: one fixed rule that splits the memory limit among all parts of the server.
+//! The limit is that of the cgroup, or else the machine's memory.
+//!
+//! | Part                                                 | Share of the limit | At 128 MiB |
+//! |------------------------------------------------------|--------------------|------------|
+//! | buffer pools of the shards (`--shard-memory`)        | 1/8                | 16 MiB     |
+//! | work in the shards: decoding, codecs, fetch sessions | up to 1/3          | 41 MiB     |
+//! | sockets (`--connections-max`)                        | 1/8                | 16 MiB     |
+//! | partitions (`--partitions-max`), indexes, producers  | 1/8                | 16 MiB     |
+//! | consumer groups                                      | 1/8                | 16 MiB     |
+//! | compaction (`--compaction-memory` is half of it)     | 1/16               | 8 MiB      |
+//! | the program, its threads and rings                   | fixed              | 10 MiB     |
+//!
+//! Each share is an upper bound, and most also have a maximum that a large machine reaches. What
+//! the parts do not use is page cache. A flag replaces its share and changes no other.
+
+use super::{Config, ConfigError, FRAME_MAX, Flags, GIB, KIB, MIB, PARTITIONS_MAX};
+use super::{bounded, counted};
+use crate::server::DECOMPRESSED_BYTES_MAX;
+use crate::server::units::Size;
+use crate::shard::ShardLimits;
+
+/// A broker's default of `socket.request.max.bytes`, on which stock clients rely.
+const KAFKA_REQUEST_BYTES: u64 = 100 * MIB;
+
+const POOL_BYTES_MIN: u64 = 6 * MIB;
+const POOL_BYTES_MAX: u64 = 256 * MIB;
+const GROUPS_BYTES_MAX: u64 = 256 * MIB;
+const COMPACTION_KEYS_BYTES_MAX: u64 = 128 * MIB;
+const CONNECTIONS_MAX: u64 = 8192;
+
+/// Without `--shards`, there is at most one shard for this much of the limit.
+const LIMIT_PER_SHARD_BYTES: u64 = 128 * MIB;
+/// Below this limit, socket buffers and the allocator are restricted. Above it they are left to
+/// tune themselves, which is faster.
+const SMALL_LIMIT_BYTES: u64 = GIB;
+
+// The measured memory of one of each thing, with the kernel's part of it.
+const PROCESS_BYTES: u64 = 7 * MIB;
+const SHARD_BYTES: u64 = 2 * MIB;
+const CONNECTION_BYTES: u64 = 16 * KIB;
+const PARTITION_BYTES: u64 = 8 * KIB;
+const PRODUCER_BYTES: u64 = 256;
+
+/// The bounds that follow from the memory limit and the flags.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct MemoryBudget {
+    limit_bytes: u64,
+    /// All memory of the group coordinator.
+    pub groups_bytes: usize,
+    /// All memory of the cleaner: its buffers, and `compaction_keys_bytes`.
+    pub compaction_bytes: usize,
+    /// The bounds of each shard that have no flag.
+    pub shard: ShardLimits,
+    pub decompressed_bytes_max: u64,
+    // `Config` has these under the names of their flags.
+    pub(super) pool_bytes: usize,
+    pub(super) frame_bytes_max: usize,
+    pub(super) fetch_bytes_max: usize,
+    pub(super) compaction_keys_bytes: usize,
+    pub(super) connections_max: usize,
+    pub(super) partitions_max: usize,
+    /// The shares of the defaults, and what flags have added to them.
+    total_bytes: u64,
+}
+
+/// The sizes that must fit a shard's buffer pool together.
+struct Buffers {
+    pool_bytes: u64,
+    frame_bytes_max: u64,
+    fetch_bytes_max: u64,
+}
+
+impl Buffers {
+    fn new(flags: &Flags, pool_share_bytes: u64) -> Result<Buffers, ConfigError> {
+        let share = (pool_share_bytes / MIB * MIB).clamp(POOL_BYTES_MIN, POOL_BYTES_MAX);
+        // These are chunk sizes of the pool. Any size between them would take the next one.
+        let chunk = match share / MIB {
+            _ if flags.shard_memory.is_some() => 8 * MIB,
+            ..16 => MIB,
+            16..32 => 4 * MIB,
+            _ => 8 * MIB,
+        };
+        // A frame must hold a batch of the default `max.message.bytes`, which is just over 1 MiB.
+        let usual_frame = chunk.max(2 * MIB);
+        let frame = bounded("frame-max", flags.frame_max, usual_frame, (64 * KIB, FRAME_MAX))?;
+        let fetch = bounded("fetch-max", flags.fetch_max, chunk, (4 * KIB, FRAME_MAX / 2))?;
+        let least = 2 * frame + fetch;
+        let usual_pool = share.max(least).min(POOL_BYTES_MAX);
+        let pool = bounded("shard-memory", flags.shard_memory, usual_pool, (4 * MIB, 1024 * GIB))?;
+        if pool < least {
+            return Err(ConfigError::Memory { given: Size(pool), least: Size(least) });
+        }
+        Ok(Buffers { pool_bytes: pool, frame_bytes_max: frame, fetch_bytes_max: fetch })
+    }
+}
+
+impl MemoryBudget {
+    /// A limit at which every share has reached its maximum.
+    pub const NO_LIMIT_BYTES: u64 = 1 << 50;
+
+    /// The number of shards that a limit has room for.
+    pub fn shards_max(limit_bytes: u64) -> u64 {
+        (limit_bytes / LIMIT_PER_SHARD_BYTES).max(1)
+    }
+
+    pub(super) fn split(flags: &Flags, limit_bytes: u64, shards: u64) -> Result<Self, ConfigError> {
+        let per_shard = limit_bytes / shards;
+        let buffers = Buffers::new(flags, per_shard / 8)?;
+        let groups = (limit_bytes / 8).min(GROUPS_BYTES_MAX);
+        let usual_keys = (limit_bytes / 32 / MIB * MIB).clamp(MIB, COMPACTION_KEYS_BYTES_MAX);
+        let range = (MIB, 1024 * GIB);
+        let keys = bounded("compaction-memory", flags.compaction_memory, usual_keys, range)?;
+        let compaction = (limit_bytes / 16).max(2 * usual_keys) - usual_keys + keys;
+        let usual = (per_shard / 8 / CONNECTION_BYTES).clamp(16, CONNECTIONS_MAX) as u32;
+        let connections = counted("connections-max", flags.connections_max, usual, (1, 65536))?;
+        let usual = (limit_bytes / 16 / PARTITION_BYTES).clamp(64, PARTITIONS_MAX.into()) as u32;
+        let partitions = counted("partitions-max", flags.partitions_max, usual, (1, 1 << 20))?;
+        let decompressed = (per_shard / 16).clamp(4 * MIB, DECOMPRESSED_BYTES_MAX);
+        let shard = shard_limits(flags, &buffers, limit_bytes, per_shard);
+        let shard_total = shard_peak_bytes(&shard, buffers.pool_bytes, decompressed)
+            + connections as u64 * CONNECTION_BYTES;
+        let shared_total =
+            PROCESS_BYTES + groups + compaction + partitions as u64 * PARTITION_BYTES;
+        Ok(MemoryBudget {
+            limit_bytes,
+            groups_bytes: groups as usize,
+            compaction_bytes: compaction as usize,
+            shard,
+            decompressed_bytes_max: decompressed,
+            pool_bytes: buffers.pool_bytes as usize,
+            frame_bytes_max: buffers.frame_bytes_max as usize,
+            fetch_bytes_max: buffers.fetch_bytes_max as usize,
+            compaction_keys_bytes: keys as usize,
+            connections_max: connections,
+            partitions_max: partitions,
+            total_bytes: shared_total + shards * shard_total,
+        })
+    }
+
+    pub fn is_small(&self) -> bool {
+        self.limit_bytes < SMALL_LIMIT_BYTES
+    }
+}
+
+fn shard_limits(flags: &Flags, buffers: &Buffers, limit_bytes: u64, per_shard: u64) -> ShardLimits {
+    let Buffers { pool_bytes, frame_bytes_max, fetch_bytes_max } = *buffers;
+    let request = flags.frame_max.map_or(KAFKA_REQUEST_BYTES, |given| given.0);
+    let contiguous = (per_shard / 32).min((pool_bytes - fetch_bytes_max) / 2);
+    let items = (per_shard / 16) as usize / ShardLimits::ITEM_BYTES;
+    ShardLimits {
+        kafka_request_bytes_max: request as usize,
+        kafka_buffered_bytes_max: contiguous.clamp(frame_bytes_max, request) as usize,
+        kafka_items_max: items.clamp(4096, ringlog_kafka::ITEMS_MAX),
+        decoded_bytes_max: (per_shard / 64) as usize,
+        socket_bytes: (limit_bytes < SMALL_LIMIT_BYTES).then_some((per_shard / 16) as usize),
+        index_bytes_max: (per_shard / 32) as usize,
+        producers_max: (per_shard / 32 / PRODUCER_BYTES) as usize,
+    }
+}
+
+/// The most memory that a shard takes, without its connections and partitions.
+fn shard_peak_bytes(shard: &ShardLimits, pool_bytes: u64, decompressed_bytes: u64) -> u64 {
+    // One connection at a time may exceed the pool, with a frame and the buffer that it outgrew.
+    let overdraft = pool_bytes / 8 + 2 * shard.kafka_buffered_bytes_max as u64;
+    let fetch_sessions = pool_bytes / 16;
+    // A shard decodes one request or compresses one batch anew at a time, never both.
+    let decoding = (shard.kafka_items_max * ShardLimits::ITEM_BYTES) as u64;
+    let transient = decompressed_bytes + decoding.max(pool_bytes / 4 * 3);
+    let waiting = 2 * shard.decoded_bytes_max + shard.socket_bytes.unwrap_or(0);
+    let logs = shard.index_bytes_max as u64 + shard.producers_max as u64 * PRODUCER_BYTES;
+    SHARD_BYTES + pool_bytes + overdraft + fetch_sessions + transient + waiting as u64 + logs
+}
+
+impl Config {
+    /// One sentence for each pair of limits that contradict each other. The server runs with them
+    /// all the same, because a person has chosen them.
+    pub(crate) fn contradictions(&self) -> Vec<String> {
+        let MemoryBudget { limit_bytes, total_bytes, shard, .. } = self.memory;
+        let (frame, mut found) = (Size(self.frame_bytes_max as u64), Vec::new());
+        if total_bytes > limit_bytes {
+            found.push(format!(
+                "memory: these settings may take {} MiB under load, but the limit is {} MiB, so \
+                 the kernel may kill the server. Raise the limit, or lower --shards ({}), \
+                 --shard-memory ({}), --compaction-memory ({}), --connections-max ({}) or \
+                 --partitions-max ({})",
+                total_bytes.div_ceil(MIB),
+                limit_bytes / MIB,
+                self.shards,
+                Size(self.shard_memory_bytes as u64),
+                Size(self.compaction_memory_bytes as u64),
+                self.connections_max,
+                self.partitions_max,
+            ));
+        }
+        let request_bytes = shard.kafka_request_bytes_max as u64;
+        if self.kafka.listen.is_some() && request_bytes < KAFKA_REQUEST_BYTES {
+            found.push(format!(
+                "--frame-max {frame} also limits Kafka's requests, and some stock clients send up \
+                 to {}: they would lose their connection and retry for ever. Remove the setting, \
+                 or limit the request size of the clients",
+                Size(KAFKA_REQUEST_BYTES)
+            ));
+        }
+        let message = self.topic_defaults.get("max.message.bytes");
+        let message = message.and_then(|bytes| bytes.parse().ok()).map(Size);
+        if let Some(message) = message.filter(|message| *message > frame) {
+            found.push(format!(
+                "max.message.bytes is {message} by default, but a batch of more than {frame} may \
+                 be refused: raise --frame-max"
+            ));
+        }
+        found
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn resolve(flags: Flags, limit_mib: u64) -> Config {
+        let flags = Flags { data_dir: Some(vec!["d".into()]), ..flags };
+        Config::resolve_within(flags, &[0], limit_mib * MIB).expect("in bounds")
+    }
+
+    #[test]
+    fn the_defaults_fit_every_limit() {
+        for limit_mib in (128..4096).step_by(8).chain((12..21).map(|power| 1 << power)) {
+            // Twice as many shards as the server would choose still fit.
+            for shards in 1..=(2 * MemoryBudget::shards_max(limit_mib * MIB)).min(64) {
+                let config =
+                    resolve(Flags { shards: Some(shards as u16), ..Flags::default() }, limit_mib);
+                assert_eq!(config.contradictions(), [""; 0], "{shards} shards");
+            }
+        }
+    }
+
+    #[test]
+    fn a_large_machine_has_the_usual_bounds() {
+        let config = resolve(Flags { shards: Some(4), ..Flags::default() }, 16 << 10);
+        let MemoryBudget { groups_bytes, decompressed_bytes_max, shard, .. } = config.memory;
+        assert_eq!((config.shard_memory_bytes, groups_bytes), (256 << 20, 256 << 20));
+        assert_eq!((config.frame_bytes_max, config.fetch_bytes_max), (8 << 20, 8 << 20));
+        assert_eq!((config.connections_max, config.partitions_max), (8192, 65536));
+        assert_eq!(
+            (config.compaction_memory_bytes, decompressed_bytes_max),
+            (128 << 20, 256 << 20)
+        );
+        assert_eq!((shard.kafka_buffered_bytes_max, shard.socket_bytes), (100 << 20, None));
+    }
+
+    #[test]
+    fn a_flag_is_kept_and_a_sum_that_cannot_fit_is_said() {
+        let size = Some(Size(200 * MIB));
+        for flags in [
+            Flags { shard_memory: size, ..Flags::default() },
+            Flags { compaction_memory: size, ..Flags::default() },
+            Flags { frame_max: Some(Size(64 * MIB)), ..Flags::default() },
+            Flags { connections_max: Some(8192), ..Flags::default() },
+            Flags { partitions_max: Some(65536), ..Flags::default() },
+            Flags { shards: Some(16), ..Flags::default() },
+        ] {
+            let (small, large) = (resolve(flags.clone(), 256), resolve(flags.clone(), 64 << 10));
+            assert!(small.contradictions()[0].contains("the limit is 256 MiB"), "{flags:?}");
+            assert_eq!(large.contradictions(), [""; 0]);
+            let pool = flags.shard_memory.map_or(small.shard_memory_bytes, |size| size.0 as usize);
+            assert_eq!(small.shard_memory_bytes, pool);
+        }
+    }
+}
