@@ -2,6 +2,7 @@
 //! ([`Config`]). A flag wins over its environment variable, the variable over the settings file,
 //! and the file over the default.
 
+mod advertised;
 mod file;
 mod flags;
 mod kafka;
@@ -27,6 +28,7 @@ use super::units::{Size, Span};
 use crate::log::LogConfig;
 use crate::policy::flush::FlushPolicy;
 
+pub(crate) use advertised::AdvertisedAddress;
 pub use file::Sources;
 pub use flags::{ColdReadsFlag, EngineFlag, Flags, TopicDefault, ValidateFlag};
 pub use kafka::KafkaConfig;
@@ -316,7 +318,7 @@ impl Config {
             listen: flags
                 .listen
                 .unwrap_or_else(|| DEFAULT_LISTEN.parse().expect("a literal address")),
-            advertise: flags.advertise.filter(|host| !host.is_empty()),
+            advertise: advertised::checked("advertise", flags.advertise, cores.len() as u16)?,
             metrics: resolve_metrics(flags.metrics)?,
             shards: cores.len() as u16,
             cores,
@@ -360,6 +362,11 @@ impl Config {
             stop_timeout: flags.stop_timeout.map_or(Duration::from_secs(10), |span| span.0),
             allow_unlocked: flags.allow_unlocked.unwrap_or(false),
         })
+    }
+
+    /// The address of `--advertise`.
+    pub(crate) fn advertised(&self) -> Option<AdvertisedAddress<'_>> {
+        AdvertisedAddress::parse(self.advertise.as_deref()?).ok()
     }
 
     /// Segment size in bytes for topics that do not set one.

@@ -320,10 +320,10 @@ fn say_promise(config: &Config, dirs: &[DirFacts]) {
 }
 
 fn hello(config: &Config, chosen: &Chosen, homes: &Homes, at: &[SocketAddr]) -> Hello {
-    let host = |address: &SocketAddr| match &config.advertise {
-        Some(host) => host.clone(),
-        None if address.ip().is_unspecified() => String::new(),
-        None => address.ip().to_string(),
+    let advertised = |(shard, at): (u16, &SocketAddr)| match config.advertised() {
+        Some(address) => (address.host.to_owned(), address.port(shard, at.port())),
+        None if at.ip().is_unspecified() => (String::new(), at.port()),
+        None => (at.ip().to_string(), at.port()),
     };
     Hello {
         server: config.storage.greeting(),
@@ -336,7 +336,7 @@ fn hello(config: &Config, chosen: &Chosen, homes: &Homes, at: &[SocketAddr]) -> 
             false => AckLevel::Written,
         },
         promise: config.flush.promise(),
-        shards: at.iter().map(|address| (host(address), address.port())).collect(),
+        shards: (0..).zip(at).map(advertised).collect(),
     }
 }
 

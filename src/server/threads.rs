@@ -121,7 +121,7 @@ impl Threads {
         let cluster = Cluster {
             id: hello.cluster_id.clone(),
             first_node: hello.node_id,
-            host: host.or(config.advertise.as_deref()).unwrap_or_default().to_owned(),
+            host: host.or(config.advertised().map(|own| own.host)).unwrap_or_default().to_owned(),
             ports: (0..).zip(&self.kafka).map(port).collect(),
             creates_topics: config.kafka.creates_topics,
         };

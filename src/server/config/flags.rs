@@ -82,8 +82,9 @@ flags! {
     /// Address of the first shard; shard i listens on port + i. With port 0, each shard takes a
     /// free port [default: 127.0.0.1:7440]
     listen: SocketAddr, "RINGLOG_LISTEN" [value_name = "IP:PORT"];
-    /// Host name that clients are told to connect to; without it they keep the one they used
-    advertise: String, "RINGLOG_ADVERTISE" [value_name = "HOST"];
+    /// Address that clients are told for the first shard, as it is seen from outside a container or
+    /// NAT; shard i is at port + i [default: the host that a client dialled, and the real ports]
+    advertise: String, "RINGLOG_ADVERTISE" [value_name = "HOST[:PORT]"];
     /// Also serve Kafka's clients, the first shard at this address and shard i on port + i. With
     /// port 0, each shard takes a free port [default: off]
     kafka: String, "RINGLOG_KAFKA" [value_name = "HOST:PORT"];

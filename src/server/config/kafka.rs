@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 
+use super::advertised::{AdvertisedAddress, check_ports, checked};
 use super::{
     ConfigError, DAY, DEFAULT_LISTEN, Flags, PARTITIONS_MAX, as_span, at_least_ms, counted,
 };
@@ -36,12 +37,7 @@ impl KafkaConfig {
         let own = flags.listen.or(DEFAULT_LISTEN.parse().ok());
         let listen = given(&flags.kafka)
             .map(|text| listening(&text, shards, own).map_err(|why| wrong("kafka", &text, why)));
-        let advertise = given(&flags.kafka_advertise);
-        if let Some(text) = &advertise {
-            let port = host_and_port(text).map(|(_, port)| port.unwrap_or(0));
-            let checked = port.and_then(|port| has_room(port, shards));
-            checked.map_err(|why| wrong("kafka-advertise", text, why))?;
-        }
+        let advertise = checked("kafka-advertise", given(&flags.kafka_advertise), shards)?;
         let most = flags.partitions_max.unwrap_or(PARTITIONS_MAX).max(1);
         let join_delay = flags.group_join_delay.filter(|span| !span.0.is_zero());
         let join_delay = join_delay.map(|span| at_least_ms("group-join-delay", Some(span), DAY));
@@ -57,7 +53,8 @@ impl KafkaConfig {
 
     /// The host that clients are told, and the first shard's port if that is given, too.
     pub fn advertised(&self) -> Option<(&str, Option<u16>)> {
-        host_and_port(self.advertise.as_deref()?).ok()
+        let address = AdvertisedAddress::parse(self.advertise.as_deref()?).ok()?;
+        Some((address.host, address.first_port))
     }
 }
 
@@ -77,47 +74,12 @@ fn listening(text: &str, shards: u16, own: Option<SocketAddr>) -> Result<SocketA
     if let Some(own) = own.filter(overlaps) {
         return Err(format!("its {shards} ports overlap those of --listen {own}: take others"));
     }
-    has_room(address.port(), shards).map(|()| address)
-}
-
-fn has_room(first: u16, shards: u16) -> Result<(), String> {
-    let why = || format!("{shards} shards need as many ports from this one on: take a lower one");
-    first.checked_add(shards - 1).map(drop).ok_or_else(why)
-}
-
-fn host_and_port(text: &str) -> Result<(&str, Option<u16>), String> {
-    let how = "write HOST or HOST:PORT as clients can reach it, for example log.example:9092";
-    let (host, port) = match text.rsplit_once(':').filter(|_| !text.ends_with(']')) {
-        Some((host, port)) => (host, Some(port.parse().ok().filter(|port| *port > 0).ok_or(how)?)),
-        None => (text, None),
-    };
-    let bare = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
-    let is_legal =
-        |c: char| c.is_ascii_alphanumeric() || "-._".contains(c) || (c == ':' && bare.is_some());
-    match bare.unwrap_or(host) {
-        "" | "0.0.0.0" | "::" => Err(how.into()),
-        port if port.parse::<u32>().is_ok() => Err(how.into()),
-        host if host.len() <= 255 && host.chars().all(is_legal) => Ok((host, port)),
-        _ => Err(how.into()),
-    }
+    check_ports(address.port(), shards).map(|()| address)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn only_addresses_that_a_client_can_dial_are_advertised() {
-        assert_eq!(host_and_port("log.example"), Ok(("log.example", None)));
-        assert_eq!(host_and_port("10.0.0.1:19092"), Ok(("10.0.0.1", Some(19092))));
-        assert_eq!(host_and_port("[::1]:9"), Ok(("::1", Some(9))));
-        assert_eq!(host_and_port("[::1]"), Ok(("::1", None)));
-        for wrong in
-            ["0.0.0.0", "[::]:9", ":9", "a:0", "a:b", "::1", "PLAINTEXT://a:9", "a b", "9092"]
-        {
-            assert!(host_and_port(wrong).is_err(), "{wrong}");
-        }
-    }
 
     #[test]
     fn every_shard_needs_a_port() {

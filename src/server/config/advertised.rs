@@ -1,0 +1,108 @@
+//! The addresses of `--advertise` and `--kafka-advertise`, which clients are told to connect to.
+
+use std::net::{IpAddr, Ipv6Addr};
+
+use super::ConfigError;
+
+/// Longest host name that DNS has, in bytes.
+const HOST_BYTES_MAX: usize = 255;
+
+/// An address that a client can dial.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct AdvertisedAddress<'a> {
+    /// A name or an IP address, without brackets.
+    pub host: &'a str,
+    /// The port of the first shard. Without one, each shard is advertised with the port that it
+    /// listens on.
+    pub(super) first_port: Option<u16>,
+}
+
+impl<'a> AdvertisedAddress<'a> {
+    /// Parses `HOST` or `HOST:PORT`. An IPv6 address needs brackets if a port follows.
+    pub fn parse(text: &'a str) -> Result<AdvertisedAddress<'a>, &'static str> {
+        if text.contains('/') {
+            return Err("this is a URL");
+        }
+        let (host, port) = match text.rsplit_once(':') {
+            Some((host, port)) if !text.ends_with(']') && !is_ipv6(text) => (host, Some(port)),
+            _ => (text, None),
+        };
+        let parse_port = |port: &str| port.parse().ok().filter(|port| *port > 0);
+        let first_port = port.map(|port| parse_port(port).ok_or("a port is 1 to 65535"));
+        let first_port = first_port.transpose()?;
+        let bracketed = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
+        let host = bracketed.filter(|host| is_ipv6(host)).unwrap_or(host);
+        match host.parse::<IpAddr>() {
+            Ok(address) if address.to_canonical().is_unspecified() => {
+                Err("a server can listen on this address, but no client can dial it")
+            }
+            Ok(IpAddr::V6(_)) if port.is_some() && bracketed.is_none() => {
+                Err("an IPv6 address needs brackets before a port")
+            }
+            Err(_) if !is_host_name(host) => Err("the host is neither a name nor an IP address"),
+            _ => Ok(AdvertisedAddress { host, first_port }),
+        }
+    }
+
+    /// The port that clients are told for `shard`, which listens on `listening_port`.
+    pub fn port(&self, shard: u16, listening_port: u16) -> u16 {
+        self.first_port.map_or(listening_port, |first| first + shard)
+    }
+}
+
+fn is_ipv6(text: &str) -> bool {
+    text.parse::<Ipv6Addr>().is_ok()
+}
+
+/// Underscores are not legal in DNS, but Docker's names have them. Digits and dots alone are a
+/// mistyped IPv4 address, or a port without a host.
+fn is_host_name(host: &str) -> bool {
+    let is_legal = |c: char| c.is_ascii_alphanumeric() || "-._".contains(c);
+    let is_numeric = host.chars().all(|c| c.is_ascii_digit() || c == '.');
+    host.len() <= HOST_BYTES_MAX && host.chars().all(is_legal) && !is_numeric
+}
+
+/// Checks the value of the flag `name`, and returns it unchanged.
+pub(super) fn checked(
+    name: &'static str,
+    given: Option<String>,
+    shards: u16,
+) -> Result<Option<String>, ConfigError> {
+    let Some(given) = given.filter(|text| !text.is_empty()) else { return Ok(None) };
+    let how = "write HOST or HOST:PORT as clients can reach it, for example log.example:9092";
+    let parsed = AdvertisedAddress::parse(&given).map_err(|why| format!("{why}; {how}"));
+    match parsed.and_then(|address| check_ports(address.first_port.unwrap_or(0), shards)) {
+        Ok(()) => Ok(Some(given)),
+        Err(why) => Err(ConfigError::Address { name, given, why }),
+    }
+}
+
+/// Checks that each shard has a port if the first shard has `first`.
+pub(super) fn check_ports(first: u16, shards: u16) -> Result<(), String> {
+    let why = || format!("{shards} shards need as many ports from this one on: take a lower one");
+    first.checked_add(shards - 1).map(drop).ok_or_else(why)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_addresses_that_a_client_can_dial_are_advertised() {
+        for (text, host, first_port) in [
+            ("log.example", "log.example", None),
+            ("10.0.0.1:19092", "10.0.0.1", Some(19092)),
+            ("[::1]:9", "::1", Some(9)),
+            ("[::1]", "::1", None),
+            ("2001:db8::1", "2001:db8::1", None),
+        ] {
+            assert_eq!(AdvertisedAddress::parse(text), Ok(AdvertisedAddress { host, first_port }));
+        }
+        let wildcards = ["0.0.0.0", "0.0.0.0:9", "::", "[::]:9", "[0:0::0]", "[::ffff:0.0.0.0]"];
+        let ports = [":9", "a:", "a:0", "a:b", "a:65536", "9092", "::1:19092", "a:1:2"];
+        let hosts = ["PLAINTEXT://a:9", "a/", "a b", " a", "a,b", "[a]", "[::1", "10.0.0.256"];
+        for wrong in wildcards.into_iter().chain(ports).chain(hosts) {
+            assert!(AdvertisedAddress::parse(wrong).is_err(), "{wrong}");
+        }
+    }
+}
