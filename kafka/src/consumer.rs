@@ -1,10 +1,10 @@
 //! The messages that the consumers of a group send to each other through its coordinator. Newer
 //! versions only add fields at the end, so the fields of version 0 can be read from all of them.
 
-use crate::Malformed;
 use crate::api::NEVER;
-use crate::field::{read_versioned, versioned};
+use crate::field::{Field, Reader, read_versioned, versioned};
 use crate::messages::TopicPartitions;
+use crate::{ITEMS_MAX, Malformed};
 
 /// The protocol type of groups whose members send these messages. Connect's workers have another.
 pub const PROTOCOL_TYPE: &str = "consumer";
@@ -24,7 +24,14 @@ table! {
 
 impl Subscription {
     pub fn parse(bytes: &[u8]) -> Result<Subscription, Malformed> {
-        read_versioned(bytes, NEVER)
+        Subscription::parse_within(bytes, ITEMS_MAX)
+    }
+
+    /// Like [`Subscription::parse`], but more than `topics_max` topics are an error.
+    pub fn parse_within(bytes: &[u8], topics_max: usize) -> Result<Subscription, Malformed> {
+        let mut from = Reader::new(bytes, topics_max);
+        from.field::<i16>("version")?;
+        Subscription::read(&mut from)
     }
 
     pub fn to_bytes(&self) -> Vec<u8> {

@@ -2,8 +2,8 @@
 //! can go on with the other's groups.
 
 use crate::api::NEVER;
-use crate::field::{read_versioned, versioned};
-use crate::{Malformed, TopicId};
+use crate::field::{Field, Reader, read_versioned, versioned};
+use crate::{ITEMS_MAX, Malformed, TopicId};
 
 /// The compacted topic that holds these records.
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
@@ -13,6 +13,8 @@ const OFFSET_KEY: u8 = 1;
 const GROUP_KEY: u8 = 2;
 /// Both kinds of values are flexible from this version on, and are written in it.
 const VALUE_VERSION: i16 = 4;
+/// Only this version of an offset has an expiry time, so a broker writes it for such offsets.
+const EXPIRING_OFFSET_VERSION: i16 = 1;
 
 table! {
     OffsetKey {
@@ -58,13 +60,27 @@ pub enum Stored {
 impl Stored {
     /// Gives `None` for a broker's records about kinds of groups that ringlog does not have.
     pub fn parse(key: &[u8], value: Option<&[u8]>) -> Result<Option<Stored>, Malformed> {
+        Stored::parse_within(key, value, ITEMS_MAX)
+    }
+
+    /// Like [`Stored::parse`], but a group with more than `members_max` members is an error.
+    pub fn parse_within(
+        key: &[u8],
+        value: Option<&[u8]>,
+        members_max: usize,
+    ) -> Result<Option<Stored>, Malformed> {
         Ok(match key {
             [0, 0 | OFFSET_KEY, ..] => {
                 let value = value.map(|value| read_versioned(value, VALUE_VERSION));
                 Some(Stored::Offset(read_versioned(key, NEVER)?, value.transpose()?))
             }
             [0, GROUP_KEY, ..] => {
-                let value = value.map(|value| read_versioned(value, VALUE_VERSION));
+                let value = value.map(|value| {
+                    let mut from = Reader::new(value, members_max);
+                    let version = from.field("version")?;
+                    from.set_version(version, version >= VALUE_VERSION);
+                    StoredGroup::read(&mut from)
+                });
                 Some(Stored::Group(read_versioned(key, NEVER)?, value.transpose()?))
             }
             _ => None,
@@ -80,17 +96,25 @@ impl Stored {
 
     pub fn value(&self) -> Option<Vec<u8>> {
         match self {
+            Stored::Offset(_, Some(value)) if value.expire_timestamp != -1 => {
+                Some(versioned(EXPIRING_OFFSET_VERSION, false, value))
+            }
             Stored::Offset(_, value) => Some(versioned(VALUE_VERSION, true, value.as_ref()?)),
             Stored::Group(_, value) => Some(versioned(VALUE_VERSION, true, value.as_ref()?)),
         }
     }
 
-    /// The partition of the topic that holds this record. As in a broker, it follows from Java's
-    /// hash code of the group's name.
+    /// The partition of the topic that holds this record.
     pub fn partition(&self, partitions: usize) -> usize {
         let (Stored::Offset(OffsetKey { group, .. }, _) | Stored::Group(group, _)) = self;
-        let step = |hash: i32, unit| hash.wrapping_mul(31).wrapping_add(i32::from(unit));
-        let hash = group.encode_utf16().fold(0, step);
-        hash.checked_abs().unwrap_or(0) as usize % partitions.max(1)
+        partition_of(group, partitions)
     }
+}
+
+/// The partition of the topic that holds a group's records. As in a broker, it follows from Java's
+/// hash code of the group's name.
+pub fn partition_of(group: &str, partitions: usize) -> usize {
+    let step = |hash: i32, unit| hash.wrapping_mul(31).wrapping_add(i32::from(unit));
+    let hash = group.encode_utf16().fold(0, step);
+    hash.checked_abs().unwrap_or(0) as usize % partitions.max(1)
 }

@@ -7,14 +7,13 @@
 //! `keeping`.
 
 use std::collections::HashMap;
-use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
 use super::config::Config;
-use super::groups::Groups;
 use super::homes::Homes;
+use super::internal_topics::InternalTopics;
 use super::kafka::Job;
 use super::producer_ids::ProducerIds;
 use super::removal::Removals;
@@ -62,6 +61,8 @@ pub(super) enum Awaited {
     Own(Asker),
     /// A Kafka request, and the number of the topic in its response.
     Kafka(Caller, usize),
+    /// The server has created the topic for itself.
+    Nobody,
 }
 
 /// A request that waits until shards have done their part.
@@ -113,10 +114,7 @@ pub struct Control<I: Io> {
     pub(super) waiting: Vec<Waiting>,
     pub(super) kafka_jobs: Vec<Job>,
     pub(super) log_not_created: LogThrottle,
-    /// The thread of the consumer groups, once a client has asked about one.
-    pub(super) groups: Option<Groups>,
-    /// The addresses at which the shards serve the own protocol.
-    pub(super) addresses: Vec<SocketAddr>,
+    pub(super) internal: InternalTopics,
     pub(super) counted: Counted,
     /// Handle indexes that belong to no partition and can be given out again.
     pub(super) free: Vec<u32>,
@@ -171,8 +169,7 @@ impl<I: Io> Control<I> {
             waiting: Vec::new(),
             kafka_jobs: Vec::new(),
             log_not_created: LogThrottle::default(),
-            groups: None,
-            addresses: Vec::new(),
+            internal: InternalTopics::default(),
             counted: Counted::default(),
             free: Vec::new(),
             next_index: 0,
@@ -200,7 +197,7 @@ impl<I: Io> Control<I> {
 
     pub(super) fn broadcast_catalogue(&self) {
         // The groups come first: a client that has heard of a topic may commit an offset in it.
-        self.groups.iter().for_each(|groups| groups.topics_changed(&self.catalogue));
+        self.internal.groups().inspect(|groups| groups.topics_changed(&self.catalogue));
         for shard in &self.shards {
             shard.send(ToShard::Catalogue(Arc::clone(&self.catalogue)));
         }
@@ -239,6 +236,7 @@ impl<I: Io> Control<I> {
             FromShard::Measured(figures) => self.learn(&figures),
             FromShard::StopAsked => self.stop(),
             FromShard::FiguresAsked(to) => self.figures_asked(to),
+            FromShard::Internal(call) => self.internal_request(call.0),
         }
     }
 
@@ -262,6 +260,7 @@ impl<I: Io> Control<I> {
         if self.phase == Phase::Serving {
             self.recovered.log(self.started.elapsed());
             self.record_windows();
+            self.resume_offset_deletions();
             for shard in &self.shards {
                 shard.send(ToShard::Serve);
             }
@@ -283,6 +282,7 @@ impl<I: Io> Control<I> {
             (Awaited::Own(asker), Ok(body)) => self.answer(asker, ErrorCode::None, body),
             (Awaited::Own(asker), Err((code, why))) => self.refuse(asker, code, why),
             (Awaited::Kafka(caller, item), result) => self.job_advanced(caller, item, result.err()),
+            (Awaited::Nobody, _) => {}
         }
     }
 

@@ -69,8 +69,9 @@ impl<I: Io> Control<I> {
         }
         self.make_missing();
         self.note_places();
-        // If every known directory is online, nothing of a deleted topic can be left.
-        if self.all_in_sight() {
+        // If every known directory is online, nothing of a deleted topic can be left, except for
+        // the offsets of groups: see `internal_topics`.
+        if self.all_in_sight() && self.topics.find(OFFSETS_TOPIC).is_none() {
             self.topics.deleted.clear();
         }
         let due = self.removal_time(self.defaults.settings().log.file_delete_delay_ms);

@@ -210,7 +210,7 @@ impl<I: Io> Control<I> {
     }
 
     /// Renames a topic's directories and plans their removal. The topic file forgets the deletion
-    /// when no directory can hold anything of the topic any more.
+    /// when no directory can hold anything of the topic any more, and no group an offset in it.
     fn set_aside(&mut self, name: &str, id: &str, delay_ms: i64) {
         let mut b = Blocking::patient(&mut self.io, self.pool.clone()).with_reserve();
         let (gone, failed) = self.homes.delete(&mut b, name);
@@ -219,7 +219,7 @@ impl<I: Io> Control<I> {
             self.removals.add(path, due);
         }
         if failed.is_empty() && self.all_in_sight() {
-            self.topics.deleted.retain(|one| one.id != id);
+            self.dirs_deleted(topic_id(id).into_bytes());
         }
         self.topics_changed = true;
         self.storage_failed(failed);
@@ -284,6 +284,7 @@ impl<I: Io> Control<I> {
             self.catalogue.topics().iter().filter(|t| t.name != entry.name).cloned().collect();
         self.catalogue = Arc::new(Catalogue::new(entries));
         self.broadcast_catalogue();
+        self.delete_offsets_in(&entry.name, entry.id);
         let left = entry.partitions.iter().map(|p| p.handle).collect();
         for partition in &entry.partitions {
             self.send(partition.shard, ToShard::Drop(partition.handle));

@@ -194,7 +194,7 @@ fn serve(
     tracing::debug!("{}", shares.line(homes.found().count()));
     let interval = config.checkpoint_interval;
     let mut control = Control::new(io, config, homes, topics, boxes.clone())?;
-    control.addresses = addresses;
+    control.set_own_mailbox(sender.clone());
     control.open_all();
     let (mut before_listening, mut measuring) = (Some(before_listening), None);
     let mut cleaner = None;

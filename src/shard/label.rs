@@ -28,6 +28,8 @@ pub enum Label {
     ReadAhead,
     /// One flush for many logs.
     SyncFs,
+    /// A step of a read for another thread of the server.
+    InternalRead,
 }
 
 const KIND_SHIFT: u32 = 56;
@@ -50,6 +52,7 @@ impl Label {
             Label::DiskRead(id) => (7, u64::from(id)),
             Label::ReadAhead => (8, 0),
             Label::SyncFs => (9, 0),
+            Label::InternalRead => (10, 0),
         };
         Tag(kind << KIND_SHIFT | rest)
     }
@@ -69,6 +72,7 @@ impl Label {
             7 => Label::DiskRead(low),
             8 => Label::ReadAhead,
             9 => Label::SyncFs,
+            10 => Label::InternalRead,
             kind => unreachable!("no op of a shard has kind {kind}"),
         }
     }
@@ -92,6 +96,7 @@ mod tests {
             Label::DiskRead(u32::MAX),
             Label::ReadAhead,
             Label::SyncFs,
+            Label::InternalRead,
         ] {
             assert_eq!(Label::of(label.to_tag()), label);
         }

@@ -1,10 +1,13 @@
 //! Messages from the control thread: partitions to open, close or alter, answers to requests that
-//! it took, and the question for the shard's figures.
+//! it took, and the question for the shard's figures. The groups' thread sends responses and
+//! internal requests to the same mailbox.
 
 use super::answer::Answer;
 use super::connections::connection::ConnId;
 use super::context::Lent;
 use super::histograms::Stages;
+use super::internal::{self, InternalCall, InternalError, InternalRead};
+use super::internal::{InternalReply, InternalRequest};
 use super::mailbox::{FromShard, Learnt, ToShard, Waiter};
 use super::{Life, Shard};
 use crate::errors::ErrorCode;
@@ -14,6 +17,8 @@ use crate::protocol::error::Detail;
 
 /// Messages read in one turn.
 const MAIL_PER_TURN: usize = 64;
+/// Longer responses of the groups are refused while the buffer pool is beyond its limit.
+const RESPONSE_BYTES_ASSURED: usize = 64 << 10;
 
 impl<I: Io> Shard<I> {
     pub(super) fn read_mail(&mut self) {
@@ -66,9 +71,41 @@ impl<I: Io> Shard<I> {
             ToShard::Catalogue(catalogue) => self.catalogue = catalogue,
             ToShard::Groups(mailbox) => parts.forwarder.groups_started(mailbox),
             ToShard::Reply { to, error, body } => self.control_replied(to, error, body),
+            ToShard::Internal(call) => self.internal_call(*call),
             ToShard::Snapshot(empty) => self.snapshot(empty),
             ToShard::Stop => self.begin_stop(),
         }
+    }
+
+    fn internal_call(&mut self, InternalCall { request, reply }: InternalCall) {
+        let is_stopping = matches!(self.life, Life::Stopping { .. } | Life::Ended);
+        let (lent, parts) = &mut self.split();
+        match request {
+            InternalRequest::Respond { to, frame } => {
+                self.large_response(to, frame);
+                reply.send(Ok(InternalReply::Done));
+            }
+            _ if is_stopping => reply.send(Err(InternalError::stopping())),
+            InternalRequest::Append { handle, batch } => {
+                parts.internal.append(lent, handle, &batch, reply);
+            }
+            InternalRequest::Read { handle, offset, batch_bytes_max } => {
+                let read = InternalRead::new(handle, offset, batch_bytes_max);
+                parts.internal.read(lent, read, reply);
+            }
+            InternalRequest::EpochEnds(epochs) => {
+                reply.send(Ok(internal::epoch_ends(lent, &epochs)))
+            }
+        }
+    }
+
+    /// Clients that ask for large responses and do not read them must not fill the memory.
+    fn large_response(&mut self, to: Waiter, frame: Vec<u8>) {
+        if frame.len() > RESPONSE_BYTES_ASSURED && self.pool.in_use() > self.pool.bytes_max() {
+            let why = format!("no memory for a response of {} bytes now: try again", frame.len());
+            return self.control_replied(to, ErrorCode::Overloaded, why.into_bytes());
+        }
+        self.control_replied(to, ErrorCode::None, frame);
     }
 
     /// The answer of another thread: a response body, or a message when it is an error. For a Kafka

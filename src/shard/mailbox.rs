@@ -1,8 +1,8 @@
 //! Messages between the control thread and the shards, and the data that they carry.
 //!
 //! Mailboxes are bounded: the control thread waits when one is full, a shard keeps its message and
-//! tries again in its next turn. Requests for appends and fetches never come this way: a client
-//! that asks the wrong shard is told which one is right.
+//! tries again in its next turn. Clients' appends and fetches never come this way: a client that
+//! asks the wrong shard is told which one is right. Those for internal topics do: see `internal`.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -20,8 +20,10 @@ use crate::log::{ClosedSegments, LogConfig, Shown};
 use crate::policy::compaction::CompactionConfig;
 use crate::policy::flush::FlushMethod;
 use crate::policy::prealloc::Prealloc;
-use crate::shard::catalogue::{Catalogue, Marks};
+use crate::shard::catalogue::{Catalogue, Marks, TopicEntry};
+use crate::shard::groups_mailbox::GroupsMailbox;
 use crate::shard::histograms::{Buckets, Counters, Stages};
+use crate::shard::internal::{InternalCall, InternalError};
 use crate::shard::kafka::Call;
 use crate::types::{Handle, Offset, ShardId};
 
@@ -103,7 +105,7 @@ pub enum ToShard {
     RemoveNow,
     Catalogue(Arc<Catalogue>),
     /// The thread of the groups has started, with this mailbox.
-    Groups(SyncSender<Box<Call>>),
+    Groups(GroupsMailbox),
     /// The answer to a forwarded request.
     Reply {
         to: Waiter,
@@ -114,6 +116,27 @@ pub enum ToShard {
     Snapshot(Stages),
     /// The shard closes every partition, sends the last answers, reports and ends.
     Stop,
+    /// A request of the thread that keeps an internal topic.
+    Internal(Box<InternalCall>),
+}
+
+/// A compacted topic in which the server keeps state of its own.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct InternalTopic {
+    pub name: &'static str,
+    pub settings: &'static [(&'static str, &'static str)],
+}
+
+/// A request to the control thread from the thread that keeps an internal topic.
+#[derive(Debug)]
+pub struct ControlCall(pub(crate) ControlRequest);
+
+#[derive(Debug)]
+pub(crate) enum ControlRequest {
+    /// Creates the topic, or adds the settings that it lacks.
+    PrepareTopic { topic: InternalTopic, reply: SyncSender<Result<Arc<TopicEntry>, InternalError>> },
+    /// The tombstones for all offsets in the deleted topics with these ids are durable.
+    OffsetsDeleted(Vec<[u8; 16]>),
 }
 
 /// An order of the thread that compacts logs. Answers go to it directly.
@@ -283,6 +306,8 @@ pub enum FromShard {
     StopAsked,
     /// The metrics page wants its figures. This comes from the thread that serves the page.
     FiguresAsked(oneshot::Sender<Figures>),
+    /// This comes from the thread that keeps an internal topic.
+    Internal(ControlCall),
 }
 
 /// The counters and latencies of all shards, short enough to be copied.

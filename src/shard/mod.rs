@@ -20,6 +20,7 @@
 //! | a small request, or a new one                      | `requests.rs`             |
 //! | requests of Kafka's clients                        | `kafka/`                  |
 //! | messages of the control thread                     | `mail.rs`, `mailbox.rs`   |
+//! | appends and reads for internal topics              | `internal.rs`             |
 //! | counters and latencies                             | `histograms.rs`           |
 //!
 //! Each folder is a part: its fields are private, and it calls no other part unless that is lent to
@@ -29,6 +30,9 @@ pub mod catalogue;
 pub mod histograms;
 pub mod kafka;
 pub mod mailbox;
+
+pub(crate) mod groups_mailbox;
+pub(crate) mod internal;
 
 mod answer;
 mod config;
@@ -60,6 +64,7 @@ use context::{Context, Lent};
 use event_loop::EventLoop;
 use fetch::Fetches;
 use figures::Figures;
+use internal::InternalRequests;
 use kafka::Forwarder;
 use kafka::cluster::Cluster;
 use mailbox::{ControlBox, ToShard};
@@ -95,6 +100,7 @@ pub struct Shard<I: Io> {
     produce: Produce,
     fetches: Fetches,
     forwarder: Forwarder,
+    internal: InternalRequests,
     /// News of the logs, until they are passed on.
     heard: Heard,
     config: ShardConfig,
@@ -113,6 +119,7 @@ struct Parts<'a> {
     produce: &'a mut Produce,
     fetches: &'a mut Fetches,
     forwarder: &'a mut Forwarder,
+    internal: &'a mut InternalRequests,
     heard: &'a mut Heard,
 }
 
@@ -146,6 +153,7 @@ impl<I: Io> Shard<I> {
             produce: Produce::new(),
             fetches: Fetches::new(&config.fetch, config.id),
             forwarder: Forwarder::default(),
+            internal: InternalRequests::default(),
             heard: Heard::default(),
             config,
             pool,
@@ -178,6 +186,7 @@ impl<I: Io> Shard<I> {
             produce: &mut self.produce,
             fetches: &mut self.fetches,
             forwarder: &mut self.forwarder,
+            internal: &mut self.internal,
             heard: &mut self.heard,
         };
         (lent, parts)

@@ -5,6 +5,7 @@
 
 use super::connections::connection::ConnId;
 use super::context::Lent;
+use super::internal::{Completion, is_internal};
 use super::label::Label;
 use super::mailbox::Waiter;
 use super::produce::acked;
@@ -30,6 +31,7 @@ impl<I: Io> Shard<I> {
         self.hand_out();
         self.read_mail();
         self.wake_due();
+        self.stage_internal_appends();
         self.take_requests();
         self.plan_logs();
         self.send_answers();
@@ -45,9 +47,11 @@ impl<I: Io> Shard<I> {
     fn reap(&mut self) -> Result<(), Errno> {
         let is_busy =
             self.events.needs_turn() || self.connections.has_work() || self.partitions.has_work();
+        let has_backpressure =
+            self.connections.has_waiting_for_room() || self.internal.has_queued_appends();
         let wait = match self.next_deadline() {
             _ if is_busy => Wait::No,
-            deadline if self.connections.has_waiting_for_room() => {
+            deadline if has_backpressure => {
                 Wait::Until(deadline.min(self.events.now().plus(TRY_AGAIN_AFTER)))
             }
             Micros::NEVER => Wait::Forever,
@@ -105,6 +109,9 @@ impl<I: Io> Shard<I> {
             (Label::Fetch(id), op) => parts.fetches.done(lent, id, (op, result)),
             (Label::DiskRead(id), op) => parts.fetches.disk_read_done(lent, id, (op, result)),
             (Label::ReadAhead, Op::ReadAhead { len, .. }) => parts.fetches.share_again(lent, len),
+            (Label::InternalRead, op) => {
+                parts.internal.advance_reads(lent, Some(Completion { op, result }));
+            }
             (label, op) => unreachable!("{label:?} never submits {op:?}"),
         }
     }
@@ -118,17 +125,30 @@ impl<I: Io> Shard<I> {
         self.partitions.list_due(self.events.now());
     }
 
+    /// These come before the requests of clients, so that producers cannot crowd them out.
+    fn stage_internal_appends(&mut self) {
+        if self.internal.has_queued_appends() {
+            let (lent, parts) = &mut self.split();
+            parts.internal.stage_appends(lent, parts.produce);
+        }
+    }
+
     /// Has the logs write and flush, then tells the others what came of it.
     fn plan_logs(&mut self) {
-        let (lent, Parts { fetches, heard, .. }) = &mut self.split();
+        let (lent, Parts { fetches, internal, heard, .. }) = &mut self.split();
         lent.partitions.plan(&mut lent.cx, heard);
         for (ack, log_start) in heard.acks.drain(..) {
-            acked(lent, &ack, log_start);
+            if is_internal(ack.waiter) {
+                internal.acked(&ack);
+            } else {
+                acked(lent, &ack, log_start);
+            }
         }
         // Lookups in a log that was replaced end before the woken fetches look again: those may
         // find the new log.
         for (handle, why) in heard.replaced.drain(..) {
             fetches.end_lookups(lent.connections, handle, &why);
+            internal.log_replaced(handle, &why);
         }
         fetches.notify(lent, &mut heard.woken);
     }

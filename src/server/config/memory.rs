@@ -25,7 +25,8 @@ const KAFKA_REQUEST_BYTES: u64 = 100 * MIB;
 
 const POOL_BYTES_MIN: u64 = 6 * MIB;
 const POOL_BYTES_MAX: u64 = 256 * MIB;
-const GROUPS_BYTES_MAX: u64 = 256 * MIB;
+/// Half of it holds offsets and members, which is enough for all that version 0.2.0 could store.
+const GROUPS_BYTES_MAX: u64 = GIB;
 const COMPACTION_KEYS_BYTES_MAX: u64 = 128 * MIB;
 const CONNECTIONS_MAX: u64 = 8192;
 
@@ -239,7 +240,7 @@ mod tests {
     fn a_large_machine_has_the_usual_bounds() {
         let config = resolve(Flags { shards: Some(4), ..Flags::default() }, 16 << 10);
         let MemoryBudget { groups_bytes, decompressed_bytes_max, shard, .. } = config.memory;
-        assert_eq!((config.shard_memory_bytes, groups_bytes), (256 << 20, 256 << 20));
+        assert_eq!((config.shard_memory_bytes, groups_bytes), (256 << 20, 1 << 30));
         assert_eq!((config.frame_bytes_max, config.fetch_bytes_max), (8 << 20, 8 << 20));
         assert_eq!((config.connections_max, config.partitions_max), (8192, 65536));
         assert_eq!(

@@ -1,233 +1,413 @@
-//! All groups: gives each request to the group that it names, keeps their deadlines in order, and
-//! bounds their memory.
+//! Gives each request to the group that it names, if that group is available and the request fits
+//! into memory. Also expires members and offsets, and deletes the offsets of deleted topics.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::HashSet;
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::rc::Rc;
 
 use ringlog_kafka::messages::*;
-use ringlog_kafka::stored::{OffsetKey, Stored, StoredOffset};
-use ringlog_kafka::{Code, Request, Response};
+use ringlog_kafka::{Code, Request, Response, TopicId};
 
-use super::Round;
+use super::DeletedTopic;
+use super::budget::{ADVICE, Budget, ResponseBudget, TooLarge};
+use super::loader::Loader;
 use super::member::join_refused;
-use super::members::{Claim, Joining, Members, NAME_BYTES_MAX};
-use super::offsets::Offsets;
+use super::members::{Claim, JoinRoom, Joining, NAME_BYTES_MAX};
+use super::offsets::{CommitRules, Expiry, TopicIndex};
+use super::placement::{COORDINATOR_NOT_AVAILABLE, Placement};
+use super::queries::Query;
+use super::round::{Clocks, MonotonicMs, Round};
+use super::table::{Group, GroupTable};
+use crate::errors::ErrorCode;
 use crate::server::config::KafkaConfig;
+use crate::server::state_store::StateStore;
 use crate::shard::catalogue::Catalogue;
-use crate::shard::kafka::cluster::{GROUP_OPERATIONS, operations};
-use crate::shard::kafka::named::{NO_ID, once_each};
+use crate::shard::groups_mailbox::{QueuedCall, allocated};
+use crate::shard::internal::InternalError;
+use crate::shard::kafka::named::{NO_ID, Named, once_each};
 use crate::shard::kafka::{Call, Caller};
-use crate::types::WallMs;
+use crate::throttle::log_seldom;
 
-/// Memory that all groups together may take. Beyond it no member and no offset is added.
-const BYTES_MAX: usize = 256 << 20;
-/// Members that are there already may rebalance up to this bound, so that their groups go on.
-const REBALANCE_BYTES_MAX: usize = 2 * BYTES_MAX;
-/// Memory of a group without members and offsets, roughly.
-const GROUP_BYTES: usize = 4096;
 /// Kafka's `offsets.retention.check.interval.ms`.
 const SWEEP_EVERY_MS: i64 = 600_000;
+/// Partitions that have failed are loaded again at most this often.
+const RELOAD_EVERY_MS: i64 = 1000;
+/// A request with many small items takes up to this many times its own bytes while it is served.
+const REQUEST_WORK_FACTOR: usize = 8;
+/// Groups whose deadlines one round acts on.
+const EXPIRED_PER_ROUND_MAX: usize = 1024;
 
-struct Group {
-    members: Members,
-    offsets: Offsets,
-    /// Its entry in the coordinator's deadlines, and its part of the coordinator's bytes.
-    deadline: Option<WallMs>,
-    bytes: usize,
-}
-
-impl Group {
-    fn delete(&mut self, name: &str, round: &mut Round) {
-        self.offsets.delete_if(|_, _| true, round);
-        self.members = Members::new(name);
-        round.records.push(Stored::Group(name.to_owned(), None));
-    }
-}
-
-#[derive(Default)]
 pub struct Coordinator {
-    groups: BTreeMap<String, Group>,
-    deadlines: BTreeSet<(WallMs, String)>,
-    bytes: usize,
-    /// The list of topics against which all offsets were last checked.
-    catalogue: Arc<Catalogue>,
-    /// The offsets of a group without members are kept this long.
+    table: GroupTable,
+    placement: Placement,
+    budget: Budget,
+    /// Deleted topics in which a group may still have a stored offset. The first `purged` of them
+    /// have no offset in the table any more.
+    deleted: Vec<DeletedTopic>,
+    purged: usize,
     retention_ms: i64,
     join_delay_ms: i64,
-    sweep_at: WallMs,
+    /// `None` until the first load.
+    sweep_at: Option<MonotonicMs>,
+    reload_at: MonotonicMs,
 }
 
 impl Coordinator {
-    pub fn new(config: &KafkaConfig) -> Coordinator {
+    /// `partitions` is their number in `__consumer_offsets`.
+    pub(super) fn new(config: &KafkaConfig, budget: Budget, partitions: usize) -> Coordinator {
+        let millis = |time: std::time::Duration| time.as_millis().try_into().unwrap_or(i64::MAX);
         Coordinator {
-            retention_ms: config.group_retention.as_millis() as i64,
+            table: GroupTable::default(),
+            placement: Placement::new(partitions),
+            budget,
+            deleted: Vec::new(),
+            purged: 0,
+            retention_ms: millis(config.group_retention),
             join_delay_ms: config.group_join_delay.as_millis() as i64,
-            ..Coordinator::default()
+            sweep_at: None,
+            reload_at: 0,
         }
     }
 
-    /// Works on a group. One that does not exist is an empty one, which is kept only if the work
-    /// has left something in it.
-    fn with<R>(&mut self, name: &str, work: impl FnOnce(&mut Group) -> R) -> R {
-        let (name, mut group) = self.groups.remove_entry(name).unwrap_or_else(|| {
-            let (members, offsets) = (Members::new(name), Offsets::new(name));
-            (name.to_owned(), Group { members, offsets, deadline: None, bytes: 0 })
-        });
-        self.bytes -= group.bytes;
-        if let Some(at) = group.deadline {
-            self.deadlines.remove(&(at, name.clone()));
+    /// Loads the partitions that are not in memory, unless that was tried a moment ago.
+    pub(super) fn load(
+        &mut self,
+        store: &StateStore,
+        catalogue: &Catalogue,
+        clocks: &dyn Fn() -> Clocks,
+    ) {
+        let partitions = self.placement.to_load();
+        if partitions.is_empty() || clocks().now < self.reload_at {
+            return;
         }
-        let result = work(&mut group);
-        if !(group.members.is_unused() && group.offsets.is_empty()) {
-            group.bytes = GROUP_BYTES + group.members.bytes() + group.offsets.bytes();
-            group.deadline = group.members.next_deadline();
-            self.bytes += group.bytes;
-            self.deadlines.extend(group.deadline.map(|at| (at, name.clone())));
-            self.groups.insert(name, group);
+        let (table, placement, budget) = (&mut self.table, &mut self.placement, self.budget);
+        if (Loader { table, placement, store, budget, clocks }).load(&partitions, catalogue) {
+            self.purged = 0;
         }
-        result
-    }
-
-    fn with_each(&mut self, mut work: impl FnMut(&str, &mut Group)) {
-        for name in self.groups.keys().cloned().collect::<Vec<_>>() {
-            self.with(&name, |group| work(&name, group));
+        match self.sweep_at {
+            Some(_) => self.reload_at = clocks().now + RELOAD_EVERY_MS,
+            None => self.schedule_sweep(clocks().now),
         }
     }
 
-    /// Takes a record that was read from the topic.
-    pub fn replay(&mut self, record: Stored) {
-        match record {
-            Stored::Offset(OffsetKey { group, topic, partition }, offset) => {
-                self.with(&group, |group| group.offsets.replay((topic, partition), offset));
-            }
-            Stored::Group(name, stored) => self.with(&name, |group| {
-                group.members = Members::from_stored(&name, stored.unwrap_or_default());
-            }),
+    /// After a failed append nobody knows what the partition has. So its groups are forgotten and
+    /// loaded again, as after a restart. Returns their requests that wait for a rebalance.
+    pub(super) fn fail_partition(&mut self, partition: usize, error: InternalError) -> Vec<Caller> {
+        let groups = self.table.iter().filter(|(_, group)| group.partition == partition);
+        let waiting = groups.flat_map(|(_, group)| group.members.waiting()).collect();
+        self.table.forget(partition);
+        self.placement.set_failed(partition, error);
+        waiting
+    }
+
+    /// All requests that wait for a rebalance to continue.
+    pub(super) fn waiting(&self) -> impl Iterator<Item = Caller> {
+        self.table.iter().flat_map(|(_, group)| group.members.waiting())
+    }
+
+    /// Deletes the offsets in these topics, and in earlier ones if a load has brought some back. A
+    /// new topic of the same name must not be read from where its predecessor was.
+    pub(super) fn delete_topics(&mut self, topics: Vec<DeletedTopic>, round: &mut Round<'_>) {
+        self.deleted.extend(topics);
+        for topic in &self.deleted[self.purged..] {
+            self.table.update_readers(&topic.name, |group, index| {
+                round.select(Some(group.partition));
+                group.offsets.delete_topic(topic, index, round);
+            });
         }
+        self.purged = self.deleted.len();
     }
 
-    /// The whole topic was read: the clocks of the groups begin to run.
-    pub fn resume(&mut self, now: WallMs) {
-        self.with_each(|_, group| group.members.resume(now));
-        self.sweep_at = now + SWEEP_EVERY_MS.min(self.retention_ms);
+    /// Between rounds: takes the deleted topics in which no offset is stored any more.
+    pub(super) fn take_purged_topics(&mut self) -> Vec<TopicId> {
+        let count = if self.placement.is_complete() { std::mem::take(&mut self.purged) } else { 0 };
+        self.deleted.drain(..count).map(|topic| topic.id).collect()
     }
 
-    pub fn next_deadline(&self) -> WallMs {
-        self.deadlines.first().map_or(self.sweep_at, |(at, _)| self.sweep_at.min(*at))
+    /// The deleted topics that [`Coordinator::take_purged_topics`] has not returned.
+    pub(super) fn into_deleted_topics(self) -> Vec<DeletedTopic> {
+        self.deleted
+    }
+
+    pub(super) fn next_deadline(&self) -> MonotonicMs {
+        let first = self.table.first_deadline().map(|(at, _)| *at);
+        first.into_iter().chain(self.sweep_at).min().unwrap_or(0)
+    }
+
+    fn schedule_sweep(&mut self, now: MonotonicMs) {
+        self.sweep_at = Some(now + SWEEP_EVERY_MS.min(self.retention_ms));
     }
 
     /// Acts on the deadlines that have passed.
-    pub fn expire(&mut self, round: &mut Round) {
-        let due = self.deadlines.iter().take_while(|(at, _)| *at <= round.now);
-        for (_, name) in due.cloned().collect::<Vec<_>>() {
-            self.with(&name, |group| group.members.expire(round));
-        }
-        if round.now < self.sweep_at {
-            return;
-        }
-        self.sweep_at = round.now + SWEEP_EVERY_MS.min(self.retention_ms);
-        let oldest = round.now - self.retention_ms;
-        self.with_each(|name, group| {
-            let Some(since) = group.members.empty_since() else { return };
-            let had_offsets = !group.offsets.is_empty();
-            group.offsets.delete_if(|_, offset| offset.commit_timestamp.max(since) < oldest, round);
-            if group.offsets.is_empty() {
-                group.delete(name, round);
-                if had_offsets {
-                    tracing::info!("group {name:?} is deleted: unused for --group-retention");
-                }
+    pub(super) fn expire(&mut self, round: &mut Round<'_>) {
+        for _ in 0..EXPIRED_PER_ROUND_MAX {
+            let due = self.table.first_deadline().filter(|(at, _)| *at <= round.now);
+            let Some(name) = due.map(|(_, name)| Rc::clone(name)) else { break };
+            self.table.update(&name, 0, |group, _| {
+                round.select(Some(group.partition));
+                group.members.expire(round);
+            });
+            if round.is_full() {
+                break;
             }
-        });
-    }
-
-    /// All requests that wait for a rebalance to go on.
-    pub fn waiting(&self) -> impl Iterator<Item = Caller> {
-        self.groups.values().flat_map(|group| group.members.waiting())
-    }
-
-    /// Deletes the offsets of topics that are gone. A new topic of the same name must not be read
-    /// from where its predecessor was.
-    fn follow(&mut self, catalogue: &Arc<Catalogue>, round: &mut Round) {
-        if Arc::ptr_eq(catalogue, &self.catalogue) {
-            return;
         }
-        let is_gone = |name: &str, offset: &StoredOffset| {
-            catalogue.topic(name).is_none_or(|topic| ![NO_ID, topic.id].contains(&offset.topic_id))
-        };
-        self.with_each(|_, group| group.offsets.delete_if(is_gone, round));
-        self.catalogue = Arc::clone(catalogue);
+        if self.sweep_at.is_some_and(|at| at <= round.now) {
+            self.schedule_sweep(round.now);
+            let retention_ms = self.retention_ms;
+            self.table.update_all(|group, index| expire_offsets(group, retention_ms, index, round));
+        }
     }
 
-    pub fn take(&mut self, call: Call, catalogue: Arc<Catalogue>, round: &mut Round) {
-        self.follow(&catalogue, round);
+    pub(super) fn take(
+        &mut self,
+        queued: QueuedCall,
+        catalogue: &Catalogue,
+        round: &mut Round<'_>,
+    ) {
+        let QueuedCall { call, charge } = queued;
+        let caller = call.caller;
+        round.select(None);
+        // Kafka's errors have no room for a reason, but those of the native protocol have.
+        if let Some(why) = self.unavailable(&call.request) {
+            log_seldom!(warn, "{why}");
+            if call.cluster.is_none() {
+                return round.fail(caller, ErrorCode::KafkaStorageError, why);
+            }
+        }
+        let work_bytes = self.budget.work_bytes(self.table.bytes());
+        let is_rebalance = matches!(call.request, Request::JoinGroup(_) | Request::SyncGroup(_));
+        let taken = if is_rebalance || REQUEST_WORK_FACTOR * charge.bytes() <= work_bytes {
+            self.dispatch(*call, charge.bytes(), catalogue, round)
+        } else {
+            Err(TooLarge)
+        };
+        if taken.is_err() {
+            let why = format!(
+                "{:?} is refused: the request or its response needs more than the {} KiB that the \
+                 consumer groups have left; name fewer groups or partitions in it, or {ADVICE}",
+                caller.head.api,
+                work_bytes >> 10
+            );
+            log_seldom!(warn, "{why}");
+            round.fail(caller, ErrorCode::InvalidRequest, why);
+        }
+    }
+
+    /// The reason why one of the groups that a request names cannot be served.
+    fn unavailable(&self, request: &Request) -> Option<String> {
+        let check = |name: &String| {
+            let why = self.placement.locate(name, &self.table).err()?;
+            Some(format!(
+                "group {:?} is not served: {why}",
+                &name[..name.floor_char_boundary(NAME_BYTES_MAX)]
+            ))
+        };
+        match request {
+            Request::OffsetFetch(request) if request.groups.is_empty() => check(&request.group_id),
+            Request::OffsetFetch(request) => {
+                request.groups.iter().find_map(|one| check(&one.group_id))
+            }
+            Request::DescribeGroups(request) => request.groups.iter().find_map(check),
+            Request::DeleteGroups(request) => request.groups_names.iter().find_map(check),
+            request => changed_group(request).and_then(check),
+        }
+    }
+
+    fn dispatch(
+        &mut self,
+        call: Call,
+        request_bytes: usize,
+        catalogue: &Catalogue,
+        round: &mut Round<'_>,
+    ) -> Result<(), TooLarge> {
         let Call { caller, request, client_id, peer, cluster, .. } = call;
-        let (version, has_room) = (caller.head.version, self.bytes < BYTES_MAX);
+        let (table, placement, version) = (&self.table, &self.placement, caller.head.version);
+        let budget = ResponseBudget::new(self.budget.work_bytes(table.bytes()));
+        let mut query = Query { table, placement, catalogue, version, budget };
         let response: Response = match request {
             Request::JoinGroup(request) => {
                 let client_host =
                     peer.parse().map_or(peer, |at: SocketAddr| format!("/{}", at.ip()));
                 let delay_ms = self.join_delay_ms;
-                return self
-                    .join(Joining { caller, client_id, client_host, request, delay_ms }, round);
+                self.join(
+                    Joining { caller, client_id, client_host, request, delay_ms },
+                    request_bytes,
+                    round,
+                );
+                return Ok(());
             }
-            Request::SyncGroup(request) => return self.sync(caller, request, round),
-            Request::Heartbeat(request) => {
-                let (member, instance) = (&request.member_id, request.group_instance_id.as_deref());
-                let claim = Claim { member, instance, generation: request.generation_id };
-                let heard = self.with(&request.group_id, |g| g.members.heartbeat(claim, round.now));
-                HeartbeatResponse { throttle_time_ms: 0, error_code: Code::of(heard) }.into()
+            Request::SyncGroup(request) => {
+                if let Err(error_code) = self.sync(caller, request, round) {
+                    round.respond(caller, SyncGroupResponse { error_code, ..Default::default() });
+                }
+                return Ok(());
             }
-            Request::OffsetCommit(request) => self.with(&request.group_id, |group| {
-                let (member, instance) = (&request.member_id, request.group_instance_id.as_deref());
-                let generation = request.generation_id_or_member_epoch;
-                let claim = Claim { member, instance, generation };
-                let allowed =
-                    legal(&request.group_id).and(group.members.may_commit(claim, round.now));
-                group.offsets.commit(request.topics, (allowed, has_room), &catalogue, round).into()
-            }),
+            Request::Heartbeat(request) => self.heartbeat(&request, round).into(),
+            Request::OffsetCommit(request) => self.commit(request, catalogue, round).into(),
             Request::LeaveGroup(request) => self.leave(request, version, round).into(),
-            Request::OffsetFetch(request) => self.offsets(request, version).into(),
-            Request::OffsetDelete(request) => self.delete_offsets(request, round).into(),
+            Request::OffsetDelete(request) => self.delete_offsets(request, catalogue, round).into(),
             Request::DeleteGroups(request) => self.delete(request, round).into(),
-            Request::DescribeGroups(request) => self.describe(request, version).into(),
-            // Kafka's tools ask every broker and join the answers, so each names only its own.
-            Request::ListGroups(request) => Response::from(self.list(&request, |name| {
-                cluster.as_ref().is_none_or(|cluster| cluster.coordinator(name) == caller.shard)
-            })),
+            Request::OffsetFetch(request) => {
+                let names = request.groups.iter().map(|one| &one.group_id);
+                round.select(
+                    self.common_partition(names.chain((version < 8).then_some(&request.group_id))),
+                );
+                query.offsets(request)?.into()
+            }
+            Request::DescribeGroups(request) => {
+                round.select(self.common_partition(request.groups.iter()));
+                query.describe(request)?.into()
+            }
+            Request::ListGroups(request) => match cluster {
+                // Kafka's tools ask every broker and join the answers, so each names only its own.
+                Some(cluster) => {
+                    query.list(&request, |name| cluster.coordinator(name) == caller.shard).into()
+                }
+                // ringlog's command prints the groups, and says by the error that some are missing.
+                None => {
+                    let error_code = if placement.is_complete() {
+                        Code::NONE
+                    } else {
+                        COORDINATOR_NOT_AVAILABLE
+                    };
+                    ListGroupsResponse { error_code, ..query.list(&request, |_| true) }.into()
+                }
+            },
             _ => unreachable!("{:?} is not about groups", caller.head.api),
         };
         round.respond(caller, response);
+        Ok(())
     }
 
-    fn join(&mut self, joining: Joining, round: &mut Round) {
-        let (name, is_new) =
-            (joining.request.group_id.clone(), joining.request.member_id.is_empty());
-        let has_room = self.bytes < if is_new { BYTES_MAX } else { REBALANCE_BYTES_MAX };
-        match legal(&name) {
-            Ok(()) => self.with(&name, |group| group.members.join(joining, has_room, round)),
-            Err(code) => round.respond(joining.caller, join_refused(code, "")),
-        }
+    /// The partition of these groups, if they are all in one.
+    fn common_partition<'a>(&self, names: impl Iterator<Item = &'a String>) -> Option<usize> {
+        let mut partitions = names.filter_map(|name| self.placement.locate(name, &self.table).ok());
+        partitions.next().filter(|first| partitions.all(|other| other == *first))
     }
 
-    fn sync(&mut self, caller: Caller, request: SyncGroupRequest, round: &mut Round) {
-        let name = request.group_id.clone();
-        let taken = match self.bytes < REBALANCE_BYTES_MAX {
-            true => self.with(&name, |group| group.members.sync(caller, request, round)),
-            false => Err(Code::REBALANCE_IN_PROGRESS), // its next join tells the reason
+    /// Works on a group, if it is available.
+    fn update<R>(
+        &mut self,
+        name: &str,
+        round: &mut Round<'_>,
+        work: impl FnOnce(&mut Group, &mut TopicIndex, &mut Round<'_>) -> R,
+    ) -> Result<R, Code> {
+        let located = self.placement.locate(name, &self.table);
+        let partition = located.map_err(|_| COORDINATOR_NOT_AVAILABLE)?;
+        round.select(Some(partition));
+        Ok(self.table.update(name, partition, |group, index| work(group, index, round)))
+    }
+
+    fn members_bytes(&self, group: &str) -> usize {
+        self.table.get(group).map_or(0, |group| group.members.bytes())
+    }
+
+    fn log_no_memory(&self, group: &str, what: &str) {
+        log_seldom!(
+            warn,
+            "group {group:?}: {what} refused for lack of memory: all groups take {} of {} KiB, and \
+             the members of this one {} of {} KiB; {ADVICE}",
+            self.table.bytes() >> 10,
+            self.budget.state_bytes() >> 10,
+            self.members_bytes(group) >> 10,
+            self.budget.members_bytes_max() >> 10
+        );
+    }
+
+    fn join(&mut self, joining: Joining, request_bytes: usize, round: &mut Round<'_>) {
+        let (name, caller) = (joining.request.group_id.clone(), joining.caller);
+        let (all, own) =
+            (self.table.bytes() + request_bytes, self.members_bytes(&name) + request_bytes);
+        let own_max = self.budget.members_bytes_max();
+        let room = JoinRoom {
+            // A quarter is left for the assignments.
+            for_new: all <= self.budget.state_bytes() && own <= own_max / 4 * 3,
+            for_known: all <= self.budget.state_bytes_max() && own <= own_max,
         };
-        if let Err(error_code) = taken {
-            round.respond(caller, SyncGroupResponse { error_code, ..Default::default() });
+        let member_id = joining.request.member_id.clone();
+        let joined = legal(&name).and_then(|()| {
+            self.update(&name, round, |group, _, round| group.members.join(joining, room, round))?
+        });
+        if let Err(code) = joined {
+            if code == Code::GROUP_MAX_SIZE_REACHED && !room.for_new {
+                self.log_no_memory(&name, "a member is");
+            }
+            round.respond(caller, join_refused(code, &member_id));
         }
+    }
+
+    fn sync(
+        &mut self,
+        caller: Caller,
+        request: SyncGroupRequest,
+        round: &mut Round<'_>,
+    ) -> Result<(), Code> {
+        let name = request.group_id.clone();
+        let new: usize =
+            request.assignments.iter().map(|one| allocated(one.assignment.len())).sum();
+        let old = self.table.get(&name).map_or(0, |group| group.members.assignments_bytes());
+        let growth = new.saturating_sub(old);
+        if growth > 0
+            && (self.table.bytes() + growth > self.budget.state_bytes_max()
+                || self.members_bytes(&name) + growth > self.budget.members_bytes_max())
+        {
+            self.log_no_memory(&name, "its assignments are");
+            return Err(Code::GROUP_MAX_SIZE_REACHED);
+        }
+        self.update(&name, round, |group, _, round| group.members.sync(caller, request, round))?
+    }
+
+    fn heartbeat(
+        &mut self,
+        request: &HeartbeatRequest,
+        round: &mut Round<'_>,
+    ) -> HeartbeatResponse {
+        let (member, instance) = (&request.member_id, request.group_instance_id.as_deref());
+        let claim = Claim { member, instance, generation: request.generation_id };
+        let heard = self.update(&request.group_id, round, |group, _, round| {
+            group.members.heartbeat(claim, round.now)
+        });
+        HeartbeatResponse { throttle_time_ms: 0, error_code: Code::of(heard.flatten()) }
+    }
+
+    fn commit(
+        &mut self,
+        request: OffsetCommitRequest,
+        catalogue: &Catalogue,
+        round: &mut Round<'_>,
+    ) -> OffsetCommitResponse {
+        let name = request.group_id.clone();
+        if self.placement.locate(&name, &self.table).is_err() {
+            return commit_refused(request, COORDINATOR_NOT_AVAILABLE);
+        }
+        let room_bytes = self.budget.state_bytes().saturating_sub(self.table.bytes());
+        let committed = self.update(&name, round, |group, index, round| {
+            let (member, instance) = (&request.member_id, request.group_instance_id.as_deref());
+            let claim =
+                Claim { member, instance, generation: request.generation_id_or_member_epoch };
+            let allowed = legal(&name).and(group.members.may_commit(claim, round.now));
+            group.offsets.commit(
+                request,
+                CommitRules { catalogue, allowed, room_bytes },
+                index,
+                round,
+            )
+        });
+        let response = committed.expect("the group is available");
+        let mut results = response.topics.iter().flat_map(|topic| &topic.partitions);
+        if results.any(|one| one.error_code == Code::INVALID_COMMIT_OFFSET_SIZE) {
+            self.log_no_memory(&name, "new offsets are");
+        }
+        response
     }
 
     fn leave(
         &mut self,
         request: LeaveGroupRequest,
         version: i16,
-        round: &mut Round,
+        round: &mut Round<'_>,
     ) -> LeaveGroupResponse {
-        self.with(&request.group_id, |group| {
+        let left = self.update(&request.group_id, round, |group, _, round| {
             let mut response = LeaveGroupResponse::default();
             if version < 3 {
                 response.error_code =
@@ -239,94 +419,128 @@ impl Coordinator {
                 response.members.push(MemberResponse { member_id, group_instance_id, error_code });
             }
             response
-        })
-    }
-
-    fn offsets(&self, request: OffsetFetchRequest, version: i16) -> OffsetFetchResponse {
-        let none = Offsets::new("");
-        let of = |name: &str, topics| {
-            self.groups
-                .get(name)
-                .map_or(&none, |group| &group.offsets)
-                .fetch(topics, &self.catalogue)
-        };
-        let groups = once_each(request.groups, |asked| asked.group_id.clone()).map(|asked| {
-            let topics = of(&asked.group_id, asked.topics);
-            OffsetFetchResponseGroup { group_id: asked.group_id, topics, error_code: Code::NONE }
         });
-        let topics = if version < 8 { of(&request.group_id, request.topics) } else { Vec::new() };
-        OffsetFetchResponse { topics, groups: groups.collect(), ..Default::default() }
+        left.unwrap_or_else(|error_code| LeaveGroupResponse { error_code, ..Default::default() })
     }
 
-    fn existing(&self, name: &str) -> Result<&Members, Code> {
-        self.groups.get(name).map(|group| &group.members).ok_or(Code::GROUP_ID_NOT_FOUND)
-    }
-
+    /// Deletes offsets on request, but not those of topics that members still read.
     fn delete_offsets(
         &mut self,
         request: OffsetDeleteRequest,
-        round: &mut Round,
+        catalogue: &Catalogue,
+        round: &mut Round<'_>,
     ) -> OffsetDeleteResponse {
-        let members = self.existing(&request.group_id);
-        let subscribed = match members.and_then(|all| all.topics().ok_or(Code::NON_EMPTY_GROUP)) {
-            Ok(subscribed) => subscribed,
-            Err(error_code) => return OffsetDeleteResponse { error_code, ..Default::default() },
-        };
-        let catalogue = Arc::clone(&self.catalogue);
-        let topics = self.with(&request.group_id, |group| {
-            let delete = |asked| group.offsets.delete(asked, &subscribed, &catalogue, round);
-            request.topics.into_iter().map(delete).collect()
+        let deleted = self.update(&request.group_id, round, |group, index, round| {
+            existing(group)?;
+            let subscribed = group.members.topics(|topic| catalogue.topic(topic).is_some());
+            let subscribed = subscribed.ok_or(Code::NON_EMPTY_GROUP)?;
+            let mut delete = |name: &str, partition| {
+                Named::find(catalogue, name, NO_ID).partition(partition)?;
+                if subscribed.contains(name) {
+                    return Err(Code::GROUP_SUBSCRIBED_TO_TOPIC);
+                }
+                group.offsets.delete(name, partition, index, round);
+                Ok(())
+            };
+            let topics =
+                request.topics.into_iter().map(|OffsetDeleteRequestTopic { name, partitions }| {
+                    let partitions = partitions.iter().map(|one| OffsetDeleteResponsePartition {
+                        partition_index: one.partition_index,
+                        error_code: Code::of(delete(&name, one.partition_index)),
+                    });
+                    OffsetDeleteResponseTopic { partitions: partitions.collect(), name }
+                });
+            Ok(topics.collect())
         });
-        OffsetDeleteResponse { topics, ..Default::default() }
+        match deleted.flatten() {
+            Ok(topics) => OffsetDeleteResponse { topics, ..Default::default() },
+            Err(error_code) => OffsetDeleteResponse { error_code, ..Default::default() },
+        }
     }
 
-    fn delete(&mut self, request: DeleteGroupsRequest, round: &mut Round) -> DeleteGroupsResponse {
-        let mut delete = |name: &str| {
-            self.existing(name)?.empty_since().ok_or(Code::NON_EMPTY_GROUP)?;
-            self.with(name, |group| group.delete(name, round));
-            Ok(())
-        };
+    fn delete(
+        &mut self,
+        request: DeleteGroupsRequest,
+        round: &mut Round<'_>,
+    ) -> DeleteGroupsResponse {
+        let partition = self.common_partition(request.groups_names.iter());
         let results = once_each(request.groups_names, String::clone).map(|group_id| {
-            let error_code = Code::of(delete(&group_id));
-            DeletableGroupResult { group_id, error_code, error_message: None }
+            let deleted = self.update(&group_id, round, |group, index, round| {
+                existing(group)?;
+                group.members.empty_since().ok_or(Code::NON_EMPTY_GROUP)?;
+                group.delete(index, round);
+                Ok(())
+            });
+            DeletableGroupResult {
+                group_id,
+                error_code: Code::of(deleted.flatten()),
+                error_message: None,
+            }
         });
-        DeleteGroupsResponse { throttle_time_ms: 0, results: results.collect() }
+        let results = results.collect();
+        round.select(partition);
+        DeleteGroupsResponse { throttle_time_ms: 0, results }
     }
+}
 
-    fn describe(&self, request: DescribeGroupsRequest, version: i16) -> DescribeGroupsResponse {
-        let allowed = operations(request.include_authorized_operations, GROUP_OPERATIONS);
-        let describe = |name: String| match self.existing(&name) {
-            Ok(members) => DescribedGroup { authorized_operations: allowed, ..members.describe() },
-            // Before version 6, only the state tells that there is no such group.
-            Err(code) => DescribedGroup {
-                error_code: if version >= 6 { code } else { Code::NONE },
-                error_message: Some(format!("Group {name} not found.")),
-                group_id: name,
-                group_state: "Dead".into(),
-                ..Default::default()
-            },
-        };
-        let groups = once_each(request.groups, String::clone).map(describe).collect();
-        DescribeGroupsResponse { throttle_time_ms: 0, groups }
+/// Applies the retention, by a broker's rules. The offsets of a group with members expire only in
+/// topics that none of them subscribes to.
+fn expire_offsets(
+    group: &mut Group,
+    retention_ms: i64,
+    index: &mut TopicIndex,
+    round: &mut Round<'_>,
+) {
+    round.select(Some(group.partition));
+    if let Some(not_before) = group.members.empty_since() {
+        let had_offsets = !group.offsets.is_empty();
+        group.offsets.expire(
+            Expiry { retention_ms, not_before, subscribed: &HashSet::new() },
+            index,
+            round,
+        );
+        if group.offsets.is_empty() {
+            group.delete(index, round);
+            if had_offsets {
+                let name = group.members.group();
+                tracing::info!("group {name:?} is deleted: unused for --group-retention");
+            }
+        }
+    } else if group.members.is_stable()
+        && let Some(subscribed) = &group.members.topics(|topic| group.offsets.has_topic(topic))
+    {
+        group.offsets.expire(Expiry { retention_ms, not_before: 0, subscribed }, index, round);
     }
+}
 
-    fn list(
-        &self,
-        request: &ListGroupsRequest,
-        is_here: impl Fn(&str) -> bool,
-    ) -> ListGroupsResponse {
-        let [states, types] = [&request.states_filter, &request.types_filter]
-            .map(|words| words.iter().map(|word| word.to_lowercase()).collect::<BTreeSet<_>>());
-        let passes = |filter: &BTreeSet<String>, word: &str| {
-            filter.is_empty() || filter.contains(&word.to_lowercase())
-        };
-        let groups = self.groups.values().map(|group| group.members.listed()).filter(|one| {
-            is_here(&one.group_id)
-                && passes(&states, &one.group_state)
-                && passes(&types, &one.group_type)
-        });
-        ListGroupsResponse { groups: groups.collect(), ..Default::default() }
+/// The group of a request that changes just one.
+fn changed_group(request: &Request) -> Option<&String> {
+    match request {
+        Request::JoinGroup(request) => Some(&request.group_id),
+        Request::SyncGroup(request) => Some(&request.group_id),
+        Request::Heartbeat(request) => Some(&request.group_id),
+        Request::LeaveGroup(request) => Some(&request.group_id),
+        Request::OffsetCommit(request) => Some(&request.group_id),
+        Request::OffsetDelete(request) => Some(&request.group_id),
+        _ => None,
     }
+}
+
+fn commit_refused(request: OffsetCommitRequest, error_code: Code) -> OffsetCommitResponse {
+    let topics = request.topics.into_iter().map(
+        |OffsetCommitRequestTopic { name, topic_id, partitions }| {
+            let partitions = partitions.iter().map(|one| OffsetCommitResponsePartition {
+                partition_index: one.partition_index,
+                error_code,
+            });
+            OffsetCommitResponseTopic { name, topic_id, partitions: partitions.collect() }
+        },
+    );
+    OffsetCommitResponse { throttle_time_ms: 0, topics: topics.collect() }
+}
+
+fn existing(group: &Group) -> Result<(), Code> {
+    if group.is_unused() { Err(Code::GROUP_ID_NOT_FOUND) } else { Ok(()) }
 }
 
 fn legal(name: &str) -> Result<(), Code> {

@@ -4,9 +4,9 @@ use ringlog_kafka::Code;
 use ringlog_kafka::messages::{JoinGroupRequestProtocol, JoinGroupResponse, SyncGroupResponse};
 use ringlog_kafka::stored::StoredMember;
 
-use super::Round;
+use super::round::{MonotonicMs, Round};
+use crate::shard::groups_mailbox::{allocated, string_bytes, vec_bytes};
 use crate::shard::kafka::Caller;
-use crate::types::WallMs;
 
 #[derive(Default)]
 pub struct Member {
@@ -19,7 +19,7 @@ pub struct Member {
     pub syncing: Option<Caller>,
     /// It has not asked for its assignment in this generation.
     pub owes_sync: bool,
-    pub heard_at: WallMs,
+    pub heard_at: MonotonicMs,
 }
 
 impl Member {
@@ -28,19 +28,31 @@ impl Member {
     }
 
     /// A member that waits for a response sends no heartbeats, so its session does not run out.
-    pub fn expires_at(&self) -> Option<WallMs> {
+    pub fn expires_at(&self) -> Option<MonotonicMs> {
         let waits = self.joining.is_some() || self.syncing.is_some();
         (!waits).then_some(self.heard_at + i64::from(self.stored.session_timeout))
     }
 
-    pub fn refuse_waiting(&mut self, error_code: Code, round: &mut Round) {
+    /// The heap bytes that the member owns, and those of its id as a key.
+    pub fn bytes(&self) -> usize {
+        let StoredMember { member_id, group_instance_id, client_id, client_host, .. } =
+            &self.stored;
+        let texts = [member_id, member_id, client_id, client_host].into_iter();
+        let texts: usize = texts.chain(group_instance_id).map(string_bytes).sum();
+        let protocols = vec_bytes(&self.protocols, |one| {
+            string_bytes(&one.name) + allocated(one.metadata.capacity())
+        });
+        texts + protocols + allocated(self.stored.assignment.capacity())
+    }
+
+    pub fn refuse_waiting(&mut self, error_code: Code, round: &mut Round<'_>) {
         if let Some(caller) = self.joining.take() {
             round.respond(caller, join_refused(error_code, &self.stored.member_id));
         }
         self.refuse_sync(error_code, round);
     }
 
-    pub fn refuse_sync(&mut self, error_code: Code, round: &mut Round) {
+    pub fn refuse_sync(&mut self, error_code: Code, round: &mut Round<'_>) {
         if let Some(caller) = self.syncing.take() {
             self.heard_at = round.now;
             round.respond(caller, SyncGroupResponse { error_code, ..Default::default() });

@@ -10,27 +10,29 @@
 //! A *static* member has an instance id, and may come back under it without a rebalance.
 
 use std::collections::{BTreeMap, HashSet};
+use std::rc::Rc;
 
 use ringlog_kafka::Code;
 use ringlog_kafka::consumer::{PROTOCOL_TYPE, Subscription};
 use ringlog_kafka::messages::*;
-use ringlog_kafka::stored::{Stored, StoredGroup, StoredMember};
+use ringlog_kafka::stored::{StoredGroup, StoredMember};
 use uuid::Uuid;
 
-use super::Round;
+use super::budget::btree_bytes;
 use super::member::{Member, join_refused};
+use super::round::{MonotonicMs, Round};
+use crate::shard::groups_mailbox::{allocated, string_bytes};
 use crate::shard::kafka::Caller;
 use crate::types::WallMs;
 
 /// Most requests look at every member of their group, so there must not be too many.
 const MEMBERS_MAX: usize = 10_000;
 const PROTOCOLS_MAX: usize = 32;
+const SUBSCRIBED_MAX: usize = 16_384;
 /// Kafka's `group.max.session.timeout.ms`.
 const SESSION_MS_MAX: i32 = 1_800_000;
 /// Longest name of a group, an instance or a protocol, in bytes.
 pub const NAME_BYTES_MAX: usize = 1024;
-/// Memory of a member beside its texts and bytes, roughly.
-const MEMBER_BYTES: usize = 1024;
 
 /// The states have the names that Kafka's tools show.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
@@ -60,30 +62,61 @@ pub struct Joining {
     pub delay_ms: i64,
 }
 
+/// Says for which members there is memory.
+#[derive(Copy, Clone)]
+pub struct JoinRoom {
+    pub for_new: bool,
+    pub for_known: bool,
+}
+
 #[derive(Default)]
 pub struct Members {
-    group: String,
+    group: Rc<str>,
     state: State,
-    /// When the group came into its state.
-    since: WallMs,
+    /// When the group came into its state, by both clocks.
+    since: MonotonicMs,
+    since_wall: WallMs,
     /// The group was empty, and waits for further members until then.
-    gathers_until: Option<WallMs>,
+    gathers_until: Option<MonotonicMs>,
     generation: i32,
     protocol_type: String,
     protocol: String,
     leader: String,
     members: BTreeMap<String, Member>,
     /// Member ids that were given out and have not joined yet, each with the time when it expires.
-    promised: BTreeMap<String, WallMs>,
+    promised: BTreeMap<String, MonotonicMs>,
 }
 
 impl Members {
-    pub fn new(group: &str) -> Members {
-        Members { group: group.to_owned(), ..Members::default() }
+    pub fn new(group: &Rc<str>) -> Members {
+        Members { group: Rc::clone(group), ..Members::default() }
     }
 
-    pub fn from_stored(group: &str, stored: StoredGroup) -> Members {
-        let protocol = stored.protocol.unwrap_or_default();
+    pub fn group(&self) -> &Rc<str> {
+        &self.group
+    }
+
+    pub fn protocol_type(&self) -> &str {
+        &self.protocol_type
+    }
+
+    pub fn clear(&mut self) {
+        *self = Members::new(&self.group);
+    }
+
+    /// Makes a loaded group empty. Its members have to join again.
+    pub fn expel_all(&mut self, wall: WallMs) {
+        (self.state, self.since_wall) = (State::Empty, wall);
+        self.members.clear();
+    }
+
+    fn enter(&mut self, state: State, round: &Round<'_>) {
+        (self.state, self.since, self.since_wall) = (state, round.now, round.wall);
+    }
+
+    pub fn from_stored(group: &Rc<str>, stored: StoredGroup) -> Members {
+        let mut protocol = stored.protocol.unwrap_or_default();
+        protocol.truncate(protocol.floor_char_boundary(NAME_BYTES_MAX));
         let member = |mut stored: StoredMember| {
             let metadata = std::mem::take(&mut stored.subscription);
             let protocols = vec![JoinGroupRequestProtocol { name: protocol.clone(), metadata }];
@@ -91,7 +124,7 @@ impl Members {
         };
         Members {
             state: if stored.members.is_empty() { State::Empty } else { State::Stable },
-            since: stored.current_state_timestamp,
+            since_wall: stored.current_state_timestamp,
             generation: stored.generation,
             protocol_type: stored.protocol_type,
             leader: stored.leader.unwrap_or_default(),
@@ -102,18 +135,20 @@ impl Members {
     }
 
     /// Gives each member a whole session to come back after a restart.
-    pub fn resume(&mut self, now: WallMs) {
+    pub fn resume(&mut self, now: MonotonicMs) {
         self.members.values_mut().for_each(|member| member.heard_at = now);
     }
 
-    /// `has_room`: the groups together may take more memory.
-    pub fn join(&mut self, joining: Joining, has_room: bool, round: &mut Round) {
+    /// Takes a JoinGroup. The caller responds with the error, if there is one.
+    pub fn join(
+        &mut self,
+        joining: Joining,
+        room: JoinRoom,
+        round: &mut Round<'_>,
+    ) -> Result<(), Code> {
         let Joining { caller, request, client_id, .. } = &joining;
         let instance = request.group_instance_id.as_deref();
-        let known = match self.may_join(request, has_room) {
-            Ok(known) => known,
-            Err(code) => return round.respond(*caller, join_refused(code, &request.member_id)),
-        };
+        let known = self.may_join(request, room)?;
         let mut id = request.member_id.clone();
         if id.is_empty() {
             let name = instance.unwrap_or(client_id);
@@ -124,7 +159,7 @@ impl Members {
             if instance.is_none() && caller.head.version >= 4 {
                 round.respond(*caller, join_refused(Code::MEMBER_ID_REQUIRED, &id));
                 self.promised.insert(id, round.now + i64::from(request.session_timeout_ms));
-                return;
+                return Ok(());
             }
         }
         self.promised.remove(&id);
@@ -132,10 +167,11 @@ impl Members {
             self.gathers_until = Some(round.now + joining.delay_ms);
         }
         self.admit(id, known, joining, round);
+        Ok(())
     }
 
     /// Checks a request to join. Gives the id under which the group knows this member, if any.
-    fn may_join(&self, request: &JoinGroupRequest, has_room: bool) -> Result<Option<String>, Code> {
+    fn may_join(&self, request: &JoinGroupRequest, room: JoinRoom) -> Result<Option<String>, Code> {
         let (id, instance) = (&request.member_id, request.group_instance_id.as_deref());
         if !(1..=SESSION_MS_MAX).contains(&request.session_timeout_ms) {
             return Err(Code::INVALID_SESSION_TIMEOUT);
@@ -159,6 +195,7 @@ impl Members {
             return Err(Code::INCONSISTENT_GROUP_PROTOCOL);
         }
         let is_full = self.members.len() + self.promised.len() >= MEMBERS_MAX;
+        let has_room = if known.is_some() { room.for_known } else { room.for_new };
         if !has_room || (is_full && known.is_none() && !is_promised) {
             return Err(Code::GROUP_MAX_SIZE_REACHED);
         }
@@ -166,14 +203,20 @@ impl Members {
     }
 
     /// Takes a member in under `id`, in the place of the `known` one.
-    fn admit(&mut self, id: String, known: Option<String>, joining: Joining, round: &mut Round) {
+    fn admit(
+        &mut self,
+        id: String,
+        known: Option<String>,
+        joining: Joining,
+        round: &mut Round<'_>,
+    ) {
         let Joining { caller, client_id, client_host, request, .. } = joining;
         let replaces = known.as_ref().is_some_and(|known| *known != id);
         let mut member = known.as_ref().and_then(|id| self.members.remove(id)).unwrap_or_default();
         let why = if replaces { Code::FENCED_INSTANCE_ID } else { Code::REBALANCE_IN_PROGRESS };
         member.refuse_waiting(why, round);
         let is_unchanged = member.protocols == request.protocols;
-        let topics_before = self.topics_of(&member);
+        let topics_before = replaces.then(|| self.topics_of(&member));
         member.stored = StoredMember {
             member_id: id.clone(),
             group_instance_id: request.group_instance_id,
@@ -184,7 +227,7 @@ impl Members {
             ..member.stored
         };
         (member.protocols, member.heard_at) = (request.protocols, round.now);
-        let has_same_topics = self.topics_of(&member) == topics_before;
+        let has_same_topics = topics_before.is_some_and(|before| before == self.topics_of(&member));
         self.protocol_type = request.protocol_type;
         self.members.insert(id.clone(), member);
         let leads = known.as_ref() == Some(&self.leader);
@@ -193,7 +236,7 @@ impl Members {
             self.leader.clone_from(&id);
         }
         match self.state {
-            State::Stable if replaces && has_same_topics && self.vote() == self.protocol => {
+            State::Stable if has_same_topics && self.vote() == self.protocol => {
                 self.store(round);
                 let mut response = JoinGroupResponse { skip_assignment: leads, ..self.joined(&id) };
                 // An older client cannot be told to skip the assignment, so it is not told that it
@@ -218,9 +261,9 @@ impl Members {
     }
 
     /// Begins a rebalance unless one is under way, and goes on if nobody is missing.
-    fn rebalance(&mut self, round: &mut Round) {
+    fn rebalance(&mut self, round: &mut Round<'_>) {
         if self.state != State::PreparingRebalance {
-            (self.state, self.since) = (State::PreparingRebalance, round.now);
+            self.enter(State::PreparingRebalance, round);
             for member in self.members.values_mut() {
                 member.refuse_sync(Code::REBALANCE_IN_PROGRESS, round);
             }
@@ -233,7 +276,7 @@ impl Members {
 
     /// Ends the joining. Members that have not joined are out, but static ones keep their place
     /// until their session ends.
-    fn next_generation(&mut self, round: &mut Round) {
+    fn next_generation(&mut self, round: &mut Round<'_>) {
         self.members
             .retain(|_, one| one.joining.is_some() || one.stored.group_instance_id.is_some());
         (self.since, self.gathers_until) = (round.now, None);
@@ -248,10 +291,10 @@ impl Members {
             self.leader = joined.keys().next().cloned().unwrap_or_default();
         }
         if joined.is_empty() {
-            self.state = State::Empty;
+            self.enter(State::Empty, round);
             return self.store(round);
         }
-        self.state = State::CompletingRebalance;
+        self.enter(State::CompletingRebalance, round);
         for member in self.members.values_mut() {
             member.owes_sync = member.joining.take().is_some();
             member.heard_at = if member.owes_sync { round.now } else { member.heard_at };
@@ -297,7 +340,7 @@ impl Members {
         &mut self,
         caller: Caller,
         request: SyncGroupRequest,
-        round: &mut Round,
+        round: &mut Round<'_>,
     ) -> Result<(), Code> {
         let (id, instance) = (&request.member_id, request.group_instance_id.as_deref());
         self.heartbeat(
@@ -317,7 +360,7 @@ impl Members {
             for SyncGroupRequestAssignment { member_id, assignment } in request.assignments {
                 self.members.entry(member_id).and_modify(|one| one.stored.assignment = assignment);
             }
-            (self.state, self.since) = (State::Stable, round.now);
+            self.enter(State::Stable, round);
             self.store(round);
         }
         for member in self.members.values_mut().filter(|_| self.state == State::Stable) {
@@ -334,13 +377,13 @@ impl Members {
         Ok(())
     }
 
-    pub fn heartbeat(&mut self, claim: Claim<'_>, now: WallMs) -> Result<(), Code> {
+    pub fn heartbeat(&mut self, claim: Claim<'_>, now: MonotonicMs) -> Result<(), Code> {
         self.hear(claim, now, State::PreparingRebalance)
     }
 
     /// A client that is no member may commit while the group is empty. A member may commit until it
     /// has joined again, and then not before it has its new partitions.
-    pub fn may_commit(&mut self, claim: Claim<'_>, now: WallMs) -> Result<(), Code> {
+    pub fn may_commit(&mut self, claim: Claim<'_>, now: MonotonicMs) -> Result<(), Code> {
         match claim.generation < 0 && self.state == State::Empty {
             true => Ok(()),
             false => self.hear(claim, now, State::CompletingRebalance),
@@ -348,7 +391,7 @@ impl Members {
     }
 
     /// Checks that a member of this generation speaks, and extends its session.
-    fn hear(&mut self, claim: Claim<'_>, now: WallMs, refused_in: State) -> Result<(), Code> {
+    fn hear(&mut self, claim: Claim<'_>, now: MonotonicMs, refused_in: State) -> Result<(), Code> {
         self.identify(claim.member, claim.instance)?;
         if claim.generation != self.generation {
             return Err(Code::ILLEGAL_GENERATION);
@@ -375,7 +418,7 @@ impl Members {
         &mut self,
         id: &str,
         instance: Option<&str>,
-        round: &mut Round,
+        round: &mut Round<'_>,
     ) -> Result<(), Code> {
         let holder = instance.filter(|_| id.is_empty()).and_then(|one| self.by_instance(one));
         let id = holder.map_or(id, String::as_str).to_owned();
@@ -388,7 +431,7 @@ impl Members {
 
     /// Removes members and begins a rebalance for that. A rebalance that is under way goes on if it
     /// has nobody to wait for any more.
-    fn remove(&mut self, is_out: impl Fn(&Member) -> bool, round: &mut Round) {
+    fn remove(&mut self, is_out: impl Fn(&Member) -> bool, round: &mut Round<'_>) {
         let before = self.members.len();
         for (_, mut member) in self.members.extract_if(.., |_, member| is_out(member)) {
             member.refuse_waiting(Code::UNKNOWN_MEMBER_ID, round);
@@ -399,7 +442,7 @@ impl Members {
     }
 
     /// The time by which all members must have joined, or have asked for their assignments.
-    fn step_ends_at(&self) -> Option<WallMs> {
+    fn step_ends_at(&self) -> Option<MonotonicMs> {
         let owed = self.members.values().any(|member| member.owes_sync);
         let timeout = |member: &Member| match member.stored.rebalance_timeout {
             ..=0 => member.stored.session_timeout,
@@ -409,14 +452,14 @@ impl Members {
         (owed || self.state == State::PreparingRebalance).then(|| self.since + i64::from(longest()))
     }
 
-    pub fn next_deadline(&self) -> Option<WallMs> {
+    pub fn next_deadline(&self) -> Option<MonotonicMs> {
         let sessions = self.members.values().filter_map(Member::expires_at);
         let waits = self.promised.values().copied().chain(self.gathers_until);
         sessions.chain(waits).chain(self.step_ends_at()).min()
     }
 
     /// Acts on the deadlines that have passed.
-    pub fn expire(&mut self, round: &mut Round) {
+    pub fn expire(&mut self, round: &mut Round<'_>) {
         let now = round.now;
         self.promised.retain(|_, until| *until > now);
         self.gathers_until.take_if(|until| *until <= now);
@@ -435,17 +478,17 @@ impl Members {
         })
     }
 
-    fn store(&self, round: &mut Round) {
+    fn store(&self, round: &mut Round<'_>) {
         let has_members = !self.members.is_empty();
         let group = StoredGroup {
             protocol_type: self.protocol_type.clone(),
             generation: self.generation,
             protocol: has_members.then(|| self.protocol.clone()),
             leader: has_members.then(|| self.leader.clone()),
-            current_state_timestamp: self.since,
+            current_state_timestamp: self.since_wall,
             members: self.all().collect(),
         };
-        round.records.push(Stored::Group(self.group.clone(), Some(group)));
+        round.write_group(&self.group, Some(group));
     }
 
     /// During a rebalance the old assignments no longer hold, so they are not shown.
@@ -472,27 +515,40 @@ impl Members {
 
     pub fn listed(&self) -> ListedGroup {
         ListedGroup {
-            group_id: self.group.clone(),
+            group_id: self.group.to_string(),
             protocol_type: self.protocol_type.clone(),
             group_state: format!("{:?}", self.state),
             group_type: "classic".into(),
         }
     }
 
-    /// The topics that the members read. `None`: there are members who are no consumers.
-    pub fn topics(&self) -> Option<HashSet<String>> {
-        let all: Option<Vec<_>> = self.members.values().map(|one| self.topics_of(one)).collect();
-        Some(all?.into_iter().flatten().collect())
+    /// Those topics that members read and that are wanted. `None`: there are members who are no
+    /// consumers.
+    pub fn topics(&self, is_wanted: impl Fn(&str) -> bool) -> Option<HashSet<String>> {
+        let mut all = HashSet::new();
+        for member in self.members.values() {
+            all.extend(self.topics_of(member)?.into_iter().filter(|topic| is_wanted(topic)));
+        }
+        Some(all)
     }
 
-    fn topics_of(&self, member: &Member) -> Option<HashSet<String>> {
+    /// The topics that a member reads, sorted. A list of short names takes many times its encoded
+    /// bytes, so one that is far longer than any real one counts as unreadable.
+    fn topics_of(&self, member: &Member) -> Option<Vec<String>> {
         let first = member.protocols.first().filter(|_| self.protocol_type == PROTOCOL_TYPE)?;
-        Some(Subscription::parse(&first.metadata).ok()?.topics.into_iter().collect())
+        let mut topics = Subscription::parse_within(&first.metadata, SUBSCRIBED_MAX).ok()?.topics;
+        topics.sort_unstable();
+        topics.dedup();
+        Some(topics)
+    }
+
+    pub fn is_stable(&self) -> bool {
+        self.state == State::Stable
     }
 
     /// The time since which the group has had no members.
     pub fn empty_since(&self) -> Option<WallMs> {
-        (self.state == State::Empty).then_some(self.since)
+        (self.state == State::Empty).then_some(self.since_wall)
     }
 
     /// True if nobody has ever joined, and nobody is about to.
@@ -504,13 +560,26 @@ impl Members {
         self.members.values().flat_map(|member| [member.joining, member.syncing]).flatten()
     }
 
-    /// The memory that the members take, roughly.
+    /// The heap bytes of the members, and of the texts of the group.
     pub fn bytes(&self) -> usize {
-        let of = |Member { stored, protocols, .. }: &Member| {
-            let offered: usize = protocols.iter().map(|p| p.name.len() + p.metadata.len()).sum();
-            offered + stored.assignment.len() + stored.client_id.len() + 3 * stored.member_id.len()
-        };
-        let count = self.members.len() + self.promised.len();
-        count * MEMBER_BYTES + self.members.values().map(of).sum::<usize>()
+        let texts = [&self.protocol_type, &self.protocol, &self.leader].into_iter();
+        let texts: usize = texts.chain(self.promised.keys()).map(string_bytes).sum();
+        let maps = btree_bytes(self.members.len(), size_of::<(String, Member)>())
+            + btree_bytes(self.promised.len(), size_of::<(String, MonotonicMs)>());
+        texts + maps + self.members.values().map(Member::bytes).sum::<usize>()
+    }
+
+    pub fn assignments_bytes(&self) -> usize {
+        self.members.values().map(|member| allocated(member.stored.assignment.capacity())).sum()
+    }
+
+    /// A map that has become empty keeps its last node, which `bytes` does not count.
+    pub fn release_empty_maps(&mut self) {
+        if self.members.is_empty() {
+            self.members = BTreeMap::new();
+        }
+        if self.promised.is_empty() {
+            self.promised = BTreeMap::new();
+        }
     }
 }

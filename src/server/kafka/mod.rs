@@ -6,13 +6,11 @@ mod topics;
 
 use std::collections::{HashMap, HashSet};
 use std::hash::Hash;
-use std::sync::Arc;
 
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, Request, Response};
 
 use super::control::Control;
-use super::groups::Groups;
 use super::log_dirs::space;
 use super::requests::Refused;
 use crate::errors::ErrorCode;
@@ -20,7 +18,6 @@ use crate::io::Io;
 use crate::policy::place::shard_of;
 use crate::shard::kafka::Call;
 use crate::shard::kafka::named::code;
-use crate::shard::mailbox::ToShard;
 use crate::types::ShardId;
 
 pub(super) use topics::Job;
@@ -84,23 +81,10 @@ impl<I: Io> Control<I> {
         caller.respond(&self.shards, &response);
     }
 
-    /// Starts the thread of the groups if this is its first request. From then on the shards send
-    /// such requests to it themselves.
+    /// Only the first requests come this way, until the shards know the groups' thread.
     fn pass_to_groups(&mut self, call: Box<Call>) -> Result<(), String> {
-        let groups = match &self.groups {
-            Some(groups) => groups,
-            None => {
-                let shards = (self.shards.clone(), self.addresses.clone());
-                let config = self.config.kafka.clone();
-                let groups = Groups::start(Arc::clone(&self.catalogue), shards, config)
-                    .map_err(|error| format!("starting the thread of the groups: {error}"))?;
-                for shard in &self.shards {
-                    shard.send(ToShard::Groups(groups.mailbox().clone()));
-                }
-                self.groups.insert(groups)
-            }
-        };
-        groups.mailbox().try_send(call).map_err(|_| "the groups are busy: try again".into())
+        let sent = self.groups()?.mailbox().try_send(call);
+        sent.map_err(|_| "the groups are busy: try again".into())
     }
 
     /// Without transactions a broker always gives a new id, also to a producer that has one.

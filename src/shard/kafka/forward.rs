@@ -2,7 +2,7 @@
 //! thread. Their responses come back as mail.
 
 use std::sync::Arc;
-use std::sync::mpsc::{SyncSender, TrySendError};
+use std::sync::mpsc::TrySendError;
 
 use ringlog_kafka::{ApiKey, Head, Received, Request, Response};
 
@@ -16,6 +16,7 @@ use crate::protocol::error::Detail;
 use crate::shard::answer::Answer;
 use crate::shard::connections::connection::{ConnId, State};
 use crate::shard::context::Lent;
+use crate::shard::groups_mailbox::GroupsMailbox;
 use crate::shard::mailbox::{FromShard, ShardBox, ToShard, Waiter};
 use crate::types::ShardId;
 
@@ -64,12 +65,12 @@ impl Caller {
 pub struct Forwarder {
     /// The mailbox of the thread of the groups. The control thread starts that thread when it gets
     /// the first request about a group.
-    groups: Option<SyncSender<Box<Call>>>,
+    groups: Option<GroupsMailbox>,
     heavy_calls: Arc<()>,
 }
 
 impl Forwarder {
-    pub fn groups_started(&mut self, mailbox: SyncSender<Box<Call>>) {
+    pub fn groups_started(&mut self, mailbox: GroupsMailbox) {
         self.groups = Some(mailbox);
     }
 

@@ -3,23 +3,23 @@
 
 use std::collections::VecDeque;
 
-use super::NOBODY;
 use crate::io::Op;
 use crate::log;
 use crate::shard::connections::connection::ConnId;
+use crate::shard::internal::is_internal;
 use crate::shard::label::Label;
 use crate::shard::mailbox::Waiter;
 
 /// A flush, and the log that wants it.
 pub(super) type Asked = (Op, Label);
 
-/// The client that waits for a flush. Flushes that nobody waits for share the turns of one client.
+/// The client that waits for a flush. Flushes that no client waits for share one place in line.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) struct Client(usize);
 
 impl Client {
     pub fn of(waiter: Option<log::Waiter>) -> Client {
-        let waiter = waiter.filter(|waiter| *waiter != NOBODY);
+        let waiter = waiter.filter(|waiter| !is_internal(*waiter));
         Client(waiter.map_or(0, |waiter| ConnId::of(Waiter(waiter.0)).0.slot as usize + 1))
     }
 }

@@ -28,6 +28,8 @@ use crate::protocol::produce::{BATCHES_AT, ProduceRequest, ProduceResponse};
 use crate::types::{AckLevel, Handle, WallMs};
 use reencode::Reencoding;
 
+pub(super) use refusals::code_of_failure;
+
 /// The result of a produce request.
 pub enum Taken {
     /// Its batches are staged, and the log will ack them. `append_time` is the time that they were

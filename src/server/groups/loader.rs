@@ -1,0 +1,293 @@
+//! Rebuilds the groups from the records of `__consumer_offsets`, within the memory budget.
+//!
+//! A group is loaded whole or not at all. One that does not fit is dropped from memory, and noted
+//! so that it is refused. Its records stay, for a start with more memory.
+
+use std::collections::{BTreeMap, HashMap};
+use std::rc::Rc;
+
+use ringlog_kafka::stored::{OFFSETS_TOPIC, OffsetKey, Stored, StoredGroup, StoredOffset};
+
+use super::budget::{ADVICE, Budget};
+use super::members::Members;
+use super::offsets::TopicIndex;
+use super::placement::{NameFilter, Placement};
+use super::round::{Clocks, LOG_EPOCH_HEADER, TOPIC_ID_HEADER};
+use super::table::{Group, GroupTable};
+use crate::server::state_store::{LoadedRecord, StateStore};
+use crate::shard::catalogue::{Catalogue, PartitionEntry};
+use crate::shard::internal::{InternalReply, InternalRequest, PartitionEpoch};
+use crate::types::ShardId;
+
+/// Times that the topic is read, at most, to load groups that did not fit at first.
+const PASSES_MAX: usize = 16;
+/// Epochs whose ends are asked for at once.
+const EPOCH_QUERIES_MAX: usize = 8192;
+/// A loaded member takes at least this many bytes.
+const MEMBER_BYTES_MIN: usize = 512;
+
+pub(super) struct Loader<'a> {
+    pub table: &'a mut GroupTable,
+    pub placement: &'a mut Placement,
+    pub store: &'a StateStore,
+    pub budget: Budget,
+    pub clocks: &'a dyn Fn() -> Clocks,
+}
+
+/// What the load of one partition has seen.
+#[derive(Default)]
+struct LoadCounts {
+    records: u64,
+    malformed: u64,
+    pending: u64,
+}
+
+impl Loader<'_> {
+    /// Loads these partitions. Returns true if one of them could be read.
+    pub fn load(&mut self, partitions: &[usize], catalogue: &Catalogue) -> bool {
+        if !self.pass(partitions, None) {
+            return false;
+        }
+        // Groups that were deleted later in the log may have taken the room of others.
+        for _ in 1..PASSES_MAX {
+            if self.placement.oversized.is_empty()
+                || self.table.bytes() >= self.budget.state_bytes()
+            {
+                break;
+            }
+            let wanted = std::mem::take(&mut self.placement.oversized);
+            self.pass(&self.placement.loaded(), Some(&wanted));
+            if self.placement.oversized.len() >= wanted.len() {
+                break;
+            }
+        }
+        self.make_room_for_rebalances();
+        self.placement.infer_partitions(self.table);
+        self.follow_truncations(catalogue);
+        true
+    }
+
+    /// Reads partitions once, for the `wanted` groups or for all that are not in memory.
+    fn pass(&mut self, partitions: &[usize], wanted: Option<&NameFilter>) -> bool {
+        let (store, mut has_loaded) = (self.store, false);
+        for &partition in partitions {
+            let mut counts = LoadCounts::default();
+            match store
+                .load(partition, &mut |record| self.apply(partition, wanted, record, &mut counts))
+            {
+                Ok(damaged) => {
+                    has_loaded = true;
+                    self.placement.set_loaded(partition);
+                    if wanted.is_none() {
+                        log_findings(partition, damaged + counts.malformed, counts.pending);
+                    }
+                }
+                Err(error) => {
+                    self.placement.set_failed(partition, error);
+                    if counts.records > 0 || wanted.is_some() {
+                        self.table.forget(partition);
+                    }
+                }
+            }
+        }
+        if has_loaded {
+            let now = (self.clocks)().now;
+            self.table.update_all(|group, _| {
+                if std::mem::take(&mut group.is_loading) {
+                    group.members.resume(now);
+                }
+            });
+        }
+        has_loaded
+    }
+
+    fn apply(
+        &mut self,
+        partition: usize,
+        wanted: Option<&NameFilter>,
+        record: LoadedRecord<'_>,
+        counts: &mut LoadCounts,
+    ) {
+        counts.records += 1;
+        counts.pending += u64::from(record.is_pending);
+        let Ok(parsed) = self.parse(&record) else { return counts.malformed += 1 };
+        let Some(parsed) = parsed else { return };
+        let name: Rc<str> = match &parsed {
+            Stored::Offset(OffsetKey { group, .. }, _) | Stored::Group(group, _) => {
+                group.as_str().into()
+            }
+        };
+        let is_wanted = match self.table.get(&name) {
+            Some(group) => group.is_loading,
+            None => {
+                wanted.is_none_or(|wanted| wanted.contains(&name))
+                    && !self.placement.oversized.contains(&name)
+            }
+        };
+        if !is_wanted {
+            return;
+        }
+        let (budget, clocks) = (self.budget, self.clocks);
+        self.table.update(&name, partition, |group, index| {
+            (group.partition, group.is_loading) = (partition, true);
+            match parsed {
+                Stored::Offset(key, offset) => replay_offset(group, &key, offset, record, index),
+                Stored::Group(..) if record.is_pending => {}
+                Stored::Group(_, stored) => {
+                    group.members =
+                        Members::from_stored(group.members.group(), stored.unwrap_or_default());
+                    if group.members.bytes() > budget.members_bytes_max() {
+                        group.members.expel_all(clocks().wall);
+                    }
+                }
+            }
+        });
+        if self.table.bytes() > self.budget.state_bytes_max() {
+            self.evict(&name);
+        }
+    }
+
+    /// A group with more members than fit is loaded without them. They have to join again.
+    fn parse(&self, record: &LoadedRecord<'_>) -> Result<Option<Stored>, ringlog_kafka::Malformed> {
+        let members_max = self.budget.members_bytes_max() / MEMBER_BYTES_MIN;
+        Stored::parse_within(record.key, record.value, members_max).or_else(|malformed| {
+            match Stored::parse(record.key, None)? {
+                Some(Stored::Group(name, _))
+                    if record.value.is_some_and(|v| v.len() > members_max) =>
+                {
+                    let protocol_type = ringlog_kafka::consumer::PROTOCOL_TYPE.into();
+                    let current_state_timestamp = (self.clocks)().wall;
+                    let empty = StoredGroup {
+                        protocol_type,
+                        current_state_timestamp,
+                        ..Default::default()
+                    };
+                    Ok(Some(Stored::Group(name, Some(empty))))
+                }
+                _ => Err(malformed),
+            }
+        })
+    }
+
+    fn evict(&mut self, name: &str) {
+        self.table.update(name, 0, Group::clear);
+        self.placement.oversized.insert(name);
+    }
+
+    /// If memory is short, the groups that are served must still be able to rebalance.
+    fn make_room_for_rebalances(&mut self) {
+        if self.placement.oversized.is_empty() {
+            return;
+        }
+        while self.table.bytes() > self.budget.state_bytes() {
+            let last =
+                self.table.iter().rev().find(|(_, group)| group.members.waiting().next().is_none());
+            let Some(name) = last.map(|(name, _)| Rc::clone(name)) else { break };
+            self.evict(&name);
+        }
+        tracing::error!(
+            "{OFFSETS_TOPIC} holds more than fits into the {} MiB for offsets and members: about {} \
+             consumer groups are not served, and their offsets stay stored; {ADVICE}, then restart it",
+            self.budget.state_bytes() >> 20,
+            self.placement.oversized.len()
+        );
+    }
+
+    /// Lowers the offsets that lie beyond a truncation. A leader epoch rises only when its log is
+    /// opened, so this is needed once. Nothing is written: the next load comes to the same result.
+    fn follow_truncations(&mut self, catalogue: &Catalogue) {
+        let (mut ends, mut lowered) = (HashMap::new(), 0);
+        loop {
+            let mut unknown = HashMap::new();
+            let mut epoch_end = |partition: &PartitionEntry, epoch| {
+                let query = PartitionEpoch { handle: partition.handle, epoch };
+                let end = ends.get(&query).copied();
+                if end.is_none() && unknown.len() < EPOCH_QUERIES_MAX {
+                    unknown.insert(query, partition.shard);
+                }
+                end
+            };
+            self.table.update_all(|group, _| {
+                lowered += group.offsets.follow_truncation(catalogue, &mut epoch_end);
+            });
+            if unknown.is_empty() {
+                break;
+            }
+            ends = self.epoch_ends(unknown);
+        }
+        if lowered > 0 {
+            tracing::warn!(
+                "{lowered} committed offsets lay beyond records that a crash has taken: their groups \
+                 continue where those records began"
+            );
+        }
+    }
+
+    /// An end that a shard does not know is `i64::MAX`, which lowers no offset.
+    fn epoch_ends(
+        &self,
+        queries: HashMap<PartitionEpoch, ShardId>,
+    ) -> HashMap<PartitionEpoch, i64> {
+        let mut by_shard: BTreeMap<u16, Vec<PartitionEpoch>> = BTreeMap::new();
+        queries
+            .into_iter()
+            .for_each(|(query, shard)| by_shard.entry(shard.0).or_default().push(query));
+        let requests = by_shard
+            .iter()
+            .map(|(shard, all)| (ShardId(*shard), InternalRequest::EpochEnds(all.clone())));
+        let results = self.store.transport().exchange(requests.collect());
+        let mut ends = HashMap::new();
+        for (queries, result) in by_shard.into_values().zip(results) {
+            let found =
+                if let Ok(InternalReply::EpochEnds(found)) = result { found } else { Vec::new() };
+            let found = found.into_iter().chain(std::iter::repeat(None));
+            ends.extend(queries.into_iter().zip(found.map(|end| end.unwrap_or(i64::MAX))));
+        }
+        ends
+    }
+}
+
+fn replay_offset(
+    group: &mut Group,
+    key: &OffsetKey,
+    offset: Option<StoredOffset>,
+    record: LoadedRecord<'_>,
+    index: &mut TopicIndex,
+) {
+    match offset {
+        Some(offset) if record.is_pending => {
+            group.offsets.replay_pending(key, offset.topic_id, index)
+        }
+        Some(mut offset) => {
+            let mut log_epoch = None;
+            for header in record.headers.into_iter().flatten() {
+                let value = header.value.unwrap_or_default();
+                match header.key {
+                    LOG_EPOCH_HEADER => log_epoch = value.try_into().ok().map(i32::from_be_bytes),
+                    TOPIC_ID_HEADER => {
+                        offset.topic_id = value.try_into().unwrap_or(offset.topic_id)
+                    }
+                    _ => {}
+                }
+            }
+            group.offsets.replay(key, &offset, log_epoch, index);
+        }
+        None if record.is_pending => {}
+        None => drop(group.offsets.remove(&key.topic, key.partition, index)),
+    }
+}
+
+fn log_findings(partition: usize, unreadable: u64, pending: u64) {
+    if unreadable > 0 {
+        tracing::error!(
+            "{OFFSETS_TOPIC}-{partition}: {unreadable} places are damaged or are no records of \
+             groups, so some groups may continue at older offsets; `ringlog verify` says more"
+        );
+    }
+    if pending > 0 {
+        tracing::warn!(
+            "{OFFSETS_TOPIC}-{partition}: {pending} offsets belong to transactions that a broker has \
+             left open. They stay stored, and their groups continue at their last committed offsets"
+        );
+    }
+}

@@ -1,0 +1,133 @@
+//! Answers the requests that only read: OffsetFetch, DescribeGroups and ListGroups. Their responses
+//! can be far larger than the requests, so each part is charged to a budget before it is built.
+
+use std::collections::BTreeSet;
+use std::rc::Rc;
+
+use ringlog_kafka::Code;
+use ringlog_kafka::messages::*;
+
+use super::budget::{ResponseBudget, TooLarge};
+use super::offsets::Offsets;
+use super::placement::{COORDINATOR_NOT_AVAILABLE, Placement};
+use super::table::{Group, GroupTable};
+use crate::shard::catalogue::Catalogue;
+use crate::shard::groups_mailbox::allocated;
+use crate::shard::kafka::cluster::{GROUP_OPERATIONS, operations};
+use crate::shard::kafka::named::{NO_ID, once_each};
+
+/// OffsetFetch names several groups from this version on, and topics by their ids from that one.
+const GROUPS_FROM_VERSION: i16 = 8;
+const IDS_FROM_VERSION: i16 = 10;
+
+pub(super) struct Query<'a> {
+    pub table: &'a GroupTable,
+    pub placement: &'a Placement,
+    pub catalogue: &'a Catalogue,
+    pub version: i16,
+    pub budget: ResponseBudget,
+}
+
+impl<'a> Query<'a> {
+    fn group(&self, name: &str) -> Result<Option<&'a Group>, Code> {
+        self.placement.locate(name, self.table).map_err(|_| COORDINATOR_NOT_AVAILABLE)?;
+        Ok(self.table.get(name))
+    }
+
+    pub fn offsets(
+        &mut self,
+        request: OffsetFetchRequest,
+    ) -> Result<OffsetFetchResponse, TooLarge> {
+        let mut response = OffsetFetchResponse::default();
+        if self.version < GROUPS_FROM_VERSION {
+            let only = self.offsets_of(request.group_id, request.topics)?;
+            (response.topics, response.error_code) = (only.topics, only.error_code);
+        }
+        for asked in once_each(request.groups, |asked| asked.group_id.clone()) {
+            response.groups.push(self.offsets_of(asked.group_id, asked.topics)?);
+        }
+        Ok(response)
+    }
+
+    /// `None` asks for all topics.
+    fn offsets_of(
+        &mut self,
+        group_id: String,
+        asked: Option<Vec<OffsetFetchRequestTopic>>,
+    ) -> Result<OffsetFetchResponseGroup, TooLarge> {
+        self.budget.charge(size_of::<OffsetFetchResponseGroup>() + allocated(group_id.len()))?;
+        let (group, none) = (self.group(&group_id), Offsets::new(&Rc::from("")));
+        let offsets = group.ok().flatten().map_or(&none, |group| &group.offsets);
+        let mut topics = match asked {
+            Some(asked) => offsets.fetch(asked, self.catalogue, &mut self.budget)?,
+            None => {
+                let mut all = offsets.fetch_all(self.catalogue, &mut self.budget)?;
+                all.retain(|topic| self.version < IDS_FROM_VERSION || topic.topic_id != NO_ID);
+                all
+            }
+        };
+        // The oldest version has errors only for partitions.
+        if let Err(error_code) = group {
+            let partitions = topics.iter_mut().flat_map(|topic| &mut topic.partitions);
+            partitions.for_each(|partition| partition.error_code = error_code);
+        }
+        Ok(OffsetFetchResponseGroup { group_id, topics, error_code: Code::of(group) })
+    }
+
+    pub fn describe(
+        &mut self,
+        request: DescribeGroupsRequest,
+    ) -> Result<DescribeGroupsResponse, TooLarge> {
+        let allowed = operations(request.include_authorized_operations, GROUP_OPERATIONS);
+        let mut groups = Vec::new();
+        for name in once_each(request.groups, String::clone) {
+            let group = self.group(&name);
+            let members_bytes = group.ok().flatten().map_or(0, |group| group.members.bytes());
+            self.budget.charge(
+                size_of::<DescribedGroup>() + 2 * allocated(name.len() + 32) + members_bytes,
+            )?;
+            groups.push(match group {
+                Ok(Some(group)) => {
+                    DescribedGroup { authorized_operations: allowed, ..group.members.describe() }
+                }
+                // Before version 6, only the state tells that there is no such group.
+                Ok(None) => DescribedGroup {
+                    error_code: if self.version >= 6 {
+                        Code::GROUP_ID_NOT_FOUND
+                    } else {
+                        Code::NONE
+                    },
+                    error_message: Some(format!("Group {name} not found.")),
+                    group_id: name,
+                    group_state: "Dead".into(),
+                    ..Default::default()
+                },
+                Err(error_code) => {
+                    DescribedGroup { error_code, group_id: name, ..Default::default() }
+                }
+            });
+        }
+        Ok(DescribeGroupsResponse { throttle_time_ms: 0, groups })
+    }
+
+    /// Lists the groups that are served. The table has set the memory for this aside.
+    pub fn list(
+        &self,
+        request: &ListGroupsRequest,
+        is_here: impl Fn(&str) -> bool,
+    ) -> ListGroupsResponse {
+        let [states, types] = [&request.states_filter, &request.types_filter]
+            .map(|words| words.iter().map(|word| word.to_lowercase()).collect::<BTreeSet<_>>());
+        let passes = |filter: &BTreeSet<String>, word: &str| {
+            filter.is_empty() || filter.contains(&word.to_lowercase())
+        };
+        let here = self.table.iter().filter(|(name, _)| is_here(name));
+        let mut groups = Vec::with_capacity(here.clone().count());
+        let listed = here.map(|(_, group)| group.members.listed());
+        groups
+            .extend(listed.filter(|one| {
+                passes(&states, &one.group_state) && passes(&types, &one.group_type)
+            }));
+        ListGroupsResponse { groups, ..Default::default() }
+    }
+}

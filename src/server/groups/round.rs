@@ -1,0 +1,146 @@
+//! One round of the groups' thread: it writes the records that requests cause, and holds their
+//! responses back until the records are durable.
+//!
+//! The records are a broker's. What ringlog needs beyond them is in record headers, which a broker
+//! ignores.
+
+use std::collections::BTreeMap;
+
+use ringlog_kafka::stored::{OffsetKey, Stored, StoredGroup, StoredOffset};
+use ringlog_kafka::{Response, TopicId};
+
+use super::budget::ROUND_BYTES;
+use crate::errors::ErrorCode;
+use crate::format::builder::NewHeader;
+use crate::server::state_store::{NewRecord, StateStore};
+use crate::shard::internal::InternalError;
+use crate::shard::kafka::Caller;
+use crate::types::WallMs;
+
+/// The header with the partition's leader epoch at the time of a commit, as a big-endian `i32`.
+pub(super) const LOG_EPOCH_HEADER: &[u8] = b"epoch";
+/// The header with the topic's id, for the version of an offset that has no field for it.
+pub(super) const TOPIC_ID_HEADER: &[u8] = b"topic";
+
+/// Milliseconds on the monotonic clock.
+pub(super) type MonotonicMs = i64;
+
+#[derive(Copy, Clone, Debug)]
+pub(super) struct Clocks {
+    /// Sessions and rebalances use this clock, so that setting the time expels no member.
+    pub now: MonotonicMs,
+    /// Stored timestamps and retention use this one.
+    pub wall: WallMs,
+}
+
+pub(super) struct Reply {
+    pub caller: Caller,
+    /// The response frame, or the reason why there is none.
+    pub result: Result<Vec<u8>, InternalError>,
+    /// The partition that it depends on. `None` stands for all.
+    partition: Option<usize>,
+}
+
+pub(super) struct RoundResult {
+    pub replies: Vec<Reply>,
+    pub failures: BTreeMap<usize, InternalError>,
+}
+
+pub(super) struct Round<'a> {
+    pub now: MonotonicMs,
+    pub wall: WallMs,
+    store: &'a mut StateStore,
+    /// The partition of the group that is being worked on.
+    partition: Option<usize>,
+    replies: Vec<Reply>,
+    bytes: usize,
+}
+
+impl<'a> Round<'a> {
+    pub fn new(Clocks { now, wall }: Clocks, store: &'a mut StateStore) -> Round<'a> {
+        Round { now, wall, store, partition: None, replies: Vec::new(), bytes: 0 }
+    }
+
+    pub fn store(&self) -> &StateStore {
+        self.store
+    }
+
+    pub fn is_full(&self) -> bool {
+        self.bytes >= ROUND_BYTES
+    }
+
+    /// The following records and responses belong to this partition, or to no single one.
+    pub fn select(&mut self, partition: Option<usize>) {
+        self.partition = partition;
+    }
+
+    pub fn respond(&mut self, caller: Caller, response: impl Into<Response>) {
+        let mut frame = caller.head.respond(&response.into()).bytes;
+        frame.shrink_to_fit();
+        self.bytes += size_of::<Reply>() + frame.len();
+        self.replies.push(Reply { caller, result: Ok(frame), partition: self.partition });
+    }
+
+    /// Ends a request without a response: see [`Caller::fail`].
+    pub fn fail(&mut self, caller: Caller, code: ErrorCode, why: String) {
+        self.bytes += size_of::<Reply>() + why.len();
+        let result = Err(InternalError { code, why });
+        self.replies.push(Reply { caller, result, partition: self.partition });
+    }
+
+    pub fn write_offset(&mut self, key: OffsetKey, offset: StoredOffset, log_epoch: Option<i32>) {
+        let epoch = log_epoch.map(i32::to_be_bytes);
+        let topic_id: Option<TopicId> = (offset.expire_timestamp != -1).then_some(offset.topic_id);
+        let epoch = epoch.as_ref().map(|epoch| (LOG_EPOCH_HEADER, Some(&epoch[..])));
+        let topic_id = topic_id.as_ref().map(|id| (TOPIC_ID_HEADER, Some(&id[..])));
+        let headers: Vec<NewHeader<'_>> = epoch.into_iter().chain(topic_id).collect();
+        let record = Stored::Offset(key, Some(offset));
+        self.put(&record.key(), record.value().as_deref(), &headers);
+    }
+
+    pub fn delete_offset(&mut self, key: OffsetKey) {
+        self.put(&Stored::Offset(key, None).key(), None, &[]);
+    }
+
+    /// `None` deletes the group. One that is too large for a batch is stored without its members,
+    /// who then have to join again after a restart.
+    pub fn write_group(&mut self, name: &str, group: Option<StoredGroup>) {
+        let record = Stored::Group(name.to_owned(), group);
+        let (key, mut value) = (record.key(), record.value());
+        let whole = NewRecord { key: &key, value: value.as_deref(), headers: &[], timestamp: 0 };
+        if let Stored::Group(name, Some(group)) = record
+            && !self.store.fits(whole)
+        {
+            let group = StoredGroup { members: Vec::new(), leader: None, protocol: None, ..group };
+            value = Stored::Group(name, Some(group)).value();
+        }
+        self.put(&key, value.as_deref(), &[]);
+    }
+
+    fn put(&mut self, key: &[u8], value: Option<&[u8]>, headers: &[NewHeader<'_>]) {
+        self.bytes += key.len() + value.map_or(0, <[u8]>::len);
+        let partition = self.partition.expect("records belong to a group");
+        self.store.put(partition, NewRecord { key, value, headers, timestamp: self.wall });
+    }
+
+    /// Waits until the records are durable. A response that depends on a partition where that has
+    /// failed is replaced by the error.
+    pub fn finish(self) -> RoundResult {
+        let (failures, mut replies) = (self.store.sync(), self.replies);
+        for reply in &mut replies {
+            let failure = match reply.partition {
+                Some(partition) => failures.get(&partition),
+                None => failures.values().next(),
+            };
+            if let Some(failure) = failure {
+                reply.result = Err(not_stored(failure));
+            }
+        }
+        RoundResult { replies, failures }
+    }
+}
+
+/// The error for a client whose group's partition has just failed.
+pub(super) fn not_stored(failure: &InternalError) -> InternalError {
+    InternalError::storage(format!("the group's state could not be stored: {}", failure.why))
+}

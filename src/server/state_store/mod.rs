@@ -1,0 +1,328 @@
+//! A key-value store in a compacted internal topic. Its user keeps the state in memory, logs each
+//! change with [`StateStore::put`], and tells nobody of a change before [`StateStore::sync`] has
+//! returned. After a restart, or after a partition has failed, [`StateStore::load`] replays it.
+//!
+//! Partitions succeed and fail independently. The store does not know what its records mean.
+//!
+//! | File           | Its part                                                        |
+//! |----------------|-----------------------------------------------------------------|
+//! | `transport.rs` | sends requests to the shards and the control thread, and waits  |
+//! | `replay.rs`    | reads one partition, and resolves the transactions in it        |
+
+mod replay;
+#[cfg(test)]
+pub(super) mod simulated;
+mod transport;
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use crate::errors::ErrorCode;
+use crate::format::batch::{Codec, HEADER_LEN};
+use crate::format::builder::{BatchBuilder, NewHeader};
+use crate::shard::catalogue::{Catalogue, TopicEntry};
+use crate::shard::internal::{InternalError, InternalRequest};
+use crate::shard::mailbox::InternalTopic;
+use crate::types::WallMs;
+
+pub(crate) use replay::LoadedRecord;
+pub(crate) use transport::{Mailboxes, Transport};
+
+/// Records are appended as soon as this many bytes are buffered, so that a change of any size takes
+/// little memory.
+pub(crate) const BUFFER_BYTES: usize = 256 << 10;
+
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct StoreLimits {
+    /// The largest batch that is appended.
+    pub append_bytes_max: usize,
+    /// While loading, this bounds each of: a batch, its decompressed records, and the records of
+    /// open transactions. Beyond it, the load fails with `MessageTooLarge`.
+    pub load_bytes_max: usize,
+}
+
+#[derive(Copy, Clone)]
+pub(crate) struct NewRecord<'a> {
+    pub key: &'a [u8],
+    /// `None` is a tombstone.
+    pub value: Option<&'a [u8]>,
+    pub headers: &'a [NewHeader<'a>],
+    pub timestamp: WallMs,
+}
+
+pub(crate) struct StateStore {
+    transport: Rc<dyn Transport>,
+    spec: InternalTopic,
+    limits: StoreLimits,
+    /// `None` until the first append, if the server had no such topic.
+    topic: Option<Arc<TopicEntry>>,
+    /// The topic exists and has its settings.
+    is_prepared: bool,
+    /// The records that are not appended yet, by partition.
+    batches: BTreeMap<usize, BatchBuilder>,
+    buffered_bytes: usize,
+    /// The partitions that have failed since the last sync. They take no records until then.
+    failures: BTreeMap<usize, InternalError>,
+}
+
+impl StateStore {
+    pub fn new(
+        transport: Rc<dyn Transport>,
+        spec: InternalTopic,
+        limits: StoreLimits,
+        catalogue: &Catalogue,
+    ) -> StateStore {
+        StateStore {
+            transport,
+            spec,
+            limits,
+            topic: catalogue.topic(spec.name).cloned(),
+            is_prepared: false,
+            batches: BTreeMap::new(),
+            buffered_bytes: 0,
+            failures: BTreeMap::new(),
+        }
+    }
+
+    pub fn transport(&self) -> &dyn Transport {
+        &*self.transport
+    }
+
+    /// A topic that does not exist yet will get one partition, so that all changes share flushes.
+    pub fn partitions(&self) -> usize {
+        self.topic.as_ref().map_or(1, |topic| topic.partitions.len())
+    }
+
+    /// False if a client has created or deleted the topic. The state in memory is then void.
+    pub fn is_current(&self, catalogue: &Catalogue) -> bool {
+        let identity = |topic: &Arc<TopicEntry>| (topic.id, topic.partitions.len());
+        catalogue.topic(self.spec.name).map(identity) == self.topic.as_ref().map(identity)
+    }
+
+    /// Gives the records of a partition to `apply`, those of one key in their order. Returns the
+    /// number of damaged places that were skipped.
+    pub fn load(
+        &self,
+        partition: usize,
+        apply: &mut dyn FnMut(LoadedRecord<'_>),
+    ) -> Result<u64, InternalError> {
+        let Some(topic) = &self.topic else { return Ok(0) };
+        let partition = &topic.partitions[partition];
+        replay::replay(self.transport(), partition, self.limits.load_bytes_max, apply)
+    }
+
+    /// True if the record is small enough to be stored.
+    pub fn fits(&self, record: NewRecord<'_>) -> bool {
+        HEADER_LEN + len_max(record) <= self.limits.append_bytes_max
+    }
+
+    /// Adds a record. This may wait for the disk, but only [`StateStore::sync`] tells the result.
+    pub fn put(&mut self, partition: usize, record: NewRecord<'_>) {
+        let len = len_max(record);
+        let batch_len = self.batches.get(&partition).map_or(0, BatchBuilder::plain_len);
+        if batch_len + len > self.limits.append_bytes_max || self.buffered_bytes >= BUFFER_BYTES {
+            self.append_batches();
+        }
+        if !self.failures.contains_key(&partition) {
+            let batch = self.batches.entry(partition).or_default();
+            batch.append(Some(record.key), record.value, record.headers, record.timestamp);
+            self.buffered_bytes += len;
+        }
+    }
+
+    /// Waits until all records are durable, and returns the partitions where that has failed. Of
+    /// the records that were put into such a partition, the log has some first ones or none.
+    pub fn sync(&mut self) -> BTreeMap<usize, InternalError> {
+        self.append_batches();
+        std::mem::take(&mut self.failures)
+    }
+
+    /// Each partition has at most one batch in flight, so none can overtake one that failed.
+    fn append_batches(&mut self) {
+        let batches = std::mem::take(&mut self.batches);
+        self.buffered_bytes = 0;
+        if batches.is_empty() {
+            return;
+        }
+        let indexes: Vec<usize> = batches.keys().copied().collect();
+        let topic = match self.prepare() {
+            Ok(topic) => topic,
+            Err(error) => {
+                return self.failures.extend(indexes.iter().map(|at| (*at, error.clone())));
+            }
+        };
+        let requests = batches.into_iter().map(|(index, mut batch)| {
+            let batch = batch.finish(Codec::None, None).expect("only compression fails").to_vec();
+            let partition = &topic.partitions[index];
+            (partition.shard, InternalRequest::Append { handle: partition.handle, batch })
+        });
+        let results = self.transport.exchange(requests.collect());
+        for (index, result) in indexes.into_iter().zip(results) {
+            let Err(error) = result else { continue };
+            // Whatever the shard's reason was, a later append may succeed, unless the server stops.
+            let is_final = error.code == ErrorCode::ShuttingDown;
+            let error = if is_final { error } else { InternalError::storage(error.why) };
+            self.failures.insert(index, error);
+        }
+    }
+
+    fn prepare(&mut self) -> Result<Arc<TopicEntry>, InternalError> {
+        if !self.is_prepared {
+            let topic = self.transport.prepare(self.spec)?;
+            let is_expected = match &self.topic {
+                Some(known) => known.id == topic.id,
+                None => matches!(&topic.partitions[..], [only] if only.marks.now().staged == 0),
+            };
+            if !is_expected {
+                return Err(InternalError::storage("a client has created or deleted the topic"));
+            }
+            self.topic.get_or_insert(topic);
+            self.is_prepared = true;
+        }
+        Ok(self.topic.clone().expect("a prepared topic exists"))
+    }
+}
+
+fn len_max(record: NewRecord<'_>) -> usize {
+    BatchBuilder::record_len_max(Some(record.key), record.value, record.headers)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::simulated::SimulatedServer;
+    use super::*;
+    use crate::format::batch::Attributes;
+    use crate::io::sim::World;
+
+    const TOPIC: InternalTopic = InternalTopic { name: "__state", settings: &[] };
+    const LIMITS: StoreLimits = StoreLimits { append_bytes_max: 1 << 20, load_bytes_max: 1 << 20 };
+
+    fn open(server: &Rc<SimulatedServer>, limits: StoreLimits) -> StateStore {
+        StateStore::new(Rc::clone(server) as Rc<dyn Transport>, TOPIC, limits, &server.catalogue)
+    }
+
+    fn put(store: &mut StateStore, partition: usize, key: &[u8], value: &[u8]) {
+        store.put(partition, NewRecord { key, value: Some(value), headers: &[], timestamp: 1 });
+    }
+
+    /// The records of a partition as `key=value`, or as `key?value` while they are pending.
+    fn loaded(store: &StateStore, partition: usize) -> Result<Vec<String>, InternalError> {
+        let mut all = Vec::new();
+        store.load(partition, &mut |record| {
+            let text = |bytes| String::from_utf8_lossy(bytes).trim_end().to_owned();
+            let sign = if record.is_pending { '?' } else { '=' };
+            all.push(format!("{}{sign}{}", text(record.key), text(record.value.unwrap_or(b""))));
+        })?;
+        Ok(all)
+    }
+
+    #[test]
+    fn what_was_synced_survives_a_power_cut_at_any_moment_under_any_policy() {
+        let mut lost_unsynced = 0;
+        for seed in (0..120).step_by(2) {
+            let world = World::new(seed);
+            let policy = ["os", "group", "interval:10ms"][seed as usize % 3];
+            let server = SimulatedServer::create(&world, &[(TOPIC.name, 2)], policy);
+            let mut store = open(&server, LIMITS);
+            world.cut_after(seed);
+            let (mut written, mut synced) = ([vec![], vec![]], [0, 0]);
+            for round in 0..12 {
+                // Some rounds exceed the buffer, and together they fill several segments.
+                for number in 0..if round % 4 == 3 { 80 } else { 3 } {
+                    let key = format!("{round}.{number}");
+                    put(&mut store, number % 2, key.as_bytes(), &[b' '; 4000]);
+                    written[number % 2].push(key + "=");
+                }
+                if !store.sync().is_empty() {
+                    break;
+                }
+                synced = [written[0].len(), written[1].len()];
+            }
+            drop((store, server));
+            world.power_cut();
+            let store = open(&SimulatedServer::start(&world, &[(TOPIC.name, 2)], policy), LIMITS);
+            for partition in 0..2 {
+                let found = loaded(&store, partition).unwrap();
+                assert!(found.len() >= synced[partition], "seed {seed}: synced records are lost");
+                assert!(written[partition].starts_with(&found), "seed {seed}: {found:?}");
+                lost_unsynced += usize::from(found.len() < written[partition].len());
+            }
+        }
+        assert!(lost_unsynced > 10, "the cuts hit only {lost_unsynced} appends");
+    }
+
+    #[test]
+    fn an_offline_partition_fails_alone() {
+        let server = SimulatedServer::create(&World::new(1), &[(TOPIC.name, 2)], "group");
+        let mut store = open(&server, LIMITS);
+        server.take_offline(TOPIC.name, 0);
+        (0..2).for_each(|partition| put(&mut store, partition, b"k", b"v"));
+        assert_eq!(store.sync().into_keys().collect::<Vec<_>>(), [0]);
+        assert_eq!(loaded(&store, 0).unwrap_err().code, ErrorCode::KafkaStorageError);
+        assert_eq!(loaded(&store, 1).unwrap(), ["k=v"]);
+    }
+
+    #[test]
+    fn a_stopping_shard_refuses_requests_instead_of_leaving_them_unanswered() {
+        let server = SimulatedServer::create(&World::new(2), &[(TOPIC.name, 1)], "group");
+        let mut store = open(&server, LIMITS);
+        server.stop();
+        put(&mut store, 0, b"k", b"v");
+        assert_eq!(store.sync()[&0].code, ErrorCode::ShuttingDown);
+    }
+
+    #[test]
+    fn a_batch_beyond_the_memory_limit_fails_the_load_instead_of_being_skipped() {
+        for codec in [Codec::None, Codec::Zstd] {
+            let server = SimulatedServer::create(&World::new(3), &[(TOPIC.name, 1)], "group");
+            let mut batch = BatchBuilder::new();
+            batch.append(Some(b"k"), Some(&[b' '; 200_000]), &[], 1);
+            server.append(TOPIC.name, 0, batch.finish(codec, None).unwrap());
+            let small = open(&server, StoreLimits { load_bytes_max: 100_000, ..LIMITS });
+            assert_eq!(loaded(&small, 0).unwrap_err().code, ErrorCode::MessageTooLarge);
+            assert_eq!(loaded(&open(&server, LIMITS), 0).unwrap(), ["k="]);
+        }
+    }
+
+    /// Loads a broker's log. `k=v` is a plain record, `7:k=v` one of producer 7's transaction, and
+    /// `7:commit` or `7:abort` is its marker.
+    fn loaded_from_a_broker(history: &str) -> Vec<String> {
+        let mut log = Vec::new();
+        for (offset, step) in (0_i64..).zip(history.split(' ')) {
+            let (producer, step) = step.split_once(':').unwrap_or(("", step));
+            let mut batch = BatchBuilder::new();
+            if let Ok(producer) = producer.parse() {
+                let is_marker = !step.contains('=');
+                batch.attributes(Attributes(if is_marker { 0x30 } else { 0x10 }));
+                batch.producer(producer, 0, if is_marker { -1 } else { 0 });
+            }
+            match step.split_once('=') {
+                Some((k, v)) => batch.append(Some(k.as_bytes()), Some(v.as_bytes()), &[], 1),
+                None => {
+                    let key = [0, 0, 0, u8::from(step == "commit")];
+                    batch.append(Some(&key), Some(&[0; 6]), &[], 1);
+                }
+            }
+            let mut bytes = batch.finish(Codec::None, None).unwrap().to_vec();
+            crate::format::batch::assign(&mut bytes, offset, 0).unwrap();
+            log.extend(bytes);
+        }
+        loaded(&open(&SimulatedServer::with_log(&World::new(4), TOPIC.name, &log), LIMITS), 0)
+            .unwrap()
+    }
+
+    #[test]
+    fn of_two_records_of_a_key_the_later_one_wins_whenever_its_transaction_ends() {
+        assert_eq!(loaded_from_a_broker("7:k=old k=new 7:commit"), ["k=new"]);
+        assert_eq!(loaded_from_a_broker("k=old 7:k=new 7:commit"), ["k=old", "k=new"]);
+        assert_eq!(loaded_from_a_broker("7:k=old 8:k=new 8:commit 7:commit"), ["k=new"]);
+        assert_eq!(loaded_from_a_broker("7:k=old 8:k=new 7:commit 8:commit"), ["k=old", "k=new"]);
+        assert_eq!(loaded_from_a_broker("7:k=old 8:k=new 8:abort 7:commit"), ["k=old"]);
+    }
+
+    #[test]
+    fn records_of_an_open_transaction_are_loaded_as_pending() {
+        assert_eq!(loaded_from_a_broker("k=old 7:k=new 8:j=no 8:abort"), ["k=old", "k?new"]);
+    }
+}

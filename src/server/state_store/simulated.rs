@@ -1,0 +1,191 @@
+//! One real shard on the simulated machine, for tests of a state store and its users. The shard
+//! runs on the test's thread whenever a request waits for its reply, so runs are repeatable.
+
+use std::cell::RefCell;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, TryRecvError, sync_channel};
+
+use super::Transport;
+use crate::format::name::{FileKind, file_name};
+use crate::format::validate::Depth;
+use crate::io::Io;
+use crate::io::blocking::Blocking;
+use crate::io::buffers::Pool;
+use crate::io::op::Waker;
+use crate::io::sim::{SimIo, World};
+use crate::log::Shown;
+use crate::shard::catalogue::{self, Catalogue, PartitionEntry, TopicEntry};
+use crate::shard::internal::{InternalCall, InternalError, InternalRequest, InternalResult};
+use crate::shard::mailbox::{ControlBox, FromShard, InternalTopic, PartitionSpec, Settings};
+use crate::shard::mailbox::{ShardBox, ToShard};
+use crate::shard::{FetchConfig, Hello, Shard, ShardConfig};
+use crate::types::{AckLevel, Micros, ShardId};
+
+/// Topics by name and number of partitions.
+type Topics<'a> = &'a [(&'a str, u32)];
+
+pub(crate) struct SimulatedServer {
+    pub catalogue: Arc<Catalogue>,
+    world: World,
+    shard: RefCell<Shard<SimIo>>,
+    mailbox: ShardBox,
+    waker: Waker,
+    from_shard: Receiver<FromShard>,
+}
+
+fn dir(topic: &str, index: u32) -> PathBuf {
+    Path::new("/").join(format!("{topic}-{index}"))
+}
+
+fn create_partitions(world: &World, topics: Topics<'_>) {
+    let mut io = world.engine();
+    let mut blocking = Blocking::new(&mut io, Pool::new(16 << 20));
+    for (id, (name, partitions)) in (1..).zip(topics) {
+        for index in 0..*partitions {
+            let id = uuid::Uuid::from_bytes([id; 16]);
+            crate::log::create(&mut blocking, &dir(name, index), id, 0).unwrap();
+        }
+    }
+}
+
+impl SimulatedServer {
+    pub fn create(world: &World, topics: Topics<'_>, policy: &str) -> Rc<SimulatedServer> {
+        create_partitions(world, topics);
+        SimulatedServer::start(world, topics, policy)
+    }
+
+    /// Serves one partition that holds these bytes.
+    pub fn with_log(world: &World, topic: &str, log: &[u8]) -> Rc<SimulatedServer> {
+        create_partitions(world, &[(topic, 1)]);
+        let (mut io, path) = (world.engine(), dir(topic, 0).join(file_name(0, FileKind::Log)));
+        Blocking::new(&mut io, Pool::new(16 << 20)).replace_file(&path, log).unwrap();
+        drop(io);
+        SimulatedServer::start(world, &[(topic, 1)], "group")
+    }
+
+    /// Starts as after a crash.
+    pub fn start(world: &World, topics: Topics<'_>, policy: &str) -> Rc<SimulatedServer> {
+        let mut io = world.engine();
+        let (listener, _) = io.listen("127.0.0.1:0".parse().unwrap()).unwrap();
+        let waker = io.waker();
+        let (mailbox, inbox) = ShardBox::new(waker.clone());
+        let (to_control, from_shard) = sync_channel(1024);
+        let (pool, control) = (Pool::new(64 << 20), ControlBox::new(to_control));
+        let shard = RefCell::new(Shard::new(io, pool, shard_config(), listener, inbox, control));
+        let mut settings = Settings::default();
+        (settings.log.flush, settings.log.segment_bytes) = (policy.parse().unwrap(), 300_000);
+        let mut handles = (0..).map(|at| catalogue::handle(at, 1));
+        let entries = (1..).zip(topics).map(|(id, (name, partitions))| {
+            let partitions = (0..*partitions).zip(&mut handles).map(|(index, handle)| {
+                let marks = Arc::default();
+                mailbox.send(ToShard::Open(Box::new(PartitionSpec {
+                    handle,
+                    dir: dir(name, index),
+                    topic: (*name).into(),
+                    index,
+                    settings: settings.clone(),
+                    clean: false,
+                    unflushed_max: None,
+                    shown: Shown::Written,
+                    recovery_point: None,
+                    log_start: None,
+                    marks: Arc::clone(&marks),
+                })));
+                PartitionEntry { index, handle, shard: ShardId(0), marks }
+            });
+            let (name, partitions) = ((*name).into(), partitions.collect());
+            Arc::new(TopicEntry { name, id: [id; 16], configs: Vec::new(), partitions })
+        });
+        let catalogue = Arc::new(Catalogue::new(entries.collect()));
+        mailbox.send(ToShard::Catalogue(Arc::clone(&catalogue)));
+        mailbox.send(ToShard::Serve);
+        let world = world.clone();
+        let server = SimulatedServer { catalogue, world, shard, mailbox, waker, from_shard };
+        server.exchange(vec![(ShardId(0), InternalRequest::EpochEnds(Vec::new()))]);
+        Rc::new(server)
+    }
+
+    fn partition(&self, topic: &str, index: usize) -> &PartitionEntry {
+        &self.catalogue.topic(topic).unwrap().partitions[index]
+    }
+
+    pub fn append(&self, topic: &str, index: usize, batch: &[u8]) {
+        let (handle, batch) = (self.partition(topic, index).handle, batch.to_vec());
+        let request = InternalRequest::Append { handle, batch };
+        self.exchange(vec![(ShardId(0), request)]).remove(0).unwrap();
+    }
+
+    pub fn take_offline(&self, topic: &str, index: usize) {
+        let handle = self.partition(topic, index).handle;
+        self.mailbox.send(ToShard::Offline { handle, why: "its disk has failed".into() });
+        (0..100).for_each(|_| self.tick());
+    }
+
+    pub fn stop(&self) {
+        self.mailbox.send(ToShard::Stop);
+    }
+
+    fn tick(&self) {
+        self.waker.wake();
+        let ticked = self.shard.borrow_mut().tick();
+        assert!(ticked.is_ok() || self.world.stopped(), "{ticked:?}");
+        self.from_shard.try_iter().for_each(drop);
+        self.world.advance(Micros(50));
+    }
+
+    fn wait(&self, reply: &Receiver<InternalResult>) -> InternalResult {
+        for _ in 0..1_000_000 {
+            match reply.try_recv() {
+                Ok(result) => return result,
+                Err(TryRecvError::Empty) if !self.world.stopped() => self.tick(),
+                Err(_) => return Err(InternalError::stopping()),
+            }
+        }
+        panic!("no reply within 50 simulated seconds");
+    }
+}
+
+impl Transport for SimulatedServer {
+    fn exchange(&self, requests: Vec<(ShardId, InternalRequest)>) -> Vec<InternalResult> {
+        let replies = requests.into_iter().map(|(_, request)| {
+            let (call, reply) = InternalCall::new(request);
+            self.mailbox.send(ToShard::Internal(call));
+            reply
+        });
+        replies.collect::<Vec<_>>().iter().map(|reply| self.wait(reply)).collect()
+    }
+
+    fn prepare(&self, topic: InternalTopic) -> Result<Arc<TopicEntry>, InternalError> {
+        Ok(Arc::clone(self.catalogue.topic(topic.name).unwrap()))
+    }
+}
+
+fn shard_config() -> ShardConfig {
+    let hello = Hello {
+        server: String::new(),
+        cluster_id: String::new(),
+        node_id: 1,
+        engine: String::new(),
+        flush_policy: String::new(),
+        policy_level: AckLevel::Durable,
+        promise: String::new(),
+        shards: Vec::new(),
+    };
+    ShardConfig {
+        id: ShardId(0),
+        fetch: FetchConfig::default(),
+        depth: Depth::Deep,
+        decompressed_bytes_max: 64 << 20,
+        frame_bytes_max: 8 << 20,
+        fetch_bytes_max: 8 << 20,
+        in_flight_max: 256,
+        connections_max: 1,
+        stop_timeout: Micros::from_ms(10_000),
+        retention_interval: Micros::from_ms(300_000),
+        syncfs_by: None,
+        files_max: 1000,
+        hello,
+    }
+}

@@ -1,0 +1,166 @@
+//! The mailbox of the groups' thread. It is bounded by the number of requests and by their heap
+//! bytes, because a decoded request may take fifty times the bytes of its frame.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, TrySendError, sync_channel};
+use std::time::Duration;
+
+use ringlog_kafka::Request;
+use ringlog_kafka::messages::OffsetFetchRequestTopic;
+
+use super::kafka::Call;
+use super::mailbox::MAILBOX_MESSAGES_MAX;
+
+/// The sending end. The groups' thread ends when all clones are gone.
+#[derive(Clone, Debug)]
+pub struct GroupsMailbox {
+    /// `None` only wakes the thread.
+    sender: SyncSender<Option<QueuedCall>>,
+    queued_bytes: Arc<AtomicUsize>,
+    bytes_max: usize,
+}
+
+/// The receiving end.
+pub(crate) struct GroupsInbox(Receiver<Option<QueuedCall>>);
+
+#[derive(Debug)]
+pub(crate) struct QueuedCall {
+    pub call: Box<Call>,
+    pub charge: QueueCharge,
+}
+
+/// A request's heap bytes, which count against the mailbox's bound until this is dropped.
+#[derive(Debug)]
+pub(crate) struct QueueCharge {
+    bytes: usize,
+    queued_bytes: Arc<AtomicUsize>,
+}
+
+impl QueueCharge {
+    pub fn bytes(&self) -> usize {
+        self.bytes
+    }
+}
+
+impl Drop for QueueCharge {
+    fn drop(&mut self) {
+        self.queued_bytes.fetch_sub(self.bytes, Relaxed);
+    }
+}
+
+impl GroupsMailbox {
+    pub(crate) fn new(bytes_max: usize) -> (GroupsMailbox, GroupsInbox) {
+        let (sender, receiver) = sync_channel(MAILBOX_MESSAGES_MAX);
+        (GroupsMailbox { sender, queued_bytes: Arc::default(), bytes_max }, GroupsInbox(receiver))
+    }
+
+    /// Never waits. An empty mailbox takes a request of any size, so that the thread can refuse it.
+    pub(crate) fn try_send(&self, call: Box<Call>) -> Result<(), TrySendError<()>> {
+        let bytes = call_bytes(&call);
+        let before = self.queued_bytes.fetch_add(bytes, Relaxed);
+        let charge = QueueCharge { bytes, queued_bytes: Arc::clone(&self.queued_bytes) };
+        if before > 0 && before + bytes > self.bytes_max {
+            return Err(TrySendError::Full(()));
+        }
+        self.sender.try_send(Some(QueuedCall { call, charge })).map_err(|error| match error {
+            TrySendError::Full(_) => TrySendError::Full(()),
+            TrySendError::Disconnected(_) => TrySendError::Disconnected(()),
+        })
+    }
+
+    pub(crate) fn wake(&self) {
+        // If the mailbox is full, the thread is awake anyway.
+        let _ = self.sender.try_send(None);
+    }
+}
+
+impl GroupsInbox {
+    pub fn try_recv(&self) -> Option<QueuedCall> {
+        self.0.try_iter().flatten().next()
+    }
+
+    /// `Ok(None)` stands for a wake-up without a request.
+    pub fn recv_timeout(&self, timeout: Duration) -> Result<Option<QueuedCall>, RecvTimeoutError> {
+        self.0.recv_timeout(timeout)
+    }
+}
+
+/// The bytes that glibc's `malloc` takes for an allocation of `len` bytes.
+pub(crate) const fn allocated(len: usize) -> usize {
+    match len {
+        0 => 0,
+        1..=24 => 32,
+        _ => (len + 8).next_multiple_of(16),
+    }
+}
+
+pub(crate) fn string_bytes(string: &String) -> usize {
+    allocated(string.capacity())
+}
+
+/// The heap bytes of a vector and of all that its items own.
+pub(crate) fn vec_bytes<T>(items: &Vec<T>, owned_by: impl Fn(&T) -> usize) -> usize {
+    allocated(items.capacity() * size_of::<T>()) + items.iter().map(owned_by).sum::<usize>()
+}
+
+fn call_bytes(call: &Call) -> usize {
+    let texts = string_bytes(&call.client_id) + string_bytes(&call.peer);
+    allocated(size_of::<Call>()) + texts + request_bytes(&call.request)
+}
+
+fn request_bytes(request: &Request) -> usize {
+    let text = string_bytes;
+    let maybe = |string: &Option<String>| string.as_ref().map_or(0, text);
+    let bytes = |bytes: &Vec<u8>| allocated(bytes.capacity());
+    let fetched = |topics: &Option<Vec<OffsetFetchRequestTopic>>| {
+        let of =
+            |t: &OffsetFetchRequestTopic| text(&t.name) + vec_bytes(&t.partition_indexes, |_| 0);
+        topics.as_ref().map_or(0, |topics| vec_bytes(topics, of))
+    };
+    match request {
+        Request::JoinGroup(r) => {
+            let ids = text(&r.group_id) + text(&r.member_id) + maybe(&r.group_instance_id);
+            let protocols = vec_bytes(&r.protocols, |one| text(&one.name) + bytes(&one.metadata));
+            ids + text(&r.protocol_type) + maybe(&r.reason) + protocols
+        }
+        Request::SyncGroup(r) => {
+            let ids = text(&r.group_id) + text(&r.member_id) + maybe(&r.group_instance_id);
+            let all =
+                vec_bytes(&r.assignments, |one| text(&one.member_id) + bytes(&one.assignment));
+            ids + maybe(&r.protocol_type) + maybe(&r.protocol_name) + all
+        }
+        Request::Heartbeat(r) => {
+            text(&r.group_id) + text(&r.member_id) + maybe(&r.group_instance_id)
+        }
+        Request::LeaveGroup(r) => {
+            let members = vec_bytes(&r.members, |one| {
+                text(&one.member_id) + maybe(&one.group_instance_id) + maybe(&one.reason)
+            });
+            text(&r.group_id) + text(&r.member_id) + members
+        }
+        Request::OffsetCommit(r) => {
+            let topics = vec_bytes(&r.topics, |topic| {
+                text(&topic.name)
+                    + vec_bytes(&topic.partitions, |one| maybe(&one.committed_metadata))
+            });
+            text(&r.group_id) + text(&r.member_id) + maybe(&r.group_instance_id) + topics
+        }
+        Request::OffsetFetch(r) => {
+            let groups = vec_bytes(&r.groups, |one| {
+                text(&one.group_id) + maybe(&one.member_id) + fetched(&one.topics)
+            });
+            text(&r.group_id) + fetched(&r.topics) + groups
+        }
+        Request::OffsetDelete(r) => {
+            let topics = vec_bytes(&r.topics, |t| text(&t.name) + vec_bytes(&t.partitions, |_| 0));
+            text(&r.group_id) + topics
+        }
+        Request::DescribeGroups(r) => vec_bytes(&r.groups, text),
+        Request::ListGroups(r) => {
+            vec_bytes(&r.states_filter, text) + vec_bytes(&r.types_filter, text)
+        }
+        Request::DeleteGroups(r) => vec_bytes(&r.groups_names, text),
+        _ => unreachable!("only requests about groups come here"),
+    }
+}
