@@ -308,6 +308,16 @@ counters! {
     fetch_requests: Total,
     /// Fetches that waited for new records.
     fetches_parked: Total,
+    /// Times that a fetch examined a partition.
+    fetch_lookups: Total,
+    /// Kafka fetch sessions in the cache.
+    fetch_sessions: Now,
+    /// Memory that the fetch sessions take, as an upper estimate.
+    fetch_session_bytes: Now,
+    /// Idle fetch sessions evicted to make room for others.
+    fetch_sessions_evicted: Total,
+    /// Fetches that got no session, or lost theirs, because the cache was full.
+    fetch_sessions_refused: Total,
     /// Bytes of batches fetched.
     fetch_bytes: Total,
     /// Bytes of batches fetched that were not in memory.

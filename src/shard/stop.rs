@@ -16,9 +16,8 @@ impl<I: Io> Shard<I> {
         let now = self.events.now();
         self.life = Life::Stopping { deadline: now.plus(self.config.stop_timeout) };
         self.connections.stop();
-        for fetch in self.partitions.stop(self.config.files_max, now) {
-            self.fetches.cancel(fetch);
-        }
+        self.fetches.cancel_waiting();
+        self.partitions.stop(self.config.files_max, now);
     }
 
     /// Ends the shard once every partition is closed and every answer has left, or the time is up.

@@ -5,12 +5,12 @@
 //!
 //! ```text
 //! each part is looked up -> enough records? -> the reply
-//!                           too few?        -> wait for records, the deadline or a disconnect
+//!                           too few?        -> `wait.rs`
 //! ```
 
 use super::aborted::why_lost;
 use super::reply::Source;
-use super::request::{AskPart, Fetch, Found, Phase};
+use super::request::{AskPart, Fetch, Found, NextPart, Phase};
 use super::{Came, Fetches};
 use crate::errors::ErrorCode;
 use crate::io::{Io, Op};
@@ -24,6 +24,7 @@ use crate::shard::answer::Answer;
 use crate::shard::context::{Context, Lent};
 use crate::shard::histograms::Stage;
 use crate::shard::label::Label;
+use crate::shard::partitions::watchers::LogOffsets;
 use crate::types::Offset;
 
 /// Reads from the page cache that a lookup may do before other requests are served. Each costs less
@@ -39,84 +40,125 @@ impl Fetches {
         came: Option<Came>,
     ) -> Option<Answer> {
         match fetch.phase {
+            Phase::New => {
+                if let Some(refusal) = self.begin(lent, id, fetch) {
+                    return Some(refusal);
+                }
+            }
             Phase::Reading { .. } => return self.fill(lent, id, fetch, came?),
             Phase::WaitsForDisk { at, have } => return self.read_part(lent, id, fetch, at, have),
-            _ => {}
+            Phase::WaitsForMemory => return self.reply(lent, id, fetch),
+            Phase::Locating | Phase::Probing | Phase::WaitsForRecords => {}
         }
-        let mut came = came;
-        while let Some((part, max, whole_first)) = fetch.next_part() {
-            let found = locate(lent, id, fetch, part, (max, whole_first), came.take())?;
-            fetch.push(found);
+        let (now, mut came) = (lent.cx.events.now(), came);
+        loop {
+            if !matches!(fetch.phase, Phase::Locating) {
+                if !self.probe(lent, id, fetch, came.take()) {
+                    return None;
+                }
+                fetch.restart(now);
+            }
+            while self.has_next_part(lent, fetch) {
+                let found = locate(lent, id, fetch, came.take())?;
+                fetch.push(found);
+            }
+            if fetch.is_enough(now) {
+                break;
+            }
+            self.park(lent, id, fetch);
         }
-        let now = lent.cx.events.now();
-        if !fetch.is_enough(now) {
-            self.wait_for_records(lent, id, fetch);
-            return None;
-        }
-        if !matches!(fetch.phase, Phase::WaitsForMemory) {
-            fetch.located = now;
-            lent.cx.figures.time(Stage::Lookup, now.since(fetch.began));
-        }
+        fetch.located = now;
+        lent.cx.figures.time(Stage::Lookup, now.since(fetch.began));
         self.reply(lent, id, fetch)
     }
 
-    /// There are too few records yet. The fetch waits on all of its partitions, and holds nothing
-    /// meanwhile: a wait may be long.
-    fn wait_for_records<I: Io>(&mut self, lent: &mut Lent<'_, I>, id: u32, fetch: &mut Fetch) {
-        lent.cx.figures.count(|sum| sum.fetches_parked += 1);
-        fetch.forget_found();
-        fetch.phase = Phase::WaitsForRecords;
-        for part in &fetch.ask.parts {
-            let is_live = |fetch| self.running.is_live(fetch);
-            lent.partitions.with(part.handle, |open| open.wait_for_records(id, is_live));
+    /// A session supplies its parts one by one, so that a full reply can leave the rest alone.
+    fn has_next_part<I: Io>(&mut self, lent: &Lent<'_, I>, fetch: &mut Fetch) -> bool {
+        if fetch.parts_found() < fetch.ask.parts.len() {
+            return true;
         }
-        self.running.wake_at(fetch.deadline, id);
+        let is_full = fetch.is_full();
+        let Some(envelope) = &mut fetch.ask.kafka else { return false };
+        let part = envelope.next_session_part(&lent.cx, &mut self.sessions, is_full);
+        fetch.ask.parts.extend(part);
+        part.is_some()
     }
 }
 
-/// Looks one part of a fetch up. `None`: the lookup waits for what it asked for.
-fn locate<I: Io>(
+/// Looks up the next part of a fetch. `None`: the lookup waits for what it asked for.
+#[inline]
+pub(super) fn locate<I: Io>(
     lent: &mut Lent<'_, I>,
     id: u32,
     fetch: &mut Fetch,
-    part: AskPart,
-    limits: (u32, bool),
     came: Option<Came>,
 ) -> Option<Found> {
-    let cx = &mut lent.cx;
+    let next = fetch.next_part().expect("a part is left to look up");
+    if fetch.lookup.is_none() && fetch.committed.is_none() {
+        lent.cx.figures.count(|sum| sum.fetch_lookups += 1);
+        let log = lent.partitions.log(next.part.handle);
+        if let Some(found) = log.and_then(|log| without_records(log, next, fetch.ask.view)) {
+            return Some(found);
+        }
+    }
+    search(lent, id, fetch, next, came)
+}
+
+/// The result for a part that gets neither records nor an error, which the log's offsets decide.
+/// This is the case for most parts of a large fetch.
+#[inline]
+fn without_records(log: &Partition, next: NextPart, view: View) -> Option<Found> {
+    let NextPart { part, max_bytes, whole_first } = next;
+    let offsets = LogOffsets::of(log);
+    let has_records = part.offset < offsets.end(view);
+    let is_empty = (!has_records || (max_bytes == 0 && !whole_first))
+        && (offsets.start..=offsets.high_watermark).contains(&part.offset)
+        && log.diverged(Offset::new(part.offset)?, part.last_epoch).is_none();
+    is_empty.then_some(Found::Empty { offsets, limited: has_records })
+}
+
+fn search<I: Io>(
+    lent: &mut Lent<'_, I>,
+    id: u32,
+    fetch: &mut Fetch,
+    next: NextPart,
+    came: Option<Came>,
+) -> Option<Found> {
+    let (cx, part) = (&mut lent.cx, next.part);
     let looked = lent.partitions.with(part.handle, |partition| {
         let log = partition.log();
-        let range = (log.log_start().get(), log.high_watermark().get());
-        let (at, step) = (fetch.parts_found(), next_step(cx, fetch, part, limits, log, came));
-        if let (Some(envelope), Ok(Step::Ready(_))) = (&mut fetch.ask.kafka, &step) {
-            let aborted = fetch.committed.as_ref().map(|lookup| lookup.aborted());
-            envelope.transactions(at, log.last_stable().get(), aborted.unwrap_or_default());
+        let (at, step) = (fetch.parts_found(), next_step(cx, fetch, next, log, came));
+        if let (Some(envelope), Some(lookup), Ok(Step::Ready(_)), Phase::Locating) =
+            (&mut fetch.ask.kafka, &fetch.committed, &step, &fetch.phase)
+        {
+            envelope.add_aborted(at, lookup.aborted());
         }
-        (step, range)
+        (step, LogOffsets::of(log))
     });
-    let Some((step, range)) = looked else {
+    let Some((step, offsets)) = looked else {
         let (code, message, detail) =
             lent.partitions.not_here(part.handle, cx.catalogue, cx.config.id);
-        return Some(failed(code, message, detail, (-1, -1)));
+        return Some(failed(code, message, detail, LogOffsets::UNKNOWN));
     };
     let step = match step {
         Ok(step) => step,
         Err(found) => return Some(found),
     };
-    let (start, high_watermark) = range;
     let located = match carry_out(cx, id, step)? {
         Ok(located) => located,
-        Err(why) => return Some(failed(ErrorCode::KafkaStorageError, why, Detail::None, range)),
+        Err(why) => return Some(failed(ErrorCode::KafkaStorageError, why, Detail::None, offsets)),
     };
     Some(match located {
         Located::Range(range) => {
             let limited = !range.at_end;
             let source = Source::default();
-            Found::Range { range, start, high_watermark, limited, source }
+            Found::Range { range, offsets, limited, source }
         }
-        Located::AtEnd => Found::Empty { start, high_watermark, limited: false },
-        Located::NoRoom => Found::Empty { start, high_watermark, limited: true },
-        Located::OutOfRange { start, end } => out_of_range(part.offset, (start.get(), end.get())),
+        Located::AtEnd => Found::Empty { offsets, limited: false },
+        Located::NoRoom => Found::Empty { offsets, limited: true },
+        Located::OutOfRange { end, .. } => {
+            out_of_range(part.offset, LogOffsets { high_watermark: end.get(), ..offsets })
+        }
         Located::Corrupt { path, pos, first, next } => {
             let message = format!(
                 "{}: damaged at byte {pos}: offsets {first} to {next} (exclusive) are lost; \
@@ -124,7 +166,7 @@ fn locate<I: Io>(
                 path.display()
             );
             let detail = Detail::Damage { first: first.get(), next: next.get() };
-            failed(ErrorCode::CorruptMessage, message, detail, range)
+            failed(ErrorCode::CorruptMessage, message, detail, offsets)
         }
     })
 }
@@ -133,20 +175,19 @@ fn locate<I: Io>(
 fn next_step<I: Io>(
     cx: &mut Context<'_, I>,
     fetch: &mut Fetch,
-    part: AskPart,
-    (max, whole_first): (u32, bool),
+    NextPart { part, max_bytes: max, whole_first }: NextPart,
     log: &mut Partition,
     came: Option<Came>,
 ) -> Result<Step<Located>, Found> {
-    let range = (log.log_start().get(), log.high_watermark().get());
+    let offsets = LogOffsets::of(log);
     let Some(offset) = Offset::new(part.offset) else {
-        return Err(out_of_range(part.offset, range));
+        return Err(out_of_range(part.offset, offsets));
     };
     if let Some(cut) = log.diverged(offset, part.last_epoch) {
-        return Err(cut_off(part, &cut, range));
+        return Err(cut_off(part, &cut, offsets));
     }
     let (ask, lookup) = (&fetch.ask, &mut fetch.lookup);
-    let of_storage = |why| failed(ErrorCode::KafkaStorageError, why, Detail::None, range);
+    let of_storage = |why| failed(ErrorCode::KafkaStorageError, why, Detail::None, offsets);
     if ask.kafka.is_some() && ask.view == View::Committed {
         let asked = || Box::new(CommittedLookup::new(offset, max, whole_first));
         let step = advance(cx, &mut **fetch.committed.get_or_insert_with(asked), log, came);
@@ -159,25 +200,21 @@ fn next_step<I: Io>(
     advance(cx, lookup.get_or_insert_with(asked), log, came).map_err(of_storage)
 }
 
-fn failed(
-    code: ErrorCode,
-    message: String,
-    detail: Detail,
-    (start, high_watermark): (i64, i64),
-) -> Found {
-    Found::Error { code, message, detail, start, high_watermark }
+fn failed(code: ErrorCode, message: String, detail: Detail, offsets: LogOffsets) -> Found {
+    Found::Error { code, message, detail, offsets }
 }
 
-fn out_of_range(offset: i64, (start, high_watermark): (i64, i64)) -> Found {
+fn out_of_range(offset: i64, offsets: LogOffsets) -> Found {
+    let LogOffsets { start, high_watermark, .. } = offsets;
     let message = format!("offset {offset} is outside {start}..={high_watermark}");
     tracing::info!("fetch: {message}");
     let detail = Detail::Range { start, high_watermark };
-    failed(ErrorCode::OffsetOutOfRange, message, detail, (start, high_watermark))
+    failed(ErrorCode::OffsetOutOfRange, message, detail, offsets)
 }
 
 /// The log was cut where this reader has been: other records may have its offsets now, and it has
 /// to be told.
-fn cut_off(part: AskPart, cut: &Diverged, (start, high_watermark): (i64, i64)) -> Found {
+fn cut_off(part: AskPart, cut: &Diverged, offsets: LogOffsets) -> Found {
     let Diverged { epoch, end, unknown } = *cut;
     let (code, why) = match unknown {
         true => (ErrorCode::UnknownLeaderEpoch, "this log never had that epoch"),
@@ -190,7 +227,7 @@ fn cut_off(part: AskPart, cut: &Diverged, (start, high_watermark): (i64, i64)) -
     );
     tracing::info!("fetch of handle {:#x}: {message}", part.handle.0);
     let detail = Detail::Diverged { epoch, end: end.get() };
-    failed(code, message, detail, (start, high_watermark))
+    failed(code, message, detail, offsets)
 }
 
 /// Submits the read or open that a lookup wants next; the lookup goes on when that has completed.

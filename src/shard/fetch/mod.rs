@@ -3,7 +3,8 @@
 //! | File              | Its part                                                             |
 //! |-------------------|----------------------------------------------------------------------|
 //! | `request.rs`      | one fetch: what it asks for, what was found, how far it has come     |
-//! | `locate.rs`       | finds the records in the logs, or waits for more of them             |
+//! | `locate.rs`       | finds the records in the logs                                        |
+//! | `wait.rs`         | waits for more records (long polling)                                |
 //! | `reply.rs`        | puts the reply together: heads, and the records from where they are  |
 //! | `send_path.rs`    | chooses the way by which the reply reaches the socket                |
 //! | `disk_reads.rs`   | bounds what is read from the disks at once                           |
@@ -25,12 +26,14 @@ mod list_offsets;
 mod locate;
 mod reply;
 mod running;
+mod wait;
 
 use super::FetchConfig;
 use super::answer::Answer;
 use super::connections::connection::ConnId;
 use super::connections::{Connections, NextFetch};
 use super::context::Lent;
+use super::kafka::session_cache::SessionCache;
 use super::label::Label;
 use crate::errors::ErrorCode;
 use crate::io::{Errno, FileId, Io, Op, Outcome};
@@ -53,6 +56,9 @@ type Came = (Op, Result<Outcome, Errno>);
 
 pub struct Fetches {
     running: Running,
+    sessions: SessionCache,
+    /// The fetches that one batch of notifications resumes. The memory is used again.
+    resumed: Vec<u32>,
     send_path: SendPathChooser,
     disk_reads: DiskReadBudget,
     /// The head of one partition's part of a reply. The memory is used again.
@@ -63,6 +69,8 @@ impl Fetches {
     pub fn new(config: &FetchConfig, shard: ShardId) -> Fetches {
         Fetches {
             running: Running::default(),
+            sessions: SessionCache::default(),
+            resumed: Vec::new(),
             send_path: SendPathChooser::new(config, shard),
             disk_reads: DiskReadBudget::default(),
             head: Vec::new(),
@@ -124,7 +132,14 @@ impl Fetches {
 
     /// Nobody waits for this fetch any more. What ends for it from now on finds nothing.
     pub fn cancel(&mut self, id: u32) {
-        self.running.remove(id);
+        self.remove(id, false);
+    }
+
+    /// Cancels the fetches that wait for records, because the shard stops.
+    pub fn cancel_waiting(&mut self) {
+        for id in self.running.waiting() {
+            self.cancel(id);
+        }
     }
 
     /// When the first fetch wants to be woken.
@@ -137,25 +152,15 @@ impl Fetches {
         self.running.pop_due(now)
     }
 
-    /// There are new records or there is memory, or the deadline has come: a fetch that waits looks
-    /// again.
+    /// Resumes a fetch whose deadline has come, or that may try again to get buffer memory.
     pub fn wake<I: Io>(&mut self, lent: &mut Lent<'_, I>, id: u32) {
         let Some(Task::Fetch(fetch)) = self.running.get(id) else { return };
         match fetch.phase {
             Phase::WaitsForRecords => fetch.restart(lent.cx.events.now()),
             Phase::WaitsForMemory => {}
-            Phase::Locating | Phase::Reading { .. } | Phase::WaitsForDisk { .. } => return,
+            _ => return,
         }
         self.step(lent, id, None);
-    }
-
-    /// Resumes the fetches that wait on partitions which have changed, and empties the list.
-    pub fn notify<I: Io>(&mut self, lent: &mut Lent<'_, I>, woken: &mut Vec<u32>) {
-        woken.sort_unstable();
-        woken.dedup();
-        for id in woken.drain(..) {
-            self.wake(lent, id);
-        }
     }
 
     /// An operation of a fetch has ended.
@@ -192,14 +197,61 @@ impl Fetches {
             Task::Search(search) => search.step(lent, id, came),
             Task::Aborted(search) => search.step(lent, id, came),
         };
+        if let (Task::Fetch(fetch), Some(Answer::Pieces { .. })) = (&task, &answer) {
+            self.commit_session(lent, fetch);
+        }
         self.running.put_back(id, task);
         if let Some(answer) = answer {
             self.finish(lent.connections, id, answer);
         }
     }
 
+    /// Gives a Kafka fetch its parts or its session. Returns the answer if it is refused.
+    fn begin<I: Io>(
+        &mut self,
+        lent: &mut Lent<'_, I>,
+        id: u32,
+        fetch: &mut Fetch,
+    ) -> Option<Answer> {
+        fetch.phase = Phase::Locating;
+        let envelope = fetch.ask.kafka.as_mut()?;
+        let parts = envelope.begin(lent, &mut self.sessions, id);
+        if let Some((old_id, error)) = self.sessions.take_superseded()
+            && let Some(Task::Fetch(old)) = self.running.get(old_id)
+            && let Some(old) = &old.ask.kafka
+        {
+            let answer = Answer::Frame(old.refusal(error));
+            self.finish(lent.connections, old_id, answer);
+        }
+        match parts {
+            Ok(parts) => fetch.set_parts(parts),
+            Err(error) => return Some(Answer::Frame(envelope.refusal(error))),
+        }
+        None
+    }
+
+    /// Tells a fetch's session what its complete reply holds.
+    fn commit_session<I: Io>(&mut self, lent: &mut Lent<'_, I>, fetch: &Fetch) {
+        let Some(session) = fetch.session_id().map(|id| self.sessions.session(id)) else { return };
+        for at in 0..fetch.parts_found() {
+            session.commit(fetch.observation(at), lent.partitions, |id| self.running.is_live(id));
+        }
+    }
+
+    /// `has_failed`: the task is answered with an error.
+    fn remove(&mut self, id: u32, has_failed: bool) -> Option<Task> {
+        let task = self.running.remove(id)?;
+        if let Task::Fetch(fetch) = &task
+            && let Some(envelope) = &fetch.ask.kafka
+        {
+            envelope.end(&mut self.sessions, id, fetch.began, has_failed);
+        }
+        Some(task)
+    }
+
     fn finish(&mut self, connections: &mut Connections, id: u32, answer: Answer) {
-        let Some(task) = self.running.remove(id) else { return };
+        let has_failed = !matches!(answer, Answer::Pieces { .. });
+        let Some(task) = self.remove(id, has_failed) else { return };
         let Asked { conn, sequence, .. } = task.asked();
         connections.answer(conn, sequence, answer);
     }
@@ -214,8 +266,8 @@ impl Fetches {
     ) {
         let partitions = &mut *lent.partitions;
         let taken = match self.running.get(id) {
-            Some(Task::Fetch(fetch)) => fetch.next_part().and_then(|(part, ..)| {
-                partitions.with(part.handle, |open| fetch.opened(open.log(), opened))
+            Some(Task::Fetch(fetch)) => fetch.next_part().and_then(|next| {
+                partitions.with(next.part.handle, |open| fetch.opened(open.log(), opened))
             }),
             Some(Task::Search(search)) => {
                 partitions.with(search.handle, |open| search.opened(open.log(), opened))

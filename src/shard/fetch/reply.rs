@@ -181,9 +181,11 @@ impl Fetches {
             head.clear();
             fetch.part_bytes(at, &mut head);
             window.extend_from_slice(&head);
+            if fetch.records(at).is_none() {
+                continue;
+            }
             let mut draft = std::mem::take(&mut fetch.draft);
             let has_all = match fetch.records(at) {
-                None => true,
                 Some((_, Source::Memory(held))) => {
                     draft.cut(&mut window);
                     draft.pieces.extend(held.iter().cloned().map(Piece::Bytes));
@@ -195,7 +197,7 @@ impl Fetches {
                     draft.pieces.push(Piece::File { file, pos, len, by_splice });
                     true
                 }
-                Some(_) => false,
+                _ => false,
             };
             fetch.draft = draft;
             if !has_all {

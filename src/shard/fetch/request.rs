@@ -16,11 +16,14 @@ use crate::protocol::frame::FRAME_BYTES_CEILING;
 use crate::shard::answer::Answer;
 use crate::shard::connections::connection::ConnId;
 use crate::shard::fetch::reply::{Draft, Source};
+use crate::shard::fetch::wait::Wait;
 use crate::shard::kafka::fetch::Envelope;
+use crate::shard::kafka::session::Observation;
+use crate::shard::partitions::watchers::LogOffsets;
 use crate::types::{Handle, Micros};
 
 /// A fetch request, checked against this server's limits.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub struct Ask {
     pub max_bytes: u32,
     pub min_bytes: u32,
@@ -38,6 +41,19 @@ pub struct AskPart {
     pub last_epoch: i32,
     pub max_bytes: u32,
 }
+
+/// The part that a fetch looks up now, and its limits.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct NextPart {
+    pub part: AskPart,
+    pub max_bytes: u32,
+    /// True if its first batch comes whole, whatever the limits say.
+    pub whole_first: bool,
+}
+
+/// A reply counts as full after this many lookups whose first batch did not fit. Each of them may
+/// have read from the disk in vain.
+const MISSES_MAX: u32 = 16;
 
 /// Longest wait a client may ask for.
 pub const WAIT_MAX: Micros = Micros(5 * 60 * 1_000_000);
@@ -63,12 +79,13 @@ impl Ask {
             last_epoch: part.last_epoch,
             max_bytes: part.max_bytes,
         };
+        let parts: Vec<AskPart> = request.parts.iter().map(part).collect();
         Ask {
             max_bytes: request.max_bytes.min(bytes_max),
             min_bytes: request.min_bytes,
-            max_wait: wait,
+            max_wait: if parts.is_empty() { Micros(0) } else { wait },
             view: view(request.isolation),
-            parts: request.parts.iter().map(part).collect(),
+            parts,
             kafka: None,
         }
     }
@@ -81,20 +98,17 @@ pub enum Found {
         code: ErrorCode,
         message: String,
         detail: Detail,
-        start: i64,
-        high_watermark: i64,
+        offsets: LogOffsets,
     },
     /// There are no records. `limited`: the log has some, but the request's limits leave no room.
     Empty {
-        start: i64,
-        high_watermark: i64,
+        offsets: LogOffsets,
         limited: bool,
     },
     /// Records were found. `limited`: there are more behind them.
     Range {
         range: FileRange,
-        start: i64,
-        high_watermark: i64,
+        offsets: LogOffsets,
         limited: bool,
         /// Known when all parts are found.
         source: Source,
@@ -102,20 +116,45 @@ pub enum Found {
 }
 
 impl Found {
-    fn bytes(&self) -> u32 {
+    pub fn bytes(&self) -> u32 {
         match self {
             Found::Range { range, .. } => range.len as u32,
             _ => 0,
         }
     }
+
+    pub fn offsets(&self) -> LogOffsets {
+        let (Found::Error { offsets, .. }
+        | Found::Empty { offsets, .. }
+        | Found::Range { offsets, .. }) = self;
+        *offsets
+    }
+
+    /// True if waiting would bring this part nothing, because it failed or has reached a limit.
+    pub fn cannot_grow(&self) -> bool {
+        match self {
+            Found::Error { .. } => true,
+            Found::Range { limited, .. } | Found::Empty { limited, .. } => *limited,
+        }
+    }
+
+    pub fn observation(&self, slot: u32, handle: Handle) -> Observation {
+        let is_error = matches!(self, Found::Error { .. });
+        let offsets = if is_error { LogOffsets::UNKNOWN } else { self.offsets() };
+        Observation { slot, handle, offsets, has_records: self.bytes() > 0 }
+    }
 }
 
 #[derive(Debug)]
 pub enum Phase {
+    /// The fetch has not taken its first step.
+    New,
     /// The part number `found.len()` is being looked up.
     Locating,
     /// There were too few records: the fetch waits for more in each of its partitions.
     WaitsForRecords,
+    /// The waiting fetch looks up the partitions that have changed.
+    Probing,
     /// The reply is being filled. `at` is the part that is read, `have` the bytes read of it so
     /// far.
     Reading { at: usize, have: u32 },
@@ -138,6 +177,11 @@ pub struct Fetch {
     found: Vec<Found>,
     /// Record bytes of `found`, summed as it grows: a request may name 65535 parts.
     found_bytes: u64,
+    /// True if [`Found::cannot_grow`] holds for one of `found`.
+    cannot_grow: bool,
+    /// The number of parts that count towards [`MISSES_MAX`].
+    misses: u32,
+    pub wait: Wait,
     pub lookup: Option<OffsetLookup>,
     /// Takes the place of `lookup` for Kafka's readers of committed records.
     pub committed: Option<Box<CommittedLookup>>,
@@ -154,41 +198,75 @@ impl Fetch {
             correlation,
             found: Vec::with_capacity(ask.parts.len()),
             found_bytes: 0,
+            cannot_grow: false,
+            misses: 0,
+            wait: Wait::default(),
             ask,
             deadline,
             began: now,
             located: now,
             lookup: None,
             committed: None,
-            phase: Phase::Locating,
+            phase: Phase::New,
             draft: Draft::default(),
         }
     }
 
-    /// Lets go of the files that were found: a wait may be long.
+    pub fn set_parts(&mut self, parts: Vec<AskPart>) {
+        self.found.reserve_exact(parts.len());
+        self.ask.parts = parts;
+    }
+
+    /// The id of the Kafka fetch session that supplies the parts.
+    pub fn session_id(&self) -> Option<i32> {
+        self.ask.kafka.as_ref()?.session_id()
+    }
+
+    /// What was found for part `at`.
+    pub fn observation(&self, at: usize) -> Observation {
+        let slot = self.ask.kafka.as_ref().and_then(|envelope| envelope.slot(at));
+        self.found[at].observation(slot.unwrap_or(at as u32), self.ask.parts[at].handle)
+    }
+
+    /// Lets go of the files that were found: a wait may be long. A session supplies its parts again
+    /// afterwards, so a small request does not hold the memory of many partitions meanwhile.
     pub fn forget_found(&mut self) {
         self.found.clear();
-        self.found_bytes = 0;
-        (self.lookup, self.committed) = (None, None);
+        if self.session_id().is_some() {
+            (self.found, self.ask.parts) = Default::default();
+        }
+        if let Some(envelope) = &mut self.ask.kafka {
+            envelope.forget_found();
+        }
+        (self.found_bytes, self.cannot_grow, self.misses) = (0, false, 0);
         self.draft = Draft::default();
     }
 
-    /// Starts over: after bytes arrived or the deadline passed.
+    /// Starts over after a wait.
     pub fn restart(&mut self, now: Micros) {
-        self.forget_found();
         self.began = now;
         self.phase = Phase::Locating;
     }
 
-    /// The part to look up now, with the bytes it may have: (part, max, whether its first batch
-    /// comes whole whatever the limits say).
-    pub fn next_part(&self) -> Option<(AskPart, u32, bool)> {
+    /// True if no further part gets records.
+    pub fn is_full(&self) -> bool {
+        self.found_bytes >= u64::from(self.ask.max_bytes.max(1)) || self.misses >= MISSES_MAX
+    }
+
+    pub fn next_part(&self) -> Option<NextPart> {
+        if let Some(part) = self.wait.probe() {
+            let max_bytes = part.max_bytes.min(self.ask.max_bytes);
+            return Some(NextPart { part, max_bytes, whole_first: false });
+        }
         let part = *self.ask.parts.get(self.found.len())?;
-        let left = u64::from(self.ask.max_bytes).saturating_sub(self.found_bytes);
-        let max = u64::from(part.max_bytes).min(left) as u32;
         // The first batch of the reply comes whole even if it is larger than every limit: else a
         // reader could never get past it.
-        Some((part, max, self.found_bytes == 0))
+        let whole_first = self.found_bytes == 0;
+        Some(NextPart { part, max_bytes: part.max_bytes.min(self.bytes_left()), whole_first })
+    }
+
+    fn bytes_left(&self) -> u32 {
+        if self.is_full() { 0 } else { self.ask.max_bytes - self.found_bytes as u32 }
     }
 
     /// A file that the lookup asked for was opened, or not.
@@ -202,8 +280,19 @@ impl Fetch {
 
     /// The next part is looked up.
     pub fn push(&mut self, found: Found) {
+        if let Found::Empty { limited: true, .. } = found {
+            // A batch above its partition's own limit says nothing about the room in the reply. It
+            // counts only in a session, which gives the skipped partitions their turn later.
+            let is_reply_limit = self.bytes_left() < self.ask.parts[self.found.len()].max_bytes;
+            self.misses += u32::from(is_reply_limit || self.session_id().is_some());
+        }
         self.found_bytes += u64::from(found.bytes());
+        self.cannot_grow |= found.cannot_grow();
         self.found.push(found);
+        self.end_lookup();
+    }
+
+    pub fn end_lookup(&mut self) {
         (self.lookup, self.committed) = (None, None);
     }
 
@@ -218,14 +307,11 @@ impl Fetch {
     /// True if the fetch can be answered: there are as many bytes as it asked for at least, or its
     /// time is up, or waiting would bring nothing, because a limit was reached or a part failed.
     pub fn is_enough(&self, now: Micros) -> bool {
-        let cannot_grow = self.found.iter().any(|found| match found {
-            Found::Error { .. } => true,
-            Found::Range { limited, .. } | Found::Empty { limited, .. } => *limited,
-        });
-        cannot_grow
+        self.cannot_grow
+            || self.is_full()
             || self.total_bytes() >= u64::from(self.ask.min_bytes)
             || now >= self.deadline
-            || self.ask.parts.is_empty()
+            || self.ask.kafka.as_ref().is_some_and(|envelope| envelope.is_urgent())
     }
 
     fn error_body(found: &Found) -> Vec<u8> {
@@ -238,7 +324,8 @@ impl Fetch {
     /// The answer when the storage of a partition has failed before any of the reply has left.
     pub fn failed(&self, handle: Handle, why: String) -> Answer {
         if let Some(envelope) = &self.ask.kafka {
-            return Answer::Frame(envelope.failed(|part| self.ask.parts[part].handle == handle));
+            let has_failed = |part: usize| self.ask.parts[part].handle == handle;
+            return Answer::Frame(envelope.failed(&self.found, has_failed));
         }
         let refused = (ErrorCode::KafkaStorageError, why, Detail::None);
         Answer::refusal(Api::Fetch.to_wire(), self.correlation, &refused)
@@ -283,15 +370,11 @@ impl Fetch {
         }
         let found = &self.found[at];
         let body = Self::error_body(found);
-        let (error, start, high_watermark) = match found {
-            Found::Error { code, start, high_watermark, .. } => {
-                (code.code(), *start, *high_watermark)
-            }
-            Found::Empty { start, high_watermark, .. }
-            | Found::Range { start, high_watermark, .. } => {
-                (ErrorCode::None.code(), *start, *high_watermark)
-            }
+        let error = match found {
+            Found::Error { code, .. } => code.code(),
+            _ => ErrorCode::None.code(),
         };
+        let LogOffsets { start, high_watermark, .. } = found.offsets();
         let handle = self.ask.parts[at].handle;
         let len = body.len() as u32 + found.bytes();
         out.extend_from_slice(&part_head(&PartHead { handle, error, start, high_watermark, len }));

@@ -81,14 +81,28 @@ impl Running {
 
     /// Every task that looks into this partition now: not the fetches that wait for records.
     pub fn under_way_on(&self, handle: Handle) -> Vec<u32> {
-        let asks = |task: &Task| match task {
-            Task::Fetch(fetch) if matches!(fetch.phase, Phase::WaitsForRecords) => false,
-            Task::Fetch(fetch) => fetch.ask.parts.iter().any(|part| part.handle == handle),
+        self.ids(|task| match task {
+            Task::Fetch(fetch) => match fetch.phase {
+                Phase::WaitsForRecords => false,
+                Phase::Probing => fetch.wait.probe().is_some_and(|part| part.handle == handle),
+                _ => fetch.ask.parts.iter().any(|part| part.handle == handle),
+            },
             Task::Search(search) => search.handle == handle,
             Task::Aborted(search) => search.handle == handle,
-        };
+        })
+    }
+
+    /// The fetches that wait for records.
+    pub fn waiting(&self) -> Vec<u32> {
+        self.ids(|task| {
+            let Task::Fetch(fetch) = task else { return false };
+            matches!(fetch.phase, Phase::WaitsForRecords | Phase::Probing)
+        })
+    }
+
+    fn ids(&self, is_wanted: impl Fn(&Task) -> bool) -> Vec<u32> {
         let ids = self.slots.iter().zip(0u32..).filter_map(|((generation, task), slot)| {
-            task.as_ref().is_some_and(asks).then_some(generation << SLOT_BITS | slot)
+            task.as_ref().is_some_and(&is_wanted).then_some(generation << SLOT_BITS | slot)
         });
         ids.collect()
     }
@@ -112,10 +126,10 @@ impl Running {
         task
     }
 
-    /// The task has not ended, and nobody works on it.
+    /// The task has not ended.
     pub fn is_live(&self, id: u32) -> bool {
         let slot = self.slots.get((id & ((1 << SLOT_BITS) - 1)) as usize);
-        slot.is_some_and(|(generation, task)| *generation == id >> SLOT_BITS && task.is_some())
+        slot.is_some_and(|(generation, _)| *generation == id >> SLOT_BITS)
     }
 
     /// Has a task woken at `at`. Deadlines of tasks that ended early are forgotten before they

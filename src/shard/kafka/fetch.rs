@@ -1,33 +1,110 @@
 //! Kafka's Fetch. It runs as every fetch does, in `shard/fetch/`, and its records leave by the same
-//! ways. Only the bytes around the records differ, and [`Envelope`] makes those.
-//!
-//! There are no fetch sessions: the session id 0 tells clients to name all partitions each time.
+//! paths. [`Envelope`] adds what differs: it turns the partitions of a request or of a fetch
+//! session into parts to look up, and encodes the bytes around their records.
+
+use std::sync::Arc;
 
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{Code, Head, Records};
+use ringlog_kafka::{Code, Head, Records, TopicId};
 
-use super::named::{Named, code, once_each};
+use super::cluster::Cluster;
+use super::named::{Named, code};
 use super::offsets::isolation;
-use super::{Asking, expect, respond};
+use super::session::Session;
+use super::session_cache::{Admission, Arrival, SessionCache};
+use super::{Asking, expect};
 use crate::errors::ErrorCode;
 use crate::format::txn_index::AbortedTxn;
 use crate::io::Io;
 use crate::log::View;
 use crate::protocol::error::Detail;
 use crate::shard::connections::connection::State;
-use crate::shard::context::Lent;
+use crate::shard::context::{Context, Lent};
 use crate::shard::fetch::Fetches;
 use crate::shard::fetch::request::{Ask, AskPart, Found, WAIT_MAX, view};
-use crate::types::Micros;
+use crate::shard::partitions::watchers::LogOffsets;
+use crate::types::{Micros, ShardId};
+
+/// From this version on, requests name topics by their ids (KIP-516).
+const TOPIC_IDS_FROM: i16 = 13;
+
+/// A topic as a request names it. One of the two fields is empty, depending on the version.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct TopicKey {
+    pub name: String,
+    pub id: TopicId,
+}
+
+/// The fields of a [`FetchPartition`] that matter without replicas.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct PartitionRequest {
+    pub index: i32,
+    pub fetch_offset: i64,
+    current_leader_epoch: i32,
+    last_fetched_epoch: i32,
+    max_bytes: u32,
+}
+
+impl From<&FetchPartition> for PartitionRequest {
+    fn from(asked: &FetchPartition) -> PartitionRequest {
+        PartitionRequest {
+            index: asked.partition,
+            fetch_offset: asked.fetch_offset,
+            current_leader_epoch: asked.current_leader_epoch,
+            last_fetched_epoch: asked.last_fetched_epoch,
+            max_bytes: asked.partition_max_bytes.max(0) as u32,
+        }
+    }
+}
+
+impl PartitionRequest {
+    fn resolve(self, topic: Named<'_>, shard: ShardId) -> Result<AskPart, Code> {
+        Ok(AskPart {
+            handle: topic.led_by(shard, self.index, self.current_leader_epoch)?,
+            offset: self.fetch_offset,
+            last_epoch: self.last_fetched_epoch,
+            max_bytes: self.max_bytes,
+        })
+    }
+}
+
+/// One partition of the response. The rows without an error are the parts of the fetch, in order.
+#[derive(Debug)]
+struct Row {
+    /// The position of its topic in [`Envelope::topics`].
+    topic: u32,
+    index: i32,
+    error: Code,
+    leader: LeaderIdAndEpoch,
+}
+
+/// The place of a part in its session.
+#[derive(Copy, Clone, Debug)]
+struct SessionPart {
+    slot: u32,
+    /// The offsets that the client has already.
+    sent: LogOffsets,
+}
 
 /// Everything of a response but its records.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub struct Envelope {
     head: Head,
-    /// Partitions that were refused at once have their errors in it already.
-    response: FetchResponse,
-    /// For each part of the fetch: the number of its topic in the response, and of its partition.
-    places: Vec<(usize, usize)>,
+    view: View,
+    cluster: Arc<Cluster>,
+    /// The request, until its turn comes: a session must see requests in order.
+    request: Option<FetchRequest>,
+    session_id: Option<i32>,
+    /// The rank of the session's partition that was added last.
+    rank: u64,
+    session_parts: Vec<SessionPart>,
+    topics: Vec<TopicKey>,
+    rows: Vec<Row>,
+    /// True if the response is due at once, whatever the request's `min_bytes`.
+    is_urgent: bool,
+    node_endpoints: Vec<NodeEndpoint>,
+    /// The numbers of the parts that have aborted transactions, ascending, each with its list.
+    aborted: Vec<(usize, Vec<AbortedTransaction>)>,
     /// The encoded response, once all parts are found.
     bytes: Vec<u8>,
     /// The bytes that are sent before the records of part `n` are `cuts[n]..cuts[n + 1]`.
@@ -40,91 +117,223 @@ pub(super) fn start<I: Io>(
     Asking { conn, head, cluster }: Asking<'_>,
     request: FetchRequest,
 ) {
-    let mut response = FetchResponse::default();
-    // Such a request names only what has changed in a session with some earlier broker.
-    if request.session_epoch > 0 {
-        response.error_code = Code::FETCH_SESSION_ID_NOT_FOUND;
-        return respond(lent, conn, head, response);
-    }
     let view = view(isolation(request.isolation_level));
-    let (mut parts, mut places, mut may_wait) = (Vec::new(), Vec::new(), true);
-    for asked in request.topics.into_iter().filter(|topic| !topic.partitions.is_empty()) {
-        let topic = Named::find(lent.cx.catalogue, &asked.topic, asked.topic_id);
-        let mut partitions = Vec::with_capacity(asked.partitions.len());
-        for one in asked.partitions {
-            let found = topic.led_by(lent.cx.config.id, one.partition, one.current_leader_epoch);
-            if let Ok(handle) = found {
-                places.push((response.responses.len(), partitions.len()));
-                let (offset, last_epoch) = (one.fetch_offset, one.last_fetched_epoch);
-                let max_bytes = one.partition_max_bytes.max(0) as u32;
-                parts.push(AskPart { handle, offset, last_epoch, max_bytes });
-            }
-            may_wait &= found.is_ok();
-            let (error_code, nodes) = (Code::of(found), &mut response.node_endpoints);
-            partitions.push(FetchedPartition {
-                partition_index: one.partition,
-                error_code,
-                high_watermark: -1,
-                current_leader: cluster.leader(topic.partition(one.partition), error_code, nodes),
-                aborted_transactions: (view == View::Committed).then(Vec::new),
-                ..Default::default()
-            });
-        }
-        let FetchTopic { topic, topic_id, .. } = asked;
-        response.responses.push(FetchedTopic { topic, topic_id, partitions });
-    }
-    // The memory of a waiting fetch is bounded by the shard's partitions, unless it repeats them.
-    may_wait &= parts.len() < 2 || once_each(&parts, |part| part.handle).count() == parts.len();
-    let wait_ms = if may_wait { request.max_wait_ms.max(0) as u64 } else { 0 };
-    let envelope = Envelope { head, response, places, bytes: Vec::new(), cuts: Vec::new() };
     let ask = Ask {
         max_bytes: (request.max_bytes.max(0) as usize).min(lent.cx.config.fetch_bytes_max) as u32,
         min_bytes: request.min_bytes.max(0) as u32,
-        max_wait: Micros::from_ms(wait_ms).min(WAIT_MAX),
+        max_wait: Micros::from_ms(request.max_wait_ms.max(0) as u64).min(WAIT_MAX),
         view,
-        parts,
-        kafka: Some(Box::new(envelope)),
+        parts: Vec::new(),
+        kafka: Some(Box::new(Envelope {
+            head,
+            view,
+            cluster: Arc::clone(cluster),
+            request: Some(request),
+            session_id: None,
+            rank: 0,
+            session_parts: Vec::new(),
+            topics: Vec::new(),
+            rows: Vec::new(),
+            is_urgent: false,
+            node_endpoints: Vec::new(),
+            aborted: Vec::new(),
+            bytes: Vec::new(),
+            cuts: Vec::new(),
+        })),
     };
     lent.cx.figures.count(|sum| sum.fetch_requests += 1);
     expect(lent, conn, State::FetchQueued(Box::new(ask)));
     fetches.start_next(lent, conn);
 }
 
+/// The part to look up for one partition of a session. `None`: the partition has an error.
+pub(crate) fn session_part<I: Io>(
+    cx: &Context<'_, I>,
+    session: &Session,
+    slot: u32,
+) -> Option<AskPart> {
+    let cached = session.partition(slot)?;
+    let topic = Named::find(cx.catalogue, &cached.topic.name, cached.topic.id);
+    cached.request.resolve(topic, cx.config.id).ok()
+}
+
 impl Envelope {
-    fn partition(&mut self, part: usize) -> &mut FetchedPartition {
-        let (topic, at) = self.places[part];
-        &mut self.response.responses[topic].partitions[at]
-    }
-
-    /// Notes what a reader of committed records has to know about the log of a part.
-    pub fn transactions(&mut self, part: usize, last_stable: i64, aborted: &[AbortedTxn]) {
-        let one = self.partition(part);
-        one.last_stable_offset = last_stable;
-        if let Some(told) = &mut one.aborted_transactions {
-            let tell = |&AbortedTxn { producer_id, first_offset, .. }| AbortedTransaction {
-                producer_id,
-                first_offset,
-            };
-            *told = aborted.iter().map(tell).collect();
+    /// Takes up the request as the fetch with this id, and returns its parts. Those of a session
+    /// follow later, from [`Envelope::next_session_part`]. An error concerns the whole request.
+    pub fn begin<I: Io>(
+        &mut self,
+        lent: &mut Lent<'_, I>,
+        sessions: &mut SessionCache,
+        fetch: u32,
+    ) -> Result<Vec<AskPart>, Code> {
+        let request = self.request.take().expect("a fetch begins once");
+        let uses_topic_ids = self.head.version >= TOPIC_IDS_FROM;
+        match sessions.admit(lent, Arrival { request, fetch, view: self.view, uses_topic_ids }) {
+            Admission::Session(id) => {
+                self.session_id = Some(id);
+                Ok(Vec::new())
+            }
+            Admission::Sessionless(request) => Ok(self.add_all(&lent.cx, request)),
+            Admission::Refused(error) => Err(error),
         }
     }
 
-    /// Encodes the response around the records that were found.
+    fn add_all<I: Io>(&mut self, cx: &Context<'_, I>, request: FetchRequest) -> Vec<AskPart> {
+        let count = request.topics.iter().map(|topic| topic.partitions.len()).sum();
+        let mut parts = Vec::with_capacity(count);
+        self.rows.reserve_exact(count);
+        for asked in request.topics.into_iter().filter(|topic| !topic.partitions.is_empty()) {
+            let topic = Named::find(cx.catalogue, &asked.topic, asked.topic_id);
+            self.topics.push(TopicKey { name: asked.topic, id: asked.topic_id });
+            for partition in &asked.partitions {
+                parts.extend(self.add_row(topic, partition.into(), cx.config.id));
+            }
+        }
+        // The memory of a waiting fetch is bounded by the shard's partitions, unless it repeats
+        // them.
+        self.is_urgent |= parts.is_empty() || has_duplicates(&parts);
+        parts
+    }
+
+    /// Adds a partition of the last topic. Returns its part, unless it is refused.
+    fn add_row(
+        &mut self,
+        topic: Named<'_>,
+        request: PartitionRequest,
+        shard: ShardId,
+    ) -> Option<AskPart> {
+        let (part, index) = (request.resolve(topic, shard), request.index);
+        let (error, mut leader) = (Code::of(part), LeaderIdAndEpoch::default());
+        if part.is_err() {
+            self.is_urgent = true;
+            leader = self.cluster.leader(topic.partition(index), error, &mut self.node_endpoints);
+        }
+        self.rows.push(Row { topic: self.topics.len() as u32 - 1, index, error, leader });
+        part.ok()
+    }
+
+    pub fn session_id(&self) -> Option<i32> {
+        self.session_id
+    }
+
+    /// The slot that a part has in the session.
+    pub fn slot(&self, part: usize) -> Option<u32> {
+        self.session_parts.get(part).map(|one| one.slot)
+    }
+
+    pub fn is_urgent(&self) -> bool {
+        self.is_urgent
+    }
+
+    /// Adds the session's next pending partition. `is_full`: no more records fit the response.
+    pub fn next_session_part<I: Io>(
+        &mut self,
+        cx: &Context<'_, I>,
+        sessions: &mut SessionCache,
+        is_full: bool,
+    ) -> Option<AskPart> {
+        let session = sessions.session(self.session_id?);
+        loop {
+            let (slot, cached) = session.next_pending(self.rank, is_full)?;
+            self.rank = cached.rank;
+            if self.topics.last() != Some(&cached.topic) {
+                self.topics.push(TopicKey::clone(&cached.topic));
+            }
+            let topic = Named::find(cx.catalogue, &cached.topic.name, cached.topic.id);
+            if let Some(part) = self.add_row(topic, cached.request, cx.config.id) {
+                self.session_parts.push(SessionPart { slot, sent: cached.sent });
+                return Some(part);
+            }
+            session.invalidate(slot);
+        }
+    }
+
+    /// Forgets what the lookups have added, and the parts if a session has supplied them.
+    pub fn forget_found(&mut self) {
+        self.aborted = Vec::new();
+        if self.session_id.is_some() {
+            (self.session_parts, self.topics, self.rows) = Default::default();
+            self.rank = 0;
+        }
+    }
+
+    /// Leaves the session to the next request. `has_failed`: the answer is [`Envelope::failed`].
+    pub fn end(&self, sessions: &mut SessionCache, fetch: u32, now: Micros, has_failed: bool) {
+        let session = self.session_id.and_then(|id| sessions.end_fetch(id, fetch, now));
+        if let Some(session) = session.filter(|_| has_failed) {
+            self.session_parts.iter().for_each(|part| session.invalidate(part.slot));
+        }
+    }
+
+    /// Notes the aborted transactions among the records of a part.
+    pub fn add_aborted(&mut self, part: usize, aborted: &[AbortedTxn]) {
+        let convert = |&AbortedTxn { producer_id, first_offset, .. }| AbortedTransaction {
+            producer_id,
+            first_offset,
+        };
+        if !aborted.is_empty() {
+            self.aborted.push((part, aborted.iter().map(convert).collect()));
+        }
+    }
+
+    /// Encodes the response around the records that were found. In a session it leaves out the
+    /// partitions in which nothing has changed.
     pub fn seal(&mut self, found: &[Found]) {
-        for (part, found) in found.iter().enumerate() {
-            fill_in(self.partition(part), part, found);
-        }
-        let response = std::mem::take(&mut self.response).into();
-        let encoded = self.head.respond(&response);
-        // A read may still fail, and the response is then needed for the error.
-        self.response = response.try_into().expect("it is a response to a fetch");
-        self.cuts = vec![0];
+        let mut aborted = std::mem::take(&mut self.aborted).into_iter().peekable();
+        let response = self.response(|part, partition| {
+            fill_in(partition, part, &found[part]);
+            if let Some((_, list)) = aborted.next_if(|(at, _)| *at == part) {
+                partition.aborted_transactions = Some(list);
+            }
+            let sent = self.session_parts.get(part).map(|one| one.sent);
+            !matches!(found[part], Found::Empty { offsets, .. } if Some(offsets) == sent)
+        });
+        let encoded = self.head.respond(&response.into());
+        self.cuts = Vec::with_capacity(found.len() + 1);
+        self.cuts.push(0);
         let mut gaps = encoded.gaps.iter().peekable();
         for part in 0..found.len() {
             let gap = gaps.next_if(|(_, records)| records.at == part);
             self.cuts.push(gap.map_or(self.cuts[part], |(pos, _)| *pos));
         }
         self.bytes = encoded.bytes;
+    }
+
+    /// Builds the response. `complete` fills in the partition of the part with a number, and
+    /// returns false to leave it out.
+    fn response(
+        &self,
+        mut complete: impl FnMut(usize, &mut FetchedPartition) -> bool,
+    ) -> FetchResponse {
+        let (mut responses, mut part) = (Vec::new(), 0);
+        for rows in self.rows.chunk_by(|one, next| one.topic == next.topic) {
+            let mut partitions = Vec::with_capacity(rows.len());
+            for row in rows {
+                let mut partition = FetchedPartition {
+                    partition_index: row.index,
+                    error_code: row.error,
+                    high_watermark: -1,
+                    current_leader: row.leader.clone(),
+                    aborted_transactions: (self.view == View::Committed).then(Vec::new),
+                    ..Default::default()
+                };
+                let is_part = row.error == Code::NONE;
+                if !is_part || complete(part, &mut partition) {
+                    partitions.push(partition);
+                }
+                part += usize::from(is_part);
+            }
+            if !partitions.is_empty() {
+                let TopicKey { name, id } = self.topics[rows[0].topic as usize].clone();
+                responses.push(FetchedTopic { topic: name, topic_id: id, partitions });
+            }
+        }
+        FetchResponse {
+            session_id: self.session_id.unwrap_or(0),
+            responses,
+            node_endpoints: self.node_endpoints.clone(),
+            ..Default::default()
+        }
     }
 
     pub fn len(&self) -> usize {
@@ -137,30 +346,46 @@ impl Envelope {
 
     /// The bytes behind the last records.
     pub fn tail(&self) -> &[u8] {
-        &self.bytes[self.cuts[self.places.len()]..]
+        &self.bytes[self.cuts[self.cuts.len() - 1]..]
     }
 
     /// A whole response without records, in which these parts have a storage error. Clients ask
-    /// again after it.
-    pub fn failed(&self, has_failed: impl Fn(usize) -> bool) -> Vec<u8> {
-        let mut failed = self.clone();
-        for part in 0..self.places.len() {
-            let one = failed.partition(part);
-            one.records = Records::default();
-            // A part that was not looked up has no offsets to tell.
-            if has_failed(part) || one.high_watermark < 0 {
-                one.error_code = Code::KAFKA_STORAGE_ERROR;
+    /// again after it. Parts that were not looked up have that error, too, unless a session can
+    /// report them later.
+    pub fn failed(&self, found: &[Found], has_failed: impl Fn(usize) -> bool) -> Vec<u8> {
+        let response = self.response(|part, partition| {
+            if let Some(found) = found.get(part) {
+                fill_in(partition, part, found);
+                partition.records = Records::default();
             }
-        }
-        self.head.respond(&failed.response.into()).bytes
+            if has_failed(part) || part >= found.len() {
+                partition.error_code = Code::KAFKA_STORAGE_ERROR;
+            }
+            has_failed(part) || part < found.len() || self.session_id.is_none()
+        });
+        self.head.respond(&response.into()).bytes
+    }
+
+    /// A whole response with nothing but an error about the session.
+    pub fn refusal(&self, error_code: Code) -> Vec<u8> {
+        self.head.respond(&FetchResponse { error_code, ..Default::default() }.into()).bytes
     }
 }
 
+fn has_duplicates(parts: &[AskPart]) -> bool {
+    if parts.len() < 2 {
+        return false;
+    }
+    let mut handles: Vec<u32> = parts.iter().map(|part| part.handle.0).collect();
+    // Clients send a few ascending runs, which the stable sort merges in linear time.
+    handles.sort();
+    handles.windows(2).any(|pair| pair[0] == pair[1])
+}
+
 fn fill_in(one: &mut FetchedPartition, part: usize, found: &Found) {
-    let (Found::Error { start, high_watermark, .. }
-    | Found::Empty { start, high_watermark, .. }
-    | Found::Range { start, high_watermark, .. }) = found;
-    (one.log_start_offset, one.high_watermark) = (*start, *high_watermark);
+    let LogOffsets { start, high_watermark, last_stable } = found.offsets();
+    (one.log_start_offset, one.high_watermark) = (start, high_watermark);
+    one.last_stable_offset = last_stable;
     match *found {
         Found::Empty { .. } => {}
         Found::Range { ref range, .. } => {

@@ -2,15 +2,17 @@
 //! requests of ringlog's own protocol, and the results are put into Kafka's words. All others are
 //! passed on, to the control thread or to the thread of the groups.
 //!
-//! | File         | Its part                                                              |
-//! |--------------|-----------------------------------------------------------------------|
-//! | `cluster.rs` | shows each shard as a broker, and tells where the partitions are      |
-//! | `named.rs`   | finds the partition that a request names                              |
-//! | `produce.rs` | appends                                                               |
-//! | `fetch.rs`   | fetches, and the bytes that stand around their records                |
-//! | `offsets.rs` | the small requests about partitions: offsets, epochs, deletions       |
-//! | `gather.rs`  | makes one response of the answers for several partitions              |
-//! | `forward.rs` | passes requests on to other threads                                   |
+//! | File               | Its part                                                        |
+//! |--------------------|-----------------------------------------------------------------|
+//! | `cluster.rs`       | shows each shard as a broker, and tells where partitions are    |
+//! | `named.rs`         | finds the partition that a request names                        |
+//! | `produce.rs`       | appends                                                         |
+//! | `fetch.rs`         | fetches, and the bytes that stand around their records          |
+//! | `session.rs`       | one fetch session: its partitions, and which of them changed    |
+//! | `session_cache.rs` | all fetch sessions: ids, epochs and eviction                    |
+//! | `offsets.rs`       | the small requests about partitions: offsets, epochs, deletions |
+//! | `gather.rs`        | makes one response of the answers for several partitions        |
+//! | `forward.rs`       | passes requests on to other threads                             |
 //!
 //! Unlike those of the own protocol, these requests take a few small allocations each, for their
 //! names and lists. Record batches are not copied.
@@ -20,6 +22,8 @@ pub mod named;
 
 pub(super) mod fetch;
 pub(super) mod gather;
+pub(super) mod session;
+pub(super) mod session_cache;
 
 mod forward;
 mod offsets;
@@ -69,7 +73,7 @@ impl KafkaPeer {
 struct Asking<'a> {
     conn: ConnId,
     head: Head,
-    cluster: &'a Cluster,
+    cluster: &'a Arc<Cluster>,
 }
 
 /// Takes a frame of a Kafka connection. False: nothing more is read from it for now.

@@ -37,7 +37,7 @@ impl Partitions {
         if let Some(partition) = self.get(slot) {
             partition.closing = Closing::Deleted;
             partition.log.close(cx.events.now());
-            heard.woken.append(&mut partition.waiting);
+            partition.watchers.notify(&mut heard.woken);
         }
         self.list(slot);
     }
@@ -57,19 +57,13 @@ impl Partitions {
         self.list(slot);
     }
 
-    /// Begins to close every partition: each flushes and trims its log. Gives the fetches that wait
-    /// for records, which will not come any more.
-    pub fn stop(&mut self, files_max: usize, now: Micros) -> Vec<u32> {
+    /// Begins to close every partition: each flushes and trims its log.
+    pub fn stop(&mut self, files_max: usize, now: Micros) {
         self.stopping.left = self.slots_in_use();
-        let mut waiting = Vec::new();
         for slot in self.slots_in_use() {
-            if let Some(partition) = self.get(slot) {
-                waiting.append(&mut partition.waiting);
-            }
             self.list(slot);
         }
         self.close_more(files_max, now);
-        waiting
     }
 
     /// A few at a time, since closing a log opens files.
@@ -123,7 +117,7 @@ impl Partitions {
         let Some(partition) = self.get(slot) else { return };
         let marks = &partition.marks;
         marks.publish(MarksNow { state: STATE_NOT_OPEN, ..marks.now() });
-        heard.woken.append(&mut partition.waiting);
+        partition.watchers.notify(&mut heard.woken);
         self.remove(slot, handle);
         let why = self.offline.get(&handle).map_or("offline".into(), Arc::clone);
         heard.replaced.push((handle, why));

@@ -6,6 +6,7 @@
 //! calls nobody.
 
 pub mod traffic;
+pub(crate) mod watchers;
 
 mod close;
 mod compact;
@@ -52,8 +53,8 @@ pub struct Heard {
     /// Partitions whose log was replaced or is gone, and why: lookups under way there know places
     /// of the old log only.
     pub replaced: Vec<(Handle, Arc<str>)>,
-    /// Fetches that waited for records and have to look again.
-    pub woken: Vec<u32>,
+    /// The watchers of partitions that have changed.
+    pub woken: Vec<watchers::Watcher>,
 }
 
 pub struct Partitions {

@@ -8,10 +8,11 @@ use std::sync::Arc;
 use super::reopen::Reopen;
 use super::sums::Share;
 use super::traffic::Traffic;
+use super::watchers::Watchers;
 use crate::log::{Partition, PartitionState};
 use crate::shard::catalogue::{Marks, MarksNow, STATE_POISONED};
 use crate::shard::mailbox::{PartitionSpec, Settings};
-use crate::types::{Handle, Micros, Offset};
+use crate::types::{Handle, Micros};
 
 /// The server warns of records older than the retention once in this time for each partition.
 const OLD_RECORDS_WARNED_EVERY: Micros = Micros(60_000_000);
@@ -41,8 +42,7 @@ pub struct OpenPartition {
     /// Its part of the shard's sums. It is out of date while `is_changed`.
     pub(super) share: Share,
     pub(super) is_changed: bool,
-    /// Fetches that wait for records here.
-    pub(super) waiting: Vec<u32>,
+    pub(super) watchers: Watchers,
     /// When a read-only partition is opened again, if there is space.
     pub(super) reopen: Reopen,
     /// Files it had open when they were counted last.
@@ -58,8 +58,6 @@ pub struct OpenPartition {
     pub(super) closing: Closing,
     /// The earliest of its deadlines that stands in the heap.
     pub(super) deadline_queued: Micros,
-    /// The high watermark when waiting fetches were last woken.
-    pub(super) high_seen: Offset,
     /// The control thread knows that a write or flush failed.
     pub(super) poison_told: bool,
     /// Operations of its log that have not ended.
@@ -81,7 +79,7 @@ impl OpenPartition {
             traffic: Traffic::default(),
             share: Share::default(),
             is_changed: false,
-            waiting: Vec::new(),
+            watchers: Watchers::new(&log),
             reopen: Reopen::new(now, None),
             files_counted: 0,
             used: false,
@@ -90,7 +88,6 @@ impl OpenPartition {
             is_listed: false,
             closing: Closing::No,
             deadline_queued: Micros::NEVER,
-            high_seen: log.high_watermark(),
             poison_told: false,
             in_flight: 0,
             log,
@@ -121,13 +118,6 @@ impl OpenPartition {
     pub fn count_fetched(&mut self, bytes: u64, now: Micros) {
         self.traffic.left(bytes, now);
         self.traffic.publish(&self.marks);
-    }
-
-    /// Puts a fetch in the list of those that wait for records. `is_live` tells which of the listed
-    /// ones still run: the others ended by their deadline or with their connection.
-    pub fn wait_for_records(&mut self, fetch: u32, is_live: impl Fn(u32) -> bool) {
-        self.waiting.retain(|&one| one != fetch && is_live(one));
-        self.waiting.push(fetch);
     }
 
     /// True once in a while: the server may warn again of records older than the retention.

@@ -132,11 +132,7 @@ impl Partitions {
     pub(super) fn tell<I: Io>(&mut self, cx: &mut Context<'_, I>, slot: u32, heard: &mut Heard) {
         let Some(partition) = self.get(slot) else { return };
         partition.publish();
-        let high_watermark = partition.log.high_watermark();
-        if high_watermark > partition.high_seen {
-            partition.high_seen = high_watermark;
-            heard.woken.append(&mut partition.waiting);
-        }
+        partition.watchers.notify_if_changed(&partition.log, &mut heard.woken);
         let handle = partition.handle;
         let is_poisoned = matches!(partition.log.state(), PartitionState::Poisoned { .. });
         // Once for each partition; not for one that is on its way out.

@@ -88,7 +88,7 @@ impl Partitions {
         spec.clean = false;
         spec.recovery_point = Some(partition.log.recovery_point());
         spec.settings = partition.settings.clone();
-        heard.woken.append(&mut partition.waiting);
+        partition.watchers.notify(&mut heard.woken);
         heard.replaced.push((handle, "the partition is being opened again: try once more".into()));
         let Ok(log) = self.open_log(cx, &spec) else { return self.remove(slot, handle) };
         self.retire_counts(slot);
@@ -103,6 +103,8 @@ impl Partitions {
         }
         partition.log = log;
         partition.closing = Closing::No;
+        // The readers that were notified above must see the new leader epoch.
+        partition.publish();
         self.list(slot);
     }
 }

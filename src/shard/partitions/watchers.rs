@@ -1,0 +1,125 @@
+//! Change notification for readers. A waiting fetch or a fetch session registers a one-shot watcher
+//! with a partition, and gets it back when the offsets that readers see have moved, or when the log
+//! is closed or replaced. So readers never poll partitions in which nothing happens.
+
+use super::Partitions;
+use crate::log::{Partition, View};
+use crate::types::Handle;
+
+/// The offsets of a log that a fetch response reports.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct LogOffsets {
+    pub start: i64,
+    pub high_watermark: i64,
+    pub last_stable: i64,
+}
+
+impl LogOffsets {
+    /// Differs from the offsets of every log.
+    pub const UNKNOWN: LogOffsets = LogOffsets { start: -1, high_watermark: -1, last_stable: -1 };
+
+    #[inline]
+    pub fn of(log: &Partition) -> LogOffsets {
+        LogOffsets {
+            start: log.log_start().get(),
+            high_watermark: log.high_watermark().get(),
+            last_stable: log.last_stable().get(),
+        }
+    }
+
+    /// The offset behind the last record that a reader with this view may see.
+    pub fn end(self, view: View) -> i64 {
+        match view {
+            View::Uncommitted => self.high_watermark,
+            View::Committed => self.last_stable,
+        }
+    }
+}
+
+/// The reader to notify of a change, and its own number for the partition.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Watcher {
+    Fetch { id: u32, part: u32 },
+    Session { id: i32, slot: u32 },
+}
+
+/// A request to be notified as soon as a partition's offsets differ from `offsets`.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Watch {
+    pub handle: Handle,
+    pub offsets: LogOffsets,
+    pub watcher: Watcher,
+}
+
+/// The watchers of one partition.
+#[derive(Debug)]
+pub(super) struct Watchers {
+    list: Vec<Watcher>,
+    /// The offsets of the log at the last notification.
+    offsets: LogOffsets,
+}
+
+impl Watchers {
+    pub fn new(log: &Partition) -> Watchers {
+        Watchers { list: Vec::new(), offsets: LogOffsets::of(log) }
+    }
+
+    #[inline]
+    pub fn notify_if_changed(&mut self, log: &Partition, woken: &mut Vec<Watcher>) {
+        let offsets = LogOffsets::of(log);
+        if std::mem::replace(&mut self.offsets, offsets) != offsets {
+            self.notify(woken);
+        }
+    }
+
+    pub fn notify(&mut self, woken: &mut Vec<Watcher>) {
+        woken.append(&mut self.list);
+    }
+
+    /// Fetches that end leave their watchers behind. These are dropped when the list is full, which
+    /// takes amortized constant time.
+    fn add(&mut self, watcher: Watcher, is_running: impl Fn(u32) -> bool) {
+        if self.list.len() == self.list.capacity() {
+            self.list.retain(|one| match *one {
+                Watcher::Fetch { id, .. } => is_running(id),
+                Watcher::Session { .. } => true,
+            });
+            self.list.reserve(self.list.len());
+        }
+        self.list.push(watcher);
+    }
+
+    fn remove(&mut self, watcher: Watcher) {
+        self.list.retain(|one| *one != watcher);
+        if self.list.len() < self.list.capacity() / 4 {
+            self.list.shrink_to(2 * self.list.len());
+        }
+    }
+}
+
+impl Partitions {
+    /// The log of an open partition. Unlike [`Partitions::with`], this does not count as a use that
+    /// keeps its files open.
+    #[inline]
+    pub(crate) fn log(&self, handle: Handle) -> Option<&Partition> {
+        self.slots[self.find(handle)? as usize].as_ref().map(|partition| &partition.log)
+    }
+
+    /// Registers a watcher. Returns false instead if the partition has changed already, or is gone.
+    /// `is_running` says whether the fetch with an id still exists.
+    pub(crate) fn watch(&mut self, watch: Watch, is_running: impl Fn(u32) -> bool) -> bool {
+        let partition = self.find(watch.handle).and_then(|slot| self.get(slot));
+        let Some(partition) = partition.filter(|one| LogOffsets::of(&one.log) == watch.offsets)
+        else {
+            return false;
+        };
+        partition.watchers.add(watch.watcher, is_running);
+        true
+    }
+
+    pub(crate) fn unwatch(&mut self, handle: Handle, watcher: Watcher) {
+        if let Some(partition) = self.find(handle).and_then(|slot| self.get(slot)) {
+            partition.watchers.remove(watcher);
+        }
+    }
+}
