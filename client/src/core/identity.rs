@@ -1,6 +1,8 @@
 //! Producer ids and sequence numbers. With them the server recognises a batch that is sent a second
 //! time, so that it is stored only once. [`super::sending`] keeps the batches and sends them again.
 
+use std::time::{Duration, Instant};
+
 use super::error::ServerError;
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::format::batch;
@@ -12,6 +14,10 @@ use ringlog_wire::protocol::offsets::{InitProducerRequest, InitProducerResponse}
 /// The most batches that an idempotent producer may have unacked in a partition. The server
 /// remembers this many, so after a lost connection it can recognise each of them.
 pub const IDEMPOTENT_IN_FLIGHT_MAX: usize = 64;
+
+/// A stored batch shows for this long that the server knows its producer. The server forgets silent
+/// producers after `--producer-expiration`, which clients are not told; any useful value is longer.
+const CONFIRMED_FOR: Duration = Duration::from_secs(5);
 
 /// The sequence numbers of a batch: one for each record.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -27,12 +33,26 @@ pub(crate) struct Identity {
     id: i64,
     epoch: i16,
     next: i32,
+    /// The time at which the newest batch was sent that the server is known to have.
+    confirmed_at: Option<Instant>,
 }
 
 impl Identity {
     /// Begins with a new id or a new epoch. Either starts at sequence number 0.
     pub(crate) fn new(got: InitProducerResponse) -> Identity {
-        Identity { id: got.producer_id, epoch: got.epoch, next: 0 }
+        Identity { id: got.producer_id, epoch: got.epoch, next: 0, confirmed_at: None }
+    }
+
+    /// True if the server knows this producer in the partition, so that it refuses a batch behind a
+    /// gap. From an unknown producer it takes any sequence number: with two batches in flight it
+    /// could refuse the first and store the second, and [`Self::is_in_log`] would then be true of
+    /// the first (KAFKA-15591).
+    pub(crate) fn is_confirmed(&self, now: Instant) -> bool {
+        self.confirmed_at.is_some_and(|at| now.saturating_duration_since(at) < CONFIRMED_FOR)
+    }
+
+    pub(crate) fn set_confirmed_at(&mut self, sent_at: Option<Instant>) {
+        self.confirmed_at = sent_at;
     }
 
     /// The request for the next epoch, which is needed after a batch was refused.
@@ -86,7 +106,7 @@ mod tests {
     use ringlog_wire::protocol::Api;
 
     fn in_log(first: i32, records: u32, epoch: i16, next: i32) -> bool {
-        let identity = Identity { id: 7, epoch: 3, next: 0 };
+        let identity = Identity { id: 7, epoch: 3, next: 0, confirmed_at: None };
         let error = ServerError {
             api: Api::Produce,
             number: ErrorCode::OutOfOrderSequenceNumber.code(),

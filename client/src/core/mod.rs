@@ -11,6 +11,7 @@ pub mod error;
 pub mod identity;
 pub mod machine;
 pub mod partitioner;
+mod queues;
 pub mod reading;
 pub mod sending;
 #[cfg(test)]

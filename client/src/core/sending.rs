@@ -6,12 +6,17 @@
 //! these steps: [`Sending::push`] a batch, send what [`Sending::next`] returns, and pass the
 //! answers to [`Sending::batch_answered`] and [`Sending::errand_answered`]. When a connection is
 //! lost, it calls [`Sending::lost`], connects again, and calls [`Sending::moved`].
+//!
+//! An idempotent producer has only one batch of a partition in flight until the server has
+//! confirmed its identity there: see [`Identity::is_confirmed`].
 
 use std::collections::VecDeque;
+use std::time::Instant;
 
 use super::ack::{Met, Sent};
 use super::error::ServerError;
-use super::identity::{Identity, Sequences};
+use super::identity::Identity;
+use super::queues::{Errand, Lane, Part, Unacked};
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::format::builder::BatchBuilder;
 use ringlog_wire::protocol::metadata::PartitionMeta;
@@ -43,97 +48,6 @@ pub struct Done {
     /// The batch was also sent over an earlier connection. So it may be in the log although it was
     /// refused now.
     pub was_repeated: bool,
-}
-
-/// A batch that waits for its ack.
-struct Unacked {
-    /// Index of its partition in `Sending::parts`.
-    part: usize,
-    sent: Sent,
-    /// The batch itself, in case it has to be sent again. Empty without idempotence.
-    bytes: Vec<u8>,
-    sequences: Option<Sequences>,
-    was_repeated: bool,
-}
-
-/// A request other than a batch, for the partition with this index.
-#[derive(Copy, Clone)]
-enum Errand {
-    Flush(usize),
-    Renew(usize),
-}
-
-/// The requests that a connection to one shard has to send, and those that wait for answers.
-struct Lane {
-    shard: ShardId,
-    batches: VecDeque<Unacked>,
-    /// The first `batches_sent` of `batches` were sent over the present connection.
-    batches_sent: usize,
-    errands: VecDeque<Errand>,
-    errands_sent: usize,
-}
-
-impl Lane {
-    fn new(shard: ShardId, room: usize) -> Lane {
-        let (batches, errands) = (VecDeque::with_capacity(room), VecDeque::new());
-        Lane { shard, batches, batches_sent: 0, errands, errands_sent: 0 }
-    }
-}
-
-struct Part {
-    index: u32,
-    handle: Handle,
-    shard: ShardId,
-    /// `None` without idempotence.
-    identity: Option<Identity>,
-    /// Number of this partition's batches in `Lane::batches`.
-    unacked: usize,
-    /// Batches that are in the log, but whose ack level is not known yet: the next ack of this
-    /// partition tells it. Refused batches after them wait here too, with their error, so that acks
-    /// come in the order of sending.
-    held: Vec<(Unacked, Option<ServerError>)>,
-    /// Batches that were refused only because of one before them. They wait for a new epoch.
-    again: VecDeque<Unacked>,
-    /// A batch was refused. Before the next one is sent, a new epoch must be requested.
-    is_broken_off: bool,
-    /// A request for a flush or a new epoch is unanswered.
-    on_errand: bool,
-    /// Attempts to reconnect since the last ack.
-    attempts: u32,
-    batches: u64,
-    records: u64,
-}
-
-impl Part {
-    fn new(owner: &PartitionMeta, identity: Option<Identity>) -> Part {
-        Part {
-            index: owner.index,
-            handle: owner.handle,
-            shard: owner.shard,
-            identity,
-            unacked: 0,
-            held: Vec::new(),
-            again: VecDeque::new(),
-            is_broken_off: false,
-            on_errand: false,
-            attempts: 0,
-            batches: 0,
-            records: 0,
-        }
-    }
-
-    /// True if this partition waits for any answer, so that a lost connection matters to it.
-    fn waits(&self) -> bool {
-        self.unacked > 0 || self.on_errand || !self.held.is_empty() || !self.again.is_empty()
-    }
-
-    fn count(&mut self, records: u32, bytes: usize) -> Sent {
-        let (number, first_record) = (self.batches, self.records);
-        self.batches += 1;
-        self.records += u64::from(records);
-        self.unacked += 1;
-        Sent { partition: self.index, number, first_record, records, bytes }
-    }
 }
 
 pub struct Sending {
@@ -217,12 +131,13 @@ impl Sending {
     /// True if a batch may be pushed for a partition that may have `unacked_max` of them unacked.
     /// After a refused batch this asks for the new epoch that is needed first, and returns false
     /// until it has come.
-    pub fn has_room(&mut self, part: usize, unacked_max: usize) -> bool {
+    pub fn has_room(&mut self, part: usize, unacked_max: usize, now: Instant) -> bool {
         let known = &self.parts[part];
         if known.is_broken_off && !known.waits() {
             self.run(Errand::Renew(part));
         }
         let known = &self.parts[part];
+        let unacked_max = if known.may_pipeline(now) { unacked_max } else { 1 };
         !known.is_broken_off && known.unacked < unacked_max
     }
 
@@ -255,6 +170,7 @@ impl Sending {
     /// again.
     pub fn push_sent(&mut self, part: usize, len: usize, records: u32) {
         self.add(part, Vec::new(), len, records);
+        self.parts[part].in_flight += 1;
         let lane = self.lane_mut(self.parts[part].shard);
         lane.batches_sent += 1;
         assert_eq!(lane.batches_sent, lane.batches.len(), "nothing was left to send before it");
@@ -265,13 +181,13 @@ impl Sending {
         let sequences = known.identity.as_mut().map(|identity| identity.take(records));
         let sent = known.count(records, len);
         let shard = known.shard;
-        let batch = Unacked { part, sent, bytes, sequences, was_repeated: false };
+        let batch = Unacked { part, sent, bytes, sequences, was_repeated: false, sent_at: None };
         self.lane_mut(shard).batches.push_back(batch);
         sent
     }
 
     /// The next request to send to a shard. Call [`Self::sent`] once it is on its way.
-    pub fn next(&self, shard: ShardId) -> Option<Next<'_>> {
+    pub fn next(&self, shard: ShardId, now: Instant) -> Option<Next<'_>> {
         let lane = self.lane(shard);
         match lane.errands.get(lane.errands_sent) {
             Some(Errand::Flush(part)) => {
@@ -283,19 +199,25 @@ impl Sending {
             }
             None => {
                 let batch = lane.batches.get(lane.batches_sent)?;
-                let handle = self.parts[batch.part].handle;
-                Some(Next::Batch { handle, bytes: &batch.bytes })
+                let part = &self.parts[batch.part];
+                let may_leave = part.in_flight == 0 || part.may_pipeline(now);
+                may_leave.then_some(Next::Batch { handle: part.handle, bytes: &batch.bytes })
             }
         }
     }
 
     /// Notes that the request which [`Self::next`] returned is on its way.
-    pub fn sent(&mut self, shard: ShardId) {
+    pub fn sent(&mut self, shard: ShardId, now: Instant) {
         let lane = self.lane_mut(shard);
-        match lane.errands_sent < lane.errands.len() {
-            true => lane.errands_sent += 1,
-            false => lane.batches_sent += 1,
+        if lane.errands_sent < lane.errands.len() {
+            lane.errands_sent += 1;
+            return;
         }
+        let batch = &mut lane.batches[lane.batches_sent];
+        batch.sent_at = Some(now);
+        let part = batch.part;
+        lane.batches_sent += 1;
+        self.parts[part].in_flight += 1;
     }
 
     /// The bytes of the batch that was sent last to a shard.
@@ -325,13 +247,18 @@ impl Sending {
         lane.batches_sent -= 1;
         let at = batch.part;
         self.parts[at].unacked -= 1;
+        self.parts[at].in_flight -= 1;
         match answer {
             Ok(response) => {
                 self.parts[at].attempts = 0;
+                self.parts[at].confirm(&batch);
                 self.release(at, &response);
                 self.finish(batch, Ok(met(&response, Some(response.base))));
             }
-            Err(error) => self.refused(batch, error),
+            Err(error) => {
+                self.refused(batch, error);
+                self.withdraw_behind_gap(at);
+            }
         }
         self.settle(at);
         Ok(())
@@ -343,6 +270,7 @@ impl Sending {
             return self.finish(batch, Err(error));
         };
         if identity.is_in_log(sequences, &error) {
+            part.confirm(&batch);
             return part.held.push((batch, None));
         }
         part.is_broken_off = true;
@@ -357,6 +285,21 @@ impl Sending {
         } else {
             part.held.push((batch, Some(error)));
         }
+    }
+
+    /// Makes a partition's unsent batches wait for the new epoch, if one before them does. Under the
+    /// old epoch a server that does not know the producer could store them, out of order.
+    fn withdraw_behind_gap(&mut self, at: usize) {
+        let part = &self.parts[at];
+        if part.again.is_empty() || part.in_flight > 0 {
+            return;
+        }
+        let lane = self.lane_mut(part.shard);
+        let (behind, others): (VecDeque<_>, _) =
+            lane.batches.drain(..).partition(|batch| batch.part == at);
+        lane.batches = others;
+        self.parts[at].again.extend(behind);
+        self.parts[at].unacked = 0;
     }
 
     /// Asks for what a partition needs to go on, once all its batches are answered.
@@ -476,25 +419,25 @@ impl Sending {
 
     /// Notes that the connection to a shard is lost: everything unanswered has to be sent again.
     pub fn lost(&mut self, shard: ShardId) {
-        let lane = self.lanes.iter_mut().find(|lane| lane.shard == shard);
-        let lane = lane.expect("each partition's shard has a lane");
+        let lane = self.lane_mut(shard);
         lane.batches.iter_mut().take(lane.batches_sent).for_each(|batch| batch.was_repeated = true);
         (lane.batches_sent, lane.errands_sent) = (0, 0);
         lane.errands.clear();
-        for (at, part) in self.parts.iter_mut().enumerate().filter(|(_, part)| part.shard == shard)
-        {
-            if !part.again.is_empty() {
-                // Batches sent behind a refused one are refused as well, so they wait with it.
-                let (behind, others): (VecDeque<_>, _) =
-                    lane.batches.drain(..).partition(|batch| batch.part == at);
-                lane.batches = others;
-                part.again.extend(behind);
-                part.unacked = 0;
+        for at in 0..self.parts.len() {
+            let part = &mut self.parts[at];
+            if part.shard != shard {
+                continue;
             }
-            part.unacked += part.held.len();
-            for (mut batch, _) in part.held.drain(..).rev() {
+            part.in_flight = 0;
+            if let Some(identity) = &mut part.identity {
+                identity.set_confirmed_at(None); // a crash may have taken the producer's batches
+            }
+            self.withdraw_behind_gap(at);
+            let held = std::mem::take(&mut self.parts[at].held);
+            self.parts[at].unacked += held.len();
+            for (mut batch, _) in held.into_iter().rev() {
                 batch.was_repeated = true;
-                lane.batches.push_front(batch);
+                self.lane_mut(shard).batches.push_front(batch);
             }
         }
     }

@@ -1,7 +1,9 @@
-//! [`Sending`] against a simulated server that refuses batches, loses connections and restarts.
-//! The result that it tells for each batch must be true, in whatever order these happen.
+//! [`Sending`] against a simulated server that refuses batches, forgets producers, loses
+//! connections and restarts. The result that it tells for each batch must be true, in whatever
+//! order these happen.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::time::{Duration, Instant};
 
 use super::error::ServerError;
 use super::identity::Identity;
@@ -35,8 +37,13 @@ impl Dice {
 struct Log {
     /// The numbers of the stored batches.
     stored: Vec<u64>,
-    epoch: i16,
-    next: i32,
+    /// The producer's epoch and next sequence number; `None` while it is unknown.
+    producer: Option<(i16, i32)>,
+    /// If true, an unknown producer must begin with sequence 0, as in a partition that never had
+    /// records. It is false for released servers, and once another producer has written.
+    takes_only_zero: bool,
+    /// Number of the next appends that are refused as OVERLOADED.
+    overloaded: u64,
     /// First sequence number and offset of the newest batches, as far as the server knows them.
     known: Vec<(i32, usize)>,
 }
@@ -52,25 +59,32 @@ impl Log {
         if is_bad(number) {
             return Err(refusal(ErrorCode::MessageTooLarge, Detail::None));
         }
-        if epoch < self.epoch {
+        if self.overloaded > 0 {
+            self.overloaded -= 1;
+            return Err(refusal(ErrorCode::Overloaded, Detail::None));
+        }
+        let first = if self.takes_only_zero { 0 } else { header.base_sequence };
+        let (current, next) = self.producer.unwrap_or((epoch, first));
+        if epoch < current {
             return Err(refusal(ErrorCode::InvalidProducerEpoch, Detail::None));
         }
         let is_known = |known: &&(i32, usize)| known.0 == header.base_sequence;
-        let repeats = self.known.iter().find(is_known).filter(|_| epoch == self.epoch);
+        let repeats = self.known.iter().find(is_known).filter(|_| epoch == current);
         let base = match repeats {
             Some((_, base)) => *base,
-            None if epoch > self.epoch && header.base_sequence != 0 => {
+            None if epoch > current && header.base_sequence != 0 => {
                 return Err(refusal(ErrorCode::OutOfOrderSequenceNumber, Detail::None));
             }
-            None if epoch == self.epoch && header.base_sequence != self.next => {
-                let detail = Detail::Sequence { epoch, next: self.next };
+            None if epoch == current && header.base_sequence != next => {
+                let detail = Detail::Sequence { epoch, next };
                 return Err(refusal(ErrorCode::OutOfOrderSequenceNumber, detail));
             }
             None => {
-                if epoch > self.epoch {
+                if epoch > current {
                     self.known.clear();
                 }
-                (self.epoch, self.next) = (epoch, header.base_sequence + 1);
+                self.producer = Some((epoch, header.base_sequence + 1));
+                self.takes_only_zero = false;
                 self.known.push((header.base_sequence, self.stored.len()));
                 self.stored.push(number);
                 self.stored.len() - 1
@@ -109,6 +123,7 @@ struct World {
     /// The handles change with every restart.
     generation: u32,
     next: u64,
+    now: Instant,
     /// The result that was told for each batch: its offset if it is known, or whether it may be in
     /// the log.
     told: BTreeMap<u64, Result<Option<i64>, bool>>,
@@ -117,24 +132,25 @@ struct World {
 }
 
 impl World {
-    fn new() -> World {
+    fn new(takes_only_zero: bool) -> World {
         let identity = Identity::new(InitProducerResponse { producer_id: 7, epoch: 0 });
         let owners = owners(0);
         let sending = Sending::new(&owners, Some(identity), AfterRefusal::SendAgain, 0);
         World {
             sending,
-            logs: owners.iter().map(|_| Log::default()).collect(),
+            logs: owners.iter().map(|_| Log { takes_only_zero, ..Log::default() }).collect(),
             asked: VecDeque::new(),
             answers: VecDeque::new(),
             generation: 0,
             next: 0,
+            now: Instant::now(),
             told: BTreeMap::new(),
             pushed: owners.iter().map(|_| Vec::new()).collect(),
         }
     }
 
     fn push(&mut self, part: usize) {
-        if !self.sending.has_room(part, IN_FLIGHT_MAX) {
+        if !self.sending.has_room(part, IN_FLIGHT_MAX, self.now) {
             return;
         }
         let mut builder = BatchBuilder::new();
@@ -147,13 +163,13 @@ impl World {
     }
 
     fn send(&mut self) {
-        let asked = match self.sending.next(SHARD) {
+        let asked = match self.sending.next(SHARD, self.now) {
             None => return,
             Some(Next::Batch { handle, bytes }) => Asked::Batch(handle, bytes.to_vec()),
             Some(Next::Flush(_)) => Asked::Flush,
             Some(Next::Renew(request)) => Asked::Renew(request.epoch),
         };
-        self.sending.sent(SHARD);
+        self.sending.sent(SHARD, self.now);
         self.asked.push_back(asked);
     }
 
@@ -223,6 +239,33 @@ impl World {
         self.reconnect();
     }
 
+    /// Exchanges requests and answers until no batch is left.
+    fn drain(&mut self) {
+        while !self.sending.is_idle(SHARD) {
+            self.send();
+            self.serve();
+            self.receive();
+        }
+    }
+
+    /// The producer is silent for a day, and the server forgets it.
+    fn expire(&mut self) {
+        self.drain();
+        self.now += Duration::from_secs(24 * 3600);
+        for log in &mut self.logs {
+            (log.producer, log.known) = (None, Vec::new());
+        }
+    }
+
+    /// Pushes and sends as many batches of partition 0 as may be in flight, and returns the number.
+    fn burst(&mut self) -> usize {
+        for _ in 0..IN_FLIGHT_MAX {
+            self.push(0);
+            self.send();
+        }
+        self.asked.len()
+    }
+
     fn reconnect(&mut self) {
         self.asked.clear();
         self.answers.clear();
@@ -264,26 +307,67 @@ fn owners(generation: u32) -> Vec<PartitionMeta> {
 fn what_is_said_of_a_batch_is_true_whatever_breaks() {
     for seed in 0..500 {
         println!("seed {seed}");
-        let (mut world, mut dice) = (World::new(), Dice(seed));
+        let (mut world, mut dice) = (World::new(seed % 2 == 0), Dice(seed));
         for _ in 0..600 {
-            match dice.below(40) {
+            match dice.below(43) {
                 0..12 => world.push(dice.below(u64::from(PARTITIONS)) as usize),
                 12..22 => world.send(),
                 22..31 => world.serve(),
                 31..39 => world.receive(),
+                39 => world.logs[dice.below(u64::from(PARTITIONS)) as usize].overloaded = 1,
+                40 => world.logs[dice.below(u64::from(PARTITIONS)) as usize].takes_only_zero = false,
+                41 => world.expire(),
                 _ => {
                     let restarts = dice.below(3) == 0;
                     world.cut(&mut dice, restarts);
                 }
             }
         }
-        while !world.sending.is_idle(SHARD) {
-            world.send();
-            world.serve();
-            world.receive();
-        }
+        world.drain();
         world.check();
         let acked = world.told.values().filter(|said| said.is_ok()).count();
         assert!(acked > 10, "most batches go through, not only {acked} of {}", world.next);
     }
+}
+
+#[test]
+fn a_refused_first_batch_is_not_acked_on_the_strength_of_the_second() {
+    let mut world = World::new(false);
+    world.logs[0].overloaded = 1;
+    for _ in 0..world.burst() {
+        world.serve();
+    }
+    world.reconnect();
+    world.drain();
+    world.check();
+}
+
+#[test]
+fn batches_are_pipelined_only_while_the_server_knows_the_producer() {
+    let mut world = World::new(false);
+    world.next = 4; // the server takes the next sixteen batches
+    assert_eq!(world.burst(), 1, "a new producer");
+    world.drain();
+    assert_eq!(world.burst(), IN_FLIGHT_MAX);
+    world.reconnect();
+    assert_eq!(world.burst(), 1, "after a reconnect");
+    world.expire();
+    assert_eq!(world.burst(), 1, "after a long silence");
+}
+
+/// A power cut has taken the only batch of a partition, so the server expects sequence 0 again.
+#[test]
+fn a_producer_continues_in_order_in_a_partition_that_has_become_empty() {
+    let mut world = World::new(true);
+    world.next = 4;
+    world.burst();
+    world.drain();
+    world.burst();
+    world.logs[0] = Log { takes_only_zero: true, ..Log::default() };
+    world.reconnect();
+    world.send();
+    world.serve();
+    world.logs[0].takes_only_zero = false; // another producer has written meanwhile
+    world.drain();
+    assert_eq!(world.logs[0].stored, [5, 6, 7, 8, 9]);
 }

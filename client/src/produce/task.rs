@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::sync::Arc;
 use std::task::{Context, Poll};
+use std::time::Instant;
 
 use super::Sender;
 use super::buffer::{Batch, Buffer};
@@ -126,13 +127,14 @@ impl<N: Net> Task<N> {
 
     /// Sends all batches that may leave, as far as the connections take them.
     fn send(&mut self, cx: &mut Context<'_>) -> std::result::Result<Option<Turn>, Lost> {
-        self.take_batches(cx);
+        let now = Instant::now();
+        self.take_batches(cx, now);
         if let Some(shard) = self.unconnected() {
             return Ok(Some(Turn::Connect(shard)));
         }
         for link in &mut self.links {
             let shard = link.shard();
-            send_over(link, &mut self.sending, self.rules.ack, cx)
+            send_over(link, &mut self.sending, self.rules.ack, now, cx)
                 .map_err(|cause| Lost(shard, cause))?;
         }
         Ok(None)
@@ -159,13 +161,13 @@ impl<N: Net> Task<N> {
     }
 
     /// Gives the batches that may leave to [`Sending`].
-    fn take_batches(&mut self, cx: &Context<'_>) {
+    fn take_batches(&mut self, cx: &Context<'_>, now: Instant) {
         loop {
             let has_room = |partition: u32| {
                 let Some(part) = self.sending.position(partition) else { return false };
                 let load = self.sending.load(self.sending.shard_of(part));
                 load < self.session.settings().options.in_flight_max
-                    && self.sending.has_room(part, IDEMPOTENT_IN_FLIGHT_MAX)
+                    && self.sending.has_room(part, IDEMPOTENT_IN_FLIGHT_MAX, now)
             };
             match self.buffer.next(cx, has_room) {
                 Some(batch) => self.seal(batch),
@@ -338,19 +340,20 @@ fn send_over<S: Stream>(
     link: &mut Link<S>,
     sending: &mut Sending,
     ack: AckLevel,
+    now: Instant,
     cx: &mut Context<'_>,
 ) -> std::result::Result<(), Cause> {
     let shard = link.shard();
     while let Poll::Ready(sent) = link.poll_send(cx, sending.last_sent(shard)) {
         sent?;
-        let next = if link.is_full() { None } else { sending.next(shard) };
+        let next = if link.is_full() { None } else { sending.next(shard, now) };
         match next {
             Some(Next::Batch { handle, bytes }) => link.begin_batch(handle, ack, bytes.len())?,
             Some(Next::Flush(request)) => link.begin(&request)?,
             Some(Next::Renew(request)) => link.begin(&request)?,
             None => break,
         }
-        sending.sent(shard);
+        sending.sent(shard, now);
     }
     Ok(())
 }

@@ -106,7 +106,8 @@ impl Pipeline {
     }
 
     /// Finishes a batch (compresses it, if the options say so) and sends it. Waits while too many
-    /// batches are unacked.
+    /// batches are unacked. With idempotence, a partition's second batch waits for the first ack,
+    /// also after a reconnect and after a pause of several seconds.
     ///
     /// Call [`Self::drain_acks`] regularly: acks stay in memory until then. Reset the builder
     /// before you fill it again: it keeps its records.
@@ -154,7 +155,7 @@ impl Pipeline {
     fn send_on(&mut self, at: usize) -> Result<(), Error> {
         let (shard, connection) = &mut self.connections[at];
         while connection.in_flight() < connection.in_flight_max()
-            && let Some(next) = self.sending.next(*shard)
+            && let Some(next) = self.sending.next(*shard, Instant::now())
         {
             match next {
                 Next::Batch { handle, bytes } => {
@@ -163,7 +164,7 @@ impl Pipeline {
                 Next::Flush(request) => connection.send(&request)?,
                 Next::Renew(request) => connection.send(&request)?,
             };
-            self.sending.sent(*shard);
+            self.sending.sent(*shard, Instant::now());
         }
         Ok(())
     }
@@ -178,7 +179,7 @@ impl Pipeline {
             let at = self.connection_of(part);
             let (shard, connection) = &self.connections[at];
             let is_full = self.sending.load(*shard) >= connection.in_flight_max();
-            if !is_full && self.sending.has_room(part, max) {
+            if !is_full && self.sending.has_room(part, max, Instant::now()) {
                 return Ok(());
             }
             self.await_any(at)?;
