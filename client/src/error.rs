@@ -43,6 +43,9 @@ pub enum ErrorKind {
     Damaged {
         next: Option<i64>,
     },
+    /// A connection has reached another server than the client's first one, or the wrong shard.
+    /// No records were sent over it. The usual cause is a forwarded port.
+    WrongServer,
 }
 
 /// The fate of the records that an error is about.
@@ -188,6 +191,7 @@ impl std::error::Error for Error {}
 
 fn kind_of(cause: &Cause) -> ErrorKind {
     match cause {
+        _ if cause.is_wrong_server() => ErrorKind::WrongServer,
         Cause::Io { action: "connecting", .. } => ErrorKind::Connect,
         Cause::Io { .. } | Cause::Closed { .. } | Cause::Protocol { .. } => ErrorKind::Disconnected,
         Cause::TimedOut { .. } => ErrorKind::TimedOut,

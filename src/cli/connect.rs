@@ -76,7 +76,7 @@ impl Server {
         self.dial(backoff).map_err(|error| explain(&error))
     }
 
-    pub fn dial(&self, backoff: Backoff) -> Result<Client, Error> {
+    fn dial(&self, backoff: Backoff) -> Result<Client, Error> {
         let dial = || {
             let options = Options { client_name: CLIENT_NAME.to_owned(), ..Options::default() };
             Client::connect_telling(&self.address, options, backoff.clone(), &mut remark)

@@ -12,7 +12,6 @@ use std::time::{Duration, Instant};
 use indicatif::ProgressBar;
 use memchr::memmem;
 
-use super::connect::Server;
 use super::filling::Filling;
 use super::lane::{Batch, Lanes, Refused, Returned};
 use super::lines::{LineError, Lines, Next};
@@ -20,7 +19,7 @@ use super::output::remark;
 use super::partitions::Missing;
 use super::reading::now_ms;
 use super::{Failure, again, interrupt};
-use crate::client::{Backoff, Error, Resume, partition_for_key};
+use crate::client::{Backoff, Client, Error, Resume, partition_for_key};
 use crate::format::builder::BatchBuilder;
 
 /// Time between two looks for acks and signals while no input comes.
@@ -77,7 +76,8 @@ pub struct Feed {
     reached: Reached,
     /// The number of the last line taken from the input, from 1.
     line: u64,
-    server: Server,
+    /// The client for single requests. The lanes have connections of their own.
+    client: Client,
     bar: ProgressBar,
     /// Bytes of the input before the first line that is sent.
     bytes_passed: u64,
@@ -96,7 +96,7 @@ impl Feed {
         settings: Settings,
         spread: Spread,
         mut lanes: Lanes,
-        server: Server,
+        client: Client,
         bar: ProgressBar,
     ) -> Feed {
         assert!(lanes.count() > 0, "lines have to go somewhere");
@@ -118,7 +118,7 @@ impl Feed {
             lanes,
             turn: turn as usize,
             reached,
-            server,
+            client,
             bar,
             bytes_passed: 0,
             bytes_taken: 0,
@@ -419,10 +419,7 @@ impl Feed {
         while self.attempts < self.settings.retries {
             self.attempts += 1;
             thread::sleep(backoff.delay(self.attempts).unwrap_or(backoff.cap));
-            let once = Backoff { attempts_max: 1, ..backoff.clone() };
-            let resumed =
-                self.server.dial(once).and_then(|mut client| self.lanes.resume(&mut client));
-            match resumed {
+            match self.lanes.resume(&mut self.client) {
                 Ok(Resume::From { end, .. }) => {
                     let line = self.lanes.first_pending_line().unwrap_or(self.line + 1);
                     self.bar.suspend(|| {

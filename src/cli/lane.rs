@@ -97,6 +97,8 @@ pub struct Lane {
 /// The partitions that lines go to.
 pub struct Lanes {
     topic: String,
+    /// The id of the topic that is meant: another one may take its name.
+    topic_id: [u8; 16],
     pipeline: Pipeline,
     /// One for each partition, in rising order.
     lanes: Vec<Lane>,
@@ -135,6 +137,7 @@ impl Lanes {
         Ok(Lanes {
             topic: topic.to_owned(),
             pipeline: Pipeline::new(client, topic, partitions, options)?,
+            topic_id: client.metadata().topic(topic).map_or([0; 16], |topic| topic.id),
             lanes: partitions.iter().map(lane).collect(),
             spare: Vec::new(),
             pending: BTreeSet::new(),
@@ -295,6 +298,10 @@ impl Lanes {
     /// by the log's end which batches were stored, and sends the others again. Nothing is sent if
     /// the result is not `Resume::From`.
     pub fn resume(&mut self, client: &mut Client) -> Result<Resume, Error> {
+        let found = client.refresh(Some(&[&self.topic]))?.topic(&self.topic);
+        if found.is_some_and(|topic| topic.id != self.topic_id) {
+            return Err(Error::TopicReplaced { topic: self.topic.clone() });
+        }
         let lane = &mut self.lanes[0];
         let partition = lane.partition;
         let unacked: Vec<Sent> =

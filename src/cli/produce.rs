@@ -166,10 +166,9 @@ pub fn run(args: &Produce) -> Result<(), Failure> {
     let (partitions, spread) = destinations(args, &mut client)?;
     let lanes = open_lanes(args, &mut client, &partitions)?;
     let limit = batch_limit(args, &mut client, &lanes)?;
-    drop(client); // the lanes have connections of their own
     let bar = progress(input.len);
     let settings = settings(args, limit, lanes.count());
-    let mut feed = Feed::new(settings, spread, lanes, args.server.clone(), bar.clone());
+    let mut feed = Feed::new(settings, spread, lanes, client, bar.clone());
     interrupt::heed(feed.last_words());
     let lines = Lines::new(input.from, limit - lone_record_overhead(), args.from_line);
     let started = Instant::now();

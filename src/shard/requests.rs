@@ -4,6 +4,9 @@
 //! Requests about topics and the server's figures go to the control thread, whose answer comes as
 //! mail: the shard never waits for it.
 
+use std::hash::{BuildHasher, RandomState};
+use std::sync::LazyLock;
+
 use super::answer::{Answer, Refused};
 use super::catalogue::{STATE_NOT_OPEN, TopicEntry};
 use super::connections::connection::{ConnId, State};
@@ -28,6 +31,10 @@ use crate::protocol::offsets::{
     DeleteRecordsRequest, FlushRequest, ListOffsetsRequest, RollRequest, RollResponse,
 };
 use crate::types::Handle;
+
+/// The random number by which clients know that two shards belong to the same process.
+static RUN_ID: LazyLock<u64> =
+    LazyLock::new(|| RandomState::new().hash_one(0u8) & features::RUN_ID);
 
 impl<I: Io> Shard<I> {
     /// Every connection with unread bytes gets a share of the turn.
@@ -132,7 +139,8 @@ impl<I: Io> Shard<I> {
             features: features::DELETE_RECORDS
                 | features::IDEMPOTENCE
                 | features::ABORTED_TRANSACTIONS
-                | features::GROUPS,
+                | features::GROUPS
+                | *RUN_ID,
             limits: Limits {
                 frame_bytes_max: self.config.frame_bytes_max,
                 in_flight_max: self.config.in_flight_max as u32,

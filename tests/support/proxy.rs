@@ -2,17 +2,20 @@
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU16, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
 use ringlog::io::sim::Prng;
 
-/// Passes bytes between clients and a server. In the answer to hello it puts its own port in place
-/// of the server's.
+/// Passes bytes between clients and a server, as a forwarded port does.
 pub struct Proxy {
     pub server: Mutex<SocketAddr>,
     /// If set, all answers after the one to hello are dropped.
     pub mute: AtomicBool,
+    /// Unless it is 0, this replaces the port of the last shard in the answer to hello.
+    pub last_shard_port: AtomicU16,
+    /// Bytes that were passed on, in both directions.
+    pub bytes: AtomicUsize,
     port: u16,
 }
 
@@ -22,7 +25,8 @@ impl Proxy {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
         let (server, mute) = (Mutex::new(server), AtomicBool::new(false));
-        let proxy = Arc::new(Proxy { server, mute, port });
+        let (last_shard_port, bytes) = Default::default();
+        let proxy = Arc::new(Proxy { server, mute, last_shard_port, bytes, port });
         let carrier = Arc::clone(&proxy);
         std::thread::spawn(move || {
             let mut dice = Prng::new(cuts.unwrap_or(0));
@@ -34,7 +38,10 @@ impl Proxy {
                     None => [u64::MAX; 2],
                 };
                 let ends = (server.try_clone().unwrap(), client.try_clone().unwrap());
-                std::thread::spawn(move || carry(client, ends.0, out, |_| true));
+                let counter = Arc::clone(&carrier);
+                std::thread::spawn(move || {
+                    carry(client, ends.0, out, |bytes| counter.count(bytes))
+                });
                 let carrier = Arc::clone(&carrier);
                 std::thread::spawn(move || carrier.answers(server, ends.1, back));
             }
@@ -55,11 +62,18 @@ impl Proxy {
         if from.read_exact(&mut frame).is_err() {
             return;
         }
-        // The answer ends with the port of the only shard.
-        let end = frame.len();
-        frame[end - 2..].copy_from_slice(&self.port.to_be_bytes());
+        // The answer ends with the port of the last shard.
+        if let port @ 1.. = self.last_shard_port.load(Ordering::SeqCst) {
+            let end = frame.len();
+            frame[end - 2..].copy_from_slice(&port.to_be_bytes());
+        }
         let _ = to.write_all(&prefix).and_then(|()| to.write_all(&frame));
-        carry(from, to, budget, |_| !self.mute.load(Ordering::SeqCst));
+        carry(from, to, budget, |bytes| !self.mute.load(Ordering::SeqCst) && self.count(bytes));
+    }
+
+    fn count(&self, bytes: &[u8]) -> bool {
+        self.bytes.fetch_add(bytes.len(), Ordering::SeqCst);
+        true
     }
 }
 

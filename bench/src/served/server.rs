@@ -10,14 +10,14 @@ use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use ringlog::client::{Backoff, Client, Options};
 use ringlog::protocol::api::{Message, Request, encode_request};
-use ringlog::protocol::hello::{HelloRequest, HelloResponse, ShardAddress};
 use ringlog::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta};
 use ringlog::protocol::stats::{StatsRequest, StatsResponse, flags};
 use ringlog::protocol::topics::{CreateRequest, CreateResponse, DeleteRequest, DeleteResponse};
 use ringlog::server::config::{BusyPollFlag, Flags};
 use ringlog::server::run;
-use ringlog::types::Handle;
+use ringlog::types::{Handle, ShardId};
 
 use crate::figures::histogram::Latencies;
 use crate::figures::row::{Calls, Served};
@@ -213,23 +213,18 @@ fn own(role: &str, cpu: Option<usize>) -> io::Result<Command> {
     Ok(command)
 }
 
+/// Asks the server to describe itself, and checks that each shard's address leads to that shard.
 pub fn greet(addr: SocketAddr) -> io::Result<Greeting> {
-    let request = HelloRequest { client: "ringlog-bench", token: None };
-    let (engine, server, shards) = ask(addr, &request, |hello: HelloResponse<'_>| {
-        let place = |shard: &ShardAddress<'_>| (shard.host.to_string(), shard.port);
-        let shards: Vec<(String, u16)> = hello.shards.iter().map(place).collect();
-        (hello.engine.to_string(), hello.server.to_string(), shards)
-    })?;
-    let shards = shards.iter().map(|(host, port)| shard_address(addr, host, *port));
-    Ok(Greeting { engine, server, shards: shards.collect::<io::Result<_>>()? })
-}
-
-/// A shard that names no host listens at the address where the server was reached.
-fn shard_address(dialled: SocketAddr, host: &str, port: u16) -> io::Result<SocketAddr> {
-    match host {
-        "" | "0.0.0.0" | "::" => Ok(SocketAddr::new(dialled.ip(), port)),
-        host => parse_address(&format!("{host}:{port}")),
-    }
+    let client_name = "ringlog-bench".to_owned();
+    let options = Options { client_name, request_timeout: ANSWER_MAX, ..Options::default() };
+    let once = Backoff { attempts_max: 1, ..Backoff::default() };
+    let mut client = Client::connect(&addr.to_string(), options, once).map_err(io::Error::other)?;
+    let info = client.info().clone();
+    let shards = (0..=u16::MAX).take(info.shards.len()).map(|shard| {
+        parse_address(client.open(ShardId(shard)).map_err(io::Error::other)?.address())
+    });
+    let shards = shards.collect::<io::Result<_>>()?;
+    Ok(Greeting { engine: info.engine, server: info.server, shards })
 }
 
 /// Creates a topic. Returns the handle and the shard of each of its partitions, in order.
@@ -519,13 +514,6 @@ mod tests {
         assert_eq!(find(3, 90, 0).unwrap(), Ends { start: 3, end: 90 });
         assert!(find(-1, -1, 0).unwrap_err().to_string().contains("another shard"));
         assert!(find(0, 90, 56).unwrap_err().to_string().contains("storage"));
-    }
-
-    #[test]
-    fn a_shard_without_a_host_listens_where_it_was_dialled() {
-        let dialled = SocketAddr::from(([127, 0, 0, 1], 7440));
-        assert_eq!(shard_address(dialled, "", 7441).unwrap().to_string(), "127.0.0.1:7441");
-        assert_eq!(shard_address(dialled, "127.0.0.2", 9).unwrap().to_string(), "127.0.0.2:9");
     }
 
     #[test]

@@ -64,6 +64,12 @@ impl Error {
     /// True if the connection is lost, so that a new one is needed.
     pub fn is_disconnect(&self) -> bool {
         matches!(self, Error::Io { .. } | Error::Closed { .. } | Error::Protocol { .. })
+            && !self.is_wrong_server()
+    }
+
+    /// True if a connection has reached another server or shard than it was meant for.
+    pub(crate) fn is_wrong_server(&self) -> bool {
+        matches!(self, Error::Io { source, .. } if WrongServer::is_cause_of(source))
     }
 
     /// True if the client's metadata is out of date: another shard owns the partition, or its
@@ -87,6 +93,22 @@ impl Error {
             Error::Server(error) => error.code(),
             _ => None,
         }
+    }
+}
+
+/// A connection has reached another server or shard than it was meant for. This travels inside
+/// [`Error::Io`], because a new variant would break programs that match all of them.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(crate) struct WrongServer(pub(crate) String);
+
+impl WrongServer {
+    pub(crate) fn at(self, address: &str) -> Error {
+        Error::io(address, "connecting", io::Error::other(self))
+    }
+
+    pub(crate) fn is_cause_of(error: &io::Error) -> bool {
+        error.get_ref().is_some_and(|inner| inner.is::<WrongServer>())
     }
 }
 

@@ -9,6 +9,7 @@ use crate::core::error::Error;
 use crate::raw::Backoff;
 use crate::raw::connection::{Options, ServerInfo};
 use crate::raw::metadata::{Metadata, Topic};
+use crate::raw::routes::{LOOKUPS_MAX, Routes, ServerId};
 use ringlog_wire::protocol::Request;
 use ringlog_wire::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta};
 use ringlog_wire::types::{Handle, ShardId};
@@ -28,9 +29,8 @@ pub struct Settings {
 
 pub struct Session<N: Net> {
     net: N,
-    address: String,
     settings: Settings,
-    info: ServerInfo,
+    routes: Routes,
     /// Connections for single requests, at most one to each shard. A connection is taken out while
     /// it is used, so one whose call was given up is closed.
     links: Vec<Link<N::Stream>>,
@@ -40,12 +40,9 @@ pub struct Session<N: Net> {
 impl<N: Net> Session<N> {
     /// Connects to a server; the address may be that of any shard. Tries only once.
     pub async fn connect(net: N, address: &str, settings: Settings) -> Result<Session<N>, Error> {
-        let info = ServerInfo::unasked();
-        let (links, metadata) = (Vec::new(), Metadata::default());
-        let mut session =
-            Session { net, address: address.to_owned(), settings, info, links, metadata };
-        session.greet().await?;
-        Ok(session)
+        let (link, id) = dial(&net, address, &settings).await?;
+        let routes = Routes::new(address, link.info(), id);
+        Ok(Session { net, settings, routes, links: vec![link], metadata: Metadata::default() })
     }
 
     /// A session with the same server and connections of its own, which it opens when it needs
@@ -53,9 +50,8 @@ impl<N: Net> Session<N> {
     pub fn fork(&self, net: N) -> Session<N> {
         Session {
             net,
-            address: self.address.clone(),
             settings: self.settings.clone(),
-            info: self.info.clone(),
+            routes: self.routes.clone(),
             links: Vec::new(),
             metadata: self.metadata.clone(),
         }
@@ -71,11 +67,11 @@ impl<N: Net> Session<N> {
 
     /// The address that the user gave.
     pub fn address(&self) -> &str {
-        &self.address
+        self.routes.bootstrap()
     }
 
     pub fn info(&self) -> &ServerInfo {
-        &self.info
+        self.routes.info()
     }
 
     /// Closes the connections for single requests. They are opened again when they are needed.
@@ -83,33 +79,40 @@ impl<N: Net> Session<N> {
         self.links.clear();
     }
 
-    async fn dial(&self, address: &str) -> Result<Link<N::Stream>, Error> {
-        Link::open(&self.net, address, &self.settings.options, self.settings.tell).await
-    }
-
-    /// Connects to the address that the user gave, which tells those of all shards.
-    async fn greet(&mut self) -> Result<(), Error> {
-        let link = self.dial(&self.address).await?;
-        self.info = link.info().clone();
+    fn keep(&mut self, link: Link<N::Stream>) {
         self.links.retain(|kept| kept.shard() != link.shard());
         self.links.push(link);
-        Ok(())
     }
 
-    fn address_of(&self, shard: ShardId) -> &str {
-        self.info.shards.get(usize::from(shard.0)).unwrap_or(&self.address)
-    }
-
-    /// Opens a connection that only the caller uses.
+    /// Opens a connection that only the caller uses. It is checked to have reached this shard of
+    /// this session's server.
     pub async fn open(&mut self, shard: ShardId) -> Result<Link<N::Stream>, Error> {
-        if let Ok(link) = self.dial(self.address_of(shard)).await
-            && link.shard() == shard
-        {
-            return Ok(link);
+        for _ in 0..LOOKUPS_MAX {
+            let mut failure = None;
+            if shard != self.info().shard {
+                match self.dial_shard(shard).await {
+                    Ok(link) => return Ok(link),
+                    Err(error) => failure = Some(error),
+                }
+            }
+            // The server may have restarted with other ports. The bootstrap address tells them.
+            let (link, id) = dial(&self.net, self.address(), &self.settings).await?;
+            let has_changed = self.routes.update(link.info(), &id)?;
+            if link.shard() == shard {
+                return Ok(link);
+            }
+            self.keep(link);
+            if let Some(error) = failure.filter(|_| !has_changed) {
+                return Err(self.routes.explain(shard, error));
+            }
         }
-        // The server may have restarted with other ports. The first address tells them.
-        self.greet().await?;
-        self.dial(self.address_of(shard)).await
+        Err(self.routes.unstable(shard))
+    }
+
+    async fn dial_shard(&self, shard: ShardId) -> Result<Link<N::Stream>, Error> {
+        let (link, id) = dial(&self.net, self.routes.address_of(shard)?, &self.settings).await?;
+        self.routes.check(shard, link.info(), &id)?;
+        Ok(link)
     }
 
     /// Sends a request to a shard, and reads the answer with `read`.
@@ -127,8 +130,7 @@ impl<N: Net> Session<N> {
         };
         let answer = link.call(&self.net, request, within).await.and_then(|()| read(&link));
         if matches!(answer, Ok(_) | Err(Error::Server(_))) {
-            self.links.retain(|kept| kept.shard() != shard);
-            self.links.push(link);
+            self.keep(link);
         }
         answer
     }
@@ -141,9 +143,9 @@ impl<N: Net> Session<N> {
         read: impl Fn(&Link<N::Stream>) -> Result<T, Error>,
     ) -> Result<T, Error> {
         let within = self.settings.options.request_timeout;
-        match self.ask(self.info.shard, request, within, &read).await {
-            Err(error) if error.is_disconnect() => {
-                self.ask(self.info.shard, request, within, &read).await
+        match self.ask(self.info().shard, request, within, &read).await {
+            Err(error) if error.is_disconnect() || error.is_moved() => {
+                self.ask(self.info().shard, request, within, &read).await
             }
             answer => answer,
         }
@@ -157,8 +159,10 @@ impl<N: Net> Session<N> {
         within: Duration,
         read: impl FnOnce(&Link<N::Stream>) -> Result<T, Error>,
     ) -> Result<T, Error> {
-        self.greet().await?;
-        self.ask(self.info.shard, request, within, read).await
+        let (link, id) = dial(&self.net, self.address(), &self.settings).await?;
+        self.routes.update(link.info(), &id)?;
+        self.keep(link);
+        self.ask(self.info().shard, request, within, read).await
     }
 
     /// Sends a request to the shard that owns a partition, again if the partition has moved or the
@@ -235,4 +239,16 @@ impl<N: Net> Session<N> {
     pub fn forget(&mut self, topic: &str) {
         self.metadata.forget(topic);
     }
+}
+
+/// Opens a connection, and asks which server it has reached.
+async fn dial<N: Net>(
+    net: &N,
+    address: &str,
+    settings: &Settings,
+) -> Result<(Link<N::Stream>, ServerId), Error> {
+    let mut link = Link::open(net, address, &settings.options, settings.tell).await?;
+    link.call(net, &ServerId::request(), settings.options.request_timeout).await?;
+    let id = ServerId::read(&link.response()?);
+    Ok((link, id))
 }

@@ -8,17 +8,20 @@ use super::backoff::Backoff;
 use super::connection::{Connection, Options, ServerInfo};
 use super::error::Error;
 use super::metadata::Metadata;
+use super::routes::{LOOKUPS_MAX, Routes, ServerId};
 use ringlog_wire::protocol::Request;
 use ringlog_wire::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta};
 use ringlog_wire::types::ShardId;
 
 /// A client of one server. It is not `Send`, because a tokio-uring connection belongs to the thread
 /// that opened it.
+///
+/// It stays with the server that its first connection has reached. If a later one reaches another
+/// server, or the wrong shard, that is an [`Error::Io`] which is not [`Error::is_disconnect`].
 pub struct Client {
-    dialled: String,
+    routes: Routes,
     options: Options,
     backoff: Backoff,
-    info: ServerInfo,
     /// The shared connections, by shard. A broken one is replaced when it is next needed.
     connections: Vec<Option<Connection>>,
     /// Connections that ended consumers gave back, for new consumers.
@@ -41,28 +44,30 @@ impl Client {
         backoff: Backoff,
         tell: &mut dyn FnMut(&str),
     ) -> Result<Client, Error> {
-        let connection = open(server, &options, &backoff, tell)?;
-        let info = connection.info().clone();
-        let mut client = Client {
-            dialled: server.to_owned(),
-            options,
-            backoff,
-            info,
-            connections: Vec::new(),
-            idle: Vec::new(),
-            metadata: Metadata::default(),
-        };
+        let (connection, id) = with_retries(&backoff, tell, |tell| dial(server, &options, tell))?;
+        let routes = Routes::new(server, connection.info(), id);
+        let mut client = Client::unconnected(routes, options, backoff);
         client.keep(connection);
         Ok(client)
     }
 
+    /// A client of a known server. It opens connections when it needs them.
+    pub(super) fn unconnected(routes: Routes, options: Options, backoff: Backoff) -> Client {
+        let (connections, idle, metadata) = Default::default();
+        Client { routes, options, backoff, connections, idle, metadata }
+    }
+
+    pub(super) fn routes(&self) -> &Routes {
+        &self.routes
+    }
+
     pub fn info(&self) -> &ServerInfo {
-        &self.info
+        self.routes.info()
     }
 
     /// The address that was given to [`Self::connect`].
     pub fn dialled(&self) -> &str {
-        &self.dialled
+        self.routes.bootstrap()
     }
 
     pub fn options(&self) -> &Options {
@@ -75,25 +80,41 @@ impl Client {
     }
 
     fn keep(&mut self, connection: Connection) {
-        self.info = connection.info().clone();
-        let shard = usize::from(self.info.shard.0);
-        let len = self.connections.len().max(shard + 1).max(self.info.shards.len());
-        self.connections.resize_with(len, || None);
+        let shard = usize::from(connection.info().shard.0);
+        self.connections.resize_with(self.connections.len().max(shard + 1), || None);
         self.connections[shard] = Some(connection);
     }
 
-    /// Opens a connection that only the caller uses, for pipelined requests.
+    /// Opens a connection that only the caller uses, for pipelined requests. It is checked to have
+    /// reached this shard of this client's server.
     pub fn open(&mut self, shard: ShardId) -> Result<Connection, Error> {
-        let address = self.address(shard);
-        match Connection::open(&address, &self.options) {
-            Ok(connection) if connection.info().shard == shard => Ok(connection),
-            // The server may have restarted with other ports. The first address tells them.
-            _ => {
-                let connection = open(&self.dialled, &self.options, &self.backoff, &mut |_| {})?;
-                self.keep(connection);
-                open(&self.address(shard), &self.options, &self.backoff, &mut |_| {})
+        with_retries(&self.backoff.clone(), &mut |_| {}, |_| self.open_once(shard))
+    }
+
+    fn open_once(&mut self, shard: ShardId) -> Result<Connection, Error> {
+        for _ in 0..LOOKUPS_MAX {
+            let failure = match (shard != self.info().shard).then(|| self.dial_shard(shard)) {
+                Some(Ok(connection)) => return Ok(connection),
+                failed => failed.and_then(Result::err),
+            };
+            // The server may have restarted with other ports. The bootstrap address tells them.
+            let (connection, id) = dial(self.dialled(), &self.options, &mut |_| {})?;
+            let has_changed = self.routes.update(connection.info(), &id)?;
+            if connection.info().shard == shard {
+                return Ok(connection);
+            }
+            self.keep(connection);
+            if let Some(error) = failure.filter(|_| !has_changed) {
+                return Err(self.routes.explain(shard, error));
             }
         }
+        Err(self.routes.unstable(shard))
+    }
+
+    fn dial_shard(&self, shard: ShardId) -> Result<Connection, Error> {
+        let (connection, id) = dial(self.routes.address_of(shard)?, &self.options, &mut |_| {})?;
+        self.routes.check(shard, connection.info(), &id)?;
+        Ok(connection)
     }
 
     /// A connection for a consumer: one that an earlier consumer gave back, or a new one. A
@@ -111,10 +132,6 @@ impl Client {
         }
     }
 
-    fn address(&self, shard: ShardId) -> String {
-        self.info.shards.get(usize::from(shard.0)).unwrap_or(&self.dialled).clone()
-    }
-
     /// The shared connection to a shard. It is opened if there is none that works.
     fn connection(&mut self, shard: ShardId) -> Result<&mut Connection, Error> {
         let at = usize::from(shard.0);
@@ -124,7 +141,7 @@ impl Client {
             let connection = self.open(shard)?;
             self.keep(connection);
         }
-        let address = self.dialled.clone();
+        let address = self.dialled().to_owned();
         let kept = self.connections.get_mut(at).and_then(Option::as_mut);
         kept.ok_or(Error::Closed { address, unanswered: 0 })
     }
@@ -147,14 +164,24 @@ impl Client {
         request: &R,
         repeatable: bool,
     ) -> Result<ShardId, Error> {
-        let shard = self.info.shard;
+        let mut shard = self.any_shard()?;
         match self.connection(shard)?.call(request) {
             Err(error) if repeatable && error.is_disconnect() => {
+                shard = self.any_shard()?;
                 self.connection(shard)?.call(request)?;
             }
             done => done?,
         }
         Ok(shard)
+    }
+
+    /// Connects to the bootstrap address if need be, and returns the shard that answers there.
+    fn any_shard(&mut self) -> Result<ShardId, Error> {
+        match self.connection(self.info().shard) {
+            // After a restart with fewer shards, another one may have the address.
+            Err(error) if !error.is_moved() => Err(error),
+            _ => Ok(self.info().shard),
+        }
     }
 
     pub(super) fn call_any<'a, R: Request<'a>>(
@@ -172,7 +199,8 @@ impl Client {
         request: &R,
         timeout: Duration,
     ) -> Result<&Connection, Error> {
-        let connection = self.connection(self.info.shard)?;
+        let shard = self.any_shard()?;
+        let connection = self.connection(shard)?;
         connection.call_within(request, timeout)?;
         Ok(connection)
     }
@@ -193,7 +221,10 @@ impl Client {
         let mut asks = 0;
         loop {
             let owner = self.partition(topic, partition)?;
-            let asked = self.connection(owner.shard)?.call(&request(owner));
+            let asked = match self.connection(owner.shard) {
+                Err(error) if !error.is_moved() => return Err(error),
+                connection => connection.and_then(|connection| connection.call(&request(owner))),
+            };
             match asked {
                 Ok(()) => return Ok(self.connection(owner.shard)?),
                 Err(error) if error.is_moved() && self.pause(asks) => self.metadata.forget(topic),
@@ -245,17 +276,28 @@ impl Client {
 /// If connecting takes longer than this, the user is told why.
 const TRIED_LONG: Duration = Duration::from_secs(3);
 
-/// Opens a connection. Failed attempts are repeated as `backoff` says.
-fn open(
+/// Opens a connection, and asks which server it has reached.
+fn dial(
     address: &str,
     options: &Options,
+    tell: &mut dyn FnMut(&str),
+) -> Result<(Connection, ServerId), Error> {
+    let mut connection = Connection::open_telling(address, options, tell)?;
+    connection.call(&ServerId::request())?;
+    let id = ServerId::read(&connection.response()?);
+    Ok((connection, id))
+}
+
+/// Calls `connect`, and repeats failed attempts as `backoff` says.
+fn with_retries<T>(
     backoff: &Backoff,
     tell: &mut dyn FnMut(&str),
-) -> Result<Connection, Error> {
+    mut connect: impl FnMut(&mut dyn FnMut(&str)) -> Result<T, Error>,
+) -> Result<T, Error> {
     let mut attempt = 0;
     let mut begun = Some(Instant::now());
     loop {
-        let result = Connection::open_telling(address, options, tell);
+        let result = connect(tell);
         attempt += 1;
         match result {
             Err(error) if error.is_disconnect() => match backoff.delay(attempt) {

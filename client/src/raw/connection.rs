@@ -50,7 +50,8 @@ pub struct ServerInfo {
     /// Says in words what a power cut can take under the server's default flush policy.
     pub promise: String,
     pub shard: ShardId,
-    /// The address of each shard, in shard order.
+    /// The address of each shard, in shard order. That of the shard which answered is the one that
+    /// was dialled, whatever the server says: the connection may pass through a forwarded port.
     pub shards: Vec<String>,
 }
 
@@ -306,7 +307,10 @@ impl ServerInfo {
     }
 
     pub(crate) fn read(hello: &HelloResponse<'_>, dialled: &str) -> ServerInfo {
-        let address = |shard: &ShardAddress<'_>| address_of(shard, dialled);
+        let mut shards: Vec<_> = hello.shards.iter().map(|one| address_of(one, dialled)).collect();
+        if let Some(own) = shards.get_mut(usize::from(hello.shard.0)) {
+            dialled.clone_into(own);
+        }
         ServerInfo {
             server: hello.server.to_owned(),
             features: hello.features,
@@ -316,7 +320,7 @@ impl ServerInfo {
             policy_level: hello.policy_level,
             promise: hello.promise.to_owned(),
             shard: hello.shard,
-            shards: hello.shards.iter().map(address).collect(),
+            shards,
         }
     }
 }

@@ -4,6 +4,7 @@ use super::backoff::Backoff;
 use super::cluster::Client;
 use super::connection::Options;
 use super::error::Error;
+use super::routes::Routes;
 use crate::core::identity::{Identity, new_id};
 use ringlog_wire::protocol::hello::features;
 
@@ -18,7 +19,7 @@ pub fn new_identity(client: &mut Client) -> Result<Identity, Error> {
 /// Everything needed to find a topic's partitions again after a lost connection.
 #[derive(Debug)]
 pub struct Home {
-    server: String,
+    routes: Routes,
     options: Options,
     topic: String,
     topic_id: [u8; 16],
@@ -27,7 +28,7 @@ pub struct Home {
 impl Home {
     pub fn new(client: &Client, topic: &str) -> Home {
         Home {
-            server: client.dialled().to_owned(),
+            routes: client.routes().clone(),
             options: client.options().clone(),
             topic: topic.to_owned(),
             topic_id: client.metadata().topic(topic).map_or([0; 16], |topic| topic.id),
@@ -38,10 +39,10 @@ impl Home {
         &self.topic
     }
 
-    /// Tries once to connect, and reads which shards own the topic's partitions now.
+    /// Tries once to connect to the same server, and reads which shards own the topic's partitions now.
     pub fn dial(&self, backoff: &Backoff) -> Result<Client, Error> {
         let once = Backoff { attempts_max: 1, ..backoff.clone() };
-        let mut client = Client::connect(&self.server, self.options.clone(), once)?;
+        let mut client = Client::unconnected(self.routes.clone(), self.options.clone(), once);
         let found = client.refresh(Some(&[&self.topic]))?.topic(&self.topic);
         if found.is_some_and(|topic| topic.id != self.topic_id) {
             return Err(Error::TopicReplaced { topic: self.topic.clone() });

@@ -60,6 +60,7 @@ pub mod metadata;
 pub mod pipeline;
 pub mod producer;
 pub mod resume;
+pub(crate) mod routes;
 pub mod transport;
 #[cfg_attr(not(all(feature = "uring", target_os = "linux")), path = "no_uring.rs")]
 pub mod uring;

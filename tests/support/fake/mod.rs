@@ -97,10 +97,18 @@ impl Peer {
         }
     }
 
-    /// Reads the next request other than hello, and answers hello on the way.
+    /// Reads the next request that is not part of opening a connection. It answers those on the
+    /// way: hello, and the request for the metadata of no topic, which tells the server's identity.
     pub fn next_after_hello(&mut self) -> Option<(RequestHeader, Vec<u8>)> {
         loop {
             let (header, body) = self.next()?;
+            if header.api == Api::Metadata.to_wire()
+                && MetadataRequest::parse(&body) == Ok(MetadataRequest::Names(Vec::new()))
+            {
+                let topics = Vec::new();
+                self.answer(&header, &MetadataResponse { cluster_id: "c", server_id: 1, topics });
+                continue;
+            }
             if header.api != Api::Hello.to_wire() {
                 return Some((header, body));
             }

@@ -15,6 +15,9 @@ pub mod features {
     pub const ABORTED_TRANSACTIONS: u64 = 4;
     /// The server has "groups", which members of consumer groups need.
     pub const GROUPS: u64 = 8;
+    /// These bits are no features, but a random number that the server draws when it starts. It
+    /// tells a server from one with a copy of its data directory. Versions up to 0.2.0 send 0.
+    pub const RUN_ID: u64 = 0xffff_ffff << 32;
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

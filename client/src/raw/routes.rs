@@ -1,0 +1,152 @@
+//! The address of each shard of one server, and the check that a new connection has reached it.
+//!
+//! A server names its shards' addresses as it sees them. Behind a forwarded port (`ssh -L`, a
+//! container) they may lead to another ringlog server, where the same handle stands for another
+//! partition. So a client learns the server's identity from its first connection, and uses a later
+//! one only if it agrees.
+
+use std::fmt;
+use std::io;
+
+use super::connection::ServerInfo;
+use super::error::{Error, ServerError};
+use crate::core::error::WrongServer;
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::Api;
+use ringlog_wire::protocol::error::Detail;
+use ringlog_wire::protocol::hello::features::RUN_ID;
+use ringlog_wire::protocol::metadata::{MetadataRequest, MetadataResponse};
+use ringlog_wire::types::ShardId;
+
+/// The most times that a client reads the shards' addresses for one connection. It reads them again
+/// only if they have changed.
+pub(crate) const LOOKUPS_MAX: usize = 3;
+
+const FORWARDING_ADVICE: &str = "If ports are forwarded (ssh -L, a container), forward one for \
+    each shard under the same number, or start the server with --advertise HOST:PORT, the address \
+    at which clients reach shard 0";
+
+/// The identity of a server. It is stored in the data directory, so it survives restarts.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ServerId {
+    cluster_id: String,
+    node_id: i32,
+}
+
+impl ServerId {
+    /// The request that every version of the server answers with its identity.
+    pub(crate) fn request() -> MetadataRequest<'static> {
+        MetadataRequest::Names(Vec::new())
+    }
+
+    pub(crate) fn read(response: &MetadataResponse<'_>) -> ServerId {
+        ServerId { cluster_id: response.cluster_id.to_owned(), node_id: response.server_id }
+    }
+}
+
+impl fmt::Display for ServerId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "cluster id {}, node {}", self.cluster_id, self.node_id)
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Routes {
+    /// The address that the user gave.
+    bootstrap: String,
+    id: ServerId,
+    /// The latest answer to hello at the bootstrap address.
+    info: ServerInfo,
+}
+
+impl Routes {
+    /// Takes the results of a client's first connection.
+    pub(crate) fn new(bootstrap: &str, info: &ServerInfo, id: ServerId) -> Routes {
+        Routes { bootstrap: bootstrap.to_owned(), id, info: info.clone() }
+    }
+
+    pub(crate) fn bootstrap(&self) -> &str {
+        &self.bootstrap
+    }
+
+    pub(crate) fn info(&self) -> &ServerInfo {
+        &self.info
+    }
+
+    /// Takes the results of a later connection to the bootstrap address. Returns true if the server
+    /// has restarted or names other addresses, so that a failed connection is worth another try.
+    pub(crate) fn update(&mut self, info: &ServerInfo, id: &ServerId) -> Result<bool, Error> {
+        if *id != self.id {
+            let text = format!(
+                "another server answers here now ({id}, before {}). Check where the address leads, \
+                 and the server's data directory. To use the new server, start the client again",
+                self.id
+            );
+            return Err(WrongServer(text).at(&self.bootstrap));
+        }
+        let has_changed = run_id(info) != run_id(&self.info) || info.shards != self.info.shards;
+        self.info = info.clone();
+        Ok(has_changed)
+    }
+
+    /// The address of a shard. It is NOT_OWNER if the server has restarted with fewer shards.
+    pub(crate) fn address_of(&self, shard: ShardId) -> Result<&str, Error> {
+        let address = self.info.shards.get(usize::from(shard.0));
+        address.map(String::as_str).ok_or_else(|| {
+            Error::Server(ServerError {
+                api: Api::Hello,
+                number: ErrorCode::NotOwner.code(),
+                message: format!("the server at {} has no shard {shard}", self.bootstrap),
+                detail: Detail::None,
+            })
+        })
+    }
+
+    /// Checks the results of a connection to the address of `shard`.
+    pub(crate) fn check(
+        &self,
+        shard: ShardId,
+        info: &ServerInfo,
+        id: &ServerId,
+    ) -> Result<(), Error> {
+        let found = if *id != self.id {
+            format!("another server answers here ({id} instead of {})", self.id)
+        } else if run_id(info) != run_id(&self.info) {
+            "another server answers here, which has a copy of its data directory".to_owned()
+        } else if info.shard != shard {
+            format!("its shard {} answers here", info.shard)
+        } else {
+            return Ok(());
+        };
+        let text = format!("{}, but {found}. {FORWARDING_ADVICE}", self.origin(shard));
+        Err(WrongServer(text).at(self.address_of(shard)?))
+    }
+
+    /// Adds advice to the error of a shard that can't be reached although the bootstrap address can.
+    pub(crate) fn explain(&self, shard: ShardId, error: Error) -> Error {
+        match error {
+            Error::Io { address, action, source } if !WrongServer::is_cause_of(&source) => {
+                let text = format!("{source}; {}. {FORWARDING_ADVICE}", self.origin(shard));
+                Error::Io { address, action, source: io::Error::new(source.kind(), text) }
+            }
+            error => error,
+        }
+    }
+
+    /// The error for a server whose addresses changed at each of [`LOOKUPS_MAX`] lookups.
+    pub(crate) fn unstable(&self, shard: ShardId) -> Error {
+        let text = format!(
+            "shard {shard} was not reached, because the server's addresses change with each \
+             connection. Name the address of one shard, not that of a load balancer"
+        );
+        Error::io(&self.bootstrap, "connecting", io::Error::other(text))
+    }
+
+    fn origin(&self, shard: ShardId) -> String {
+        format!("the server at {} names this address for its shard {shard}", self.bootstrap)
+    }
+}
+
+fn run_id(info: &ServerInfo) -> u64 {
+    info.features & RUN_ID
+}
