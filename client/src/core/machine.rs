@@ -21,6 +21,7 @@
 //! ```
 
 use std::collections::VecDeque;
+use std::fmt;
 
 use ringlog_wire::protocol::api::{BODY_AT, ResponseHeader, encode_request};
 use ringlog_wire::protocol::frame::{
@@ -78,7 +79,6 @@ struct Unanswered {
     abandoned: bool,
 }
 
-#[derive(Debug)]
 pub struct Machine {
     unanswered: VecDeque<Unanswered>,
     in_flight_max: usize,
@@ -95,6 +95,17 @@ pub struct Machine {
     held: usize,
     /// Bytes that the frame being received still lacks, by its length prefix.
     missing: usize,
+}
+
+/// Shows only the lengths of the buffers, because they hold the token and records.
+impl fmt::Debug for Machine {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Machine")
+            .field("unanswered", &self.unanswered)
+            .field("output_bytes", &self.output().len())
+            .field("input_bytes", &(self.end - self.start))
+            .finish_non_exhaustive()
+    }
 }
 
 impl Machine {

@@ -1,6 +1,7 @@
 //! One connection to one shard of a server. It does not reconnect and knows no topics: a
 //! [`Client`](super::Client) does.
 
+use std::fmt;
 use std::time::{Duration, Instant};
 
 use super::error::{Error, ServerError};
@@ -12,7 +13,7 @@ use ringlog_wire::protocol::{Api, Message, Request, WireError};
 use ringlog_wire::types::{AckLevel, Handle, ShardId};
 
 /// Settings for all connections of a client.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Options {
     /// Sent to the server, which shows it in its log.
     pub client_name: String,
@@ -22,6 +23,20 @@ pub struct Options {
     pub request_timeout: Duration,
     /// The most unanswered requests on one connection. The server may set a lower limit.
     pub in_flight_max: usize,
+}
+
+/// Hides the token, because settings end up in logs.
+impl fmt::Debug for Options {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Options")
+            .field("client_name", &self.client_name)
+            .field("token", &self.token.as_ref().map(|_| "<hidden>"))
+            .field("transport", &self.transport)
+            .field("connect_timeout", &self.connect_timeout)
+            .field("request_timeout", &self.request_timeout)
+            .field("in_flight_max", &self.in_flight_max)
+            .finish()
+    }
 }
 
 impl Default for Options {
@@ -351,6 +366,18 @@ pub(crate) fn refused(error: SendError) -> Error {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn debug_output_never_shows_the_token() {
+        let options = Options { token: Some("sesame".into()), ..Options::default() };
+        let hello = HelloRequest { client: "test", token: Some("sesame") };
+        let mut machine = Machine::new(1);
+        machine.request(&hello).unwrap();
+        let shown = format!("{options:?} {hello:?} {machine:?}");
+        let as_numbers = format!("{:?}", b"sesame");
+        assert!(!shown.contains("sesame"), "{shown}");
+        assert!(!shown.contains(as_numbers.trim_matches(['[', ']'])), "{shown}");
+    }
 
     #[test]
     fn an_unspecified_host_keeps_the_one_dialled() {

@@ -1,6 +1,8 @@
 //! The messages of hello (api 0), which a client sends first. The answer has the server's limits
 //! and the addresses of its shards.
 
+use std::fmt;
+
 use super::api::{Api, Message, Request};
 use super::cursor::{Reader, WireError, Writer};
 use crate::types::{AckLevel, ShardId};
@@ -20,12 +22,22 @@ pub mod features {
     pub const RUN_ID: u64 = 0xffff_ffff << 32;
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct HelloRequest<'a> {
     /// The client's name and version for the server's log, such as "ringlog-cli 0.1.0".
     pub client: &'a str,
     /// Reserved for authentication. No server looks at it yet.
     pub token: Option<&'a str>,
+}
+
+/// Hides the token, because requests end up in logs.
+impl fmt::Debug for HelloRequest<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("HelloRequest")
+            .field("client", &self.client)
+            .field("token", &self.token.map(|_| "<hidden>"))
+            .finish()
+    }
 }
 
 /// The server's limits for requests.
