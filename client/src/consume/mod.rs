@@ -6,6 +6,7 @@
 
 pub mod inbox;
 pub mod open;
+mod partition;
 pub mod task;
 
 use std::collections::VecDeque;
@@ -41,8 +42,13 @@ impl Reader {
             // Behind the last record there may be offsets without any, which need not be read
             // again.
             self.positions.clone_from(&self.reached);
-        } else if let Some(position) = position_of(&mut self.positions, record.partition) {
-            (position.offset, position.epoch) = (record.offset + 1, epoch);
+        } else {
+            let position =
+                Position { partition: record.partition, offset: record.offset + 1, epoch };
+            match self.positions.binary_search_by_key(&record.partition, |known| known.partition) {
+                Ok(at) => self.positions[at] = position,
+                Err(at) => self.positions.insert(at, position), // the partition was added
+            }
         }
         Some(record)
     }
@@ -78,9 +84,4 @@ impl Reader {
     pub fn take_skipped(&self) -> Vec<(u32, Range<i64>)> {
         self.inbox.take_skipped()
     }
-}
-
-fn position_of(positions: &mut [Position], partition: u32) -> Option<&mut Position> {
-    let at = positions.binary_search_by_key(&partition, |position| position.partition).ok()?;
-    positions.get_mut(at)
 }

@@ -2,11 +2,15 @@
 
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::time::Instant;
 
 use super::Reader;
 use super::inbox::Inbox;
-use super::task::{Reading, Task};
+use super::partition::Reading;
+use super::task::{Subscription, Task};
+use crate::core::batches::Expansion;
 use crate::core::error::Error as Cause;
+use crate::core::growth::PartitionCount;
 use crate::core::reading::{Place, ReadingRules};
 use crate::error::{About, Error, ErrorKind, Fate, Result};
 use crate::net::Net;
@@ -15,9 +19,6 @@ use crate::net::session::Session;
 use crate::produce::open::no_topic;
 use crate::record::{Position, Start};
 use ringlog_wire::protocol::fetch::Isolation;
-
-/// The most bytes that a compressed batch may expand to.
-const BATCH_BYTES_MAX: u64 = 1 << 30;
 
 #[derive(Clone)]
 pub struct Choices {
@@ -68,8 +69,7 @@ pub async fn open<N: Net>(
     let rules = ReadingRules {
         isolation,
         skip_damage: choices.skip_damage,
-        check_crc: true,
-        batch_bytes_max: BATCH_BYTES_MAX,
+        expansion: Expansion::OneBatch,
     };
     let mut readings = Vec::with_capacity(partitions.len());
     for partition in partitions {
@@ -87,7 +87,10 @@ pub async fn open<N: Net>(
     }
     let positions: Vec<Position> = readings.iter().map(Reading::position).collect();
     let inbox = Arc::new(Inbox::default());
-    let task = Task::start(session.fork(net), topic, id, readings, Arc::clone(&inbox));
+    let follows_all = choices.partitions.is_none() && !choices.stop_at_end;
+    let growth = follows_all.then(|| PartitionCount::new(id, count, Instant::now()));
+    let subscription = Subscription { topic: topic.to_owned(), topic_id: id, rules, growth };
+    let task = Task::start(session.fork(net), subscription, readings, Arc::clone(&inbox));
     let (ready, reached) = (VecDeque::new(), positions.clone());
     Ok(Reader { ready, reached, positions, inbox, task })
 }

@@ -1,18 +1,21 @@
 //! The task of a consumer: it has one fetch under way at each shard that owns partitions of the
-//! topic, and connects again when a connection is lost.
+//! topic, and connects again when a connection is lost. Fetched batches stay compressed until the
+//! reader needs their records.
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::sync::Arc;
 use std::task::{Context, Poll};
-use std::time::Duration;
-
-use bytes::Bytes;
+use std::time::{Duration, Instant};
 
 use super::Fetcher;
-use super::inbox::{Inbox, Read, owned};
+use super::inbox::Inbox;
+use super::partition::{Decoded, Fetched, Reading};
+use crate::core::batches::Decoder;
 use crate::core::error::{Error as Cause, ServerError};
-use crate::core::reading::{Place, can_list};
+use crate::core::growth::PartitionCount;
+use crate::core::machine::Answer;
+use crate::core::reading::{Place, ReadingRules, can_list};
 use crate::error::{About, Error, Fate};
 use crate::net::link::Link;
 use crate::net::session::Session;
@@ -21,8 +24,9 @@ use crate::net::{Net, Pause};
 use crate::record::Position;
 use ringlog_wire::protocol::Api;
 use ringlog_wire::protocol::aborted::AbortedRequest;
-use ringlog_wire::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, PartData, Parts};
-use ringlog_wire::types::{Handle, ShardId};
+use ringlog_wire::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Parts};
+use ringlog_wire::protocol::metadata::MetadataRequest;
+use ringlog_wire::types::ShardId;
 
 /// The most bytes that a fetch asks for. A first batch comes whole, even if it is larger.
 const FETCH_BYTES: u32 = 1 << 20;
@@ -30,95 +34,61 @@ const FETCH_BYTES: u32 = 1 << 20;
 const FETCH_PARTS_MAX: usize = 1024;
 /// Time that the server waits for new records before it answers.
 const FETCH_WAIT: Duration = Duration::from_millis(500);
+/// No further batch is expanded while the records for the reader take this many bytes.
+const DECODED_BYTES_MAX: usize = 4 << 20;
+/// The most bytes that a compressed batch may expand to.
+const BATCH_BYTES_MAX: u64 = 1 << 30;
 
-/// A partition that is read.
-pub struct Reading {
-    place: Place,
-    /// The offset at which to stop: the end that the log had at the beginning.
-    end: Option<i64>,
-    /// Leader epoch of the last record before `end`; -1 if there was none.
-    epoch: i32,
-    /// The log still holds what was read before this place: the server has answered a fetch from
-    /// here, or nothing was read.
-    is_confirmed: bool,
-    /// The owner of the partition; `None` if it has to be asked for.
-    owner: Option<(ShardId, Handle)>,
+/// The topic that a consumer reads, and how.
+pub(super) struct Subscription {
+    pub(super) topic: String,
+    pub(super) topic_id: [u8; 16],
+    pub(super) rules: ReadingRules,
+    /// Present if the consumer also reads partitions that are added later.
+    pub(super) growth: Option<PartitionCount>,
 }
 
-impl Reading {
-    pub fn new(place: Place, end: Option<i64>) -> Reading {
-        let epoch = place.epoch();
-        let is_confirmed = epoch < 0 && end.is_none_or(|end| place.position() <= end);
-        Reading { place, end, epoch, is_confirmed, owner: None }
-    }
-
-    fn is_over(&self) -> bool {
-        self.is_confirmed && self.end.is_some_and(|end| self.place.position() >= end)
-    }
-
-    pub fn position(&self) -> Position {
-        let (partition, offset) = (self.place.partition(), self.place.position());
-        match self.end {
-            // Records behind the end may have been read, but were not handed out.
-            Some(end) if offset > end => Position { partition, offset: end, epoch: self.epoch },
-            _ => Position { partition, offset, epoch: self.place.epoch() },
-        }
-    }
-
-    /// Takes the partition's part of an answer. `is_first` says that it was the first in the fetch:
-    /// only that one always gets a whole batch. `server` has the server's name and features.
-    /// Returns the damaged offsets that were skipped: the first, and the first one after them.
-    fn take(
-        &mut self,
-        part: &PartData<'_>,
-        is_first: bool,
-        server: (&str, u64),
-        records: &mut VecDeque<Read>,
-    ) -> Result<Option<(i64, i64)>, Cause> {
-        if part.head.error != 0 {
-            return self.place.refused(part).map(|polled| polled.skipped);
-        }
-        self.is_confirmed = true;
-        if is_first {
-            self.place.look_ahead(part)?;
-        }
-        if !self.place.is_settled(part, server)? {
-            return Ok(None); // the server is asked for more, then these records are fetched again
-        }
-        let fetched = Bytes::copy_from_slice(part.bytes);
-        let part = PartData { head: part.head, bytes: &fetched };
-        let (partition, end) = (self.place.partition(), self.end.unwrap_or(i64::MAX));
-        let last_epoch = &mut self.epoch;
-        let polled = self.place.hand_out(&part, &mut |record, epoch| {
-            if record.offset < end {
-                *last_epoch = epoch;
-                records.push_back(Read { record: owned(record, partition, &fetched), epoch });
-            }
-        })?;
-        if polled.at_end() && polled.position < end && self.end.is_some() {
-            // The log has become shorter, for example by a crash.
-            self.end = Some(polled.position);
-        }
-        Ok(polled.skipped)
+impl Subscription {
+    fn error(&self, partition: u32, cause: Cause) -> Error {
+        Error::because(cause, Fate::NotAppended, About::Partition(&self.topic, partition))
     }
 }
 
-/// A connection to a shard, and the partitions that its request under way is about.
+/// A connection to a shard. It has one request under way at a time.
 struct Source<S> {
     link: Link<S>,
+    /// The partitions that the request is about, as indexes into `Task::readings`.
     asked: Vec<usize>,
 }
 
-struct Lost(ShardId, Cause);
+/// The reason why the task can't continue by sending and receiving.
+enum Interruption {
+    Lost(ShardId, Cause),
+    /// A partition has no connection.
+    Unconnected,
+}
 
-pub struct Task<N: Net> {
+/// Batches that wait to be decoded.
+struct Undecoded {
+    shard: ShardId,
+    /// Index into `Task::readings`.
+    reading: usize,
+    fetched: Fetched,
+}
+
+pub(super) struct Task<N: Net> {
     session: Session<N>,
-    topic: String,
-    topic_id: [u8; 16],
+    subscription: Subscription,
     readings: Vec<Reading>,
     sources: Vec<Source<N::Stream>>,
-    /// The partition that the next fetch begins with, so that all get their turn.
-    next: usize,
+    /// The highest [`Reading::rank`] so far.
+    last_rank: u64,
+    /// This holds at most one response of each shard.
+    undecoded: VecDeque<Undecoded>,
+    /// All partitions share the decoder, because its buffers take megabytes.
+    decoder: Decoder,
+    /// The first error in the responses. The reader gets it after their records.
+    failure: Option<Error>,
     inbox: Arc<Inbox>,
     trouble: Trouble,
     /// Ends when it is time to look for connections that say nothing.
@@ -126,21 +96,22 @@ pub struct Task<N: Net> {
 }
 
 impl<N: Net> Task<N> {
-    pub fn start(
+    pub(super) fn start(
         session: Session<N>,
-        topic: &str,
-        topic_id: [u8; 16],
+        subscription: Subscription,
         readings: Vec<Reading>,
         inbox: Arc<Inbox>,
     ) -> Fetcher {
         let patience = session.net().pause(session.settings().options.request_timeout);
         let task = Task {
             session,
-            topic: topic.to_owned(),
-            topic_id,
+            subscription,
             readings,
             sources: Vec::new(),
-            next: 0,
+            last_rank: 0,
+            undecoded: VecDeque::new(),
+            decoder: Decoder::new(true, BATCH_BYTES_MAX),
+            failure: None,
             inbox,
             trouble: Trouble::default(),
             patience,
@@ -150,27 +121,22 @@ impl<N: Net> Task<N> {
 
     async fn run(mut self) {
         loop {
-            let Lost(shard, cause) = match self.needs_owner() {
-                true => match self.connect().await {
-                    Ok(()) => continue,
-                    Err(cause) => {
-                        let about = About::Topic(&self.topic);
+            match poll_fn(|cx| self.poll_turn(cx)).await {
+                Interruption::Lost(shard, cause) => {
+                    self.sources.retain(|source| source.link.shard() != shard);
+                    self.trouble.note(cause);
+                    for reading in &mut self.readings {
+                        reading.owner.take_if(|(owner, _)| *owner == shard);
+                    }
+                }
+                Interruption::Unconnected => {
+                    if let Err(cause) = self.connect().await {
+                        let about = About::Topic(&self.subscription.topic);
                         self.inbox.fail(Error::because(cause, Fate::NotAppended, about));
                         self.trouble = Trouble::default();
-                        // The reader polls this task only when it needs more.
-                        let inbox = &self.inbox;
-                        poll_fn(|_| if inbox.is_empty() { Poll::Ready(()) } else { Poll::Pending })
-                            .await;
-                        continue;
                     }
-                },
-                false => poll_fn(|cx| self.poll_turn(cx)).await,
-            };
-            self.sources.retain(|source| source.link.shard() != shard);
-            self.trouble.note(cause);
-            let of_shard =
-                |reading: &&mut Reading| reading.owner.is_some_and(|(owner, _)| owner == shard);
-            self.readings.iter_mut().filter(of_shard).for_each(|reading| reading.owner = None);
+                }
+            }
         }
     }
 
@@ -182,36 +148,34 @@ impl<N: Net> Task<N> {
         self.readings.iter().map(Reading::position).collect()
     }
 
-    /// Sends and receives until there is something for the reader. Ready only when a connection is
-    /// lost.
-    fn poll_turn(&mut self, cx: &mut Context<'_>) -> Poll<Lost> {
+    /// Sends and receives until there is something for the reader. The reader polls the task again
+    /// when it has taken that.
+    fn poll_turn(&mut self, cx: &mut Context<'_>) -> Poll<Interruption> {
         loop {
+            if self.inbox.is_empty() {
+                self.decode();
+            }
             for at in 0..self.sources.len() {
                 if let Err(cause) = self.ask(cx, at) {
-                    return Poll::Ready(Lost(self.sources[at].link.shard(), cause));
+                    return Poll::Ready(Interruption::Lost(self.sources[at].link.shard(), cause));
                 }
             }
-            if self.readings.iter().all(Reading::is_over) && self.inbox.is_empty() {
+            if self.inbox.is_empty() && self.readings.iter().all(Reading::is_over) {
                 self.inbox.end(self.positions());
             }
-            // Later answers wait in the sockets until the reader has taken this one.
+            // Later answers wait in the sockets until the reader has taken all of these.
             if !self.inbox.is_empty() {
                 return Poll::Pending;
+            }
+            if self.needs_owner() {
+                return Poll::Ready(Interruption::Unconnected);
             }
             let mut has_moved = false;
             for at in 0..self.sources.len() {
                 let Poll::Ready(answer) = self.sources[at].link.poll_answer(cx) else { continue };
                 has_moved = true;
-                let taken = answer.and_then(|answer| {
-                    let error = self.sources[at].link.check(&answer)?;
-                    match (answer.api, error) {
-                        (Api::Aborted, error) => self.take_aborted(at, error),
-                        (_, Some(error)) => Err(Cause::Server(error)),
-                        (_, None) => self.take_answer(at),
-                    }
-                });
-                if let Err(cause) = taken {
-                    return Poll::Ready(Lost(self.sources[at].link.shard(), cause));
+                if let Err(cause) = answer.and_then(|answer| self.take_answer(at, &answer)) {
+                    return Poll::Ready(Interruption::Lost(self.sources[at].link.shard(), cause));
                 }
             }
             if !has_moved {
@@ -220,46 +184,92 @@ impl<N: Net> Task<N> {
         }
     }
 
-    /// Sends the next request to a shard, unless one is under way.
-    fn ask(&mut self, cx: &mut Context<'_>, at: usize) -> Result<(), Cause> {
-        if self.sources[at].asked.is_empty() {
-            self.begin_aborted(at)?;
-        }
-        let Source { link, asked } = &mut self.sources[at];
-        if asked.is_empty() {
-            let (count, shard) = (self.readings.len(), link.shard());
-            let mut parts = Vec::new();
-            for index in (0..count).map(|step| (self.next + step) % count) {
-                let reading = &self.readings[index];
-                let Some((_, handle)) = reading.owner.filter(|(owner, _)| *owner == shard) else {
-                    continue;
-                };
-                if reading.is_over() || parts.len() == FETCH_PARTS_MAX {
-                    continue;
+    /// Puts the next records into the inbox. If that stays empty, no batch is left.
+    fn decode(&mut self) {
+        let mut decoded = Decoded::default();
+        while decoded.bytes < DECODED_BYTES_MAX
+            && let Some(next) = self.undecoded.pop_front()
+        {
+            let reading = &mut self.readings[next.reading];
+            let partition = reading.place.partition();
+            match reading.decode(&mut self.decoder, &next.fetched, &mut decoded) {
+                Ok(step) => {
+                    if let Some((first, after)) = step.skipped {
+                        self.inbox.skip(partition, first..after);
+                    }
+                    if let Some(fetched) = step.rest {
+                        self.undecoded.push_front(Undecoded { fetched, ..next });
+                    }
                 }
-                let (offset, last_epoch) = (reading.place.position(), reading.place.epoch());
-                parts.push(FetchPart { handle, offset, last_epoch, max_bytes: FETCH_BYTES });
-                asked.push(index);
+                Err(cause) => {
+                    self.failure.get_or_insert(self.subscription.error(partition, cause));
+                }
             }
-            if parts.is_empty() {
-                return Ok(());
-            }
-            self.next = (asked[0] + 1) % count;
-            // Records before a known end are there already.
-            let has_end = self.readings[asked[0]].end.is_some();
-            let max_wait = if has_end { Duration::ZERO } else { FETCH_WAIT };
-            link.begin(&FetchRequest {
-                max_bytes: FETCH_BYTES,
-                min_bytes: 1,
-                max_wait_ms: max_wait.as_millis() as u32,
-                isolation: self.readings[asked[0]].place.isolation(),
-                parts: Parts::List(&parts),
-            })?;
         }
-        match link.poll_send(cx, &[]) {
+        if !decoded.records.is_empty() {
+            self.inbox.put(decoded.records, self.positions());
+        }
+        if let Some(error) = self.failure.take_if(|_| self.undecoded.is_empty()) {
+            self.inbox.fail(error);
+        }
+    }
+
+    /// Sends the next request to a shard, unless one is under way or its last response is not
+    /// decoded yet: only that tells where the next fetch begins.
+    fn ask(&mut self, cx: &mut Context<'_>, at: usize) -> Result<(), Cause> {
+        let shard = self.sources[at].link.shard();
+        if !self.undecoded.iter().any(|waiting| waiting.shard == shard) {
+            for begin in [Self::begin_metadata, Self::begin_aborted, Self::begin_fetch] {
+                if self.sources[at].link.is_idle() {
+                    begin(self, at)?;
+                }
+            }
+        }
+        match self.sources[at].link.poll_send(cx, &[]) {
             Poll::Ready(sent) => sent,
             Poll::Pending => Ok(()),
         }
+    }
+
+    /// Begins to ask for the topic's partitions, if that is due.
+    fn begin_metadata(&mut self, at: usize) -> Result<(), Cause> {
+        let (Subscription { topic, growth, .. }, now) = (&mut self.subscription, Instant::now());
+        if let Some(growth) = growth.as_mut().filter(|growth| growth.due_in(now).is_zero()) {
+            growth.note_request(now);
+            self.sources[at].link.begin(&MetadataRequest::Names(vec![topic]))?;
+        }
+        Ok(())
+    }
+
+    fn begin_fetch(&mut self, at: usize) -> Result<(), Cause> {
+        let Source { link, asked } = &mut self.sources[at];
+        let (readings, shard) = (&self.readings, link.shard());
+        let handle_of = |index: usize| {
+            let reading: &Reading = &readings[index];
+            let owner = reading.owner.filter(|(owner, _)| *owner == shard && !reading.is_over());
+            owner.map(|(_, handle)| (index, handle))
+        };
+        let mut wanted: Vec<_> = (0..readings.len()).filter_map(handle_of).collect();
+        wanted.sort_by_key(|(index, _)| readings[*index].rank);
+        let Some(first) = wanted.first().map(|(index, _)| &readings[*index]) else { return Ok(()) };
+        // Records before a known end are there already. Partitions that take turns share the wait.
+        let wait = if first.end.is_some() { Duration::ZERO } else { FETCH_WAIT };
+        let max_wait_ms =
+            (wait.as_millis() as usize).div_ceil(wanted.len().div_ceil(FETCH_PARTS_MAX));
+        let mut parts = Vec::new();
+        for (index, handle) in wanted.into_iter().take(FETCH_PARTS_MAX) {
+            let place = &readings[index].place;
+            let (offset, last_epoch) = (place.position(), place.epoch());
+            parts.push(FetchPart { handle, offset, last_epoch, max_bytes: FETCH_BYTES });
+            asked.push(index);
+        }
+        link.begin(&FetchRequest {
+            max_bytes: FETCH_BYTES,
+            min_bytes: 1,
+            max_wait_ms: max_wait_ms as u32,
+            isolation: self.subscription.rules.isolation,
+            parts: Parts::List(&parts),
+        })
     }
 
     /// If a partition of this shard has records that may have been aborted, begins to ask for its
@@ -278,6 +288,28 @@ impl<N: Net> Task<N> {
         Ok(())
     }
 
+    fn take_answer(&mut self, at: usize, answer: &Answer) -> Result<(), Cause> {
+        match (answer.api, self.sources[at].link.check(answer)?) {
+            (Api::Aborted, error) => self.take_aborted(at, error),
+            (_, Some(error)) => Err(Cause::Server(error)),
+            (Api::Metadata, None) => self.take_metadata(at),
+            (_, None) => self.take_fetch(at),
+        }
+    }
+
+    /// Begins to read the partitions that were added. All their records are newer than the
+    /// consumer, so it reads them from their start.
+    fn take_metadata(&mut self, at: usize) -> Result<(), Cause> {
+        let Subscription { topic, rules, growth: Some(growth), .. } = &mut self.subscription else {
+            return Ok(());
+        };
+        for added in growth.added_in(&self.sources[at].link.response()?) {
+            let place = Place::new(topic, added.index, added.start.max(0), *rules);
+            self.readings.push(Reading::new(place, None));
+        }
+        Ok(())
+    }
+
     /// Takes a list of aborted transactions. An error in its place is the reader's, unless a new
     /// connection may help.
     fn take_aborted(&mut self, at: usize, error: Option<ServerError>) -> Result<(), Cause> {
@@ -290,42 +322,48 @@ impl<N: Net> Task<N> {
         };
         match learnt {
             Err(cause) if !cause.asks_to_reconnect() => {
-                let about = About::Partition(&self.topic, place.partition());
-                self.inbox.fail(Error::because(cause, Fate::NotAppended, about));
+                self.failure.get_or_insert(self.subscription.error(place.partition(), cause));
                 Ok(())
             }
             learnt => learnt,
         }
     }
 
-    fn take_answer(&mut self, at: usize) -> Result<(), Cause> {
+    fn take_fetch(&mut self, at: usize) -> Result<(), Cause> {
         let Source { link, asked } = &mut self.sources[at];
-        let server = (link.info().server.as_str(), link.info().features);
+        let (server, shard) = ((link.info().server.as_str(), link.info().features), link.shard());
         let response: FetchResponse<'_> = link.response()?;
-        let (mut records, mut moved) = (VecDeque::new(), None);
+        let mut moved = None;
         for (number, (index, part)) in asked.drain(..).zip(&response.parts).enumerate() {
             let reading = &mut self.readings[index];
-            match reading.take(part, number == 0, server, &mut records) {
-                Ok(None) => {}
-                Ok(Some((first, next))) => self.inbox.skip(reading.place.partition(), first..next),
+            // A partition that got no room comes before the others in the next fetch (KIP-74).
+            if number == 0 || !reading.is_starved(part) {
+                self.last_rank += 1;
+                reading.rank = self.last_rank;
+            }
+            let partition = reading.place.partition();
+            match reading.take(part, number == 0, server) {
+                Ok(step) => {
+                    if let Some((first, after)) = step.skipped {
+                        self.inbox.skip(partition, first..after);
+                    }
+                    let undecoded = |fetched| Undecoded { shard, reading: index, fetched };
+                    self.undecoded.extend(step.rest.map(undecoded));
+                }
                 Err(cause) if cause.asks_to_reconnect() => moved = Some(cause),
                 Err(cause) => {
-                    let about = About::Partition(&self.topic, reading.place.partition());
-                    self.inbox.fail(Error::because(cause, Fate::NotAppended, about));
+                    self.failure.get_or_insert(self.subscription.error(partition, cause));
                 }
             }
         }
         if moved.is_none() {
             self.trouble = Trouble::default();
         }
-        if !records.is_empty() {
-            self.inbox.put(records, self.readings.iter().map(Reading::position).collect());
-        }
         moved.map_or(Ok(()), Err)
     }
 
     /// Finds a connection whose server owes an answer, but has said nothing for a whole time-out.
-    fn find_silent(&mut self, cx: &mut Context<'_>) -> Poll<Lost> {
+    fn find_silent(&mut self, cx: &mut Context<'_>) -> Poll<Interruption> {
         let after = self.session.settings().options.request_timeout;
         while self.patience.as_mut().poll(cx).is_ready() {
             self.patience = self.session.net().pause(after + FETCH_WAIT);
@@ -337,7 +375,7 @@ impl<N: Net> Task<N> {
             }
             if let Some((shard, address)) = silent {
                 let cause = Cause::TimedOut { address, api: Api::Fetch, after };
-                return Poll::Ready(Lost(shard, cause));
+                return Poll::Ready(Interruption::Lost(shard, cause));
             }
         }
         Poll::Pending
@@ -355,11 +393,13 @@ impl<N: Net> Task<N> {
     }
 
     async fn attach(&mut self) -> Result<(), Cause> {
-        let owners = self.session.owners(&self.topic, self.topic_id).await?;
+        let Subscription { topic, topic_id, .. } = &self.subscription;
+        let owners = self.session.owners(topic, *topic_id).await?;
         for reading in &mut self.readings {
             let partition = reading.place.partition();
-            let missing = || Cause::NoPartition { topic: self.topic.clone(), partition };
-            let owner = owners.iter().find(|owner| owner.index == partition).ok_or_else(missing)?;
+            let missing = || Cause::NoPartition { topic: topic.clone(), partition };
+            let at = owners.binary_search_by_key(&partition, |owner| owner.index);
+            let owner = &owners[at.map_err(|_| missing())?];
             if !self.sources.iter().any(|source| source.link.shard() == owner.shard) {
                 let link = self.session.open(owner.shard).await?;
                 self.sources.push(Source { link, asked: Vec::new() });

@@ -40,6 +40,14 @@ pub struct BadBatch {
     pub next: Option<i64>,
 }
 
+/// The number of compressed batches that one call may expand.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Expansion {
+    /// For callers that keep no records, so that their memory does not grow with the number.
+    AllBatches,
+    OneBatch,
+}
+
 #[derive(Debug)]
 pub struct Decoder {
     check_crc: bool,
@@ -82,23 +90,31 @@ impl Decoder {
         range: (i64, i64),
         visit: &mut impl FnMut(&Record<'_>),
     ) -> HandedOut {
-        self.hand_out_with_epochs(bytes, range, |_| false, &mut |record, _| visit(record))
+        let visit = &mut |record: &Record<'_>, _| visit(record);
+        self.hand_out_with_epochs(&mut { bytes }, range, Expansion::AllBatches, |_| false, visit)
     }
 
     /// Like [`Self::hand_out`], and `visit` also gets the leader epoch of the record's batch.
-    /// Records of batches that are `left_out` only move the position.
+    /// Records of batches that are `left_out` only move the position. `rest` keeps the batches
+    /// that `expansion` leaves for another call, and is empty if there are none.
     pub(crate) fn hand_out_with_epochs(
         &mut self,
-        bytes: &[u8],
+        rest: &mut &[u8],
         (position, end): (i64, i64),
+        expansion: Expansion,
         left_out: impl Fn(&BatchHeader) -> bool,
         visit: &mut impl FnMut(&Record<'_>, i32),
     ) -> HandedOut {
         let mut done = HandedOut { records: 0, bytes: 0, position, epoch: None, fault: None };
-        let mut scan = stored::scan(bytes);
+        let bytes = std::mem::take(rest);
+        let (mut scan, mut has_expanded) = (stored::scan(bytes), false);
         while let Some(found) = scan.next() {
             if found.header.next_offset() > end {
                 done.fault = Some(BadBatch { what: past_end(&found.header, end), next: None });
+                return done;
+            }
+            if has_expanded && expansion == Expansion::OneBatch {
+                *rest = bytes.get(found.pos..).unwrap_or_default();
                 return done;
             }
             if found.header.next_offset() > done.position || is_unnumbered(&found.header) {
@@ -116,6 +132,7 @@ impl Decoder {
                 }
                 done.position = done.position.max(header.next_offset());
                 done.epoch = Some(header.leader_epoch);
+                has_expanded = has_records && header.codec() != Some(Codec::None);
             }
             done.bytes += found.bytes.len() as u64;
         }

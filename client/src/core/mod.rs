@@ -8,6 +8,7 @@
 pub mod ack;
 pub mod batches;
 pub mod error;
+pub mod growth;
 pub mod identity;
 pub mod machine;
 pub mod partitioner;

@@ -2,7 +2,7 @@
 //! responses, hands out their records, and moves behind them. It finds records that were cut from
 //! the log, damaged batches, and answers that make no sense.
 
-use super::batches::{Decoder, Walked};
+use super::batches::{Decoder, Expansion, Walked};
 use super::error::{Error, ServerError};
 use super::transactions::{Transactions, Unlisted};
 use ringlog_wire::errors::ErrorCode;
@@ -46,10 +46,7 @@ pub(crate) struct ReadingRules {
     pub(crate) isolation: Isolation,
     /// If true, damaged batches are skipped.
     pub(crate) skip_damage: bool,
-    /// If true, the checksum of each batch is checked.
-    pub(crate) check_crc: bool,
-    /// The most bytes that a compressed batch may expand to.
-    pub(crate) batch_bytes_max: u64,
+    pub(crate) expansion: Expansion,
 }
 
 pub(crate) struct Place {
@@ -60,7 +57,6 @@ pub(crate) struct Place {
     /// a crash has cut that batch from the log, the server sees it by the epoch and says so.
     epoch: i32,
     rules: ReadingRules,
-    decoder: Decoder,
     /// The known transactions. It has no use for a reader of all records.
     transactions: Transactions,
     /// Number of empty answers in a row although the log has more records.
@@ -75,7 +71,6 @@ impl Place {
             position,
             epoch: -1,
             rules,
-            decoder: Decoder::new(rules.check_crc, rules.batch_bytes_max),
             transactions: Transactions::from(position),
             nothing_in_turn: 0,
         }
@@ -101,10 +96,6 @@ impl Place {
     pub(crate) fn seek(&mut self, offset: i64, epoch: i32) {
         (self.position, self.epoch) = (offset, epoch);
         self.transactions = Transactions::from(offset);
-    }
-
-    pub(crate) fn isolation(&self) -> Isolation {
-        self.rules.isolation
     }
 
     /// Reads the headers of the batches that came, to know where the next fetch begins.
@@ -164,16 +155,19 @@ impl Place {
     }
 
     /// Calls `visit` for each record, with the leader epoch of its batch, and moves behind them.
+    /// `part` keeps the batches that the rules leave for another call.
     pub(crate) fn hand_out(
         &mut self,
-        part: &PartData<'_>,
+        decoder: &mut Decoder,
+        part: &mut PartData<'_>,
         visit: &mut impl FnMut(&Record<'_>, i32),
     ) -> Result<Polled, Error> {
         let (asked, end) = (self.position, part.head.high_watermark);
         let left_out = |header: &BatchHeader| {
             self.rules.isolation == Isolation::ReadCommitted && self.transactions.is_aborted(header)
         };
-        let done = self.decoder.hand_out_with_epochs(part.bytes, (asked, end), left_out, visit);
+        let (rest, expansion) = (&mut part.bytes, self.rules.expansion);
+        let done = decoder.hand_out_with_epochs(rest, (asked, end), expansion, left_out, visit);
         self.position = done.position;
         self.epoch = done.epoch.unwrap_or(self.epoch);
         let polled =

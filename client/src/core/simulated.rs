@@ -315,7 +315,9 @@ fn what_is_said_of_a_batch_is_true_whatever_breaks() {
                 22..31 => world.serve(),
                 31..39 => world.receive(),
                 39 => world.logs[dice.below(u64::from(PARTITIONS)) as usize].overloaded = 1,
-                40 => world.logs[dice.below(u64::from(PARTITIONS)) as usize].takes_only_zero = false,
+                40 => {
+                    world.logs[dice.below(u64::from(PARTITIONS)) as usize].takes_only_zero = false
+                }
                 41 => world.expire(),
                 _ => {
                     let restarts = dice.below(3) == 0;

@@ -68,6 +68,11 @@ impl<S: Stream> Link<S> {
         &self.address
     }
 
+    /// True if no request is unanswered.
+    pub fn is_idle(&self) -> bool {
+        self.machine.in_flight() == 0
+    }
+
     pub fn is_full(&self) -> bool {
         self.machine.in_flight() >= self.machine.in_flight_max()
     }

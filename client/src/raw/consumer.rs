@@ -7,6 +7,7 @@ use super::cluster::Client;
 use super::connection::Connection;
 use super::error::Error;
 use super::machine::Ticket;
+use crate::core::batches::{Decoder, Expansion};
 pub use crate::core::reading::Polled;
 use crate::core::reading::{Place, ReadingRules};
 use ringlog_wire::format::record::Record;
@@ -83,6 +84,7 @@ pub struct Consumer {
     handle: Handle,
     options: ConsumerOptions,
     place: Place,
+    decoder: Decoder,
     /// The fetch in flight, and the offset it asks for.
     asked: Option<(Ticket, i64)>,
 }
@@ -113,13 +115,13 @@ impl Consumer {
         let rules = ReadingRules {
             isolation: options.isolation,
             skip_damage: options.skip_damage,
-            check_crc: options.check_crc,
-            batch_bytes_max: options.batch_bytes_max,
+            expansion: Expansion::AllBatches,
         };
         Ok(Consumer {
             connection: client.open_to_read(owner.shard)?,
             id,
             handle: owner.handle,
+            decoder: Decoder::new(options.check_crc, options.batch_bytes_max),
             options,
             place: Place::new(topic, partition, position, rules),
             asked: None,
@@ -172,6 +174,10 @@ impl Consumer {
     /// After an error the position is right after the last record handed out. If the connection was
     /// lost, call [`Self::reopen`] first.
     pub fn poll(&mut self, mut visit: impl FnMut(&Record<'_>)) -> Result<Polled, Error> {
+        self.poll_once(&mut |record, _| visit(record))
+    }
+
+    fn poll_once(&mut self, visit: &mut impl FnMut(&Record<'_>, i32)) -> Result<Polled, Error> {
         let (ticket, _) = match self.asked {
             Some(asked) => asked,
             None => self.ask(self.position(), self.epoch())?,
@@ -194,13 +200,13 @@ impl Consumer {
         let info = self.connection.info();
         if !self.place.is_settled(&part, (&info.server, info.features))? {
             self.learn_aborted()?;
-            return self.poll(visit);
+            return self.poll_once(visit);
         }
         if self.options.prefetch && walked.next > self.position() {
             self.ask(walked.next, walked.epoch)?;
         }
-        let part = only_part(&self.connection, &self.place)?;
-        let polled = self.place.hand_out(&part, &mut |record, _| visit(record));
+        let mut part = only_part(&self.connection, &self.place)?;
+        let polled = self.place.hand_out(&mut self.decoder, &mut part, visit);
         // After a fault the prefetch asks for the wrong records.
         let is_skipped = polled.as_ref().is_ok_and(|polled| polled.skipped.is_some());
         if is_skipped || self.asked.is_some_and(|(_, at)| at != self.position()) {
@@ -252,9 +258,19 @@ impl Consumer {
         client: &mut Client,
         mut visit: impl FnMut(&Record<'_>),
     ) -> Result<Polled, Error> {
+        self.poll_with_epochs(client, |record, _| visit(record))
+    }
+
+    /// Like [`Self::poll_through`], and `visit` also gets the leader epoch of each record. A caller
+    /// that stops in the middle of a fetch needs it for [`Self::seek_in_epoch`].
+    pub fn poll_with_epochs(
+        &mut self,
+        client: &mut Client,
+        mut visit: impl FnMut(&Record<'_>, i32),
+    ) -> Result<Polled, Error> {
         let mut reopens = 0;
         loop {
-            match self.poll(&mut visit) {
+            match self.poll_once(&mut visit) {
                 Err(error) if (error.is_moved() || error.may_pass()) && client.pause(reopens) => {
                     reopens += 1;
                     self.reopen(client)?;

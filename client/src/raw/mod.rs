@@ -65,6 +65,7 @@ pub mod transport;
 #[cfg_attr(not(all(feature = "uring", target_os = "linux")), path = "no_uring.rs")]
 pub mod uring;
 
+pub use crate::core::growth::METADATA_MAX_AGE;
 pub use crate::core::identity::IDEMPOTENT_IN_FLIGHT_MAX;
 pub use backoff::Backoff;
 pub use cluster::Client;
