@@ -54,6 +54,8 @@
 //!   connects again and sends what has no ack. The server recognises what it has already.
 //! - **Records with the same key stay in order**: they go to the same partition, which is the one
 //!   that Kafka's Java client chooses. Records without a key go to any partition.
+//! - **Added partitions are used within seconds.** As in Kafka, most keys then go to another
+//!   partition than before. A blocking producer learns of them only while it is called.
 //! - **What an ack means** is the topic's choice, unless [`acks`](ProducerBuilder::acks) asks for
 //!   more or less. [`Appended::level`] says what was reached.
 //! - **An [`Error`] says what became of the records.** Only those with [`Fate::NotAppended`] can be

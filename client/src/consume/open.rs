@@ -2,7 +2,6 @@
 
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::time::Instant;
 
 use super::Reader;
 use super::inbox::Inbox;
@@ -88,7 +87,7 @@ pub async fn open<N: Net>(
     let positions: Vec<Position> = readings.iter().map(Reading::position).collect();
     let inbox = Arc::new(Inbox::default());
     let follows_all = choices.partitions.is_none() && !choices.stop_at_end;
-    let growth = follows_all.then(|| PartitionCount::new(id, count, Instant::now()));
+    let growth = follows_all.then(|| PartitionCount::new(id, count));
     let subscription = Subscription { topic: topic.to_owned(), topic_id: id, rules, growth };
     let task = Task::start(session.fork(net), subscription, readings, Arc::clone(&inbox));
     let (ready, reached) = (VecDeque::new(), positions.clone());

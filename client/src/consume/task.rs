@@ -13,7 +13,7 @@ use super::inbox::Inbox;
 use super::partition::{Decoded, Fetched, Reading};
 use crate::core::batches::Decoder;
 use crate::core::error::{Error as Cause, ServerError};
-use crate::core::growth::PartitionCount;
+use crate::core::growth::{METADATA_MAX_AGE, PartitionCount};
 use crate::core::machine::Answer;
 use crate::core::reading::{Place, ReadingRules, can_list};
 use crate::error::{About, Error, Fate};
@@ -81,6 +81,8 @@ pub(super) struct Task<N: Net> {
     subscription: Subscription,
     readings: Vec<Reading>,
     sources: Vec<Source<N::Stream>>,
+    /// The time of the last metadata request.
+    metadata_at: Instant,
     /// The highest [`Reading::rank`] so far.
     last_rank: u64,
     /// This holds at most one response of each shard.
@@ -108,6 +110,7 @@ impl<N: Net> Task<N> {
             subscription,
             readings,
             sources: Vec::new(),
+            metadata_at: Instant::now(),
             last_rank: 0,
             undecoded: VecDeque::new(),
             decoder: Decoder::new(true, BATCH_BYTES_MAX),
@@ -233,9 +236,9 @@ impl<N: Net> Task<N> {
 
     /// Begins to ask for the topic's partitions, if that is due.
     fn begin_metadata(&mut self, at: usize) -> Result<(), Cause> {
-        let (Subscription { topic, growth, .. }, now) = (&mut self.subscription, Instant::now());
-        if let Some(growth) = growth.as_mut().filter(|growth| growth.due_in(now).is_zero()) {
-            growth.note_request(now);
+        let Subscription { topic, growth, .. } = &self.subscription;
+        if growth.is_some() && self.metadata_at.elapsed() >= METADATA_MAX_AGE {
+            self.metadata_at = Instant::now();
             self.sources[at].link.begin(&MetadataRequest::Names(vec![topic]))?;
         }
         Ok(())

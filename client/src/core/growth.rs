@@ -1,32 +1,22 @@
-//! Decides when a producer or consumer asks whether its topic has got more partitions. The server
-//! does not announce them.
+//! Finds the partitions that were added to a topic. The server does not announce them, so running
+//! producers and consumers ask for the topic's metadata again and again.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use ringlog_wire::protocol::metadata::{MetadataResponse, PartitionMeta};
 
 /// Time between two metadata requests of a running producer or consumer.
 pub const METADATA_MAX_AGE: Duration = Duration::from_secs(3);
 
-/// The number of a topic's partitions, and the age of that knowledge.
+/// The number of a topic's partitions that a client knows.
 pub(crate) struct PartitionCount {
     topic_id: [u8; 16],
     count: usize,
-    asked_at: Instant,
 }
 
 impl PartitionCount {
-    pub(crate) fn new(topic_id: [u8; 16], count: usize, now: Instant) -> PartitionCount {
-        PartitionCount { topic_id, count, asked_at: now }
-    }
-
-    /// The time until the next metadata request is due.
-    pub(crate) fn due_in(&self, now: Instant) -> Duration {
-        METADATA_MAX_AGE.saturating_sub(now.saturating_duration_since(self.asked_at))
-    }
-
-    pub(crate) fn note_request(&mut self, now: Instant) {
-        self.asked_at = now;
+    pub(crate) fn new(topic_id: [u8; 16], count: usize) -> PartitionCount {
+        PartitionCount { topic_id, count }
     }
 
     /// Takes a response, and returns the partitions that are new in it. Those of another topic with

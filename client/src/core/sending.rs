@@ -52,6 +52,8 @@ pub struct Done {
 
 pub struct Sending {
     after_refusal: AfterRefusal,
+    /// The identity with which each partition begins.
+    first_identity: Option<Identity>,
     /// The partitions, in index order.
     parts: Vec<Part>,
     lanes: Vec<Lane>,
@@ -79,7 +81,19 @@ impl Sending {
         // for each, and then those of all that are in flight.
         let done = VecDeque::with_capacity(room * lanes.len() + 2);
         let parts = owners.iter().map(|owner| Part::new(owner, identity)).collect();
-        Sending { after_refusal, parts, lanes, done, spare: Vec::new() }
+        Sending { after_refusal, first_identity: identity, parts, lanes, done, spare: Vec::new() }
+    }
+
+    /// Begins to send to one more partition, whose number is above all others.
+    pub fn add_partition(&mut self, owner: &PartitionMeta) {
+        self.parts.push(Part::new(owner, self.first_identity));
+        self.add_lane(owner.shard);
+    }
+
+    fn add_lane(&mut self, shard: ShardId) {
+        if !self.lanes.iter().any(|lane| lane.shard == shard) {
+            self.lanes.push(Lane::new(shard, 0));
+        }
     }
 
     /// Finds a partition by its number. The other functions take the index that this returns.
@@ -452,9 +466,7 @@ impl Sending {
             let Some(at) = self.position(owner.index) else { continue };
             let part = &mut self.parts[at];
             (part.handle, part.shard, part.on_errand) = (owner.handle, owner.shard, false);
-            if !self.lanes.iter().any(|lane| lane.shard == owner.shard) {
-                self.lanes.push(Lane::new(owner.shard, 0));
-            }
+            self.add_lane(owner.shard);
             moved.push(at);
         }
         for batch in batches {

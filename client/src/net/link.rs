@@ -73,6 +73,11 @@ impl<S: Stream> Link<S> {
         self.machine.in_flight() == 0
     }
 
+    /// True if everything that was begun is sent, and the server takes another request.
+    pub fn can_begin(&self) -> bool {
+        self.machine.output().is_empty() && self.batch_sent == self.batch_len && !self.is_full()
+    }
+
     pub fn is_full(&self) -> bool {
         self.machine.in_flight() >= self.machine.in_flight_max()
     }

@@ -17,6 +17,7 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::net::admin::to_ms;
 use crate::record::Record;
 use ringlog_wire::format::builder::BatchBuilder;
+use ringlog_wire::protocol::metadata::PartitionMeta;
 
 /// Longer records can't be described by a batch's fields.
 const RECORD_BYTES_MAX: usize = 1 << 30;
@@ -62,14 +63,25 @@ pub struct Added {
     pub has_woken_task: bool,
 }
 
+/// The state of a question to the server for a record whose partition the producer does not know.
+/// The record waits for the answer, because the partition may have been added a moment ago.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Lookup {
+    None,
+    Wanted,
+    /// The server has no further partitions, or could not be asked.
+    Failed,
+}
+
 struct Queued {
     topic: String,
     limits: Limits,
     spread: Spread,
     parts: Vec<Part>,
+    lookup: Lookup,
     /// Partitions from which a batch may leave.
     due: VecDeque<u32>,
-    /// A partition became due, and the task does not know it yet.
+    /// A partition became due or a lookup is wanted, and the task does not know it yet.
     has_news: bool,
     /// Bytes of all batches that are not acked.
     bytes: usize,
@@ -98,6 +110,7 @@ impl Buffer {
             limits,
             spread,
             parts: (0..partitions).map(|_| Part::default()).collect(),
+            lookup: Lookup::None,
             due: VecDeque::new(),
             has_news: false,
             bytes: 0,
@@ -117,11 +130,15 @@ impl Buffer {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Copies a record into a batch. Pending while the buffer is full.
+    /// Copies a record into a batch. Pending while the buffer is full, and while the server is
+    /// asked for an unknown partition.
     pub fn poll_add(&self, record: &Record<'_>, cx: &mut Context<'_>) -> Poll<Result<Added>> {
         let mut queued = self.lock();
         let Some(added) = queued.add(record)? else {
             listen(&mut queued.waiting, cx.waker());
+            let task = queued.wake_if_due();
+            drop(queued);
+            task.into_iter().for_each(Waker::wake);
             return Poll::Pending;
         };
         Poll::Ready(Ok(with_task_woken(queued, added)))
@@ -182,6 +199,25 @@ impl Buffer {
         queued.parts[part].on_the_way -= 1;
         queued.make_due(part);
         queued.finish(number, charge);
+        let waiting = std::mem::take(&mut queued.waiting);
+        drop(queued);
+        waiting.into_iter().for_each(Waker::wake);
+    }
+
+    /// True if a record waits for [`Self::add_partitions`].
+    pub fn wants_metadata(&self) -> bool {
+        self.lock().lookup == Lookup::Wanted
+    }
+
+    /// Takes the result of a metadata request: the partitions that were added, in index order.
+    pub fn add_partitions(&self, added: &[PartitionMeta]) {
+        let mut queued = self.lock();
+        for owner in added {
+            queued.parts.push(Part::default());
+            queued.spread.add_partition(owner.error == 0);
+        }
+        let has_failed = queued.lookup == Lookup::Wanted && added.is_empty();
+        queued.lookup = if has_failed { Lookup::Failed } else { Lookup::None };
         let waiting = std::mem::take(&mut queued.waiting);
         drop(queued);
         waiting.into_iter().for_each(Waker::wake);
@@ -270,6 +306,14 @@ impl Queued {
             (None, None) => self.spread.present(),
         };
         let part = chosen as usize;
+        if part >= self.parts.len() {
+            if self.lookup != Lookup::Failed {
+                self.has_news |= self.lookup == Lookup::None;
+                self.lookup = Lookup::Wanted;
+                return Ok(None);
+            }
+            self.lookup = Lookup::None;
+        }
         self.check(part, len)?;
         if partition.is_none() && key.is_none() {
             self.spread.count(len, self.limits.batch_bytes);

@@ -37,6 +37,14 @@ impl Spread {
         spread
     }
 
+    /// Counts one more partition. As in Kafka, this changes the partition of most keys.
+    pub(crate) fn add_partition(&mut self, is_served: bool) {
+        if is_served {
+            self.served.push(self.partitions);
+        }
+        self.partitions += 1;
+    }
+
     pub(crate) fn by_key(&self, key: &[u8]) -> u32 {
         match &self.partitioner {
             Some(partitioner) => partitioner.partition(key, self.partitions),

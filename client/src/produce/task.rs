@@ -11,6 +11,7 @@ use super::Sender;
 use super::buffer::{Batch, Buffer};
 use super::delivery::{Outcome, Stored};
 use crate::core::error::Error as Cause;
+use crate::core::growth::{METADATA_MAX_AGE, PartitionCount};
 use crate::core::identity::{IDEMPOTENT_IN_FLIGHT_MAX, Identity};
 use crate::core::machine::Answer;
 use crate::core::sending::{AfterRefusal, Next, Sending};
@@ -21,7 +22,7 @@ use crate::net::trouble::{Trouble, may_pass};
 use crate::net::{Net, Pause, Stream};
 use ringlog_wire::format::batch::Codec;
 use ringlog_wire::protocol::frame;
-use ringlog_wire::protocol::metadata::PartitionMeta;
+use ringlog_wire::protocol::metadata::{MetadataRequest, PartitionMeta};
 use ringlog_wire::protocol::{Api, produce};
 use ringlog_wire::types::{AckLevel, ShardId};
 
@@ -47,6 +48,8 @@ struct Leaving {
 /// The next step of the task, when it can't go on by sending and receiving.
 enum Turn {
     Connect(ShardId),
+    /// A metadata request is due, and there is no connection for it.
+    Refresh,
     End,
 }
 
@@ -63,6 +66,11 @@ pub struct Task<N: Net> {
     links: Vec<Link<N::Stream>>,
     /// The batches on the way, by partition.
     leaving: Vec<VecDeque<Leaving>>,
+    growth: PartitionCount,
+    /// Wakes the task for the next metadata request.
+    metadata_timer: Pause,
+    /// The shard that owes the answer to a metadata request.
+    metadata_from: Option<ShardId>,
     trouble: Trouble,
     /// Ends when it is time to look for connections that say nothing.
     patience: Pause,
@@ -79,6 +87,9 @@ impl<N: Net> Task<N> {
     ) -> Sender {
         let patience = session.net().pause(session.settings().options.request_timeout);
         let task = Task {
+            growth: PartitionCount::new(topic.1, owners.len()),
+            metadata_timer: session.net().pause(METADATA_MAX_AGE),
+            metadata_from: None,
             session,
             topic: topic.0,
             topic_id: topic.1,
@@ -98,8 +109,10 @@ impl<N: Net> Task<N> {
             match poll_fn(|cx| self.poll_turn(cx)).await {
                 Ok(Turn::End) => return,
                 Ok(Turn::Connect(shard)) => self.connect(shard).await,
+                Ok(Turn::Refresh) => self.refresh().await,
                 Err(Lost(shard, cause)) => {
                     self.links.retain(|link| link.shard() != shard);
+                    self.metadata_from.take_if(|from| *from == shard);
                     self.sending.lost(shard);
                     self.trouble.note(cause);
                 }
@@ -119,10 +132,58 @@ impl<N: Net> Task<N> {
                 return Poll::Ready(Ok(turn));
             }
         }
-        match self.buffer.is_over() {
-            true => Poll::Ready(Ok(Turn::End)),
-            false => self.find_silent(cx).map(Err),
+        if self.buffer.is_over() {
+            return Poll::Ready(Ok(Turn::End));
         }
+        if let Some(turn) = self.ask_for_metadata(cx)? {
+            return Poll::Ready(Ok(turn));
+        }
+        self.find_silent(cx).map(Err)
+    }
+
+    /// Sends a metadata request between two batches, if one is due.
+    fn ask_for_metadata(
+        &mut self,
+        cx: &mut Context<'_>,
+    ) -> std::result::Result<Option<Turn>, Lost> {
+        let is_due =
+            self.metadata_timer.as_mut().poll(cx).is_ready() || self.buffer.wants_metadata();
+        if !is_due || self.metadata_from.is_some() {
+            return Ok(None);
+        }
+        if self.links.is_empty() {
+            return Ok(Some(Turn::Refresh));
+        }
+        // If all connections are busy, their answers wake the task.
+        let Some(link) = self.links.iter_mut().find(|link| link.can_begin()) else {
+            return Ok(None);
+        };
+        let shard = link.shard();
+        link.begin(&MetadataRequest::Names(vec![&self.topic]))
+            .map_err(|cause| Lost(shard, cause))?;
+        self.metadata_from = Some(shard);
+        cx.waker().wake_by_ref(); // the next turn sends it
+        Ok(None)
+    }
+
+    /// Tries once to connect, which also brings the metadata. No record is on its way, so a failure
+    /// is nobody's error.
+    async fn refresh(&mut self) {
+        let first = self.sending.shard_of(0);
+        self.sending.lost(first);
+        if self.attach(first).await.is_err() {
+            self.add_partitions(&[]);
+        }
+    }
+
+    /// Takes the result of a metadata request: the partitions that were added, in index order.
+    fn add_partitions(&mut self, added: &[PartitionMeta]) {
+        for owner in added {
+            self.sending.add_partition(owner);
+            self.leaving.push(VecDeque::new());
+        }
+        self.buffer.add_partitions(added);
+        self.metadata_timer = self.session.net().pause(METADATA_MAX_AGE);
     }
 
     /// Sends all batches that may leave, as far as the connections take them.
@@ -222,6 +283,13 @@ impl<N: Net> Task<N> {
         let taken = match (answer.api, link.check(answer)?) {
             (Api::Produce, Some(error)) => self.sending.batch_answered(shard, Err(error)),
             (Api::Produce, None) => self.sending.batch_answered(shard, Ok(link.response()?)),
+            (Api::Metadata, Some(error)) => Err(error),
+            (Api::Metadata, None) => {
+                let added = self.growth.added_in(&link.response()?);
+                self.metadata_from = None;
+                self.add_partitions(&added);
+                Ok(())
+            }
             (_, Some(error)) => self.sending.errand_answered(shard, Err(error)),
             (Api::InitProducer, None) => {
                 self.sending.errand_answered(shard, Ok(Some(link.response()?)))
@@ -294,10 +362,13 @@ impl<N: Net> Task<N> {
 
     async fn attach(&mut self, shard: ShardId) -> std::result::Result<(), Cause> {
         let owners = self.session.owners(&self.topic, self.topic_id).await?;
+        let added = self.growth.added_among(&owners);
+        self.add_partitions(&added);
         let mut moved = Vec::new();
         for partition in self.sending.partitions_of(shard) {
             let missing = || Cause::NoPartition { topic: self.topic.clone(), partition };
-            let owner = owners.iter().find(|owner| owner.index == partition).ok_or_else(missing)?;
+            let at = owners.binary_search_by_key(&partition, |owner| owner.index);
+            let owner = &owners[at.map_err(|_| missing())?];
             if !self.links.iter().any(|link| link.shard() == owner.shard) {
                 self.links.push(self.session.open(owner.shard).await?);
             }
@@ -307,6 +378,7 @@ impl<N: Net> Task<N> {
         self.sending.moved(shard, &moved);
         let shards: Vec<ShardId> = self.sending.shards().collect();
         self.links.retain(|link| shards.contains(&link.shard()));
+        self.metadata_from.take_if(|from| !shards.contains(from));
         Ok(())
     }
 
@@ -315,6 +387,7 @@ impl<N: Net> Task<N> {
     fn give_up(&mut self, cause: Cause, for_good: bool) {
         let cause = Arc::new(cause);
         self.links.clear();
+        self.metadata_from = None;
         for (sent, may_be_in_log) in self.sending.give_up() {
             let fate = if may_be_in_log { Fate::Unknown } else { Fate::NotAppended };
             let error = Error::because(Arc::clone(&cause), fate, self.about(sent.partition));
