@@ -30,7 +30,8 @@ Examples:
 
 It prints the value of each record and a newline. Without --partition it reads
 all partitions, one after the other. It stops where the log ended when the
-command began; with --follow it goes on and prints new records as they come.
+command began; with --follow it goes on and prints new records as they come,
+also those of partitions that are added meanwhile.
 
 A partition that the server can't serve is left out: standard error says why,
 and the exit code is 1. With --follow it is read as soon as it is back. After
@@ -94,11 +95,15 @@ pub struct Consume {
 pub struct Begin {
     by_partition: BTreeMap<u32, Start>,
     others: Start,
+    /// The number of the topic's partitions when the command began.
+    partitions: u32,
 }
 
 impl Begin {
+    /// All records of a partition that was added later are new, so it is read from its start.
     pub fn of(&self, partition: u32) -> Start {
-        self.by_partition.get(&partition).copied().unwrap_or(self.others)
+        let others = if partition < self.partitions { self.others } else { Start::Earliest };
+        self.by_partition.get(&partition).copied().unwrap_or(others)
     }
 
     /// True if reading begins at a time, so that the server has to find the offsets.
@@ -115,7 +120,8 @@ impl Begin {
 }
 
 fn begin(text: &str) -> Result<Begin, String> {
-    let mut begin = Begin { by_partition: BTreeMap::new(), others: Start::Earliest };
+    let mut begin =
+        Begin { by_partition: BTreeMap::new(), others: Start::Earliest, partitions: u32::MAX };
     for one in text.split(',') {
         match one.split_once(':') {
             None => begin.others = offset(one)?,
@@ -189,6 +195,8 @@ pub fn run(args: &Consume) -> Result<(), Failure> {
         missing: chosen.missing,
         progress: progress.clone(),
         member: None,
+        // A group finds added partitions by itself, and shares them among its members.
+        next_partition: (args.partition.is_none() && args.group.is_none()).then_some(chosen.count),
     };
     if let Some(group) = &args.group {
         return args.read_in_group(group, run, started);
@@ -286,7 +294,7 @@ impl Consume {
 
     /// The place at which to begin in a topic with this many partitions.
     fn begin(&self, partitions: u32) -> Result<Begin, Failure> {
-        let mut begin = self.offset.clone();
+        let mut begin = Begin { partitions, ..self.offset.clone() };
         if let Some(unknown) = begin.by_partition.keys().find(|one| **one >= partitions) {
             return Err(Failure(format!(
                 "--offset: topic {} has no partition {unknown}: it has {partitions}, counted from \
@@ -363,7 +371,7 @@ impl Progress {
         }
         let mut with = Vec::new();
         match now.places.first_key_value() {
-            Some((_, (position, epoch))) if is_lone => {
+            Some((_, (position, epoch))) if is_lone && now.places.len() == 1 => {
                 with.push(("--offset", position.to_string()));
                 if has_epoch && *epoch >= 0 {
                     with.push(("--epoch", epoch.to_string()));

@@ -12,11 +12,11 @@ use std::time::{Duration, Instant};
 use indicatif::ProgressBar;
 use memchr::memmem;
 
+use super::destinations::{Spread, Target};
 use super::filling::Filling;
 use super::lane::{Batch, Lanes, Refused, Returned};
 use super::lines::{LineError, Lines, Next};
 use super::output::remark;
-use super::partitions::Missing;
 use super::reading::now_ms;
 use super::{Failure, again, interrupt};
 use crate::client::{Backoff, Client, Error, Resume, partition_for_key};
@@ -24,6 +24,10 @@ use crate::format::builder::BatchBuilder;
 
 /// Time between two looks for acks and signals while no input comes.
 const IDLE: Duration = Duration::from_millis(100);
+
+/// The most memory for batches that are being filled, in bytes. With keys there is one for each
+/// partition, and they share this.
+const FILLING_BYTES_MAX: usize = 32 << 20;
 
 #[derive(Clone, Debug)]
 pub struct Settings {
@@ -39,12 +43,12 @@ pub struct Settings {
     pub is_piped: bool,
 }
 
-/// The rule that chooses the partition of a line.
-pub enum Spread {
-    /// Whole batches go to the partitions in turn.
-    Batches,
-    /// The key chooses among all partitions of the topic. Some of them may be missing.
-    Keys { partitions: u32, missing: Missing },
+/// The way of the lines to the topic.
+pub struct Route {
+    pub client: Client,
+    pub target: Target,
+    pub spread: Spread,
+    pub lanes: Lanes,
 }
 
 /// The reason why no more lines are sent.
@@ -65,6 +69,7 @@ pub struct Reached(Arc<AtomicU64>);
 
 pub struct Feed {
     settings: Settings,
+    target: Target,
     spread: Spread,
     finder: Option<memmem::Finder<'static>>,
     lanes: Lanes,
@@ -92,28 +97,21 @@ pub struct Feed {
 impl Feed {
     /// # Panics
     /// If there are no lanes, or `from_line` is 0.
-    pub fn new(
-        settings: Settings,
-        spread: Spread,
-        mut lanes: Lanes,
-        client: Client,
-        bar: ProgressBar,
-    ) -> Feed {
+    pub fn new(settings: Settings, route: Route, bar: ProgressBar) -> Feed {
+        let Route { client, target, spread, lanes } = route;
         assert!(lanes.count() > 0, "lines have to go somewhere");
-        if matches!(spread, Spread::Batches) {
-            lanes.give_back();
-        }
         let separator = settings.separator.as_deref();
         // The first partition is chosen at random, so that many short runs use all of them equally.
         let turn = RandomState::new().hash_one(0u8) % lanes.count() as u64;
         let reached = Reached::default();
         reached.0.store(settings.from_line, Ordering::Relaxed);
-        Feed {
+        let mut feed = Feed {
             finder: separator.map(|separator| memmem::Finder::new(separator).into_owned()),
             line: settings.from_line - 1,
             filling: Filling::new(lanes.count(), settings.linger),
             looks: Instant::now(),
             settings,
+            target,
             spread,
             lanes,
             turn: turn as usize,
@@ -125,6 +123,21 @@ impl Feed {
             attempts: 0,
             acked_then: 0,
             reconnects: 0,
+        };
+        feed.fit_to_lanes();
+        feed
+    }
+
+    /// Applies what depends on the number of lanes.
+    fn fit_to_lanes(&mut self) {
+        let filled_at_once = match self.spread {
+            Spread::Keys { .. } => self.lanes.count(),
+            Spread::Batches => 1,
+        };
+        let share = (FILLING_BYTES_MAX / filled_at_once).max(1);
+        self.settings.batch_bytes = self.settings.batch_bytes.min(share);
+        if matches!(self.spread, Spread::Batches) {
+            self.lanes.give_back();
         }
     }
 
@@ -224,7 +237,33 @@ impl Feed {
             self.ship(lane)?;
         }
         let polled = self.lanes.poll();
-        self.check(polled)
+        self.check(polled)?;
+        if self.target.has_grown(&mut self.client) { self.grow() } else { Ok(()) }
+    }
+
+    /// Begins to use added partitions. All earlier lines are acked first, so that a key's records
+    /// in its new partition are stored after those in its old one.
+    fn grow(&mut self) -> Result<(), Stop> {
+        self.settle()?;
+        let chosen = self.bar.suspend(|| self.target.choose(&mut self.client));
+        let Ok(chosen) = chosen else {
+            self.target.forget_choice();
+            return Ok(());
+        };
+        match self.lanes.extend(&mut self.client, &chosen.partitions) {
+            Ok(()) => {
+                self.spread = chosen.spread;
+                self.filling = Filling::new(self.lanes.count(), self.settings.linger);
+                self.reconnects = 0;
+                self.fit_to_lanes();
+            }
+            Err(error) if error.may_pass() => {
+                self.bar.suspend(|| remark(&format!("added partitions are not used yet: {error}")));
+                self.target.forget_choice();
+            }
+            Err(error) => return Err(self.gone(&error)),
+        }
+        Ok(())
     }
 
     /// Adds a line to the batch of its partition.

@@ -2,20 +2,21 @@
 //! printed the older ones.
 //!
 //! One consumer of the client library reads all partitions that are there. If the storage of one
-//! fails, it is left out, and read from where it stopped once it is back.
+//! fails, it is left out, and read from where it stopped once it is back. Partitions that are added
+//! to the topic are read from their start.
 
 use std::collections::BTreeMap;
 use std::thread;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use ringlog_client::blocking::{Client, Consumer};
-use ringlog_client::{Error, Position, Start};
+use ringlog_client::{Error, ErrorKind, Position, Start};
 
 use super::connect::{Server, failed};
 use super::consume::Ended;
 use super::output::remark;
 use super::reading::Run;
-use crate::client;
+use crate::client::{self, METADATA_MAX_AGE};
 use crate::errors::ErrorCode;
 
 /// Time that a server gets to restart.
@@ -39,6 +40,8 @@ pub struct Follower<'a> {
     back: BTreeMap<u32, (Instant, i64)>,
     /// When the server last said whether missing partitions are back.
     asked: Instant,
+    /// The time of the last search for added partitions.
+    counted: Instant,
 }
 
 impl<'a> Follower<'a> {
@@ -50,7 +53,8 @@ impl<'a> Follower<'a> {
     ) -> Result<Follower<'a>, Ended> {
         let builder = server.builder().reconnect(RESTARTS_WITHIN);
         let client = builder.wait_for_server(RESTARTS_WITHIN).connect(&server.address)?;
-        Ok(Follower { run, client, topic_id, back: BTreeMap::new(), asked: Instant::now() })
+        let now = Instant::now();
+        Ok(Follower { run, client, topic_id, back: BTreeMap::new(), asked: now, counted: now })
     }
 
     /// Prints new records until the run ends.
@@ -66,7 +70,7 @@ impl<'a> Follower<'a> {
                 }
             }
             let has_changed = match printed {
-                Ok(()) => self.find_back()?,
+                Ok(()) => self.find_back()? | self.find_added()?,
                 Err(error) => self.leave_out(error).map(|()| true)?,
             };
             if has_changed {
@@ -172,6 +176,29 @@ impl<'a> Follower<'a> {
         }
         self.asked = Instant::now();
         Ok(any)
+    }
+
+    /// Asks for added partitions, if it is time to. Returns true if there are some.
+    fn find_added(&mut self) -> Result<bool, Ended> {
+        if self.counted.elapsed() < METADATA_MAX_AGE {
+            return Ok(false);
+        }
+        let first = self.run.next_partition;
+        while let Some(partition) = self.run.next_partition {
+            match self.client.offset_at(&self.run.topic, partition, &Start::Earliest) {
+                Ok(start) => {
+                    self.run.progress.begins(partition, (start, -1));
+                    remark(&format!("{}: partition {partition} was added", self.run.topic));
+                }
+                Err(error) if is_away(&error) => self.run.missing.add(partition, &failed(error).0),
+                // If the topic or the server is gone, the consumer reports that.
+                Err(error) if error.kind() == ErrorKind::NoSuchTopic || error.may_pass() => break,
+                Err(error) => return Err(error.into()),
+            }
+            self.run.next_partition = partition.checked_add(1);
+        }
+        self.counted = Instant::now();
+        Ok(self.run.next_partition != first)
     }
 
     /// The offset at which to go on with a missing partition, and the leader epoch of the record

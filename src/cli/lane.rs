@@ -126,19 +126,11 @@ impl Lanes {
             [lone] => Some(client.list_offsets(topic, *lone, special::LATEST)?.0),
             _ => None,
         };
-        let lane = |partition: &u32| Lane {
-            partition: *partition,
-            pending: VecDeque::new(),
-            records: 0,
-            expected: begin,
-            last_offset: None,
-            is_failing: false,
-        };
         Ok(Lanes {
             topic: topic.to_owned(),
             pipeline: Pipeline::new(client, topic, partitions, options)?,
             topic_id: client.metadata().topic(topic).map_or([0; 16], |topic| topic.id),
-            lanes: partitions.iter().map(lane).collect(),
+            lanes: partitions.iter().map(|partition| Lane::new(*partition, begin)).collect(),
             spare: Vec::new(),
             pending: BTreeSet::new(),
             begin,
@@ -146,6 +138,30 @@ impl Lanes {
             refused: None,
             returned: None,
         })
+    }
+
+    /// Opens lanes for those of these partitions that have none, over a new pipeline. This changes
+    /// the numbers of the lanes, so no batch may be pending.
+    pub fn extend(&mut self, client: &mut Client, partitions: &[u32]) -> Result<(), Error> {
+        assert!(!self.has_pending(), "the old pipeline owes no ack");
+        self.check_topic(client)?;
+        let added = partitions.iter().filter(|partition| self.position(**partition).is_none());
+        let added: Vec<Lane> = added.map(|partition| Lane::new(*partition, None)).collect();
+        let all: Vec<u32> = self.lanes.iter().chain(&added).map(|lane| lane.partition).collect();
+        self.pipeline = Pipeline::new(client, &self.topic, &all, self.pipeline.options().clone())?;
+        self.lanes.extend(added);
+        self.lanes.sort_by_key(|lane| lane.partition);
+        self.begin = None;
+        Ok(())
+    }
+
+    /// Refreshes the client's metadata, and fails if another topic has taken the name.
+    fn check_topic(&self, client: &mut Client) -> Result<(), Error> {
+        let found = client.refresh(Some(&[&self.topic]))?.topic(&self.topic);
+        if found.is_some_and(|topic| topic.id != self.topic_id) {
+            return Err(Error::TopicReplaced { topic: self.topic.clone() });
+        }
+        Ok(())
     }
 
     /// From now on, batches that a partition can't store are kept for [`Self::take_returned`], so
@@ -298,10 +314,7 @@ impl Lanes {
     /// by the log's end which batches were stored, and sends the others again. Nothing is sent if
     /// the result is not `Resume::From`.
     pub fn resume(&mut self, client: &mut Client) -> Result<Resume, Error> {
-        let found = client.refresh(Some(&[&self.topic]))?.topic(&self.topic);
-        if found.is_some_and(|topic| topic.id != self.topic_id) {
-            return Err(Error::TopicReplaced { topic: self.topic.clone() });
-        }
+        self.check_topic(client)?;
         let lane = &mut self.lanes[0];
         let partition = lane.partition;
         let unacked: Vec<Sent> =
@@ -342,6 +355,11 @@ fn note_refused(refused: &mut Option<Refused>, batch: &Batch, error: ServerError
 }
 
 impl Lane {
+    fn new(partition: u32, expected: Option<i64>) -> Lane {
+        let pending = VecDeque::new();
+        Lane { partition, pending, records: 0, expected, last_offset: None, is_failing: false }
+    }
+
     fn note(&mut self, met: &Met, records: u32) {
         // If the server no longer knows the offset, the batch is where it was expected.
         let base = met.base.map(Offset::get).or(self.expected);

@@ -9,6 +9,7 @@ mod compact;
 mod connect;
 mod consume;
 mod cuts;
+mod destinations;
 mod dump;
 mod dump_index;
 mod dump_json;

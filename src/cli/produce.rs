@@ -14,12 +14,13 @@ use serde::Serialize;
 
 use super::Failure;
 use super::connect::Server;
+use super::destinations::Target;
 use super::encoding::{Encoding, Text};
-use super::feed::{Feed, Settings, Spread};
+use super::feed::{Feed, Route, Settings};
 use super::lane::{Lane, Lanes};
 use super::lines::Lines;
 use super::output::{print_line, remark};
-use super::{interrupt, partitions, render};
+use super::{interrupt, render};
 use crate::client::{Backoff, Client, ProducerOptions};
 use crate::format::batch::{Codec, HEADER_LEN};
 use crate::format::builder::BatchBuilder;
@@ -29,10 +30,6 @@ use crate::types::AckLevel;
 /// If there are more partitions than this, the summary only counts those that were written. As JSON
 /// it always has the last offset of each.
 const LAST_OFFSETS_MAX: usize = 64;
-
-/// The most memory for batches that are being filled, in bytes. With keys there is one for each
-/// partition, and they share this.
-const FILLING_BYTES_MAX: usize = 32 << 20;
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -44,7 +41,7 @@ Examples:
 Lines may contain any bytes. The newline is not sent, and the last line needs
 none. If the topic has several partitions, the key of a record chooses its
 partition, as with Kafka's producers. Without keys, whole batches go to the
-partitions in turn.
+partitions in turn. Partitions that are added meanwhile are used within seconds.
 
 If the connection is lost or the server restarts, the command reconnects and
 sends all unacked batches again. Every batch carries a producer id and sequence
@@ -163,12 +160,13 @@ fn time(text: &str) -> Result<Duration, String> {
 pub fn run(args: &Produce) -> Result<(), Failure> {
     let input = Input::open(args)?;
     let mut client = args.server.connect_raw()?;
-    let (partitions, spread) = destinations(args, &mut client)?;
-    let lanes = open_lanes(args, &mut client, &partitions)?;
+    let mut target = Target::new(&args.topic, args.partition, args.key_separator.is_some());
+    let chosen = target.choose(&mut client)?;
+    let lanes = open_lanes(args, &mut client, &chosen.partitions)?;
     let limit = batch_limit(args, &mut client, &lanes)?;
     let bar = progress(input.len);
-    let settings = settings(args, limit, lanes.count());
-    let mut feed = Feed::new(settings, spread, lanes, client, bar.clone());
+    let route = Route { client, target, spread: chosen.spread, lanes };
+    let mut feed = Feed::new(settings(args, limit), route, bar.clone());
     interrupt::heed(feed.last_words());
     let lines = Lines::new(input.from, limit - lone_record_overhead(), args.from_line);
     let started = Instant::now();
@@ -178,46 +176,6 @@ pub fn run(args: &Produce) -> Result<(), Failure> {
     let told =
         print_line(&if args.json { serde_json::to_string(&summary)? } else { summary.text() });
     fed.and(told)
-}
-
-/// Finds the partitions that records go to, and the rule that chooses among them.
-fn destinations(args: &Produce, client: &mut Client) -> Result<(Vec<u32>, Spread), Failure> {
-    let chosen = partitions::chosen(client, &args.topic, args.partition)?;
-    let (served, partitions) = (chosen.served, chosen.count);
-    if served.is_empty() {
-        return Err(Failure::told());
-    }
-    if args.partition.is_some() || partitions == 1 {
-        return Ok((served, Spread::Batches));
-    }
-    if args.key_separator.is_some() {
-        remark(&format!("{partitions} partitions: the key chooses among them"));
-        return Ok((served, Spread::Keys { partitions, missing: chosen.missing }));
-    }
-    let taking = taking(client, &args.topic, served);
-    if taking.len() > 1 {
-        remark(&format!("{} partitions: batches go to them in turn", taking.len()));
-    }
-    Ok((taking, Spread::Batches))
-}
-
-/// Returns the partitions that accept records now. If none does, it returns all of them, so that
-/// the server's refusal says why.
-fn taking(client: &mut Client, topic: &str, served: Vec<u32>) -> Vec<u32> {
-    let states = partitions::states(client, topic);
-    let refuses = |partition: &u32| {
-        let state = states.get(partition).map_or("", String::as_str);
-        ["read-only", "no space", "poisoned"].iter().any(|wrong| state.starts_with(wrong))
-    };
-    let (refusing, taking): (Vec<u32>, Vec<u32>) = served.iter().copied().partition(refuses);
-    if taking.is_empty() {
-        return served;
-    }
-    if let Some(state) = refusing.first().and_then(|first| states.get(first)) {
-        let named = render::ranges(&refusing);
-        remark(&format!("{topic}: nothing goes to partition {named}: {state}"));
-    }
-    taking
 }
 
 struct Input {
@@ -282,14 +240,10 @@ fn lone_record_overhead() -> usize {
     HEADER_LEN + BatchBuilder::record_len_max(Some(&[]), Some(&[]), &[])
 }
 
-fn settings(args: &Produce, limit: usize, lanes: usize) -> Settings {
-    let share = match args.key_separator {
-        Some(_) => FILLING_BYTES_MAX / lanes,
-        None => FILLING_BYTES_MAX,
-    };
+fn settings(args: &Produce, limit: usize) -> Settings {
     Settings {
         separator: args.key_separator.clone().map(|separator| separator.0),
-        batch_bytes: args.batch_bytes.min(limit).min(share.max(1)),
+        batch_bytes: args.batch_bytes.min(limit),
         linger: args.linger,
         from_line: args.from_line,
         retries: args.retries,

@@ -34,6 +34,8 @@ pub struct Run {
     pub progress: Progress,
     /// Present with `--group`.
     pub member: Option<Member>,
+    /// The number that the next added partition will have; `None` if such partitions are not read.
+    pub next_partition: Option<u32>,
 }
 
 impl Run {
