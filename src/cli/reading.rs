@@ -175,17 +175,17 @@ impl Reader<'_> {
     /// Prints the records of one fetch.
     fn poll(&mut self, partition: u32, consumer: &mut Consumer, stop: i64) -> Result<(), Error> {
         let printer = &mut self.run.printer;
-        let (mut unprinted, epoch_before) = (stop, consumer.epoch());
-        let polled = consumer.poll_through(&mut self.client, |record| {
-            match record.offset < stop && !printer.is_done() {
-                true => printer.fetched(partition, record),
-                false => unprinted = unprinted.min(record.offset),
+        let (mut printed, mut is_cut_short) = ((consumer.position(), consumer.epoch()), false);
+        let polled = consumer.poll_with_epochs(&mut self.client, |record, epoch| {
+            if record.offset < stop && !printer.is_done() {
+                printer.fetched(partition, record);
+                printed = (record.offset + 1, epoch);
+            } else {
+                is_cut_short = true;
             }
         });
-        // The consumer's epoch is that of the fetch's last record, which may not have been printed.
-        let is_known = consumer.position() <= unprinted || consumer.epoch() == epoch_before;
-        let epoch = if is_known { consumer.epoch() } else { -1 };
-        let place = (consumer.position().min(unprinted), epoch);
+        // The consumer is behind the fetch's last record, which may not have been printed.
+        let place = if is_cut_short { printed } else { (consumer.position(), consumer.epoch()) };
         self.run.write_out([(partition, place)]);
         if let Polled { skipped: Some((first, next)), .. } = polled? {
             self.run.tell_skipped(partition, &(first..next));
