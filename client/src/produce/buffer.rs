@@ -397,6 +397,11 @@ impl Queued {
         for _ in 0..self.due.len() {
             let partition = self.due.pop_front()?;
             let part = &mut self.parts[partition as usize];
+            // `has_room` may ask the server for a new epoch, which only a batch makes worthwhile.
+            if part.open.is_none() && part.full.is_empty() {
+                part.is_due = false;
+                continue;
+            }
             if !has_room(partition) {
                 self.due.push_back(partition); // it is asked again in the next turn
                 continue;
