@@ -158,7 +158,8 @@ impl<C> ConsumerBuilder<C> {
     }
 
     /// Reads only these partitions. Without this, the consumer reads all, also those that are added
-    /// while it waits for new records: it finds them within seconds, and reads them from their start.
+    /// while it waits for new records: it finds them within seconds, and reads them from their
+    /// start.
     pub fn partitions(mut self, partitions: &[u32]) -> Self {
         self.choices.partitions = Some(partitions.to_vec());
         self

@@ -48,7 +48,7 @@ pub struct Reading {
     is_confirmed: bool,
     /// The owner of the partition; `None` if it has to be asked for.
     pub(super) owner: Option<(ShardId, Handle)>,
-    /// A fetch lists its partitions by rising rank, and the server fills the response in that order.
+    /// A fetch lists its partitions by rising rank. The server fills the response in that order.
     pub(super) rank: u64,
 }
 

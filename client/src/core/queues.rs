@@ -1,5 +1,5 @@
-//! The state that [`Sending`](super::sending::Sending) keeps for each batch, each partition and each
-//! connection.
+//! The state that [`Sending`](super::sending::Sending) keeps for each batch, each partition and
+//! each connection.
 
 use std::collections::VecDeque;
 use std::time::Instant;

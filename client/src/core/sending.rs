@@ -301,8 +301,8 @@ impl Sending {
         }
     }
 
-    /// Makes a partition's unsent batches wait for the new epoch, if one before them does. Under the
-    /// old epoch a server that does not know the producer could store them, out of order.
+    /// Makes a partition's unsent batches wait for the new epoch, if one before them does. Under
+    /// the old epoch a server that does not know the producer could store them, out of order.
     fn withdraw_behind_gap(&mut self, at: usize) {
         let part = &self.parts[at];
         if part.again.is_empty() || part.in_flight > 0 {

@@ -39,7 +39,7 @@ impl Home {
         &self.topic
     }
 
-    /// Tries once to connect to the same server, and reads which shards own the topic's partitions now.
+    /// Tries once to reach the same server, and reads which shards own the topic's partitions now.
     pub fn dial(&self, backoff: &Backoff) -> Result<Client, Error> {
         let once = Backoff { attempts_max: 1, ..backoff.clone() };
         let mut client = Client::unconnected(self.routes.clone(), self.options.clone(), once);

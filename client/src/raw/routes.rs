@@ -122,7 +122,7 @@ impl Routes {
         Err(WrongServer(text).at(self.address_of(shard)?))
     }
 
-    /// Adds advice to the error of a shard that can't be reached although the bootstrap address can.
+    /// Adds advice to the error of a shard that is unreachable while the bootstrap address works.
     pub(crate) fn explain(&self, shard: ShardId, error: Error) -> Error {
         match error {
             Error::Io { address, action, source } if !WrongServer::is_cause_of(&source) => {
