@@ -77,6 +77,21 @@ fn the_files_of_a_controller_are_in_their_place() {
     assert!(found[0]["next_step"].as_str().expect("text").contains("leave it"), "{found:?}");
 }
 
+/// KRaft starts its metadata log at a snapshot, which may lie in the middle of a segment.
+#[test]
+fn the_epochs_of_a_metadata_log_may_begin_at_its_snapshot() {
+    let (_dir, to) = copy("clean");
+    let meta = to.join("__cluster_metadata-0");
+    copy_dir(&to.join("gold-shapes-0"), &meta);
+    let epochs = meta.join("leader-epoch-checkpoint");
+    let text = fs::read_to_string(&epochs).expect("epochs");
+    fs::write(&epochs, text.replacen(" 0\n", " 1\n", 1)).expect("written");
+    assert_eq!(findings(&to).len(), 1, "without a snapshot, the first epoch is missing");
+    let snapshot = meta.join("00000000000000000001-0000000000.checkpoint");
+    fs::copy(meta.join(LOG), snapshot).expect("copied");
+    assert_eq!(findings(&to), Vec::<Value>::new());
+}
+
 #[test]
 fn rebuilt_indexes_are_as_sound() {
     let (_dir, to) = copy("clean");

@@ -260,13 +260,17 @@ impl Claims {
         }
     }
 
-    /// Says whether the offset index lacks entries at its end, or all of them.
+    /// Says whether a rebuild with today's settings would add entries to an offset index that has
+    /// none, or none for much of the log's end.
     fn is_sparse(&self, ends: &IndexEnds<'_>) -> bool {
         // Offsets too large for an entry have none.
         let can_be_named = index::relative_offset(self.base, self.next - 1).is_some();
+        let interval = u64::from(ends.limits.interval_bytes);
         let gap = match ends.last() {
-            Some(last) => self.last_pos.saturating_sub(u64::from(last.pos)) > GAP_BYTES_MAX,
-            None => self.last_pos > u64::from(ends.limits.interval_bytes),
+            Some(last) => {
+                self.last_pos.saturating_sub(u64::from(last.pos)) > GAP_BYTES_MAX.max(interval)
+            }
+            None => self.last_pos > interval,
         };
         gap && can_be_named && !ends.is_full()
     }

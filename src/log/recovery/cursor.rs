@@ -24,7 +24,7 @@ pub(super) struct FileCursor {
     window_max: usize,
     at: u64,
     /// Bytes read from the file so far.
-    pub read: u64,
+    read: u64,
     /// When to say next how far a long scan is.
     say_at: Option<Micros>,
     /// The newest format that was found sound. Formats only get newer within a log.
@@ -51,6 +51,12 @@ impl FileCursor {
     /// For a walk from header to header, which has no use for the records between them.
     pub fn for_headers(file: FileId, len: u64) -> FileCursor {
         FileCursor { window_max: HEADERS_WINDOW_BYTES, ..FileCursor::new(file, len) }
+    }
+
+    /// Bytes of the file that were read. Windows overlap, so the sum of all reads can be more than
+    /// the file holds.
+    pub fn covered(&self) -> u64 {
+        self.read.min(self.len)
     }
 
     /// Finds where the zeros begin that end the file: space that was prepared for records. Gives

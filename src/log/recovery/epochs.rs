@@ -7,6 +7,7 @@ use std::path::Path;
 use super::OpenError;
 use super::cursor::FileCursor;
 use super::files::path_of;
+use crate::format::batch::BatchHeader;
 use crate::format::checkpoint::{EpochCache, EpochStart};
 use crate::format::name::FileKind;
 use crate::io::Io;
@@ -64,29 +65,73 @@ pub(super) fn behind<I: Io>(
     tracing::warn!(dir = %dir_shown, known, "leader epochs rebuilt: the log has newer ones");
     let (mut found, mut newest) = (Vec::new(), latest.epoch);
     let holding = segments.partition_point(|segment| segment.base.get() <= latest.start_offset);
-    for segment in segments.range(holding.saturating_sub(1)..) {
+    visit_headers(b, dir, segments.range(holding.saturating_sub(1)..), |header| {
+        if header.leader_epoch > newest {
+            newest = header.leader_epoch;
+            found.push((newest, header.base_offset));
+        }
+        true
+    })?;
+    Ok(found)
+}
+
+/// Adds the epochs of batches that lie before the cache's oldest entry. The file may have followed
+/// a new log start offset that a crash has undone.
+pub(super) fn restore_front<I: Io>(
+    b: &mut Blocking<'_, I>,
+    dir: &Path,
+    segments: &VecDeque<FoundSegment>,
+    stored: EpochCache,
+    log_start: Offset,
+) -> Result<EpochCache, OpenError> {
+    let oldest = stored.entries().first().copied();
+    let Some(oldest) = oldest.filter(|oldest| oldest.start_offset > log_start.get()) else {
+        return Ok(stored);
+    };
+    let mut restored = EpochCache::new();
+    visit_headers(b, dir, segments.iter(), |header| {
+        // Messages of old formats have no epoch, and the cache rightly begins behind them.
+        let is_missing = header.base_offset < oldest.start_offset
+            && (0..=oldest.epoch).contains(&header.leader_epoch);
+        let is_newer = restored.latest().is_none_or(|latest| header.leader_epoch > latest.epoch);
+        if is_missing && is_newer {
+            restored.assign(header.leader_epoch, header.base_offset.max(0));
+        }
+        is_missing && header.leader_epoch < oldest.epoch
+    })?;
+    for entry in stored.entries() {
+        restored.assign(entry.epoch, entry.start_offset);
+    }
+    Ok(restored)
+}
+
+/// Passes the batch headers of these segments to `visit`, until it returns false.
+fn visit_headers<'s, I: Io>(
+    b: &mut Blocking<'_, I>,
+    dir: &Path,
+    segments: impl Iterator<Item = &'s FoundSegment>,
+    mut visit: impl FnMut(&BatchHeader) -> bool,
+) -> Result<(), OpenError> {
+    for segment in segments.filter(|segment| segment.end.pos > 0) {
         let path = path_of(dir, segment.base, FileKind::Log);
         let file = b.open(&path, OpenHow::default()).map_err(OpenError::io("opening", &path))?;
         let mut cursor = FileCursor::for_headers(file, segment.end.pos);
         let mut pos = 0;
-        let read = loop {
+        let continues = loop {
             match cursor.header(b, pos) {
-                Ok(Ok(header)) => {
-                    if header.leader_epoch > newest {
-                        newest = header.leader_epoch;
-                        found.push((newest, header.base_offset));
-                    }
-                    pos += header.total_len() as u64;
-                }
+                Ok(Ok(header)) if visit(&header) => pos += header.total_len() as u64,
+                Ok(Ok(_)) => break Ok(false),
                 // This is the end, or damage: the next segment tells more.
-                Ok(Err(_)) => break Ok(()),
+                Ok(Err(_)) => break Ok(true),
                 Err(errno) => break Err(errno),
             }
         };
         b.close(file).map_err(OpenError::io("closing", &path))?;
-        read.map_err(OpenError::io("reading", &path))?;
+        if !continues.map_err(OpenError::io("reading", &path))? {
+            break;
+        }
     }
-    Ok(found)
+    Ok(())
 }
 
 /// Brings the cache in line with a log of `start..end` whose scanned batches began these epochs.

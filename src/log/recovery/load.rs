@@ -28,7 +28,7 @@ const INDEX_BYTES_MAX: usize = 64 << 20;
 /// Entries read from the end of an index that is otherwise left on the disk.
 const LAST_ENTRIES: usize = 64;
 
-/// Why a sealed segment's indexes are made anew.
+/// Why a segment is scanned and its indexes are rebuilt.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Unsound {
     #[error("a file is missing")]
@@ -37,6 +37,16 @@ pub(super) enum Unsound {
     Fault(#[from] IndexFault),
     #[error(transparent)]
     Contradiction(#[from] Contradiction),
+    #[error("its last batches are not as a clean stop leaves them")]
+    Tail,
+}
+
+impl Unsound {
+    /// Returns true if the index is valid and only has fewer entries than today's settings would
+    /// give it. Other settings lead to that, and so do a broker's restarts.
+    pub fn is_only_sparse(&self) -> bool {
+        matches!(self, Unsound::Contradiction(Contradiction::Sparse))
+    }
 }
 
 /// The last entries of an index file, or all.
@@ -167,21 +177,21 @@ pub(super) struct Active {
     pub agreed: Agreed,
 }
 
-/// Loads the active segment. `None` when its indexes or its tail are not what a clean stop leaves.
+/// Loads the active segment, unless its indexes or its tail are not what a clean stop leaves.
 pub(super) fn active<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
     log: &LogFiles,
     (cursor, damage): (&mut FileCursor, &[DamageRow]),
     config: &LogConfig,
-) -> Result<Option<Active>, Errno> {
+) -> Result<Result<Active, Unsound>, Errno> {
     let offset = b.read_file(&path_of(dir, log.base, FileKind::OffsetIndex), INDEX_BYTES_MAX)?;
     let time = b.read_file(&path_of(dir, log.base, FileKind::TimeIndex), INDEX_BYTES_MAX)?;
-    let (Some(offset), Some(time)) = (offset, time) else { return Ok(None) };
-    let sound = index::check_offset_index(&offset, log.len).is_ok()
-        && index::check_time_index(&time).is_ok();
-    if !sound {
-        return Ok(None);
+    let (Some(offset), Some(time)) = (offset, time) else { return Ok(Err(Unsound::Missing)) };
+    let sound =
+        index::check_offset_index(&offset, log.len).and_then(|()| index::check_time_index(&time));
+    if let Err(fault) = sound {
+        return Ok(Err(fault.into()));
     }
     let ends = IndexEnds {
         offset: &offset,
@@ -190,19 +200,20 @@ pub(super) fn active<I: Io>(
         limits: config.index_limits(),
     };
     let mut scratch = SegmentIndex::empty(log.base, config);
-    let Ok(agreed) = agree(b, dir, (log, None), damage, &ends, &mut scratch)? else {
-        return Ok(None);
+    let agreed = match agree(b, dir, (log, None), damage, &ends, &mut scratch)? {
+        Ok(agreed) => agreed,
+        Err(wrong) => return Ok(Err(wrong.into())),
     };
     let mut builder = IndexBuilder::resume(log.base.get(), config.index_limits(), &offset, &time);
     let last = index::offset_entries(&offset).next_back();
     let from = last.map_or(0, |entry| u64::from(entry.pos));
     let mut end = Mark { end: log.base, pos: from };
     while end.pos < log.len {
-        let Ok(header) = cursor.verify(b, end.pos)? else { return Ok(None) };
+        let Ok(header) = cursor.verify(b, end.pos)? else { return Ok(Err(Unsound::Tail)) };
         let next = Offset::new(header.next_offset()).filter(|next| *next > end.end);
         let is_indexed = index::relative_offset(log.base.get(), header.last_offset()).is_some();
         let Some(next) = next.filter(|_| is_indexed && header.base_offset >= end.end.get()) else {
-            return Ok(None);
+            return Ok(Err(Unsound::Tail));
         };
         builder.on_stored(header.last_offset(), header.max_timestamp);
         end = Mark { end: next, pos: end.pos + header.total_len() as u64 };
@@ -210,12 +221,12 @@ pub(super) fn active<I: Io>(
     // No checksum covers base offsets. If one became smaller, offsets would be given twice.
     let indexed = last.and_then(|entry| log.base.checked_add(i64::from(entry.relative_offset)));
     if indexed.is_some_and(|indexed| end.end <= indexed) {
-        return Ok(None);
+        return Ok(Err(Unsound::Tail));
     }
     let first = match log.len {
         0 => None,
         _ => cursor.header(b, 0)?.ok().map(|header| header.max_timestamp),
     };
     let index = SegmentIndex::held(builder, offset, time);
-    Ok(Some(Active { end, index, first_timestamp: first.filter(|time| *time >= 0), agreed }))
+    Ok(Ok(Active { end, index, first_timestamp: first.filter(|time| *time >= 0), agreed }))
 }

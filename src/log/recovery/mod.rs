@@ -157,7 +157,7 @@ pub struct Damaged {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OpenReport {
     pub segments: usize,
-    /// Bytes read to check batches.
+    /// Bytes of the `.log` files whose batches were checked.
     pub scanned_bytes: u64,
     /// Bytes of all `.log` files.
     pub log_bytes: u64,

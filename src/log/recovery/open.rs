@@ -9,6 +9,7 @@ use std::path::Path;
 use super::agreement::Agreed;
 use super::cursor::FileCursor;
 use super::files::{Found, LogFiles, path_of};
+use super::load::Unsound;
 use super::order::Order;
 use super::scan::{Known, Scanned, scan};
 use super::snapshots::Replay;
@@ -230,6 +231,9 @@ impl<I: Io> Opening<'_, '_, I> {
                 return Ok(true);
             }
             (Ok(_), None) => {}
+            (Err(why), _) if why.is_only_sparse() => {
+                tracing::info!(path = %path.display(), %why, "indexes rebuilt");
+            }
             (Err(why), _) => tracing::warn!(path = %path.display(), %why, "indexes rebuilt"),
         }
         self.report.rebuilt += 1;
@@ -270,16 +274,20 @@ impl<I: Io> Opening<'_, '_, I> {
         let rows = self.damage_of(log);
         let config = &self.params.config;
         let loaded = load::active(self.b, self.dir, log, (&mut cursor, &rows), config);
-        self.report.scanned_bytes += cursor.read;
         let loaded = loaded.map_err(OpenError::io("reading", &path))?;
-        let (Some(active), Some(aborted)) = (loaded, aborted) else {
+        let is_only_sparse =
+            aborted.is_some() && loaded.as_ref().is_err_and(Unsound::is_only_sparse);
+        let (Ok(active), Some(aborted)) = (loaded, aborted) else {
             self.b.close(file).map_err(OpenError::io("closing", &path))?;
-            tracing::error!(path = %path.display(), "not as a clean stop leaves it: scanning");
-            // If there is a recovery point, it tells in the end whether anything is missing
-            // (`note_shrunk`).
-            self.epoch_rises |= self.params.recovery_point.is_none();
+            if !is_only_sparse {
+                tracing::error!(path = %path.display(), "not as a clean stop leaves it: scanning");
+                // If there is a recovery point, it tells in the end whether anything is missing
+                // (`note_shrunk`).
+                self.epoch_rises |= self.params.recovery_point.is_none();
+            }
             return self.check(log, &[], self.flushed);
         };
+        self.report.scanned_bytes += cursor.covered();
         let mut segment = FoundSegment::sealed(log.base, active.end, active.index, self.wall);
         segment.first_timestamp = active.first_timestamp;
         segment.index_stored = true;
@@ -389,7 +397,7 @@ impl<I: Io> Opening<'_, '_, I> {
         let known = Known { order, damage: self.damage_of(log), index };
         let scanned = scan(self.b, &mut cursor, &known, &self.params, &mut self.producers);
         let scanned = scanned.map_err(OpenError::io("reading", path))?;
-        self.report.scanned_bytes += cursor.read;
+        self.report.scanned_bytes += cursor.covered();
         let last = scanned.end.end.get() - 1;
         if last > log.base.get() && index::relative_offset(log.base.get(), last).is_none() {
             let path = path.display();
@@ -556,6 +564,7 @@ impl<I: Io> Opening<'_, '_, I> {
         let end = self.end().unwrap_or(first);
         let log_start = self.params.log_start.unwrap_or(first).clamp(first, end);
         let before = stored.clone().unwrap_or_default();
+        let before = epochs::restore_front(self.b, self.dir, &self.segments, before, log_start)?;
         let latest = before.latest().map(|latest| latest.epoch);
         let (cache, epoch) = epochs::settle(before, &self.epochs, log_start, end, self.epoch_rises);
         if !self.report.read_only && stored.as_ref() != Some(&cache) {

@@ -31,8 +31,7 @@ pub(super) fn check(
         damage::parse(bytes).map(drop).map_err(|error| error.to_string())
     });
     let bases: Vec<i64> = listing.segments.keys().copied().collect();
-    let mut epochs = Epochs::read(dir, &around, watch);
-    let last = listing.last_base();
+    let mut epochs = Epochs::read(&listing, &around, watch);
     let mut expected = bases.first().copied().unwrap_or(0);
     for (i, base) in bases.iter().enumerate() {
         let Some(files) = listing.segments.get(base) else { continue };
@@ -43,7 +42,7 @@ pub(super) fn check(
         totals.segments += 1;
         let place = Place {
             files,
-            is_last: last == Some(*base),
+            is_closed: is_closed(&listing, &around, *base),
             next_base: bases.get(i + 1).copied(),
             around: &around,
             expected,
@@ -60,6 +59,20 @@ pub(super) fn check(
     snapshots(&listing, expected, watch);
     checkpoints(&listing, &around, expected, watch);
     Ok(())
+}
+
+/// Returns true if a segment should be as sealing or a clean stop leaves it. A server seals a
+/// segment some time after it has begun the next one, and a crash may come in between. The recovery
+/// point, or the index of a later segment, shows that it was sealed.
+fn is_closed(listing: &Listing, around: &Around, base: i64) -> bool {
+    if around.clean == Some(true) {
+        return true;
+    }
+    let later = || listing.segments.range(base..).skip(1).map(|(_, files)| files);
+    let Some(next) = later().find(|files| files.log_bytes.is_some()) else { return false };
+    around.clean.is_none()
+        || around.recovery_point >= Some(next.base_offset)
+        || later().any(|files| files.others.contains_key(&FileKind::OffsetIndex))
 }
 
 fn names(listing: &Listing, watch: &mut dyn Watch) {
@@ -114,9 +127,15 @@ fn orphans(listing: &Listing, base: i64, watch: &mut dyn Watch) {
         watch.finding(Finding::new(Kind::Damage, path, fault).offsets(base, Some(next)));
         return;
     }
+    let deleted = listing.dir.join(deleted_name(base, FileKind::Log));
+    let is_being_deleted = listing.deleted.iter().any(|(path, _)| *path == deleted);
     for kind in files.others.keys() {
         let path = listing.path(base, *kind);
-        watch.finding(Finding::new(Kind::Orphan, path, "its .log is missing"));
+        if is_being_deleted {
+            watch.note(&path, "its segment is being deleted".to_owned());
+        } else {
+            watch.finding(Finding::new(Kind::Orphan, path, "its .log is missing"));
+        }
     }
 }
 
@@ -164,15 +183,18 @@ pub(super) struct Epochs {
 }
 
 impl Epochs {
-    fn read(dir: &Path, around: &Around, watch: &mut dyn Watch) -> Epochs {
-        let path = dir.join(EPOCHS);
+    fn read(listing: &Listing, around: &Around, watch: &mut dyn Watch) -> Epochs {
+        let path = listing.dir.join(EPOCHS);
         let read = read_small(&path).map_err(|error| error.to_string()).and_then(|bytes| {
             EpochCache::parse(&bytes.unwrap_or_default()).map_err(|error| error.to_string())
         });
         if let Err(fault) = &read {
             watch.finding(Finding::new(Kind::Epochs, &path, fault));
         }
-        let log_start = around.clean.map(|_| around.log_start.unwrap_or(0));
+        // The checkpoint of log start offsets is up to date only after a clean stop. It never has
+        // a row for KRaft's metadata log, which starts at one of its snapshots.
+        let is_known = around.clean == Some(true) && listing.metadata_snapshots.is_empty();
+        let log_start = is_known.then(|| around.log_start.unwrap_or(0));
         Epochs { path, cache: read.ok(), last: None, log_start, first_fault: None }
     }
 

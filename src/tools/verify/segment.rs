@@ -22,18 +22,12 @@ const ORDER_LISTED_MAX: u32 = 20;
 /// A segment's place in its partition.
 pub(super) struct Place<'a> {
     pub files: &'a SegmentFiles,
-    pub is_last: bool,
+    /// True if the segment should be as sealing or a clean stop leaves it.
+    pub is_closed: bool,
     pub next_base: Option<i64>,
     pub around: &'a Around,
     /// The offset at which the segments before this one end.
     pub expected: i64,
-}
-
-impl Place<'_> {
-    /// Returns true if the segment should be as a roll or a clean stop leaves it.
-    fn is_closed(&self) -> bool {
-        !self.is_last || self.around.clean == Some(true)
-    }
 }
 
 /// A range of bytes that cannot be trusted. It may still grow.
@@ -71,7 +65,7 @@ pub(super) fn check(
     let path = listing.path(base_offset, FileKind::Log);
     let derived = |extension: &str| path.with_extension(extension);
     let mut indexes = Indexes::open(base_offset, derived)?;
-    for (kind, extension) in indexes.missing().filter(|_| place.is_closed()) {
+    for (kind, extension) in indexes.missing().filter(|_| place.is_closed) {
         watch.finding(Finding::new(kind, derived(extension), "it is missing"));
     }
     let mut check = Check {
@@ -115,7 +109,7 @@ pub(super) fn check(
         check.watch.progress(bytes);
     }
     check.finish();
-    indexes.close(walk.pos(), place.is_closed(), check.watch)?;
+    indexes.close(walk.pos(), place.is_closed, check.watch)?;
     Ok(check.expected)
 }
 
@@ -228,7 +222,7 @@ impl Check<'_> {
         }
         let Some(pending) = self.pending.take() else { return };
         let bytes = pending.end_pos - pending.pos;
-        let closed = self.place.is_closed();
+        let closed = self.place.is_closed;
         let flushed = self.place.around.recovery_point.is_some_and(|point| pending.first < point);
         if closed || flushed {
             return self.damage(&pending, self.place.next_base);

@@ -2,5 +2,6 @@
 
 mod broker_leftovers;
 mod cases;
+mod false_alarms;
 mod golden;
 mod keeps;
