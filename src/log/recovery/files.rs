@@ -21,6 +21,13 @@ pub(super) struct LogFiles {
     pub has_time_index: bool,
 }
 
+impl LogFiles {
+    /// Returns true if one of the segment's index files exists.
+    pub fn is_indexed(&self) -> bool {
+        self.has_index || self.has_time_index
+    }
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Found {
     /// In offset order.

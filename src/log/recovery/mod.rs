@@ -11,6 +11,7 @@
 //! | `scan.rs`      | reads a whole segment: what counts, what is torn, what is damaged  |
 //! | `cursor.rs`    | reads the batches of a file                                        |
 //! | `order.rs`     | checks whether a batch may stand where it was found                |
+//! | `gaps.rs`      | tells offset gaps left by compaction from lost tails               |
 //! | `resync.rs`    | finds the next sound batch behind a bad one                        |
 //! | `cut.rs`       | takes bytes out of the log that do not count, and keeps them aside |
 //! | `damage.rs`    | remembers damaged ranges across restarts                           |
@@ -27,6 +28,7 @@ mod cut;
 pub(super) mod damage;
 pub(super) mod epochs;
 mod files;
+mod gaps;
 mod load;
 mod missing;
 mod open;

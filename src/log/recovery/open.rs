@@ -9,11 +9,12 @@ use std::path::Path;
 use super::agreement::Agreed;
 use super::cursor::FileCursor;
 use super::files::{Found, LogFiles, path_of};
+use super::gaps::GapEvidence;
 use super::load::Unsound;
 use super::order::Order;
 use super::scan::{Known, Scanned, scan};
 use super::snapshots::Replay;
-use super::{Cut, Damaged, Fault, OpenError, OpenParams, OpenReport, Shown};
+use super::{Damaged, Fault, OpenError, OpenParams, OpenReport, Shown};
 use super::{aborted, cut, damage, epochs, files, load, missing};
 use crate::format::checkpoint::EpochCache;
 use crate::format::damage::DamageRow;
@@ -70,6 +71,7 @@ pub fn open_shown<I: Io>(
         kept_aside: 0,
         damage: None,
         flushed: Offset::ZERO,
+        gaps: GapEvidence::new(&found, params, shown),
         producers: Replay::new(&mut found, (wall, started), config.producer_expiration_ms),
         below: Vec::new(),
         scanned: false,
@@ -103,6 +105,7 @@ struct Opening<'b, 'a, I: Io> {
     next_base: Option<Offset>,
     /// The last segment holds damage at its end: nothing may follow in it.
     keep_closed: bool,
+    gaps: GapEvidence,
     producers: Replay,
     /// Segments that end at or before the log start: deleted, and not looked at.
     below: Vec<LogFiles>,
@@ -152,7 +155,7 @@ impl<I: Io> Opening<'_, '_, I> {
         self.start_over_if_behind()?;
         self.note_shrunk(point);
         self.have_active()?;
-        self.drop_empty_front()?;
+        self.drop_empty_front(&found.logs)?;
         self.drop_below_start()?;
         self.settle_producers()?;
         self.settle(stored, pool)
@@ -171,27 +174,6 @@ impl<I: Io> Opening<'_, '_, I> {
 
     fn end(&self) -> Option<Offset> {
         self.segments.back().map(|segment| segment.end.end)
-    }
-
-    /// An empty first file that the log does not begin with. It is set aside only if something says
-    /// that the log begins behind it. Compaction may have left a first segment empty, too.
-    fn set_aside_stray(&mut self, found: &mut Found) -> Result<(), OpenError> {
-        while let [first, second, ..] = &found.logs[..]
-            && !self.params.config.compacted
-        {
-            let begun = self.params.log_start.max(self.params.recovery_point);
-            let behind = self.params.clean || begun >= Some(second.base);
-            if first.len > 0 || !behind {
-                break;
-            }
-            let base = first.base;
-            let reason = Fault::Stray.reason();
-            let side_file = Some(cut::set_aside(self.b, self.dir, base, reason)?);
-            let path = path_of(self.dir, base, FileKind::Log);
-            self.report.cuts.push(Cut { path, pos: 0, bytes: 0, fault: Fault::Stray, side_file });
-            found.logs.remove(0);
-        }
-        Ok(())
     }
 
     /// Takes segments below the log start out of the list. Deleted records need not be whole and
@@ -335,7 +317,7 @@ impl<I: Io> Opening<'_, '_, I> {
         later: &[LogFiles],
         flushed: Offset,
     ) -> Result<bool, OpenError> {
-        if let Some(fault) = self.does_not_follow(log, flushed) {
+        if let Some(fault) = self.does_not_follow(log, flushed)? {
             self.set_aside_all(later, Fault::Behind)?;
             self.set_aside_all(std::slice::from_ref(log), fault)?;
             return Ok(false);
@@ -368,16 +350,20 @@ impl<I: Io> Opening<'_, '_, I> {
         Ok(!ends_log)
     }
 
-    /// Says why a segment may not follow the ones before it, if so. A hole means that the end of
-    /// the one before was never on the disk. Where everything was flushed, and in compacted logs,
-    /// holes are legal.
-    fn does_not_follow(&self, log: &LogFiles, flushed: Offset) -> Option<Fault> {
-        let end = self.end()?;
+    /// Says why a segment may not follow the ones before it, if so. A gap behind everything that
+    /// was flushed or sealed means that the end of the one before never reached the disk.
+    fn does_not_follow(
+        &mut self,
+        log: &LogFiles,
+        flushed: Offset,
+    ) -> Result<Option<Fault>, OpenError> {
+        let Some(end) = self.end() else { return Ok(None) };
         if log.base < end {
-            return Some(Fault::OffsetBack { expected: end, found: log.base.get() });
+            return Ok(Some(Fault::OffsetBack { expected: end, found: log.base.get() }));
         }
-        let hole = log.base > end && !self.params.config.compacted && log.base > flushed;
-        hole.then_some(Fault::Gap { end })
+        let is_lost_tail = log.base > end.max(flushed)
+            && !self.gaps.allows_gap_before(self.b, self.dir, log.base)?;
+        Ok(is_lost_tail.then_some(Fault::Gap { end }))
     }
 
     fn scan(
@@ -512,25 +498,6 @@ impl<I: Io> Opening<'_, '_, I> {
             Err(errno) => return Err(OpenError::io("creating", path)(errno)),
         }
         self.push(segment);
-        Ok(())
-    }
-
-    /// Sets a first segment aside of which nothing counts. The next start would remove it, and the
-    /// log's start would move. In a compacted log it stays.
-    fn drop_empty_front(&mut self) -> Result<(), OpenError> {
-        let is_stray = |first: &mut FoundSegment| first.end.pos == 0 && first.lost_behind.is_none();
-        while self.segments.len() > 1
-            && !self.params.config.compacted
-            && !self.report.read_only
-            && let Some(first) = self.segments.pop_front_if(is_stray)
-        {
-            let path = path_of(self.dir, first.base, FileKind::Log);
-            if let Some(file) = first.file {
-                self.b.close(file).map_err(OpenError::io("closing", &path))?;
-            }
-            let side_file = self.set_aside(first.base, 0, Fault::Stray)?;
-            self.report.cuts.push(Cut { path, pos: 0, bytes: 0, fault: Fault::Stray, side_file });
-        }
         Ok(())
     }
 

@@ -3,5 +3,6 @@
 mod broker_leftovers;
 mod cases;
 mod false_alarms;
+mod gaps;
 mod golden;
 mod keeps;

@@ -8,11 +8,52 @@ use crate::format::name::FileKind;
 use crate::io::Io;
 use crate::log::durable::marks::Mark;
 use crate::log::recovery::cursor::FileCursor;
-use crate::log::recovery::files::{LogFiles, path_of};
+use crate::log::recovery::files::{Found, LogFiles, path_of};
 use crate::log::recovery::{Cut, Fault, OpenError, cut};
+use crate::log::segments::found::FoundSegment;
 use crate::types::Offset;
 
 impl<I: Io> Opening<'_, '_, I> {
+    /// Sets an empty first file aside that is not compaction's, if something says that the log
+    /// begins behind it.
+    pub(super) fn set_aside_stray(&mut self, found: &mut Found) -> Result<(), OpenError> {
+        while let [first, second, ..] = &found.logs[..] {
+            let begun = self.params.log_start.max(self.params.recovery_point);
+            let behind = self.params.clean || begun >= Some(second.base);
+            if first.len > 0 || !behind || self.gaps.allows_empty(self.b, self.dir, first)? {
+                break;
+            }
+            let base = first.base;
+            let side_file = Some(cut::set_aside(self.b, self.dir, base, Fault::Stray.reason())?);
+            let path = path_of(self.dir, base, FileKind::Log);
+            self.report.cuts.push(Cut { path, pos: 0, bytes: 0, fault: Fault::Stray, side_file });
+            found.logs.remove(0);
+        }
+        Ok(())
+    }
+
+    /// Sets a first segment aside of which nothing counts, unless compaction has emptied it.
+    pub(super) fn drop_empty_front(&mut self, logs: &[LogFiles]) -> Result<(), OpenError> {
+        let is_empty = |first: &&FoundSegment| first.end.pos == 0 && first.lost_behind.is_none();
+        while self.segments.len() > 1
+            && !self.report.read_only
+            && let Some(base) = self.segments.front().filter(is_empty).map(|first| first.base)
+        {
+            if let Some(log) = logs.iter().find(|log| log.base == base && log.len == 0)
+                && self.gaps.allows_empty(self.b, self.dir, log)?
+            {
+                break;
+            }
+            let path = path_of(self.dir, base, FileKind::Log);
+            if let Some(file) = self.segments.pop_front().and_then(|first| first.file) {
+                self.b.close(file).map_err(OpenError::io("closing", &path))?;
+            }
+            let side_file = self.set_aside(base, 0, Fault::Stray)?;
+            self.report.cuts.push(Cut { path, pos: 0, bytes: 0, fault: Fault::Stray, side_file });
+        }
+        Ok(())
+    }
+
     /// Sets all these segments aside, from the last one back, so that a crash leaves no hole.
     pub(super) fn set_aside_all(
         &mut self,

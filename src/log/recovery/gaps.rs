@@ -1,0 +1,115 @@
+//! Tells the offset gaps that compaction leaves from those that a power cut leaves.
+//!
+//! A gap between two segments has one of two causes. Compaction removed the last records of the
+//! first one: the log continues behind the gap. Or the first one lost its unflushed tail: nothing
+//! behind the gap was durable, and keeping it would hide the loss from idempotent producers.
+//!
+//! `cleanup.policy` cannot tell which, because it may have changed since the bytes were written.
+//! The files can: compaction takes only sealed segments, and a segment gets its indexes and its
+//! producer snapshot only after it and all segments before it were flushed.
+
+use std::path::Path;
+
+use super::cursor::FileCursor;
+use super::files::{Found, LogFiles, path_of};
+use super::{OpenError, OpenParams, Shown};
+use crate::format::name::FileKind;
+use crate::io::blocking::Blocking;
+use crate::io::op::OpenHow;
+use crate::io::{Errno, Io};
+use crate::types::Offset;
+
+/// What a partition's directory says about the origin of its gaps.
+#[derive(Debug)]
+pub(super) struct GapEvidence {
+    /// The greatest offset that names an index or a snapshot. All segments before it are complete.
+    sealed_to: Option<i64>,
+    /// The segments, if there is no index or snapshot: their batches are the only evidence then.
+    bare_logs: Vec<LogFiles>,
+    /// True once it is known that compaction has worked on `bare_logs`.
+    is_compacted: bool,
+}
+
+impl GapEvidence {
+    pub fn new(found: &Found, params: &OpenParams, shown: Shown) -> GapEvidence {
+        let indexed = found.logs.iter().rfind(|log| log.is_indexed()).map(|log| log.base.get());
+        let sealed_to = indexed.max(found.snapshots.iter().copied().max());
+        // Only for loose segment files, of which no server has recorded anything, does the policy
+        // stand in for the history, and only in favour of keeping records.
+        let is_unrecorded = sealed_to.is_none()
+            && params.recovery_point.is_none()
+            && params.unflushed_max.is_none()
+            && shown == Shown::Written;
+        GapEvidence {
+            sealed_to,
+            bare_logs: if sealed_to.is_none() { found.logs.clone() } else { Vec::new() },
+            is_compacted: is_unrecorded && params.config.compacted,
+        }
+    }
+
+    /// Returns true if a gap before the segment that begins at `base` is no lost tail.
+    pub fn allows_gap_before<I: Io>(
+        &mut self,
+        b: &mut Blocking<'_, I>,
+        dir: &Path,
+        base: Offset,
+    ) -> Result<bool, OpenError> {
+        Ok(self.sealed_to >= Some(base.get()) || self.shows_compaction(b, dir)?)
+    }
+
+    /// Returns true if an empty first segment belongs to the log. Compaction leaves one to keep the
+    /// log start offset where lagging consumers expect it.
+    pub fn allows_empty<I: Io>(
+        &mut self,
+        b: &mut Blocking<'_, I>,
+        dir: &Path,
+        first: &LogFiles,
+    ) -> Result<bool, OpenError> {
+        Ok(first.is_indexed() || self.shows_compaction(b, dir)?)
+    }
+
+    /// Searches a log without indexes and snapshots for traces of compaction, once.
+    fn shows_compaction<I: Io>(
+        &mut self,
+        b: &mut Blocking<'_, I>,
+        dir: &Path,
+    ) -> Result<bool, OpenError> {
+        for log in std::mem::take(&mut self.bare_logs) {
+            let path = path_of(dir, log.base, FileKind::Log);
+            self.is_compacted = self.is_compacted
+                || has_inner_gap(b, &path, &log).map_err(OpenError::io("reading", &path))?;
+        }
+        Ok(self.is_compacted)
+    }
+}
+
+/// Returns true if offsets are missing before or inside one of a segment's valid batches. Appends
+/// never skip an offset.
+fn has_inner_gap<I: Io>(
+    b: &mut Blocking<'_, I>,
+    path: &Path,
+    log: &LogFiles,
+) -> Result<bool, Errno> {
+    let file = match b.open(path, OpenHow::default()) {
+        // Recovery has removed it meanwhile.
+        Err(Errno::ENOENT) => return Ok(false),
+        opened => opened?,
+    };
+    let mut cursor = FileCursor::new(file, log.len);
+    let (mut pos, mut next) = (0, log.base.get());
+    let found = loop {
+        let header = match cursor.verify(b, pos) {
+            Ok(Ok(header)) => header,
+            Ok(Err(_)) => break Ok(false),
+            Err(errno) => break Err(errno),
+        };
+        // A message of an old format names only its last offset.
+        let is_thinned = header.records_count <= header.last_offset_delta;
+        if !header.is_legacy() && (header.base_offset > next || is_thinned) {
+            break Ok(true);
+        }
+        (pos, next) = (pos + header.total_len() as u64, header.next_offset());
+    };
+    b.close(file)?;
+    found
+}
