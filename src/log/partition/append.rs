@@ -61,7 +61,7 @@ pub enum Refusal {
         producer_epoch: i16,
         first: i32,
         next: i32,
-        /// The epoch is that of the producer's last batch. If it is not, `next` is 0.
+        /// The epoch is that of the producer's last batch in the log, which `next` follows.
         is_current: bool,
     },
     #[error("some of the batches are in the log already, or not one behind the other there")]
@@ -85,7 +85,10 @@ impl Partition {
         now: Micros,
         wall: WallMs,
     ) -> Result<Staged, Refusal> {
-        let last = self.admit(&batches).inspect_err(|_| self.counters.refused += 1)?;
+        let last = self.admit(&batches).inspect_err(|_| {
+            self.counters.refused += 1;
+            batches.checked.iter().for_each(|summary| self.producers.note_refused(summary));
+        })?;
         let staged = self.durable.staged();
         match self.producers.check(&batches, staged, now) {
             Ok(None) => {}

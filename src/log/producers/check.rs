@@ -58,7 +58,7 @@ fn check_all<'a>(
     let mut original: Option<Original> = None;
     let mut next = base;
     for (at, summary) in summaries.enumerate() {
-        match (check_one(producers, summary)?, &mut original) {
+        match (check_one(producers, summary, next)?, &mut original) {
             (Verdict::New, None) => {
                 let last = next.checked_add(i64::from(summary.last_offset_delta));
                 let last = last.ok_or(Refusal::OffsetsExhausted)?;
@@ -80,7 +80,12 @@ fn check_all<'a>(
     Ok(original)
 }
 
-fn check_one(producers: &Producers, summary: &BatchSummary) -> Result<Verdict, Refusal> {
+/// Checks one batch, which would get the offset `base`.
+fn check_one(
+    producers: &Producers,
+    summary: &BatchSummary,
+    base: Offset,
+) -> Result<Verdict, Refusal> {
     let BatchSummary { producer_id, producer_epoch, base_sequence: first, .. } = *summary;
     if producer_id < 0 {
         return Ok(Verdict::New);
@@ -98,7 +103,9 @@ fn check_one(producers: &Producers, summary: &BatchSummary) -> Result<Verdict, R
     if summary.transactional {
         return Err(Refusal::Transaction { producer_id, open: false });
     }
-    let Some(known) = known.filter(|known| known.epoch >= 0) else { return Ok(Verdict::New) };
+    let Some(known) = known.filter(|known| known.epoch >= 0) else {
+        return check_unknown(producers, summary, base);
+    };
     if producer_epoch < known.epoch {
         return Err(Refusal::StaleEpoch { producer_id, producer_epoch, current: known.epoch });
     }
@@ -111,6 +118,26 @@ fn check_one(producers: &Producers, summary: &BatchSummary) -> Result<Verdict, R
         return Err(Refusal::Transaction { producer_id, open: true });
     }
     Ok(Verdict::New)
+}
+
+/// Checks the batch of a producer that the log has no state for.
+///
+/// The state may have expired, so any sequence is accepted, as in Kafka, unless the batch is known
+/// to have overtaken an earlier one. That is so if the log never had a record and the sequence is
+/// not 0 (KAFKA-15591), or if the log has refused the earlier batch itself.
+fn check_unknown(
+    producers: &Producers,
+    summary: &BatchSummary,
+    base: Offset,
+) -> Result<Verdict, Refusal> {
+    let BatchSummary { producer_id, producer_epoch, base_sequence: first, .. } = *summary;
+    let due = if base == Offset::ZERO { Some(0) } else { producers.refused.overtaken_by(summary) };
+    match due.filter(|next| *next != first) {
+        Some(next) => {
+            Err(Refusal::OutOfOrder { producer_id, producer_epoch, first, next, is_current: false })
+        }
+        None => Ok(Verdict::New),
+    }
 }
 
 /// Finds the remembered batch that has exactly these sequences.

@@ -6,6 +6,7 @@
 //! wrote longest ago goes back to five first. What was staged and never written can be taken back.
 
 pub(super) mod check;
+mod refused;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Bound::{Excluded, Unbounded};
@@ -18,6 +19,7 @@ use crate::format::snapshot::{ProducerEntry, render};
 use crate::log::batches::BatchSummary;
 use crate::log::turn::Turn;
 use crate::types::{Micros, Offset, WallMs};
+use refused::{FirstBatch, RefusedFirstBatches};
 
 /// Batches remembered of every producer, as in Kafka.
 const REMEMBERED: usize = 5;
@@ -143,6 +145,7 @@ pub(in crate::log) struct Producers {
     known: BTreeMap<i64, Known>,
     /// Changes of staged batches that are not written yet, in order.
     staged: VecDeque<Change>,
+    refused: RefusedFirstBatches,
     /// Ids that may remember more than [`REMEMBERED`], and perhaps some that no longer do.
     deep: VecDeque<i64>,
     /// The greatest id ever seen here: new ids are handed out above it.
@@ -276,12 +279,36 @@ impl Producers {
 
     /// Everything before `written` is written, and cannot be taken back any more.
     pub fn written(&mut self, written: Offset) {
-        while self.staged.pop_front_if(|change| change.last_offset < written.get()).is_some() {}
+        let is_written = |change: &mut Change| change.last_offset < written.get();
+        while let Some(change) = self.staged.pop_front_if(is_written) {
+            if matches!(change.was, Was::Unknown) {
+                self.refused.remove(change.producer_id);
+            }
+        }
     }
 
-    /// Takes back all batches that were staged and never written, as if they had never come.
+    /// Notes an append that the log has refused before its sequences were checked.
+    pub fn note_refused(&mut self, summary: &BatchSummary) {
+        let BatchSummary { producer_id, producer_epoch: epoch, base_sequence, .. } = *summary;
+        if producer_id >= 0 && !self.known.contains_key(&producer_id) {
+            self.refused.insert(FirstBatch { producer_id, epoch, base_sequence });
+        }
+    }
+
+    /// Takes back all batches that were staged and never written. Their producers have to send them
+    /// again before any later one.
     pub fn take_back(&mut self) {
-        self.unstage(0);
+        while let Some(change) = self.staged.pop_back() {
+            let producer_id = change.producer_id;
+            if matches!(change.was, Was::Unknown)
+                && let Some(known) = self.known.get(&producer_id)
+                && let Some(first) = known.window.front()
+            {
+                let (epoch, base_sequence) = (known.epoch, first.first_sequence());
+                self.refused.insert(FirstBatch { producer_id, epoch, base_sequence });
+            }
+            self.put_back(change);
+        }
     }
 
     /// Takes back what was staged behind the first `keep` batches that are not written.

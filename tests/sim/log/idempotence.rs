@@ -11,6 +11,7 @@ use crate::support::{Driver, log_dir, offset, params, sequenced, world};
 use ringlog::format::batch::{Attributes, Codec, assign};
 use ringlog::format::builder::BatchBuilder;
 use ringlog::format::snapshot;
+use ringlog::io::Io;
 use ringlog::io::sim::{Prng, World};
 use ringlog::log::{AckError, LogConfig, OpenParams, REMEMBERED_MAX, Refusal, Staged};
 use ringlog::policy::FlushPolicy;
@@ -67,7 +68,9 @@ enum Says {
 
 impl Model {
     fn judge(&self, ask: &Ask) -> Says {
-        let Some(batches) = self.producers.get(&ask.id) else { return Says::New };
+        let Some(batches) = self.producers.get(&ask.id) else {
+            return if self.end == 0 && ask.first != 0 { Says::Gap } else { Says::New };
+        };
         let (last, _) = batches.last().expect("a producer has a batch");
         if let Some(at) = batches.iter().rposition(|(known, _)| known == ask) {
             let age = batches.len() - at;
@@ -108,9 +111,11 @@ fn draw(model: &Model, dice: &mut Prng) -> Ask {
     let id = 5 + dice.below(3) as i64;
     let records = 1 + dice.below(3) as i32;
     let Some(batches) = model.producers.get(&id) else {
-        // The producer is unknown, so it may begin with any sequence number. This one is near the
-        // greatest.
+        // The producer is unknown, so it may begin with any sequence number once the log has had
+        // a record. This one is near the greatest.
         let first = i32::MAX - dice.below(20) as i32;
+        let is_opening = model.end == 0 && dice.below(2) == 0;
+        let (id, first) = if is_opening { (4, 0) } else { (id, first) };
         return Ask { id, epoch: dice.below(3) as i16, first, records };
     };
     let last = batches.last().unwrap().0;
@@ -286,6 +291,41 @@ fn a_repeat_does_not_wait_for_batches_after_its_original() {
     let (repeat, _) = driver.append(&ask(7, 0, 0).bytes(), AckLevel::Durable).unwrap();
     driver.poll().unwrap();
     assert!(driver.ack_of(repeat).is_some() && driver.ack_of(waits).is_some());
+}
+
+/// KAFKA-15591: if the second batch were stored, the retry of the first would never be.
+#[test]
+fn a_log_that_never_had_a_record_takes_only_sequence_0() {
+    let (_, mut driver) = fresh(&config("group"));
+    assert!(is_gap(&driver.append(&ask(7, 0, 1).bytes(), AckLevel::Written)));
+    send(&mut driver, 7, 0..2);
+    // A log that had records may have forgotten a producer, also when they are all deleted.
+    driver.tick_until(|driver| driver.log.high_watermark() == offset(2)).unwrap();
+    let waiter = driver.waiter();
+    driver.log.delete_records(-1, waiter, driver.io.now()).unwrap();
+    send(&mut driver, 8, 40..41);
+}
+
+#[test]
+fn a_new_producers_batches_cannot_overtake_its_refused_first_one() {
+    let (world, mut driver) = fresh(&config("group"));
+    send(&mut driver, 1, 0..1);
+    world.faults(|faults| faults.space_bytes = Some(0));
+    // The write of one first batch fails. The other one is refused at once.
+    let ack = driver.append_acked(&ask(2, 0, 0).bytes(), AckLevel::Durable).unwrap();
+    assert_eq!(ack.result, Err(AckError::NoSpace));
+    for first in [40, 41] {
+        let refused = driver.append(&ask(3, 0, first).bytes(), AckLevel::Durable);
+        assert_eq!(refused.unwrap_err(), Refusal::NoSpace);
+    }
+    world.faults(|faults| faults.space_bytes = None);
+    driver.rest().unwrap();
+    world.advance(Micros(1_500_000));
+    driver.rest().unwrap();
+    for (id, first) in [(2, 0), (3, 40)] {
+        assert!(is_gap(&driver.append(&ask(id, 0, first + 1).bytes(), AckLevel::Written)));
+        send(&mut driver, id, first..first + 3);
+    }
 }
 
 /// Batches whose write failed count as never sent. That holds for each way in which they had

@@ -1,0 +1,61 @@
+//! Remembers the refused first batches of producers that have no state in the log.
+//!
+//! Such a producer may begin with any sequence. If its first batch is refused, for example on a
+//! full disk, and its second one is stored, the retry of the first looks like an old duplicate and
+//! is lost. So later batches are refused until the first one has come again. This is kept in memory
+//! only: a restart closes all connections, and producers then resend in order.
+
+use std::collections::VecDeque;
+
+use crate::log::batches::BatchSummary;
+
+/// Producers that are remembered in one partition. The oldest entry makes room for a new one.
+const PRODUCERS_MAX: usize = 256;
+
+/// The batch with which a producer has to begin.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct FirstBatch {
+    pub producer_id: i64,
+    pub epoch: i16,
+    pub base_sequence: i32,
+}
+
+impl FirstBatch {
+    /// Returns true if a batch of the same producer comes later. Sequences wrap around at 2^31.
+    fn precedes(&self, epoch: i16, base_sequence: i32) -> bool {
+        let ahead = base_sequence.wrapping_sub(self.base_sequence) & i32::MAX;
+        epoch == self.epoch && (1..=i32::MAX / 2).contains(&ahead)
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct RefusedFirstBatches(VecDeque<FirstBatch>);
+
+impl RefusedFirstBatches {
+    /// Notes a refused batch, unless an earlier one of its producer is known.
+    pub fn insert(&mut self, batch: FirstBatch) {
+        let known = self.find(batch.producer_id);
+        if known.is_some_and(|known| known.precedes(batch.epoch, batch.base_sequence)) {
+            return;
+        }
+        self.remove(batch.producer_id);
+        if self.0.len() == PRODUCERS_MAX {
+            self.0.pop_front();
+        }
+        self.0.push_back(batch);
+    }
+
+    pub fn remove(&mut self, producer_id: i64) {
+        self.0.retain(|known| known.producer_id != producer_id);
+    }
+
+    /// Returns the base sequence of a refused batch that has to be stored before this one.
+    pub fn overtaken_by(&self, batch: &BatchSummary) -> Option<i32> {
+        let known = self.find(batch.producer_id)?;
+        known.precedes(batch.producer_epoch, batch.base_sequence).then_some(known.base_sequence)
+    }
+
+    fn find(&self, producer_id: i64) -> Option<&FirstBatch> {
+        self.0.iter().find(|known| known.producer_id == producer_id)
+    }
+}
