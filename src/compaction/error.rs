@@ -10,13 +10,18 @@ pub enum Error {
     Io { what: &'static str, path: PathBuf, errno: Errno },
     #[error("{}, byte {pos}: {why}. `ringlog verify` says what to do about it", path.display())]
     Damaged { path: PathBuf, pos: u64, why: String },
-    #[error("{}: a single batch has more keys than fit into the memory for them", path.display())]
+    #[error(
+        "{}: a batch, or the list of aborted transactions, does not fit into compaction's memory. \
+         Raise --compaction-memory, or the server's memory limit",
+        path.display()
+    )]
     NoRoom { path: PathBuf },
     /// The log goes on with the new segments, but not all have their names yet. A restart gives
     /// them these; until then nothing may touch the files.
     #[error("the new segments get their names at the next start: {0}")]
     Unnamed(Box<Error>),
-    /// Segments were deleted meanwhile, or the partition is being closed.
+    /// Segments were deleted meanwhile, the topic's settings changed, or the partition is being
+    /// closed.
     #[error("the log has changed meanwhile")]
     Changed,
     #[error("stopped")]

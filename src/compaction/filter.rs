@@ -2,17 +2,22 @@
 
 use std::collections::HashMap;
 
+use super::budget::CHUNK_BYTES;
 use super::keys::KeyMap;
 use super::reason::{Reason, Tally};
 use super::rewrite::Rewriter;
 use super::transactions::{Marker, Transactions};
 use crate::format::batch::{BatchHeader, Codec};
+use crate::format::codec::CodecError;
 use crate::format::record::Record;
 use crate::format::txn_index::AbortedTxn;
-use crate::format::unpack::Unpacker;
+use crate::format::unpack::{UnpackError, UnpackFault, Unpacker};
 
 /// The most bytes that a compressed batch may expand to.
 pub const UNPACKED_BYTES_MAX: u64 = 1 << 30;
+
+/// The reason given for a valid batch that does not fit into the memory of a pass.
+pub(super) const TOO_LARGE: &str = "a batch is too large for compaction's memory";
 
 /// The last batch of a producer that the log still remembers. Without it the producer's next batch
 /// would be refused after a restart.
@@ -41,6 +46,8 @@ pub struct Filter<'a> {
     rules: Rules,
     producers: &'a HashMap<i64, LastBatch>,
     transactions: Transactions,
+    /// The most bytes that a compressed batch may expand to in this pass.
+    batch_bytes_max: usize,
     unpacker: Unpacker,
     rewriter: Rewriter,
     /// For each record of the present batch, whether it stays.
@@ -86,6 +93,7 @@ impl<'a> Filter<'a> {
             rules,
             producers,
             transactions: Transactions::default(),
+            batch_bytes_max: UNPACKED_BYTES_MAX as usize,
             unpacker: Unpacker::new(UNPACKED_BYTES_MAX),
             rewriter: Rewriter::default(),
             stays: Vec::new(),
@@ -93,6 +101,10 @@ impl<'a> Filter<'a> {
             asked,
             answer: None,
         }
+    }
+
+    pub(super) fn with_batch_bytes_max(self, batch_bytes_max: usize) -> Filter<'a> {
+        Filter { batch_bytes_max, unpacker: Unpacker::new(batch_bytes_max as u64), ..self }
     }
 
     /// The fate of the record that was asked for, once the pass has met it.
@@ -152,9 +164,9 @@ impl<'a> Filter<'a> {
     ) -> Result<Seen, String> {
         self.stays.clear();
         let mut seen = Seen { kept: 0, has_tombstones: false };
-        let mut records = self.unpacker.open_bytes(bytes, old).map_err(|e| e.to_string())?;
+        let mut records = self.unpacker.open_bytes(bytes, old).map_err(unpack_fault)?;
         while let Some(unpacked) = records.next() {
-            let record = unpacked.map_err(|error| error.to_string())?.record;
+            let record = unpacked.map_err(unpack_fault)?.record;
             let reason = goes.unwrap_or_else(|| {
                 judge(&record, old, (self.keys, self.known_to), self.rules.now_ms)
             });
@@ -195,16 +207,28 @@ impl<'a> Filter<'a> {
         bytes: &[u8],
         horizon_ms: Option<i64>,
     ) -> Result<Left<'_>, String> {
+        let codec = old.codec().unwrap_or(Codec::None);
+        // A delete horizon makes the timestamp deltas longer, so a batch may grow. One that is not
+        // compressed has the codec's memory for that.
+        let growth_max =
+            if codec == Codec::None { 2 * self.batch_bytes_max } else { self.batch_bytes_max / 4 };
         self.rewriter.begin(old, horizon_ms);
-        let mut records = self.unpacker.open_bytes(bytes, old).map_err(|e| e.to_string())?;
+        let mut records = self.unpacker.open_bytes(bytes, old).map_err(unpack_fault)?;
         for stays in &self.stays {
             let Some(unpacked) = records.next() else { break };
-            let record = unpacked.map_err(|error| error.to_string())?.record;
+            let record = unpacked.map_err(unpack_fault)?.record;
             if *stays {
                 self.rewriter.add(&record);
             }
+            if self.rewriter.plain_len() > self.batch_bytes_max + growth_max {
+                return Err(TOO_LARGE.to_owned());
+            }
         }
-        let codec = old.codec().unwrap_or(Codec::None);
+        drop(records);
+        if self.rewriter.plain_len() > CHUNK_BYTES {
+            // The decompressor's buffers make room for the compressor's.
+            self.unpacker = Unpacker::new(self.batch_bytes_max as u64);
+        }
         let built = self.rewriter.finish(codec).map_err(|error| error.to_string())?;
         Ok(Left { header: built.0, bytes: built.1 })
     }
@@ -231,6 +255,14 @@ fn judge(
         Some(_) => Reason::Newest,
         None if is_seen => Reason::Deleted,
         None => Reason::Tombstone,
+    }
+}
+
+/// Says why the records of a batch cannot be read.
+pub(super) fn unpack_fault(error: UnpackError) -> String {
+    match error.fault {
+        UnpackFault::Codec(CodecError::TooLarge { .. }) => TOO_LARGE.to_owned(),
+        _ => error.to_string(),
     }
 }
 

@@ -4,11 +4,13 @@
 //! of each key (`keys`). Then it copies all closed segments up to there, batch by batch, without
 //! what is outdated (`filter`), and puts the copies into the place of the originals (`swap`).
 //! Several small segments become one. If the keys do not fit into the memory for them, the pass
-//! ends earlier, and the next one goes on from there.
+//! ends earlier, and the next one goes on from there. `budget` bounds all memory of a pass.
 //!
 //! This module knows files only. In a server, the log that has them open takes part through
 //! [`Host`].
 
+mod aborted;
+mod budget;
 mod error;
 pub mod filter;
 mod keys;
@@ -20,30 +22,29 @@ mod survey;
 mod swap;
 mod transactions;
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::path::Path;
 
 use crate::format::batch::BatchHeader;
 use crate::format::index::{COLUMN_MAX, IndexLimits};
-use crate::format::name::{FileKind, FileState, SegmentFile, file_name};
-use crate::format::txn_index::{self, AbortedTxn};
+use crate::format::name::{FileKind, file_name};
 use crate::format::unpack::Unpacker;
 use crate::io::Io;
 use crate::io::blocking::Blocking;
-use filter::{Answer, Filter, LastBatch, Rules, marker_of};
+use aborted::TxnIndexes;
+use budget::PassLimits;
+use filter::{Answer, Filter, LastBatch, Rules, marker_of, unpack_fault};
 use keys::KeyMap;
 use output::Output;
 use reason::Tally;
 use source::Source;
 use transactions::Transactions;
 
+pub(crate) use budget::PassBudget;
 pub use error::Error;
 pub use output::{NewSegment, path_of};
 pub use survey::{Survey, survey};
 pub use swap::{commit, settle, undo};
-
-/// Largest `.txnindex` that is read, in bytes.
-const TXN_INDEX_BYTES_MAX: usize = 64 << 20;
 
 /// A closed segment, and the lengths of its files in bytes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -132,16 +133,33 @@ pub fn run<I: Io>(
     job: &Job<'_>,
     host: &mut impl Host<I>,
 ) -> Result<Done, Error> {
+    run_within(b, job, PassBudget::UNLIMITED, host)
+}
+
+/// Like [`run`], and allocates no more than `budget`.
+pub(crate) fn run_within<I: Io>(
+    b: &mut Blocking<'_, I>,
+    job: &Job<'_>,
+    budget: PassBudget,
+    host: &mut impl Host<I>,
+) -> Result<Done, Error> {
     if !job.is_dry {
         undo(b, job.dir)?;
     }
-    let listed = aborted_lists(b, job.dir)?;
-    let (keys, clean_to) = read_keys(b, job, &listed, host)?;
+    let records_max = u64::try_from(job.rules.end.saturating_sub(job.first_dirty)).unwrap_or(0);
+    let key_map_bytes = job.memory.min(budget.key_map_bytes_max());
+    let mut keys = KeyMap::new(key_map_bytes, job.first_dirty, records_max);
+    let PassLimits { batch_bytes_max, transactions_max } = budget.limits(keys.bytes());
+    let txn_indexes = TxnIndexes::list(b, job.dir, transactions_max)?;
+    let input = Input { job, txn_indexes, batch_bytes_max };
+    let clean_to = read_keys(b, &input, &mut keys, host)?;
+    let filter = Filter::new((&keys, clean_to), job.rules, job.producers, job.asked);
     let mut pass = Pass {
-        job,
-        listed,
-        filter: Filter::new((&keys, clean_to), job.rules, job.producers, job.asked),
+        input,
+        filter: filter.with_batch_bytes_max(batch_bytes_max),
+        budget,
         bytes_max: job.segment_bytes,
+        index_limits: job.index_limits,
     };
     let mut done = Done { clean_to, keys: keys.len(), keys_bytes: keys.bytes(), ..Done::default() };
     let copied = job.segments.partition_point(|segment| segment.base < clean_to);
@@ -169,82 +187,58 @@ pub fn run<I: Io>(
     Ok(done)
 }
 
-/// Base offsets of the segments that list aborted transactions.
-fn aborted_lists<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<BTreeSet<i64>, Error> {
-    let entries = b.list(dir).map_err(Error::io("listing", dir))?;
-    let files = entries.iter().filter_map(|entry| SegmentFile::parse(&entry.name));
-    let is_list =
-        |file: &SegmentFile| file.kind == FileKind::TxnIndex && file.state == FileState::Live;
-    Ok(files.filter(is_list).map(|file| file.offset).collect())
+/// The segments that a pass reads.
+struct Input<'a, 'j> {
+    job: &'a Job<'j>,
+    txn_indexes: TxnIndexes<'j>,
+    batch_bytes_max: usize,
 }
 
-/// Finds the aborted transactions that have records from `from` up to `to`.
-fn aborted_between<I: Io>(
-    b: &mut Blocking<'_, I>,
-    dir: &Path,
-    listed: &BTreeSet<i64>,
-    (from, to): (i64, i64),
-) -> Result<Vec<AbortedTxn>, Error> {
-    let mut found = Vec::new();
-    // The list that names a transaction stands with the segment where it ended.
-    let first = listed.range(..=from).next_back().copied().unwrap_or(from);
-    for base in listed.range(first..) {
-        let path = dir.join(file_name(*base, FileKind::TxnIndex));
-        let bytes = b.read_file(&path, TXN_INDEX_BYTES_MAX).map_err(Error::io("reading", &path))?;
-        for entry in txn_index::entries(&bytes.unwrap_or_default()) {
-            let damaged = |why: txn_index::TxnVersion| {
-                let (path, why) = (path.clone(), why.to_string());
-                Error::Damaged { path, pos: 0, why }
-            };
-            let entry = entry.map_err(damaged)?;
-            if entry.last_offset >= from && entry.first_offset < to {
-                found.push(entry);
-            }
-            if entry.last_stable_offset >= to {
-                return Ok(found);
-            }
-        }
+impl Input<'_, '_> {
+    /// The offset behind a segment of the job.
+    fn end_of(&self, segment: &OldSegment) -> i64 {
+        let Job { segments, rules, .. } = self.job;
+        let next = segments.partition_point(|other| other.base <= segment.base);
+        segments.get(next).map_or(rules.end, |next| next.base)
     }
-    Ok(found)
+
+    /// Opens a segment, and tells `transactions` which of those in it were aborted.
+    fn open<I: Io>(
+        &self,
+        b: &mut Blocking<'_, I>,
+        segment: &OldSegment,
+        transactions: &mut Transactions,
+    ) -> Result<Source, Error> {
+        transactions.learn(self.txn_indexes.overlapping(b, segment.base..self.end_of(segment))?);
+        Source::open(b, self.job.dir, segment, self.batch_bytes_max)
+    }
 }
 
-/// The offset behind a segment of the job.
-fn end_of(job: &Job<'_>, at: usize) -> i64 {
-    job.segments.get(at + 1).map_or(job.rules.end, |next| next.base)
-}
-
-/// Notes the newest offset of each key from the first dirty record on. Returns also the offset up
-/// to which the keys are known.
+/// Notes the newest offset of each key from the first dirty record on. Returns the offset up to
+/// which the keys are known.
 fn read_keys<I: Io>(
     b: &mut Blocking<'_, I>,
-    job: &Job<'_>,
-    listed: &BTreeSet<i64>,
+    input: &Input<'_, '_>,
+    keys: &mut KeyMap,
     host: &mut impl Host<I>,
-) -> Result<(KeyMap, i64), Error> {
-    let first = job.first_dirty;
-    let records_max = u64::try_from(job.rules.end.saturating_sub(first)).unwrap_or(0);
-    let mut keys = KeyMap::new(job.memory, first, records_max);
+) -> Result<i64, Error> {
+    let (job, first) = (input.job, input.job.first_dirty);
     let mut transactions = Transactions::default();
-    let mut unpacker = Unpacker::new(filter::UNPACKED_BYTES_MAX);
-    transactions.learn(aborted_between(b, job.dir, listed, (first, job.rules.end))?);
-    for (at, segment) in job.segments.iter().enumerate() {
-        let end = end_of(job, at);
-        if end <= first {
-            continue;
-        }
-        let mut source = Source::open(b, job.dir, (segment.base, segment.len))?;
+    let mut unpacker = Unpacker::new(input.batch_bytes_max as u64);
+    for segment in job.segments.iter().filter(|segment| input.end_of(segment) > first) {
+        let mut source = input.open(b, segment, &mut transactions)?;
         let read =
-            read_some(b, &mut source, (&mut keys, first), (&mut transactions, &mut unpacker), host);
+            read_some(b, &mut source, (keys, first), (&mut transactions, &mut unpacker), host);
         source.close(b)?;
         if let Some(known_to) = read? {
             if known_to <= first {
                 let path = job.dir.join(file_name(segment.base, FileKind::Log));
                 return Err(Error::NoRoom { path });
             }
-            return Ok((keys, known_to));
+            return Ok(known_to);
         }
     }
-    Ok((keys, job.rules.end))
+    Ok(job.rules.end)
 }
 
 /// Notes the keys of one segment. If they do not all fit, it returns the first offset that does
@@ -269,7 +263,7 @@ fn read_some<I: Io>(
         } else {
             note_keys(unpacker, (&header, bytes), keys, first)
         };
-        let full = read.map_err(|why| source.damaged(&why))?;
+        let full = read.map_err(|why| source.unreadable(&why))?;
         if full.is_some() {
             return Ok(full);
         }
@@ -283,9 +277,9 @@ fn note_keys(
     keys: &mut KeyMap,
     first: i64,
 ) -> Result<Option<i64>, String> {
-    let mut records = unpacker.open_bytes(bytes, header).map_err(|error| error.to_string())?;
+    let mut records = unpacker.open_bytes(bytes, header).map_err(unpack_fault)?;
     while let Some(unpacked) = records.next() {
-        let record = unpacked.map_err(|error| error.to_string())?.record;
+        let record = unpacked.map_err(unpack_fault)?.record;
         if record.offset >= first
             && let Some(key) = record.key
             && !keys.put(key, record.offset)
@@ -315,12 +309,14 @@ fn group_len(segments: &[OldSegment], job: &Job<'_>) -> usize {
 
 /// The second part of a pass.
 struct Pass<'a, 'j> {
-    job: &'a Job<'j>,
-    listed: BTreeSet<i64>,
+    input: Input<'a, 'j>,
     filter: Filter<'a>,
+    budget: PassBudget,
     /// Largest new segment. An old one may be larger than `segment.bytes` is today, and its copy
     /// too: otherwise a smaller setting would cut up every log anew.
     bytes_max: u64,
+    /// The limits for the indexes of the group that is being copied.
+    index_limits: IndexLimits,
 }
 
 impl Pass<'_, '_> {
@@ -332,11 +328,13 @@ impl Pass<'_, '_> {
         group: &[OldSegment],
         host: &mut impl Host<I>,
     ) -> Result<Vec<NewSegment>, Error> {
-        let dir = Some(self.job.dir).filter(|_| !self.job.is_dry);
+        let job = self.input.job;
+        let dir = Some(job.dir).filter(|_| !job.is_dry);
         let (mut new, Some(first)) = (Vec::new(), group.first()) else { return Ok(Vec::new()) };
         let old_bytes = group.iter().map(|segment| segment.len).sum();
-        self.bytes_max = self.job.segment_bytes.max(old_bytes);
-        let mut output = Output::begin(b, dir, first.base, self.job.index_limits)?;
+        self.bytes_max = job.segment_bytes.max(old_bytes);
+        self.index_limits = self.budget.index_limits(job.index_limits, old_bytes);
+        let mut output = Output::begin(b, dir, first.base, self.index_limits)?;
         for segment in group {
             let copied = self.copy_one(b, *segment, &mut output, &mut new, host);
             if let Err(error) = copied {
@@ -356,12 +354,7 @@ impl Pass<'_, '_> {
         new: &mut Vec<NewSegment>,
         host: &mut impl Host<I>,
     ) -> Result<(), Error> {
-        let job = self.job;
-        let next = job.segments.iter().find(|other| other.base > segment.base);
-        let range = (segment.base, next.map_or(job.rules.end, |next| next.base));
-        let aborted = aborted_between(b, job.dir, &self.listed, range)?;
-        self.filter.transactions().learn(aborted);
-        let mut source = Source::open(b, job.dir, (segment.base, segment.len))?;
+        let mut source = self.input.open(b, &segment, self.filter.transactions())?;
         let copied = self.copy_batches(b, &mut source, output, new, host);
         source.close(b)?;
         copied
@@ -375,17 +368,17 @@ impl Pass<'_, '_> {
         new: &mut Vec<NewSegment>,
         host: &mut impl Host<I>,
     ) -> Result<(), Error> {
-        let job = self.job;
+        let job = self.input.job;
         let dir = Some(job.dir).filter(|_| !job.is_dry);
         while let Some((header, bytes)) = source.next(b)? {
             let mut moved = header.total_len() as u64;
             let (left, ended) = match self.filter.pass(&header, bytes) {
                 Ok(passed) => passed,
-                Err(why) => return Err(source.damaged(&why)),
+                Err(why) => return Err(source.unreadable(&why)),
             };
             if let Some(left) = left {
                 if !output.has_room(&left.header, self.bytes_max) {
-                    let next = Output::begin(b, dir, left.header.base_offset, job.index_limits)?;
+                    let next = Output::begin(b, dir, left.header.base_offset, self.index_limits)?;
                     new.push(std::mem::replace(output, next).finish(b, dir)?);
                 }
                 output.push(b, &left.header, left.bytes)?;

@@ -3,6 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
+use super::budget::CHUNK_BYTES;
 use super::error::Error;
 use crate::format::batch::BatchHeader;
 use crate::format::index::{IndexBuilder, IndexLimits, relative_offset};
@@ -10,10 +11,7 @@ use crate::format::name::{FileKind, FileState, SegmentFile};
 use crate::format::txn_index::AbortedTxn;
 use crate::io::blocking::Blocking;
 use crate::io::op::OpenHow;
-use crate::io::{FileId, Io};
-
-/// Bytes that are written at once.
-const CHUNK_BYTES: usize = 1 << 20;
+use crate::io::{Errno, FileId, Io};
 
 /// A segment that a compaction has made.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -58,7 +56,7 @@ impl Output {
             log: log.transpose()?,
             base,
             len: 0,
-            unwritten: Vec::new(),
+            unwritten: Vec::with_capacity(CHUNK_BYTES),
             builder: IndexBuilder::new(base, limits),
             index: Vec::new(),
             time_index: Vec::new(),
@@ -83,11 +81,21 @@ impl Output {
             self.index.extend_from_slice(&entry.encode());
             self.time_index.extend(timed.into_iter().flat_map(|timed| timed.encode()));
         }
-        self.len += bytes.len() as u64;
-        if self.log.is_some() {
-            self.unwritten.extend_from_slice(bytes);
+        if self.log.is_none() {
+            self.len += bytes.len() as u64;
+            return Ok(());
         }
-        if self.unwritten.len() >= CHUNK_BYTES { self.write(b) } else { Ok(()) }
+        let mut rest = bytes;
+        while !rest.is_empty() {
+            let (part, behind) = rest.split_at(rest.len().min(CHUNK_BYTES - self.unwritten.len()));
+            self.unwritten.extend_from_slice(part);
+            self.len += part.len() as u64;
+            if self.unwritten.len() == CHUNK_BYTES {
+                self.write(b)?;
+            }
+            rest = behind;
+        }
+        Ok(())
     }
 
     /// Notes a transaction whose end, which says that it was aborted, lies in this segment.
@@ -110,7 +118,10 @@ impl Output {
         dir: Option<&Path>,
     ) -> Result<NewSegment, Error> {
         self.time_index.extend(self.builder.close().into_iter().flat_map(|last| last.encode()));
-        self.write(b)?;
+        if let Err(error) = self.write(b) {
+            self.abandon(b);
+            return Err(error);
+        }
         if let Some((file, path)) = self.log.take() {
             // Whoever needs these records reads them again; until then they would only take the
             // place of others in the page cache.
@@ -128,7 +139,7 @@ impl Output {
             for (kind, bytes) in files {
                 let Some(bytes) = bytes else { continue };
                 let (file, path) = create(b, path_of(dir, self.base, kind, FileState::Cleaned))?;
-                let written = b.write_at(file, 0, bytes).and_then(|()| b.fdatasync(file));
+                let written = write_in_chunks(b, file, bytes).and_then(|()| b.fdatasync(file));
                 b.close(file).map_err(Error::io("closing", &path))?;
                 written.map_err(Error::io("writing", &path))?;
             }
@@ -143,6 +154,16 @@ impl Output {
             let _ = b.close(file); // it holds nothing that anybody relies on
         }
     }
+}
+
+/// Writes a whole file without a large buffer from the pool.
+fn write_in_chunks<I: Io>(
+    b: &mut Blocking<'_, I>,
+    file: FileId,
+    bytes: &[u8],
+) -> Result<(), Errno> {
+    let mut chunks = (0..).step_by(CHUNK_BYTES).zip(bytes.chunks(CHUNK_BYTES));
+    chunks.try_for_each(|(pos, chunk)| b.write_at(file, pos, chunk))
 }
 
 fn create<I: Io>(b: &mut Blocking<'_, I>, path: PathBuf) -> Result<(FileId, PathBuf), Error> {

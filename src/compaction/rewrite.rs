@@ -3,6 +3,7 @@
 //! Offsets, sequences and the producer stay, so readers and producers notice nothing. The codec
 //! stays, too. Messages of old formats become batches of the present one, as with Kafka 4.
 
+use super::budget::CHUNK_BYTES;
 use crate::format::batch::{
     self, Attributes, BatchHeader, Codec, HEADER_LEN, LENGTH_PREFIX, MAGIC_V2, NO_TIMESTAMP,
     TimestampType,
@@ -15,7 +16,7 @@ use crate::format::varint;
 const HORIZON_BIT: i16 = 0b0100_0000;
 
 /// A buffer that has grown beyond this many bytes is freed before the next batch.
-const KEPT_BYTES_MAX: usize = 4 << 20;
+const KEPT_BYTES_MAX: usize = CHUNK_BYTES;
 
 /// The batch that is being built.
 #[derive(Debug, Default)]
@@ -26,7 +27,6 @@ pub struct Rewriter {
     horizon_ms: Option<i64>,
     /// Room for the header, then the records.
     plain: Vec<u8>,
-    record: Vec<u8>,
     packed: Vec<u8>,
 }
 
@@ -44,7 +44,7 @@ impl Rewriter {
             records_count: 0,
             ..*old
         });
-        for buffer in [&mut self.plain, &mut self.record, &mut self.packed] {
+        for buffer in [&mut self.plain, &mut self.packed] {
             if buffer.capacity() > KEPT_BYTES_MAX {
                 *buffer = Vec::new();
             }
@@ -72,21 +72,35 @@ impl Rewriter {
         }
         header.max_timestamp = header.max_timestamp.max(record.timestamp);
         header.records_count += 1;
-        let out = &mut self.record;
-        out.clear();
-        out.push(0); // the record's attributes, of which Kafka defines none
-        varint::encode_i64(record.timestamp.wrapping_sub(header.base_timestamp), out);
+        let timestamp_delta = record.timestamp.wrapping_sub(header.base_timestamp);
         // It fits: the offset was read from a delta of this width.
-        varint::encode_i32(record.offset.wrapping_sub(header.base_offset) as i32, out);
+        let offset_delta = record.offset.wrapping_sub(header.base_offset) as i32;
+        let headers_count = record.headers.count() as i32;
+        let headers = record.headers.map(|one| field_len(Some(one.key)) + field_len(one.value));
+        let len = 1
+            + varint::len_i64(timestamp_delta)
+            + varint::len_i32(offset_delta)
+            + field_len(record.key)
+            + field_len(record.value)
+            + varint::len_i32(headers_count)
+            + headers.sum::<usize>();
+        let out = &mut self.plain;
+        varint::encode_i32(len as i32, out);
+        out.push(0); // the record's attributes, of which Kafka defines none
+        varint::encode_i64(timestamp_delta, out);
+        varint::encode_i32(offset_delta, out);
         put_field(record.key, out);
         put_field(record.value, out);
-        varint::encode_i32(record.headers.count() as i32, out);
+        varint::encode_i32(headers_count, out);
         for one in record.headers {
             put_field(Some(one.key), out);
             put_field(one.value, out);
         }
-        varint::encode_i32(out.len() as i32, &mut self.plain);
-        self.plain.extend_from_slice(&self.record);
+    }
+
+    /// Length of the batch so far, before compression.
+    pub fn plain_len(&self) -> usize {
+        self.plain.len()
     }
 
     /// Returns the batch, with its records in the codec of the old one. A batch without records has
@@ -112,6 +126,10 @@ impl Rewriter {
         batch::reseal(bytes).map_err(std::io::Error::other)?;
         Ok((header, bytes))
     }
+}
+
+fn field_len(bytes: Option<&[u8]>) -> usize {
+    bytes.map_or(varint::len_i32(-1), |bytes| varint::len_i32(bytes.len() as i32) + bytes.len())
 }
 
 fn put_field(bytes: Option<&[u8]>, out: &mut Vec<u8>) {

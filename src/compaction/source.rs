@@ -3,7 +3,10 @@
 
 use std::path::{Path, PathBuf};
 
+use super::OldSegment;
+use super::budget::CHUNK_BYTES;
 use super::error::Error;
+use super::filter::TOO_LARGE;
 use crate::format::batch::{BatchError, BatchHeader, HEADER_LEN};
 use crate::format::name::{FileKind, file_name};
 use crate::format::stored;
@@ -11,8 +14,6 @@ use crate::io::blocking::Blocking;
 use crate::io::op::OpenHow;
 use crate::io::{FileId, Io};
 
-/// Bytes that are read at once. A longer batch is read whole.
-const WINDOW_BYTES: usize = 1 << 20;
 /// A length beyond this is damage: no server takes such a batch, and nothing is allocated for it.
 const BATCH_BYTES_MAX: usize = 1 << 29;
 
@@ -26,17 +27,21 @@ pub struct Source {
     window: Vec<u8>,
     /// Bytes of the window that are passed.
     passed: usize,
+    /// A batch is read whole, unless it is longer than this.
+    batch_bytes_max: usize,
 }
 
 impl Source {
     pub fn open<I: Io>(
         b: &mut Blocking<'_, I>,
         dir: &Path,
-        (base, len): (i64, u64),
+        segment: &OldSegment,
+        batch_bytes_max: usize,
     ) -> Result<Source, Error> {
+        let OldSegment { base, len, .. } = *segment;
         let path = dir.join(file_name(base, FileKind::Log));
         let file = b.open(&path, OpenHow::default()).map_err(Error::io("opening", &path))?;
-        Ok(Source { path, file, len, at: 0, window: Vec::new(), passed: 0 })
+        Ok(Source { path, file, len, at: 0, window: Vec::new(), passed: 0, batch_bytes_max })
     }
 
     /// The next batch; `None` at the end.
@@ -59,6 +64,9 @@ impl Source {
                     if have >= need || need as u64 > left || need > BATCH_BYTES_MAX {
                         return Err(self.damaged(&format!("a batch that claims {need} bytes")));
                     }
+                    if need > self.batch_bytes_max {
+                        return Err(self.unreadable(TOO_LARGE));
+                    }
                     self.read(b, need)?;
                 }
                 Err(fault) => return Err(self.damaged(&fault)),
@@ -79,20 +87,37 @@ impl Source {
         Error::Damaged { path: self.path.clone(), pos: self.pos(), why: why.to_string() }
     }
 
+    /// Like [`Source::damaged`], for a reason that may also be [`TOO_LARGE`].
+    pub fn unreadable(&self, why: &str) -> Error {
+        if why == TOO_LARGE {
+            Error::NoRoom { path: self.path.clone() }
+        } else {
+            self.damaged(&why)
+        }
+    }
+
     /// Moves the window to the next batch, and reads at least `need` bytes of that.
     fn read<I: Io>(&mut self, b: &mut Blocking<'_, I>, need: usize) -> Result<(), Error> {
         self.at = self.pos();
         self.window.drain(..std::mem::take(&mut self.passed));
         let left = usize::try_from(self.len - self.at).unwrap_or(usize::MAX);
-        let have = self.window.len();
-        self.window.resize(need.max(WINDOW_BYTES).min(left), 0);
-        let into = self.window.get_mut(have..).unwrap_or_default();
-        let read = b.read_once_at(self.file, self.at + have as u64, into);
-        let read = read.map_err(Error::io("reading", &self.path))?;
-        self.window.truncate(have + read);
-        match have + read < need {
-            true => Err(self.damaged(&"the file ends too early")),
-            false => Ok(()),
+        let len = need.max(CHUNK_BYTES).min(left);
+        self.window.reserve_exact(len.saturating_sub(self.window.len()));
+        while self.window.len() < len {
+            let have = self.window.len();
+            self.window.resize(len.min(have + CHUNK_BYTES), 0);
+            let into = self.window.get_mut(have..).unwrap_or_default();
+            let read = b.read_once_at(self.file, self.at + have as u64, into);
+            let read = read.map_err(Error::io("reading", &self.path))?;
+            self.window.truncate(have + read);
+            if read == 0 {
+                break;
+            }
+        }
+        if self.window.len() < need {
+            Err(self.damaged(&"the file ends too early"))
+        } else {
+            Ok(())
         }
     }
 

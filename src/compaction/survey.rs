@@ -90,8 +90,7 @@ pub fn survey<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Survey, Erro
     let mut survey = Survey { segments: files.into_values().collect(), ..Survey::default() };
     let mut unpacker = Unpacker::new(UNPACKED_BYTES_MAX);
     for at in 0..survey.segments.len() {
-        let OldSegment { base, len, .. } = survey.segments[at];
-        let mut source = Source::open(b, dir, (base, len))?;
+        let mut source = Source::open(b, dir, &survey.segments[at], usize::MAX)?;
         let read = read(b, &mut source, &mut survey, &mut unpacker);
         let end = source.pos();
         source.close(b)?;
