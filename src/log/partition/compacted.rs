@@ -51,6 +51,16 @@ impl Partition {
         }
     }
 
+    /// Returns true if the topic's settings were set since [`Partition::take_new_settings`].
+    pub(crate) fn has_new_settings(&self) -> bool {
+        self.has_new_settings
+    }
+
+    /// Returns [`Partition::has_new_settings`] and resets it.
+    pub(crate) fn take_new_settings(&mut self) -> bool {
+        std::mem::take(&mut self.has_new_settings)
+    }
+
     /// The last batch of each producer that the log remembers.
     pub fn last_batches(&self) -> Vec<(i64, LastBatch)> {
         self.producers.last_batches().collect()

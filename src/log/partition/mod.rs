@@ -87,6 +87,8 @@ pub struct Partition {
     is_held: bool,
     /// Closed segments have no names of their own before the next start: they must stay.
     has_unnamed: bool,
+    /// The cleaner has not been told yet that its copy of the topic's settings may be outdated.
+    has_new_settings: bool,
 }
 
 /// The findings of recovery, for [`Partition::recovered`].
@@ -133,6 +135,7 @@ impl Partition {
             in_flight: 0,
             is_held: false,
             has_unnamed: false,
+            has_new_settings: true,
             segments,
             producers,
             common: Common {

@@ -39,6 +39,7 @@ impl Partition {
     /// Replaces everything but the flush policy, for which there is [`Partition::set_policy`].
     pub fn set_config(&mut self, config: LogConfig) {
         self.common.config = LogConfig { flush: self.common.config.flush, ..config };
+        self.has_new_settings = true;
     }
 
     /// Ends the active segment on request, unless it is empty. Gives the active one's base offset.

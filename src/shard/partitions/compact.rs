@@ -1,5 +1,10 @@
 //! The shard's part in compaction. A thread of its own reads and writes the files (`server`); here
 //! it learns what a log has, and the log takes over the new segments.
+//!
+//! The cleaner works with a copy of the topic's settings. The shard gets changes of settings and
+//! the cleaner's orders through one mailbox, so it decides whether that copy still counts: after a
+//! change it holds and exchanges no segments, and leaves the next `Look` unanswered. That makes the
+//! cleaner fetch the settings again.
 
 use std::sync::mpsc::SyncSender;
 
@@ -24,22 +29,26 @@ impl Partitions {
     ) {
         match order {
             CompactionOrder::Look { wants_producers, to } => {
-                let looked = self.with(handle, |partition| LogToCompact {
-                    closed: partition.log.closed_segments(),
-                    producers: match wants_producers {
-                        true => partition.log.last_batches(),
-                        false => Vec::new(),
-                    },
+                let looked = self.with(handle, |partition| {
+                    let log = &mut partition.log;
+                    (!log.take_new_settings()).then(|| LogToCompact {
+                        closed: log.closed_segments(),
+                        producers: if wants_producers { log.last_batches() } else { Vec::new() },
+                    })
                 });
-                answer(&to, looked);
+                answer(&to, looked.flatten());
             }
             CompactionOrder::Hold { old, to } => {
-                let held = self.with(handle, |partition| partition.log.hold(&old));
+                let held = self.with(handle, |partition| {
+                    !partition.log.has_new_settings() && partition.log.hold(&old)
+                });
                 answer(&to, held);
             }
             CompactionOrder::Exchange { old, new, to } => {
-                let dir = self.with(handle, |partition| partition.spec.dir.clone());
-                let Some(dir) = dir else { return };
+                let dir = self.with(handle, |partition| {
+                    (!partition.log.has_new_settings()).then(|| partition.spec.dir.clone())
+                });
+                let Some(dir) = dir.flatten() else { return };
                 // These names were given a moment ago, so opening them does not wait for the disk.
                 let opened = cx.events.wait_for(cx.pool, |b| open_all(b, &dir, new));
                 let exchanged = match opened {

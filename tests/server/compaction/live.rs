@@ -26,7 +26,7 @@ fn serve(dir: &Path, defaults: &[&str]) -> Running {
     start(flags).unwrap()
 }
 
-fn wait_for(what: &str, mut is_there: impl FnMut() -> bool) {
+pub fn wait_for(what: &str, mut is_there: impl FnMut() -> bool) {
     let began = Instant::now();
     while !is_there() {
         assert!(began.elapsed() < Duration::from_secs(60), "{what}");

@@ -1,3 +1,4 @@
 //! Compaction in a running server.
 
 mod live;
+mod scheduling;

@@ -1,0 +1,97 @@
+//! The cleaner: the thread that compacts logs (`cleanup.policy=compact`).
+//!
+//! It has an engine of its own and may wait for the disk. A log's shard only says what there is,
+//! and takes the new segments over. The thread keeps to a rate, so that appends and fetches keep
+//! the disk.
+//!
+//! `rounds` chooses the logs, `pass` compacts one of them, and `link` talks to the other threads.
+
+mod link;
+mod pass;
+mod rounds;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::SyncSender;
+use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
+
+use super::config::Config;
+use super::control::Control;
+use crate::io::Io;
+use crate::io::syscall::{SyscallIo, SyscallOptions};
+use crate::shard::mailbox::{FromShard, ShardBox};
+use link::Mailboxes;
+use rounds::Rounds;
+
+/// While the thread waits for another one, it checks this often whether the server stops.
+const STOP_CHECK_INTERVAL: Duration = Duration::from_millis(20);
+
+/// Dropping this ends the thread.
+pub struct Cleaner {
+    is_stopped: Arc<AtomicBool>,
+    thread: Option<JoinHandle<()>>,
+}
+
+impl Cleaner {
+    /// Starts the thread. Without one, logs are served all the same and only grow.
+    pub fn start(
+        config: &Config,
+        control: SyncSender<FromShard>,
+        shards: Vec<ShardBox>,
+    ) -> Cleaner {
+        let is_stopped = Arc::new(AtomicBool::new(false));
+        let mailboxes = Mailboxes { control, shards, timeout: STOP_CHECK_INTERVAL };
+        let rounds = Rounds::new(config, mailboxes);
+        let (interval, flag) = (config.compaction_interval, Arc::clone(&is_stopped));
+        let thread = std::thread::Builder::new().name("cleaner".to_string());
+        let thread = thread.spawn(move || run(rounds, interval, &flag));
+        let thread = thread.inspect_err(|error| tracing::error!("no log is compacted: {error}"));
+        Cleaner { is_stopped, thread: thread.ok() }
+    }
+
+    /// Ends the pass under way soon. New segments that a log is taking over are still completed.
+    pub fn stop(&self) {
+        self.is_stopped.store(true, Ordering::Release);
+        self.thread.iter().for_each(|thread| thread.thread().unpark());
+    }
+}
+
+impl Drop for Cleaner {
+    fn drop(&mut self) {
+        self.stop();
+        if let Some(thread) = self.thread.take()
+            && thread.join().is_err()
+        {
+            tracing::error!("the thread that compacts logs has panicked");
+        }
+    }
+}
+
+impl<I: Io> Control<I> {
+    /// Makes a cleaner without a thread, for tests on the simulated machine. Its messages for the
+    /// control thread go to `control`.
+    #[doc(hidden)]
+    pub fn simulated_cleaner(&self, control: SyncSender<FromShard>) -> Rounds {
+        let mailboxes = Mailboxes { control, shards: self.shards.clone(), timeout: Duration::ZERO };
+        Rounds::new(&self.config, mailboxes)
+    }
+}
+
+/// Runs rounds until the server stops. It sleeps for `interval` after one that compacted nothing.
+fn run(mut rounds: Rounds, interval: Duration, is_stopped: &AtomicBool) {
+    let mut io = match SyscallIo::new(SyscallOptions::inline()) {
+        Ok(io) => io,
+        Err(error) => return tracing::error!("no log is compacted: {error}"),
+    };
+    let mut sleep = |time: Duration| {
+        let began = Instant::now();
+        while !is_stopped.load(Ordering::Acquire) && began.elapsed() < time {
+            std::thread::park_timeout(time.saturating_sub(began.elapsed()));
+        }
+        is_stopped.load(Ordering::Acquire)
+    };
+    while !sleep(interval) {
+        while rounds.run_one(&mut io, &mut sleep) {}
+    }
+}

@@ -1,0 +1,194 @@
+//! Runs one pass of compaction over a log that its shard has open.
+//!
+//! A pass works with a copy of the topic's settings, and ends when they change. What protects the
+//! records is that the shard refuses the exchange of segments then (`shard::partitions::compact`).
+//! The pass also asks from time to time, so that it does not copy a large log in vain.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use super::link::Link;
+use crate::compaction::filter::Rules;
+use crate::compaction::{self, Done, Error, Host, Job, NewSegment, OldSegment, PassBudget};
+use crate::format::index::IndexLimits;
+use crate::format::name::{FileKind, file_name};
+use crate::io::blocking::Blocking;
+use crate::io::{Errno, Io};
+use crate::policy::compaction::{Cleanable, Segment};
+use crate::server::config::Config;
+use crate::shard::mailbox::{CompactionOrder, LogToCompact, ToCompact};
+use crate::types::Micros;
+
+/// A pass sleeps only when it is this much ahead of its rate.
+const AHEAD_MAX: Duration = Duration::from_millis(5);
+/// A pass asks this often whether its settings still hold.
+const SETTINGS_CHECK_INTERVAL: Micros = Micros(250_000);
+
+/// What a pass may use.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct Resources {
+    /// All memory of the cleaner.
+    memory_bytes: usize,
+    /// The bound on the key map, which is a part of that memory.
+    pub key_map_bytes: usize,
+    /// Bytes that may be read and written in a second.
+    rate_bytes: u64,
+}
+
+impl Resources {
+    pub fn of(config: &Config) -> Resources {
+        Resources {
+            memory_bytes: config.memory.compaction_bytes,
+            key_map_bytes: config.compaction_memory_bytes,
+            rate_bytes: config.compaction_rate_bytes,
+        }
+    }
+
+    /// The size of the largest key map that a pass would allocate.
+    pub fn key_map_bytes_max(&self) -> usize {
+        self.key_map_bytes.min(PassBudget::new(self.memory_bytes, 0).key_map_bytes_max())
+    }
+}
+
+/// A log that is due, its shard's view of it, and the part to compact.
+pub(super) struct DueLog<'a> {
+    pub log: &'a ToCompact,
+    pub state: LogToCompact,
+    pub part: Cleanable,
+}
+
+/// Asks a shard for the state of a log. Returns `None` unless the topic still has the settings in
+/// `log`. An alteration that changes nothing does not count.
+pub(super) fn look_with_same_settings(
+    link: &mut Link<'_>,
+    log: &ToCompact,
+    wants_producers: bool,
+) -> Option<LogToCompact> {
+    link.look(log, wants_producers).or_else(|| {
+        let current = link.compacted_logs().into_iter().find(|one| one.handle == log.handle)?;
+        (current.settings == log.settings).then(|| link.look(log, wants_producers))?
+    })
+}
+
+pub(super) fn run<I: Io>(
+    b: &mut Blocking<'_, I>,
+    link: &mut Link<'_>,
+    due: DueLog<'_>,
+    resources: Resources,
+) -> Result<Done, Error> {
+    let DueLog { log, state, part } = due;
+    let segments = state.closed.segments.iter().take_while(|segment| segment.base < part.end);
+    let segments: Vec<OldSegment> = segments.map(|segment| old_segment(b, log, segment)).collect();
+    let producers: HashMap<_, _> = state.producers.into_iter().collect();
+    let settings = &log.settings;
+    let job = Job {
+        dir: &log.dir,
+        segments: &segments,
+        first_dirty: part.first_dirty,
+        rules: Rules {
+            now_ms: b.io.wall_ms(),
+            delete_retention_ms: settings.compaction.delete_retention_ms,
+            end: part.end,
+        },
+        producers: &producers,
+        segment_bytes: settings.log.segment_bytes,
+        index_limits: IndexLimits {
+            interval_bytes: settings.log.index_interval_bytes,
+            index_bytes_max: settings.log.segment_index_bytes,
+        },
+        memory: resources.key_map_bytes,
+        is_dry: false,
+        asked: None,
+    };
+    let began = b.io.now();
+    let rate_bytes = resources.rate_bytes;
+    let mut host = ServedLog { link, log, rate_bytes, began, moved_bytes: 0, checked_at: began };
+    let budget = PassBudget::new(resources.memory_bytes, producers.len());
+    match compaction::run_within(b, &job, budget, &mut host) {
+        // Retention may delete a segment before the pass has opened it.
+        Err(Error::Io { errno: Errno::ENOENT, .. }) if has_lost_front(link, log, &segments) => {
+            Err(Error::Changed)
+        }
+        result => result,
+    }
+}
+
+/// Returns true if the log no longer begins with the first of these segments, or is not open.
+fn has_lost_front(link: &mut Link<'_>, log: &ToCompact, segments: &[OldSegment]) -> bool {
+    let first = segments.first().map(|segment| segment.base);
+    let state = link.look(log, false);
+    state.is_none_or(|state| state.closed.segments.first().map(|segment| segment.base) != first)
+}
+
+fn old_segment<I: Io>(b: &mut Blocking<'_, I>, log: &ToCompact, segment: &Segment) -> OldSegment {
+    let mut len = |kind| {
+        let path = log.dir.join(file_name(segment.base, kind));
+        b.stat(&path).map_or(0, |stat| stat.len)
+    };
+    OldSegment {
+        base: segment.base,
+        len: segment.bytes,
+        index_len: len(FileKind::OffsetIndex),
+        time_index_len: len(FileKind::TimeIndex),
+    }
+}
+
+/// A log that its shard has open while it is compacted.
+struct ServedLog<'a, 'l> {
+    link: &'a mut Link<'l>,
+    log: &'a ToCompact,
+    rate_bytes: u64,
+    began: Micros,
+    /// Bytes read and written since the pass began.
+    moved_bytes: u64,
+    /// The time when the shard last confirmed the settings.
+    checked_at: Micros,
+}
+
+impl ServedLog<'_, '_> {
+    fn check_settings(&mut self, now: Micros) -> Result<(), Error> {
+        self.checked_at = now;
+        look_with_same_settings(self.link, self.log, false).map(drop).ok_or(Error::Changed)
+    }
+}
+
+impl<I: Io> Host<I> for ServedLog<'_, '_> {
+    fn moved(&mut self, b: &mut Blocking<'_, I>, bytes: u64) -> Result<(), Error> {
+        self.moved_bytes += bytes;
+        let now = b.io.now();
+        if now.since(self.checked_at) >= SETTINGS_CHECK_INTERVAL {
+            self.check_settings(now)?;
+        }
+        let due = Duration::from_secs_f64(self.moved_bytes as f64 / self.rate_bytes as f64);
+        let ahead = due.saturating_sub(Duration::from_micros(now.since(self.began).0));
+        let pause = if ahead > AHEAD_MAX { ahead } else { Duration::ZERO };
+        if (self.link.sleep)(pause) { Err(Error::Stopped) } else { Ok(()) }
+    }
+
+    fn exchange(
+        &mut self,
+        b: &mut Blocking<'_, I>,
+        old: &[OldSegment],
+        new: &[NewSegment],
+    ) -> Result<(), Error> {
+        let (log, dir) = (self.log, &self.log.dir);
+        let hold = |to| CompactionOrder::Hold { old: old.to_vec(), to };
+        if self.check_settings(b.io.now()).is_err() || !self.link.ask(log, hold) {
+            return compaction::undo(b, dir).and(Err(Error::Changed));
+        }
+        let committed = compaction::commit(b, dir, new);
+        let exchange = |to| CompactionOrder::Exchange { old: old.to_vec(), new: new.to_vec(), to };
+        let taken = committed.is_ok() && self.link.ask(log, exchange);
+        let done = match (committed, taken) {
+            (Ok(()), true) => {
+                compaction::settle(b, dir, old, new).map_err(|why| Error::Unnamed(Box::new(why)))
+            }
+            (committed, _) => compaction::undo(b, dir).and(committed).and(Err(Error::Changed)),
+        };
+        // Nothing has changed if the log did not take them. If their names could not be changed, a
+        // restart does it.
+        let are_named = !taken || done.is_ok();
+        self.link.order(log, CompactionOrder::Release { are_named });
+        done
+    }
+}

@@ -1,0 +1,172 @@
+//! Chooses the logs to compact.
+//!
+//! The cleaner works in rounds. A round looks at all logs and gives one pass to each that is due,
+//! in the order of their dirty ratios. So a log that grows faster than it is compacted cannot
+//! starve the others.
+
+use std::cmp::Reverse;
+use std::collections::HashSet;
+use std::time::Duration;
+
+use super::link::{Link, Mailboxes};
+use super::pass::{self, DueLog, Resources};
+use crate::compaction::{Done, Error};
+use crate::format::batch::HEADER_LEN;
+use crate::format::name::{FileKind, file_name};
+use crate::format::stored;
+use crate::io::Io;
+use crate::io::blocking::Blocking;
+use crate::io::buffers::Pool;
+use crate::io::op::OpenHow;
+use crate::policy::compaction::{Cleanable, Ends, Segment, cleanable};
+use crate::server::config::Config;
+use crate::shard::mailbox::{CompactionOrder, FromShard, LogToCompact, ToCompact};
+use crate::types::Handle;
+
+/// Bound on the buffers for reads and writes. A pass has one operation in flight.
+const POOL_BYTES: usize = 2 << 20;
+/// A log with large batches gets a key map that is smaller by this factor.
+const SMALL_KEY_MAP_FACTOR: usize = 16;
+
+/// The state of the cleaner between two rounds.
+pub struct Rounds {
+    mailboxes: Mailboxes,
+    resources: Resources,
+    failures: Failures,
+}
+
+/// The logs whose passes have failed.
+#[derive(Default)]
+struct Failures {
+    /// Logs with a batch that did not fit beside a key map of the full size.
+    large_batches: HashSet<Handle>,
+    /// Logs that are left alone until the server restarts.
+    uncleanable: HashSet<Handle>,
+}
+
+impl Rounds {
+    pub(super) fn new(config: &Config, mailboxes: Mailboxes) -> Rounds {
+        Rounds { mailboxes, resources: Resources::of(config), failures: Failures::default() }
+    }
+
+    /// Runs one round, and returns true if the next one should follow at once. `sleep` waits for
+    /// the given time, and returns true if the server stops.
+    pub fn run_one<I: Io>(&mut self, io: &mut I, sleep: &mut dyn FnMut(Duration) -> bool) -> bool {
+        let b = &mut Blocking::patient(io, Pool::new(POOL_BYTES));
+        let link = &mut Link { mailboxes: &self.mailboxes, sleep };
+        let mut has_progress = false;
+        for log in due_logs(b, link, &self.failures.uncleanable) {
+            // The log and its settings may have changed during the passes before this one.
+            let Some(state) = pass::look_with_same_settings(link, &log, true) else { continue };
+            let Some(part) = due_part(b, &log, &state) else { continue };
+            let mut resources = self.resources;
+            if self.failures.large_batches.contains(&log.handle) {
+                resources.key_map_bytes = resources.key_map_bytes_max() / SMALL_KEY_MAP_FACTOR;
+            }
+            has_progress |= match pass::run(b, link, DueLog { log: &log, state, part }, resources) {
+                Ok(done) => {
+                    report(link, &log, done);
+                    true
+                }
+                Err(error) => self.failures.note(&log, &error),
+            };
+        }
+        has_progress && !link.is_stopped()
+    }
+}
+
+impl Failures {
+    /// Notes a failed pass. Returns true if another one is worth trying at once.
+    fn note(&mut self, log: &ToCompact, error: &Error) -> bool {
+        let name = &log.name;
+        match error {
+            Error::Stopped | Error::Changed => {}
+            Error::NoRoom { .. } if self.large_batches.insert(log.handle) => return true,
+            _ if error.may_pass() => tracing::warn!("{name} is not compacted this time: {error}"),
+            _ => {
+                self.uncleanable.insert(log.handle);
+                tracing::error!(
+                    "{name} is not compacted any more until the server restarts: {error}"
+                );
+            }
+        }
+        false
+    }
+}
+
+/// The logs that are due, those with the greatest dirty ratio first.
+fn due_logs<I: Io>(
+    b: &mut Blocking<'_, I>,
+    link: &mut Link<'_>,
+    uncleanable: &HashSet<Handle>,
+) -> Vec<ToCompact> {
+    let mut due = Vec::new();
+    let mut answered = HashSet::new();
+    // A log with new settings answers only the second time, after these were fetched again.
+    for _ in 0..2 {
+        let mut is_complete = true;
+        for log in link.compacted_logs() {
+            if uncleanable.contains(&log.handle) || answered.contains(&log.handle) {
+                continue;
+            }
+            let Some(state) = link.look(&log, false) else {
+                is_complete = false;
+                continue;
+            };
+            answered.insert(log.handle);
+            due.extend(due_part(b, &log, &state).map(|part| (part.dirty_millionths(), log)));
+        }
+        if is_complete {
+            break;
+        }
+    }
+    due.sort_by_key(|(dirty, _)| Reverse(*dirty));
+    due.into_iter().map(|(_, log)| log).collect()
+}
+
+/// The part of a log that a pass would compact. Returns `None` if the log is not due.
+fn due_part<I: Io>(
+    b: &mut Blocking<'_, I>,
+    log: &ToCompact,
+    state: &LogToCompact,
+) -> Option<Cleanable> {
+    let closed = Some(&state.closed).filter(|closed| !closed.is_unsound)?;
+    let ends = Ends { clean_to: log.clean_to, ..closed.ends };
+    let (config, now_ms) = (&log.settings.compaction, b.io.wall_ms());
+    let part = cleanable(&closed.segments, &ends, config, now_ms);
+    let oldest_ms = match config.lag_max_ms {
+        i64::MAX => None,
+        _ => oldest_ms(b, log, &closed.segments, part.first_dirty),
+    };
+    part.is_due(config, oldest_ms, now_ms).then_some(part)
+}
+
+/// The time of the first record that was not compacted, as its batch says it.
+fn oldest_ms<I: Io>(
+    b: &mut Blocking<'_, I>,
+    log: &ToCompact,
+    segments: &[Segment],
+    first_dirty: i64,
+) -> Option<i64> {
+    let dirty = segments.partition_point(|segment| segment.base <= first_dirty).saturating_sub(1);
+    let base = segments.iter().skip(dirty).find(|segment| segment.bytes > 0)?.base;
+    let file = b.open(&log.dir.join(file_name(base, FileKind::Log)), OpenHow::default()).ok()?;
+    let mut head = [0; HEADER_LEN];
+    let read = b.read_at(file, 0, &mut head);
+    let _ = b.close(file); // it was only read
+    let header = stored::parse_header(&head[..read.ok()?]).ok()?;
+    Some(header.max_timestamp).filter(|time| *time >= 0)
+}
+
+/// Logs a finished pass, and sends it to the metrics and the cleaner's checkpoint.
+fn report(link: &mut Link<'_>, log: &ToCompact, done: Done) {
+    let Done { clean_to, bytes_before, bytes_after, segments_before, segments_after, .. } = done;
+    tracing::info!(
+        "{} compacted up to offset {clean_to}: {bytes_before} bytes in {segments_before} segments \
+         are {bytes_after} bytes in {segments_after}; records removed: {}",
+        log.name,
+        done.records.removed()
+    );
+    link.order(log, CompactionOrder::Count(Box::new(done)));
+    link.tell_control(FromShard::Compacted { handle: log.handle, clean_to });
+}
