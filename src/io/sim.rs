@@ -62,6 +62,11 @@ impl World {
         self.0.borrow_mut().advance_to(at);
     }
 
+    /// The wall clock, in milliseconds since 1970.
+    pub fn wall_ms(&self) -> WallMs {
+        self.0.borrow().wall_ms()
+    }
+
     /// Sets the wall clock, which then goes on together with the virtual one.
     pub fn set_wall_ms(&self, ms: WallMs) {
         let mut machine = self.0.borrow_mut();

@@ -3,5 +3,6 @@
 
 mod idempotence;
 mod log;
+mod settings;
 #[path = "../support/mod.rs"]
 mod support;

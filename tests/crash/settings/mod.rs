@@ -1,0 +1,273 @@
+//! A model test of topic settings that change at any time: between appends, in the middle of a pass
+//! of the cleaner, and just before a restart, a kill or a power cut.
+//!
+//! The control thread, a shard and the cleaner are the real ones, on the simulated machine
+//! (`process`). `model` says which records must still be there, and `values` has the settings to
+//! choose from. `RINGLOG_SEED=n` replays one seed, and `RINGLOG_SEEDS=n` runs n of them.
+
+mod model;
+mod process;
+mod values;
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
+use std::time::Duration;
+
+use ringlog::format::batch::Codec;
+use ringlog::format::builder::{BatchBuilder, NewHeader};
+use ringlog::io::Io;
+use ringlog::io::sim::{Prng, World};
+use ringlog::tools::findings::{Finding, Kind, Watch};
+use ringlog::types::{AckLevel, Micros};
+
+use crate::support::said::warnings;
+use model::{Model, Record};
+use process::{Crashed, DATA_DIR, Process};
+
+/// Processes that one seed starts and stops.
+const PROCESSES: usize = 8;
+/// Random actions of one process.
+const ACTIONS_MAX: u64 = 60;
+/// Different keys. There are few, so that most records get outdated.
+const KEYS: u64 = 6;
+
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+enum Stop {
+    Clean,
+    Kill,
+    PowerCut,
+}
+
+/// Counts of the situations that the test exists for.
+#[derive(Debug, Default)]
+struct Coverage {
+    alterations_in_a_pass: u32,
+    crashes_in_a_pass: u32,
+    /// Starts of a log with offset gaps whose topic is not compacted any more.
+    starts_once_compacted: u32,
+}
+
+struct Simulation<'a> {
+    world: World,
+    prng: Prng,
+    model: Model,
+    coverage: &'a mut Coverage,
+}
+
+impl Simulation<'_> {
+    /// Starts a process on the files that are there, and checks what it serves.
+    fn start(&mut self, last_stop: Stop) -> Process {
+        let (process, lines) = warnings(|| Process::start(&self.world));
+        let mut process = process.expect("no crash is planned");
+        let is_expected = |line: &&String| {
+            let is_repair = line.contains(" cut ") || line.contains("finished a compaction");
+            line.contains("topic \"t\": ") || (is_repair && last_stop != Stop::Clean)
+        };
+        let alarms: Vec<_> = lines.iter().filter(|line| !is_expected(line)).collect();
+        assert!(alarms.is_empty(), "false alarms after {last_stop:?}: {alarms:#?}");
+        self.model.set_settings(process.settings(), self.now_ms());
+        let read = process.read_all(&mut self.model).expect("no crash is planned");
+        self.model.recover(&read, last_stop == Stop::PowerCut);
+        self.model.check(&read, self.now_ms());
+        let has_gaps = (read.records.len() as i64) < read.end - read.start;
+        self.coverage.starts_once_compacted += u32::from(has_gaps && !self.model.is_compacted());
+        process
+    }
+
+    fn now_ms(&self) -> i64 {
+        self.world.wall_ms()
+    }
+
+    /// Does random work, and then stops the process in a random way.
+    fn run(&mut self, mut process: Process) -> Stop {
+        let stop = [Stop::Clean, Stop::Kill, Stop::PowerCut][self.prng.below(3) as usize];
+        let actions = 1 + self.prng.below(ACTIONS_MAX);
+        let crash_at = (stop != Stop::Clean).then(|| self.prng.below(actions));
+        for action in 0..actions {
+            if crash_at == Some(action) {
+                self.world.cut_after(self.prng.below(80));
+            }
+            let done = match self.prng.below(6) {
+                0 => self.run_cleaner(&mut process),
+                _ => self.act(&mut process),
+            };
+            if done.is_err() {
+                break;
+            }
+        }
+        if stop == Stop::Clean {
+            process.stop(&mut self.model);
+        }
+        if stop == Stop::PowerCut {
+            self.world.power_cut();
+        } else {
+            self.world.kill();
+            verify(&self.world, stop);
+        }
+        stop
+    }
+
+    /// Does one thing that clients do, or that time brings.
+    fn act(&mut self, process: &mut Process) -> Result<(), Crashed> {
+        let model = &mut self.model;
+        match self.prng.below(24) {
+            0..=3 => self.alter(process),
+            4 | 5 => process.roll(model),
+            6..=8 => process.sleep(model, Micros(1000 * self.prng.below(300))),
+            9 if self.prng.below(3) == 0 => process.checkpoint(model),
+            10 if self.prng.below(4) == 0 => {
+                let before = self.prng.below(1 + model.end() as u64);
+                process.delete_records(model, before as i64)
+            }
+            11 => {
+                process.drain(model)?;
+                let read = process.read_all(model)?;
+                self.model.check(&read, self.now_ms());
+                Ok(())
+            }
+            _ => (0..=self.prng.below(4)).try_for_each(|_| self.append(process)),
+        }
+    }
+
+    fn alter(&mut self, process: &mut Process) -> Result<(), Crashed> {
+        let changes = values::random_changes(&mut self.prng);
+        process.alter(&mut self.model, &changes)
+    }
+
+    fn append(&mut self, process: &mut Process) -> Result<(), Crashed> {
+        let (time_ms, prng) = (self.now_ms(), &mut self.prng);
+        let (mut builder, mut records) = (BatchBuilder::new(), Vec::new());
+        for _ in 0..=prng.below(4) {
+            let key = (prng.below(20) > 0).then(|| prng.below(KEYS) as u8);
+            let value = (prng.below(6) > 0).then(|| vec![b'v'; prng.below(120) as usize]);
+            let id = self.model.next_id();
+            let header: NewHeader<'_> = (b"id", Some(&id.to_be_bytes()));
+            builder.append(
+                key.as_ref().map(std::slice::from_ref),
+                value.as_deref(),
+                &[header],
+                time_ms,
+            );
+            records.push(Record { id, key, value_len: value.map(|value| value.len()), time_ms });
+        }
+        let codec = [Codec::None, Codec::None, Codec::Lz4, Codec::Snappy][prng.below(4) as usize];
+        let level = if prng.below(8) == 0 { AckLevel::Durable } else { AckLevel::Policy };
+        process.append(&mut self.model, builder.finish(codec, None).unwrap(), level, records)
+    }
+
+    /// Runs one round of the cleaner. Whenever it waits or has copied a batch, the other threads
+    /// run, and now and then a client acts.
+    fn run_cleaner(&mut self, process: &mut Process) -> Result<(), Crashed> {
+        let (mut cleaner, mut io) =
+            (process.control.simulated_cleaner(process.to_control()), self.world.engine());
+        self.model.begin_round(io.wall_ms());
+        let mut was_copying = false;
+        let mut others = |pause: Duration| {
+            let is_copying = process.has_new_segments();
+            let mut done = process.sleep(&mut self.model, Micros(pause.as_micros() as u64));
+            if done.is_ok() && is_copying && self.prng.below(25) == 0 {
+                self.coverage.alterations_in_a_pass += 1;
+                done = self.alter(process);
+            } else if done.is_ok() && self.prng.below(12) == 0 {
+                done = self.act(process);
+            }
+            was_copying = is_copying;
+            done.is_err()
+        };
+        let (_, lines) = warnings(|| cleaner.run_one(&mut io, &mut others));
+        if self.world.stopped() {
+            self.coverage.crashes_in_a_pass += u32::from(was_copying);
+            return Err(Crashed);
+        }
+        let failures: Vec<_> = lines.iter().filter(|line| line.contains("not compacted")).collect();
+        assert!(failures.is_empty(), "{failures:#?}");
+        process.sleep(&mut self.model, Micros(0))
+    }
+}
+
+#[derive(Default)]
+struct Findings(Vec<Finding>);
+
+impl Watch for Findings {
+    fn finding(&mut self, finding: Finding) {
+        self.0.push(finding);
+    }
+
+    fn note(&mut self, _: &Path, _: String) {}
+
+    fn progress(&mut self, _: u64) {}
+}
+
+/// Runs `ringlog verify` on a copy of the data directory. After a kill it may find only the write
+/// or the exchange of segments that was under way.
+fn verify(world: &World, stop: Stop) {
+    fn copy(world: &World, from: &Path, to: &Path) {
+        for name in world.list(from) {
+            match world.read_file(from.join(&name)) {
+                Some(bytes) => std::fs::write(to.join(&name), bytes).unwrap(),
+                None => {
+                    std::fs::create_dir(to.join(&name)).unwrap();
+                    copy(world, &from.join(&name), &to.join(&name));
+                }
+            }
+        }
+    }
+    let (dir, mut findings) = (tempfile::tempdir().unwrap(), Findings::default());
+    copy(world, Path::new(DATA_DIR), dir.path());
+    ringlog::tools::verify::run(dir.path(), &mut findings).unwrap();
+    if stop == Stop::Kill {
+        if findings.0.iter().any(|finding| finding.kind == Kind::Unfinished) {
+            return;
+        }
+        findings.0.retain(|finding| finding.kind != Kind::TornTail);
+    }
+    let files = world.list(Path::new(DATA_DIR).join("t-0"));
+    assert!(findings.0.is_empty(), "false alarms after {stop:?}: {:?} in {files:?}", findings.0);
+}
+
+fn simulate(seed: u64, coverage: &mut Coverage) {
+    let world = World::new(seed);
+    Process::create_topic(&world);
+    let mut simulation =
+        Simulation { world, prng: Prng::new(seed ^ 0x5e77), model: Model::default(), coverage };
+    let mut stop = Stop::Clean;
+    for _ in 0..PROCESSES {
+        let process = simulation.start(stop);
+        stop = simulation.run(process);
+    }
+    simulation.start(stop);
+}
+
+#[test]
+fn no_change_of_settings_loses_a_record_that_had_to_stay() {
+    let number = |name| std::env::var(name).ok().map(|text| text.parse::<u64>().expect(name));
+    let mut coverage = Coverage::default();
+    let (first, count) = match (number("RINGLOG_SEED"), number("RINGLOG_SEEDS")) {
+        (Some(seed), None) => return simulate(seed, &mut coverage),
+        (first, count) => (first.unwrap_or(0), count.unwrap_or(60)),
+    };
+    let fails =
+        |seed: &u64| catch_unwind(AssertUnwindSafe(|| simulate(*seed, &mut coverage))).is_err();
+    let failed: Vec<u64> = (first..first + count).filter(fails).collect();
+    assert_eq!(failed, [0; 0], "these seeds fail");
+    println!("{coverage:?}");
+    let Coverage { alterations_in_a_pass, crashes_in_a_pass, starts_once_compacted } = coverage;
+    let rarest = alterations_in_a_pass.min(crashes_in_a_pass).min(starts_once_compacted);
+    assert!(u64::from(rarest) >= count / 6, "these runs test little");
+}
+
+#[test]
+fn the_model_test_alters_every_topic_setting() {
+    let world = World::new(0);
+    Process::create_topic(&world);
+    let mut process = Process::start(&world).unwrap();
+    let names: Vec<String> = process.settings().into_keys().collect();
+    let altered: Vec<&str> = values::VALUES.iter().map(|(name, _)| *name).collect();
+    assert_eq!(names, altered, "a new setting needs values, and perhaps a rule in the model");
+    for (name, values) in values::VALUES {
+        for value in *values {
+            assert!(process.try_alter(&[(name, Some(value))]), "{name}={value} is refused");
+            assert!(process.try_alter(&[(name, None)]));
+        }
+    }
+}
