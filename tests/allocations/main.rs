@@ -1,6 +1,7 @@
 //! Tests that count allocations. They have a binary of their own because it replaces the global
 //! allocator.
 
+mod compaction;
 mod counting;
 mod hostile_batches;
 mod hostile_frames;

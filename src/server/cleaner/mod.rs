@@ -22,6 +22,7 @@ use crate::io::Io;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::shard::mailbox::{FromShard, ShardBox};
 use link::Mailboxes;
+use pass::Resources;
 use rounds::Rounds;
 
 /// While the thread waits for another one, it checks this often whether the server stops.
@@ -42,7 +43,7 @@ impl Cleaner {
     ) -> Cleaner {
         let is_stopped = Arc::new(AtomicBool::new(false));
         let mailboxes = Mailboxes { control, shards, timeout: STOP_CHECK_INTERVAL };
-        let rounds = Rounds::new(config, mailboxes);
+        let rounds = Rounds::new(Resources::of(config), mailboxes);
         let (interval, flag) = (config.compaction_interval, Arc::clone(&is_stopped));
         let thread = std::thread::Builder::new().name("cleaner".to_string());
         let thread = thread.spawn(move || run(rounds, interval, &flag));
@@ -69,12 +70,12 @@ impl Drop for Cleaner {
 }
 
 impl<I: Io> Control<I> {
-    /// Makes a cleaner without a thread, for tests on the simulated machine. Its messages for the
-    /// control thread go to `control`.
+    /// Makes a cleaner without a thread, for tests that run all threads in turn. Its messages for
+    /// the control thread go to `control`.
     #[doc(hidden)]
-    pub fn simulated_cleaner(&self, control: SyncSender<FromShard>) -> Rounds {
+    pub fn simulated_cleaner(&self, control: SyncSender<FromShard>, memory_bytes: usize) -> Rounds {
         let mailboxes = Mailboxes { control, shards: self.shards.clone(), timeout: Duration::ZERO };
-        Rounds::new(&self.config, mailboxes)
+        Rounds::new(Resources { memory_bytes, ..Resources::of(&self.config) }, mailboxes)
     }
 }
 

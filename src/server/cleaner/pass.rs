@@ -28,11 +28,11 @@ const SETTINGS_CHECK_INTERVAL: Micros = Micros(250_000);
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Resources {
     /// All memory of the cleaner.
-    memory_bytes: usize,
+    pub memory_bytes: usize,
     /// The bound on the key map, which is a part of that memory.
     pub key_map_bytes: usize,
     /// Bytes that may be read and written in a second.
-    rate_bytes: u64,
+    pub rate_bytes: u64,
 }
 
 impl Resources {

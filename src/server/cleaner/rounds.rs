@@ -19,7 +19,6 @@ use crate::io::blocking::Blocking;
 use crate::io::buffers::Pool;
 use crate::io::op::OpenHow;
 use crate::policy::compaction::{Cleanable, Ends, Segment, cleanable};
-use crate::server::config::Config;
 use crate::shard::mailbox::{CompactionOrder, FromShard, LogToCompact, ToCompact};
 use crate::types::Handle;
 
@@ -45,8 +44,8 @@ struct Failures {
 }
 
 impl Rounds {
-    pub(super) fn new(config: &Config, mailboxes: Mailboxes) -> Rounds {
-        Rounds { mailboxes, resources: Resources::of(config), failures: Failures::default() }
+    pub(super) fn new(resources: Resources, mailboxes: Mailboxes) -> Rounds {
+        Rounds { mailboxes, resources, failures: Failures::default() }
     }
 
     /// Runs one round, and returns true if the next one should follow at once. `sleep` waits for

@@ -159,7 +159,7 @@ impl Simulation<'_> {
     /// run, and now and then a client acts.
     fn run_cleaner(&mut self, process: &mut Process) -> Result<(), Crashed> {
         let (mut cleaner, mut io) =
-            (process.control.simulated_cleaner(process.to_control()), self.world.engine());
+            (process.control.simulated_cleaner(process.to_control(), 8 << 20), self.world.engine());
         self.model.begin_round(io.wall_ms());
         let mut was_copying = false;
         let mut others = |pause: Duration| {

@@ -1,0 +1,170 @@
+//! The cleaner stays within its share of the memory, whatever a log holds.
+//!
+//! The real cleaner works on real files, on the test's thread. The test answers for the control
+//! thread and the shard.
+
+use std::fs;
+use std::path::Path;
+use std::sync::mpsc::sync_channel;
+
+use ringlog::format::batch::{Codec, assign};
+use ringlog::format::builder::BatchBuilder;
+use ringlog::format::name::{FileKind, file_name};
+use ringlog::format::txn_index::AbortedTxn;
+use ringlog::io::Io;
+use ringlog::io::blocking::Blocking;
+use ringlog::io::buffers::Pool;
+use ringlog::io::sim::{Prng, World};
+use ringlog::io::syscall::{SyscallIo, SyscallOptions};
+use ringlog::log::ClosedSegments;
+use ringlog::policy::compaction::{Ends, Segment};
+use ringlog::server::config::{Config, Flags};
+use ringlog::server::control::Control;
+use ringlog::server::homes::Homes;
+use ringlog::shard::mailbox::{
+    CompactionOrder, FromShard, LogToCompact, Settings, ShardBox, ToCompact, ToShard,
+};
+use ringlog::types::{Handle, ShardId};
+
+use crate::counting::measured;
+use crate::support::said::warnings;
+
+/// The cleaner's share in a cgroup of 128 MiB.
+const MEMORY_BYTES: usize = 8 << 20;
+
+/// A log with one closed segment.
+struct Log {
+    dir: tempfile::TempDir,
+    bytes: Vec<u8>,
+    end: i64,
+}
+
+impl Log {
+    fn new() -> Log {
+        Log { dir: tempfile::tempdir().unwrap(), bytes: Vec::new(), end: 0 }
+    }
+
+    /// Adds a batch with a record for each key.
+    fn push(&mut self, codec: Codec, keys: impl Iterator<Item = u32>, value: &[u8]) {
+        let mut builder = BatchBuilder::new();
+        keys.for_each(|key| builder.append(Some(&key.to_be_bytes()), Some(value), &[], 1000));
+        let records = i64::from(builder.records_count());
+        let at = self.bytes.len();
+        self.bytes.extend(builder.finish(codec, None).unwrap());
+        assign(&mut self.bytes[at..], self.end, 0).unwrap();
+        self.end += records;
+    }
+
+    fn state(&self) -> LogToCompact {
+        let (end, bytes) = (self.end, self.bytes.len() as u64);
+        let segments = vec![Segment { base: 0, bytes, newest_ms: 1000 }];
+        let ends = Ends { start: 0, end, last_stable: end, growing: end, clean_to: None };
+        let closed = ClosedSegments { segments, ends, is_unsound: false };
+        LogToCompact { closed, producers: Vec::new() }
+    }
+
+    /// Runs rounds up to the first pass that succeeds, and checks their memory. Returns the number
+    /// of removed records, or the error that the cleaner has logged.
+    fn compact(&self, settings: &Settings) -> Result<u64, String> {
+        let path = self.dir.path().join(file_name(0, FileKind::Log));
+        fs::write(&path, &self.bytes).unwrap();
+        let mut sim_io = World::new(0).engine();
+        let mut b = Blocking::new(&mut sim_io, Pool::new(16 << 20));
+        let (homes, topics) = Homes::open(&mut b, &["/d".into()], &mut |_| Ok(None)).unwrap();
+        let flags = Flags { data_dir: Some(vec!["/d".into()]), ..Flags::default() };
+        let (shard, for_shard) = ShardBox::new(sim_io.waker());
+        let (to_control, for_control) = sync_channel(8);
+        let config = Config::resolve(flags, &[0]).unwrap();
+        let control = Control::new(sim_io, config, homes, topics, vec![shard]).unwrap();
+        let mut cleaner = control.simulated_cleaner(to_control, MEMORY_BYTES);
+        let mut removed = None;
+        let mut others = |_| {
+            for message in for_control.try_iter() {
+                let FromShard::CompactionAsked(to) = message else { continue };
+                to.send(vec![to_compact(self.dir.path(), settings)]).unwrap();
+            }
+            for message in for_shard.try_iter() {
+                let ToShard::Compact(_, order) = message else { continue };
+                match *order {
+                    CompactionOrder::Look { to, .. } => to.send(self.state()).unwrap(),
+                    CompactionOrder::Hold { to, .. } | CompactionOrder::Exchange { to, .. } => {
+                        to.send(true).unwrap();
+                    }
+                    CompactionOrder::Release { .. } => {}
+                    CompactionOrder::Count(done) => removed = Some(done.records.removed()),
+                }
+            }
+            removed.is_some()
+        };
+        let mut io = SyscallIo::new(SyscallOptions::inline()).unwrap();
+        let (((), asked), said) =
+            warnings(|| measured(|| while cleaner.run_one(&mut io, &mut others) {}));
+        println!("{} bytes at most", asked.peak_bytes);
+        assert!(asked.peak_bytes <= MEMORY_BYTES as isize, "{} bytes", asked.peak_bytes);
+        assert!(removed.is_some() || fs::read(path).unwrap() == self.bytes, "a refused log stays");
+        removed.ok_or_else(|| said.concat())
+    }
+}
+
+fn to_compact(dir: &Path, settings: &Settings) -> ToCompact {
+    ToCompact {
+        handle: Handle(0),
+        shard: ShardId(0),
+        name: "t-0".into(),
+        dir: dir.into(),
+        settings: settings.clone(),
+        clean_to: None,
+    }
+}
+
+#[test]
+fn batches_of_the_default_size_are_compacted_in_every_codec() {
+    let mut prng = Prng::new(1);
+    let value: Vec<u8> = (0..100_000).map(|_| prng.draw() as u8).collect();
+    let mut log = Log::new();
+    for codec in [Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd] {
+        let first = log.end as u32;
+        log.push(codec, (first..first + 9).chain([first]), &value);
+    }
+    // These keys fill the key map.
+    for first in (1000..100_000).step_by(1000) {
+        log.push(Codec::None, first..first + 1000, b"");
+    }
+    assert_eq!(log.compact(&Settings::default()), Ok(5));
+}
+
+#[test]
+fn dense_indexes_are_thinned_out() {
+    let mut log = Log::new();
+    (0..40_000).for_each(|key| log.push(Codec::None, [key].into_iter(), b""));
+    let mut settings = Settings::default();
+    settings.log.index_interval_bytes = 0;
+    assert_eq!(log.compact(&settings), Ok(0));
+    let index = fs::metadata(log.dir.path().join(file_name(0, FileKind::OffsetIndex))).unwrap();
+    assert!((1..40_000 / 2 * 8 + 1).contains(&index.len()), "{}", index.len());
+}
+
+#[test]
+fn a_log_that_does_not_fit_is_refused_with_a_reason() {
+    let mut logs = Vec::new();
+    for codec in [Codec::None, Codec::Snappy, Codec::Lz4, Codec::Zstd] {
+        let mut log = Log::new();
+        log.push(codec, [1, 1].into_iter(), &vec![0; 9 << 20]);
+        logs.push(log);
+    }
+    let mut log = Log::new();
+    log.push(Codec::None, 0..10, b"");
+    let aborted = |producer_id| {
+        AbortedTxn { producer_id, first_offset: 0, last_offset: 9, last_stable_offset: 0 }.encode()
+    };
+    let txn_index: Vec<u8> = (0..200_000).flat_map(aborted).collect();
+    fs::write(log.dir.path().join(file_name(0, FileKind::TxnIndex)), txn_index).unwrap();
+    logs.push(log);
+    for log in logs {
+        let why = log.compact(&Settings::default()).unwrap_err();
+        assert!(
+            why.contains("t-0 is not compacted") && why.contains("--compaction-memory"),
+            "{why}"
+        );
+    }
+}
