@@ -130,6 +130,25 @@ impl Partition {
         is_idle
     }
 
+    /// Frees the indexes of sealed segments; a later lookup reads them from their files again.
+    pub(crate) fn drop_sealed_indexes(&mut self) {
+        self.segments.trim_indexes(0, self.segments.active_number());
+    }
+
+    /// Memory of the active segment's indexes, which only a roll can free.
+    pub(crate) fn active_index_bytes(&self) -> usize {
+        self.segments.active().index().held_bytes()
+    }
+
+    pub(crate) fn knows_producer(&self, producer_id: i64) -> bool {
+        self.producers.knows(producer_id)
+    }
+
+    /// Forgets the producers that have not written for `silence_ms`, before they expire.
+    pub(crate) fn forget_silent_producers(&mut self, now: Micros, silence_ms: i64) {
+        self.producers.forget_silent(now, silence_ms);
+    }
+
     /// Gives back the memory that direct I/O keeps for readers and for the next append.
     pub fn drop_kept_bytes(&mut self) {
         self.write.drop_kept_bytes();

@@ -395,6 +395,16 @@ impl Producers {
         turn.wake.at(self.expire_at);
     }
 
+    pub fn knows(&self, producer_id: i64) -> bool {
+        self.known.contains_key(&producer_id)
+    }
+
+    /// Makes a whole round of expiry at once, for a shard that is short of memory.
+    pub fn forget_silent(&mut self, now: Micros, silence_ms: i64) {
+        self.expiring = None;
+        while !self.expire_some(now, silence_ms) {}
+    }
+
     /// The number of producers that were forgotten since the log was opened.
     pub fn expired(&self) -> u64 {
         self.expired

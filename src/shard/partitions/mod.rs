@@ -13,6 +13,7 @@ mod compact;
 mod flush_queue;
 mod flushes;
 mod kept_bytes;
+mod log_memory;
 mod open;
 mod open_files;
 mod open_partition;
@@ -36,6 +37,7 @@ use crate::protocol::error::Detail;
 use crate::types::{Handle, Micros, Offset, ShardId};
 use close::Stopping;
 use flushes::Flushes;
+use log_memory::LogMemory;
 use open_files::OpenFiles;
 use open_partition::Closing;
 use sums::Sums;
@@ -73,6 +75,7 @@ pub struct Partitions {
     /// The slot whose memory for readers is looked at next.
     next_kept_bytes: u32,
     sums: Sums,
+    memory: LogMemory,
     /// Operations and acks of the log that is being planned. The memory is used again for each.
     ops: OpSink,
     acks: Vec<Ack>,
@@ -100,6 +103,7 @@ impl Partitions {
             open_files: OpenFiles::default(),
             next_kept_bytes: 0,
             sums: Sums::default(),
+            memory: LogMemory::default(),
             ops: OpSink::default(),
             acks: Vec::new(),
             recovered: Recovered::default(),

@@ -81,6 +81,7 @@ impl Partitions {
     pub fn plan<I: Io>(&mut self, cx: &mut Context<'_, I>, heard: &mut Heard) {
         self.bound_open_files(cx.config.files_max);
         self.bound_kept_bytes(cx.pool);
+        self.bound_log_memory(cx.events.now(), cx.events.wall());
         let mut listed = std::mem::take(&mut self.listed);
         for slot in listed.drain(..) {
             self.plan_one(cx, slot, heard);

@@ -24,11 +24,13 @@ struct Now {
     files_open: u64,
     damaged_ranges: u64,
     producers_known: u64,
+    index_bytes: usize,
 }
 
 #[derive(Debug, Default)]
 pub struct Sums {
     sums: Counters,
+    index_bytes: usize,
     /// Slots whose share is out of date, each once.
     changed: Vec<u32>,
 }
@@ -43,6 +45,7 @@ impl Share {
             files_open: partition.open_files() as u64,
             damaged_ranges: partition.damage().0,
             producers_known: partition.producers_known() as u64,
+            index_bytes: partition.index_bytes(),
         };
         Share { log: partition.counters(), now }
     }
@@ -85,7 +88,13 @@ impl Sums {
         self.changed.push(slot);
     }
 
+    /// Memory of all indexes, as of the last [`Partitions::counted`].
+    pub fn index_bytes(&self) -> usize {
+        self.index_bytes
+    }
+
     fn replace(&mut self, old: &Share, new: &Share) {
+        self.index_bytes = self.index_bytes - old.now.index_bytes + new.now.index_bytes;
         self.sums.replace(&old.counters(), &new.counters());
     }
 }

@@ -108,6 +108,9 @@ impl Produce {
         frame: Slice,
     ) -> Taken {
         let handle = append.handle;
+        if let Err(refused) = partitions.admit_producers(handle, &frame[append.batches_at..]) {
+            return refuse(cx, RefusedFor::NoResources, refused);
+        }
         let staged = partitions
             .with(handle, |partition| self.stage(cx, partition, append, frame))
             .unwrap_or_else(|| {
