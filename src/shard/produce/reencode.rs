@@ -5,17 +5,24 @@
 //! that codec.
 
 use super::{Stop, batch_len, summary_of};
+use crate::errors::ErrorCode;
+use crate::format::batch::Codec;
 use crate::format::reencode::{Reencoder, Target};
 use crate::format::validate::{Limits, Scratch};
 use crate::io::Io;
 use crate::io::buffers::Slice;
 use crate::log::Summaries;
+use crate::protocol::error::Detail;
 use crate::shard::context::Context;
 use crate::shard::partitions::OpenPartition;
 
 /// A batch is held expanded, and expanded again as it is to be stored. It may take a quarter of the
 /// shard's memory at most: else few bytes that expand to many would take all of it.
 const EXPANDED_SHARE: u64 = 4;
+
+/// zstd's encoder takes 4 MiB at its default level 3, but 90 MiB at level 19. A shard with a smaller
+/// pool than this uses no higher level than the default.
+const ALL_LEVELS_POOL_BYTES: usize = 128 << 20;
 
 /// A buffer that grew beyond this is given back after its request.
 const KEPT_BYTES_MAX: usize = 1 << 20;
@@ -49,6 +56,9 @@ impl Reencoding {
         let expanded_max = pool.bytes_max() as u64 / EXPANDED_SHARE;
         let decompressed_bytes_max = limits.decompressed_bytes_max.min(expanded_max);
         let limits = Limits { decompressed_bytes_max, ..*limits };
+        let is_costly = target.codec == Codec::Zstd && pool.bytes_max() < ALL_LEVELS_POOL_BYTES;
+        let level = target.level.map(|level| if is_costly { level.min(3) } else { level });
+        let target = Target { level, ..target };
         self.stored.clear();
         let checked = self.reencode_all(&frame[batches_at..], target, &limits, scratch);
         let stored = match checked {
@@ -78,6 +88,11 @@ impl Reencoding {
             summaries.push(summary_of(checked, one, limits)?);
             if behind.is_empty() {
                 return Ok(summaries);
+            }
+            if self.stored.len() as u64 > limits.decompressed_bytes_max {
+                let why = "in the topic's compression.type the request is too large for the \
+                           server's memory: send fewer batches in one request";
+                return Err(Stop::Refused((ErrorCode::MessageTooLarge, why.into(), Detail::None)));
             }
             rest = behind;
         }
