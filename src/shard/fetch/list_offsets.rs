@@ -1,6 +1,8 @@
 //! The search for an offset: the start or end of a log, or the first record of a given time. Only a
 //! time needs a lookup.
 
+use std::rc::Rc;
+
 use super::Came;
 use super::locate::{advance, carry_out};
 use super::request::view;
@@ -15,6 +17,10 @@ use crate::shard::connections::connection::ConnId;
 use crate::shard::context::{Context, Lent};
 use crate::types::Handle;
 
+/// A lookup by time holds a whole batch and an index, and one request may start a lookup in every
+/// partition. So only one runs for each this many bytes of the shard's pool.
+const POOL_BYTES_PER_LOOKUP: usize = 4 << 20;
+
 #[derive(Debug)]
 pub struct OffsetSearch {
     pub conn: ConnId,
@@ -24,6 +30,8 @@ pub struct OffsetSearch {
     timestamp: i64,
     view: View,
     lookup: Option<TimeLookup>,
+    /// A search by time holds this while it runs, so that its shard can count them.
+    permit: Option<Rc<()>>,
 }
 
 impl OffsetSearch {
@@ -35,7 +43,30 @@ impl OffsetSearch {
     ) -> OffsetSearch {
         let (handle, timestamp) = (request.handle, request.timestamp);
         let view = view(request.isolation);
-        OffsetSearch { conn, sequence, correlation, handle, timestamp, view, lookup: None }
+        OffsetSearch {
+            conn,
+            sequence,
+            correlation,
+            handle,
+            timestamp,
+            view,
+            lookup: None,
+            permit: None,
+        }
+    }
+
+    /// True for a search by time that has not been allowed to begin yet.
+    pub fn needs_permit(&self) -> bool {
+        self.permit.is_none() && (self.timestamp >= 0 || self.timestamp == special::MAX_TIMESTAMP)
+    }
+
+    /// Takes a permit if the search needs one. Returns false if it has to wait.
+    pub fn may_run(&mut self, permits: &Rc<()>, pool_bytes: usize) -> bool {
+        let permits_max = (pool_bytes / POOL_BYTES_PER_LOOKUP).max(1);
+        if self.needs_permit() && Rc::strong_count(permits) <= permits_max {
+            self.permit = Some(Rc::clone(permits));
+        }
+        !self.needs_permit()
     }
 
     /// A file that the lookup asked for was opened, or not.

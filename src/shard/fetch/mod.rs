@@ -61,6 +61,8 @@ pub struct Fetches {
     resumed: Vec<u32>,
     send_path: SendPathChooser,
     disk_reads: DiskReadBudget,
+    /// Each search by time that runs has a clone of this.
+    search_permits: std::rc::Rc<()>,
     /// The head of one partition's part of a reply. The memory is used again.
     head: Vec<u8>,
 }
@@ -73,6 +75,7 @@ impl Fetches {
             resumed: Vec::new(),
             send_path: SendPathChooser::new(config, shard),
             disk_reads: DiskReadBudget::default(),
+            search_permits: std::rc::Rc::default(),
             head: Vec::new(),
         }
     }
@@ -154,6 +157,9 @@ impl Fetches {
 
     /// Resumes a fetch whose deadline has come, or that may try again to get buffer memory.
     pub fn wake<I: Io>(&mut self, lent: &mut Lent<'_, I>, id: u32) {
+        if matches!(self.running.get(id), Some(Task::Search(search)) if search.needs_permit()) {
+            return self.step(lent, id, None);
+        }
         let Some(Task::Fetch(fetch)) = self.running.get(id) else { return };
         match fetch.phase {
             Phase::WaitsForRecords => fetch.restart(lent.cx.events.now()),
@@ -194,7 +200,14 @@ impl Fetches {
         let Some(mut task) = self.running.take(id) else { return };
         let answer = match &mut task {
             Task::Fetch(fetch) => self.step_fetch(lent, id, fetch, came),
-            Task::Search(search) => search.step(lent, id, came),
+            Task::Search(search) => {
+                if search.may_run(&self.search_permits, lent.cx.pool.bytes_max()) {
+                    search.step(lent, id, came)
+                } else {
+                    self.running.wake_at(lent.cx.events.now().plus(Micros(1000)), id);
+                    None
+                }
+            }
             Task::Aborted(search) => search.step(lent, id, came),
         };
         if let (Task::Fetch(fetch), Some(Answer::Pieces { .. })) = (&task, &answer) {

@@ -391,6 +391,10 @@ fn source_of<I: Io>(
     if range.file.is_direct() {
         return Source::Blocks;
     }
+    // A batch that was stored under larger limits may never fit the pool, so it leaves by sendfile.
+    if range.len as usize > lent.cx.config.fetch_bytes_max.max(lent.cx.pool.bytes_max() / 4) {
+        return Source::Pages;
+    }
     if way.is_by_page() {
         return match lent.cx.events.is_resident(range.file.id(), range.pos, range.len as u32) {
             true => Source::Pages,
