@@ -116,7 +116,11 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    fn fault(&self, why: &'static str) -> Malformed {
+    pub fn pos(&self) -> usize {
+        self.pos
+    }
+
+    pub fn fault(&self, why: &'static str) -> Malformed {
         Malformed { field: self.field, pos: self.pos, why }
     }
 
@@ -142,14 +146,23 @@ impl<'a> Reader<'a> {
         Err(self.fault("has a varint of more than five bytes"))
     }
 
-    /// Reads a length or a count; `None` stands for null.
-    fn length(&mut self, width: Width) -> Result<Option<usize>, Malformed> {
-        let length = match width {
+    /// Reads a length or a count, whose bytes or items need not follow. `None` stands for null.
+    pub fn announced(
+        &mut self,
+        name: &'static str,
+        width: Width,
+    ) -> Result<Option<usize>, Malformed> {
+        self.field = name;
+        Ok(match width {
             _ if self.is_flexible => self.varint()?.checked_sub(1),
             Width::Short => usize::try_from(i16::read(self)?).ok(),
             Width::Long => usize::try_from(i32::read(self)?).ok(),
-        };
-        match length {
+        })
+    }
+
+    /// Reads a length or a count that the rest of the frame can hold.
+    fn length(&mut self, width: Width) -> Result<Option<usize>, Malformed> {
+        match self.announced(self.field, width)? {
             Some(length) if length > self.rest.len() => {
                 Err(self.fault("announces more than the frame has"))
             }

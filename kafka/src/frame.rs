@@ -41,26 +41,37 @@ impl Received {
     /// Reads a request frame, from its length on. Bytes behind the request are ignored: a broker
     /// ignores them, and librdkafka sends some.
     pub fn read(frame: &[u8]) -> Result<Received, Unserved> {
-        let mut from = Reader::new(frame, ITEMS_MAX);
-        from.field::<i32>("the length")?;
-        let (key, version) = (from.field("the API key")?, from.field("the version")?);
-        let correlation = from.field("the correlation id")?;
-        // This string has a length of two bytes in flexible versions, too.
-        let client_id = from.field::<Option<String>>("the client id")?.unwrap_or_default();
-        let Some(api) = ApiKey::from_wire(key) else {
-            return Err(Unserved::Api { key, client_id });
-        };
-        let head = Head { api, version, correlation };
-        if !api.versions().contains(&version) {
-            return Err(Unserved::Version { head, client_id });
-        }
-        from.set_version(version, head.is_flexible());
-        from.tagged(&mut |_, _| Ok(()))?;
-        match Request::read(api, &mut from) {
+        Received::read_bounded(frame, ITEMS_MAX)
+    }
+
+    /// Like [`Received::read`], with another bound than [`ITEMS_MAX`].
+    pub fn read_bounded(frame: &[u8], items_max: usize) -> Result<Received, Unserved> {
+        let mut from = Reader::new(frame, items_max);
+        let (head, client_id) = read_header(&mut from)?;
+        match Request::read(head.api, &mut from) {
             Ok(request) => Ok(Received { head, client_id, request }),
             Err(fault) => Err(Unserved::Body { head, fault }),
         }
     }
+}
+
+/// Reads the length and the header of a request, and returns its head and its client id.
+pub(crate) fn read_header(from: &mut Reader<'_>) -> Result<(Head, String), Unserved> {
+    from.field::<i32>("the length")?;
+    let (key, version) = (from.field("the API key")?, from.field("the version")?);
+    let correlation = from.field("the correlation id")?;
+    // This string has a length of two bytes in flexible versions, too.
+    let client_id = from.field::<Option<String>>("the client id")?.unwrap_or_default();
+    let Some(api) = ApiKey::from_wire(key) else {
+        return Err(Unserved::Api { key, client_id });
+    };
+    let head = Head { api, version, correlation };
+    if !api.versions().contains(&version) {
+        return Err(Unserved::Version { head, client_id });
+    }
+    from.set_version(version, head.is_flexible());
+    from.tagged(&mut |_, _| Ok(()))?;
+    Ok((head, client_id))
 }
 
 impl Head {

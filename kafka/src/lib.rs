@@ -16,6 +16,7 @@ mod api;
 mod code;
 mod field;
 mod frame;
+mod produce_stream;
 
 pub mod consumer;
 pub mod messages;
@@ -25,3 +26,4 @@ pub use api::{ApiKey, Ask, Request, Response};
 pub use code::Code;
 pub use field::{Encoded, ITEMS_MAX, Malformed, Records, TopicId};
 pub use frame::{Head, Received, Unserved};
+pub use produce_stream::{ProduceStep, ProduceStream};

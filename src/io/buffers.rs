@@ -361,6 +361,16 @@ impl Window {
         self.filled == self.start
     }
 
+    /// Length of the whole chunk that this window keeps in use.
+    pub(crate) fn chunk_len(&self) -> usize {
+        self.chunk.0.as_ref().expect("held until drop").memory.len
+    }
+
+    /// Shortens the free room to at most `n` bytes.
+    pub(crate) fn limit_room(&mut self, n: usize) {
+        self.end = self.end.min(self.filled.saturating_add(n));
+    }
+
     /// Counts the first `n` bytes of the free room as filled.
     pub fn grow(&mut self, n: usize) {
         assert!(n <= self.room(), "window overrun: {n} into {}", self.room());

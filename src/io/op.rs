@@ -462,10 +462,31 @@ pub trait Io {
     /// port. Not for the hot path.
     fn listen(&mut self, addr: SocketAddr) -> Result<(FileId, SocketAddr), Errno>;
 
+    /// The descriptor of a socket, if the kernel has one for it.
+    #[doc(hidden)]
+    fn socket_fd(&self, _socket: FileId) -> Option<std::os::fd::RawFd> {
+        None
+    }
+
     /// The address on this machine that a socket's peer has connected to, if it is known. Not for
     /// the hot path.
-    fn own_address(&self, _socket: FileId) -> Option<SocketAddr> {
-        None
+    fn own_address(&self, socket: FileId) -> Option<SocketAddr> {
+        super::sys::own_address(self.socket_fd(socket)?)
+    }
+
+    /// Makes the connections of a listener fit for [`Io::set_socket_buffers`] with small sizes.
+    fn limit_segment_size(&self, listener: FileId) {
+        if let Some(listener) = self.socket_fd(listener) {
+            super::sys::limit_segment_size(listener);
+        }
+    }
+
+    /// Fixes the kernel's send buffer and receive buffer of a socket at `bytes` each, which ends
+    /// their autotuning. Not for the hot path.
+    fn set_socket_buffers(&self, socket: FileId, bytes: usize) {
+        if let Some(socket) = self.socket_fd(socket) {
+            super::sys::set_socket_buffers(socket, bytes);
+        }
     }
 
     fn waker(&self) -> Waker;

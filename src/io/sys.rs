@@ -340,6 +340,21 @@ fn enable_keepalive(listener: RawFd) {
     set_tcp_option(listener, libc::TCP_KEEPCNT, &probes.to_ne_bytes());
 }
 
+/// Sets TCP_MAXSEG to the size of Ethernet's segments. Loopback's have 64 KiB, and TCP stalls on its
+/// timers if a buffer holds only one or two segments.
+pub(crate) fn limit_segment_size(listener: RawFd) {
+    let bytes: libc::c_int = 1460;
+    set_tcp_option(listener, libc::TCP_MAXSEG, &bytes.to_ne_bytes());
+}
+
+/// Sets SO_SNDBUF and SO_RCVBUF so that each buffer takes at most `bytes` of kernel memory.
+pub(crate) fn set_socket_buffers(socket: RawFd, bytes: usize) {
+    // The kernel doubles the value, to allow for its own bookkeeping.
+    let value = libc::c_int::try_from(bytes / 2).unwrap_or(libc::c_int::MAX).to_ne_bytes();
+    set_option(socket, libc::SOL_SOCKET, libc::SO_SNDBUF, &value);
+    set_option(socket, libc::SOL_SOCKET, libc::SO_RCVBUF, &value);
+}
+
 fn set_tcp_option(socket: RawFd, option: libc::c_int, value: &[u8]) {
     set_option(socket, libc::IPPROTO_TCP, option, value);
 }

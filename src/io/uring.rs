@@ -585,8 +585,8 @@ impl Io for UringIo {
         self.counters
     }
 
-    fn own_address(&self, socket: FileId) -> Option<SocketAddr> {
-        sys::own_address(self.files.fd(socket).ok()?)
+    fn socket_fd(&self, socket: FileId) -> Option<std::os::fd::RawFd> {
+        self.files.fd(socket).ok()
     }
 
     fn sockets_max(&self) -> usize {

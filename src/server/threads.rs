@@ -220,10 +220,14 @@ impl Seed {
         if addr.port() != 0 {
             addr.set_port(addr.port().saturating_add(self.id.0));
         }
-        listen(io, addr).map_err(|errno| {
+        let (listener, bound) = listen(io, addr).map_err(|errno| {
             let why = format!("{errno}; choose another address with --{flag}");
             RunError::Listen { addr, why }
-        })
+        })?;
+        if self.config.memory.shard.socket_bytes.is_some() {
+            io.limit_segment_size(listener);
+        }
+        Ok((listener, bound))
     }
 
     fn live<I: Io>(self, mut io: I, pool: Pool) -> Result<(), String> {
@@ -246,6 +250,7 @@ impl Seed {
         let control = ControlBox::new(self.control.clone());
         let wanted = config.connections_max;
         let mut shard = Shard::new(io, pool, config, listener, inbox, control);
+        shard.set_limits(self.config.memory.shard);
         if let Some(listener) = kafka_listener {
             shard.listen_for_kafka(listener, cluster);
         }

@@ -78,6 +78,19 @@ pub(crate) struct ShardLimits {
 impl ShardLimits {
     /// Memory that an item of a Kafka request takes when it is decoded, with its response.
     pub const ITEM_BYTES: usize = 512;
+
+    /// The limits of a shard that has no memory budget.
+    pub fn unbounded(frame_bytes_max: u32) -> ShardLimits {
+        ShardLimits {
+            kafka_request_bytes_max: frame_bytes_max as usize,
+            kafka_buffered_bytes_max: frame_bytes_max as usize,
+            kafka_items_max: ringlog_kafka::ITEMS_MAX,
+            decoded_bytes_max: usize::MAX,
+            socket_bytes: None,
+            index_bytes_max: usize::MAX,
+            producers_max: usize::MAX,
+        }
+    }
 }
 
 /// The answer to hello, which is the same for every shard.

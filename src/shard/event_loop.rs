@@ -160,6 +160,10 @@ impl<I: Io> EventLoop<I> {
         self.io.own_address(socket)
     }
 
+    pub fn set_socket_buffers(&self, socket: FileId, bytes: usize) {
+        self.io.set_socket_buffers(socket, bytes);
+    }
+
     /// Number of times that this thread went to sleep.
     pub fn sleeps(&self) -> u64 {
         self.io.sleeps()

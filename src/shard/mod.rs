@@ -148,7 +148,7 @@ impl<I: Io> Shard<I> {
         Shard {
             events,
             figures: Figures::default(),
-            connections: Connections::new(listener, config.connections_max),
+            connections: Connections::new(listener, config.connections_max, config.frame_bytes_max),
             partitions: Partitions::new(syncfs_file),
             produce: Produce::new(),
             fetches: Fetches::new(&config.fetch, config.id),
@@ -163,6 +163,12 @@ impl<I: Io> Shard<I> {
             control,
             life: Life::Opening,
         }
+    }
+
+    /// Bounds the memory outside the buffer pool, before the shard serves.
+    pub(crate) fn set_limits(&mut self, limits: ShardLimits) {
+        self.connections.set_limits(limits);
+        self.partitions.set_limits(&limits);
     }
 
     /// Adds a listener for Kafka's clients, before the shard serves. It belongs to its engine.

@@ -6,6 +6,8 @@
 
 use std::collections::VecDeque;
 
+use super::decoded::Costs;
+use super::streaming::StreamedRequest;
 use crate::io::buffers::{CLASS_BYTES, Group, Pool, Slice, Window};
 use crate::io::{FileId, Op};
 use crate::log::HeldFile;
@@ -21,6 +23,8 @@ use crate::types::{Micros, WallMs};
 /// written.
 pub const CHUNK_BYTES_MIN: usize = CLASS_BYTES[0];
 const CHUNK_BYTES_MAX: usize = CLASS_BYTES[3];
+/// Large frames leave this much of the pool to fetch replies, or a quarter if that is less.
+const REPLY_RESERVE_BYTES: usize = CLASS_BYTES[6];
 /// A send carries at most this many slices.
 const SEND_SLICES_MAX: usize = 64;
 /// Bytes of answers that may wait for a peer to read them. Past that its next request has to wait:
@@ -142,6 +146,10 @@ pub struct Connection {
     pub is_in_line: bool,
     /// A whole request that waits for room in its partition.
     pub waiting_frame: Option<Slice>,
+    /// The large Kafka request whose bytes are arriving.
+    pub(super) streamed: Option<Box<StreamedRequest>>,
+    /// The memory of the requests in `pending`.
+    pub(super) costs: Costs,
     /// Requests in order; the front is answered next.
     pending: VecDeque<Pending>,
     /// Sequence number of `pending`'s front.
@@ -187,6 +195,8 @@ impl Connection {
             shutdown_sent: false,
             is_in_line: false,
             waiting_frame: None,
+            streamed: None,
+            costs: Costs::new(),
             pending: VecDeque::new(),
             base: 0,
             out: VecDeque::new(),
@@ -236,15 +246,36 @@ impl Connection {
         self.queued_bytes - self.sent_bytes
     }
 
+    /// Bytes of responses that are encoded, and not in the buffer pool yet.
+    pub(super) fn ready_bytes(&self) -> usize {
+        self.ready_bytes as usize
+    }
+
     /// Buffer memory waits here for the peer, not for the disk: answers that it has not read, or
-    /// part of a frame.
-    pub fn waits_for_peer(&self) -> bool {
+    /// part of a frame. A frame that only waits for memory counts if `is_stuck`.
+    pub fn waits_for_peer(&self, is_stuck: bool) -> bool {
         let on_us = |request: &Pending| {
             matches!(request.state, State::Produce { .. } | State::Flush | State::Control)
         };
         let part =
             self.half_frame && self.waiting_frame.is_none() && !self.pending.iter().any(on_us);
-        self.unsent_bytes() > 0 || part
+        self.unsent_bytes() > 0 || part && (self.receiving || is_stuck)
+    }
+
+    /// A whole request has arrived, so the connection no longer waits for its peer.
+    pub(super) fn frame_is_complete(&mut self) {
+        self.half_frame = false;
+    }
+
+    /// Frees the spare capacity of the queues of an idle connection if it exceeds `bytes_max`.
+    pub(super) fn shrink_queues(&mut self, bytes_max: usize) {
+        let entries = self.pending.capacity().max(self.out.capacity());
+        if self.pending.is_empty() && entries * 2 * size_of::<Pending>() > bytes_max {
+            self.pending.shrink_to_fit();
+            self.costs.shrink_to_fit();
+            self.out.shrink_to_fit();
+            self.response_ends.shrink_to_fit();
+        }
     }
 
     /// The sequence number that the next `push` gives.
@@ -449,7 +480,9 @@ impl Connection {
         let is_scarce = pool.in_use() > pool.bytes_max() / 2;
         let chunk_bytes = if is_scarce { CHUNK_BYTES_MIN } else { self.chunk_bytes };
         let mut window = match self.window.take() {
-            Some(window) if is_scarce && window.is_empty() && window.room() > CHUNK_BYTES_MIN => {
+            Some(window)
+                if is_scarce && window.is_empty() && window.chunk_len() > CHUNK_BYTES_MIN =>
+            {
                 drop(window);
                 fresh(chunk_bytes)?
             }
@@ -477,9 +510,15 @@ impl Connection {
             // Room for the frame alone would leave the requests behind it in the socket.
             let wanted = if past_bound { wanted } else { wanted.max(chunk_bytes) };
             if wanted > have + window.room() || window.room() == 0 {
-                match fresh(wanted.max(have + 1)) {
+                let reserve = REPLY_RESERVE_BYTES.min(pool.bytes_max() / 4);
+                let may_grow = past_bound || pool.in_use() + wanted + reserve <= pool.bytes_max();
+                match may_grow.then(|| fresh(wanted.max(have + 1))).flatten() {
                     Some(mut larger) => {
                         larger.extend_from_slice(window.bytes());
+                        if past_bound {
+                            // Bytes of the next frame would keep this chunk in use.
+                            larger.limit_room(missing.max(1));
+                        }
                         window = larger;
                     }
                     None if window.room() > 0 => {}

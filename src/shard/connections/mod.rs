@@ -7,13 +7,18 @@
 pub mod connection;
 
 mod accept;
+mod decoded;
 mod receive;
 mod send;
 mod stalled;
+mod streaming;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use ringlog_kafka::ProduceStep;
+
+use super::ShardLimits;
 use super::answer::Answer;
 use super::context::Context;
 use super::fetch::read_ahead::Reader;
@@ -27,6 +32,7 @@ use crate::protocol::api::RequestHeader;
 use crate::throttle::LogThrottle;
 use crate::types::Micros;
 use connection::{ConnId, Connection, Pending, State};
+use decoded::{Cost, DecodedBytes};
 use send::Encoded;
 use stalled::Shortage;
 
@@ -47,6 +53,10 @@ pub struct Connections {
     generations: Vec<u32>,
     free: Vec<usize>,
     slots_max: usize,
+    limits: ShardLimits,
+    decoded: DecodedBytes,
+    /// The sum of [`Connection::ready_bytes`].
+    ready_bytes: usize,
     listener: FileId,
     /// The listener for Kafka's clients, and the brokers that they are told of.
     kafka: Option<(FileId, Arc<Cluster>)>,
@@ -83,12 +93,15 @@ pub struct NextFetch {
 }
 
 impl Connections {
-    pub fn new(listener: FileId, slots_max: usize) -> Connections {
+    pub fn new(listener: FileId, slots_max: usize, frame_bytes_max: u32) -> Connections {
         Connections {
             slots: Vec::new(),
             generations: Vec::new(),
             free: Vec::new(),
             slots_max,
+            limits: ShardLimits::unbounded(frame_bytes_max),
+            decoded: DecodedBytes::default(),
+            ready_bytes: 0,
             listener,
             kafka: None,
             is_serving: false,
@@ -104,6 +117,14 @@ impl Connections {
             log_too_many: LogThrottle::default(),
             log_failed_accept: LogThrottle::default(),
         }
+    }
+
+    pub fn set_limits(&mut self, limits: ShardLimits) {
+        self.limits = limits;
+    }
+
+    pub fn limits(&self) -> &ShardLimits {
+        &self.limits
     }
 
     pub fn open(&self) -> usize {
@@ -142,7 +163,9 @@ impl Connections {
     /// Answers a request. The answer leaves when all before it have left.
     pub fn answer(&mut self, id: ConnId, sequence: u32, answer: Answer) {
         if let Some(connection) = self.get(id) {
+            let before = connection.ready_bytes();
             connection.answer(sequence, answer);
+            self.ready_bytes += connection.ready_bytes() - before;
             self.wants_to_answer(id);
         }
     }
@@ -195,6 +218,24 @@ impl Connections {
         self.get(id)?.kafka.as_deref_mut()
     }
 
+    /// The fields of the batch that [`Connections::next_request`] has just returned, if that is
+    /// one part of a large Produce request and not a whole frame.
+    pub fn take_produce_step(&mut self, id: ConnId) -> Option<ProduceStep> {
+        let streamed = &mut self.get(id)?.streamed;
+        let step = streamed.as_mut()?.take_step()?;
+        if step.is_last() {
+            *streamed = None;
+        }
+        Some(step)
+    }
+
+    /// Counts the memory of a Kafka request with this many batches, whose entries are added next.
+    pub fn charge_appends(&mut self, id: ConnId, batches: usize) {
+        if let Some(connection) = find(&mut self.slots, id) {
+            self.decoded.charge(connection, Cost::Write(batches * ShardLimits::ITEM_BYTES));
+        }
+    }
+
     /// The next request of this connection is taken only when all before it are answered.
     pub fn pause_until_answered(&mut self, id: ConnId) {
         if let Some(connection) = self.get(id) {
@@ -237,7 +278,10 @@ impl Connections {
             self.past_bound = None;
         }
         let slot = id.slot as usize;
-        self.slots[slot] = None;
+        if let Some(connection) = self.slots[slot].take() {
+            self.decoded.release_all(&connection);
+            self.ready_bytes -= connection.ready_bytes();
+        }
         self.generations[slot] = self.generations[slot].wrapping_add(1);
         self.free.push(slot);
     }

@@ -92,10 +92,14 @@ impl Connections {
 
     /// Moves the answers whose turn has come into the connection's output.
     pub fn queue_answers<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId) {
+        let spare_bytes_max = self.limits.decoded_bytes_max / self.open().max(1);
         let Some(connection) = find(&mut self.slots, id).filter(|one| !one.closing) else { return };
         let (encoded, mut was_silent) = (&mut self.encoded, false);
         // Small answers of one turn leave as one slice; a fetch's pieces keep their own.
         while let Some((request, answer)) = connection.pop_ready() {
+            if let Answer::Frame(frame) = &answer {
+                self.ready_bytes -= frame.len();
+            }
             let (received, now) = (request.received, cx.events.now());
             let answer = match &mut connection.kafka {
                 None => answer,
@@ -133,6 +137,8 @@ impl Connections {
             }
         }
         encoded.queue_in(connection, cx.pool);
+        self.decoded.release_answered(connection);
+        connection.shrink_queues(spare_bytes_max);
         if was_silent && !connection.receiving && connection.waiting_frame.is_none() {
             // The line has become shorter without a send, whose end would let more requests in.
             self.to_read.push_back(id);

@@ -20,11 +20,13 @@ pub struct Shortage {
     last: Micros,
     /// When the refusals began that have followed each other without a longer pause.
     since: Micros,
+    /// When a frame that went past the pool's bound was complete last.
+    pub(super) frame_completed: Micros,
 }
 
 impl Default for Shortage {
     fn default() -> Shortage {
-        Shortage { last: Micros(0), since: Micros::NEVER }
+        Shortage { last: Micros(0), since: Micros::NEVER, frame_completed: Micros(0) }
     }
 }
 
@@ -55,8 +57,11 @@ impl Connections {
 
     /// The longest-idle connection that holds buffer memory, if it has been idle since `before`.
     fn stalled(&self, before: Micros) -> Option<&Connection> {
-        let is_stalled =
-            |one: &&Connection| !one.closing && one.moved_at < before && one.waits_for_peer();
+        // While large frames complete one after the other, those that wait will get their memory.
+        let is_stuck = self.shortage.frame_completed < before;
+        let is_stalled = |one: &&Connection| {
+            !one.closing && one.moved_at < before && one.waits_for_peer(is_stuck)
+        };
         self.slots.iter().flatten().filter(is_stalled).min_by_key(|one| one.moved_at)
     }
 }

@@ -22,6 +22,8 @@ use crate::types::ShardId;
 
 /// Large requests of one shard that may wait in the mailboxes of other threads.
 const HEAVY_CALLS_MAX: usize = 4;
+/// A request with more bytes than this waits until no other large one is in a mailbox.
+const SHARED_BYTES_MAX: usize = 32 << 10;
 
 /// A request on its way to another thread.
 #[derive(Debug)]
@@ -83,7 +85,8 @@ impl Forwarder {
         header: &RequestHeader,
         frame: Slice,
     ) -> bool {
-        let why = match Received::read(&frame[BODY_AT..]) {
+        let items_max = lent.connections.limits().kafka_items_max;
+        let why = match Received::read_bounded(&frame[BODY_AT..], items_max) {
             Ok(received) if received.head.api.is_about_groups() => {
                 return self.forward(lent, conn, header, received, frame);
             }
@@ -107,7 +110,8 @@ impl Forwarder {
     ) -> bool {
         let is_heavy = frame.len() > LIGHT_BYTES_MAX;
         let waiter = Waiter(lent.connections.next_waiter(conn).0);
-        let has_room = !is_heavy || Arc::strong_count(&self.heavy_calls) <= HEAVY_CALLS_MAX;
+        let calls_max = if frame.len() > SHARED_BYTES_MAX { 1 } else { HEAVY_CALLS_MAX };
+        let has_room = !is_heavy || Arc::strong_count(&self.heavy_calls) <= calls_max;
         let call = Box::new(Call {
             caller: Caller { shard: lent.cx.config.id, waiter, head },
             request,

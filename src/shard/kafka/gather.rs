@@ -29,6 +29,8 @@ pub struct Gather {
     open: std::vec::IntoIter<(usize, usize)>,
     /// The producer wants no response (`acks=0`).
     is_silent: bool,
+    /// The request is streamed, and another `Gather` follows with more of its partitions.
+    is_continued: bool,
     /// When the last of its appends met its ack level.
     settled: Option<Micros>,
 }
@@ -50,12 +52,13 @@ impl KafkaPeer {
         let gather = match (self.gather.take(), answer) {
             (None, Answer::Gather(gather)) => gather,
             (None, answer) => return Gathered::Whole(answer),
+            (Some(earlier), Answer::Gather(next)) => next.behind(*earlier),
             (Some(mut gather), answer) => {
                 gather.fill_in(&answer);
                 gather
             }
         };
-        if gather.open.len() == 0 {
+        if gather.open.len() == 0 && !gather.is_continued {
             return gather.finish();
         }
         self.gather = Some(gather);
@@ -71,7 +74,41 @@ impl Gather {
         is_silent: bool,
     ) -> Answer {
         let open = open.into_iter();
-        Answer::Gather(Box::new(Gather { head, response, open, is_silent, settled: None }))
+        let (is_continued, settled) = (false, None);
+        Answer::Gather(Box::new(Gather { head, response, open, is_silent, is_continued, settled }))
+    }
+
+    /// Marks the answer to a part of a streamed Produce request that is not the last part.
+    pub(super) fn continued(mut answer: Answer) -> Answer {
+        if let Answer::Gather(gather) = &mut answer {
+            gather.is_continued = true;
+        }
+        answer
+    }
+
+    /// Puts this part of a streamed request, which has one partition at most, behind the parts
+    /// before it.
+    fn behind(mut self: Box<Gather>, earlier: Gather) -> Box<Gather> {
+        let (Response::Produce(mut all), Response::Produce(part)) =
+            (earlier.response, &mut self.response)
+        else {
+            unreachable!("only Produce requests are streamed");
+        };
+        if let Some(mut topic) = part.responses.pop() {
+            match all.responses.last_mut() {
+                Some(last) if (&last.name, last.topic_id) == (&topic.name, topic.topic_id) => {
+                    last.partition_responses.append(&mut topic.partition_responses);
+                }
+                _ => all.responses.push(topic),
+            }
+            let topic = all.responses.len() - 1;
+            let place = (topic, all.responses[topic].partition_responses.len() - 1);
+            self.open.as_mut_slice().fill(place);
+        }
+        part.node_endpoints.retain(|node| !all.node_endpoints.contains(node));
+        all.node_endpoints.append(&mut part.node_endpoints);
+        (*part, self.settled) = (all, earlier.settled);
+        self
     }
 
     fn fill_in(&mut self, answer: &Answer) {

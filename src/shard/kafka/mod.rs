@@ -88,7 +88,14 @@ pub(super) fn take<I: Io>(
         return staging.resume(lent, parts.produce, conn, frame);
     }
     let cluster = Arc::clone(&peer.cluster);
-    let received = match Received::read(&frame) {
+    if let Some(step) = lent.connections.take_produce_step(conn) {
+        return Staging::of_part(lent, conn, &cluster, step, frame).go_on(
+            lent,
+            parts.produce,
+            conn,
+        );
+    }
+    let received = match Received::read_bounded(&frame, lent.connections.limits().kafka_items_max) {
         Ok(received) => received,
         Err(unserved) => return refuse(lent, conn, &unserved),
     };

@@ -2,14 +2,17 @@
 //! is appended by itself. A refusal concerns only its partition.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 
-use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::OFFSETS_TOPIC;
+use ringlog_kafka::{Code, ProduceStep};
 
+use super::cluster::Cluster;
 use super::gather::Gather;
-use super::named::{ANY_EPOCH, Named};
+use super::named::{ANY_EPOCH, Named, code};
 use super::{Asking, LIGHT_BYTES_MAX, answer, expect};
+use crate::errors::ErrorCode;
 use crate::format::batch::{Codec, parse_header};
 use crate::io::Io;
 use crate::io::buffers::Slice;
@@ -37,8 +40,32 @@ impl Staging {
         lent: &mut Lent<'_, I>,
         asking: Asking<'_>,
         request: ProduceRequest,
-        mut frame: Slice,
+        frame: Slice,
     ) -> Staging {
+        Staging::of(lent, asking, request, frame, true)
+    }
+
+    /// Like [`Staging::new`], for one part of a large request. The response leaves after the last.
+    pub(super) fn of_part<I: Io>(
+        lent: &mut Lent<'_, I>,
+        conn: ConnId,
+        cluster: &Arc<Cluster>,
+        step: ProduceStep,
+        batch: Slice,
+    ) -> Staging {
+        let (asking, is_last) = (Asking { conn, head: step.head, cluster }, step.is_last());
+        Staging::of(lent, asking, step.request, batch, is_last)
+    }
+
+    fn of<I: Io>(
+        lent: &mut Lent<'_, I>,
+        asking: Asking<'_>,
+        request: ProduceRequest,
+        mut frame: Slice,
+        is_last: bool,
+    ) -> Staging {
+        let partitions = request.topic_data.iter().map(|topic| topic.partition_data.len()).sum();
+        lent.connections.charge_appends(asking.conn, partitions);
         let (mut left, mut open) = (VecDeque::new(), Vec::new());
         let mut response = ProduceResponse::default();
         let (mut cut_to, mut other_bytes) = (0, frame.len());
@@ -47,11 +74,17 @@ impl Staging {
             let mut partition_responses = Vec::with_capacity(partition_data.len());
             for PartitionProduceData { index, records } in partition_data {
                 drop(frame.split_to(records.at - cut_to));
-                let batch = frame.split_to(records.len);
-                (cut_to, other_bytes) = (records.range().end, other_bytes - records.len);
+                // A batch that is too large to be buffered has been discarded.
+                let batch = frame.split_to(records.len.min(frame.len()));
+                (cut_to, other_bytes) = (records.range().end, other_bytes - batch.len());
                 let mut one =
                     PartitionProduceResponse { index, base_offset: -1, ..Default::default() };
-                let fault = fault(topic, &batch, request.acks, asking.head.version);
+                let fault = if batch.len() < records.len {
+                    Some(too_large(records.len, lent.connections.limits().kafka_buffered_bytes_max))
+                } else {
+                    fault(topic, &batch, request.acks, asking.head.version)
+                        .map(|(code, why)| (code, why.to_owned()))
+                };
                 match (topic.led_by(lent.cx.config.id, index, ANY_EPOCH), fault) {
                     (Ok(handle), None) => {
                         open.push((response.responses.len(), partition_responses.len()));
@@ -59,7 +92,7 @@ impl Staging {
                     }
                     (Ok(_), Some((code, why))) => {
                         count_refused(&mut lent.cx, RefusedFor::Invalid);
-                        (one.error_code, one.error_message) = (code, Some(why.to_owned()));
+                        (one.error_code, one.error_message) = (code, Some(why));
                     }
                     (Err(code), _) => {
                         count_refused(&mut lent.cx, RefusedFor::Elsewhere);
@@ -74,7 +107,8 @@ impl Staging {
             response.responses.push(TopicProduceResponse { name, topic_id, partition_responses });
         }
         let is_silent = request.acks == 0;
-        answer(lent, asking.conn, Gather::answer(asking.head, response.into(), open, is_silent));
+        let gather = Gather::answer(asking.head, response.into(), open, is_silent);
+        answer(lent, asking.conn, if is_last { gather } else { Gather::continued(gather) });
         // With one replica, acks=1 and acks=all are the same in Kafka, too.
         let level = if is_silent { AckLevel::None } else { AckLevel::Policy };
         Staging { level, left, is_heavy: other_bytes > LIGHT_BYTES_MAX }
@@ -127,6 +161,14 @@ impl Staging {
         }
         true
     }
+}
+
+fn too_large(len: usize, max: usize) -> (Code, String) {
+    let why = format!(
+        "the batch has {len} bytes, and the server buffers at most {max}: send smaller batches, or \
+         raise its memory limit or --frame-max"
+    );
+    (code(ErrorCode::MessageTooLarge), why)
 }
 
 /// Checks the rules that Kafka has beyond those of every append.

@@ -1,0 +1,193 @@
+//! Reads a Produce request batch by batch while its bytes arrive, so that a server need not hold
+//! the whole request.
+
+use crate::api::ApiKey;
+use crate::field::{Malformed, Reader, Records, TopicId, Width};
+use crate::frame::{Head, Unserved, read_header};
+use crate::messages::{PartitionProduceData, ProduceRequest, TopicProduceData};
+
+/// Most bytes between two batches. The longest strings of a header fit.
+const FIELDS_BYTES_MAX: usize = 128 << 10;
+
+/// The position in a Produce request that is being read.
+#[derive(Clone, Debug)]
+pub struct ProduceStream {
+    /// Bytes of the frame that no step has covered yet.
+    bytes_left: usize,
+    items_left: usize,
+    /// The request's head and its `acks`, from the first step on.
+    header: Option<(Head, i16)>,
+    topics_left: usize,
+    topic: Option<(String, TopicId)>,
+    partitions_left: usize,
+}
+
+/// The next piece of a request: `fields_len` bytes of fields, then `payload_len` bytes.
+#[derive(Clone, Debug)]
+pub struct ProduceStep {
+    pub head: Head,
+    /// A request for one partition, whose records are the payload. That of the last step has no
+    /// topic, and its payload is the meaningless rest of the frame.
+    pub request: ProduceRequest,
+    pub fields_len: usize,
+    pub payload_len: usize,
+}
+
+impl ProduceStep {
+    pub fn is_last(&self) -> bool {
+        self.request.topic_data.is_empty()
+    }
+}
+
+impl ProduceStream {
+    /// `frame_len` includes the length prefix. The API key of the frame must be that of Produce.
+    pub fn new(frame_len: usize, items_max: usize) -> ProduceStream {
+        ProduceStream {
+            bytes_left: frame_len,
+            items_left: items_max,
+            header: None,
+            topics_left: 0,
+            topic: None,
+            partitions_left: 0,
+        }
+    }
+
+    /// Reads the next step from `received`, which begins behind the payload of the step before.
+    /// `None` means that more bytes are needed, and nothing has changed.
+    pub fn next(&mut self, received: &[u8]) -> Result<Option<ProduceStep>, Unserved> {
+        let needed = self.bytes_left.min(FIELDS_BYTES_MAX);
+        let mut after = self.clone();
+        match after.step(received.get(..needed).unwrap_or(received)) {
+            Ok(step) => {
+                *self = after;
+                Ok(Some(step))
+            }
+            // A field that is malformed cannot be told from one that has not arrived yet.
+            Err(Unserved::Header(_) | Unserved::Body { .. }) if received.len() < needed => Ok(None),
+            Err(unserved) => Err(unserved),
+        }
+    }
+
+    fn step(&mut self, bytes: &[u8]) -> Result<ProduceStep, Unserved> {
+        let mut from = Reader::new(bytes, 0);
+        let head = match self.header {
+            Some((head, _)) => head,
+            None => read_header(&mut from)?.0,
+        };
+        from.set_version(head.version, head.version >= ApiKey::Produce.flexible_from());
+        self.body(head, &mut from).map_err(|fault| Unserved::Body { head, fault })
+    }
+
+    fn body(&mut self, head: Head, from: &mut Reader<'_>) -> Result<ProduceStep, Malformed> {
+        let acks = match self.header {
+            Some((_, acks)) => {
+                // These tagged fields end the partition of the step before.
+                from.tagged(&mut |_, _| Ok(()))?;
+                acks
+            }
+            None => {
+                from.field::<Option<String>>("transactional_id")?;
+                let acks = from.field("acks")?;
+                from.field::<i32>("timeout_ms")?;
+                self.topics_left = self.count(from, "topic_data")?;
+                acks
+            }
+        };
+        self.header = Some((head, acks));
+        let topic = self.partition(from)?;
+        let fields_len = from.pos();
+        let behind = self.bytes_left.saturating_sub(fields_len);
+        let partition = topic.as_ref().and_then(|topic| topic.partition_data.first());
+        let payload_len = partition.map_or(behind, |one| one.records.len);
+        let left = behind.checked_sub(payload_len);
+        self.bytes_left = left.ok_or(from.fault("announces more than the frame has"))?;
+        let topic_data = topic.into_iter().collect();
+        let request = ProduceRequest { acks, topic_data, ..Default::default() };
+        Ok(ProduceStep { head, request, fields_len, payload_len })
+    }
+
+    /// Reads up to the records of the next partition. `None` means that there is none.
+    fn partition(&mut self, from: &mut Reader<'_>) -> Result<Option<TopicProduceData>, Malformed> {
+        while self.partitions_left == 0 {
+            if self.topic.take().is_some() {
+                from.tagged(&mut |_, _| Ok(()))?;
+            }
+            if self.topics_left == 0 {
+                return from.tagged(&mut |_, _| Ok(())).map(|()| None);
+            }
+            self.topics_left -= 1;
+            self.topic = Some(if from.has(..=12) {
+                (from.field("name")?, TopicId::default())
+            } else {
+                (String::new(), from.field("topic_id")?)
+            });
+            self.partitions_left = self.count(from, "partition_data")?;
+        }
+        self.partitions_left -= 1;
+        let index = from.field("index")?;
+        let len = from.announced("records", Width::Long)?.unwrap_or(0);
+        let partition_data = vec![PartitionProduceData { index, records: Records { at: 0, len } }];
+        let (name, topic_id) = self.topic.clone().unwrap_or_default();
+        Ok(Some(TopicProduceData { name, topic_id, partition_data }))
+    }
+
+    fn count(&mut self, from: &mut Reader<'_>, list: &'static str) -> Result<usize, Malformed> {
+        let count = from.announced(list, Width::Long)?.ok_or(from.fault("must not be null"))?;
+        let left = self.items_left.checked_sub(count);
+        self.items_left = left.ok_or(from.fault("has more items than one request may have"))?;
+        Ok(count)
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::indexing_slicing, clippy::unwrap_used, reason = "a test may panic")]
+mod tests {
+    use super::*;
+
+    fn request() -> ProduceRequest {
+        let topic = |name: &str, lens: &[usize]| {
+            let partition =
+                |(index, &len)| PartitionProduceData { index, records: Records { at: 0, len } };
+            let partition_data = (0..).zip(lens).map(partition).collect();
+            TopicProduceData { name: name.into(), topic_id: [1; 16], partition_data }
+        };
+        let topic_data = vec![topic("a", &[3, 0, 200]), topic("empty", &[]), topic("b", &[7])];
+        ProduceRequest { acks: 1, topic_data, ..Default::default() }
+    }
+
+    /// The batches of a frame that arrives one byte at a time.
+    fn batches(frame: &[u8]) -> Result<Vec<&[u8]>, Unserved> {
+        let (mut stream, mut batches) = (ProduceStream::new(frame.len(), 100), Vec::new());
+        let (mut begin, mut end) = (0, 0);
+        loop {
+            let Some(step) = stream.next(&frame[begin..end])? else {
+                end += 1;
+                continue;
+            };
+            begin += step.fields_len + step.payload_len;
+            end = end.max(begin);
+            if step.is_last() {
+                assert_eq!(begin, frame.len());
+                return Ok(batches);
+            }
+            batches.push(&frame[begin - step.payload_len..begin]);
+        }
+    }
+
+    #[test]
+    fn a_frame_is_read_alike_wherever_it_is_cut_and_damage_never_reaches_beyond_it() {
+        for version in ApiKey::Produce.versions() {
+            let head = Head { api: ApiKey::Produce, version, correlation: 1 };
+            let frame = head.request("test", &request().into()).filled_from(&[9; 200]);
+            assert_eq!(batches(&frame).unwrap(), [3, 0, 200, 7].map(|len| &[9; 200][..len]));
+            for at in 6..frame.len() {
+                assert!(batches(&frame[..at]).is_err(), "version {version}, cut at {at}");
+                for byte in [0, 0x7f, 0xff] {
+                    let mut damaged = frame.clone();
+                    damaged[at] = byte;
+                    assert_eq!(batches(&damaged).is_ok(), crate::Received::read(&damaged).is_ok());
+                }
+            }
+        }
+    }
+}

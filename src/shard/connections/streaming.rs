@@ -1,0 +1,83 @@
+//! Takes a large Kafka Produce request batch by batch while its bytes arrive. Stock clients put the
+//! batches of all partitions into one request of up to 100 MiB, and only one batch is buffered.
+
+use ringlog_kafka::{ApiKey, ProduceStep, ProduceStream, Unserved};
+
+use crate::io::buffers::{CLASS_BYTES, Window};
+use crate::protocol::frame::PREFIX;
+use crate::shard::ShardLimits;
+
+/// A request up to this size is buffered whole, which takes fewer allocations. Java's and
+/// librdkafka's requests are that small by default.
+const WHOLE_BYTES_MAX: usize = CLASS_BYTES[4];
+
+/// The fields between two batches are shorter than this, unless a client id is very long.
+const FIELDS_BYTES: usize = 512;
+
+/// A request that is being taken batch by batch.
+#[derive(Debug)]
+pub struct StreamedRequest {
+    stream: ProduceStream,
+    /// The step whose payload is arriving.
+    step: Option<ProduceStep>,
+    /// Bytes of that payload that are still to be discarded.
+    discard_bytes: usize,
+}
+
+/// The state of the next part of a [`StreamedRequest`].
+pub enum Progress {
+    /// This many bytes are missing. 0 means that they are discarded, and need not be contiguous.
+    NeedMore(usize),
+    /// The part is complete, and its batch is this many bytes at the front of the window. They are
+    /// fewer than the step says if the batch was too large and has been discarded.
+    Part(usize),
+}
+
+impl StreamedRequest {
+    /// Begins a request if `received` begins with a large Produce request within the limit.
+    pub fn begin(received: &[u8], limits: &ShardLimits) -> Option<Box<StreamedRequest>> {
+        let &[l0, l1, l2, l3, k0, k1] = received.first_chunk()?;
+        let len = u32::from_be_bytes([l0, l1, l2, l3]) as usize;
+        let is_large = (WHOLE_BYTES_MAX + 1..=limits.kafka_request_bytes_max).contains(&len);
+        (is_large && i16::from_be_bytes([k0, k1]) == ApiKey::Produce as i16).then(|| {
+            let stream = ProduceStream::new(PREFIX + len, limits.kafka_items_max);
+            Box::new(StreamedRequest { stream, step: None, discard_bytes: 0 })
+        })
+    }
+
+    /// Consumes the bytes of `window` that precede the next batch.
+    pub fn advance(
+        &mut self,
+        window: &mut Window,
+        limits: &ShardLimits,
+    ) -> Result<Progress, Unserved> {
+        let is_kept = |step: &ProduceStep| {
+            !step.is_last() && step.payload_len <= limits.kafka_buffered_bytes_max
+        };
+        let step = match &mut self.step {
+            Some(step) => step,
+            empty => {
+                let Some(step) = self.stream.next(window.bytes())? else {
+                    return Ok(Progress::NeedMore(FIELDS_BYTES));
+                };
+                window.skip(step.fields_len);
+                self.discard_bytes = if is_kept(&step) { 0 } else { step.payload_len };
+                empty.insert(step)
+            }
+        };
+        let discarded = self.discard_bytes.min(window.len());
+        window.skip(discarded);
+        self.discard_bytes -= discarded;
+        let batch_len = if is_kept(step) { step.payload_len } else { 0 };
+        Ok(if self.discard_bytes > 0 || window.len() < batch_len {
+            Progress::NeedMore(batch_len.saturating_sub(window.len()))
+        } else {
+            Progress::Part(batch_len)
+        })
+    }
+
+    /// Takes the step of the part that is complete.
+    pub fn take_step(&mut self) -> Option<ProduceStep> {
+        self.step.take()
+    }
+}
