@@ -113,6 +113,11 @@ pub fn memlock() -> Limit {
     limit(libc::RLIMIT_MEMLOCK)
 }
 
+/// The limit on the heap and all other private memory (`ulimit -d`).
+pub(crate) fn data_limit() -> Limit {
+    limit(libc::RLIMIT_DATA)
+}
+
 pub fn nofile() -> Limit {
     limit(libc::RLIMIT_NOFILE)
 }

@@ -3,13 +3,15 @@
 
 use super::config::{Config, ConfigError, Flags, MemoryBudget};
 use crate::io::cgroup::{Quota, machine_memory_bytes};
+use crate::io::kernel::data_limit;
 
 impl Config {
     /// Like [`Config::resolve`], with defaults that fit the cgroup and the machine.
     pub(crate) fn fitted(mut flags: Flags, allowed: &[usize]) -> Result<Config, ConfigError> {
         let quota = Quota::read();
-        let limits = [quota.memory_bytes, machine_memory_bytes()].into_iter().flatten();
-        let limit_bytes = limits.min().unwrap_or(MemoryBudget::NO_LIMIT_BYTES);
+        let limits = [quota.memory_bytes, data_limit().soft, machine_memory_bytes()];
+        let limit_bytes =
+            limits.into_iter().flatten().min().unwrap_or(MemoryBudget::NO_LIMIT_BYTES);
         if flags.shards.is_none() && flags.cores.is_none() {
             flags.shards = Some(shards(allowed.len() as u64, quota.cores, limit_bytes));
         }

@@ -60,6 +60,20 @@ pub fn with_memlock(command: &mut Command, bytes: u64) {
     unsafe { command.pre_exec(confine) };
 }
 
+/// Limits the heap and the other private memory of the child from its start, as `ulimit -d` does.
+pub fn with_data_limit(command: &mut Command, bytes: u64) {
+    let confine = move || {
+        let limit = libc::rlimit64 { rlim_cur: bytes, rlim_max: bytes };
+        // SAFETY: `limit` is a local that the call reads.
+        match unsafe { libc::setrlimit64(libc::RLIMIT_DATA, &raw const limit) } {
+            0 => Ok(()),
+            _ => Err(io::Error::last_os_error()),
+        }
+    };
+    // SAFETY: as above.
+    unsafe { command.pre_exec(confine) };
+}
+
 /// Limits the size of every file that the child writes, in bytes.
 pub fn with_file_size(command: &mut Command, bytes: u64) {
     let confine = move || {

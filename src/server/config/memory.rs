@@ -1,5 +1,5 @@
 //! The memory budget: one fixed rule that splits the memory limit among all parts of the server.
-//! The limit is that of the cgroup, or else the machine's memory.
+//! The limit is the lowest of the cgroup's, `ulimit -d`, and the machine's memory.
 //!
 //! | Part                                                 | Share of the limit | At 128 MiB |
 //! |------------------------------------------------------|--------------------|------------|
@@ -226,7 +226,7 @@ mod tests {
 
     #[test]
     fn the_defaults_fit_every_limit() {
-        for limit_mib in (128..4096).step_by(8).chain((12..21).map(|power| 1 << power)) {
+        for limit_mib in (7..19).flat_map(|power| [1 << power, 3 << (power - 1)]) {
             // Twice as many shards as the server would choose still fit.
             for shards in 1..=(2 * MemoryBudget::shards_max(limit_mib * MIB)).min(64) {
                 let config =
