@@ -15,6 +15,7 @@ use super::{Failure, interrupt};
 use crate::format::index::IndexLimits;
 use crate::format::name::PartitionDir;
 use crate::io::lock::{DirLock, WithoutLocks};
+use crate::server::topic_changes;
 use crate::server::topics::{self, TopicFile};
 use crate::tools::findings::{Finding, Watch};
 use crate::tools::partition::{is_data_dir, read_small};
@@ -97,7 +98,10 @@ fn settings(dir: &Path) -> Result<BTreeMap<String, String>, Failure> {
         return Ok(BTreeMap::new());
     };
     let wrong = |error| Failure(format!("{}: {error}", path.display()));
-    let file = TopicFile::parse(&bytes).map_err(wrong)?;
+    let mut file = TopicFile::parse(&bytes).map_err(wrong)?;
+    let path = root.join(topic_changes::FILE_NAME);
+    let replayed = topic_changes::replay(&mut file, &read_small(&path)?.unwrap_or_default());
+    replayed.map_err(|error| Failure(format!("{}: {error}", path.display())))?;
     Ok(file.find(&topic).map(|topic| topic.configs.clone()).unwrap_or_default())
 }
 

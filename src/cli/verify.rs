@@ -11,6 +11,7 @@ use super::progress::Progress;
 use super::render::bytes;
 use super::{Failure, interrupt};
 use crate::server::producer_ids;
+use crate::server::topic_changes;
 use crate::server::topics::{self, TopicFile};
 use crate::text::wrap;
 use crate::tools::findings::{Finding, Kind, Watch};
@@ -79,8 +80,12 @@ pub fn run(args: &Verify) -> Result<(), Failure> {
 
 /// Checks the files that only ringlog has. If one of them is damaged, the server does not start.
 fn own_files(dir: &Path, watch: &mut dyn Watch) {
+    let mut file = TopicFile::default();
     verify::text(&dir.join(topics::FILE_NAME), Kind::OwnFile, watch, |bytes| {
-        TopicFile::parse(bytes).map(drop)
+        TopicFile::parse(bytes).map(|parsed| file = parsed)
+    });
+    verify::text(&dir.join(topic_changes::FILE_NAME), Kind::OwnFile, watch, |bytes| {
+        topic_changes::replay(&mut file, bytes)
     });
     verify::text(&dir.join(producer_ids::FILE_NAME), Kind::OwnFile, watch, |bytes| {
         producer_ids::parse(bytes).map(drop)

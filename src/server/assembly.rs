@@ -18,6 +18,7 @@ use super::config::Config;
 use super::control::{ControlError, fault};
 use super::datadir::{self, Home, random_id};
 use super::homes::{Dir, Homes, set_place};
+use super::topic_changes;
 use super::topics::{self, TopicFile};
 use crate::format::identity::{MetaProperties, parse_uuid, render_uuid};
 use crate::io::blocking::Blocking;
@@ -247,16 +248,20 @@ fn read_topics<I: Io>(
 ) -> Result<Option<TopicFile>, ControlError> {
     let path = dir.join(topics::FILE_NAME);
     let bytes = b.read_file(&path, topics::FILE_BYTES_MAX).map_err(|e| fault(&path, e))?;
-    let parsed = bytes.map(|bytes| TopicFile::parse(&bytes)).transpose();
-    parsed.map_err(|why| {
-        fault(
-            &path,
-            format!(
-                "{why}; restore the file, or move it away: the server then finds the topics by \
-                 their directories, without their settings"
-            ),
-        )
-    })
+    let Some(bytes) = bytes else { return Ok(None) };
+    let mut file = TopicFile::parse(&bytes).map_err(|why| {
+        let remedy = "restore the file, or move it away: the server then finds the topics by their \
+                      directories, without their settings";
+        fault(&path, format!("{why}; {remedy}"))
+    })?;
+    let path = dir.join(topic_changes::FILE_NAME);
+    let changes = b.read_file(&path, topics::FILE_BYTES_MAX).map_err(|e| fault(&path, e))?;
+    topic_changes::replay(&mut file, &changes.unwrap_or_default()).map_err(|why| {
+        let remedy = "remove that line, start the server, and check the settings of the topics \
+                      that were changed in the minute before it ended";
+        fault(&path, format!("{why}; {remedy}"))
+    })?;
+    Ok(Some(file))
 }
 
 /// Checks the order of the directories. The topic file may only be in the first one, and a new

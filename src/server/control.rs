@@ -6,7 +6,7 @@
 //! Its start is in `opening`, the requests are in `requests`, and the background work is in
 //! `keeping`.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
@@ -19,6 +19,7 @@ use super::producer_ids::ProducerIds;
 use super::removal::Removals;
 use super::requests::Refused;
 use super::stats::{Counted, StatsAsked};
+use super::topic_changes::TopicWriter;
 use super::topic_config::Defaults;
 use super::topics::TopicFile;
 use crate::errors::ErrorCode;
@@ -70,14 +71,14 @@ pub(super) enum Waiting {
     Create {
         asker: Awaited,
         name: String,
-        left: Vec<Handle>,
+        left: HashSet<Handle>,
         failed: Option<String>,
         notices: Vec<String>,
     },
     Delete {
         asker: Awaited,
         entry: Arc<TopicEntry>,
-        left: Vec<Handle>,
+        left: HashSet<Handle>,
         /// Time until the files are removed: Kafka's `file.delete.delay.ms`.
         delay_ms: i64,
     },
@@ -100,9 +101,10 @@ pub struct Control<I: Io> {
     pub(super) homes: Homes,
     pub(super) defaults: Defaults,
     pub(super) topics: TopicFile,
+    pub(super) topic_writer: TopicWriter,
     pub(super) producer_ids: ProducerIds,
-    /// `topics` has changes that are not in the topic file yet and that no client waits for. The
-    /// next checkpoint writes them.
+    /// `topics` has changes that are only in the change log, or that no client waits for. The next
+    /// checkpoint rewrites the topic file.
     pub(super) topics_changed: bool,
     pub(super) removals: Removals,
     /// The disk counts as full until this time, because an append found no space a moment ago.
@@ -159,6 +161,7 @@ impl<I: Io> Control<I> {
             homes,
             defaults,
             topics,
+            topic_writer: TopicWriter::default(),
             producer_ids: ProducerIds::default(),
             topics_changed: false,
             removals: Removals::default(),
@@ -309,6 +312,8 @@ impl<I: Io> Control<I> {
             return;
         }
         self.phase = Phase::Ended;
+        // The last checkpoint leaves a topic file without a change log.
+        self.topics_changed = true;
         self.checkpoint();
         self.write_clean_markers();
     }

@@ -21,8 +21,7 @@ impl<I: Io> Control<I> {
         entry: &TopicEntry,
         places: &[usize],
     ) -> Result<(), Refused> {
-        let at = self.topics.topics.iter().position(|topic| topic.name == entry.name);
-        let at = at.expect("the catalogue has only topics of the topic file");
+        let at = self.topics.position(&entry.name);
         let mut topic = self.topics.topics[at].clone();
         let (first, id) = (topic.partitions, topic_id(&topic.id));
         for (index, &place) in (first..).zip(places) {
@@ -38,7 +37,7 @@ impl<I: Io> Control<I> {
             topic.dirs.extend(self.topics.numbers_of(self.homes.number(place).into_iter()));
         }
         let before = std::mem::replace(&mut self.topics.topics[at], topic.clone());
-        if let Err(error) = self.save_topics() {
+        if let Err(error) = self.save_topic(&topic.name) {
             self.topics.topics[at] = before;
             return Err((ErrorCode::KafkaStorageError, error.to_string()));
         }

@@ -30,6 +30,7 @@ mod state_store;
 mod stats;
 pub mod storage;
 mod threads;
+pub(crate) mod topic_changes;
 mod topic_config;
 pub mod topics;
 mod units;

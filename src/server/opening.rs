@@ -16,8 +16,8 @@ use super::datadir::{FoundPartition, Home, random_id};
 use super::homes::MANY;
 use super::topics::{self, Directory, NOWHERE, Topic};
 use crate::format::identity::render_uuid;
-use crate::io::Io;
 use crate::io::blocking::Blocking;
+use crate::io::{Errno, Io};
 use crate::log::Shown;
 use crate::log::datadir::DataDirError;
 use crate::policy::place::shard_of;
@@ -39,24 +39,37 @@ impl<I: Io> Control<I> {
         self.homes.first().join(topics::FILE_NAME)
     }
 
+    /// Rewrites the whole topic file.
     pub(super) fn save_topics(&mut self) -> Result<(), ControlError> {
-        self.write_topics(|blocking| blocking)
+        self.rewrite_topics(false).map_err(|errno| fault(&self.topic_file(), errno))
     }
 
-    /// Writes the topic file even if the disk is full, with the space that `reserve` holds.
-    pub(super) fn save_topics_at_any_rate(&mut self) -> Result<(), ControlError> {
-        self.write_topics(|blocking| blocking.with_reserve())
+    /// Makes a change of one topic durable.
+    pub(super) fn save_topic(&mut self, name: &str) -> Result<(), ControlError> {
+        self.write_topic(name, false)
     }
 
-    fn write_topics(
-        &mut self,
-        prepare: for<'a> fn(Blocking<'a, I>) -> Blocking<'a, I>,
-    ) -> Result<(), ControlError> {
-        let (path, text) = (self.topic_file(), self.topics.render());
-        let replaced = prepare(self.blocking()).replace_file(&path, text.as_bytes());
-        replaced.map_err(|e| fault(&path, e))?;
-        self.topics_changed = false;
-        Ok(())
+    /// Like [`Self::save_topic`], but on a full disk it uses the space that `reserve` holds.
+    pub(super) fn save_topic_with_reserve(&mut self, name: &str) -> Result<(), ControlError> {
+        self.write_topic(name, true)
+    }
+
+    fn write_topic(&mut self, name: &str, uses_reserve: bool) -> Result<(), ControlError> {
+        self.topics_changed = true;
+        let mut b = Blocking::patient(&mut self.io, self.pool.clone());
+        if self.topic_writer.append(&mut b, self.homes.first(), &self.topics, name) {
+            return Ok(());
+        }
+        self.rewrite_topics(uses_reserve).map_err(|errno| fault(&self.topic_file(), errno))
+    }
+
+    fn rewrite_topics(&mut self, uses_reserve: bool) -> Result<(), Errno> {
+        let b = Blocking::patient(&mut self.io, self.pool.clone());
+        let mut b = if uses_reserve { b.with_reserve() } else { b };
+        let (dir, is_final) = (self.homes.first(), self.phase == Phase::Ended);
+        let written = self.topic_writer.rewrite(&mut b, dir, &mut self.topics, is_final);
+        self.topics_changed = written.is_err();
+        written
     }
 
     /// Makes the topic file and the directories agree, and writes the file.
@@ -80,14 +93,12 @@ impl<I: Io> Control<I> {
         }
         self.topics.generation = self.topics.generation.wrapping_add(1);
         let path = self.topic_file();
-        let text = self.topics.render();
-        match self.blocking().replace_file(&path, text.as_bytes()) {
+        match self.rewrite_topics(false) {
             // A full disk must not stop the start, because the records can be read without this
             // file. The next change of a topic writes it. If the server restarts before that, the
             // same topics get the same handles again.
             Err(errno) if errno.is_no_space() => {
                 tracing::error!("{}: {errno}; starting without writing it", path.display());
-                self.topics_changed = true;
                 Ok(())
             }
             saved => saved.map_err(|errno| fault(&path, errno)),

@@ -9,14 +9,13 @@
 //! close it, and its directories are renamed. After a crash the next start renames the directories
 //! that have this id. The renamed directories are removed later.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use uuid::Uuid;
 
 use super::control::{Asker, Awaited, Control, Waiting, legal, topic_id};
 use super::datadir::random_id;
-use super::homes::MANY;
 use super::topic_config::{Defaults, Resolved, Row, canonical, known_name};
 use super::topics::{Deleted, Topic};
 use super::window;
@@ -92,7 +91,7 @@ impl<I: Io> Control<I> {
     ) -> Result<Planned, Refused> {
         let name = name.to_string();
         legal(&name)?;
-        let exists = self.topics.find(&name).is_some()
+        let exists = self.catalogue.topic(&name).is_some()
             || self
                 .waiting
                 .iter()
@@ -123,8 +122,7 @@ impl<I: Io> Control<I> {
 
     /// Chooses the data directories for this many new partitions, if the server may have them.
     pub(super) fn places_for(&self, partitions: u32) -> Result<Vec<usize>, Refused> {
-        let held: usize = self.topics.topics.iter().map(|t| t.partitions as usize).sum();
-        let room = self.config.partitions_max.saturating_sub(held);
+        let room = self.config.partitions_max.saturating_sub(self.catalogue.partitions());
         if partitions == 0 || partitions as usize > room {
             let why = format!(
                 "{partitions} partitions: this server takes 1 to {room} more (--partitions-max)"
@@ -148,13 +146,12 @@ impl<I: Io> Control<I> {
     /// The request is answered when all that are `left` are open.
     pub(super) fn open_new(
         &mut self,
-        (asker, left, notices): (Awaited, Vec<Handle>, Vec<String>),
+        (asker, left, notices): (Awaited, HashSet<Handle>, Vec<String>),
         entry: Arc<TopicEntry>,
         orders: Vec<(ShardId, ToShard)>,
     ) {
         let name = entry.name.clone();
-        let others = self.catalogue.topics().iter().filter(|topic| topic.name != name);
-        self.catalogue = Arc::new(Catalogue::new(others.cloned().chain([entry]).collect()));
+        self.catalogue = Arc::new(self.catalogue.with(entry));
         self.waiting.push(Waiting::Create { asker, name, left, failed: None, notices });
         self.broadcast_catalogue();
         for (shard, order) in orders {
@@ -167,9 +164,8 @@ impl<I: Io> Control<I> {
     fn make_topic(&mut self, topic: Topic, places: &[usize]) -> Result<(), Refused> {
         let (name, id) = (topic.name.clone(), topic_id(&topic.id));
         self.topics.topics.push(topic);
-        if let Err(error) = self.save_topics() {
+        if let Err(error) = self.save_topic(&name) {
             self.topics.topics.pop();
-            self.topics_changed = true;
             return Err((ErrorCode::KafkaStorageError, error.to_string()));
         }
         let together = self.config.storage.flushes_together();
@@ -183,12 +179,7 @@ impl<I: Io> Control<I> {
         if let Some(made) = self.topics.topics.last_mut() {
             made.making = false;
         }
-        self.topics_changed = true;
-        // After a crash, the next start would create the partitions once more. For a few that is
-        // quick, so only a large topic is written down as finished at once.
-        if places.len() >= MANY
-            && let Err(error) = self.save_topics()
-        {
+        if let Err(error) = self.save_topic(&name) {
             tracing::warn!("{error}; {name:?} is created, and the next checkpoint notes it");
         }
         Ok(())
@@ -199,8 +190,7 @@ impl<I: Io> Control<I> {
         let Some(topic) = self.topics.topics.pop() else { return };
         let id = topic.id.clone();
         self.topics.deleted.push(Deleted { name: topic.name, id: topic.id });
-        if let Err(error) = self.save_topics() {
-            self.topics_changed = true;
+        if let Err(error) = self.save_topic(name) {
             tracing::error!(
                 "{error}; if the server restarts before this is written, topic {name:?} may come \
                  back"
@@ -236,7 +226,7 @@ impl<I: Io> Control<I> {
         let Waiting::Create { asker, name, left, failed, notices } = &mut self.waiting[at] else {
             return;
         };
-        left.retain(|one| *one != handle);
+        left.remove(&handle);
         *failed = failed.take().or(error);
         if !left.is_empty() {
             return;
@@ -270,14 +260,15 @@ impl<I: Io> Control<I> {
 
     pub(super) fn delete_topic(&mut self, asker: Awaited, name: &str) -> Result<(), Refused> {
         let entry = self.known(name)?;
-        let before = self.topics.clone();
-        let delay_ms = self.delete_delay_ms(&entry.name);
-        let id = self.topics.find(&entry.name).map(|topic| topic.id.clone()).unwrap_or_default();
-        self.topics.topics.retain(|topic| topic.name != entry.name);
-        self.topics.deleted.push(Deleted { name: entry.name.clone(), id });
+        let delay_ms = self.delete_delay_ms(name);
+        let at = self.topics.position(name);
+        let topic = self.topics.topics.remove(at);
+        self.topics.deleted.push(Deleted { name: topic.name.clone(), id: topic.id.clone() });
         self.topics.generation = self.topics.generation.wrapping_add(1);
-        if let Err(error) = self.save_topics_at_any_rate() {
-            self.topics = before;
+        if let Err(error) = self.save_topic_with_reserve(name) {
+            self.topics.generation = self.topics.generation.wrapping_sub(1);
+            self.topics.deleted.pop();
+            self.topics.topics.insert(at, topic);
             return Err((ErrorCode::KafkaStorageError, error.to_string()));
         }
         let entries =
@@ -309,7 +300,7 @@ impl<I: Io> Control<I> {
         let Waiting::Delete { asker, entry, left, delay_ms } = &mut self.waiting[at] else {
             return;
         };
-        left.retain(|one| *one != handle);
+        left.remove(&handle);
         if !left.is_empty() {
             return;
         }
@@ -399,10 +390,9 @@ impl<I: Io> Control<I> {
         changes: &[(&str, Option<&str>)],
         only_checks: bool,
     ) -> Result<Resolved, Refused> {
-        let before = self.topics.clone();
-        let Some(topic) = self.topics.topics.iter_mut().find(|t| t.name == entry.name) else {
-            return Err((ErrorCode::UnknownTopicOrPartition, entry.name.clone()));
-        };
+        let at = self.topics.position(&entry.name);
+        let topic = &mut self.topics.topics[at];
+        let before = topic.clone();
         let altered = changed(&self.defaults, &topic.configs, changes).map_err(wrong)?;
         let resolved = in_force(&self.defaults, &altered);
         if only_checks {
@@ -414,8 +404,8 @@ impl<I: Io> Control<I> {
         topic.unflushed_bytes = window::larger(topic.unflushed_bytes, window);
         topic.shows_durable &= resolved.settings.log.flush.promises_durable();
         topic.configs = altered;
-        if let Err(error) = self.save_topics_at_any_rate() {
-            self.topics = before;
+        if let Err(error) = self.save_topic_with_reserve(&entry.name) {
+            self.topics.topics[at] = before;
             return Err((ErrorCode::KafkaStorageError, error.to_string()));
         }
         for partition in &entry.partitions {

@@ -1,6 +1,6 @@
 //! The topic file, in the first data directory. It lists the topics with their settings and the
 //! places of their partitions, all data directories, and deletions that are not complete yet. The
-//! control thread reads and writes it.
+//! control thread reads and writes it. Its most recent changes may be in `topic_changes`.
 //!
 //! It is a plain file because Kafka brokers ignore plain files. A directory that they do not know
 //! would keep them from starting.
@@ -24,6 +24,9 @@ pub struct TopicFile {
     /// Changes at every start and every deletion. Handles have its low bits, so that old ones are
     /// refused.
     pub generation: u32,
+    /// The id of the change log that continues this file; see `topic_changes`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) change_log: Option<String>,
     /// Every data directory that was ever used. Only people remove entries, by hand.
     #[serde(default, rename = "directory", skip_serializing_if = "Vec::is_empty")]
     pub directories: Vec<Directory>,
@@ -92,6 +95,7 @@ impl Default for TopicFile {
         TopicFile {
             version: VERSION,
             generation: 0,
+            change_log: None,
             directories: Vec::new(),
             deleted: Vec::new(),
             topics: Vec::new(),
@@ -118,6 +122,12 @@ impl TopicFile {
 
     pub fn find(&self, name: &str) -> Option<&Topic> {
         self.topics.iter().find(|topic| topic.name == name)
+    }
+
+    /// The index of a topic that is in the catalogue.
+    pub(super) fn position(&self, name: &str) -> usize {
+        let at = self.topics.iter().position(|topic| topic.name == name);
+        at.expect("the catalogue has only topics of the topic file")
     }
 
     pub fn directory_at(&self, path: &Path) -> Option<&Directory> {

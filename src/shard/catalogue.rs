@@ -4,9 +4,11 @@
 //! Only the [`Marks`] in it change. Each partition has some: its shard publishes the partition's
 //! offsets there, and any thread may read them.
 
-use std::collections::HashMap;
+use std::hash::{BuildHasher, RandomState};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::sync::{Arc, OnceLock};
+
+use hashbrown::HashTable;
 
 use crate::types::{Handle, ShardId};
 
@@ -109,42 +111,76 @@ pub enum Owner {
     Shard(ShardId),
 }
 
-/// All topics at one moment.
+/// All topics at one moment. The indexes hold only numbers, so a copy for one more topic is cheap.
 #[derive(Clone, Debug, Default)]
 pub struct Catalogue {
     topics: Vec<Arc<TopicEntry>>,
-    by_name: HashMap<String, usize>,
-    /// Only Kafka's clients name topics by their ids, so this is made when one of them does.
-    by_id: OnceLock<HashMap<[u8; 16], usize>>,
+    hasher: RandomState,
+    /// Positions in `topics`.
+    by_name: HashTable<u32>,
+    by_id: HashTable<u32>,
     /// By handle index.
     owners: Vec<Option<(Handle, ShardId)>>,
+    partitions: usize,
 }
 
 impl Catalogue {
     pub fn new(topics: Vec<Arc<TopicEntry>>) -> Catalogue {
-        let by_name = topics.iter().enumerate().map(|(at, t)| (t.name.clone(), at)).collect();
-        let mut owners = Vec::new();
-        for partition in topics.iter().flat_map(|topic| &topic.partitions) {
+        let mut catalogue = Catalogue::default();
+        topics.into_iter().for_each(|topic| catalogue.insert(topic));
+        catalogue
+    }
+
+    /// A copy with a new topic, or with one that has more partitions than before.
+    pub(crate) fn with(&self, topic: Arc<TopicEntry>) -> Catalogue {
+        let mut catalogue = self.clone();
+        catalogue.insert(topic);
+        catalogue
+    }
+
+    fn insert(&mut self, topic: Arc<TopicEntry>) {
+        for partition in &topic.partitions {
             let at = handle_index(partition.handle);
-            if owners.len() <= at {
-                owners.resize(at + 1, None);
+            if self.owners.len() <= at {
+                self.owners.resize(at + 1, None);
             }
-            owners[at] = Some((partition.handle, partition.shard));
+            let before = self.owners[at].replace((partition.handle, partition.shard));
+            self.partitions += usize::from(before.is_none());
         }
-        Catalogue { topics, by_name, by_id: OnceLock::new(), owners }
+        if let Some(at) = self.position(&topic.name) {
+            self.topics[at] = topic;
+            return;
+        }
+        let Catalogue { topics, hasher, by_name, by_id, .. } = self;
+        let at = topics.len() as u32;
+        topics.push(topic);
+        let name_hash = |at: &u32| hasher.hash_one(topics[*at as usize].name.as_str());
+        by_name.insert_unique(name_hash(&at), at, name_hash);
+        let id_hash = |at: &u32| hasher.hash_one(topics[*at as usize].id);
+        by_id.insert_unique(id_hash(&at), at, id_hash);
+    }
+
+    fn position(&self, name: &str) -> Option<usize> {
+        let has_name = |at: &u32| self.topics[*at as usize].name == name;
+        self.by_name.find(self.hasher.hash_one(name), has_name).map(|at| *at as usize)
     }
 
     pub fn topics(&self) -> &[Arc<TopicEntry>] {
         &self.topics
     }
 
+    /// The number of partitions of all topics.
+    pub(crate) fn partitions(&self) -> usize {
+        self.partitions
+    }
+
     pub fn topic(&self, name: &str) -> Option<&Arc<TopicEntry>> {
-        self.by_name.get(name).map(|&at| &self.topics[at])
+        self.position(name).map(|at| &self.topics[at])
     }
 
     pub fn topic_by_id(&self, id: [u8; 16]) -> Option<&Arc<TopicEntry>> {
-        let index = || self.topics.iter().enumerate().map(|(at, topic)| (topic.id, at)).collect();
-        self.by_id.get_or_init(index).get(&id).map(|&at| &self.topics[at])
+        let has_id = |at: &u32| self.topics[*at as usize].id == id;
+        self.by_id.find(self.hasher.hash_one(id), has_id).map(|at| &self.topics[*at as usize])
     }
 
     pub fn owner(&self, handle: Handle) -> Owner {

@@ -1,0 +1,149 @@
+//! The change log of the topic file, which makes the cost of a change independent of the number of
+//! topics.
+//!
+//! A change of one topic is a line in `ringlog-topics.changes`: a CRC-32C in hexadecimal, a space,
+//! and the topic's new state as JSON. The next checkpoint rewrites the topic file and removes the
+//! log. Each topic file that may have a log names it by a random id, so a log that outlives its
+//! topic file is ignored. After a clean stop there is neither a log nor such an id.
+
+use std::collections::HashMap;
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+
+use super::datadir::random_id;
+use super::topics::{self, Deleted, Topic, TopicFile};
+use crate::format::checksum::crc32c;
+use crate::format::identity::render_uuid;
+use crate::io::blocking::Blocking;
+use crate::io::op::OpenHow;
+use crate::io::{Errno, Io};
+
+pub(crate) const FILE_NAME: &str = "ringlog-topics.changes";
+
+/// The log may grow to the size of the topic file, or to this many bytes if that is smaller.
+const LOG_BYTES_MIN: u64 = 32 << 10;
+
+/// All that the topic file says about one topic name.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Change {
+    log: String,
+    generation: u32,
+    name: String,
+    topic: Option<Topic>,
+    deleted: Vec<Deleted>,
+}
+
+/// Writes the topic file and its change log.
+#[derive(Default)]
+pub(super) struct TopicWriter {
+    log_bytes: u64,
+    /// The size up to which the log may grow. It is 0 while the topic file has to be rewritten
+    /// first: at the start, and after an error that leaves the files in an unknown state.
+    log_bytes_max: u64,
+}
+
+impl TopicWriter {
+    /// Rewrites the topic file in `dir` and removes the log. If `is_final`, no log may follow.
+    pub fn rewrite<I: Io>(
+        &mut self,
+        b: &mut Blocking<'_, I>,
+        dir: &Path,
+        file: &mut TopicFile,
+        is_final: bool,
+    ) -> Result<(), Errno> {
+        *self = TopicWriter::default();
+        file.change_log = (!is_final).then(|| render_uuid(random_id()));
+        let text = file.render();
+        b.replace_file(&dir.join(topics::FILE_NAME), text.as_bytes())?;
+        match b.unlink(&dir.join(FILE_NAME)) {
+            Ok(()) | Err(Errno::ENOENT) if !is_final => {
+                self.log_bytes_max = LOG_BYTES_MIN.max(text.len() as u64);
+            }
+            // A log that stays has another id, and the next rewrite tries to remove it again.
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Makes the state of the topic `name` durable in the log. Returns false if that has failed or
+    /// the log is full: the caller then rewrites the topic file.
+    pub fn append<I: Io>(
+        &mut self,
+        b: &mut Blocking<'_, I>,
+        dir: &Path,
+        file: &TopicFile,
+        name: &str,
+    ) -> bool {
+        let Some(log) = file.change_log.clone() else { return false };
+        let change = Change {
+            log,
+            generation: file.generation,
+            name: name.to_owned(),
+            // A topic that is being created is the last one.
+            topic: file.topics.iter().rfind(|topic| topic.name == name).cloned(),
+            deleted: file.deleted.iter().filter(|one| one.name == name).cloned().collect(),
+        };
+        let json = serde_json::to_string(&change).expect("strings, numbers and maps always render");
+        let line = format!("{:08x} {json}\n", crc32c(json.as_bytes()));
+        let end = self.log_bytes + line.len() as u64;
+        if end > self.log_bytes_max || self.write(b, dir, line.as_bytes()).is_err() {
+            self.log_bytes_max = 0;
+            return false;
+        }
+        self.log_bytes = end;
+        true
+    }
+
+    fn write<I: Io>(&self, b: &mut Blocking<'_, I>, dir: &Path, line: &[u8]) -> Result<(), Errno> {
+        let is_new = self.log_bytes == 0;
+        let how = OpenHow { write: true, create: is_new, exclusive: is_new, ..OpenHow::default() };
+        let log = b.open(&dir.join(FILE_NAME), how)?;
+        let written = b.write_at(log, self.log_bytes, line).and_then(|()| b.fdatasync(log));
+        written.and(b.close(log))?;
+        if is_new { b.sync_dir(dir) } else { Ok(()) }
+    }
+}
+
+/// Applies the change log `bytes` to the topic file that it belongs to.
+///
+/// Each line was flushed before the next was written. So only the last one can be torn, and that
+/// change was never acked. An invalid line before a valid one is damage.
+pub(crate) fn replay(file: &mut TopicFile, bytes: &[u8]) -> Result<(), String> {
+    let (mut changes, mut invalid) = (Vec::new(), None);
+    for (number, line) in (1..).zip(bytes.split(|byte| *byte == b'\n')) {
+        let Some(json) = checked(line) else {
+            invalid.get_or_insert(number);
+            continue;
+        };
+        let change: Change =
+            serde_json::from_slice(json).map_err(|error| format!("line {number}: {error}"))?;
+        if file.change_log.as_ref() != Some(&change.log) {
+            continue;
+        }
+        if let Some(invalid) = invalid {
+            return Err(format!("line {invalid} is damaged"));
+        }
+        changes.push(change);
+    }
+    let names = file.topics.iter().enumerate().map(|(at, topic)| (topic.name.clone(), at));
+    let mut slot_of: HashMap<String, usize> = names.collect();
+    let mut slots: Vec<Option<Topic>> = file.topics.drain(..).map(Some).collect();
+    for Change { generation, name, topic, deleted, .. } in changes {
+        file.generation = generation;
+        file.deleted.retain(|one| one.name != name);
+        file.deleted.extend(deleted);
+        let at = *slot_of.entry(name).or_insert(slots.len());
+        slots.resize(slots.len().max(at + 1), None);
+        slots[at] = topic;
+    }
+    file.topics = slots.into_iter().flatten().collect();
+    Ok(())
+}
+
+/// The JSON of a line whose checksum is right.
+fn checked(line: &[u8]) -> Option<&[u8]> {
+    let (checksum, json) = line.split_at_checked(9)?;
+    (checksum == format!("{:08x} ", crc32c(json)).as_bytes()).then_some(json)
+}
