@@ -127,7 +127,9 @@ impl Homes {
     /// Explains why a partition that is in no directory cannot be served, and what to do about it.
     pub fn why_missing(&self, file: &TopicFile, topic: &Topic, index: u32) -> String {
         let Some(known) = file.place_of(topic, index) else {
-            return "it is in no data directory".to_string();
+            let why = "it is in no data directory. If another broker or disk has it, copy its \
+                       directory here and start again";
+            return why.to_string();
         };
         let path = known.path.display();
         match self.dirs.iter().find(|dir| dir.number == Some(known.number)) {

@@ -126,7 +126,9 @@ impl<I: Io> Control<I> {
         let is_usual = self.defaults.settings().log.compacted;
         for topic in &self.topics.topics {
             let policy = topic.configs.get("cleanup.policy");
-            if !policy.map_or(is_usual, |policy| policy.contains("compact")) {
+            if !policy.map_or(is_usual, |policy| policy.contains("compact"))
+                || self.topics.compaction_paused.contains(&topic.id)
+            {
                 continue;
             }
             let Some(entry) = self.catalogue.topic(&topic.name) else { continue };

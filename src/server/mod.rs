@@ -2,6 +2,7 @@
 //! folder has everything that exists once in a server, above all the control thread. Appends and
 //! fetches are carried out in `shard`.
 
+mod adoption;
 mod assembly;
 mod busiest;
 mod choices;

@@ -4,13 +4,14 @@
 //! Creations that a crash interrupted are completed here, and partitions that a Kafka broker wrote
 //! are adopted. The directories themselves were read in `assembly`.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use ringlog_kafka::stored::OFFSETS_TOPIC;
 use uuid::Uuid;
 
+use super::adoption;
 use super::control::{Control, ControlError, Phase, fault, topic_id};
 use super::datadir::{FoundPartition, Home, random_id};
 use super::homes::MANY;
@@ -80,6 +81,8 @@ impl<I: Io> Control<I> {
             let why = format!("{total} partitions; this server can have {PARTITIONS_MAX}");
             return Err(fault(&self.topic_file(), why));
         }
+        let ids: HashSet<&String> = self.topics.topics.iter().map(|topic| &topic.id).collect();
+        self.topics.compaction_paused.retain(|id| ids.contains(id));
         self.make_missing();
         self.note_places();
         // If every known directory is online, nothing of a deleted topic can be left, except for
@@ -110,19 +113,14 @@ impl<I: Io> Control<I> {
     fn adopt(&mut self) {
         let found: Vec<(usize, FoundPartition)> =
             self.homes.found().map(|(at, found)| (at, found.clone())).collect();
+        let compacted = self.compacted_before();
         let names = self.topics.topics.iter().enumerate();
         let mut by_name: HashMap<String, usize> =
             names.map(|(at, topic)| (topic.name.clone(), at)).collect();
         for (at, FoundPartition { topic: name, index, topic_id: own, .. }) in found {
             let place = *by_name.entry(name.clone()).or_insert_with(|| {
-                tracing::warn!(
-                    "adopting topic {name:?}, which was found on disk without its settings. It \
-                     keeps all its records (retention.ms=-1, retention.bytes=-1). To use the \
-                     server's retention instead: ringlog topic alter {name} --delete-config \
-                     retention.ms --delete-config retention.bytes"
-                );
                 let id = own.clone().ok().flatten().unwrap_or_else(random_id);
-                self.topics.topics.push(adopted(&name, id));
+                adoption::adopt(&mut self.topics, &name, id, compacted.contains(&name));
                 self.topics.topics.len() - 1
             });
             let topic = &mut self.topics.topics[place];
@@ -150,6 +148,18 @@ impl<I: Io> Control<I> {
                 }
             }
         }
+    }
+
+    /// The topics that `cleaner-offset-checkpoint` names. It is empty if the server's default is to
+    /// compact, because adopted topics then follow that default.
+    fn compacted_before(&self) -> HashSet<String> {
+        if self.defaults.settings().log.compacted {
+            return HashSet::new();
+        }
+        let is_named = |(at, one): &(usize, &FoundPartition)| {
+            self.homes.home(*at).is_some_and(|home| home.clean_to(&one.topic, one.index).is_some())
+        };
+        self.homes.found().filter(is_named).map(|(_, one)| one.topic.clone()).collect()
     }
 
     /// Completes the creation of topics that a crash interrupted.
@@ -219,13 +229,11 @@ impl<I: Io> Control<I> {
         }
     }
 
-    /// Notes the directory of every partition in the topic file, if there is more than one
-    /// directory.
+    /// Notes the directory of every partition in the topic file, unless the only directory has held
+    /// all partitions of a topic.
     fn note_places(&mut self) {
-        if self.topics.directories.len() < 2 {
-            return;
-        }
-        let first = self.topics.directories[0].number;
+        let Some(first) = self.topics.directories.first().map(|dir| dir.number) else { return };
+        let is_only = self.topics.directories.len() == 1;
         for topic in &mut self.topics.topics {
             let was_alone = topic.dirs.is_empty();
             let known = std::mem::take(&mut topic.dirs);
@@ -236,6 +244,9 @@ impl<I: Io> Control<I> {
                 here.or(before).unwrap_or(if was_alone { first } else { NOWHERE })
             };
             topic.dirs = (0..topic.partitions).map(number).collect();
+            if is_only && topic.dirs.iter().all(|number| *number == first) {
+                topic.dirs.clear();
+            }
         }
     }
 
@@ -274,8 +285,11 @@ impl<I: Io> Control<I> {
             tracing::error!("topic {name:?}: {why}; serving it with its other settings");
             self.defaults.what_holds(&topic.configs)
         });
-        // The server itself has chosen the settings of the groups' topic.
-        for notice in resolved.notices.iter().filter(|_| topic.name != OFFSETS_TOPIC) {
+        // Whoever chose these settings got the notices in the response.
+        for notice in &resolved.notices {
+            tracing::debug!("topic {:?}: {notice}", topic.name);
+        }
+        if let Some(notice) = adoption::pause_notice(&self.topics, topic) {
             tracing::warn!("topic {:?}: {notice}", topic.name);
         }
         resolved.settings
@@ -362,21 +376,5 @@ impl<I: Io> Control<I> {
                 Err(format!("its data directory {} is offline: {why}", dir.path.display()))
             }
         }
-    }
-}
-
-/// A topic whose partitions were found without its settings, which a broker keeps elsewhere. Nobody
-/// here knows how long its records must be kept, so none are deleted until somebody sets it.
-fn adopted(name: &str, id: Uuid) -> Topic {
-    let keep = ["retention.ms", "retention.bytes"].map(|key| (key.to_owned(), "-1".to_owned()));
-    Topic {
-        name: name.to_owned(),
-        id: render_uuid(id),
-        partitions: 0,
-        making: false,
-        dirs: Vec::new(),
-        configs: keep.into(),
-        unflushed_bytes: None,
-        shows_durable: false,
     }
 }

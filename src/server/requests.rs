@@ -14,6 +14,7 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
+use super::adoption;
 use super::control::{Asker, Awaited, Control, Waiting, legal, topic_id};
 use super::datadir::random_id;
 use super::topic_config::{Defaults, Resolved, Row, canonical, known_name};
@@ -326,9 +327,12 @@ impl<I: Io> Control<I> {
 
     /// A topic's settings in force, with notices about invalid ones.
     pub(super) fn resolved(&self, name: &str) -> Resolved {
-        let none = BTreeMap::new();
-        let overrides = self.topics.find(name).map_or(&none, |topic| &topic.configs);
-        in_force(&self.defaults, overrides)
+        let Some(topic) = self.topics.find(name) else {
+            return in_force(&self.defaults, &BTreeMap::new());
+        };
+        let mut resolved = in_force(&self.defaults, &topic.configs);
+        resolved.notices.extend(adoption::pause_notice(&self.topics, topic));
+        resolved
     }
 
     fn describe(&mut self, bytes: &[u8]) -> Result<Vec<u8>, Refused> {
@@ -404,7 +408,10 @@ impl<I: Io> Control<I> {
         topic.unflushed_bytes = window::larger(topic.unflushed_bytes, window);
         topic.shows_durable &= resolved.settings.log.flush.promises_durable();
         topic.configs = altered;
+        let sets_policy = changes.iter().any(|(key, _)| *key == adoption::POLICY);
+        let resumes = sets_policy && self.topics.compaction_paused.remove(&before.id);
         if let Err(error) = self.save_topic_with_reserve(&entry.name) {
+            self.topics.compaction_paused.extend(resumes.then(|| before.id.clone()));
             self.topics.topics[at] = before;
             return Err((ErrorCode::KafkaStorageError, error.to_string()));
         }

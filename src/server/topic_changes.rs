@@ -32,6 +32,7 @@ struct Change {
     generation: u32,
     name: String,
     topic: Option<Topic>,
+    is_compaction_paused: bool,
     deleted: Vec<Deleted>,
 }
 
@@ -77,12 +78,14 @@ impl TopicWriter {
         name: &str,
     ) -> bool {
         let Some(log) = file.change_log.clone() else { return false };
+        // A topic that is being created is the last one.
+        let topic = file.topics.iter().rfind(|topic| topic.name == name);
         let change = Change {
             log,
             generation: file.generation,
             name: name.to_owned(),
-            // A topic that is being created is the last one.
-            topic: file.topics.iter().rfind(|topic| topic.name == name).cloned(),
+            topic: topic.cloned(),
+            is_compaction_paused: topic.is_some_and(|one| file.compaction_paused.contains(&one.id)),
             deleted: file.deleted.iter().filter(|one| one.name == name).cloned().collect(),
         };
         let json = serde_json::to_string(&change).expect("strings, numbers and maps always render");
@@ -130,7 +133,10 @@ pub(crate) fn replay(file: &mut TopicFile, bytes: &[u8]) -> Result<(), String> {
     let names = file.topics.iter().enumerate().map(|(at, topic)| (topic.name.clone(), at));
     let mut slot_of: HashMap<String, usize> = names.collect();
     let mut slots: Vec<Option<Topic>> = file.topics.drain(..).map(Some).collect();
-    for Change { generation, name, topic, deleted, .. } in changes {
+    for Change { generation, name, topic, is_compaction_paused, deleted, .. } in changes {
+        if let Some(topic) = topic.as_ref().filter(|_| !is_compaction_paused) {
+            file.compaction_paused.remove(&topic.id);
+        }
         file.generation = generation;
         file.deleted.retain(|one| one.name != name);
         file.deleted.extend(deleted);

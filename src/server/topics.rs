@@ -5,7 +5,7 @@
 //! It is a plain file because Kafka brokers ignore plain files. A directory that they do not know
 //! would keep them from starting.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -27,6 +27,10 @@ pub struct TopicFile {
     /// The id of the change log that continues this file; see `topic_changes`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) change_log: Option<String>,
+    /// The ids of adopted topics that look compacted. The cleaner leaves them alone until somebody
+    /// sets their `cleanup.policy`; see `adoption`.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) compaction_paused: BTreeSet<String>,
     /// Every data directory that was ever used. Only people remove entries, by hand.
     #[serde(default, rename = "directory", skip_serializing_if = "Vec::is_empty")]
     pub directories: Vec<Directory>,
@@ -66,7 +70,8 @@ pub struct Topic {
     /// The creation may be incomplete. The next start then creates the partitions that are missing.
     #[serde(default, skip_serializing_if = "is_false")]
     pub making: bool,
-    /// The number of each partition's data directory. Empty while there is only one directory.
+    /// The number of each partition's data directory. Empty while there is only one directory,
+    /// and that has held all partitions.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub dirs: Vec<u16>,
     /// The settings that this topic sets itself, by name.
@@ -96,6 +101,7 @@ impl Default for TopicFile {
             version: VERSION,
             generation: 0,
             change_log: None,
+            compaction_paused: BTreeSet::new(),
             directories: Vec::new(),
             deleted: Vec::new(),
             topics: Vec::new(),

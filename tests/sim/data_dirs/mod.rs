@@ -2,8 +2,10 @@
 //! start refuses, what a failed directory takes offline, and what a crash leaves of topics and
 //! checkpoints.
 
+mod adoption;
 mod crash;
 mod epochs;
 mod failing;
 mod harness;
 mod places;
+mod topic_file;
