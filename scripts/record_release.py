@@ -2,11 +2,12 @@
 """Records the files, messages and flags of a released ringlog. The tests in tests/compat check that
 later versions still understand them.
 
-Run it once with the programs of each new release:
+Run it once with the programs of each new release. OUT_DIR is tests/compat/released/VERSION:
 
     scripts/record_release.py data    RINGLOG OUT_DIR   data directories, and the records in them
     scripts/record_release.py frames  RINGLOG OUT_DIR   requests of its client, and the answers
     scripts/record_release.py outputs RINGLOG OUT_DIR   names of metrics and of JSON fields
+    scripts/record_release.py bench   BENCH   OUT_FILE  names of ringlog-bench's JSON fields
     scripts/record_release.py flags   PROGRAM OUT_FILE  every flag, with values that it accepts
 """
 
@@ -26,6 +27,7 @@ import urllib.request
 
 POLICIES = ["os", "interval:10ms", "bytes:1MiB", "records:1000", "each", "group", "group:50us",
             "dsync"]
+ONCE_COMPACTED = "once-compacted"
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 # Settings with values other than their defaults. flush.messages and flush.ms are missing, because
 # they contradict flush.policy; another topic has them.
@@ -101,6 +103,38 @@ def second_life(server):
     server.run("topic", "delete", "gone")
 
 
+def compact(server: Server, topic: str) -> None:
+    """Creates a topic with three values of each key, and waits until it is compacted."""
+    server.run("topic", "create", topic, "--config", "cleanup.policy=compact",
+               "--config", "segment.bytes=1024", "--config", "min.cleanable.dirty.ratio=0.01")
+    values = "".join(f"key{n % 20}:{n}\n" for n in range(60)).encode()
+    server.run("produce", topic, "--key-separator", ":", "--batch-bytes", "100", given=values)
+    server.run("topic", "roll", topic)
+    for _ in range(100):
+        if server.run("consume", topic).count("\n") == 20:
+            return
+        time.sleep(0.2)
+    server.end(signal.SIGKILL)
+    raise SystemExit(f"{topic} was not compacted")
+
+
+def groups_and_compaction(server: Server) -> str:
+    """Commits offsets and compacts two topics, one of which then becomes a plain log.
+
+    Returns what that one holds, because 0.2.0 itself does not find all of it after a crash.
+    """
+    compact(server, "prices")
+    server.run("produce", "prices", "--key-separator", ":", given=b"key1:new\nkey1:newer\n")
+    compact(server, ONCE_COMPACTED)
+    server.run("topic", "alter", ONCE_COMPACTED, "--config", "cleanup.policy=delete")
+    server.run("produce", ONCE_COMPACTED, given=lines(3, "plain"))
+    for group, topic, count in [("billing", "events", 50), ("billing", "events", 9),
+                                ("billing", "prices", 7), ("audit", "events", 1)]:
+        server.run("consume", topic, "--group", group, "--count", str(count))
+    args = ["consume", ONCE_COMPACTED, "--json"]
+    return "$ " + " ".join(args) + "\n" + server.run(*args)
+
+
 def until_the_end(server, how):
     """Ends the server while it is busy. Records arrive so fast that it has preallocated space."""
     server.run("topic", "create", "busy", "--config", "flush.policy=each")
@@ -121,8 +155,11 @@ def wanted(server):
     """Returns what a client sees: commands, each followed by its output."""
     topics = [json.loads(line)["topic"] for line in server.run("topic", "list", "--json").split("\n")
               if line]
-    asked = [["topic", "list", "--json"]]
+    asked = [["topic", "list", "--json"], ["groups", "billing", "--json"],
+             ["groups", "audit", "--json"]]
     for topic in topics:
+        if topic in (ONCE_COMPACTED, "__consumer_offsets"):
+            continue
         some = ["--count", "2"] if topic == "busy" else []
         asked += [["topic", "describe", topic, "--json"], ["consume", topic, "--json", *some]]
         asked += [["offsets", topic, "--time", when, "--json"] for when in ["earliest", "latest"]]
@@ -161,13 +198,14 @@ def data(program, out):
             server = Server(program, home, "--shards", "2", *args)
             first_life(server)
             server.end(signal.SIGKILL)
-            server = Server(program, home, "--shards", "2", *args)
+            server = Server(program, home, "--shards", "2", "--compaction-interval", "1s", *args)
             second_life(server)
+            before_the_end = groups_and_compaction(server)
             until_the_end(server, how)
             pack(home, f"{out}/{name}.tar.gz")
             server = Server(program, home)
             with open(f"{out}/{name}.txt", "w") as file:
-                file.write(wanted(server))
+                file.write(wanted(server) + before_the_end)
             server.end(signal.SIGTERM)
 
 
@@ -185,6 +223,7 @@ topic alter readings --config segment.ms=3600000
 topic roll readings --partition 0
 topic delete-records readings --partition 0 --before 1
 topic list
+groups
 stats --json
 top --once --json
 topic delete readings""".split("\n")
@@ -240,6 +279,9 @@ def flush(proxy):
     with socket.create_connection(("127.0.0.1", proxy.port)) as client:
         client.sendall(bytes.fromhex("0000000c 0a000000 00000009") + handle)
         read_frame(client)
+        # Commands ask for aborted transactions only in logs that have transactions.
+        client.sendall(bytes.fromhex("00000014 10000000 0000000a") + handle + bytes(8))
+        read_frame(client)
 
 
 def frames(program, out):
@@ -275,7 +317,7 @@ KINDS = {
     "LEVEL": "durable", "WHERE": "latest", "T": "2026-01-01T00:00:00Z", "E": "0", "A..B": "5..9",
     "OFFSET": "5", "BYTES": "64KiB", "RATE": "1000", "FLAGS": "--flush=each", "TEXT": "append",
     "NAME=VALUE": "segment.ms=1000", "NAME=FLAGS": "a=--flush=each", "WARM_UP": "100ms",
-    "PATH": "send", "NAME": "append", "COMPRESSIBLE": "50",
+    "HOST[:PORT]": "db1", "GROUP": "billing", "PATH": "send", "NAME": "append", "COMPRESSIBLE": "50",
 }
 MORE = {
     "--flush": ["os", "bytes:1MiB", "records:1000", "each", "group", "group:50us", "dsync"],
@@ -286,7 +328,8 @@ MORE = {
     "--key": ["16", "10-100"], "--record": ["1024", "100-2000"], "--warm-up": ["0.2", "1s"],
     "--budget": ["4min", "600"], "--segment": ["1MiB", "10000000"], "--batch": ["20", "16384"],
     "--rates": ["1000,2000"], "--rate": ["1000,2000", "max"], "--seconds": ["0.5", "1min"],
-    "--rows": ["produce"], "--works": ["append,fetch"], "--segment-index-bytes": ["65536"],
+    "--isolation": ["read_committed", "read_uncommitted"], "--encoding": ["auto", "bytes", "utf-16le", "utf-16be"],
+    "--kafka-advertise": ["db1:9092"], "--rows": ["produce"], "--works": ["append,fetch"], "--segment-index-bytes": ["65536"],
 }
 # Flags that the help texts do not show. They are tried with every command.
 HIDDEN = ["--files=f,g", "--print-data-log", "--deep-iteration", "--smoke"]
@@ -294,7 +337,7 @@ HIDDEN = ["--files=f,g", "--print-data-log", "--deep-iteration", "--smoke"]
 
 def flags_of(told):
     """Yields each flag in a help text, the placeholder of its value, and the values it lists."""
-    found = re.split(r"^ +(?:-\w, )?(--[\w-]+)", told.partition("\nOptions:")[2], flags=re.M)
+    found = re.split(r"^(?:  -\w, | {6})(--[\w-]+)", told.partition("\nUsage:")[2], flags=re.M)
     for flag, text in zip(found[1::2], found[2::2]):
         kind = re.match(r"(?: (\[)?<([^>]+)>)?", text)
         text = " ".join(text.split("\n\nEvery ")[0].split("\n\nExamples:")[0].split())
@@ -334,8 +377,8 @@ def flags(program, out):
                          for line in [f"{name} {flag}={value}"] if parses(line))
         lines.extend(line for flag in HIDDEN for line in [f"{name} {flag}"]
                      if line not in lines and parses(line))
-        commands = told.partition("\nCommands:\n")[2].split("\n\n")[0]
-        for found in re.findall(r"^  ([\w-]+) ", commands, flags=re.M):
+        commands = told.partition("\nUsage:")[2].partition("\nOptions:")[0]
+        for found in re.findall(r"^  ([a-z][\w-]+)  ", commands, flags=re.M):
             if found != "help":
                 visit([*command, found])
 
@@ -356,6 +399,9 @@ produce each --json --file {home}/lines
 consume events --count 1 --json
 offsets events --json
 offsets events --epoch 0 --json
+groups --json
+groups billing --json
+compact {segments} --dry-run --offset 20 --json
 stats --json
 top --once --json
 cuts list {segments} --json
@@ -418,6 +464,7 @@ def outputs(program, out):
         server.end(signal.SIGTERM)
     with open(f"{out}/json-fields.txt", "w") as file:
         file.write(text)
+    metrics = re.sub(r'dir="[^"]*"', 'dir=""', metrics)
     names = [re.sub(r',?(le|version)="[^"]*"', "", line.rsplit(" ", 1)[0])
              for line in metrics.splitlines() if not line.startswith("#")]
     types = [line for line in metrics.splitlines() if line.startswith("# TYPE")]
@@ -425,9 +472,22 @@ def outputs(program, out):
         file.write("\n".join(dict.fromkeys(types + names)) + "\n")
 
 
+def bench(program: str, out: str) -> None:
+    """Records the fields of the JSON that the benchmark prints."""
+    text = ""
+    for line in ["produce --smoke --json --seconds 0.2", "flush --smoke --json"]:
+        with tempfile.TemporaryDirectory(dir=".") as home:
+            told = subprocess.run([program, *line.split(), "--dir", home], capture_output=True,
+                                  check=True).stdout
+        found = dict.fromkeys(fields(json.loads(told)))
+        text += f"$ {line}\n" + "".join(f"{field}\n" for field in found)
+    with open(out, "w") as file:
+        file.write(text)
+
+
 def main():
     what, program, out = sys.argv[1:]
-    {"data": data, "frames": frames, "flags": flags,
+    {"data": data, "frames": frames, "flags": flags, "bench": bench,
      "outputs": outputs}[what](os.path.abspath(program), out)
 
 

@@ -22,7 +22,7 @@ use crate::io::{Errno, Io};
 pub(crate) const FILE_NAME: &str = "ringlog-topics.changes";
 
 /// The log may grow to the size of the topic file, or to this many bytes if that is smaller.
-const LOG_BYTES_MIN: u64 = 32 << 10;
+const LOG_BYTES_MIN: u64 = 4 << 20;
 
 /// All that the topic file says about one topic name.
 #[derive(Serialize, Deserialize)]

@@ -4,7 +4,7 @@
 use std::process::{Output, Stdio};
 use std::time::{Duration, Instant};
 
-use crate::released;
+use crate::released_lines;
 use crate::server::{Server, ringlog};
 
 /// Records are on the disk after this long, also on a busy machine.
@@ -103,7 +103,7 @@ fn typical_command_lines_print_what_scripts_read() {
 #[test]
 fn every_flag_is_still_there() {
     let mut lost = Vec::new();
-    for line in String::from_utf8(released("flags.txt")).expect("text").lines() {
+    for line in released_lines("flags.txt") {
         let mut args: Vec<&str> = line.split(' ').skip(1).collect();
         args.push("--help");
         let output = ringlog().args(&args).stdout(Stdio::null()).output().expect("runs");

@@ -13,8 +13,8 @@ use ringlog::protocol::produce::{ProduceRequest, ProduceResponse};
 use ringlog::types::AckLevel;
 use serde_json::Value;
 
-use crate::released;
 use crate::server::Server;
+use crate::{RELEASES, released, released_text};
 
 const BLOCK: usize = 512;
 
@@ -104,10 +104,11 @@ fn repeat_last_batch(server: &Server, home: &Path, topic: &str) {
     );
 }
 
-fn opens_whole_and_goes_on(name: &str) {
+fn opens_whole_and_continues(version: &str, name: &str) {
+    println!("data of version {version}");
     let home = tempfile::tempdir().expect("a directory");
-    unpack(&released(&format!("{name}.tar.gz")), home.path());
-    let wanted = String::from_utf8(released(&format!("{name}.txt"))).expect("text");
+    unpack(&released(version, &format!("{name}.tar.gz")), home.path());
+    let wanted = released_text(version, &format!("{name}.txt"));
 
     let server = Server::over(home.path(), &[]);
     repeat_last_batch(&server, home.path(), "group");
@@ -135,15 +136,15 @@ fn opens_whole_and_goes_on(name: &str) {
 
 #[test]
 fn a_killed_servers_data_opens_whole() {
-    opens_whole_and_goes_on("killed");
+    RELEASES.iter().for_each(|version| opens_whole_and_continues(version, "killed"));
 }
 
 #[test]
 fn a_stopped_servers_data_opens_whole() {
-    opens_whole_and_goes_on("stopped");
+    RELEASES.iter().for_each(|version| opens_whole_and_continues(version, "stopped"));
 }
 
 #[test]
-fn data_written_past_the_page_cache_opens_whole() {
-    opens_whole_and_goes_on("direct");
+fn data_written_with_direct_io_opens_whole() {
+    RELEASES.iter().for_each(|version| opens_whole_and_continues(version, "direct"));
 }

@@ -8,8 +8,8 @@ use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 
-use crate::released;
 use crate::server::{Server, ringlog};
+use crate::{RELEASES, released_text};
 
 const HEAD: usize = 12;
 const HELLO: u8 = 0;
@@ -60,6 +60,8 @@ const ANSWERS: &[(u8, &str)] = &[
          32[ partition:32 bytes:64 lag:64 ] ] ]",
     ),
     (15, "base:64"),
+    (16, "next:64 known_to:64 32[ producer_id:64 first:64 last:64 ]"),
+    (17, "kafka_frame:bytes"),
 ];
 
 /// The answer of api 12 when only the busiest partitions were asked for.
@@ -82,8 +84,8 @@ fn bytes_of(hex: &str) -> Vec<u8> {
     (0..hex.len()).step_by(2).map(digits).collect()
 }
 
-fn recorded() -> Vec<Command> {
-    let text = String::from_utf8(released("frames.txt")).expect("text").leak();
+fn recorded(version: &str) -> Vec<Command> {
+    let text = released_text(version, "frames.txt").leak();
     let mut commands: Vec<Command> = Vec::new();
     for line in text.lines() {
         let (kind, rest) = line.split_once(' ').expect("a mark and what it marks");
@@ -195,7 +197,7 @@ fn frame(stream: &mut TcpStream) -> Option<Vec<u8>> {
 fn handle_at(api: u8) -> Option<usize> {
     match api {
         FETCH => Some(HEAD + 16),
-        6 | 8 | 10 | 11 | 13 | 15 => Some(HEAD),
+        6 | 8 | 10 | 11 | 13 | 15 | 16 => Some(HEAD),
         _ => None,
     }
 }
@@ -208,12 +210,17 @@ fn handles(answer: &[u8]) -> Vec<[u8; 4]> {
 
 #[test]
 fn old_clients_understand_todays_answers() {
+    replay_requests("0.1.0", 16);
+    replay_requests("0.2.0", 18);
+}
+
+fn replay_requests(version: &str, api_count: u8) {
     let home = tempfile::tempdir().expect("a directory");
     let server = Server::over(home.path(), &[]);
     let mut stream = TcpStream::connect(server.address()).expect("connects");
     let mut here: HashMap<[u8; 4], [u8; 4]> = HashMap::new();
     let mut apis = Vec::new();
-    for command in recorded() {
+    for command in recorded(version) {
         for Exchange { mut request, answer: old } in command.exchanges {
             let api = request[4];
             if let Some(at) = handle_at(api) {
@@ -243,7 +250,7 @@ fn old_clients_understand_todays_answers() {
     }
     apis.sort();
     apis.dedup();
-    assert_eq!(apis, (0..16).collect::<Vec<u8>>(), "each api is in the recording");
+    assert_eq!(apis, (0..api_count).collect::<Vec<u8>>(), "each api is in the recording");
 }
 
 /// Answers as the released server did: with what is recorded for such a request.
@@ -269,7 +276,11 @@ fn answer(command: &Command, all: &[Command], request: &[u8], port: u16) -> Vec<
 
 #[test]
 fn todays_client_understands_an_old_server() {
-    let all = Arc::new(recorded());
+    RELEASES.into_iter().for_each(replay_answers);
+}
+
+fn replay_answers(version: &str) {
+    let all = Arc::new(recorded(version));
     let current = Arc::new(Mutex::new(0));
     let listener = TcpListener::bind("127.0.0.1:0").expect("binds");
     let port = listener.local_addr().expect("bound").port();

@@ -1,7 +1,7 @@
 //! Everything that released versions of ringlog wrote, accepted and printed still works.
 //!
-//! `released/` has what `scripts/record_release.py` recorded of version 0.1.0. When one of these
-//! tests fails, a user loses something by an upgrade: mend the code, not the recording.
+//! `released/` has what `scripts/record_release.py` recorded of each version. When one of these
+//! tests fails, a user loses something by an upgrade: fix the code, not the recording.
 
 mod api;
 mod command_lines;
@@ -12,10 +12,24 @@ mod outputs;
 mod server;
 mod settings;
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
-/// A recorded file.
-fn released(name: &str) -> Vec<u8> {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat/released").join(name);
+const RELEASES: [&str; 2] = ["0.1.0", "0.2.0"];
+
+/// A recorded file of a release.
+fn released(version: &str, name: &str) -> Vec<u8> {
+    let all = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat/released");
+    let path = all.join(version).join(name);
     std::fs::read(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+}
+
+fn released_text(version: &str, name: &str) -> String {
+    String::from_utf8(released(version, name)).expect("text")
+}
+
+/// The lines that a recorded file has in any release, each once.
+fn released_lines(name: &str) -> BTreeSet<String> {
+    let texts = RELEASES.map(|version| released_text(version, name));
+    texts.iter().flat_map(|text| text.lines()).map(str::to_owned).collect()
 }

@@ -8,13 +8,13 @@ use std::path::Path;
 
 use crate::data_dirs::unpack;
 use crate::fields::check_fields;
-use crate::released;
 use crate::server::Server;
+use crate::{RELEASES, released, released_lines, released_text};
 
 /// The state in which the released commands were asked: one log has bytes of no record behind it,
 /// and beside the data directories lies a partition with a damaged batch.
-fn prepare(home: &Path) -> String {
-    unpack(&released("killed.tar.gz"), home);
+fn prepare(version: &str, home: &Path) -> String {
+    unpack(&released(version, "killed.tar.gz"), home);
     let segments = ["a/segments-0", "b/segments-0"].map(|name| home.join(name));
     let segments = segments.into_iter().find(|dir| dir.exists()).expect("the partition");
     let last = segments.join("00000000000000000073.log");
@@ -30,11 +30,15 @@ fn prepare(home: &Path) -> String {
 
 #[test]
 fn json_keeps_its_fields_and_their_types() {
+    RELEASES.into_iter().for_each(json_has_the_fields_of);
+}
+
+fn json_has_the_fields_of(version: &str) {
     let home = tempfile::tempdir().expect("a directory");
-    let segments = prepare(home.path());
+    let segments = prepare(version, home.path());
     let place = home.path().to_str().expect("a plain path");
     let server = Server::over(home.path(), &[]);
-    let text = String::from_utf8(released("json-fields.txt")).expect("text");
+    let text = released_text(version, "json-fields.txt");
     for asked in text.split("$ ").skip(1) {
         let (line, wanted) = asked.split_once('\n').expect("a command and its fields");
         let line = line.replace("{home}", place).replace("{segments}", &segments);
@@ -71,7 +75,7 @@ fn the_metrics_page_keeps_its_names() {
         _ => line.to_string(),
     });
     let samples: BTreeSet<String> = samples.collect();
-    for old in String::from_utf8(released("metrics.txt")).expect("text").lines() {
+    for old in &released_lines("metrics.txt") {
         let wanted = if old.starts_with('#') { old.to_string() } else { labels(old) };
         assert!(
             samples.contains(&wanted),
@@ -88,6 +92,7 @@ fn labels(sample: &str) -> String {
     let mut labels: Vec<&str> = labels
         .split(',')
         .filter(|label| !label.is_empty() && !label.starts_with("le=") && !label.starts_with("ver"))
+        .map(|label| if label.starts_with("dir=") { "dir" } else { label })
         .collect();
     labels.sort_unstable();
     format!("{name}{labels:?}")

@@ -36,6 +36,7 @@ impl Server {
             .args(["serve", "--data-dir", &dirs, "--listen", "127.0.0.1:0", "--shards", "1"])
             .args(["--fetch-path", "send", "--prealloc", "none"])
             .args(["--topic-default", "retention.ms=-1", "--producer-expiration", "30000days"])
+            .args(["--group-retention", "30000days"])
             .args(args);
         Server::start(command, home)
     }

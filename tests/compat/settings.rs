@@ -8,7 +8,7 @@ use std::process::Command;
 use ringlog::client::{Backoff, Client, Options};
 use serde_json::Value;
 
-use crate::released;
+use crate::released_lines;
 use crate::server::{Server, ringlog};
 
 /// Each setting of `ringlog serve` with a value that can be told from the default, where it shows.
@@ -41,10 +41,22 @@ const SETTINGS: &[(&str, &str)] = &[
     ("producer-check-interval", "1min"),
     ("stop-timeout", "5s"),
     ("allow-unlocked", "false"),
+    ("kafka", "127.0.0.1:0"),
+    ("kafka-advertise", "localhost"),
+    ("kafka-partitions", "3"),
+    ("kafka-auto-create", "false"),
+    ("group-retention", "1day"),
+    ("group-join-delay", "1s"),
+    ("busy-poll", "off"),
+    ("compaction-interval", "1s"),
+    ("compaction-memory", "4MiB"),
+    ("compaction-rate", "9MiB"),
 ];
 
-/// Settings whose value is free text, or a list that depends on the machine.
-const ELSEWHERE: &[&str] = &["config", "data-dir", "cores", "topic-default"];
+/// Settings whose value is free text or a list that depends on the machine, and flags that are no
+/// settings.
+const ELSEWHERE: &[&str] =
+    &["config", "data-dir", "cores", "topic-default", "check", "print-config"];
 
 fn variable(name: &str) -> String {
     format!("RINGLOG_{}", name.replace('-', "_").to_uppercase())
@@ -53,6 +65,7 @@ fn variable(name: &str) -> String {
 /// Starts a server whose settings come from `command`, and looks at what clients see of them.
 fn check(command: Command, home: &Path) {
     let mut server = Server::start(command, home);
+    assert!(server.next_line().starts_with("kafka on 127.0.0.1:"), "kafka");
     assert!(server.next_line().starts_with("metrics on http://127.0.0.1:"), "metrics");
     let address = format!("127.0.0.1:{}", server.address().rsplit_once(':').expect("a port").1);
     let client = Client::connect(&address, Options::default(), Backoff::default()).unwrap();
@@ -88,7 +101,8 @@ fn every_environment_variable_still_sets_what_it_set() {
 /// or, if nobody reads the variable, something else.
 #[test]
 fn no_environment_variable_is_passed_over() {
-    for (name, _) in SETTINGS.iter().filter(|(name, _)| !["advertise", "metrics"].contains(name)) {
+    let free_text = ["advertise", "metrics", "kafka", "kafka-advertise"];
+    for (name, _) in SETTINGS.iter().filter(|(name, _)| !free_text.contains(name)) {
         let variable = variable(name);
         let output = ringlog().arg("serve").env(&variable, "no-such").output().expect("runs");
         let errors = String::from_utf8_lossy(&output.stderr);
@@ -119,8 +133,8 @@ fn every_key_of_the_settings_file_is_still_taken() {
 
 #[test]
 fn the_list_above_has_every_setting_that_was_released() {
-    let flags = String::from_utf8(released("flags.txt")).expect("text");
-    let names = flags.lines().filter_map(|line| line.strip_prefix("ringlog serve --"));
+    let flags = released_lines("flags.txt");
+    let names = flags.iter().filter_map(|line| line.strip_prefix("ringlog serve --"));
     let released: BTreeSet<&str> = names.filter_map(|flag| flag.split('=').next()).collect();
     let tested = SETTINGS.iter().map(|(name, _)| *name).chain(ELSEWHERE.iter().copied());
     assert_eq!(tested.collect::<BTreeSet<&str>>(), released);

@@ -1,4 +1,4 @@
-//! Checks that the flags of `ringlog-bench` 0.1.0 and the fields of its JSON still exist, because
+//! Checks that the flags and the JSON fields of each released `ringlog-bench` still exist, because
 //! scripts use them.
 //!
 //! `scripts/record_release.py` recorded them in `released/`. If a test fails, fix the program and
@@ -7,7 +7,15 @@
 #[path = "../../../tests/compat/fields.rs"]
 mod fields;
 
+use std::collections::BTreeSet;
 use std::process::{Command, Output};
+
+const FLAGS: [&str; 2] =
+    [include_str!("../released/0.1.0/flags.txt"), include_str!("../released/0.2.0/flags.txt")];
+const JSON_FIELDS: [&str; 2] = [
+    include_str!("../released/0.1.0/json-fields.txt"),
+    include_str!("../released/0.2.0/json-fields.txt"),
+];
 
 fn bench(args: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_ringlog-bench")).args(args).output().expect("runs")
@@ -17,7 +25,7 @@ fn bench(args: &[&str]) -> Output {
 #[test]
 fn every_flag_is_still_there() {
     let mut lost = Vec::new();
-    for line in include_str!("../released/flags.txt").lines() {
+    for line in FLAGS.iter().flat_map(|text| text.lines()).collect::<BTreeSet<_>>() {
         let args: Vec<&str> = line.split(' ').skip(1).chain(["--help"]).collect();
         let output = bench(&args);
         if !output.status.success() {
@@ -36,7 +44,7 @@ fn every_flag_is_still_there() {
 fn json_keeps_its_fields_and_their_types() {
     let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("a directory");
     let dir = dir.path().to_str().expect("a plain path");
-    for asked in include_str!("../released/json-fields.txt").split("$ ").skip(1) {
+    for asked in JSON_FIELDS.iter().flat_map(|text| text.split("$ ").skip(1)) {
         let (line, wanted) = asked.split_once('\n').expect("a command and its fields");
         let args: Vec<&str> = line.split(' ').chain(["--dir", dir]).collect();
         let output = bench(&args);

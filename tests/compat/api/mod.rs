@@ -8,6 +8,7 @@ mod errors;
 mod format;
 mod io;
 mod log;
+mod names;
 mod policy;
 mod protocol;
 mod types;

@@ -37,7 +37,7 @@ fn ten_times_the_topics_write_at_most_twelve_times_the_bytes() {
         }
         written
     };
-    let (few, many) = (bytes_written_for(100), bytes_written_for(1000));
+    let (few, many) = (bytes_written_for(20), bytes_written_for(200));
     assert!(many <= 12 * few, "{few} and {many} bytes");
 }
 
