@@ -65,6 +65,7 @@ pub use lookup::view::View;
 pub use op_sink::{LocalTag, OpSink};
 pub use partition::{ClosedSegments, LogCounters, Partition, Refusal, Staged};
 pub use producers::REMEMBERED_MAX;
+pub(crate) use recovery::DetachedLog;
 pub use recovery::{
     Cut, Damaged, Fault, OpenError, OpenParams, OpenReport, Shown, open, open_shown,
 };

@@ -254,6 +254,7 @@ impl Seed {
         if let Some(listener) = kafka_listener {
             shard.listen_for_kafka(listener, cluster);
         }
+        shard.recover_in_parallel();
         let taken = shard.connections_max();
         if taken < wanted {
             tracing::warn!(

@@ -50,8 +50,13 @@ impl<I: Io> Shard<I> {
 
     fn mail(&mut self, message: ToShard) {
         let (shard, now) = (self.config.id, self.events.now());
+        let is_opening = matches!(self.life, Life::Opening);
         let (Lent { cx, connections, partitions }, parts) = &mut self.split();
+        if is_opening && !matches!(message, ToShard::Open(_)) {
+            partitions.open_queued(cx);
+        }
         match message {
+            ToShard::Open(spec) if is_opening => partitions.open_at_start(cx, spec),
             ToShard::Open(spec) => partitions.open(cx, spec),
             ToShard::OpenedAll => {
                 let recovered = partitions.recovered();

@@ -176,6 +176,11 @@ impl<I: Io> Shard<I> {
         self.connections.listen_for_kafka(listener, cluster);
     }
 
+    /// Lets the start recover several partitions at once. Only for an engine on the real kernel.
+    pub(crate) fn recover_in_parallel(&mut self) {
+        self.partitions.recover_in_parallel(self.pool.bytes_max(), self.config.files_max);
+    }
+
     /// All parts at once, each borrowed by itself.
     fn split(&mut self) -> (Lent<'_, I>, Parts<'_>) {
         let cx = Context {

@@ -103,12 +103,11 @@ pub(super) struct Recovered {
     pub producers: Producers,
     /// The offset of the newest snapshot on the disk.
     pub snapshot: Offset,
-    pub pool: Pool,
 }
 
 impl Partition {
     /// A log whose segments are all on the disk.
-    pub(super) fn recovered(found: Recovered) -> Partition {
+    pub(super) fn recovered(found: Recovered, pool: Pool) -> Partition {
         let Recovered { dir, config, mut segments, log_start, epochs, producers, .. } = found;
         segments.draw_jitter(&dir, &config);
         let active = segments.active();
@@ -138,13 +137,7 @@ impl Partition {
             has_new_settings: true,
             segments,
             producers,
-            common: Common {
-                dir,
-                config,
-                pool: found.pool,
-                closing: Closing::No,
-                wake: Wake::new(),
-            },
+            common: Common { dir, config, pool, closing: Closing::No, wake: Wake::new() },
         }
     }
 

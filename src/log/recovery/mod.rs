@@ -19,6 +19,7 @@
 //! | `epochs.rs`    | restores the leader epochs, and begins a new one if need be        |
 //! | `snapshots.rs` | restores what is known of producers                                |
 //! | `aborted.rs`   | restores the index of aborted transactions                         |
+//! | `detached.rs`  | recovers a log for another thread                                  |
 //! | `report.rs`    | writes the findings to the server's log                            |
 
 mod aborted;
@@ -26,6 +27,7 @@ mod agreement;
 mod cursor;
 mod cut;
 pub(super) mod damage;
+mod detached;
 pub(super) mod epochs;
 mod files;
 mod gaps;
@@ -48,6 +50,7 @@ use crate::format::cut_name::CutReason;
 use crate::io::Errno;
 use crate::types::{Micros, Offset};
 
+pub(crate) use detached::DetachedLog;
 pub use open::{open, open_shown};
 
 /// Facts about the partition that the data directory knows.

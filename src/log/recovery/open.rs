@@ -52,6 +52,24 @@ pub fn open_shown<I: Io>(
     shown: Shown,
     pool: &Pool,
 ) -> Result<(Partition, OpenReport), OpenError> {
+    let (recovered, report) = recover(b, dir, params, shown, ActiveFile::StaysOpen)?;
+    Ok((Partition::recovered(recovered, pool.clone()), report))
+}
+
+/// What becomes of the active segment's file at the end of a recovery.
+#[derive(PartialEq)]
+pub(super) enum ActiveFile {
+    StaysOpen,
+    IsClosed,
+}
+
+pub(super) fn recover<I: Io>(
+    b: &mut Blocking<'_, I>,
+    dir: &Path,
+    params: &OpenParams,
+    shown: Shown,
+    active_file: ActiveFile,
+) -> Result<(Recovered, OpenReport), OpenError> {
     let started = b.io.now();
     let wall = b.io.wall_ms();
     let (mut found, config) = (files::find(b, dir)?, &params.config);
@@ -76,12 +94,12 @@ pub fn open_shown<I: Io>(
         below: Vec::new(),
         scanned: false,
     };
-    let recovered = opening.run(found, pool)?;
+    let recovered = opening.run(found, active_file)?;
     let mut report = opening.report;
     report.segments = recovered.segments.len();
     report.took = b.io.now().since(started);
     report.log(dir);
-    Ok((Partition::recovered(recovered), report))
+    Ok((recovered, report))
 }
 
 struct Opening<'b, 'a, I: Io> {
@@ -121,7 +139,7 @@ struct Opening<'b, 'a, I: Io> {
 }
 
 impl<I: Io> Opening<'_, '_, I> {
-    fn run(&mut self, mut found: Found, pool: &Pool) -> Result<Recovered, OpenError> {
+    fn run(&mut self, mut found: Found, active_file: ActiveFile) -> Result<Recovered, OpenError> {
         self.set_aside_stray(&mut found)?;
         self.below = self.take_below_start(&mut found);
         let witnesses = missing::witnesses(self.b, self.dir, &found)?;
@@ -158,7 +176,7 @@ impl<I: Io> Opening<'_, '_, I> {
         self.drop_empty_front(&found.logs)?;
         self.drop_below_start()?;
         self.settle_producers()?;
-        self.settle(stored, pool)
+        self.settle(stored, active_file)
     }
 
     /// The file of leader epochs may be an older copy: then segments that were not scanned end in
@@ -526,7 +544,11 @@ impl<I: Io> Opening<'_, '_, I> {
 
     /// Writes the epochs and the list of damage and syncs the directory. From here on everything
     /// found is durable.
-    fn settle(&mut self, stored: Option<EpochCache>, pool: &Pool) -> Result<Recovered, OpenError> {
+    fn settle(
+        &mut self,
+        stored: Option<EpochCache>,
+        active_file: ActiveFile,
+    ) -> Result<Recovered, OpenError> {
         let first = self.segments.front().map_or(Offset::ZERO, |segment| segment.base);
         let end = self.end().unwrap_or(first);
         let log_start = self.params.log_start.unwrap_or(first).clamp(first, end);
@@ -554,6 +576,8 @@ impl<I: Io> Opening<'_, '_, I> {
         self.b.sync_dir(self.dir).map_err(OpenError::io("syncing", self.dir))?;
         if self.params.config.direct {
             self.leave_cache()?;
+        } else if active_file == ActiveFile::IsClosed {
+            self.close_last()?;
         }
         Ok(Recovered {
             dir: self.dir.to_path_buf(),
@@ -565,7 +589,6 @@ impl<I: Io> Opening<'_, '_, I> {
             read_only: self.report.read_only,
             snapshot: self.producers.newest(),
             producers: std::mem::take(&mut self.producers.state),
-            pool: pool.clone(),
         })
     }
 }

@@ -17,6 +17,7 @@ mod log_memory;
 mod open;
 mod open_files;
 mod open_partition;
+mod parallel_recovery;
 mod plan;
 mod reopen;
 mod sums;
@@ -40,6 +41,7 @@ use flushes::Flushes;
 use log_memory::LogMemory;
 use open_files::OpenFiles;
 use open_partition::Closing;
+use parallel_recovery::ParallelRecovery;
 use sums::Sums;
 
 pub use open_partition::OpenPartition;
@@ -81,6 +83,7 @@ pub struct Partitions {
     acks: Vec<Ack>,
     /// Sums over the partitions that were opened.
     recovered: Recovered,
+    recovery: ParallelRecovery,
     stopping: Stopping,
     /// Partitions that a stop has closed.
     closed: Vec<Closed>,
@@ -107,6 +110,7 @@ impl Partitions {
             ops: OpSink::default(),
             acks: Vec::new(),
             recovered: Recovered::default(),
+            recovery: ParallelRecovery::default(),
             stopping: Stopping::default(),
             closed: Vec::new(),
             lack_told_again: Micros(0),

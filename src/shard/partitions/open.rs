@@ -4,10 +4,11 @@
 //! only new and empty partitions are opened, and read-only ones again: see `reopen`.
 
 use super::open_partition::OpenPartition;
+use super::parallel_recovery::ParallelRecovery;
 use super::reopen::Reopen;
 use super::{Partitions, handle_index};
 use crate::io::Io;
-use crate::log::{OpenParams, Partition, PartitionState};
+use crate::log::{OpenError, OpenParams, OpenReport, Partition, PartitionState};
 use crate::shard::catalogue::{MarksNow, STATE_NOT_OPEN};
 use crate::shard::context::Context;
 use crate::shard::mailbox::{FromShard, PartitionSpec, Recovered};
@@ -17,11 +18,44 @@ use crate::types::{Handle, Micros};
 const FIRST_PASS_AFTER: Micros = Micros(30_000_000);
 
 impl Partitions {
+    /// Lets the start recover partitions on threads of their own, which use the real kernel.
+    pub fn recover_in_parallel(&mut self, memory_bytes: usize, files_max: usize) {
+        self.recovery = ParallelRecovery::within(memory_bytes, files_max);
+    }
+
+    /// Like [`Self::open`] for a partition of the start, which may wait for [`Self::open_queued`].
+    pub fn open_at_start<I: Io>(&mut self, cx: &mut Context<'_, I>, spec: Box<PartitionSpec>) {
+        if self.recovery.is_on() { self.recovery.push(*spec) } else { self.open(cx, spec) }
+    }
+
+    /// Opens the partitions that wait for their recovery.
+    pub fn open_queued<I: Io>(&mut self, cx: &mut Context<'_, I>) {
+        for (spec, outcome) in self.recovery.run() {
+            let log = match outcome {
+                Some(outcome) => {
+                    self.note(&spec, outcome.map(|(log, report)| (log.attach(cx.pool), report)))
+                }
+                None => self.open_log(cx, &spec),
+            };
+            self.opened(cx, Box::new(spec), log);
+        }
+    }
+
     /// Opens a partition and tells the control thread how it went.
     pub fn open<I: Io>(&mut self, cx: &mut Context<'_, I>, spec: Box<PartitionSpec>) {
+        let log = self.open_log(cx, &spec);
+        self.opened(cx, spec, log);
+    }
+
+    fn opened<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        spec: Box<PartitionSpec>,
+        log: Result<Partition, String>,
+    ) {
         let (shard, handle) = (cx.config.id, spec.handle);
         let now = cx.events.now();
-        let result = match self.open_log(cx, &spec) {
+        let result = match log {
             Ok(log) => {
                 let producer_id = log.greatest_producer_id();
                 let is_read_only = *log.state() == PartitionState::ReadOnly;
@@ -64,16 +98,18 @@ impl Partitions {
         cx: &mut Context<'_, I>,
         spec: &PartitionSpec,
     ) -> Result<Partition, String> {
-        let params = OpenParams {
-            config: spec.settings.log.clone(),
-            clean: spec.clean,
-            recovery_point: spec.recovery_point,
-            log_start: spec.log_start,
-            unflushed_max: spec.unflushed_max,
-        };
         let opened = cx.events.wait_for(cx.pool, |blocking| {
-            crate::log::open_shown(blocking, &spec.dir, &params, spec.shown, cx.pool)
+            crate::log::open_shown(blocking, &spec.dir, &open_params(spec), spec.shown, cx.pool)
         });
+        self.note(spec, opened)
+    }
+
+    /// Counts a recovery, or logs its error.
+    fn note(
+        &mut self,
+        spec: &PartitionSpec,
+        opened: Result<(Partition, OpenReport), OpenError>,
+    ) -> Result<Partition, String> {
         opened
             .map(|(log, report)| {
                 self.recovered.add(&Recovered {
@@ -91,6 +127,16 @@ impl Partitions {
                 spec.marks.publish(MarksNow { state: STATE_NOT_OPEN, ..MarksNow::default() });
                 error.to_string()
             })
+    }
+}
+
+pub(super) fn open_params(spec: &PartitionSpec) -> OpenParams {
+    OpenParams {
+        config: spec.settings.log.clone(),
+        clean: spec.clean,
+        recovery_point: spec.recovery_point,
+        log_start: spec.log_start,
+        unflushed_max: spec.unflushed_max,
     }
 }
 

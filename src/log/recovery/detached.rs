@@ -1,0 +1,31 @@
+//! Recovery on another thread than the one that will drive the log.
+
+use std::path::Path;
+
+use super::open::{ActiveFile, recover};
+use super::{OpenError, OpenParams, OpenReport, Shown};
+use crate::io::Io;
+use crate::io::blocking::Blocking;
+use crate::io::buffers::Pool;
+use crate::log::partition::{Partition, Recovered};
+
+/// A recovered log without an open file or a buffer, so that it can move to another thread.
+pub(crate) struct DetachedLog(Recovered);
+
+impl DetachedLog {
+    /// Recovers a log as [`super::open_shown`] does.
+    pub fn recover<I: Io>(
+        b: &mut Blocking<'_, I>,
+        dir: &Path,
+        params: &OpenParams,
+        shown: Shown,
+    ) -> Result<(DetachedLog, OpenReport), OpenError> {
+        let (recovered, report) = recover(b, dir, params, shown, ActiveFile::IsClosed)?;
+        Ok((DetachedLog(recovered), report))
+    }
+
+    /// The log opens its files again when it needs them, through the engine that drives it.
+    pub fn attach(self, pool: &Pool) -> Partition {
+        Partition::recovered(self.0, pool.clone())
+    }
+}

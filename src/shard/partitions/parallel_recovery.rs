@@ -1,0 +1,77 @@
+//! Recovers the partitions of a start on several threads.
+//!
+//! The recovery of a small log is a few `fdatasync` calls and a read, one after the other. Side by
+//! side these waits overlap, and the device merges the flushes. The threads make plain system
+//! calls, so no operation waits for a worker of the ring. They inherit the shard's core, and end
+//! before it serves.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use super::open::open_params;
+use crate::io::blocking::Blocking;
+use crate::io::buffers::Pool;
+use crate::io::syscall::{SyscallIo, SyscallOptions};
+use crate::log::{DetachedLog, OpenError, OpenReport};
+use crate::shard::mailbox::PartitionSpec;
+
+const THREADS_MAX: usize = 8;
+/// The memory and the descriptors that one thread may take from its idle shard.
+const THREAD_BYTES: usize = 4 << 20;
+const THREAD_FILES: usize = 6;
+
+pub(super) type Outcome = Result<(DetachedLog, OpenReport), OpenError>;
+
+/// The partitions that wait for their recovery.
+#[derive(Default)]
+pub(super) struct ParallelRecovery {
+    /// It is 0 on the simulated machine, whose files no other engine reaches.
+    threads: usize,
+    queued: Vec<PartitionSpec>,
+}
+
+impl ParallelRecovery {
+    pub fn within(memory_bytes: usize, files_max: usize) -> ParallelRecovery {
+        let threads = THREADS_MAX.min(memory_bytes / THREAD_BYTES).min(files_max / THREAD_FILES);
+        ParallelRecovery { threads, queued: Vec::new() }
+    }
+
+    pub fn is_on(&self) -> bool {
+        self.threads > 0
+    }
+
+    pub fn push(&mut self, spec: PartitionSpec) {
+        self.queued.push(spec);
+    }
+
+    /// Recovers all queued partitions. One has no outcome if no thread could be started for it.
+    pub fn run(&mut self) -> impl Iterator<Item = (PartitionSpec, Option<Outcome>)> + use<> {
+        let specs = std::mem::take(&mut self.queued);
+        let mut outcomes: Vec<Option<Outcome>> = specs.iter().map(|_| None).collect();
+        let next = AtomicUsize::new(0);
+        std::thread::scope(|scope| {
+            let spawn = |_| {
+                let builder = std::thread::Builder::new().name("recovery".to_owned());
+                builder.spawn_scoped(scope, || recover_some(&specs, &next)).ok()
+            };
+            let threads: Vec<_> = (0..self.threads.min(specs.len())).map_while(spawn).collect();
+            for thread in threads {
+                let done = thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+                done.into_iter().for_each(|(at, outcome)| outcomes[at] = Some(outcome));
+            }
+        });
+        specs.into_iter().zip(outcomes)
+    }
+}
+
+/// Takes one partition after the other until none is left. Returns each outcome with its index.
+fn recover_some(specs: &[PartitionSpec], next: &AtomicUsize) -> Vec<(usize, Outcome)> {
+    let Ok(mut io) = SyscallIo::new(SyscallOptions::inline()) else { return Vec::new() };
+    let mut blocking = Blocking::patient(&mut io, Pool::new(THREAD_BYTES));
+    let mut outcomes = Vec::new();
+    loop {
+        let at = next.fetch_add(1, Ordering::Relaxed);
+        let Some(spec) = specs.get(at) else { return outcomes };
+        let params = open_params(spec);
+        outcomes.push((at, DetachedLog::recover(&mut blocking, &spec.dir, &params, spec.shown)));
+    }
+}
