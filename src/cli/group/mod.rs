@@ -41,18 +41,14 @@ struct Link {
 
 impl Link {
     fn connect(server: &Server) -> Result<Link, Failure> {
-        let client = server.connect_raw()?;
+        let mut client = server.connect_raw()?;
         if client.info().features & features::GROUPS == 0 {
             let address = &server.address;
             return Err(Failure(format!(
                 "the server at {address} is too old for groups: upgrade it"
             )));
         }
-        Ok(Link {
-            connection: Connection::open(client.dialled(), client.options())?,
-            client,
-            lost_at: None,
-        })
+        Ok(Link { connection: client.open(client.info().shard)?, client, lost_at: None })
     }
 
     fn call<'a>(&mut self, request: &impl Request<'a>, within: Duration) -> Result<(), Error> {
@@ -68,7 +64,7 @@ impl Link {
 
     fn try_call<'a>(&mut self, request: &impl Request<'a>, within: Duration) -> Result<(), Error> {
         if self.lost_at.is_some() {
-            self.connection = Connection::open(self.client.dialled(), self.client.options())?;
+            self.connection = self.client.open(self.client.info().shard)?;
         }
         self.connection.call_within(request, within)?;
         self.lost_at = None;
