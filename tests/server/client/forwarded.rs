@@ -1,7 +1,7 @@
 //! Clients behind a forwarded port, as with `ssh -L` or a container: they use the address that they
 //! were given, and never send records to another server.
 
-use std::io::Write;
+use std::io::{Read, Write};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::Arc;
@@ -154,4 +154,22 @@ fn a_reconnect_that_reaches_another_server_is_an_error() {
         assert!(!error.may_pass());
     }
     assert_eq!(records_in(&second, "other"), 0);
+}
+
+#[test]
+fn a_group_member_does_not_move_to_another_server() {
+    let dir = tempfile::tempdir().unwrap();
+    let [first, second] = ["first", "second"].map(|at| server_with(&dir.path().join(at), "t", 1));
+    let proxy = forward(&first);
+    assert!(run(&proxy.address(), "produce t", "x").0);
+    let mut command = ringlog(&["consume", "t", "--group", "g", "--follow"]);
+    command.args(["--server", &proxy.address()]).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut member = command.spawn().unwrap();
+    member.stdout.as_mut().unwrap().read_exact(&mut [0; 2]).unwrap();
+
+    *proxy.server.lock().unwrap() = second.addresses[0].parse().unwrap();
+    first.kill();
+    assert!(!member.wait_with_output().unwrap().status.success());
+    let (_, groups) = run(&second.addresses[0], "groups --json", "");
+    assert!(!groups.contains("\"g\""), "{groups}");
 }

@@ -4,6 +4,7 @@ mod admin;
 mod api;
 mod committed;
 mod connections;
+mod epochs;
 mod forwarded;
 mod growth;
 mod idempotence;
