@@ -6,6 +6,7 @@ use super::Failure;
 use super::connect::Server;
 use super::output::print_line;
 use super::partitions;
+use super::topic::confirm_deletion;
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -55,6 +56,7 @@ fn before(text: &str) -> Result<i64, String> {
 
 pub fn delete(args: &DeleteRecords) -> Result<(), Failure> {
     let mut client = args.server.connect_raw()?;
+    confirm_deletion(&args.topic)?;
     partitions::chosen(&mut client, &args.topic, args.partition)?.each(
         &mut client,
         |client, partition| client.delete_records(&args.topic, partition, args.before),

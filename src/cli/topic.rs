@@ -1,7 +1,10 @@
 //! `ringlog topic`: creates, lists, describes, alters and deletes topics. Its subcommands
 //! `delete-records` and `roll` are in [`super::records`].
 
+use std::io::{IsTerminal, Write};
+
 use clap::{Args, Subcommand};
+use ringlog_kafka::stored::OFFSETS_TOPIC;
 use serde::Serialize;
 
 use super::Failure;
@@ -13,6 +16,13 @@ use super::render;
 use crate::client::admin::{Config, PartitionDescription, TopicDescription};
 use crate::format::identity::render_uuid;
 use crate::protocol::topics::{ConfigSource, STATE_NAMES};
+
+/// The topics in which ringlog or a broker keeps state of its own, each with what it holds.
+const INTERNAL_TOPICS: [(&str, &str); 3] = [
+    (OFFSETS_TOPIC, "the members and committed offsets of all consumer groups"),
+    ("__transaction_state", "the state of all transactions"),
+    ("__share_group_state", "the state of all share groups"),
+];
 
 #[derive(Args, Debug)]
 pub struct Topic {
@@ -61,7 +71,10 @@ struct Create {
 #[command(after_help = "\
 Examples:
   ringlog topic list
-  ringlog topic list --json")]
+  ringlog topic list --json
+
+On a terminal, the table leaves out internal topics such as __consumer_offsets.
+They are listed with --json, and when the output goes to a pipe or a file.")]
 struct List {
     /// Print one line of JSON for each topic.
     #[arg(long)]
@@ -113,7 +126,10 @@ struct Alter {
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Example:
-  ringlog topic delete events")]
+  ringlog topic delete events
+
+On a terminal, deleting an internal topic such as __consumer_offsets asks for a
+confirmation. Without a terminal it only prints a warning.")]
 struct Delete {
     name: String,
     #[command(flatten)]
@@ -156,8 +172,35 @@ fn notes(notices: &[String]) {
     }
 }
 
+/// What a topic holds, if it is an internal one.
+fn internal_contents(topic: &str) -> Option<&'static str> {
+    INTERNAL_TOPICS.iter().find(|(name, _)| *name == topic).map(|(_, contents)| *contents)
+}
+
+/// Warns before the records of an internal topic are deleted. A person at a terminal has to confirm
+/// it, a script does not.
+pub(super) fn confirm_deletion(topic: &str) -> Result<(), Failure> {
+    let Some(contents) = internal_contents(topic) else { return Ok(()) };
+    remark(&format!("warning: {topic} holds {contents}; what is deleted from it is lost for good"));
+    let (stdin, mut stderr) = (std::io::stdin(), std::io::stderr());
+    if !(stdin.is_terminal() && std::io::stdout().is_terminal() && stderr.is_terminal()) {
+        return Ok(());
+    }
+    write!(stderr, "Type 'yes' to delete it: ")?;
+    let mut answer = String::new();
+    stdin.read_line(&mut answer)?;
+    if matches!(answer.trim().to_lowercase().as_str(), "yes" | "y") {
+        return Ok(());
+    }
+    Err(Failure(format!(
+        "nothing of {topic} is deleted. `ringlog groups NAME --delete` deletes one group"
+    )))
+}
+
 fn delete(args: &Delete) -> Result<(), Failure> {
-    args.server.connect()?.delete_topic(&args.name).map_err(failed)?;
+    let client = args.server.connect()?;
+    confirm_deletion(&args.name)?;
+    client.delete_topic(&args.name).map_err(failed)?;
     print_line(&format!("deleted {}", args.name))
 }
 
@@ -182,7 +225,8 @@ fn list(args: &List) -> Result<(), Failure> {
         return Ok(());
     }
     let mut table = render::left_table(&["topic", "partitions", "id"]);
-    for topic in topics {
+    let shows_internal = !std::io::stdout().is_terminal();
+    for topic in topics.filter(|one| shows_internal || internal_contents(&one.topic).is_none()) {
         table.add_row([topic.topic, topic.partitions.to_string(), topic.id]);
     }
     print_line(&render::lines(&table))
