@@ -284,7 +284,7 @@ impl Session {
             Code::INVALID_GROUP_ID => "a group's name has 1 to 1024 bytes",
             Code::UNKNOWN_TOPIC_OR_PARTITION => "its topic was deleted",
             Code::GROUP_MAX_SIZE_REACHED | Code::INVALID_COMMIT_OFFSET_SIZE => {
-                "the server has no room for more members and offsets: delete groups that are unused"
+                "the server has no room for more members and offsets: its log says what to do"
             }
             _ => "the server refuses this member",
         };

@@ -23,7 +23,7 @@ Examples:
 A group comes from `ringlog consume --group`, or from Kafka's consumers. Its
 offset in a partition is that of the next record that it will read. Its lag is
 the number of offsets from there to the end of the log. A partition in which it
-has no offset yet does not count.")]
+has no offset yet does not count, and an offset past the end has a lag of 0.")]
 pub struct Groups {
     /// Show the members and offsets of this group.
     group: Option<String>,
@@ -73,7 +73,13 @@ pub fn run(args: &Groups) -> Result<(), Failure> {
         Some(name) if args.delete => return delete(&mut link, name),
         Some(name) => groups.push(describe(&mut link, name)?.ok_or_else(|| unknown(name))?),
         None => {
-            for listed in link.ask(ListGroupsRequest::default())?.groups {
+            let response = link.ask(ListGroupsRequest::default())?;
+            if response.error_code != Code::NONE {
+                remark(
+                    "warning: some groups are not served and not listed; the server's log says why",
+                );
+            }
+            for listed in response.groups {
                 groups.extend(describe(&mut link, &listed.group_id)?);
             }
         }
@@ -131,7 +137,7 @@ fn describe(link: &mut Link, name: &str) -> Result<Option<Group>, Failure> {
             let offset = committed.get(&(topic.clone(), partition)).map(|(offset, _)| *offset);
             let log = logs.get(partition as usize).filter(|log| log.error == 0);
             let end = log.map(|log| log.high_watermark);
-            let lag = end.zip(offset).map(|(end, offset)| end.saturating_sub(offset));
+            let lag = end.zip(offset).map(|(end, offset)| end.saturating_sub(offset).max(0));
             partitions.push(Place { topic: topic.clone(), partition, offset, end, lag, member });
         }
     }
@@ -141,8 +147,7 @@ fn describe(link: &mut Link, name: &str) -> Result<Option<Group>, Failure> {
         client: member.client_id,
         host: member.client_host.trim_start_matches('/').to_owned(),
     });
-    let lags = partitions.iter().filter_map(|place| place.lag.filter(|lag| *lag > 0));
-    let lag = lags.fold(0, i64::saturating_add);
+    let lag = partitions.iter().filter_map(|place| place.lag).fold(0, i64::saturating_add);
     let (group, state) = (described.group_id, described.group_state);
     Ok(Some(Group { group, state, lag, members: members.collect(), partitions }))
 }
@@ -171,6 +176,11 @@ fn details(Group { group, state, lag, members, partitions }: &Group) -> String {
     let unread = partitions.iter().filter(|place| place.offset.is_none()).count();
     if unread > 0 {
         text += &format!(", partitions without an offset: {unread}");
+    }
+    let is_past_end = |place: &&Place| place.end.is_some_and(|end| place.offset > Some(end));
+    let past_end = partitions.iter().filter(is_past_end).count();
+    if past_end > 0 {
+        text += &format!(", offsets past the end of their partition: {past_end}");
     }
     if !partitions.is_empty() {
         let mut table = render::table(&["topic", "partition", "offset", "end", "lag", "member"]);
