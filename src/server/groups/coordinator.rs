@@ -32,6 +32,8 @@ use crate::throttle::log_seldom;
 const SWEEP_EVERY_MS: i64 = 600_000;
 /// Partitions that have failed are loaded again at most this often.
 const RELOAD_EVERY_MS: i64 = 1000;
+/// No group is served during a load, so the pause after it is at least this many times as long.
+const RELOAD_PAUSE_FACTOR: i64 = 10;
 /// A request with many small items takes up to this many times its own bytes while it is served.
 const REQUEST_WORK_FACTOR: usize = 8;
 /// Groups whose deadlines one round acts on.
@@ -77,16 +79,20 @@ impl Coordinator {
         clocks: &dyn Fn() -> Clocks,
     ) {
         let partitions = self.placement.to_load();
-        if partitions.is_empty() || clocks().now < self.reload_at {
+        let began = clocks().now;
+        if partitions.is_empty() || began < self.reload_at {
             return;
         }
         let (table, placement, budget) = (&mut self.table, &mut self.placement, self.budget);
         if (Loader { table, placement, store, budget, clocks }).load(&partitions, catalogue) {
             self.purged = 0;
         }
+        let now = clocks().now;
         match self.sweep_at {
-            Some(_) => self.reload_at = clocks().now + RELOAD_EVERY_MS,
-            None => self.schedule_sweep(clocks().now),
+            Some(_) => {
+                self.reload_at = now + RELOAD_EVERY_MS.max(RELOAD_PAUSE_FACTOR * (now - began))
+            }
+            None => self.schedule_sweep(now),
         }
     }
 
