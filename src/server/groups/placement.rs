@@ -134,14 +134,17 @@ impl Placement {
     }
 
     /// A broker's directory may lack the topic's last partitions, and nothing in it says how many
-    /// there are. Then this finds a number that puts every loaded group where it was found.
+    /// there are. Then this finds a number that puts every loaded group where it was found. A few
+    /// misplaced groups fit some number by chance, so unusual ones count only beside other gaps.
     pub fn infer_partitions(&mut self, table: &GroupTable) {
         let explains = |count: &usize| {
             *count >= self.partitions
                 && table.iter().all(|(name, group)| partition_of(name, *count) == group.partition)
         };
         let likely = [self.hash_partitions, BROKER_PARTITIONS].into_iter();
-        let found = likely.chain(self.partitions..=BROKER_PARTITIONS_MAX).find(explains);
+        let unusual =
+            (self.partitions..=BROKER_PARTITIONS_MAX).filter(|_| !self.unloaded.is_empty());
+        let found = likely.chain(unusual).find(explains);
         if let Some(count) = found.filter(|count| *count != self.hash_partitions) {
             tracing::error!(
                 "{OFFSETS_TOPIC} has {} partitions here, but its groups are spread over {count}: \
