@@ -1,8 +1,7 @@
 //! All groups in memory, with their heap bytes and with indexes by deadline and by topic. Every
-//! change goes through [`GroupTable::update`], which keeps these right.
+//! change goes through the `update` methods, which keep these right.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Bound;
 use std::rc::Rc;
 
 use ringlog_kafka::messages::ListedGroup;
@@ -19,6 +18,8 @@ const GROUP_BYTES: usize = allocated(size_of::<Group>())
     + btree_entry_bytes(size_of::<(MonotonicMs, Rc<str>)>());
 /// Bytes of a group in a response to ListGroups, beside its name and its protocol type.
 const LISTING_BYTES: usize = size_of::<ListedGroup>() + 4 * allocated(1) + 64;
+
+type Deadlines = BTreeSet<(MonotonicMs, Rc<str>)>;
 
 pub(super) struct Group {
     pub members: Members,
@@ -49,6 +50,24 @@ impl Group {
         self.offsets.clear(topics);
     }
 
+    /// Brings the table's deadlines and bytes up to date after a change. False: nothing is left of
+    /// the group, and it has to be removed.
+    fn refresh(&mut self, deadlines: &mut Deadlines, table_bytes: &mut usize) -> bool {
+        self.members.release_empty_maps();
+        let (name, is_used) = (self.members.group(), !self.is_unused());
+        let deadline = self.members.next_deadline().filter(|_| is_used);
+        if deadline != self.deadline {
+            if let Some(before) = std::mem::replace(&mut self.deadline, deadline) {
+                deadlines.remove(&(before, Rc::clone(name)));
+            }
+            deadlines.extend(deadline.map(|at| (at, Rc::clone(name))));
+        }
+        *table_bytes -= self.bytes;
+        self.bytes = if is_used { self.heap_bytes(name) } else { 0 };
+        *table_bytes += self.bytes;
+        is_used
+    }
+
     /// Memory for the group's entry in ListGroups is included, so that a full table can be listed.
     fn heap_bytes(&self, name: &str) -> usize {
         let listing = LISTING_BYTES + 3 * (name.len() + self.members.protocol_type().len());
@@ -60,7 +79,7 @@ impl Group {
 #[derive(Default)]
 pub(super) struct GroupTable {
     groups: BTreeMap<Rc<str>, Box<Group>>,
-    deadlines: BTreeSet<(MonotonicMs, Rc<str>)>,
+    deadlines: Deadlines,
     topics: TopicIndex,
     bytes: usize,
 }
@@ -99,33 +118,17 @@ impl GroupTable {
             }),
         };
         let result = work(group, &mut self.topics);
-        group.members.release_empty_maps();
-        let is_unused = group.is_unused();
-        let deadline = group.members.next_deadline().filter(|_| !is_unused);
-        if deadline != group.deadline {
-            let name = group.members.group();
-            if let Some(before) = std::mem::replace(&mut group.deadline, deadline) {
-                self.deadlines.remove(&(before, Rc::clone(name)));
-            }
-            self.deadlines.extend(deadline.map(|at| (at, Rc::clone(name))));
-        }
-        self.bytes -= group.bytes;
-        if is_unused {
+        if !group.refresh(&mut self.deadlines, &mut self.bytes) {
             self.groups.remove(name);
-        } else {
-            group.bytes = group.heap_bytes(name);
-            self.bytes += group.bytes;
         }
         result
     }
 
     pub fn update_all(&mut self, mut work: impl FnMut(&mut Group, &mut TopicIndex)) {
-        let mut next = self.groups.keys().next().cloned();
-        while let Some(name) = next {
-            self.update(&name, 0, &mut work);
-            let later = (Bound::Excluded(&*name), Bound::Unbounded);
-            next = self.groups.range::<str, _>(later).next().map(|(name, _)| Rc::clone(name));
-        }
+        self.groups.retain(|_, group| {
+            work(group, &mut self.topics);
+            group.refresh(&mut self.deadlines, &mut self.bytes)
+        });
     }
 
     /// Drops the groups of a partition from memory.
