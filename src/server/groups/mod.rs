@@ -29,6 +29,8 @@ mod placement;
 mod queries;
 mod round;
 mod table;
+#[cfg(test)]
+mod tests;
 mod worker;
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -194,6 +194,7 @@ mod tests {
     use super::*;
     use crate::format::batch::Attributes;
     use crate::io::sim::World;
+    use crate::log::LogConfig;
 
     const TOPIC: InternalTopic = InternalTopic { name: "__state", settings: &[] };
     const LIMITS: StoreLimits = StoreLimits { append_bytes_max: 1 << 20, load_bytes_max: 1 << 20 };
@@ -222,8 +223,10 @@ mod tests {
         let mut lost_unsynced = 0;
         for seed in (0..120).step_by(2) {
             let world = World::new(seed);
-            let policy = ["os", "group", "interval:10ms"][seed as usize % 3];
-            let server = SimulatedServer::create(&world, &[(TOPIC.name, 2)], policy);
+            let flush = ["os", "group", "interval:10ms"][seed as usize % 3].parse().unwrap();
+            let direct = seed % 4 == 0;
+            let log = LogConfig { flush, direct, segment_bytes: 300_000, ..LogConfig::default() };
+            let server = SimulatedServer::create(&world, &[(TOPIC.name, 2)], &log);
             let mut store = open(&server, LIMITS);
             world.cut_after(seed);
             let (mut written, mut synced) = ([vec![], vec![]], [0, 0]);
@@ -241,7 +244,11 @@ mod tests {
             }
             drop((store, server));
             world.power_cut();
-            let store = open(&SimulatedServer::start(&world, &[(TOPIC.name, 2)], policy), LIMITS);
+            let store = open(&SimulatedServer::start(&world, &[(TOPIC.name, 2)], &log), LIMITS);
+            world.faults(|faults| {
+                (faults.short_read_per_mille, faults.eintr_per_mille) =
+                    (if direct { 0 } else { 200 }, 100);
+            });
             for partition in 0..2 {
                 let found = loaded(&store, partition).unwrap();
                 assert!(found.len() >= synced[partition], "seed {seed}: synced records are lost");
@@ -253,8 +260,37 @@ mod tests {
     }
 
     #[test]
+    fn an_append_waits_while_its_partition_has_too_much_unflushed_data() {
+        let log = LogConfig { unsettled_bytes_max: 10_000, ..LogConfig::default() };
+        let server = SimulatedServer::create(&World::new(5), &[(TOPIC.name, 1)], &log);
+        let partition = &server.catalogue.topic(TOPIC.name).unwrap().partitions[0];
+        let appends = [b"a", b"b", b"c"].map(|key| {
+            let mut batch = BatchBuilder::new();
+            batch.append(Some(key), Some(&[b' '; 9000]), &[], 1);
+            let batch = batch.finish(Codec::None, None).unwrap().to_vec();
+            (partition.shard, InternalRequest::Append { handle: partition.handle, batch })
+        });
+        assert!(server.exchange(appends.into()).iter().all(Result::is_ok));
+        assert_eq!(loaded(&open(&server, LIMITS), 0).unwrap(), ["a=", "b=", "c="]);
+    }
+
+    #[test]
+    fn a_full_disk_fails_a_sync_and_a_load_then_shows_what_the_log_has() {
+        let world = World::new(6);
+        let server = SimulatedServer::create(&world, &[(TOPIC.name, 1)], &LogConfig::default());
+        let mut store = open(&server, LIMITS);
+        put(&mut store, 0, b"kept", b"v");
+        assert!(store.sync().is_empty());
+        world.faults(|faults| faults.space_bytes = Some(0));
+        put(&mut store, 0, b"lost", &[b' '; 200_000]);
+        assert!(store.sync()[&0].why.contains("no space"));
+        assert_eq!(loaded(&store, 0).unwrap(), ["kept=v"]);
+    }
+
+    #[test]
     fn an_offline_partition_fails_alone() {
-        let server = SimulatedServer::create(&World::new(1), &[(TOPIC.name, 2)], "group");
+        let server =
+            SimulatedServer::create(&World::new(1), &[(TOPIC.name, 2)], &LogConfig::default());
         let mut store = open(&server, LIMITS);
         server.take_offline(TOPIC.name, 0);
         (0..2).for_each(|partition| put(&mut store, partition, b"k", b"v"));
@@ -265,7 +301,8 @@ mod tests {
 
     #[test]
     fn a_stopping_shard_refuses_requests_instead_of_leaving_them_unanswered() {
-        let server = SimulatedServer::create(&World::new(2), &[(TOPIC.name, 1)], "group");
+        let server =
+            SimulatedServer::create(&World::new(2), &[(TOPIC.name, 1)], &LogConfig::default());
         let mut store = open(&server, LIMITS);
         server.stop();
         put(&mut store, 0, b"k", b"v");
@@ -275,7 +312,8 @@ mod tests {
     #[test]
     fn a_batch_beyond_the_memory_limit_fails_the_load_instead_of_being_skipped() {
         for codec in [Codec::None, Codec::Zstd] {
-            let server = SimulatedServer::create(&World::new(3), &[(TOPIC.name, 1)], "group");
+            let server =
+                SimulatedServer::create(&World::new(3), &[(TOPIC.name, 1)], &LogConfig::default());
             let mut batch = BatchBuilder::new();
             batch.append(Some(b"k"), Some(&[b' '; 200_000]), &[], 1);
             server.append(TOPIC.name, 0, batch.finish(codec, None).unwrap());

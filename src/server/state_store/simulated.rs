@@ -15,7 +15,7 @@ use crate::io::blocking::Blocking;
 use crate::io::buffers::Pool;
 use crate::io::op::Waker;
 use crate::io::sim::{SimIo, World};
-use crate::log::Shown;
+use crate::log::{LogConfig, Shown};
 use crate::shard::catalogue::{self, Catalogue, PartitionEntry, TopicEntry};
 use crate::shard::internal::{InternalCall, InternalError, InternalRequest, InternalResult};
 use crate::shard::mailbox::{ControlBox, FromShard, InternalTopic, PartitionSpec, Settings};
@@ -51,22 +51,22 @@ fn create_partitions(world: &World, topics: Topics<'_>) {
 }
 
 impl SimulatedServer {
-    pub fn create(world: &World, topics: Topics<'_>, policy: &str) -> Rc<SimulatedServer> {
+    pub fn create(world: &World, topics: Topics<'_>, log: &LogConfig) -> Rc<SimulatedServer> {
         create_partitions(world, topics);
-        SimulatedServer::start(world, topics, policy)
+        SimulatedServer::start(world, topics, log)
     }
 
     /// Serves one partition that holds these bytes.
-    pub fn with_log(world: &World, topic: &str, log: &[u8]) -> Rc<SimulatedServer> {
+    pub fn with_log(world: &World, topic: &str, bytes: &[u8]) -> Rc<SimulatedServer> {
         create_partitions(world, &[(topic, 1)]);
         let (mut io, path) = (world.engine(), dir(topic, 0).join(file_name(0, FileKind::Log)));
-        Blocking::new(&mut io, Pool::new(16 << 20)).replace_file(&path, log).unwrap();
+        Blocking::new(&mut io, Pool::new(16 << 20)).replace_file(&path, bytes).unwrap();
         drop(io);
-        SimulatedServer::start(world, &[(topic, 1)], "group")
+        SimulatedServer::start(world, &[(topic, 1)], &LogConfig::default())
     }
 
     /// Starts as after a crash.
-    pub fn start(world: &World, topics: Topics<'_>, policy: &str) -> Rc<SimulatedServer> {
+    pub fn start(world: &World, topics: Topics<'_>, log: &LogConfig) -> Rc<SimulatedServer> {
         let mut io = world.engine();
         let (listener, _) = io.listen("127.0.0.1:0".parse().unwrap()).unwrap();
         let waker = io.waker();
@@ -74,8 +74,7 @@ impl SimulatedServer {
         let (to_control, from_shard) = sync_channel(1024);
         let (pool, control) = (Pool::new(64 << 20), ControlBox::new(to_control));
         let shard = RefCell::new(Shard::new(io, pool, shard_config(), listener, inbox, control));
-        let mut settings = Settings::default();
-        (settings.log.flush, settings.log.segment_bytes) = (policy.parse().unwrap(), 300_000);
+        let settings = Settings { log: log.clone(), ..Settings::default() };
         let mut handles = (0..).map(|at| catalogue::handle(at, 1));
         let entries = (1..).zip(topics).map(|(id, (name, partitions))| {
             let partitions = (0..*partitions).zip(&mut handles).map(|(index, handle)| {

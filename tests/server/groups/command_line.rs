@@ -1,0 +1,56 @@
+//! What the commands show of groups and of the topic that holds them.
+
+use std::process::Command;
+
+use ringlog_kafka::Code;
+
+use super::{OFFSETS, commit, fetch, run, run_command};
+use crate::kafka::Served;
+
+/// Runs `ringlog` in a terminal of its own, and types `keys`.
+fn on_terminal(served: &Served, args: &str, keys: &str) -> (bool, String) {
+    let mut script = Command::new("script");
+    let line = format!("{} {args}", env!("CARGO_BIN_EXE_ringlog"));
+    script.args(["-qec", &line, "/dev/null"]).env("SHELL", "/bin/sh");
+    run_command(served, script, keys.as_bytes())
+}
+
+#[test]
+fn on_a_terminal_the_groups_topic_is_hidden_and_deleted_only_after_a_confirmation() {
+    if Command::new("script").arg("--version").output().is_err() {
+        return; // Without `script` there is no terminal.
+    }
+    let served = Served::new(&[]);
+    assert_eq!(commit(&mut served.connect(0), "g", "t", 1), Code::NONE);
+    let (_, listed) = on_terminal(&served, "topic list", "");
+    assert!(listed.contains("partitions") && !listed.contains(OFFSETS), "{listed}");
+    for command in ["delete", "delete-records --before end"] {
+        let (is_ok, printed) = on_terminal(&served, &format!("topic {command} {OFFSETS}"), "\n");
+        assert!(!is_ok && printed.contains("all consumer groups"), "{printed}");
+    }
+    assert_eq!(fetch(&served, "g", "t"), Ok(1));
+    assert!(on_terminal(&served, &format!("topic delete {OFFSETS}"), "yes\n").0);
+    assert_eq!(fetch(&served, "g", "t"), Ok(-1));
+}
+
+#[test]
+fn a_script_sees_the_groups_topic_and_deletes_it_with_a_warning() {
+    let served = Served::new(&[]);
+    assert_eq!(commit(&mut served.connect(0), "g", "t", 1), Code::NONE);
+    assert!(run(&served, &["topic", "list"], b"").contains(OFFSETS));
+    assert!(run(&served, &["topic", "delete", OFFSETS], b"").contains("all consumer groups"));
+    assert_eq!(fetch(&served, "g", "t"), Ok(-1));
+    assert_eq!(commit(&mut served.connect(0), "g", "t", 2), Code::NONE);
+    assert_eq!(fetch(&served.killed_and_restarted(), "g", "t"), Ok(2));
+}
+
+#[test]
+fn an_offset_past_the_end_is_named_and_has_no_negative_lag() {
+    let served = Served::new(&[]);
+    assert_eq!(commit(&mut served.connect(0), "g", "t", 44), Code::NONE);
+    let shown = run(&served, &["groups", "g"], b"");
+    assert!(
+        shown.contains("past the end of their partition: 1") && !shown.contains("-44"),
+        "{shown}"
+    );
+}
