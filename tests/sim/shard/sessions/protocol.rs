@@ -2,11 +2,13 @@
 
 use ringlog::io::Errno;
 use ringlog::io::sim::{Effect, On};
+use ringlog::shard::catalogue::STATE_NAMES;
+use ringlog::shard::mailbox::ToShard;
 use ringlog::types::Micros;
 use ringlog_kafka::{ApiKey, Code};
 
-use super::broker_with;
 use super::consumer::{BY_ID, BY_NAME, Consumer};
+use super::{Broker, Key, broker_with};
 use crate::support::written::log_with_transactions;
 
 #[test]
@@ -193,7 +195,7 @@ fn an_error_is_repeated_without_waiting_and_its_end_is_reported() {
     let (mut broker, keys) = broker_with(2);
     let mut consumer = Consumer::caught_up(&mut broker, BY_ID, &keys);
     consumer.assign(keys[1]).fetch_offset = 5;
-    consumer.assign(super::Key { index: 2, ..keys[0] });
+    consumer.assign(Key { index: 2, ..keys[0] });
     consumer.template.max_wait_ms = 60_000;
     for _ in 0..2 {
         let errors = [(1, Code::OFFSET_OUT_OF_RANGE), (2, Code::UNKNOWN_TOPIC_OR_PARTITION)];
@@ -272,4 +274,32 @@ fn records_of_a_response_that_a_failed_read_emptied_come_with_the_next() {
     let reply = consumer.fetch(&mut broker);
     assert_eq!(reply.errors(), [(0, Code::NONE), (1, Code::KAFKA_STORAGE_ERROR)]);
     assert_eq!(consumer.fetch(&mut broker).with_records(), [0, 1]);
+}
+
+#[test]
+fn a_waiting_fetch_follows_a_read_only_partition_that_is_opened_again() {
+    let (mut broker, _) = broker_with(0);
+    // The first write creates the log, and the second is that of recovery.
+    let no_space = Effect::Fail(Errno::ENOSPC);
+    broker.served.world.faults(|faults| faults.plan(On::Write, "leader-epoch", 2, no_space));
+    let key = broker.add_partition_with("t", log_with_transactions());
+    let state = |broker: &Broker| STATE_NAMES[broker.partition(key).marks.now().state as usize];
+    assert_eq!(state(&broker), STATE_NAMES[1]);
+    let mut consumer = Consumer::caught_up(&mut broker, BY_ID, &[key]);
+    consumer.park(&mut broker);
+    broker.step(Micros(10_000_000));
+    assert!(consumer.wait(&mut broker).is_none());
+    assert_eq!(state(&broker), STATE_NAMES[0]);
+    broker.append(key, 10);
+    assert_eq!(consumer.receive(&mut broker).with_records(), [0]);
+}
+
+#[test]
+fn a_waiting_fetch_does_not_hold_up_a_stop() {
+    let (mut broker, keys) = broker_with(2);
+    let mut consumer = Consumer::caught_up(&mut broker, BY_ID, &keys);
+    consumer.park(&mut broker);
+    broker.served.mail.send(ToShard::Stop);
+    assert!(consumer.wait(&mut broker).is_none());
+    assert!(broker.served.shard.is_ended() && consumer.wire.socket.at_end());
 }
