@@ -62,6 +62,8 @@ impl Connections {
         let is_stalled = |one: &&Connection| {
             !one.closing && one.moved_at < before && one.waits_for_peer(is_stuck)
         };
-        self.slots.iter().flatten().filter(is_stalled).min_by_key(|one| one.moved_at)
+        // One that waits for memory may be held up by one that waits for its peer, so it goes last.
+        let stalled = self.slots.iter().flatten().filter(is_stalled);
+        stalled.min_by_key(|one| (!one.waits_for_peer(false), one.moved_at))
     }
 }
