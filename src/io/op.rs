@@ -474,18 +474,18 @@ pub trait Io {
         super::sys::own_address(self.socket_fd(socket)?)
     }
 
-    /// Makes the connections of a listener fit for [`Io::set_socket_buffers`] with small sizes.
-    fn limit_segment_size(&self, listener: FileId) {
+    /// Gives the connections of a listener a send buffer and a receive buffer of `bytes` each,
+    /// without autotuning.
+    fn restrict_socket_buffers(&self, listener: FileId, bytes: usize) {
         if let Some(listener) = self.socket_fd(listener) {
-            super::sys::limit_segment_size(listener);
+            super::sys::restrict_socket_buffers(listener, bytes);
         }
     }
 
-    /// Fixes the kernel's send buffer and receive buffer of a socket at `bytes` each, which ends
-    /// their autotuning. Not for the hot path.
-    fn set_socket_buffers(&self, socket: FileId, bytes: usize) {
+    /// Enlarges the buffers of one such connection to `bytes` each. Not for the hot path.
+    fn enlarge_socket_buffers(&self, socket: FileId, bytes: usize) {
         if let Some(socket) = self.socket_fd(socket) {
-            super::sys::set_socket_buffers(socket, bytes);
+            super::sys::enlarge_socket_buffers(socket, bytes);
         }
     }
 

@@ -340,15 +340,25 @@ fn enable_keepalive(listener: RawFd) {
     set_tcp_option(listener, libc::TCP_KEEPCNT, &probes.to_ne_bytes());
 }
 
-/// Sets TCP_MAXSEG to the size of Ethernet's segments. Loopback's have 64 KiB, and TCP stalls on its
-/// timers if a buffer holds only one or two segments.
-pub(crate) fn limit_segment_size(listener: RawFd) {
-    let bytes: libc::c_int = 1460;
-    set_tcp_option(listener, libc::TCP_MAXSEG, &bytes.to_ne_bytes());
+/// Fixes the buffers of a listener's future connections. A receive buffer must be small before the
+/// handshake: if it shrinks below the advertised window, segments are dropped and the peer backs
+/// off for seconds.
+pub(crate) fn restrict_socket_buffers(listener: RawFd, bytes: usize) {
+    // Loopback's segments have 64 KiB, and TCP stalls if a buffer holds only one or two segments.
+    let ethernet_segment_bytes: libc::c_int = 1460;
+    set_tcp_option(listener, libc::TCP_MAXSEG, &ethernet_segment_bytes.to_ne_bytes());
+    set_socket_buffers(listener, bytes);
+}
+
+/// The receive window follows up to 64 KiB, because the handshake has chosen no window scaling.
+pub(crate) fn enlarge_socket_buffers(socket: RawFd, bytes: usize) {
+    set_socket_buffers(socket, bytes);
+    let window_bytes = libc::c_int::try_from(bytes / 2).unwrap_or(libc::c_int::MAX);
+    set_tcp_option(socket, libc::TCP_WINDOW_CLAMP, &window_bytes.to_ne_bytes());
 }
 
 /// Sets SO_SNDBUF and SO_RCVBUF so that each buffer takes at most `bytes` of kernel memory.
-pub(crate) fn set_socket_buffers(socket: RawFd, bytes: usize) {
+fn set_socket_buffers(socket: RawFd, bytes: usize) {
     // The kernel doubles the value, to allow for its own bookkeeping.
     let value = libc::c_int::try_from(bytes / 2).unwrap_or(libc::c_int::MAX).to_ne_bytes();
     set_option(socket, libc::SOL_SOCKET, libc::SO_SNDBUF, &value);

@@ -21,7 +21,7 @@ use crate::io::{Errno, FileId, Io, affinity, kernel};
 use crate::log::datadir::META;
 use crate::shard::kafka::cluster::Cluster;
 use crate::shard::mailbox::{ControlBox, FromShard, ShardBox, ToShard};
-use crate::shard::{ColdReads, FetchConfig, Hello, Shard, ShardConfig};
+use crate::shard::{ColdReads, FetchConfig, Hello, Shard, ShardConfig, ShardLimits};
 use crate::types::{Micros, ShardId};
 
 /// Buffer memory that each ring registers with the kernel, in bytes, if the limit on locked memory
@@ -225,7 +225,7 @@ impl Seed {
             RunError::Listen { addr, why }
         })?;
         if self.config.memory.shard.socket_bytes.is_some() {
-            io.limit_segment_size(listener);
+            io.restrict_socket_buffers(listener, ShardLimits::SOCKET_BUFFER_BYTES_MIN);
         }
         Ok((listener, bound))
     }

@@ -79,6 +79,17 @@ impl ShardLimits {
     /// Memory that an item of a Kafka request takes when it is decoded, with its response.
     pub const ITEM_BYTES: usize = 512;
 
+    /// Smallest size of a socket's send buffer and receive buffer, where memory limits them.
+    pub const SOCKET_BUFFER_BYTES_MIN: usize = 16 << 10;
+
+    /// The size of each buffer of the socket that makes `open` connections, if that is more than
+    /// the smallest. It halves after every 8 connections, so all together fit `socket_bytes`.
+    pub fn larger_socket_buffer_bytes(&self, open: usize) -> Option<usize> {
+        let halvings = (open.saturating_sub(1) / 8) as u32;
+        let bytes = (self.socket_bytes? / 32).checked_shr(halvings)?;
+        (bytes > Self::SOCKET_BUFFER_BYTES_MIN).then_some(bytes)
+    }
+
     /// The limits of a shard that has no memory budget.
     pub fn unbounded(frame_bytes_max: u32) -> ShardLimits {
         ShardLimits {

@@ -160,8 +160,8 @@ impl<I: Io> EventLoop<I> {
         self.io.own_address(socket)
     }
 
-    pub fn set_socket_buffers(&self, socket: FileId, bytes: usize) {
-        self.io.set_socket_buffers(socket, bytes);
+    pub fn enlarge_socket_buffers(&self, socket: FileId, bytes: usize) {
+        self.io.enlarge_socket_buffers(socket, bytes);
     }
 
     /// Number of times that this thread went to sleep.

@@ -4,12 +4,13 @@
 //! | Part                                                 | Share of the limit | At 128 MiB |
 //! |------------------------------------------------------|--------------------|------------|
 //! | buffer pools of the shards (`--shard-memory`)        | 1/8                | 16 MiB     |
-//! | work in the shards: decoding, codecs, fetch sessions | up to 1/3          | 41 MiB     |
-//! | sockets (`--connections-max`)                        | 1/8                | 16 MiB     |
-//! | partitions (`--partitions-max`), indexes, producers  | 1/8                | 16 MiB     |
+//! | work in the shards: decoding, codecs, fetch sessions | about 1/4          | 33 MiB     |
+//! | connections (`--connections-max`), socket buffers    | one for 128 KiB    | 26 MiB     |
+//! | partitions (`--partitions-max`)                      | one for 128 KiB    | 10 MiB     |
+//! | indexes and producer state                           | 1/32 each          | 8 MiB      |
 //! | consumer groups                                      | 1/8                | 16 MiB     |
 //! | compaction (`--compaction-memory` is half of it)     | 1/16               | 8 MiB      |
-//! | the program, its threads and rings                   | fixed              | 10 MiB     |
+//! | the program, its threads and rings                   | fixed              | 9 MiB      |
 //!
 //! Each share is an upper bound, and most also have a maximum that a large machine reaches. What
 //! the parts do not use is page cache. A flag replaces its share and changes no other.
@@ -34,14 +35,14 @@ const CONNECTIONS_MAX: u64 = 8192;
 const LIMIT_PER_SHARD_BYTES: u64 = 128 * MIB;
 /// Below this limit, socket buffers and the allocator are restricted. Above it they are left to
 /// tune themselves, which is faster.
-const SMALL_LIMIT_BYTES: u64 = GIB;
+const SMALL_LIMIT_BYTES: u64 = 512 * MIB;
 
 // The measured memory of one of each thing, with the kernel's part of it.
 const PROCESS_BYTES: u64 = 7 * MIB;
 const SHARD_BYTES: u64 = 2 * MIB;
-const CONNECTION_BYTES: u64 = 16 * KIB;
-const PARTITION_BYTES: u64 = 8 * KIB;
-const PRODUCER_BYTES: u64 = 256;
+const CONNECTION_BYTES: u64 = 22 * KIB;
+const PARTITION_BYTES: u64 = 10 * KIB;
+const PRODUCER_BYTES: u64 = 384;
 
 /// The bounds that follow from the memory limit and the flags.
 #[derive(Copy, Clone, Debug)]
@@ -113,9 +114,9 @@ impl MemoryBudget {
         let range = (MIB, 1024 * GIB);
         let keys = bounded("compaction-memory", flags.compaction_memory, usual_keys, range)?;
         let compaction = (limit_bytes / 16).max(2 * usual_keys) - usual_keys + keys;
-        let usual = (per_shard / 8 / CONNECTION_BYTES).clamp(16, CONNECTIONS_MAX) as u32;
+        let usual = (per_shard / (128 * KIB)).clamp(16, CONNECTIONS_MAX) as u32;
         let connections = counted("connections-max", flags.connections_max, usual, (1, 65536))?;
-        let usual = (limit_bytes / 16 / PARTITION_BYTES).clamp(64, PARTITIONS_MAX.into()) as u32;
+        let usual = (limit_bytes / (128 * KIB)).clamp(64, PARTITIONS_MAX.into()) as u32;
         let partitions = counted("partitions-max", flags.partitions_max, usual, (1, 1 << 20))?;
         let decompressed = (per_shard / 16).clamp(4 * MIB, DECOMPRESSED_BYTES_MAX);
         let shard = shard_limits(flags, &buffers, limit_bytes, per_shard);
@@ -154,7 +155,7 @@ fn shard_limits(flags: &Flags, buffers: &Buffers, limit_bytes: u64, per_shard: u
         kafka_buffered_bytes_max: contiguous.clamp(frame_bytes_max, request) as usize,
         kafka_items_max: items.clamp(4096, ringlog_kafka::ITEMS_MAX),
         decoded_bytes_max: (per_shard / 64) as usize,
-        socket_bytes: (limit_bytes < SMALL_LIMIT_BYTES).then_some((per_shard / 16) as usize),
+        socket_bytes: (limit_bytes < SMALL_LIMIT_BYTES).then_some((per_shard / 32) as usize),
         index_bytes_max: (per_shard / 32) as usize,
         producers_max: (per_shard / 32 / PRODUCER_BYTES) as usize,
     }
@@ -163,7 +164,7 @@ fn shard_limits(flags: &Flags, buffers: &Buffers, limit_bytes: u64, per_shard: u
 /// The most memory that a shard takes, without its connections and partitions.
 fn shard_peak_bytes(shard: &ShardLimits, pool_bytes: u64, decompressed_bytes: u64) -> u64 {
     // One connection at a time may exceed the pool, with a frame and the buffer that it outgrew.
-    let overdraft = pool_bytes / 8 + 2 * shard.kafka_buffered_bytes_max as u64;
+    let overdraft = pool_bytes / 8 + shard.kafka_buffered_bytes_max as u64 * 3 / 2;
     let fetch_sessions = pool_bytes / 16;
     // A shard decodes one request or compresses one batch anew at a time, never both.
     let decoding = (shard.kafka_items_max * ShardLimits::ITEM_BYTES) as u64;

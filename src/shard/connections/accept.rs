@@ -19,8 +19,6 @@ const SPARE_PART: usize = 16;
 const SEARCH_EVERY: Micros = Micros(100_000);
 /// Pause after an accept that failed.
 const ACCEPT_AGAIN_AFTER: Micros = Micros(100_000);
-/// Smallest size of a socket's send buffer and receive buffer, where memory limits them.
-const SOCKET_BUFFER_BYTES_MIN: usize = 16 << 10;
 
 impl Connections {
     pub fn listen_for_kafka(&mut self, listener: FileId, cluster: Cluster) {
@@ -88,8 +86,8 @@ impl Connections {
         }
         if let Some(id) = self.add(socket, peer, is_near, now) {
             cx.figures.count(|sum| sum.connections_accepted += 1);
-            if let Some(all_bytes) = self.limits.socket_bytes {
-                cx.events.set_socket_buffers(socket, socket_buffer_bytes(all_bytes, self.open()));
+            if let Some(bytes) = self.limits.larger_socket_buffer_bytes(self.open()) {
+                cx.events.enlarge_socket_buffers(socket, bytes);
             }
             if let (Dialect::Kafka, Some((_, cluster))) = (dialect, &self.kafka)
                 && let Some(connection) = find(&mut self.slots, id)
@@ -141,13 +139,6 @@ impl Connections {
         silent.sort_unstable_by_key(|one| one.moved_at);
         silent.iter().take(needed).map(|one| one.id).collect()
     }
-}
-
-/// The size of each buffer of the socket that makes `open` connections. It halves after every 8
-/// connections, so a few are fast, and all of them exceed the smallest size by `all_bytes` at most.
-fn socket_buffer_bytes(all_bytes: usize, open: usize) -> usize {
-    let halvings = (open.saturating_sub(1) / 8) as u32;
-    (all_bytes / 32).checked_shr(halvings).unwrap_or(0).max(SOCKET_BUFFER_BYTES_MIN)
 }
 
 /// The brokers as the client of a socket is told of them. Kafka's protocol cannot say "the host

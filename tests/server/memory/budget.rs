@@ -106,6 +106,21 @@ fn waiting_fetches_take_bounded_memory_and_hold_up_no_append() {
 }
 
 #[test]
+fn many_producers_that_wait_for_memory_all_get_their_turn() {
+    let served = small_server(1, &[]);
+    let request = produce(9, 1, &[(0, &batch(500_000, Codec::None, -1))]);
+    std::thread::scope(|scope| {
+        for mut peer in (0..150).map(|_| served.connect(0)).collect::<Vec<_>>() {
+            let request = &request;
+            scope.spawn(move || {
+                assert_eq!(produced(9, &peer.call(request).expect("a response"))[0].0, 0)
+            });
+        }
+    });
+    assert!(peak_bytes(&served) < 80 * MIB, "{}", peak_bytes(&served));
+}
+
+#[test]
 fn a_list_that_would_fill_the_memory_is_not_decoded() {
     let served = small_server(1, &[]);
     let groups = (0..150_000).map(|number| number.to_string()).collect();
