@@ -108,20 +108,23 @@ fn verdicts_have_kafkas_numbers_and_say_what_is_due() {
             other => panic!("{other}"),
         })
     };
+    let gap = Err((ErrorCode::OutOfOrderSequenceNumber, Detail::None));
+    assert_eq!(send(7, 3, 40), gap, "a partition that never had a record takes only sequence 0");
+    assert_eq!(send(6, 0, 0), Ok(0));
     let first: Vec<_> = (0..3).map(|at| send(7, 3, 40 + at).unwrap()).collect();
-    assert_eq!(first, [0, 1, 2], "an unknown producer begins anywhere");
-    assert_eq!(send(7, 3, 41), Ok(1), "a repeat: its original's offset");
+    assert_eq!(first, [1, 2, 3], "from then on an unknown producer begins anywhere");
+    assert_eq!(send(7, 3, 41), Ok(2), "a repeat: its original's offset");
     let due = Detail::Sequence { epoch: 3, next: 43 };
     assert_eq!(send(7, 3, 44), Err((ErrorCode::OutOfOrderSequenceNumber, due)));
     assert_eq!(send(7, 2, 43), Err((ErrorCode::InvalidProducerEpoch, Detail::None)));
     assert_eq!(send(7, 4, 43), Err((ErrorCode::OutOfOrderSequenceNumber, Detail::None)));
-    assert_eq!(send(7, 4, 0), Ok(3));
-    assert_eq!(send(8, 0, i32::MAX), Ok(4));
-    assert_eq!(send(8, 0, 0), Ok(5), "sequences go round");
+    assert_eq!(send(7, 4, 0), Ok(4));
+    assert_eq!(send(8, 0, i32::MAX), Ok(5));
+    assert_eq!(send(8, 0, 0), Ok(6), "sequences go round");
     let stats = client.stats(1).unwrap();
     let counter = |name: &str| stats.counters.iter().find(|(known, _)| known == name).unwrap().1;
     let counted = ["duplicates", "out_of_order", "producers_known"].map(counter);
-    assert_eq!(counted, [1, 2, 2]);
+    assert_eq!(counted, [1, 3, 3]);
     server.stop().unwrap();
 }
 
