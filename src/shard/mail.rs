@@ -8,7 +8,7 @@ use super::context::Lent;
 use super::histograms::Stages;
 use super::internal::{self, InternalCall, InternalError, InternalRead};
 use super::internal::{InternalReply, InternalRequest};
-use super::mailbox::{FromShard, Learnt, ToShard, Waiter};
+use super::mailbox::{FromShard, Learnt, MAILBOX_MESSAGES_MAX, ToShard, Waiter};
 use super::{Life, Shard};
 use crate::errors::ErrorCode;
 use crate::io::Io;
@@ -27,8 +27,15 @@ impl<I: Io> Shard<I> {
         if matches!(self.life, Life::Opening) && has_too_many_files && self.events.is_busy() {
             return;
         }
-        for _ in 0..MAIL_PER_TURN {
+        let mut counted = 0;
+        // Alterations do not count: a client that was told of one may already have sent a request,
+        // which the new settings must govern.
+        for _ in 0..=MAILBOX_MESSAGES_MAX {
+            if counted == MAIL_PER_TURN {
+                break;
+            }
             let Ok(message) = self.inbox.try_recv() else { return };
+            counted += usize::from(!matches!(message, ToShard::Alter(..)));
             let opens = matches!(message, ToShard::Open(_));
             self.mail(message);
             // Opening waits for its files: one a turn while others are served, or while files have
