@@ -55,6 +55,8 @@ struct Plan {
     ahead: Option<(Prealloc, bool, FlushMethod)>,
     /// True if the log changes the way in which it writes again and again.
     changes_way: bool,
+    /// True if the topic's settings change between appends, and every start has others.
+    alters: bool,
 }
 
 /// The limit for unflushed bytes in plans with `window`. A single append may be larger.
@@ -67,7 +69,7 @@ impl Plan {
         let parse = |text: &str| text.parse().unwrap();
         let (policy, then) = (parse(policy), then.map(parse));
         let (front, window, ahead, changes_way) = (false, false, None, false);
-        Plan { policy, then, durable_per_mille, front, window, ahead, changes_way }
+        Plan { policy, then, durable_per_mille, front, window, ahead, changes_way, alters: false }
     }
 
     fn with_ahead(policy: &str, prealloc: Prealloc, direct: bool, method: FlushMethod) -> Plan {
@@ -107,6 +109,8 @@ impl Plan {
     }
 
     fn start(&self, world: &World, config: LogConfig) -> Result<Driver, OpenError> {
+        let config =
+            if self.alters { altered(config, &mut Prng::new(world.ops())) } else { config };
         Driver::start_within(world, config, self.unflushed_max())
     }
 
@@ -144,6 +148,23 @@ impl Plan {
             file_delete_delay_ms: 1,
             ..LogConfig::default()
         }
+    }
+}
+
+/// Gives random values to the settings that shape segments and indexes. `settings` has the model
+/// test for those that remove records.
+fn altered(config: LogConfig, dice: &mut Prng) -> LogConfig {
+    let mut choose = |values: [u64; 3]| values[dice.below(3) as usize];
+    LogConfig {
+        segment_bytes: choose([700, 900, 5000]),
+        segment_index_bytes: choose([4, 40, 4000]) as usize,
+        index_interval_bytes: choose([0, 100, 1 << 20]) as u32,
+        segment_ms: choose([1, 20, 1 << 40]) as i64,
+        segment_jitter_ms: choose([0, 0, 10]) as i64,
+        max_compaction_lag_ms: choose([1, 20, 1 << 40]) as i64,
+        compacted: choose([0, 1, 1]) == 1,
+        prealloc: AHEAD[choose([0, 0, 1]) as usize],
+        ..config
     }
 }
 
@@ -220,6 +241,10 @@ fn live(world: &World, plan: &Plan, seed: u64, history: &mut History) -> Result<
     let mut config = plan.config();
     for part in 0..2 {
         let mut driver = plan.start(world, config.clone()).map_err(|_| Stopped)?;
+        if plan.alters {
+            // Of a log without any checkpoint, recovery knows nothing but today's settings.
+            driver.checkpoint()?;
+        }
         append_some(&mut driver, plan, &mut dice, history, config.flush)?;
         if part == 0 {
             if let Some(policy) = plan.then {
@@ -265,6 +290,9 @@ fn append_some(
         }
         if plan.front {
             move_front(driver, plan, dice, history)?;
+        }
+        if plan.alters {
+            driver.log.set_config(altered(plan.config(), dice));
         }
         if plan.changes_way {
             let prealloc = AHEAD[dice.below(3) as usize];
@@ -653,6 +681,12 @@ fn durable_acks_hold_under_bytes_and_records() {
 #[test]
 fn altering_a_policy_flushes_first() {
     sweep_all(&[Plan::of("os", Some("group"), 100), Plan::of("group", Some("os"), 100)]);
+}
+
+#[test]
+fn recovery_does_not_judge_old_bytes_by_new_settings() {
+    let plan = |policy| Plan { alters: true, ..Plan::of(policy, None, 200) };
+    sweep_all(&["group", "os"].map(plan));
 }
 
 /// The server has recorded how many bytes may be unflushed. In most runs, more bytes than that

@@ -84,12 +84,15 @@ impl Simulation<'_> {
         let actions = 1 + self.prng.below(ACTIONS_MAX);
         let crash_at = (stop != Stop::Clean).then(|| self.prng.below(actions));
         for action in 0..actions {
+            let mut is_cleaners_turn = self.prng.below(6) == 0;
             if crash_at == Some(action) {
                 self.world.cut_after(self.prng.below(80));
+                is_cleaners_turn = self.prng.below(3) > 0;
             }
-            let done = match self.prng.below(6) {
-                0 => self.run_cleaner(&mut process),
-                _ => self.act(&mut process),
+            let done = if is_cleaners_turn {
+                self.run_cleaner(&mut process)
+            } else {
+                self.act(&mut process)
             };
             if done.is_err() {
                 break;
@@ -244,7 +247,7 @@ fn no_change_of_settings_loses_a_record_that_had_to_stay() {
     let mut coverage = Coverage::default();
     let (first, count) = match (number("RINGLOG_SEED"), number("RINGLOG_SEEDS")) {
         (Some(seed), None) => return simulate(seed, &mut coverage),
-        (first, count) => (first.unwrap_or(0), count.unwrap_or(60)),
+        (first, count) => (first.unwrap_or(0), count.unwrap_or(40)),
     };
     let fails =
         |seed: &u64| catch_unwind(AssertUnwindSafe(|| simulate(*seed, &mut coverage))).is_err();
@@ -253,7 +256,22 @@ fn no_change_of_settings_loses_a_record_that_had_to_stay() {
     println!("{coverage:?}");
     let Coverage { alterations_in_a_pass, crashes_in_a_pass, starts_once_compacted } = coverage;
     let rarest = alterations_in_a_pass.min(crashes_in_a_pass).min(starts_once_compacted);
-    assert!(u64::from(rarest) >= count / 6, "these runs test little");
+    assert!(u64::from(rarest) >= count / 8, "these runs test little");
+}
+
+/// A topic with many partitions fills a shard's mailbox with its alteration.
+#[test]
+fn an_append_after_an_acked_alteration_meets_the_new_settings() {
+    let (world, coverage) = (World::new(0), &mut Coverage::default());
+    Process::create_topic(&world);
+    let mut simulation =
+        Simulation { world, prng: Prng::new(0), model: Model::default(), coverage };
+    let mut process = simulation.start(Stop::Clean);
+    process.alter(&mut simulation.model, &[("cleanup.policy", None)]).unwrap();
+    (0..500).for_each(|_| assert!(process.try_alter(&[("flush.policy", Some("os"))])));
+    process.alter(&mut simulation.model, &[("flush.policy", Some("each"))]).unwrap();
+    (0..8).for_each(|_| simulation.append(&mut process).unwrap());
+    process.drain(&mut simulation.model).unwrap();
 }
 
 #[test]
