@@ -127,6 +127,8 @@ pub(crate) struct InternalTopic {
     pub settings: &'static [(&'static str, &'static str)],
 }
 
+pub(crate) type PreparedTopic = Result<Arc<TopicEntry>, InternalError>;
+
 /// A request to the control thread from the thread that keeps an internal topic.
 #[derive(Debug)]
 pub struct ControlCall(pub(crate) ControlRequest);
@@ -134,7 +136,7 @@ pub struct ControlCall(pub(crate) ControlRequest);
 #[derive(Debug)]
 pub(crate) enum ControlRequest {
     /// Creates the topic, or adds the settings that it lacks.
-    PrepareTopic { topic: InternalTopic, reply: SyncSender<Result<Arc<TopicEntry>, InternalError>> },
+    PrepareTopic { topic: InternalTopic, reply: SyncSender<PreparedTopic> },
     /// The tombstones for all offsets in the deleted topics with these ids are durable.
     OffsetsDeleted(Vec<[u8; 16]>),
 }

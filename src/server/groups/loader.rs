@@ -186,8 +186,9 @@ impl Loader<'_> {
             self.evict(&name);
         }
         tracing::error!(
-            "{OFFSETS_TOPIC} holds more than fits into the {} MiB for offsets and members: about {} \
-             consumer groups are not served, and their offsets stay stored; {ADVICE}, then restart it",
+            "{OFFSETS_TOPIC} holds more than fits into the {} MiB for offsets and members: \
+             about {} consumer groups are not served, and their offsets stay stored; {ADVICE}, \
+             then restart it",
             self.budget.state_bytes() >> 20,
             self.placement.oversized.len()
         );
@@ -217,8 +218,8 @@ impl Loader<'_> {
         }
         if lowered > 0 {
             tracing::warn!(
-                "{lowered} committed offsets lay beyond records that a crash has taken: their groups \
-                 continue where those records began"
+                "{lowered} committed offsets lay beyond records that a crash has taken: their \
+                 groups continue where those records began"
             );
         }
     }
@@ -286,8 +287,9 @@ fn log_findings(partition: usize, unreadable: u64, pending: u64) {
     }
     if pending > 0 {
         tracing::warn!(
-            "{OFFSETS_TOPIC}-{partition}: {pending} offsets belong to transactions that a broker has \
-             left open. They stay stored, and their groups continue at their last committed offsets"
+            "{OFFSETS_TOPIC}-{partition}: {pending} offsets belong to transactions that a broker \
+             has left open. They stay stored, and their groups continue at their last committed \
+             offsets"
         );
     }
 }

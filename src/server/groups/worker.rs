@@ -58,7 +58,7 @@ impl Worker {
         mailboxes: Mailboxes,
     ) -> Worker {
         // Recovery counts on appends that are no larger than a client's frame.
-        let append_bytes_max = BATCH_BYTES_MAX.min(config.frame_bytes_max as usize - BATCHES_AT);
+        let append_bytes_max = BATCH_BYTES_MAX.min(config.frame_bytes_max - BATCHES_AT);
         let limits = StoreLimits { append_bytes_max, load_bytes_max: budget.load_bytes_max() };
         let (config, started) = (config.kafka.clone(), Instant::now());
         Worker { config, budget, limits, inbox, updates, mailboxes, started, next: None }

@@ -20,8 +20,8 @@ use crate::shard::partitions::OpenPartition;
 /// shard's memory at most: else few bytes that expand to many would take all of it.
 const EXPANDED_SHARE: u64 = 4;
 
-/// zstd's encoder takes 4 MiB at its default level 3, but 90 MiB at level 19. A shard with a smaller
-/// pool than this uses no higher level than the default.
+/// zstd's encoder takes 4 MiB at its default level 3, but 90 MiB at level 19. A shard with a
+/// smaller pool than this uses no higher level than the default.
 const ALL_LEVELS_POOL_BYTES: usize = 128 << 20;
 
 /// A buffer that grew beyond this is given back after its request.

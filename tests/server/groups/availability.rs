@@ -1,4 +1,4 @@
-//! Groups are served although the server is full of connections, or lacks partitions of their topic.
+//! Groups are served although the server is full of connections, or lacks a part of their topic.
 
 use std::io::Write;
 
