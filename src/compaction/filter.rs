@@ -145,7 +145,10 @@ impl<'a> Filter<'a> {
         if seen.kept == 0 {
             return Ok((self.empty(old)?, aborted));
         }
-        let has_to_wait = seen.has_tombstones || (is_over && old.is_control());
+        // A tombstone's time begins only when the older records of its key are gone, and those
+        // stay while the key is not in the map.
+        let has_tombstones = seen.has_tombstones && old.last_offset() < self.known_to;
+        let has_to_wait = has_tombstones || (is_over && old.is_control());
         let fresh = (has_to_wait && horizon.is_none())
             .then(|| self.rules.now_ms.saturating_add(self.rules.delete_retention_ms));
         if seen.kept == self.stays.len() && fresh.is_none() && !old.is_legacy() {

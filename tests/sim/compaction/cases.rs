@@ -40,6 +40,21 @@ fn a_tombstone_stays_for_its_full_time_from_its_first_pass_on() {
     assert!(times.collect::<Vec<_>>().contains(&(T + 2)), "records keep their times");
 }
 
+/// A consumer may read the old value until the pass whose key map has room for the tombstone.
+#[test]
+fn a_tombstones_time_does_not_run_while_the_old_value_is_there() {
+    let mut log = Log::new(Codec::None);
+    let filling: Vec<Pair> = (0..70).map(|key| pair(&format!("key {key}"), "1")).collect();
+    log.segment(&[&[pair("a", "1")], &filling, &[("a".into(), None)]]);
+    log.segment(&[]);
+    let world = stored_log(&log);
+    let clean_to = compact(&world, Pass { memory: 1024, ..PASS }).unwrap().clean_to;
+    assert_eq!(records(&world)[0], (0, pair("a", "1")));
+    compact(&world, Pass { clean_to, now_ms: PASS.now_ms + DAY_MS, ..PASS }).unwrap();
+    let of_a: Vec<_> = records(&world).into_iter().filter(|(_, (key, _))| key == "a").collect();
+    assert_eq!(of_a, [(71, ("a".into(), None))]);
+}
+
 /// All records of the last closed segment are outdated. If the segment behind it is lost, the log
 /// must still end where it did: otherwise offsets would be given twice.
 #[test]
