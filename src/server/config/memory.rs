@@ -76,17 +76,17 @@ struct Buffers {
 impl Buffers {
     fn new(flags: &Flags, pool_share_bytes: u64) -> Result<Buffers, ConfigError> {
         let share = (pool_share_bytes / MIB * MIB).clamp(POOL_BYTES_MIN, POOL_BYTES_MAX);
-        // These are chunk sizes of the pool. Any size between them would take the next one.
-        let chunk = match share / MIB {
-            _ if flags.shard_memory.is_some() => 8 * MIB,
-            ..16 => MIB,
-            16..32 => 4 * MIB,
-            _ => 8 * MIB,
+        // A reply takes a whole chunk of the pool, so the fetch sizes are those of chunks. A frame
+        // must hold a batch of the default `max.message.bytes`, which is just over 1 MiB.
+        let (usual_frame, usual_fetch) = match share / MIB {
+            _ if flags.shard_memory.is_some() => (8 * MIB, 8 * MIB),
+            ..16 => (2 * MIB, MIB),
+            16..32 => (4 * MIB, MIB),
+            32..64 => (8 * MIB, 4 * MIB),
+            _ => (8 * MIB, 8 * MIB),
         };
-        // A frame must hold a batch of the default `max.message.bytes`, which is just over 1 MiB.
-        let usual_frame = chunk.max(2 * MIB);
         let frame = bounded("frame-max", flags.frame_max, usual_frame, (64 * KIB, FRAME_MAX))?;
-        let fetch = bounded("fetch-max", flags.fetch_max, chunk, (4 * KIB, FRAME_MAX / 2))?;
+        let fetch = bounded("fetch-max", flags.fetch_max, usual_fetch, (4 * KIB, FRAME_MAX / 2))?;
         let least = 2 * frame + fetch;
         let usual_pool = share.max(least).min(POOL_BYTES_MAX);
         let pool = bounded("shard-memory", flags.shard_memory, usual_pool, (4 * MIB, 1024 * GIB))?;

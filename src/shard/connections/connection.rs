@@ -25,6 +25,10 @@ pub const CHUNK_BYTES_MIN: usize = CLASS_BYTES[0];
 const CHUNK_BYTES_MAX: usize = CLASS_BYTES[3];
 /// Large frames leave this much of the pool to fetch replies, or a quarter if that is less.
 const REPLY_RESERVE_BYTES: usize = CLASS_BYTES[6];
+/// A frame up to this size may use that reserve, so that it does not queue behind large ones.
+const SMALL_FRAME_BYTES_MAX: usize = CLASS_BYTES[2];
+/// While the pool is more than half full, a window that its peer has filled grows to this at once.
+const SCARCE_STEP_BYTES: usize = CLASS_BYTES[4];
 /// A send carries at most this many slices.
 const SEND_SLICES_MAX: usize = 64;
 /// Bytes of answers that may wait for a peer to read them. Past that its next request has to wait:
@@ -505,13 +509,20 @@ impl Connection {
         }
         if window.room() < missing.max(1) && !window.is_empty() {
             let have = window.len();
-            let shown = if is_scarce { 0 } else { self.frame_bytes };
+            // In little memory, a few frames that can complete are better than many halves.
+            let shown = match window.room() {
+                _ if !is_scarce => self.frame_bytes,
+                0 => SCARCE_STEP_BYTES,
+                _ => 0,
+            };
             let wanted = (have + missing).min((2 * have).max(self.chunk_bytes).max(shown));
             // Room for the frame alone would leave the requests behind it in the socket.
             let wanted = if past_bound { wanted } else { wanted.max(chunk_bytes) };
             if wanted > have + window.room() || window.room() == 0 {
                 let reserve = REPLY_RESERVE_BYTES.min(pool.bytes_max() / 4);
-                let may_grow = past_bound || pool.in_use() + wanted + reserve <= pool.bytes_max();
+                let may_grow = past_bound
+                    || wanted <= SMALL_FRAME_BYTES_MAX
+                    || pool.in_use() + wanted + reserve <= pool.bytes_max();
                 match may_grow.then(|| fresh(wanted.max(have + 1))).flatten() {
                     Some(mut larger) => {
                         larger.extend_from_slice(window.bytes());
