@@ -191,7 +191,7 @@ fn serve(
     let mut threads = start_shards(&config, &mut chosen, found, &sender)?;
     let (addresses, boxes) = (threads.addresses.clone(), threads.boxes.clone());
     threads.introduce(&config, hello(&config, &chosen, &homes, &addresses));
-    tracing::debug!("{}", shares.line(homes.found().count()));
+    say_partitions(&config, shares, homes.found().count());
     let interval = config.checkpoint_interval;
     let mut control = Control::new(io, config, homes, topics, boxes.clone())?;
     control.set_own_mailbox(sender.clone());
@@ -242,6 +242,18 @@ fn start_shards(
             Threads::start(config, chosen, found, sender)
         }
         started => started,
+    }
+}
+
+/// Logs what the partitions that the start found need. All of them are opened, even too many.
+fn say_partitions(config: &Config, shares: Shares, found: usize) {
+    tracing::debug!("{}", shares.line(found));
+    if found > config.partitions_max {
+        tracing::warn!(
+            "the data has {found} partitions, but --partitions-max, which follows the memory limit \
+             unless it is set, is {}: no more can be created, and the memory may not suffice",
+            config.partitions_max
+        );
     }
 }
 

@@ -7,7 +7,7 @@ use ringlog::format::batch::Codec;
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 
-use super::{MIB, append, batch, peak_bytes, small_server};
+use super::{MIB, append, batch, peak_bytes, small_server, small_server_on};
 use crate::support::kafka::{fetch, fetched, frame, produce, produced};
 
 #[test]
@@ -20,8 +20,12 @@ fn flags_that_cannot_fit_are_kept_and_said_at_the_start() {
 
 #[test]
 fn partitions_that_do_not_fit_are_refused() {
-    let refused = small_server(1, &[]).server.client().create_topic("many", 20_000, &[]);
+    let served = small_server(3, &[]);
+    let refused = served.server.client().create_topic("many", 20_000, &[]);
     assert!(refused.unwrap_err().to_string().contains("--partitions-max"));
+    served.server.kill();
+    let served = small_server_on(served.dir, &["--partitions-max=2"]);
+    assert_eq!(served.server.lines("the data has 3 partitions").len(), 1);
 }
 
 #[test]
