@@ -38,6 +38,9 @@ pub(super) struct Found {
     pub orphans: Vec<(Offset, FileKind)>,
     /// Bytes of all side files: what earlier recoveries cut.
     pub kept_aside: u64,
+    /// An interrupted compaction was finished or undone. An old segment behind the last batch of
+    /// the new one stays then, although its indexes may have been removed already.
+    pub was_compacting: bool,
 }
 
 pub(super) fn path_of(dir: &Path, base: Offset, kind: FileKind) -> PathBuf {
@@ -69,11 +72,12 @@ pub(super) fn find<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Found, 
     for file in files.iter().filter(|file| file.state == FileState::Deleted) {
         cut::remove(b, &dir.join(file.to_string()))?;
     }
-    if swap::settle(b, dir, &files)? {
+    let was_compacting = swap::settle(b, dir, &files)?;
+    if was_compacting {
         files = list(b, dir)?;
     }
     files.retain(|file| file.state == FileState::Live);
-    let mut found = Found { kept_aside: kept_aside(b, dir)?, ..Found::default() };
+    let mut found = Found { kept_aside: kept_aside(b, dir)?, was_compacting, ..Found::default() };
     let has = |base: i64, kind| files.contains(&SegmentFile::live(base, kind));
     for file in &files {
         let path = dir.join(file.to_string());

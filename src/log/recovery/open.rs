@@ -160,7 +160,7 @@ impl<I: Io> Opening<'_, '_, I> {
             let next = found.logs.get(at + 1).map(|log| log.base);
             self.next_base = next;
             let goes_on = match next {
-                Some(next) if at < scan_from => self.trust(&found.logs[at], next)?,
+                Some(next) if at < scan_from => self.trust(&found, at, next)?,
                 None if at < scan_from => self.resume(&found.logs[at])?,
                 _ => self.check(&found.logs[at], &found.logs[at + 1..], self.flushed)?,
             };
@@ -217,7 +217,8 @@ impl<I: Io> Opening<'_, '_, I> {
 
     /// Loads a sealed segment below the recovery point. It is not read, unless its indexes are not
     /// sound.
-    fn trust(&mut self, log: &LogFiles, next: Offset) -> Result<bool, OpenError> {
+    fn trust(&mut self, found: &Found, at: usize, next: Offset) -> Result<bool, OpenError> {
+        let log = &found.logs[at];
         let aborted = aborted::count(self.b, self.dir, log.base)?;
         let rows = self.damage_of(log);
         let loaded = load::sealed(self.b, self.dir, log, next, (&self.params, &rows), self.wall);
@@ -231,7 +232,10 @@ impl<I: Io> Opening<'_, '_, I> {
                 return Ok(true);
             }
             (Ok(_), None) => {}
-            (Err(why), _) if why.is_only_sparse() => {
+            (Err(why), _)
+                if why.is_only_sparse()
+                    || (found.was_compacting && matches!(why, Unsound::Missing)) =>
+            {
                 tracing::info!(path = %path.display(), %why, "indexes rebuilt");
             }
             (Err(why), _) => tracing::warn!(path = %path.display(), %why, "indexes rebuilt"),

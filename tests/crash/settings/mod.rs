@@ -259,6 +259,14 @@ fn no_change_of_settings_loses_a_record_that_had_to_stay() {
     assert!(u64::from(rarest) >= count / 8, "these runs test little");
 }
 
+/// These seeds crash between the removal of an old segment's indexes and that of its log.
+#[test]
+fn a_half_removed_segment_of_an_interrupted_pass_raises_no_alarm() {
+    for seed in [68, 306] {
+        simulate(seed, &mut Coverage::default());
+    }
+}
+
 /// A topic with many partitions fills a shard's mailbox with its alteration.
 #[test]
 fn an_append_after_an_acked_alteration_meets_the_new_settings() {
