@@ -1,1 +1,0 @@
-//! The state store and its internal appends and reads, with power cuts.
