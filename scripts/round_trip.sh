@@ -9,13 +9,13 @@
 #   3. The same with a producer that gives up. The log must hold every acked line, and nothing but
 #      the beginning of the file. Then the rest is sent.
 #
-# Needs: cargo build --release --workspace
+# Needs: cargo build --release --workspace, or other programs in the directory RINGLOG_BIN_DIR
 # Usage: scripts/round_trip.sh [MEGABYTES] [ENGINE]     (default: 200 auto)
 set -euo pipefail
 cd "$(dirname "$0")/.."
 megabytes=${1:-200}
 engine=${2:-auto}
-ringlog=$PWD/target/release/ringlog
+ringlog=${RINGLOG_BIN_DIR:-$PWD/target/release}/ringlog
 [ -x "$ringlog" ] || { echo "build first: cargo build --release --workspace" >&2; exit 2; }
 
 mkdir -p target

@@ -7,10 +7,11 @@
 #   3. Where a seccomp filter forbids io_uring.
 #
 # 2 needs root. Without it, it is skipped.
-# Needs: cargo build --release --workspace --bins --examples
+# Needs: cargo build --release --workspace --bins --examples, or other programs in RINGLOG_BIN_DIR
 set -euo pipefail
 cd "$(dirname "$0")/.."
-bench=$PWD/target/release/ringlog-bench
+bin=${RINGLOG_BIN_DIR:-$PWD/target/release}
+bench=$bin/ringlog-bench
 [ -x "$bench" ] || { echo "build first: cargo build --release --workspace" >&2; exit 2; }
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -19,7 +20,7 @@ echo "== as $(id -un)"
 "$bench" quick --smoke --dir "$work/own"
 
 echo "== with io_uring forbidden"
-target/release/examples/without_io_uring \
+"$bin/examples/without_io_uring" \
   "$bench" quick --smoke --verbose --dir "$work/forbidden" | tee "$work/forbidden.txt"
 grep -q "io_uring cannot be used" "$work/forbidden.txt"
 
