@@ -1,10 +1,10 @@
 //! The settings of an adopted topic: one whose partitions were found on disk without an entry in
 //! the topic file, as in a Kafka broker's data directory.
 //!
-//! A broker keeps its topics' settings elsewhere, so an adopted topic loses no record until somebody
-//! sets them. A topic that `cleaner-offset-checkpoint` names gets `cleanup.policy=compact`, which
-//! Kafka Connect and Streams insist on. But that file also names topics that were compacted once and
-//! are plain logs now, so the cleaner waits until somebody confirms the policy.
+//! A broker keeps its topics' settings elsewhere, so an adopted topic loses no record until
+//! somebody sets them. A topic that `cleaner-offset-checkpoint` names gets
+//! `cleanup.policy=compact`, which Kafka Connect insists on. But that file also names topics that
+//! were compacted once and are plain logs now, so the cleaner waits until somebody confirms it.
 
 use ringlog_kafka::stored::OFFSETS_TOPIC;
 use uuid::Uuid;

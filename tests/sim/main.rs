@@ -6,7 +6,6 @@ mod data_dirs;
 mod log;
 mod recovery;
 mod shard;
-mod state_store;
 #[path = "../support/mod.rs"]
 mod support;
 mod world;
