@@ -12,6 +12,7 @@
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
+use ringlog_kafka::stored::OFFSETS_TOPIC;
 use uuid::Uuid;
 
 use super::adoption;
@@ -100,7 +101,9 @@ impl<I: Io> Control<I> {
         if exists {
             return Err((ErrorCode::TopicAlreadyExists, format!("topic {name:?} exists already")));
         }
-        let places = self.places_for(partitions)?;
+        // Groups must work on a server that has all the partitions that it may have.
+        let is_exempt = name == OFFSETS_TOPIC && partitions == 1;
+        let places = if is_exempt { self.choose_places(1) } else { self.places_for(partitions) }?;
         let mut configs = BTreeMap::new();
         for (key, value) in given {
             let value = canonical(key, value).map_err(wrong)?;
@@ -130,6 +133,10 @@ impl<I: Io> Control<I> {
             );
             return Err((ErrorCode::InvalidPartitions, why));
         }
+        self.choose_places(partitions)
+    }
+
+    fn choose_places(&self, partitions: u32) -> Result<Vec<usize>, Refused> {
         self.homes.choose(partitions).ok_or_else(|| {
             (ErrorCode::KafkaStorageError, "every data directory is offline".to_string())
         })

@@ -248,7 +248,8 @@ fn start_shards(
 /// Logs what the partitions that the start found need. All of them are opened, even too many.
 fn say_partitions(config: &Config, shares: Shares, found: usize) {
     tracing::debug!("{}", shares.line(found));
-    if found > config.partitions_max {
+    // The one partition of the groups does not count.
+    if found > config.partitions_max + 1 {
         tracing::warn!(
             "the data has {found} partitions, but --partitions-max, which follows the memory limit \
              unless it is set, is {}: no more can be created, and the memory may not suffice",

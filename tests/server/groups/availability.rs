@@ -28,6 +28,12 @@ fn connected_clients_commit_while_every_shard_is_at_its_connection_limit() {
 }
 
 #[test]
+fn the_first_group_commits_on_a_server_at_its_partition_limit() {
+    let served = Served::new(&["--partitions-max=4"]);
+    assert_eq!(commit(&mut served.connect(0), "g", "t", 1), Code::NONE);
+}
+
+#[test]
 fn a_missing_partition_stops_only_its_own_groups() {
     // Without partition 3, nothing but the groups themselves tells that there were four.
     for missing in [[0, 2], [1, 3]] {

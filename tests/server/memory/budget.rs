@@ -24,7 +24,7 @@ fn partitions_that_do_not_fit_are_refused() {
     let refused = served.server.client().create_topic("many", 20_000, &[]);
     assert!(refused.unwrap_err().to_string().contains("--partitions-max"));
     served.server.kill();
-    let served = small_server_on(served.dir, &["--partitions-max=2"]);
+    let served = small_server_on(served.dir, &["--partitions-max=1"]);
     assert_eq!(served.server.lines("the data has 3 partitions").len(), 1);
 }
 
