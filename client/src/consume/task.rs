@@ -398,6 +398,18 @@ impl<N: Net> Task<N> {
     async fn attach(&mut self) -> Result<(), Cause> {
         let Subscription { topic, topic_id, .. } = &self.subscription;
         let owners = self.session.owners(topic, *topic_id).await?;
+        // A partition with a new owner means a restart. The old connection may still hold a
+        // response, which must not be taken beside that of the new owner.
+        for reading in &self.readings {
+            let at = owners.binary_search_by_key(&reading.place.partition(), |owner| owner.index);
+            let now = at.ok().map(|at| (owners[at].shard, owners[at].handle));
+            if let Some((shard, _)) = reading.owner.filter(|old| Some(*old) != now) {
+                self.sources.retain(|source| source.link.shard() != shard);
+            }
+        }
+        for reading in &mut self.readings {
+            reading.owner = None;
+        }
         for reading in &mut self.readings {
             let partition = reading.place.partition();
             let missing = || Cause::NoPartition { topic: topic.clone(), partition };
