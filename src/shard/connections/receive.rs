@@ -136,7 +136,9 @@ impl Connections {
         connection.is_paused = false;
         let frame = connection.take_frame(len);
         if is_past_bound {
-            connection.window.take_if(|window| window.is_empty());
+            // A streamed request may end without another byte, which is seen only with a window.
+            let is_streamed = connection.streamed.is_some();
+            connection.window.take_if(|window| window.is_empty() && !is_streamed);
             self.past_bound = None;
             self.shortage.frame_completed = cx.events.now();
         }

@@ -36,6 +36,22 @@ fn several_requests_as_large_as_the_memory_are_taken_at_once() {
     assert_eq!(served.connect(0).call(&padded(produce(9, 1, &[]), LIMIT + 1)), None);
 }
 
+/// Up to version 8, no byte follows the last batch of a request.
+#[test]
+fn a_request_that_ends_with_its_last_batch_is_answered_although_the_pool_is_full() {
+    let served = small_server(4, &[]);
+    let one = batch(900_000, Codec::None, -1);
+    let request = produce(7, 1, &[0, 1, 2, 3].map(|partition| (partition, &one[..])));
+    std::thread::scope(|scope| {
+        for _ in 0..60 {
+            scope.spawn(|| {
+                let answers = produced(7, &served.connect(0).call(&request).expect("a response"));
+                assert!(answers.iter().all(|(error, _)| *error == 0), "{answers:?}");
+            });
+        }
+    });
+}
+
 #[test]
 fn a_large_request_gets_the_response_of_a_small_one() {
     let served = Served::new(&[]);
