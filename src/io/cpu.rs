@@ -191,9 +191,10 @@ mod tests {
 
     #[test]
     fn work_costs_time() {
-        let (thread, process) = (thread_time(), process_time());
+        let (process, thread) = (process_time(), thread_time());
         let mut sum = 0u64;
-        while thread_time().since(thread).total() < Micros(2000) {
+        // User and system time are each rounded to microseconds.
+        while thread_time().since(thread).total() < Micros(2004) {
             sum = std::hint::black_box(sum.wrapping_mul(31).wrapping_add(1));
         }
         assert!(process_time().since(process).total() >= Micros(2000));
