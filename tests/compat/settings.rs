@@ -5,7 +5,8 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use ringlog::client::{Backoff, Client, Options};
+use ringlog::client::{Backoff, Client, Connection, Options};
+use ringlog::protocol::hello::{HelloRequest, HelloResponse};
 use serde_json::Value;
 
 use crate::released_lines;
@@ -75,7 +76,11 @@ fn check(command: Command, home: &Path) {
     assert_eq!(info.limits.in_flight_max, 7, "in-flight-max");
     assert_eq!(info.limits.frame_bytes_max, 1 << 20, "frame-max");
     assert_eq!(info.limits.fetch_bytes_max, 2 << 20, "fetch-max");
-    assert!(info.shards[0].starts_with("localhost:"), "advertise: {:?}", info.shards);
+    // A client keeps the address that it has dialled, so the server's own is read from its hello.
+    let mut connection = Connection::open(&address, &Options::default()).unwrap();
+    connection.call(&HelloRequest { client: "test", token: None }).unwrap();
+    let hello: HelloResponse = connection.response().unwrap();
+    assert_eq!(hello.shards[0].host, "localhost", "advertise");
     server.ok(&["topic", "create", "t"]);
     let told = server.ok(&["topic", "describe", "t", "--json"]);
     let topic: Value = serde_json::from_str(&told).expect("JSON");

@@ -53,6 +53,8 @@ impl Sender {
                 assert!((2..1000).contains(&ahead), "{first} where {next} is due: acked, and lost");
                 self.under_way.push_back(None);
             }
+            // A log without records takes only sequence 0, so the other producer has to begin.
+            Err(Refusal::OutOfOrder { next: 0, .. }) if number == 0 && self.begin != 0 => {}
             Err(refusal) => panic!("producer {}: {refusal}", self.id),
         }
     }
