@@ -183,7 +183,7 @@ pub(super) fn confirm_deletion(topic: &str) -> Result<(), Failure> {
     let Some(contents) = internal_contents(topic) else { return Ok(()) };
     remark(&format!("warning: {topic} holds {contents}; what is deleted from it is lost for good"));
     let (stdin, mut stderr) = (std::io::stdin(), std::io::stderr());
-    if !(stdin.is_terminal() && std::io::stdout().is_terminal() && stderr.is_terminal()) {
+    if !(stdin.is_terminal() && stderr.is_terminal()) {
         return Ok(());
     }
     write!(stderr, "Type 'yes' to delete it: ")?;
