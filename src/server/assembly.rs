@@ -256,6 +256,14 @@ fn read_topics<I: Io>(
     })?;
     let path = dir.join(topic_changes::FILE_NAME);
     let changes = b.read_file(&path, topics::FILE_BYTES_MAX).map_err(|e| fault(&path, e))?;
+    if changes.is_none() && file.change_log.is_some() {
+        let why = format!(
+            "it is missing, and may hold the latest changes of topics. Restore it. To start \
+             without those changes, remove the line change_log from {}",
+            topics::FILE_NAME
+        );
+        return Err(fault(&path, why));
+    }
     topic_changes::replay(&mut file, &changes.unwrap_or_default()).map_err(|why| {
         let remedy = "remove that line, start the server, and check the settings of the topics \
                       that were changed in the minute before it ended";

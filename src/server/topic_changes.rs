@@ -2,9 +2,9 @@
 //! topics.
 //!
 //! A change of one topic is a line in `ringlog-topics.changes`: a CRC-32C in hexadecimal, a space,
-//! and the topic's new state as JSON. The next checkpoint rewrites the topic file and removes the
-//! log. Each topic file that may have a log names it by a random id, so a log that outlives its
-//! topic file is ignored. After a clean stop there is neither a log nor such an id.
+//! and the topic's new state as JSON. The next checkpoint rewrites the topic file. Each version of
+//! that file names its lines by a random id, so older lines are ignored until they are overwritten.
+//! After a clean stop there is neither a log nor such an id.
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -46,7 +46,7 @@ pub(super) struct TopicWriter {
 }
 
 impl TopicWriter {
-    /// Rewrites the topic file in `dir` and removes the log. If `is_final`, no log may follow.
+    /// Rewrites the topic file in `dir`, which voids the log. If `is_final`, no log may follow.
     pub fn rewrite<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -55,15 +55,17 @@ impl TopicWriter {
         is_final: bool,
     ) -> Result<(), Errno> {
         *self = TopicWriter::default();
-        file.change_log = (!is_final).then(|| render_uuid(random_id()));
+        // A topic file names a log only while that exists, so that a start can tell a lost log.
+        let log = dir.join(FILE_NAME);
+        let has_log = !is_final && create(b, &log).and_then(|()| b.sync_dir(dir)).is_ok();
+        file.change_log = has_log.then(|| render_uuid(random_id()));
         let text = file.render();
         b.replace_file(&dir.join(topics::FILE_NAME), text.as_bytes())?;
-        match b.unlink(&dir.join(FILE_NAME)) {
-            Ok(()) | Err(Errno::ENOENT) if !is_final => {
-                self.log_bytes_max = LOG_BYTES_MIN.max(text.len() as u64);
-            }
-            // A log that stays has another id, and the next rewrite tries to remove it again.
-            _ => {}
+        if has_log {
+            self.log_bytes_max = LOG_BYTES_MIN.max(text.len() as u64);
+        } else {
+            // A log that stays is ignored.
+            let _ = b.unlink(&log);
         }
         Ok(())
     }
@@ -100,13 +102,22 @@ impl TopicWriter {
     }
 
     fn write<I: Io>(&self, b: &mut Blocking<'_, I>, dir: &Path, line: &[u8]) -> Result<(), Errno> {
-        let is_new = self.log_bytes == 0;
-        let how = OpenHow { write: true, create: is_new, exclusive: is_new, ..OpenHow::default() };
+        let how = OpenHow { write: true, truncate: self.log_bytes == 0, ..OpenHow::default() };
         let log = b.open(&dir.join(FILE_NAME), how)?;
         let written = b.write_at(log, self.log_bytes, line).and_then(|()| b.fdatasync(log));
-        written.and(b.close(log))?;
-        if is_new { b.sync_dir(dir) } else { Ok(()) }
+        written.and(b.close(log))
     }
+}
+
+/// Creates the log, unless it exists. Its lines count until the topic file is replaced.
+fn create<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<(), Errno> {
+    let how = OpenHow { write: true, create: true, exclusive: true, ..OpenHow::default() };
+    let log = match b.open(path, how) {
+        Err(Errno::EEXIST) => return Ok(()),
+        opened => opened?,
+    };
+    let flushed = b.fdatasync(log);
+    flushed.and(b.close(log))
 }
 
 /// Applies the change log `bytes` to the topic file that it belongs to.

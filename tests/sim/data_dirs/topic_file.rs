@@ -4,7 +4,7 @@ use ringlog::io::Errno;
 use ringlog::io::sim::{Effect, On, World};
 use tracing::Level;
 
-use super::harness::Server;
+use super::harness::{self, Server};
 use crate::support::said::{said, with};
 
 const TOPICS: &str = "/a/ringlog-topics.toml";
@@ -78,6 +78,16 @@ fn a_change_log_that_outlives_its_topic_file_undoes_nothing() {
     world.power_cut();
     world.write_file_durably(CHANGES, old);
     assert_eq!(segment_ms(&started(&world), "t"), "2000");
+}
+
+#[test]
+fn a_lost_change_log_stops_the_start_instead_of_reverting_settings() {
+    let world = World::new(7);
+    started(&world).create("t", 1, &[("retention.ms", "-1")]).unwrap();
+    world.kill();
+    harness::with(&world, |b| b.unlink(CHANGES.as_ref())).unwrap();
+    let error = Server::start(&world, &["/a"]).err().unwrap().to_string();
+    assert!(error.contains(CHANGES) && error.contains("missing"), "{error}");
 }
 
 #[test]
