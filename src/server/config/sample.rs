@@ -13,7 +13,8 @@ const COLUMNS: usize = 80;
 
 const HEAD: &str = "\
 Settings of `ringlog serve --config FILE`. A line that begins with # has the
-default. A flag wins over its RINGLOG_* variable, and that over this file.";
+default of a machine with plenty of memory. A flag wins over its RINGLOG_*
+variable, and that over this file.";
 
 const TOPICS: &str = "\
 For topics that do not set these themselves. `ringlog topic describe` tells what
