@@ -472,17 +472,19 @@ def outputs(program, out):
         file.write("\n".join(dict.fromkeys(types + names)) + "\n")
 
 
+# Fields that are there or not, depending on the machine and on how the run went.
+UNSTEADY = r"\.(facts|stalls|flush_latency|calls)\.|\.(warnings|flags|invalid|slices)\[|\.disturbed"
+
+
 def bench(program: str, out: str) -> None:
     """Records the fields of the JSON that the benchmark prints."""
-    text = ""
-    for line in ["produce --smoke --json --seconds 0.2", "flush --smoke --json"]:
-        with tempfile.TemporaryDirectory(dir=".") as home:
-            told = subprocess.run([program, *line.split(), "--dir", home], capture_output=True,
-                                  check=True).stdout
-        found = dict.fromkeys(fields(json.loads(told)))
-        text += f"$ {line}\n" + "".join(f"{field}\n" for field in found)
+    line = "produce --smoke --json --seconds 0.2"
+    with tempfile.TemporaryDirectory(dir=".") as home:
+        told = subprocess.run([program, *line.split(), "--dir", home], capture_output=True,
+                              check=True).stdout
+    found = [one for one in dict.fromkeys(fields(json.loads(told))) if not re.search(UNSTEADY, one)]
     with open(out, "w") as file:
-        file.write(text)
+        file.write(f"$ {line}\n" + "".join(f"{field}\n" for field in found))
 
 
 def main():
