@@ -34,6 +34,13 @@ impl<I: Io> Shard<I> {
             if counted == MAIL_PER_TURN {
                 break;
             }
+            let is_busy = self.events.is_busy();
+            if matches!(self.life, Life::Opening) && self.partitions.waits_for_sealing(is_busy) {
+                if is_busy {
+                    return;
+                }
+                break;
+            }
             let Ok(message) = self.inbox.try_recv() else { return };
             counted += usize::from(!matches!(message, ToShard::Alter(..)));
             let opens = matches!(message, ToShard::Open(_));

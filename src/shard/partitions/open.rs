@@ -25,7 +25,17 @@ impl Partitions {
 
     /// Like [`Self::open`] for a partition of the start, which may wait for [`Self::open_queued`].
     pub fn open_at_start<I: Io>(&mut self, cx: &mut Context<'_, I>, spec: Box<PartitionSpec>) {
-        if self.recovery.is_on() { self.recovery.push(*spec) } else { self.open(cx, spec) }
+        if !self.recovery.is_on() {
+            self.open(cx, spec);
+        } else if self.recovery.push(*spec) {
+            self.open_queued(cx);
+        }
+    }
+
+    /// Returns true while the start must open no more, because the last batch is not sealed yet.
+    pub fn waits_for_sealing(&mut self, has_io_in_flight: bool) -> bool {
+        let is_idle = !has_io_in_flight && !self.has_work();
+        self.recovery.waits_for_sealing(is_idle)
     }
 
     /// Opens the partitions that wait for their recovery.

@@ -4,6 +4,9 @@
 //! side these waits overlap, and the device merges the flushes. The threads make plain system
 //! calls, so no operation waits for a worker of the ring. They inherit the shard's core, and end
 //! before it serves.
+//!
+//! Partitions are recovered in batches. The shard seals the segments of one batch before it begins
+//! the next, because sealing opens files.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -18,6 +21,8 @@ const THREADS_MAX: usize = 8;
 /// The memory and the descriptors that one thread may take from its idle shard.
 const THREAD_BYTES: usize = 4 << 20;
 const THREAD_FILES: usize = 6;
+/// A batch has at most this many partitions, and one for every eight files that the shard may open.
+const BATCH_MAX: usize = 256;
 
 pub(super) type Outcome = Result<(DetachedLog, OpenReport), OpenError>;
 
@@ -26,26 +31,39 @@ pub(super) type Outcome = Result<(DetachedLog, OpenReport), OpenError>;
 pub(super) struct ParallelRecovery {
     /// It is 0 on the simulated machine, whose files no other engine reaches.
     threads: usize,
+    batch_max: usize,
     queued: Vec<PartitionSpec>,
+    /// The logs of the last batch may still be sealing their segments.
+    is_sealing: bool,
 }
 
 impl ParallelRecovery {
     pub fn within(memory_bytes: usize, files_max: usize) -> ParallelRecovery {
         let threads = THREADS_MAX.min(memory_bytes / THREAD_BYTES).min(files_max / THREAD_FILES);
-        ParallelRecovery { threads, queued: Vec::new() }
+        let batch_max = (files_max / 8).clamp(1, BATCH_MAX);
+        ParallelRecovery { threads, batch_max, ..ParallelRecovery::default() }
     }
 
     pub fn is_on(&self) -> bool {
         self.threads > 0
     }
 
-    pub fn push(&mut self, spec: PartitionSpec) {
+    /// Returns true if the batch is full.
+    pub fn push(&mut self, spec: PartitionSpec) -> bool {
         self.queued.push(spec);
+        self.queued.len() >= self.batch_max
+    }
+
+    /// Returns true if the next batch has to wait. `is_idle` says that no log has anything to do.
+    pub fn waits_for_sealing(&mut self, is_idle: bool) -> bool {
+        self.is_sealing &= !is_idle;
+        self.is_sealing
     }
 
     /// Recovers all queued partitions. One has no outcome if no thread could be started for it.
     pub fn run(&mut self) -> impl Iterator<Item = (PartitionSpec, Option<Outcome>)> + use<> {
         let specs = std::mem::take(&mut self.queued);
+        self.is_sealing |= !specs.is_empty();
         let mut outcomes: Vec<Option<Outcome>> = specs.iter().map(|_| None).collect();
         let next = AtomicUsize::new(0);
         std::thread::scope(|scope| {
