@@ -172,7 +172,7 @@ fn notes(notices: &[String]) {
     }
 }
 
-/// What a topic holds, if it is an internal one.
+/// Describes the contents of an internal topic. Returns `None` for any other topic.
 fn internal_contents(topic: &str) -> Option<&'static str> {
     INTERNAL_TOPICS.iter().find(|(name, _)| *name == topic).map(|(_, contents)| *contents)
 }

@@ -242,7 +242,7 @@ fn live(world: &World, plan: &Plan, seed: u64, history: &mut History) -> Result<
     for part in 0..2 {
         let mut driver = plan.start(world, config.clone()).map_err(|_| Stopped)?;
         if plan.alters {
-            // Of a log without any checkpoint, recovery knows nothing but today's settings.
+            // Without a checkpoint, recovery knows only today's settings of the log.
             driver.checkpoint()?;
         }
         append_some(&mut driver, plan, &mut dice, history, config.flush)?;

@@ -85,7 +85,7 @@ impl<N: Net> Session<N> {
     }
 
     /// Opens a connection that only the caller uses. It is checked to have reached this shard of
-    /// this session's server.
+    /// the server that the client connected to first.
     pub async fn open(&mut self, shard: ShardId) -> Result<Link<N::Stream>, Error> {
         for _ in 0..LOOKUPS_MAX {
             let mut failure = None;

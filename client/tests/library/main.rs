@@ -1,4 +1,4 @@
-//! What a program gets when it adds this library: its public items and its dependencies.
+//! Tests of the library's public items and of its dependencies.
 
 mod packages;
 mod public_api;

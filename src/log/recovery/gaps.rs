@@ -19,7 +19,7 @@ use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
 use crate::types::Offset;
 
-/// What a partition's directory says about the origin of its gaps.
+/// The evidence in a partition's directory about the origin of its offset gaps.
 #[derive(Debug)]
 pub(super) struct GapEvidence {
     /// The greatest offset that names an index or a snapshot. All segments before it are complete.

@@ -56,7 +56,7 @@ pub fn open_shown<I: Io>(
     Ok((Partition::recovered(recovered, pool.clone()), report))
 }
 
-/// What becomes of the active segment's file at the end of a recovery.
+/// The state in which a recovery leaves the active segment's file.
 #[derive(PartialEq)]
 pub(super) enum ActiveFile {
     StaysOpen,

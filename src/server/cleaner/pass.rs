@@ -24,7 +24,7 @@ const AHEAD_MAX: Duration = Duration::from_millis(5);
 /// A pass asks this often whether its settings still hold.
 const SETTINGS_CHECK_INTERVAL: Micros = Micros(250_000);
 
-/// What a pass may use.
+/// The resource limits of one pass.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Resources {
     /// All memory of the cleaner.

@@ -131,7 +131,7 @@ flags! {
     /// Method for buffered writes when the engine is io_uring [default: auto]
     write_path: WritePathFlag, "RINGLOG_WRITE_PATH" [];
     /// Look for a lone client's next request for a moment before sleeping; this makes its requests
-    /// faster and takes more processor time [default: auto]
+    /// faster and takes more CPU time [default: auto]
     busy_poll: BusyPollFlag, "RINGLOG_BUSY_POLL" [];
     /// Checks on clients' record batches before they are stored [default: deep]
     validate: ValidateFlag, "RINGLOG_VALIDATE" [];

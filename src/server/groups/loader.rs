@@ -34,7 +34,7 @@ pub(super) struct Loader<'a> {
     pub clocks: &'a dyn Fn() -> Clocks,
 }
 
-/// What the load of one partition has seen.
+/// The state that is collected while one partition is loaded.
 #[derive(Default)]
 struct LoadCounts {
     records: u64,

@@ -222,7 +222,7 @@ impl Fetch {
         self.ask.kafka.as_ref()?.session_id()
     }
 
-    /// What was found for part `at`.
+    /// Returns the lookup result of part `at`.
     pub fn observation(&self, at: usize) -> Observation {
         let slot = self.ask.kafka.as_ref().and_then(|envelope| envelope.slot(at));
         self.found[at].observation(slot.unwrap_or(at as u32), self.ask.parts[at].handle)

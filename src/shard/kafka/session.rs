@@ -36,7 +36,7 @@ pub(super) struct CachedPartition {
     watched: Option<Handle>,
 }
 
-/// What a fetch has learned about one partition of the session.
+/// The result of a fetch for one partition of the session.
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct Observation {
     pub slot: u32,

@@ -1,4 +1,4 @@
-//! What the commands show of groups and of the topic that holds them.
+//! Tests of the commands' output about groups and about `__consumer_offsets`.
 
 use std::process::Command;
 

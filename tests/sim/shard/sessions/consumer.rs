@@ -53,7 +53,7 @@ pub struct Consumer {
     pub version: i16,
     /// The limits and the session of the next request.
     pub template: FetchRequest,
-    /// What the consumer wants to read.
+    /// The consumer's partitions and their fetch offsets.
     pub positions: BTreeMap<Key, FetchPartition>,
     /// The same as the session has it.
     pub sent: BTreeMap<Key, FetchPartition>,

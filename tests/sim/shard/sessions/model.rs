@@ -105,7 +105,7 @@ impl Reader {
         }
     }
 
-    /// What a sessionless fetch gets at the positions that the session has.
+    /// Returns the reply of a sessionless fetch at the session's positions.
     fn expected(&self, broker: &mut Broker) -> Reply {
         let mut oracle = Consumer::new(broker, self.consumer.version, &[]);
         oracle.positions = self.consumer.sent.clone();

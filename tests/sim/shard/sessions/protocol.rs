@@ -1,4 +1,4 @@
-//! What the responses of a session hold, when they come, and its errors.
+//! Tests of a session's responses: their contents, their timing and their errors.
 
 use ringlog::io::Errno;
 use ringlog::io::sim::{Effect, On};
