@@ -241,7 +241,7 @@ cp -a "$rdata" "$work/killed"
 dump_is_sound "$work/killed" logs
 
 begin "ringlog recovers after a kill, with preallocated zeros behind the records"
-serve
+serve --flush-method fdatasync
 "$ours_helper" append "$address"
 serve_kill
 cp -a "$rdata" "$work/ready"

@@ -12,10 +12,10 @@ use super::dump_index::{self, IndexRemarks};
 use super::dump_log::{LogDump, Shown};
 use super::dump_small;
 use super::output::{self, Output};
-use super::{Failure, dump_json};
+use super::{Failure, dump_journal, dump_json};
 use crate::format::name::{FileKind, SegmentFile};
 use crate::format::node_file::NodeFile;
-use crate::format::{damage, dump};
+use crate::format::{damage, dump, journal};
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -26,10 +26,11 @@ Examples:
   ringlog dump d/events-0/00000000000000000000.index
   ringlog dump big.log --offset-range 500000.. --max-bytes 1048576
 
-It reads .log, .checkpoint, .index, .timeindex, .txnindex and .snapshot files,
-the checkpoints of offsets and leader epochs, and the small text files beside
-them. It changes nothing, so the server may be running. An index is compared
-with the .log beside it. The flags of kafka-dump-log work, too: --files a,b,
+It reads .log, .checkpoint, .index, .timeindex, .txnindex, .snapshot and
+.journal files, the checkpoints of offsets and leader epochs, and the small text
+files beside them. It changes nothing, so the server may be running. An index is
+compared with the .log beside it.
+The flags of kafka-dump-log work, too: --files a,b,
 --print-data-log, --deep-iteration.
 
 With --json each line is an object, and \"type\" says what it describes. Bytes
@@ -131,6 +132,7 @@ enum Contents {
     Batches(NodeFile),
     /// A checkpoint with offsets or leader epochs.
     Checkpoint,
+    Journal,
     /// Plain text.
     Text,
 }
@@ -139,6 +141,9 @@ impl Contents {
     fn of(name: &str) -> Option<Contents> {
         if let Some(file) = SegmentFile::parse(name) {
             return Some(Contents::Segment(file));
+        }
+        if name.trim_end_matches(".damaged").ends_with(journal::EXTENSION) {
+            return Some(Contents::Journal);
         }
         let is_ours = name == damage::FILE_NAME || name.starts_with("ringlog-");
         match NodeFile::parse(name) {
@@ -153,8 +158,8 @@ impl Contents {
 }
 
 /// Ends the message about a file that the dump can't read.
-const READS: &str = "dump reads .log, .checkpoint, .index, .timeindex, .txnindex, .snapshot and \
-                     *-checkpoint, and knows them by these names";
+const READS: &str = "dump reads .log, .checkpoint, .index, .timeindex, .txnindex, .snapshot, \
+                     .journal and *-checkpoint, and knows them by these names";
 
 /// Returns a message if the path is a directory or does not exist.
 fn not_a_file(path: &Path) -> Option<String> {
@@ -199,6 +204,11 @@ impl Dumper<'_> {
                 findings.faults.extend(read.err().map(|error| error.to_string()));
                 remarks.into_findings(path, &mut findings);
             }
+            Contents::Journal => {
+                findings
+                    .faults
+                    .extend(dump_journal::print(path, self.args.json, &mut self.out).err());
+            }
             Contents::Text => {
                 findings.faults = dump_small::text(path, self.args.json, &mut self.out);
             }
@@ -228,7 +238,7 @@ impl Dumper<'_> {
                 self.out.line(dump::start_line(offset).as_bytes());
             }
             Contents::Batches(file) => self.out.line(dump::snapshot_title(file).as_bytes()),
-            Contents::Segment(_) | Contents::Checkpoint | Contents::Text => {}
+            Contents::Segment(_) | Contents::Checkpoint | Contents::Journal | Contents::Text => {}
         }
     }
 

@@ -53,7 +53,7 @@ pub fn text(path: &Path, json: bool, out: &mut Output) -> Vec<String> {
     Vec::new()
 }
 
-fn read(path: &Path) -> Result<Vec<u8>, String> {
+pub fn read(path: &Path) -> Result<Vec<u8>, String> {
     let mut bytes = Vec::new();
     source::open(path)
         .and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes))

@@ -12,6 +12,7 @@ mod cuts;
 mod destinations;
 mod dump;
 mod dump_index;
+mod dump_journal;
 mod dump_json;
 mod dump_log;
 mod dump_small;

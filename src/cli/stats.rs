@@ -73,9 +73,10 @@ fn latencies(stats: &admin::Stats) -> Result<Vec<Latency>, Failure> {
 }
 
 /// Ratios of two counters: the label, the numerator, the denominator.
-const DERIVED: [(&str, &str, &str); 8] = [
+const DERIVED: [(&str, &str, &str); 9] = [
     ("batches a write", "batches", "writes"),
     ("waiters a flush", "flush_waiters", "flushes"),
+    ("partitions a journal commit", "journal_entries", "journal_commits"),
     ("enters a request", "io_enters", "requests"),
     ("sleeps a request", "sleeps", "requests"),
     // The server's `--fetch-path auto` chooses by these four.

@@ -18,6 +18,7 @@ pub mod damage;
 pub mod dump;
 pub mod identity;
 pub mod index;
+pub(crate) mod journal;
 pub mod name;
 pub mod node_file;
 pub mod snapshot;

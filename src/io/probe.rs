@@ -6,7 +6,11 @@
 
 pub mod dir;
 pub mod figures;
+// The server does not use this measurement. It stays because version 0.2.0 exported it.
+#[doc(hidden)]
 pub mod flush;
+// The server does not use this measurement. It stays because version 0.2.0 exported it.
+#[doc(hidden)]
 pub mod growing;
 pub mod journal;
 mod mounts;

@@ -99,15 +99,8 @@ pub(super) struct Acks {
     ahead: VecDeque<(Offset, Micros)>,
     ready: Vec<Ack>,
     released: u64,
-    durable_waits: DurableWaits,
-}
-
-/// Acks that had to wait until their records were on the disk, and the sum of the times since these
-/// were staged.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct DurableWaits {
-    pub acks: u64,
-    pub waited: Micros,
+    /// Durable acks since [`Acks::take_durable_acks`].
+    durable_acks: u64,
 }
 
 impl Acks {
@@ -123,7 +116,7 @@ impl Acks {
             ahead: VecDeque::new(),
             ready: Vec::new(),
             released: 0,
-            durable_waits: DurableWaits::default(),
+            durable_acks: 0,
         }
     }
 
@@ -196,8 +189,7 @@ impl Acks {
         while let Some(waiting) = self.durable.pop_front_if(|w| w.until.end <= settled.end) {
             self.ready.push(waiting.ack(AckLevel::Durable, Ok(()), now));
             self.released += 1;
-            self.durable_waits.acks += 1;
-            self.durable_waits.waited.0 += now.since(waiting.stamps.staged).0;
+            self.durable_acks += 1;
         }
         while let Some(waiting) = self.bounded.pop_front_if(|w| w.until.end <= settled.end) {
             self.ready.push(waiting.ack(AckLevel::Durable, Ok(()), now));
@@ -237,11 +229,11 @@ impl Acks {
         }
     }
 
-    /// Refuses everybody whose records are not written yet, for they never will be. The others go
-    /// on waiting.
-    pub fn refuse_unwritten(&mut self, error: AckError, now: Micros) {
-        self.submitted = 0;
-        for waiting in self.pending.drain(..) {
+    /// Refuses everybody who waits for records behind `end`, where the log ends now.
+    pub fn refuse_behind(&mut self, end: Offset, error: AckError, now: Micros) {
+        let kept = self.pending.partition_point(|waiting| waiting.until.end <= end);
+        self.submitted = self.submitted.min(kept);
+        for waiting in self.pending.drain(kept..) {
             let level = level_asked(waiting.answer);
             self.ready.push(waiting.ack(level, Err(error), now));
         }
@@ -249,11 +241,13 @@ impl Acks {
 
     /// Everybody who waits gets this error.
     pub fn refuse_all(&mut self, error: AckError, now: Micros) {
-        for waiting in self.durable.drain(..).chain(self.bounded.drain(..)) {
+        for waiting in
+            self.durable.drain(..).chain(self.bounded.drain(..)).chain(self.pending.drain(..))
+        {
             let level = level_asked(waiting.answer);
             self.ready.push(waiting.ack(level, Err(error), now));
         }
-        self.refuse_unwritten(error, now);
+        self.submitted = 0;
     }
 
     /// Adds an answer to something else than an append or a flush.
@@ -275,9 +269,9 @@ impl Acks {
         self.released
     }
 
-    /// The durable acks that were released since this was last asked.
-    pub fn take_durable_waits(&mut self) -> DurableWaits {
-        std::mem::take(&mut self.durable_waits)
+    /// The number of durable acks that were released since the last call.
+    pub fn take_durable_acks(&mut self) -> u64 {
+        std::mem::take(&mut self.durable_acks)
     }
 
     /// The bytes before the first ack that the policy holds back; `None` when it holds none back.

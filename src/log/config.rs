@@ -20,7 +20,8 @@ pub struct LogConfig {
     pub flush: FlushPolicy,
     /// The way in which that policy makes writes durable.
     pub flush_method: FlushMethod,
-    /// That method is only the first choice: the log takes the other one if that is faster.
+    /// This has no effect. Version 0.2.0 had it.
+    #[doc(hidden)]
     pub may_change_flush_method: bool,
     /// Appends go past the page cache (O_DIRECT).
     pub direct: bool,

@@ -11,6 +11,7 @@ use uuid::Uuid;
 use super::create::{CreateError, METADATA_NAME};
 use crate::format::checkpoint::{OffsetRow, TextError, parse_offsets, render_offsets};
 use crate::format::identity::{MetaProperties, render_clean_shutdown};
+use crate::format::journal;
 use crate::format::name::{
     DirError, DirState, PartitionDir, SegmentFile, is_of_system, marked_dir_name,
 };
@@ -193,7 +194,7 @@ impl DataDir {
         // Finds two directories for one partition: `t-1` and `t-01` are the same.
         let mut current: BTreeMap<(String, i32), usize> = BTreeMap::new();
         for entry in entries {
-            if !entry.is_dir || entry.name == NO_LOG {
+            if !entry.is_dir || entry.name == NO_LOG || entry.name == journal::DIR_NAME {
                 continue;
             }
             let path = self.path.join(&entry.name);

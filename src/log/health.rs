@@ -131,6 +131,12 @@ impl Health {
         self.state == PartitionState::Open
     }
 
+    /// The log takes appends, and is not recovering from a shortage.
+    #[inline]
+    pub fn is_fine(&self) -> bool {
+        matches!((&self.state, &self.recovery), (PartitionState::Open, Recovery::Fine))
+    }
+
     pub fn is_read_only(&self) -> bool {
         self.state == PartitionState::ReadOnly
     }
@@ -249,6 +255,13 @@ impl Health {
                 self.recovery = self.after_undo(now);
                 Undone::Yes
             }
+        }
+    }
+
+    /// Delays the next write, which would otherwise follow at once without any client.
+    pub fn pause(&mut self, now: Micros) {
+        if self.lets_work() {
+            self.recovery = Recovery::Cooling { until: now.plus(Micros(SHORTAGE_RETRY_US)) };
         }
     }
 

@@ -17,7 +17,7 @@
 //! | which appends leave in one write, buffered or direct | `write/` |
 //! | which batches are refused as repeated or out of order | `producers/` |
 //! | when a segment ends, and how the next one gets its file | `policy::roll`; `files/` |
-//! | which way of writing suits a log's load | `write_way.rs`; rules: `policy::trials` |
+//! | which appends go through the journal | `partition/journaled.rs`, `journal_tail.rs` |
 //! | space prepared behind the records | `prealloc/`; methods: `policy::prealloc` |
 //! | which segments are deleted, and when | `retention/`; rules: `policy::retention` |
 //! | index files and snapshots of full segments | `seal/` |
@@ -36,6 +36,7 @@ pub mod datadir;
 mod durable;
 mod files;
 mod health;
+mod journal_tail;
 mod lookup;
 mod op_sink;
 mod partition;
@@ -47,7 +48,6 @@ mod seal;
 mod segments;
 mod turn;
 mod write;
-mod write_way;
 
 pub use acks::{Ack, AckError, Stamps, Waiter};
 pub use batches::{BatchSummary, Batches, Summaries};
@@ -55,6 +55,7 @@ pub use config::LogConfig;
 pub use create::{CreateError, METADATA_NAME, create, create_many, is_only_begun};
 pub use files::held::HeldFile;
 pub use health::PartitionState;
+pub(crate) use journal_tail::{JournalMode, JournalOffer};
 pub use lookup::aborted::{AbortedList, AbortedLookup, LostIndex};
 pub use lookup::by_offset::{FileRange, Located, OffsetLookup};
 pub use lookup::by_time::{TimeLookup, Timed, When};

@@ -37,6 +37,8 @@ pub(super) enum Task {
     NextFile,
     /// Makes a false index anew.
     Reindex,
+    /// Starts the write-back of a range. It is only a hint, so its result does not matter.
+    WriteBack,
 }
 
 impl Task {
@@ -49,6 +51,7 @@ impl Task {
             Task::Seal => (4, 0),
             Task::TakeBack => (5, 0),
             Task::Close => (6, 0),
+            Task::WriteBack => (6, 1),
             Task::Age => (7, 0),
             Task::Remove => (8, 0),
             Task::Epochs => (9, 0),
@@ -73,7 +76,8 @@ impl Task {
             3 => Task::Name(id),
             4 => Task::Seal,
             5 => Task::TakeBack,
-            6 => Task::Close,
+            6 if id == 0 => Task::Close,
+            6 => Task::WriteBack,
             7 => Task::Age,
             8 => Task::Remove,
             9 => Task::Epochs,

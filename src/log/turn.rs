@@ -7,10 +7,10 @@ use super::config::LogConfig;
 use super::health::Shortage;
 use super::op_sink::OpSink;
 use super::partition::close::Closing;
-use super::write_way::WriteWay;
 use crate::io::Errno;
 use crate::io::buffers::Pool;
 use crate::policy::FlushPolicy;
+use crate::policy::prealloc::Prealloc;
 use crate::types::Micros;
 
 /// The time when a log wants to be asked for operations again.
@@ -57,7 +57,8 @@ pub(super) struct Turn<'a> {
     pub config: &'a LogConfig,
     /// The flush policy in force: while one is replaced, the one that promises more.
     pub policy: FlushPolicy,
-    pub way: WriteWay,
+    /// The preallocation method in force; never `Auto`.
+    pub prealloc: Prealloc,
     pub closing: Closing,
     /// No append is staged, and no write is under way.
     pub is_idle: bool,

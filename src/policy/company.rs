@@ -3,9 +3,8 @@
 //! Producers that wait for their acks send again as soon as these arrive. A flush that began at
 //! once would cover only those who were not answered, and the others would wait for the one after
 //! it: each ack would take two flushes. If the flush waits a moment, it covers them all. That pays
-//! if a flush takes much longer than the producers need to send again, which each log checks by
-//! trials (`log::write_way`). Producers that don't wait for acks come no sooner for it, so the wait
-//! is given up where it fails.
+//! if a flush takes much longer than the producers need to send again. Producers that don't wait
+//! for acks come no sooner for it, so the wait is given up where it fails.
 
 use crate::types::Micros;
 

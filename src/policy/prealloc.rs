@@ -1,6 +1,5 @@
 //! Decides by which method, and how far, a log's file is prepared behind its records
-//! (`--prealloc`). The log carries it out (`log::prealloc`). For `auto`, the method chosen here is
-//! only the first one, and the log corrects it (`log::write_way`).
+//! (`--prealloc`). The log carries it out (`log::prealloc`).
 //!
 //! An append into blocks that were written before changes no metadata, so its flush is faster than
 //! that of a file that grows, on some disks by half. But to write zeros takes the disk as long as
@@ -13,9 +12,8 @@ use super::flush::FlushPolicy;
 /// The method that prepares space behind the records.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Default)]
 pub enum Prealloc {
-    /// Zeros if they suit the log's load. If not, reserved blocks for direct writes, and nothing
-    /// for others. The first choice is zeros if acks wait for flushes or durable writes of fewer
-    /// bytes than this.
+    /// Zeros if acks wait for flushes or durable writes of fewer bytes than this. Otherwise
+    /// reserved blocks for direct writes, and nothing for others.
     Auto { worth_below: u64 },
     /// Nothing is prepared: the file grows with each append.
     #[default]
@@ -29,7 +27,7 @@ pub enum Prealloc {
 }
 
 impl Prealloc {
-    /// The first method for a log of which usually `flush_bytes` bytes become durable at once. It
+    /// The method for a log of which usually `flush_bytes` bytes become durable at once. It
     /// is never `Auto`.
     pub fn under(self, policy: FlushPolicy, direct: bool, flush_bytes: u64) -> Prealloc {
         match self {

@@ -30,7 +30,7 @@ use crate::policy::flush::FlushPolicy;
 
 pub(crate) use advertised::AdvertisedAddress;
 pub use file::Sources;
-pub use flags::{ColdReadsFlag, EngineFlag, Flags, TopicDefault, ValidateFlag};
+pub use flags::{AutotuneFlag, ColdReadsFlag, EngineFlag, Flags, TopicDefault, ValidateFlag};
 pub use kafka::KafkaConfig;
 pub(crate) use memory::MemoryBudget;
 pub use sample::sample;
@@ -65,6 +65,7 @@ pub struct Config {
     pub storage: Storage,
     pub fetch_path: FetchPathFlag,
     pub cold_reads: ColdReadsFlag,
+    pub autotune: AutotuneFlag,
     pub recalibrate: bool,
     pub write_path: WritePathFlag,
     pub busy_poll: BusyPollFlag,
@@ -330,6 +331,7 @@ impl Config {
             storage: Storage::default(),
             fetch_path: flags.fetch_path.unwrap_or(FetchPathFlag::Auto),
             cold_reads: flags.cold_reads.unwrap_or(ColdReadsFlag::Cached),
+            autotune: flags.autotune.unwrap_or(AutotuneFlag::On),
             recalibrate: flags.recalibrate.unwrap_or(false),
             write_path: flags.write_path.unwrap_or(WritePathFlag::Auto),
             busy_poll: flags.busy_poll.unwrap_or(BusyPollFlag::Auto),

@@ -187,6 +187,7 @@ impl<I: Io> Control<I> {
         let first = control.homes.first().to_path_buf();
         control.producer_ids = ProducerIds::load(&mut control.blocking(), &first)?;
         control.settle_topics()?;
+        control.replay_journals()?;
         Ok(control)
     }
 

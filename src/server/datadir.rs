@@ -264,6 +264,24 @@ impl Home {
         self.write_changed(b)
     }
 
+    /// Raises the recovery points to the ends of a replay, so that recovery never takes a replayed
+    /// record for part of a torn tail.
+    pub(super) fn note_replayed<'e, I: Io>(
+        &mut self,
+        b: &mut Blocking<'_, I>,
+        ends: impl Iterator<Item = &'e (String, u32, Offset)>,
+    ) -> Result<(), DataDirError> {
+        for (topic, index, end) in ends {
+            self.was_clean = false;
+            // The next segment may begin at the very end, and the scan would begin with it.
+            let last = Offset::new(end.get() - 1).max(self.recovery_point(topic, *index));
+            let rows = &mut self.rows[Checkpoint::RecoveryPoint as usize];
+            last.into_iter().for_each(|last| rows.set(key(topic, *index), last));
+        }
+        let written = self.write_changed(b);
+        self.unless_full(written)
+    }
+
     /// Creates a partition's directory and files. They are on disk when this returns.
     pub fn create<I: Io>(
         &mut self,

@@ -300,6 +300,21 @@ impl Homes {
         })
     }
 
+    /// Notes that the journal was replayed into these partitions, up to these offsets.
+    pub(super) fn note_replayed<I: Io>(
+        &mut self,
+        b: &mut Blocking<'_, I>,
+        ends: &[(String, u32, Offset)],
+    ) -> Result<(), DataDirError> {
+        let places: Vec<_> =
+            ends.iter().map(|(topic, index, _)| self.place(topic, *index)).collect();
+        let failed = self.each_online(|at, home| {
+            let here = ends.iter().zip(&places).filter(|(_, place)| **place == Some(at));
+            home.note_replayed(b, here.map(|(end, _)| end))
+        });
+        failed.into_iter().next().map_or(Ok(()), |(_, error)| Err(error))
+    }
+
     /// Notes how far a partition was compacted. An error comes with the index of its directory.
     pub fn write_clean_to<I: Io>(
         &mut self,
@@ -314,16 +329,16 @@ impl Homes {
         }
     }
 
-    /// Writes the clean marker of each directory for which `is_clean` returns true. This must be
-    /// the last write of a stop.
+    /// Writes the clean marker of each directory for which `is_clean` returns true, and whose
+    /// journal is gone. This must be the last write of a stop.
     pub fn write_clean_markers<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
         is_clean: impl Fn(usize) -> bool,
     ) -> Vec<(usize, DataDirError)> {
-        self.each_online(|at, home| match is_clean(at) {
-            true => home.write_clean_marker(b),
-            false => Ok(()),
+        self.each_online(|at, home| {
+            let has_no_journal = super::replay::remove_if_empty(b, home.path())?;
+            if has_no_journal && is_clean(at) { home.write_clean_marker(b) } else { Ok(()) }
         })
     }
 

@@ -1,10 +1,10 @@
-//! Measures what the `auto` settings depend on, and remembers the figures in a file beside the
+//! Measures the send paths for `--fetch-path auto`, and remembers the results in a file beside the
 //! data.
 //!
-//! A start uses the figures of an earlier start, or the defaults, so that clients need not wait.
-//! Missing figures are measured on a thread of its own while the server already runs, in short
-//! turns with pauses. New figures apply as soon as they are known. A broker ignores the file, and
-//! it is safe to delete.
+//! A start uses the results of an earlier start, or the defaults, so that clients need not wait.
+//! Missing ones are measured on a thread of its own while the server already runs, in short trials
+//! with pauses, and apply as soon as they are known. A broker ignores the file, and it is safe to
+//! delete.
 
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{
@@ -16,16 +16,13 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 
 use super::choices::fetch_path::FetchPathFlag;
-use super::choices::flush_method::FlushMethodFlag;
-use super::choices::page_cache::IoFlag;
-use super::choices::prealloc::PreallocFlag;
 use super::config::Config;
 use super::control::Control;
 use crate::io::blocking::Blocking;
 use crate::io::buffers::Pool;
 use crate::io::engine::EngineKind;
 use crate::io::probe::figures::{Measured, combine};
-use crate::io::probe::{DirFacts, flush, growing, sending};
+use crate::io::probe::{DirFacts, sending};
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::io::{Errno, Io, affinity, kernel};
 use crate::shard::mailbox::{FromShard, Learnt, ToShard};
@@ -58,30 +55,14 @@ struct File {
     /// Measurements whose turns differed widely, because other load disturbed them. The next start
     /// repeats them. Until then their figures are better than nothing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    again: Vec<Kind>,
+    again: Vec<String>,
     machine: Machine,
     #[serde(flatten)]
     figures: Figures,
 }
 
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-enum Kind {
-    Fetch,
-    Flush,
-    Growth,
-}
-
-impl Kind {
-    /// Name of the setting that depends on this measurement.
-    fn setting(self) -> &'static str {
-        match self {
-            Kind::Fetch => "fetch path",
-            Kind::Flush => "flush method",
-            Kind::Growth => "prealloc",
-        }
-    }
-}
+/// The name of the one measurement in `File::again`.
+const FETCH: &str = "fetch";
 
 /// Returns the figures that a start begins with, and the measurements to make once the server runs.
 pub fn known<I: Io>(
@@ -90,34 +71,18 @@ pub fn known<I: Io>(
     engine: EngineKind,
     (dir, facts): (&Path, Option<&DirFacts>),
 ) -> (Figures, Option<Trials>) {
+    if config.fetch_path != FetchPathFlag::Auto || !config.autotune.is_on() {
+        return (Figures::default(), None);
+    }
     let machine = Machine::of(engine, facts);
-    let is_direct = config.io == IoFlag::Direct && facts.is_some_and(|facts| facts.direct.works);
     let file = if config.recalibrate { None } else { read(b, &dir.join(FILE_NAME)) };
-    let (mut figures, again) = match file.filter(|file| file.machine == machine) {
-        Some(file) => (file.figures, file.again),
-        None => (Figures::default(), Vec::new()),
-    };
-    figures.fetch = figures.fetch.filter(Measured::is_possible);
-    figures.flush = figures.flush.filter(Measured::is_possible);
-    figures.growth = figures.growth.filter(|costs| costs.is_possible());
-    let growth = figures.growth.filter(|costs| costs.direct == is_direct);
-    let copies = facts.is_none_or(|facts| facts.copies_on_write);
-    let asks = [
-        (Kind::Growth, config.prealloc == PreallocFlag::Auto && !copies, growth.is_some()),
-        (
-            Kind::Flush,
-            is_direct && config.flush_method == FlushMethodFlag::Auto,
-            figures.flush.is_some(),
-        ),
-        (Kind::Fetch, config.fetch_path == FetchPathFlag::Auto, figures.fetch.is_some()),
-    ];
-    let is_due = |(kind, is_asked, is_known): &(Kind, bool, bool)| {
-        *is_asked && (!is_known || again.contains(kind))
-    };
-    let due: Vec<Kind> = asks.iter().filter(|ask| is_due(ask)).map(|ask| ask.0).collect();
-    let trials = Trials { dir: dir.to_path_buf(), engine, is_direct, machine, figures, again, due };
-    let figures = Figures { growth, ..figures };
-    (figures, (!trials.due.is_empty()).then_some(trials))
+    let file = file.filter(|file| file.machine == machine);
+    let fetch = file.as_ref().and_then(|file| file.figures.fetch).filter(Measured::is_possible);
+    let is_due =
+        fetch.is_none() || file.is_some_and(|file| file.again.iter().any(|one| one == FETCH));
+    let figures = Figures { fetch, ..Figures::default() };
+    let trials = Trials { dir: dir.to_path_buf(), engine, machine, figures, again: Vec::new() };
+    (figures, is_due.then_some(trials))
 }
 
 /// The server is stopping, so nothing more is measured.
@@ -127,12 +92,9 @@ struct Stopped;
 pub struct Trials {
     dir: PathBuf,
     engine: EngineKind,
-    is_direct: bool,
     machine: Machine,
-    /// All figures that are remembered, including those that this start does not need.
     figures: Figures,
-    again: Vec<Kind>,
-    due: Vec<Kind>,
+    again: Vec<String>,
 }
 
 impl Trials {
@@ -156,25 +118,9 @@ impl Trials {
     }
 
     fn run(mut self, stop: &Receiver<()>) -> Result<Figures, Stopped> {
-        let (dir, engine, is_direct) = (self.dir.clone(), self.engine, self.is_direct);
-        for kind in std::mem::take(&mut self.due) {
-            self.again.retain(|other| *other != kind);
-            let figures = &mut self.figures;
-            let agree = match kind {
-                Kind::Growth => {
-                    let found = settle(kind, stop, || growing::measure(&dir, is_direct))?;
-                    keep(found, &mut figures.growth)
-                }
-                Kind::Flush => {
-                    keep(settle(kind, stop, || flush::measure(engine, &dir))?, &mut figures.flush)
-                }
-                Kind::Fetch => {
-                    keep(settle(kind, stop, || sending::measure(engine, &dir))?, &mut figures.fetch)
-                }
-            };
-            if !agree {
-                self.again.push(kind);
-            }
+        if let Some((rates, agree)) = settle(stop, || sending::measure(self.engine, &self.dir))? {
+            self.figures.fetch = Some(rates);
+            self.again.extend((!agree).then(|| FETCH.to_owned()));
         }
         // A server that has stopped no longer has a lock on the directory, so it must not write
         // there.
@@ -200,23 +146,13 @@ impl Trials {
     }
 }
 
-/// Stores what a measurement found. Returns false if its turns differed, so that the next start
-/// should repeat it.
-fn keep<T>(found: Option<(T, bool)>, into: &mut Option<T>) -> bool {
-    let Some((found, agree)) = found else { return true };
-    *into = Some(found);
-    agree
-}
-
 /// Takes the turns of one measurement, and returns the result, and true if the turns agree. Returns
 /// `None` if nothing could be measured, on a full disk for example, or if the figures are
 /// impossible. The setting then behaves as if nothing were known.
 fn settle<T: Measured>(
-    kind: Kind,
     stop: &Receiver<()>,
     measure: impl Fn() -> Result<T, Errno>,
 ) -> Result<Option<(T, bool)>, Stopped> {
-    let setting = kind.setting();
     for _ in 0..TRIES {
         let mut turns = Vec::new();
         for _ in 0..TURNS {
@@ -226,7 +162,7 @@ fn settle<T: Measured>(
             match measure() {
                 Ok(turn) => turns.push(turn),
                 Err(errno) => {
-                    tracing::warn!("{setting} auto: nothing could be measured: {errno}");
+                    tracing::warn!("fetch path auto: nothing could be measured: {errno}");
                     return Ok(None);
                 }
             }
@@ -234,13 +170,15 @@ fn settle<T: Measured>(
         if let Some((found, agree)) = combine(&turns) {
             if !agree {
                 tracing::debug!(
-                    "{setting} auto: measured beside other load; the next start repeats it"
+                    "fetch path auto: measured beside other load; the next start repeats it"
                 );
             }
             return Ok(Some((found, agree)));
         }
     }
-    tracing::warn!("{setting} auto: measuring gave impossible figures; the next start tries again");
+    tracing::warn!(
+        "fetch path auto: measuring gave impossible figures; the next start tries again"
+    );
     Ok(None)
 }
 
@@ -264,11 +202,9 @@ impl Drop for Measuring {
 }
 
 impl<I: Io> Control<I> {
-    /// Applies new figures to all logs and replies from now on.
+    /// Applies new results to all replies from now on.
     pub(super) fn learn(&mut self, figures: &Figures) {
-        let storage = self.config.storage.with(self.config.flush_method, figures);
-        self.config.storage = storage;
-        self.defaults.change_base(|base| storage.apply(base));
+        let storage = self.config.storage;
         for shard in &self.shards {
             let (server, rates) = (storage.greeting(), figures.fetch);
             let apply = storage.for_logs();

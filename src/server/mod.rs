@@ -24,6 +24,7 @@ mod metrics;
 mod opening;
 pub mod producer_ids;
 mod removal;
+mod replay;
 mod requests;
 mod reserve;
 mod run;

@@ -5,11 +5,12 @@
 use super::choices::{flush_method, page_cache, prealloc};
 use super::config::Config;
 use super::measured::Figures;
-use crate::io::kernel::Version;
+use crate::io::kernel::{self, Version};
 use crate::io::probe::DirFacts;
 use crate::log::LogConfig;
 use crate::policy::flush::FlushMethod;
 use crate::policy::prealloc::Prealloc;
+use crate::shard::JournalConfig;
 
 pub use super::choices::flush_method::FlushMethodFlag;
 pub use super::choices::page_cache::IoFlag;
@@ -18,47 +19,43 @@ pub use super::choices::prealloc::PreallocFlag;
 /// Direct writes of one log that may be in flight at once.
 const DIRECT_WRITES_MAX: usize = 16;
 
-/// The way of writing that was chosen for every log.
+/// Write-behind needs a buffer pool of this size to hold enough for many partitions.
+const WRITE_BEHIND_POOL_BYTES: usize = 32 << 20;
+
+/// The write method that was chosen for every log.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub struct Storage {
     direct: bool,
     prealloc: Prealloc,
     method: FlushMethod,
-    /// That method is only the first choice: each log corrects it by its own traffic.
-    method_follows_load: bool,
+    journal: Option<JournalConfig>,
     grows_durably: bool,
     flushes_together: bool,
 }
 
 impl Storage {
-    pub fn choose(
-        config: &Config,
-        dirs: &[DirFacts],
-        kernel: Version,
-        figures: &Figures,
-    ) -> Storage {
+    /// The choice follows fixed rules, so the last argument has no effect.
+    pub fn choose(config: &Config, dirs: &[DirFacts], kernel: Version, _: &Figures) -> Storage {
         let direct = page_cache::is_direct(config.io, dirs);
+        let uses_journal = flush_method::uses_journal(config.flush_method, direct, dirs);
         Storage {
             direct,
-            prealloc: prealloc::choose(config.prealloc, dirs, direct, figures.growth),
-            method: flush_method::choose(config.flush_method, direct, figures.flush),
-            method_follows_load: direct && config.flush_method == FlushMethodFlag::Auto,
+            prealloc: prealloc::choose(config.prealloc, dirs, direct),
+            method: flush_method::in_place(config.flush_method),
+            journal: uses_journal.then(|| journal_config(config, dirs)),
             grows_durably: dirs.iter().all(|dir| flush_method::grows_durably(dir, kernel)),
             flushes_together: flush_method::may_flush_together(config.flush_method, dirs, kernel),
         }
     }
 
-    /// Returns the same choices, adjusted to figures that were measured meanwhile. `asked` is the
-    /// setting --flush-method.
-    pub fn with(self, asked: FlushMethodFlag, figures: &Figures) -> Storage {
-        let mut storage = self;
-        if let Prealloc::Auto { .. } = storage.prealloc {
-            storage.prealloc = prealloc::by_costs(self.direct, figures.growth);
-        }
-        if asked == FlushMethodFlag::Auto && self.direct {
-            storage.method = flush_method::choose(asked, self.direct, figures.flush);
-        }
-        storage
+    /// Version 0.2.0 adjusted the choice to measurements here.
+    #[doc(hidden)]
+    pub fn with(self, _: FlushMethodFlag, _: &Figures) -> Storage {
+        self
+    }
+
+    pub(crate) fn journal(&self) -> Option<JournalConfig> {
+        self.journal
     }
 
     /// The text with which the server describes itself to its clients.
@@ -69,8 +66,10 @@ impl Storage {
     /// The choices in words, for `ringlog stats`.
     fn text(&self) -> String {
         let io = if self.direct { "direct" } else { "buffered" };
-        let (follows_load, together) = (self.method_follows_load, self.flushes_together);
-        let flush = flush_method::text(self.method, follows_load, together);
+        let flush = match self.journal {
+            Some(_) => "the journal (large appends: fdatasync)",
+            None => self.method.text(),
+        };
         let ahead = prealloc::text(self.prealloc, self.direct);
         format!("appends: {io} I/O, made durable by {flush}, ahead of them: {ahead}")
     }
@@ -80,7 +79,7 @@ impl Storage {
         self.flushes_together
     }
 
-    /// The settings of a log that may change while it is open.
+    #[doc(hidden)]
     pub fn for_logs(&self) -> (Prealloc, FlushMethod) {
         (self.prealloc, self.method)
     }
@@ -90,7 +89,6 @@ impl Storage {
             direct: self.direct,
             prealloc: self.prealloc,
             flush_method: self.method,
-            may_change_flush_method: self.method_follows_load,
             grows_durably: self.grows_durably,
             writes_in_flight_max: match self.direct {
                 true => DIRECT_WRITES_MAX,
@@ -98,5 +96,17 @@ impl Storage {
             },
             ..log
         }
+    }
+}
+
+fn journal_config(config: &Config, dirs: &[DirFacts]) -> JournalConfig {
+    let usual = JournalConfig::default();
+    // With a limit on file sizes, a deferred write could fail for good after its ack.
+    let may_defer = config.shard_memory_bytes >= WRITE_BEHIND_POOL_BYTES
+        && kernel::limit(libc::RLIMIT_FSIZE).soft.is_none();
+    JournalConfig {
+        direct: dirs.iter().all(|dir| dir.direct.works),
+        write_behind_logs: if may_defer { usual.write_behind_logs } else { usize::MAX },
+        ..usual
     }
 }

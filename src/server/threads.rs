@@ -254,6 +254,12 @@ impl Seed {
         if let Some(listener) = kafka_listener {
             shard.listen_for_kafka(listener, cluster);
         }
+        if let Some(journal) = self.config.storage.journal() {
+            shard.use_journal(journal);
+        }
+        if !self.config.autotune.is_on() {
+            shard.fix_send_path();
+        }
         shard.recover_in_parallel();
         let taken = shard.connections_max();
         if taken < wanted {
@@ -317,7 +323,8 @@ fn shard_config(
         connections_max: shares.connections_per_shard,
         stop_timeout: Micros(config.stop_timeout.min(Duration::from_secs(3600)).as_micros() as u64),
         retention_interval: Micros(config.retention_check_interval.as_micros() as u64),
-        syncfs_by: config.storage.flushes_together().then(|| config.data_dirs[0].join(META)),
+        syncfs_by: (config.storage.flushes_together() && config.autotune.is_on())
+            .then(|| config.data_dirs[0].join(META)),
         files_max: shares.files_per_shard - 2 * shares.pipes_per_shard(),
         hello,
     }

@@ -350,10 +350,26 @@ counters! {
     backpressure: Total,
     /// Writes of record batches.
     writes: Total,
-    /// Flushes of logs.
+    /// Flushes of logs, and commits of the journal.
     flushes: Total,
     /// Flushes done by a syncfs(2) for many logs.
     flushes_together: Total,
+    /// Durable writes to the journal.
+    journal_commits: Total,
+    /// Entries in those commits; each stands in for the fdatasync of one log.
+    journal_entries: Total,
+    /// Bytes written to the journal, with padding.
+    journal_bytes: Total,
+    /// Flushes of logs that let journal files be retired.
+    journal_checkpoint_flushes: Total,
+    /// Times that a log flushed in place because the journal had no free file.
+    journal_fallbacks: Total,
+    /// Errors that took a journal out of use until the next start.
+    journal_failures: Total,
+    /// Bytes of commits that a start would replay, now.
+    journal_live_bytes: Now,
+    /// Size of the journal's files, now.
+    journal_file_bytes: Now,
     // A power cut could lose what the next three count.
     /// Bytes written and not yet flushed, now.
     unflushed_bytes: Now,

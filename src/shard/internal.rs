@@ -308,7 +308,7 @@ impl InternalRead {
     }
 
     fn located<I: Io>(&mut self, lent: &mut Lent<'_, I>, located: Located) -> ReadProgress {
-        let range = match located {
+        let mut range = match located {
             Located::Range(range) => range,
             Located::AtEnd => return Ok(Some(InternalReply::EndOfLog)),
             Located::Corrupt { next, .. } => {
@@ -321,6 +321,13 @@ impl InternalRead {
         if range.first_batch_len as usize > self.batch_bytes_max {
             let why = format!("it has a record batch of {} bytes", range.first_batch_len);
             return Err(InternalError { code: ErrorCode::MessageTooLarge, why });
+        }
+        let unwritten =
+            lent.partitions.with(self.handle, |open| open.log().split_unwritten(&mut range));
+        if range.len == 0 {
+            let pieces = unwritten.iter().flatten();
+            let bytes = pieces.flat_map(|piece| piece.iter().copied()).collect();
+            return Ok(Some(InternalReply::Batches { bytes, end: self.end }));
         }
         let into = lent.cx.pool.window_past_bound(span(&range).1 as usize);
         submit_rest(lent, &range, into);

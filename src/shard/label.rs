@@ -30,6 +30,10 @@ pub enum Label {
     SyncFs,
     /// A step of a read for another thread of the server.
     InternalRead,
+    /// A commit of the journal with this index.
+    JournalCommit(u16),
+    /// A step that creates, retires or removes one of its files.
+    JournalFile(u16),
 }
 
 const KIND_SHIFT: u32 = 56;
@@ -53,6 +57,8 @@ impl Label {
             Label::ReadAhead => (8, 0),
             Label::SyncFs => (9, 0),
             Label::InternalRead => (10, 0),
+            Label::JournalCommit(index) => (11, u64::from(index)),
+            Label::JournalFile(index) => (12, u64::from(index)),
         };
         Tag(kind << KIND_SHIFT | rest)
     }
@@ -73,6 +79,8 @@ impl Label {
             8 => Label::ReadAhead,
             9 => Label::SyncFs,
             10 => Label::InternalRead,
+            11 => Label::JournalCommit(low as u16),
+            12 => Label::JournalFile(low as u16),
             kind => unreachable!("no op of a shard has kind {kind}"),
         }
     }
@@ -97,6 +105,8 @@ mod tests {
             Label::ReadAhead,
             Label::SyncFs,
             Label::InternalRead,
+            Label::JournalCommit(u16::MAX),
+            Label::JournalFile(1),
         ] {
             assert_eq!(Label::of(label.to_tag()), label);
         }

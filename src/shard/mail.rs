@@ -181,13 +181,12 @@ impl<I: Io> Shard<I> {
 
     /// Goes on with what was measured since the start.
     fn learn(&mut self, learnt: Learnt) {
-        let Learnt { rates, server, storage } = learnt;
+        let Learnt { rates, server, .. } = learnt;
         let fetch = &mut self.config.fetch;
         if rates != fetch.rates {
             fetch.rates = rates;
             self.fetches.learn(fetch, self.config.id);
         }
         self.config.hello.server = server;
-        self.partitions.learn(storage);
     }
 }

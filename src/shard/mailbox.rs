@@ -194,7 +194,8 @@ pub struct Learnt {
     pub rates: Option<Rates>,
     /// The description of the server in answers to hello.
     pub server: String,
-    /// Settings for every log.
+    /// This has no effect. Version 0.2.0 had it.
+    #[doc(hidden)]
     pub storage: (Prealloc, FlushMethod),
 }
 

@@ -17,6 +17,7 @@
 //! | what is checked before an append, and its answer   | `produce/`                |
 //! | how fetched bytes reach the socket                 | `fetch/send_path.rs`      |
 //! | when logs are planned, flushed, opened, closed     | `partitions/`             |
+//! | group commit across partitions                     | `partitions/journal/`     |
 //! | a small request, or a new one                      | `requests.rs`             |
 //! | requests of Kafka's clients                        | `kafka/`                  |
 //! | messages of the control thread                     | `mail.rs`, `mailbox.rs`   |
@@ -73,7 +74,7 @@ use produce::Produce;
 
 pub(crate) use config::ShardLimits;
 pub use config::{ColdReads, FetchConfig, Hello, ShardConfig};
-pub use partitions::traffic;
+pub use partitions::{JournalConfig, traffic};
 
 /// Receives of idle connections may hold at most one part in this many of a shard's memory.
 const IDLE_PART: usize = 4;
@@ -174,6 +175,21 @@ impl<I: Io> Shard<I> {
     /// Adds a listener for Kafka's clients, before the shard serves. It belongs to its engine.
     pub fn listen_for_kafka(&mut self, listener: FileId, cluster: Cluster) {
         self.connections.listen_for_kafka(listener, cluster);
+    }
+
+    /// Makes the journal the flush method under the policy `group`, before any partition is opened.
+    #[doc(hidden)]
+    pub fn use_journal(&mut self, config: JournalConfig) {
+        // The journal's files take their descriptors from the share of the logs.
+        let files_max = config.files_max.min(self.config.files_max / 8);
+        if files_max >= 2 {
+            self.partitions.use_journal(JournalConfig { files_max, ..config });
+        }
+    }
+
+    /// Chooses the send path by a fixed rule, without trials.
+    pub(crate) fn fix_send_path(&mut self) {
+        self.fetches.fix_send_path();
     }
 
     /// Lets the start recover several partitions at once. Only for an engine on the real kernel.

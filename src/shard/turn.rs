@@ -106,6 +106,12 @@ impl<I: Io> Shard<I> {
                 lent.partitions.done((slot, local), op, result, lent.cx.events.now());
             }
             (Label::SyncFs, _) => lent.partitions.synced(&mut lent.cx, result),
+            (Label::JournalCommit(index), op) => {
+                lent.partitions.committed(&mut lent.cx, index, (op, result));
+            }
+            (Label::JournalFile(index), op) => {
+                lent.partitions.journal_file_done(&mut lent.cx, index, (op, result));
+            }
             (Label::Fetch(id), op) => parts.fetches.done(lent, id, (op, result)),
             (Label::DiskRead(id), op) => parts.fetches.disk_read_done(lent, id, (op, result)),
             (Label::ReadAhead, Op::ReadAhead { len, .. }) => parts.fetches.share_again(lent, len),

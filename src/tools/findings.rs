@@ -36,6 +36,10 @@ pub enum Kind {
     Unfinished,
     Foreign,
     Unreadable,
+    /// The journal has acked records that the segments lack.
+    Unreplayed,
+    /// A journal file has a bad header, or a bad commit in front of valid ones.
+    JournalDamage,
 }
 
 impl Kind {
@@ -60,6 +64,8 @@ impl Kind {
             Kind::Unfinished => "unfinished compaction",
             Kind::Foreign => "foreign file",
             Kind::Unreadable => "unreadable",
+            Kind::Unreplayed => "journal not replayed",
+            Kind::JournalDamage => "journal damage",
         }
     }
 
@@ -104,6 +110,13 @@ impl Kind {
             Kind::Unfinished => "records may be in two files until the next start",
             Kind::Foreign => "none on the log; a broker may refuse a directory with foreign files",
             Kind::Unreadable => "its contents could not be checked",
+            Kind::Unreplayed => {
+                "none is lost, but the segments are incomplete, and may have other findings, until \
+                 the next start replays the journal"
+            }
+            Kind::JournalDamage => {
+                "the next start replays the valid commits; what only the others had is lost"
+            }
         }
     }
 
@@ -147,6 +160,12 @@ impl Kind {
             }
             Kind::DamageList => "none: the server writes a new one when it starts".to_owned(),
             Kind::Unfinished => "start the server: it finishes or undoes the swap".to_owned(),
+            Kind::Unreplayed => {
+                "if a server is running here, it is about to write them; if not, start it, and \
+                 stop it cleanly before you copy the segments. Never remove the journal"
+                    .to_owned()
+            }
+            Kind::JournalDamage => "check the disk, then start the server".to_owned(),
             Kind::Foreign => "move it out of the directory".to_owned(),
             Kind::Unreadable => "check its permissions and the disk".to_owned(),
         }

@@ -7,6 +7,7 @@ mod dirs;
 mod dump;
 mod explore;
 mod interrupted;
+mod journal;
 mod keys;
 mod limits;
 mod live;

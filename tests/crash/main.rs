@@ -2,6 +2,7 @@
 //! other seeds, and `scripts/crash_sweep.sh` runs one after the other.
 
 mod idempotence;
+mod journal;
 mod log;
 mod settings;
 #[path = "../support/mod.rs"]

@@ -88,6 +88,20 @@ pub struct Device {
 }
 
 impl DirFacts {
+    /// Says whether `--flush-method auto` chooses the journal here. It gains only where overwriting
+    /// a block changes no metadata, and where a flush reaches a device.
+    pub(crate) fn suits_journal(&self) -> Verdict {
+        let (holds, why) = match self.fs.as_str() {
+            _ if !self.durable.holds => (false, "a flush is not durable here".to_owned()),
+            _ if self.copies_on_write => (false, format!("{} copies on write", self.fs)),
+            fs if fs == "xfs" || journal::is_ext4(fs) => {
+                (true, format!("{fs} overwrites in place"))
+            }
+            fs => (false, format!("the journal was not measured on {fs}")),
+        };
+        Verdict { holds, why }
+    }
+
     /// Examines `dir`, which must exist. It uses trial files that lose their names as soon as they
     /// are open.
     pub fn probe(dir: &Path) -> Result<DirFacts, Errno> {

@@ -60,7 +60,7 @@ fn directory(out: &mut String, dir: &DirFacts) {
     line(out, "file system", &on);
     line(out, "mount options", &dir.options.join(" "));
     if let Some(has_journal) = dir.has_journal {
-        line(out, "journal", if has_journal { "yes" } else { "none" });
+        line(out, "ext4 journal", if has_journal { "yes" } else { "none" });
     }
     let holds = if dir.durable.holds { "can hold" } else { "CANNOT HOLD" };
     line(out, "durable", &format!("{holds}: {}", dir.durable.why));
@@ -69,8 +69,11 @@ fn directory(out: &mut String, dir: &DirFacts) {
     if let (Some(memory), Some(offset)) = (dir.direct.memory_align, dir.direct.offset_align) {
         line(out, "direct alignment", &format!("memory {memory}, offset {offset}"));
     }
+    let journal = dir.suits_journal();
+    let method = if journal.holds { "journal" } else { "fdatasync" };
+    line(out, "flush method", &format!("{method} by default: {}", journal.why));
     if dir.copies_on_write {
-        line(out, "zeros ahead", "of no use: this file system copies on write");
+        line(out, "zero-fill", "of no use: this file system copies on write");
     }
     match &dir.device {
         Some(disk) => device(out, disk),

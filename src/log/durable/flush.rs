@@ -9,9 +9,14 @@ use crate::log::prealloc::rate::Rate;
 use crate::log::segments::Segments;
 use crate::log::segments::segment::{Phase, Segment};
 use crate::log::turn::{Trouble, Turn};
+use crate::policy::FlushPolicy;
 use crate::policy::flush::{FlushDecision, FlushState, decide};
 use crate::throttle::log_seldom;
 use crate::types::{Micros, Offset};
+
+/// Larger flushes begin at once. Their time goes by their bytes, so sharing one saves little, and
+/// the device would idle during the wait.
+const DELAYED_BYTES_MAX: u64 = 512 << 10;
 
 impl Durable {
     /// Submits the flushes that are due. `wanted`: somebody waits until everything before this
@@ -24,29 +29,45 @@ impl Durable {
         turn: &mut Turn<'_>,
     ) {
         let is_asked = turn.is_closing() || self.old_policy.is_some();
-        let waits_for_company = turn.way.waits_for_company && !is_asked;
+        let waits_for_company = turn.policy == FlushPolicy::default()
+            && !is_asked
+            && rate.flush_bytes() < DELAYED_BYTES_MAX;
+        let is_in_place = is_asked || self.awaits_flush_in_place();
         for (number, segment) in segments.live_mut() {
             let Some(file) = segment.open_file() else { continue };
             // The file is cut first: one flush settles its records and its length.
             if segment.is_to_be_cut(turn.is_ending()) {
                 continue;
             }
-            let state = flush_state(segment, is_asked, wanted, turn.now);
+            let progress = segment.progress();
+            let is_checkpoint =
+                self.is_checkpointing() && progress.written().end >= self.checkpoint_until;
+            let has_to_end = segment.phase() != Phase::Active || progress.is_length_unsettled();
+            if !is_in_place && !is_checkpoint && !has_to_end {
+                continue;
+            }
+            let state = flush_state(segment, is_asked || is_checkpoint, wanted, turn.now);
             let is_written = segment.progress().written() == segment.progress().staged();
             match decide(turn.policy, &state, turn.now) {
                 FlushDecision::No => {}
                 FlushDecision::At(time) => turn.wake.at(time),
                 FlushDecision::Now
                     if waits_for_company
+                        && is_in_place
                         && segment.phase() == Phase::Active
                         && let Some(time) = self.company.wait_until(is_written, turn.now) =>
                 {
                     turn.wake.at(time);
                 }
                 FlushDecision::Now => {
-                    self.company.flush_begins(turn.now);
+                    if is_in_place {
+                        let progress = segment.progress();
+                        self.company.flush_begins(turn.now);
+                        rate.note_flush(
+                            progress.written().pos.saturating_sub(progress.durable().pos),
+                        );
+                    }
                     segment.progress_mut().begin_flush();
-                    rate.note_flush(state.unflushed_bytes);
                     turn.out.push(Task::Flush(number), Op::Fdatasync { file });
                     self.flushes += 1;
                 }
@@ -54,9 +75,20 @@ impl Durable {
         }
     }
 
+    /// Starts the write-back of the active segment's journaled bytes, once they are `bytes_min`.
+    pub fn plan_write_back(&self, segments: &mut Segments, bytes_min: u64, turn: &mut Turn<'_>) {
+        let segment = segments.active_mut();
+        let is_journaled = self.flushed < self.journaled && !self.awaits_flush_in_place();
+        let Some(file) = segment.open_file().filter(|_| is_journaled) else { return };
+        if let Some(range) = segment.progress_mut().begin_write_back(bytes_min) {
+            let (pos, len) = (range.start, range.end - range.start);
+            turn.out.push(Task::WriteBack, Op::SyncRange { file, pos, len });
+        }
+    }
+
     /// Takes the completion of a flush. One that failed is never tried again: the kernel may have
     /// marked the pages clean that it could not write, and a second flush would find nothing to do.
-    pub fn flushed(
+    pub fn on_flushed(
         &mut self,
         segments: &mut Segments,
         id: u32,

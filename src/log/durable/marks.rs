@@ -1,14 +1,14 @@
 //! The marks of a log: everything before them is staged, written, on the disk, or visible to
 //! readers.
 //!
-//! Always staged >= written >= durable, and readers never see more than is written. A mark that
-//! would move back or overtake another one stops the process: only a mistake of ours can cause
-//! that.
+//! Always staged >= written >= durable, and readers never see more than is written. Here a record
+//! also counts as written if only the journal has it. A mark that would move back or overtake
+//! another one stops the process: only a mistake of ours can cause that.
 
 use crate::types::Offset;
 
 /// A point in one segment: everything before the offset `end` lies before the byte `pos`.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::log) struct Mark {
     pub end: Offset,
     pub pos: u64,
@@ -53,15 +53,14 @@ impl Marks {
         self.staged = to;
     }
 
-    /// Forgets the offsets that were staged and never written.
-    pub fn take_back(&mut self) {
-        self.staged = self.written;
+    /// Forgets the offsets that are not written and lie behind `kept`.
+    pub fn take_back(&mut self, kept: Offset) {
+        self.staged = self.written.max(kept);
     }
 
     pub fn advance_written(&mut self, to: Offset) {
-        assert!(to >= self.written, "written moved back: {to} < {}", self.written);
         assert!(to <= self.staged, "written ahead of staged: {to} > {}", self.staged);
-        self.written = to;
+        self.written = self.written.max(to);
     }
 
     pub fn advance_durable(&mut self, to: Offset) {

@@ -2,8 +2,8 @@
 //! readers may see.
 //!
 //! A new way to decide when to flush goes into `policy::flush`; `flush.rs` here asks it and submits
-//! the flush. An append is durable when its segment is flushed beyond it, the segment's name is on
-//! the disk, and all older segments are complete.
+//! the flush. An append is durable when its segment is flushed beyond it or the journal has
+//! committed it, the segment's name is on the disk, and all older segments are complete.
 
 mod flush;
 pub(super) mod marks;
@@ -11,7 +11,7 @@ pub(super) mod progress;
 
 use super::acks::LogPoint;
 use super::segments::Segments;
-use super::write::Finished;
+use super::write::{Finished, StagedAppend};
 use crate::policy::FlushPolicy;
 use crate::policy::company::Company;
 use crate::types::{Micros, Offset};
@@ -30,6 +30,14 @@ pub(super) struct Durable {
     marks: Marks,
     /// Everything before it is on the disk.
     settled: LogPoint,
+    /// Records before this offset are flushed in their segments.
+    flushed: Offset,
+    /// Records before this offset were given to the journal, or flushed before any were.
+    journaled: Offset,
+    /// Records before this offset do not wait for the journal: the flush policy applies to them.
+    in_place_until: Offset,
+    /// The journal waits until the records before this offset are flushed.
+    checkpoint_until: Offset,
     old_policy: Option<OldPolicy>,
     /// Flushes submitted since the log was opened.
     flushes: u64,
@@ -43,6 +51,10 @@ impl Durable {
         Durable {
             marks: Marks::all_at(end.end),
             settled: end,
+            flushed: end.end,
+            journaled: end.end,
+            in_place_until: end.end,
+            checkpoint_until: end.end,
             old_policy: None,
             flushes: 0,
             company: Company::default(),
@@ -74,6 +86,51 @@ impl Durable {
     #[inline]
     pub fn settled(&self) -> LogPoint {
         self.settled
+    }
+
+    #[inline]
+    pub fn flushed(&self) -> Offset {
+        self.flushed
+    }
+
+    pub fn flush_in_place(&mut self) {
+        self.in_place_until = self.marks.staged();
+    }
+
+    #[inline]
+    pub fn awaits_flush_in_place(&self) -> bool {
+        self.flushed < self.in_place_until
+    }
+
+    pub fn checkpoint(&mut self) {
+        self.checkpoint_until = self.journaled;
+    }
+
+    pub fn is_checkpointing(&self) -> bool {
+        self.flushed < self.checkpoint_until
+    }
+
+    #[inline]
+    pub fn is_changing_policy(&self) -> bool {
+        self.old_policy.is_some()
+    }
+
+    /// The journal has taken the appends up to `last`, which are in the active segment.
+    pub fn begin_commit(&mut self, segments: &mut Segments, last: &StagedAppend) {
+        let segment = segments.active_mut();
+        if last.end > segment.progress().kept() {
+            segment.index_written(last.index.clone());
+        }
+        segment.progress_mut().begin_commit(last.end);
+        self.journaled = last.end.end;
+    }
+
+    /// The journal's entry that ends at `end` is durable. A flush may have overtaken it, and
+    /// retention may then have removed its segment.
+    pub fn committed(&mut self, segments: &mut Segments, number: u32, end: Mark) {
+        if let Some(segment) = segments.get_mut(number) {
+            segment.progress_mut().end_commit(end);
+        }
     }
 
     pub fn has_unflushed(&self) -> bool {
@@ -115,15 +172,27 @@ impl Durable {
     pub fn write(&mut self, segments: &mut Segments, finished: Finished, now: Micros) {
         let Finished { segment, end, index, durable } = finished;
         let segment = segments.get_mut(segment).expect("in flight, so live");
+        if end > segment.progress().kept() {
+            segment.index_written(index);
+        }
         segment.progress_mut().write(end, durable, now);
-        segment.index_written(index);
         self.marks.advance_written(end.end);
     }
 
     /// Moves the log's end on the disk to what writes and flushes have settled, and lets readers
     /// see what the policies allow. Gives the point before which all is on the disk.
     pub fn settle(&mut self, segments: &mut Segments, configured: FlushPolicy) -> LogPoint {
-        self.settled = settled(segments, self.settled);
+        for segment in segments.live().take_while(|segment| segment.file().is_named()) {
+            let progress = segment.progress();
+            self.flushed = self.flushed.max(progress.flushed().end);
+            if progress.durable().end >= self.settled.end {
+                self.settled = segment.point(progress.durable());
+            }
+            if !segment.is_complete() {
+                break;
+            }
+        }
+        self.marks.advance_written(self.settled.end);
         self.marks.advance_durable(self.settled.end);
         // The old policy goes first. Else readers of an idle log would wait for the next append.
         if self.old_policy.is_some_and(|old| self.marks.durable() >= old.until) {
@@ -137,10 +206,11 @@ impl Durable {
         self.settled
     }
 
-    /// Forgets what was staged and never written: the log's end moves back. Gives that end.
+    /// Forgets what is neither written nor in the journal. Returns the log's new end.
     pub fn take_back(&mut self) -> Offset {
-        self.marks.take_back();
-        self.marks.written()
+        self.marks.take_back(self.journaled);
+        self.flush_in_place();
+        self.marks.staged()
     }
 
     /// As [`Durable::take_back`], for the segment that is active again.
@@ -154,25 +224,6 @@ impl Durable {
     }
 }
 
-/// Finds the point before which everything is on the disk. A segment counts once its name is there,
-/// and once all segments before it are complete.
-fn settled(segments: &Segments, from: LogPoint) -> LogPoint {
-    let mut settled = from;
-    for segment in segments.live() {
-        if !segment.file().is_named() {
-            break;
-        }
-        let flushed = segment.progress().flushed();
-        if flushed.end >= settled.end {
-            settled = segment.point(flushed);
-        }
-        if !segment.is_complete() {
-            break;
-        }
-    }
-    settled
-}
-
 /// Lets readers see what is on the disk, in order, or what is written; never less than before.
 fn show(segments: &mut Segments, durable_only: bool) {
     let mut is_settled = true;
@@ -180,8 +231,8 @@ fn show(segments: &mut Segments, durable_only: bool) {
         is_settled &= segment.file().is_named();
         let to = match durable_only {
             true if !is_settled => break,
-            true => segment.progress().flushed(),
-            false => segment.progress().written(),
+            true => segment.progress().durable(),
+            false => segment.progress().written().max(segment.progress().durable()),
         };
         segment.progress_mut().show(to);
         is_settled &= segment.is_complete();

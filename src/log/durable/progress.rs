@@ -1,8 +1,12 @@
 //! The marks of one segment: everything before them is staged, written, on the disk, or visible.
 //! Each segment has one [`Progress`].
 
+use std::ops::Range;
+
 use super::marks::Mark;
 use crate::types::Micros;
+
+const PAGE_BYTES: u64 = 4096;
 
 /// A flush under way. It settles only what was written when it was submitted.
 #[derive(Copy, Clone, Debug)]
@@ -17,6 +21,12 @@ pub(in crate::log) struct Progress {
     staged: Mark,
     written: Mark,
     flushed: Mark,
+    /// The end of what was given to the journal, and of what is durable there. Both may be ahead of
+    /// `written`.
+    journaled: Mark,
+    committed: Mark,
+    /// Write-back was started for the bytes before this position.
+    written_back: u64,
     visible: Mark,
     flush: Option<Flush>,
     /// All writes behind this position were durable by themselves.
@@ -34,6 +44,9 @@ impl Progress {
             staged: end,
             written: end,
             flushed: end,
+            journaled: end,
+            committed: end,
+            written_back: end.pos,
             visible: end,
             flush: None,
             plain_until: end.pos,
@@ -57,6 +70,18 @@ impl Progress {
         self.flushed
     }
 
+    /// Everything before it survives a power cut, in the segment or in the journal.
+    #[inline]
+    pub fn durable(&self) -> Mark {
+        self.flushed.max(self.committed)
+    }
+
+    /// Nothing before it can be taken back.
+    #[inline]
+    pub fn kept(&self) -> Mark {
+        self.written.max(self.journaled)
+    }
+
     /// Readers see everything before it.
     #[inline]
     pub fn visible(&self) -> Mark {
@@ -70,6 +95,9 @@ impl Progress {
             staged: _,
             written: _,
             flushed: _,
+            journaled: _,
+            committed: _,
+            written_back: _,
             visible: _,
             plain_until: _,
             oldest_unflushed: _,
@@ -120,7 +148,25 @@ impl Progress {
         self.written = to;
     }
 
+    pub(super) fn begin_commit(&mut self, end: Mark) {
+        self.journaled = end;
+    }
+
+    pub(super) fn end_commit(&mut self, end: Mark) {
+        self.committed = end;
+    }
+
+    /// Returns the whole pages whose write-back should start now, once they are `bytes_min`.
+    pub(super) fn begin_write_back(&mut self, bytes_min: u64) -> Option<Range<u64>> {
+        let range = self.written_back..self.written.pos / PAGE_BYTES * PAGE_BYTES;
+        (range.end >= range.start + bytes_min).then(|| {
+            self.written_back = range.end;
+            range
+        })
+    }
+
     pub(super) fn begin_flush(&mut self) {
+        self.written_back = self.written.pos;
         let settles_length = self.is_length_unsettled;
         self.flush = Some(Flush { until: self.written, settles_length });
         self.oldest_unflushed = None;
@@ -157,10 +203,10 @@ impl Progress {
         }
     }
 
-    /// Forgets what was staged and never written. The file is cut and flushed afterwards.
+    /// Forgets what is neither written nor in the journal. The file is cut and flushed afterwards.
     pub(super) fn take_back(&mut self) {
         assert!(self.flush.is_none(), "nothing is taken back while a flush is under way");
-        self.staged = self.written;
+        self.staged = self.kept();
         self.is_length_unsettled = false;
     }
 

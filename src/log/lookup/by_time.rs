@@ -125,7 +125,11 @@ impl TimeLookup {
     /// Goes on with the lookup; `bytes` are the result of the last step's read.
     pub fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> Step<Option<Timed>> {
         let bytes = self.reader.cut(bytes);
-        let step = self.go_on(&mut partition.readable(), bytes);
+        let log = &mut partition.readable();
+        let mut step = self.go_on(log, bytes);
+        while let Some(bytes) = self.reader.read_unwritten(log, &mut step) {
+            step = self.go_on(log, Some(&bytes));
+        }
         self.reader.ask(step)
     }
 

@@ -170,7 +170,7 @@ impl Readable<'_> {
     /// Takes note of damage. What no flush has settled does not count: a torn tail is no damage,
     /// and everything on the list was on the disk once.
     pub(super) fn damage_met(&mut self, number: u32, met: Damage) {
-        if met.next > self.ends.durable {
+        if met.next > self.ends.flushed {
             return;
         }
         let Some(segment) = self.segments.get_mut(number) else { return };

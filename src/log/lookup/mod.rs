@@ -18,6 +18,7 @@ use std::path::{Path, PathBuf};
 
 use super::config::LogConfig;
 use super::files::Files;
+use super::journal_tail::JournalTail;
 use super::seal::Reindexer;
 use super::segments::Segments;
 use super::segments::segment::Segment;
@@ -94,7 +95,7 @@ impl Lookup {
 pub(super) struct Ends {
     pub start: Offset,
     pub high: Offset,
-    pub durable: Offset,
+    pub flushed: Offset,
     pub staged: Offset,
 }
 
@@ -104,6 +105,7 @@ pub(super) struct Readable<'a> {
     pub files: &'a mut Files,
     pub reindexer: &'a mut Reindexer,
     pub lookup: &'a mut Lookup,
+    pub tail: &'a JournalTail,
     pub ends: Ends,
     pub dir: &'a Path,
     pub config: &'a LogConfig,

@@ -77,6 +77,8 @@ pub(super) struct Reader {
     failed: Option<Errno>,
     /// The segment's file, kept open while its bytes are read.
     held: Option<HeldFile>,
+    /// The number of that segment.
+    number: u32,
     /// For a read in whole blocks: the number of bytes before the wanted ones, and the number of
     /// wanted bytes.
     asked: Option<(usize, usize)>,
@@ -86,6 +88,25 @@ impl Reader {
     /// The file that was given last, to be kept open while a range of it is in use.
     pub fn held(&self) -> HeldFile {
         self.held.clone().expect("a scanned segment's file is held")
+    }
+
+    /// Serves a read from memory if it begins at bytes that only the journal has. One that reaches
+    /// into such bytes is shortened.
+    pub fn read_unwritten<T>(&self, log: &Readable<'_>, step: &mut Step<T>) -> Option<Vec<u8>> {
+        let Step::Read { file, pos, max } = step else { return None };
+        self.held.as_ref().filter(|held| held.id() == *file)?;
+        let progress = log.segments.get(self.number)?.progress();
+        let (written, end) = (progress.written().pos, *pos + u64::from(*max));
+        if end <= written || progress.visible().pos <= written {
+            return None;
+        }
+        if *pos < written {
+            *max = (written - *pos) as u32;
+            return None;
+        }
+        let mut bytes = Vec::new();
+        log.tail.read(self.number, *pos..end).for_each(|piece| bytes.extend_from_slice(&piece));
+        Some(bytes)
     }
 
     /// Changes a lookup's step so that it can be carried out: a file that is open for direct I/O is
@@ -169,7 +190,7 @@ impl Reader {
                 Access::Open(path(FileKind::OffsetIndex), OpenHow::default())
             }
             (_, Some(file)) => {
-                self.held = segment.file().held().cloned();
+                (self.held, self.number) = (segment.file().held().cloned(), number);
                 log.files.note_use(log.segments, number);
                 Access::Ready(file)
             }

@@ -122,13 +122,11 @@ impl Partition {
         self.counters.batches += batches.checked.len() as u64;
         self.counters.bytes += batches.bytes.len() as u64;
         self.prealloc.appended(batches.bytes.len() as u64, now);
-        self.stage(StagedAppend {
-            bytes: batches.bytes,
-            segment: number,
-            pos: start,
-            end: at,
-            index: self.segments.active().index().point(),
-        });
+        let (bytes, index) = (batches.bytes.into(), self.segments.active().index().point());
+        self.stage(StagedAppend { bytes, segment: number, pos: start, end: at, index }, now);
+        if level == AckLevel::Written {
+            self.write_deferred();
+        }
         self.wait(level, waiter, base, now);
         Ok(Staged { base_offset: base, last_offset: last, repeats: None })
     }
@@ -244,12 +242,12 @@ impl Partition {
         active.point(active.progress().staged())
     }
 
-    fn stage(&mut self, append: StagedAppend) {
+    fn stage(&mut self, append: StagedAppend, now: Micros) {
         self.durable.stage(&mut self.segments, append.end);
         if self.common.config.direct {
             self.segments.active_mut().room_mut().note_blocks(append.end.pos);
         }
-        self.write.stage(append);
+        self.route(append, now);
         self.common.wake.soon();
     }
 

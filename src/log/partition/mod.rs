@@ -8,6 +8,7 @@
 mod append;
 pub(super) mod close;
 mod compacted;
+mod journaled;
 mod questions;
 mod requests;
 mod take_back;
@@ -23,6 +24,7 @@ use super::config::LogConfig;
 use super::durable::Durable;
 use super::files::Files;
 use super::health::Health;
+use super::journal_tail::{JournalMode, JournalTail};
 use super::lookup::Lookup;
 use super::op_sink::{LocalTag, OpSink, Task};
 use super::prealloc::Preallocation;
@@ -32,15 +34,19 @@ use super::seal::{Reindexer, Sealer};
 use super::segments::Segments;
 use super::turn::{Turn, Wake};
 use super::write::Writer;
-use super::write_way::{WayChooser, WriteWay};
 use crate::format::checkpoint::EpochCache;
 use crate::io::buffers::Pool;
 use crate::io::{Errno, Op, Outcome, WriteHow};
 use crate::policy::FlushPolicy;
+use crate::policy::prealloc::Prealloc;
 use crate::types::{Micros, Offset};
 use close::Closing;
 
-/// Things that all parts may read, and their way to ask for another turn.
+/// Write-back starts for about this many bytes at a time. A checkpoint that found many megabytes
+/// dirty would stall the journal's commits behind them.
+const WRITE_BACK_BYTES: u64 = 256 << 10;
+
+/// State shared by the parts of a log: directory, config, buffer pool, wake-up time.
 struct Common {
     dir: PathBuf,
     config: LogConfig,
@@ -53,12 +59,12 @@ impl Common {
     fn turn<'a>(
         &'a mut self,
         now: Micros,
-        (policy, way): (FlushPolicy, WriteWay),
+        (policy, prealloc): (FlushPolicy, Prealloc),
         is_idle: bool,
         out: &'a mut OpSink,
     ) -> Turn<'a> {
         let Common { dir, config, pool, closing, wake } = self;
-        Turn { now, dir, config, policy, way, closing: *closing, is_idle, pool, out, wake }
+        Turn { now, dir, config, policy, prealloc, closing: *closing, is_idle, pool, out, wake }
     }
 }
 
@@ -68,12 +74,14 @@ pub struct Partition {
     leader_epoch: i32,
     segments: Segments,
     producers: Producers,
+    /// `None` if the shard has no journal for this log.
+    journal: Option<JournalMode>,
+    tail: JournalTail,
     write: Writer,
     durable: Durable,
     acks: Acks,
     files: Files,
     prealloc: Preallocation,
-    way: WayChooser,
     seal: Sealer,
     reindexer: Reindexer,
     retention: Retention,
@@ -116,6 +124,8 @@ impl Partition {
         let open_transaction = producers.first_unstable(None).and_then(Offset::new);
         Partition {
             leader_epoch: found.leader_epoch,
+            journal: None,
+            tail: JournalTail::new(end.end),
             write: match config.direct {
                 true => Writer::direct(config.tail_bytes_max),
                 false => Writer::buffered(),
@@ -124,7 +134,6 @@ impl Partition {
             acks: Acks::new(end),
             files: Files::new(&segments),
             prealloc: Preallocation::default(),
-            way: WayChooser::default(),
             seal: Sealer::new(found.snapshot),
             reindexer: Reindexer::default(),
             retention: Retention::new(log_start, epochs, found.read_only),
@@ -150,9 +159,10 @@ impl Partition {
         if self.health.is_writable() && self.health.is_draining() && self.has_drained() {
             self.take_back(now);
         }
-        let (policy, is_idle) = (self.policy(), self.write.is_idle());
-        let way = self.way.current(&self.common.config, policy, self.prealloc.rate());
-        let turn = &mut self.common.turn(now, (policy, way), is_idle, out);
+        self.plan_tail(now);
+        let (policy, is_idle) = (self.policy(), self.write.is_idle() && !self.tail.has_deferred());
+        let method = self.prealloc_method(policy);
+        let turn = &mut self.common.turn(now, (policy, method), is_idle, out);
         let Partition { segments, producers, write, durable, acks, .. } = self;
         let Partition { files, prealloc, retention, health, .. } = self;
         files.close_retired(turn);
@@ -169,6 +179,7 @@ impl Partition {
             {
                 let (end, snapshot) = (durable.staged(), producers.snapshot());
                 segments.roll(end, snapshot, turn.dir, turn.config, wall);
+                turn.wake.soon();
             }
             retention.plan(segments, files, decision, durable.high(), turn);
         }
@@ -185,6 +196,9 @@ impl Partition {
             // length.
             prealloc.plan(segments, turn);
             durable.plan(segments, acks.wanted(), prealloc.rate(), turn);
+            if let Some(mode) = self.journal {
+                durable.plan_write_back(segments, mode.staggered(WRITE_BACK_BYTES), turn);
+            }
             self.seal.plan(segments, producers, turn);
             if may_change_closed {
                 self.reindexer.plan(segments, turn);
@@ -193,6 +207,15 @@ impl Partition {
         producers.expire(turn);
         self.plan_close(now, out);
         self.in_flight += out.len() - before;
+    }
+
+    /// Zero-fill preallocation speeds up small flushes, so `auto` leaves it out where the journal
+    /// stands in for those.
+    fn prealloc_method(&self, policy: FlushPolicy) -> Prealloc {
+        let config = &self.common.config;
+        let is_journaled = self.journal.is_some() && matches!(policy, FlushPolicy::Group { .. });
+        let flush_bytes = if is_journaled { u64::MAX } else { self.prealloc.flush_bytes() };
+        config.prealloc.under(policy, config.direct, flush_bytes)
     }
 
     /// Says whether a plan has something to do before the next deadline.
@@ -222,7 +245,7 @@ impl Partition {
                 write.done(id, op, result)
             }
             Task::FirstBlock(id) => write.first_block_read(segments, id, op, result),
-            Task::Flush(id) => durable.flushed(segments, id, result, retention.start(), dir),
+            Task::Flush(id) => durable.on_flushed(segments, id, result, retention.start(), dir),
             Task::Room(id) => prealloc.prepared(segments, id, &op, result, (dir, now)),
             Task::Cut(id) => prealloc.cut(segments, id, result),
             other => {
@@ -265,6 +288,7 @@ impl Partition {
                     tracing::warn!(%dir, ?file, %errno, "closing a file failed");
                 }
             }
+            Task::WriteBack => {}
             Task::Age => retention.age_found(segments, result, dir),
             Task::Epochs => retention.epochs_written(result),
             Task::DamageList => self.lookup.damage().written(result),
@@ -290,6 +314,7 @@ impl Partition {
     fn settle(&mut self, now: Micros) {
         while let Some(finished) = self.write.next_finished() {
             self.producers.written(finished.end.end);
+            self.tail.note_written(finished.end.end);
             self.durable.write(&mut self.segments, finished, now);
             self.health.write_landed(&self.common.dir);
         }
@@ -298,21 +323,10 @@ impl Partition {
         let policy = self.policy();
         let settled = self.durable.settle(&mut self.segments, self.common.config.flush);
         self.acks.release(self.durable.written(), settled, policy, now);
-        let waits = self.acks.take_durable_waits();
-        if waits.acks > 0 {
-            self.durable.answered(waits.acks, now);
-            let Common { dir, config, .. } = &self.common;
-            let way = self.way.current(config, policy, self.prealloc.rate());
-            let active = self.segments.active();
-            let has_zeros = active.room().has_zeros(active.progress().staged().pos);
-            let log = (config, policy, dir.as_path());
-            self.way.released(
-                waits,
-                (settled.bytes, self.prealloc.rate()),
-                (way, has_zeros),
-                log,
-                now,
-            );
+        self.tail.trim(self.durable.flushed());
+        let acks = self.acks.take_durable_acks();
+        if acks > 0 {
+            self.durable.answered(acks, now);
         }
     }
 

@@ -64,17 +64,17 @@ impl Partition {
         self.leader_epoch
     }
 
-    /// Everything before it is on the disk, and for sealed segments also their indexes and names: a
-    /// start need not read what lies before it.
+    /// Everything before it is flushed in its segment, and sealed segments have their indexes and
+    /// names: a start need not read what lies before it.
     pub fn recovery_point(&self) -> Offset {
         let open = self.segments.live().next().expect("the active segment is live");
         match open.phase() {
-            Phase::Sealed => self.durable.durable(),
+            Phase::Sealed => self.durable.flushed(),
             // Never at its very end: the next segment may begin there, and the scan with it.
             Phase::Active | Phase::Rolled => {
                 let last =
                     Offset::new(open.progress().staged().end.get() - 1).unwrap_or(open.base());
-                self.durable.durable().min(last.max(open.base()))
+                self.durable.flushed().min(last.max(open.base()))
             }
         }
     }
@@ -210,6 +210,6 @@ impl Partition {
     pub(super) fn written_bytes(&self) -> u64 {
         let written = self.durable.written();
         let holder = self.segments.get(self.segments.floor(written)).expect("floor is a segment");
-        holder.point(holder.progress().written()).bytes
+        holder.point(holder.progress().written().max(holder.progress().durable())).bytes
     }
 }

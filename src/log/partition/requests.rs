@@ -18,6 +18,7 @@ use crate::types::{AckLevel, Micros, Offset, WallMs};
 impl Partition {
     /// Asks for everything staged so far to be durable; acked when it is.
     pub fn flush(&mut self, waiter: Waiter, now: Micros) {
+        self.flush_in_place();
         self.wait(AckLevel::Durable, waiter, self.durable.staged(), now);
         match self.health.is_poisoned() {
             true => self.acks.refuse_all(AckError::Poisoned, now),
@@ -182,7 +183,7 @@ impl Partition {
         let ends = Ends {
             start: self.retention.start(),
             high: self.durable.high(),
-            durable: self.durable.durable(),
+            flushed: self.durable.flushed(),
             staged: self.durable.staged(),
         };
         let Common { dir, config, wake, .. } = &mut self.common;
@@ -191,6 +192,7 @@ impl Partition {
             files: &mut self.files,
             reindexer: &mut self.reindexer,
             lookup: &mut self.lookup,
+            tail: &self.tail,
             ends,
             dir,
             config,

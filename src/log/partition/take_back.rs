@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::path::PathBuf;
 
 use super::Partition;
+use super::close::Closing;
 use crate::format::name::{FileKind, file_name};
 use crate::io::{Errno, Op, Outcome};
 use crate::log::acks::AckError;
@@ -40,6 +41,7 @@ impl Partition {
         }
         self.health.poisoned(path, pos, errno);
         self.write.take_back();
+        self.tail.take_back();
         self.durable.take_back();
         self.producers.take_back();
         self.acks.refuse_all(AckError::Poisoned, now);
@@ -50,13 +52,20 @@ impl Partition {
         self.write.is_drained() && self.segments.live().all(|segment| segment.is_idle())
     }
 
-    /// Takes back everything that was staged and never written, as if it had never come: waiters,
-    /// producers' sequences, newer segments with their files, and index entries.
+    /// Takes back everything that is neither written nor in the journal, as if it had never come:
+    /// waiters, producers' sequences, newer segments with their files, and index entries. What only
+    /// the journal has is written again when the shortage is over.
     pub(super) fn take_back(&mut self, now: Micros) {
         self.write.take_back();
+        self.tail.take_back();
+        if self.tail.has_deferred() && self.common.closing != Closing::No {
+            // A log that is closed cannot wait for space. The next start replays these records.
+            let pos = self.segments.active().progress().written().pos;
+            return self.poison(self.segments.active_number(), pos, Errno::ENOSPC, now);
+        }
         self.producers.take_back();
         let end = self.durable.take_back();
-        self.acks.refuse_unwritten(self.health.ack_error(), now);
+        self.acks.refuse_behind(end, self.health.ack_error(), now);
         self.lookup.take_back(end);
         let (dir, mut steps) = (&self.common.dir, VecDeque::new());
         while let Some(gone) = self.segments.take_back(end) {
@@ -79,7 +88,12 @@ impl Partition {
     pub(super) fn on_taken_back(&mut self, op: Op, result: Result<Outcome, Errno>, now: Micros) {
         match self.health.done(op, result, now) {
             Undone::No => {}
-            Undone::Yes => self.durable.taken_back(&mut self.segments),
+            Undone::Yes => {
+                self.durable.taken_back(&mut self.segments);
+                if self.tail.has_unwritten() {
+                    self.health.pause(now);
+                }
+            }
             Undone::Failed(errno) => {
                 let segment = self.segments.active_number();
                 let pos = self.segments.active().progress().written().pos;

@@ -3,8 +3,8 @@
 //!
 //! An append into blocks that were written before changes no metadata, so its flush is shorter.
 //! Nothing here holds an append up, except where zeros are being written just where it belongs. If
-//! space could not be prepared, appends make their file longer themselves. How much is prepared is
-//! decided in `policy::prealloc`, and by which method in `log::write_way`.
+//! space could not be prepared, appends make their file longer themselves. `policy::prealloc`
+//! decides how much is prepared, and by which method.
 
 mod next_file;
 pub(super) mod rate;
@@ -42,6 +42,12 @@ impl Preallocation {
 
     pub fn rate(&mut self) -> &mut Rate {
         &mut self.rate
+    }
+
+    /// The mean size of the last flushes and journal entries.
+    #[inline]
+    pub fn flush_bytes(&self) -> u64 {
+        self.rate.flush_bytes()
     }
 
     /// Gives a new segment the file that was prepared: its path, if there is one.

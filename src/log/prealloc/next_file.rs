@@ -181,7 +181,7 @@ impl Preallocation {
     /// active segment has been prepared to its end.
     fn find_next_file(&mut self, segments: &Segments, files: &mut Files, turn: &Turn<'_>) {
         let (now, config) = (turn.now, turn.config);
-        let method = turn.way.prealloc;
+        let method = turn.prealloc;
         let is_used = matches!(method, Prealloc::Zero | Prealloc::Recycle);
         if !is_used || now < self.next_file.not_before {
             return;

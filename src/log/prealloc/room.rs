@@ -135,7 +135,7 @@ impl Preallocation {
     }
 
     fn plan_room(&mut self, segments: &mut Segments, turn: &mut Turn<'_>) {
-        let method = turn.way.prealloc;
+        let method = turn.prealloc;
         if method == Prealloc::None || turn.is_closing() || turn.now < self.paused {
             return;
         }
@@ -146,7 +146,7 @@ impl Preallocation {
         let (end, direct) = (segment.progress().staged().pos, segment.file().is_direct());
         let room = segment.room_mut();
         if let Some((pos, len)) = room.unsent.take() {
-            turn.out.push(Task::Room(number), Op::SyncRange { file, pos, len });
+            turn.out.push(Task::WriteBack, Op::SyncRange { file, pos, len });
         }
         let step_max = if direct { STEP_BYTES } else { BUFFERED_STEP_BYTES };
         let zeros = match method {
@@ -185,10 +185,6 @@ impl Preallocation {
         result: Result<Outcome, Errno>,
         (dir, now): (&Path, Micros),
     ) -> Result<(), Trouble> {
-        // This only hurries the disk: whether it worked makes no difference.
-        if matches!(op, Op::SyncRange { .. }) {
-            return Ok(());
-        }
         let (number, segment) = segments.live_by_id(id);
         let direct = segment.file().is_direct();
         let room = segment.room_mut();

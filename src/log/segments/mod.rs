@@ -199,6 +199,12 @@ impl Segments {
         self.first..=self.active_number()
     }
 
+    /// Returns true if all segments before the active one are sealed.
+    #[inline]
+    pub fn is_only_active_live(&self) -> bool {
+        self.live == self.active_number()
+    }
+
     /// All segments that are not sealed yet.
     pub fn live(&self) -> impl Iterator<Item = &Segment> {
         self.list.iter().skip((self.live - self.first) as usize)

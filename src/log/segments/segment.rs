@@ -42,7 +42,7 @@ pub(in crate::log) struct Segment {
     index: SegmentIndex,
     /// The index files hold what the index in memory does.
     index_stored: bool,
-    /// The index as it was behind the last written append.
+    /// The index as it was behind the last append that is written or in the journal.
     index_written: IndexPoint,
     /// The greatest timestamp is known from the batches. If only the time index says so, that is no
     /// reason to delete anything.
@@ -274,7 +274,7 @@ impl Segment {
         }
     }
 
-    /// An append is written, behind which the index was like this.
+    /// An append can no longer be taken back. Behind it, the index was like this.
     #[inline]
     pub fn index_written(&mut self, point: IndexPoint) {
         self.index_written = point;
@@ -296,7 +296,7 @@ impl Segment {
         self.phase = Phase::Active;
         self.snapshot = None;
         self.index.restore(&self.index_written);
-        if self.progress.written().pos == 0 {
+        if self.progress.kept().pos == 0 {
             self.first_timestamp = None;
         }
     }

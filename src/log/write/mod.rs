@@ -10,7 +10,7 @@ mod first_block;
 
 use std::collections::VecDeque;
 
-use crate::io::buffers::{DIRECT_BLOCK, Group, Pool, Shared, Slice};
+use crate::io::buffers::{DIRECT_BLOCK, Group, Pool, Shared};
 use crate::io::{Errno, FileId, Op, Outcome, WriteHow};
 use crate::log::durable::marks::Mark;
 use crate::log::op_sink::{OpSink, Task};
@@ -30,9 +30,9 @@ const STALLS_MAX: u8 = 16;
 const CROWD: usize = 4;
 
 /// One append with its place.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct StagedAppend {
-    pub bytes: Slice,
+    pub bytes: Shared,
     pub segment: u32,
     pub pos: u64,
     /// Behind its last record and byte.
@@ -171,7 +171,7 @@ impl Writer {
         let rules = WriteRules {
             policy,
             limits: config.group_limits(),
-            how: match writes_durably(policy, turn.way.flush_method) {
+            how: match writes_durably(policy, config.flush_method) {
                 true => WriteHow::Durable,
                 false => WriteHow::Plain,
             },

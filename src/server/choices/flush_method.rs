@@ -1,25 +1,26 @@
-//! `--flush-method`: the way in which writes become durable.
+//! `--flush-method`: the system calls that make writes durable.
 
 use clap::ValueEnum;
 use serde::Serialize;
 
 use super::{ASKED_FOR, log};
 use crate::io::kernel::Version;
-use crate::io::probe::flush::FlushCosts;
 use crate::io::probe::{DirFacts, journal};
 use crate::policy::flush::FlushMethod;
 
-/// The way in which writes become durable, under flush policies that promise it.
+/// The method that makes writes durable, under flush policies that promise it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum FlushMethodFlag {
-    /// With direct I/O the faster way for each log, which tries out both now and then; else
-    /// fdatasync, or one syncfs for many logs if that is faster
+    /// The journal on ext4 and XFS with buffered I/O, else fdatasync
     Auto,
-    /// Plain writes, then one flush for all of them
+    /// One fdatasync for each partition that has waiting appends
     Fdatasync,
     /// Each write is durable by itself (RWF_DSYNC), with several at once
     Dsync,
+    /// Under the policy `group`, one durable write to the shard's journal for the small appends of
+    /// all partitions; fdatasync for large ones and under other policies
+    Journal,
 }
 
 /// The first kernel whose ext4 also syncs the new length of a file that a durable direct write made
@@ -31,39 +32,28 @@ const EXT4_GROWS_DURABLY: Version = Version::new(6, 7);
 /// (commit "vfs: make sync_filesystem return errors from ->sync_fs").
 const SYNCFS_TELLS: Version = Version::new(5, 17);
 
-/// Chooses for all logs. With direct I/O, the choice for `auto` is only the first one, which the
-/// traffic of each log corrects. `costs` are this machine's figures, if they are known already.
-pub fn choose(asked: FlushMethodFlag, direct: bool, costs: Option<FlushCosts>) -> FlushMethod {
-    let (way, why) = match (asked, costs) {
-        (FlushMethodFlag::Fdatasync, _) => (FlushMethod::Fdatasync, ASKED_FOR.to_string()),
-        (FlushMethodFlag::Dsync, _) => (FlushMethod::Dsync, ASKED_FOR.to_string()),
-        (FlushMethodFlag::Auto, _) if !direct => {
-            let why = "buffered writes are durable soonest if they share a flush";
-            (FlushMethod::Fdatasync, why.to_string())
-        }
-        (FlushMethodFlag::Auto, None) => {
-            (FlushMethod::Fdatasync, "this machine is not measured yet".to_string())
-        }
-        (FlushMethodFlag::Auto, Some(costs)) if costs.dsync_us <= costs.fdatasync_us => {
-            (FlushMethod::Dsync, costs.to_string())
-        }
-        (FlushMethodFlag::Auto, Some(costs)) => (FlushMethod::Fdatasync, costs.to_string()),
-    };
-    log("flush method", way.text(), &why);
-    way
+/// The method by which a log flushes in place.
+pub fn in_place(asked: FlushMethodFlag) -> FlushMethod {
+    if asked == FlushMethodFlag::Dsync { FlushMethod::Dsync } else { FlushMethod::Fdatasync }
 }
 
-/// Names the way. `follows_load`: it is only the first choice, and each log corrects it.
-/// `together`: one syncfs(2) may stand for many flushes.
-pub fn text(way: FlushMethod, follows_load: bool, together: bool) -> &'static str {
-    match (way, follows_load, together) {
-        (_, true, true) => {
-            "fdatasync (syncfs for many logs at once) or RWF_DSYNC (by each log's load)"
+/// Returns true if the shards keep journals. One setting holds for all data directories.
+pub fn uses_journal(asked: FlushMethodFlag, direct: bool, dirs: &[DirFacts]) -> bool {
+    let unsuited = dirs.iter().map(DirFacts::suits_journal).find(|verdict| !verdict.holds);
+    let (uses, why) = match (asked, &unsuited) {
+        (FlushMethodFlag::Fdatasync | FlushMethodFlag::Dsync, _) => (false, ASKED_FOR),
+        (FlushMethodFlag::Journal, _) if direct => {
+            tracing::warn!("--flush-method journal needs --io buffered; using fdatasync");
+            return false;
         }
-        (_, true, false) => "fdatasync or RWF_DSYNC (by each log's load)",
-        (FlushMethod::Fdatasync, false, true) => "fdatasync (syncfs for many logs at once)",
-        (way, false, _) => way.text(),
-    }
+        (FlushMethodFlag::Journal, _) => (true, ASKED_FOR),
+        (FlushMethodFlag::Auto, _) if direct => (false, "the journal needs --io buffered"),
+        (FlushMethodFlag::Auto, Some(verdict)) => (false, verdict.why.as_str()),
+        (FlushMethodFlag::Auto, None) if dirs.is_empty() => (false, "no directory was examined"),
+        (FlushMethodFlag::Auto, None) => (true, "one commit serves all partitions"),
+    };
+    log("flush method", if uses { "journal" } else { in_place(asked).text() }, why);
+    uses
 }
 
 /// Returns true if one syncfs(2) may flush many logs: they must all be on the same ext4.
@@ -74,7 +64,7 @@ pub fn text(way: FlushMethod, follows_load: bool, together: bool) -> &'static st
 /// syncfs, which flushes the device once more, whatever file it is called for (`ext4_sync_file`).
 pub fn may_flush_together(asked: FlushMethodFlag, dirs: &[DirFacts], kernel: Version) -> bool {
     let is_same = |dir: &DirFacts| dir.source == dirs[0].source && dir.has_journal.is_some();
-    asked == FlushMethodFlag::Auto
+    matches!(asked, FlushMethodFlag::Auto | FlushMethodFlag::Journal)
         && kernel >= SYNCFS_TELLS
         && !dirs.is_empty()
         && dirs.iter().all(|dir| is_same(dir) && dir.durable.holds)

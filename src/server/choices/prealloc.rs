@@ -6,15 +6,14 @@ use serde::Serialize;
 
 use super::{ASKED_FOR, log};
 use crate::io::probe::DirFacts;
-use crate::io::probe::growing::GrowthCosts;
 use crate::policy::prealloc::Prealloc;
 
 /// The space that is prepared ahead of the records, in the file that takes appends.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum PreallocFlag {
-    /// Zeros in logs whose acks come sooner with them, which each log tries out now and then; in
-    /// others reserved blocks for direct writes, and nothing for buffered ones
+    /// Zero-fill where durable acks wait for flushes of under 32 KiB without the journal; else
+    /// fallocate for direct I/O, and nothing for buffered I/O
     Auto,
     /// Nothing: the file grows with every append
     None,
@@ -26,17 +25,11 @@ pub enum PreallocFlag {
     Recycle,
 }
 
-/// Flushes of fewer bytes than this probably gain by zeros ahead of the records. This value holds
-/// where nothing could be measured, and is about that of measured disks.
+/// Zero-fill saves time at each flush and costs bandwidth, so it pays only below this size.
 const WORTH_BELOW: u64 = 32 << 10;
 
-/// Chooses for all logs. `costs` are this machine's figures, if they are known already.
-pub fn choose(
-    asked: PreallocFlag,
-    dirs: &[DirFacts],
-    direct: bool,
-    costs: Option<GrowthCosts>,
-) -> Prealloc {
+/// Chooses for all logs.
+pub fn choose(asked: PreallocFlag, dirs: &[DirFacts], direct: bool) -> Prealloc {
     // A file system that copies on write never writes a block twice in the same place, so space
     // that is prepared there is of no use.
     let copies = dirs.iter().find(|facts| facts.copies_on_write);
@@ -45,7 +38,7 @@ pub fn choose(
         return Prealloc::None;
     }
     let way = match asked {
-        PreallocFlag::Auto => return by_costs(direct, costs),
+        PreallocFlag::Auto => Prealloc::Auto { worth_below: WORTH_BELOW },
         PreallocFlag::None => Prealloc::None,
         PreallocFlag::Fallocate => Prealloc::Fallocate,
         PreallocFlag::Zero => Prealloc::Zero,
@@ -61,26 +54,11 @@ pub fn choose(
     way
 }
 
-/// The first choice for `auto`, which the traffic of each log corrects. Zeros save time at each
-/// flush and cost time to write, so they pay only for small flushes. The costs tell how small.
-pub fn by_costs(direct: bool, costs: Option<GrowthCosts>) -> Prealloc {
-    let costs = costs.filter(|costs| costs.direct == direct);
-    let (worth_below, why) = match costs {
-        Some(costs) => (costs.worth_below(), costs.to_string()),
-        None => (WORTH_BELOW, "this machine is not measured yet".to_string()),
-    };
-    let other = Prealloc::without_zeros(direct).text();
-    let first =
-        format!("at first zeros before flushes below {} KiB, else {other}", worth_below >> 10);
-    log("prealloc", &first, &why);
-    Prealloc::Auto { worth_below }
-}
-
 /// Describes the prepared space.
 pub fn text(way: Prealloc, direct: bool) -> String {
     match way {
         Prealloc::Auto { .. } => {
-            format!("zeros or {} (by each log's load)", Prealloc::without_zeros(direct).text())
+            format!("zeros before small flushes, else {}", Prealloc::without_zeros(direct).text())
         }
         chosen => chosen.text().to_string(),
     }

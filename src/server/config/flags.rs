@@ -44,6 +44,23 @@ pub enum ValidateFlag {
     Records,
 }
 
+/// The switch for all choices that the server makes by timing itself.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum AutotuneFlag {
+    /// Time the send paths, and syncfs against fdatasync, and use the faster
+    On,
+    /// Use sendfile for replies from 64 KiB on and never syncfs for appends, so that every run
+    /// behaves the same
+    Off,
+}
+
+impl AutotuneFlag {
+    pub(crate) fn is_on(self) -> bool {
+        self == AutotuneFlag::On
+    }
+}
+
 macro_rules! flags {
     ($($(#[$meta:meta])+ $name:ident: $kind:ty, $env:literal [$($extra:tt)*];)+) => {
         /// The server's settings as the user gave them. Each may come from its flag, its
@@ -125,7 +142,9 @@ flags! {
     fetch_path: FetchPathFlag, "RINGLOG_FETCH_PATH" [];
     /// Treatment of old records that a fetch has brought into the page cache [default: cached]
     cold_reads: ColdReadsFlag, "RINGLOG_COLD_READS" [];
-    /// Measure this machine again for the `auto` settings, instead of using remembered figures
+    /// Choices by run-time measurements [default: on]
+    autotune: AutotuneFlag, "RINGLOG_AUTOTUNE" [];
+    /// Measure the send paths again for --fetch-path auto, instead of using remembered results
     recalibrate: bool, "RINGLOG_RECALIBRATE"
         [num_args = 0..=1, default_missing_value = "true"];
     /// Method for buffered writes when the engine is io_uring [default: auto]

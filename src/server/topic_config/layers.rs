@@ -254,11 +254,6 @@ impl Defaults {
         Ok(Defaults { base, given })
     }
 
-    /// Changes the settings that no topic can set.
-    pub fn change_base(&mut self, change: impl FnOnce(LogConfig) -> LogConfig) {
-        self.base = change(std::mem::take(&mut self.base));
-    }
-
     /// The settings of a topic that sets none itself.
     pub fn settings(&self) -> Settings {
         lay(&self.given, &Given::new()).settings(&self.base)

@@ -80,6 +80,10 @@ impl Fetches {
         }
     }
 
+    pub fn fix_send_path(&mut self) {
+        self.send_path.fix();
+    }
+
     /// This machine was measured meanwhile: the way to send is chosen anew.
     pub fn learn(&mut self, config: &FetchConfig, shard: ShardId) {
         self.send_path = SendPathChooser::new(config, shard);

@@ -87,6 +87,7 @@ impl Fetches {
         }
         let (mut behind_heads, mut blocks) = (0, 0);
         for at in 0..fetch.parts_found() {
+            behind_heads += fetch.unwritten(at).iter().map(|piece| piece.len()).sum::<usize>();
             match fetch.records(at) {
                 Some((range, Source::Cache | Source::Unasked | Source::Disk)) => {
                     behind_heads += range.len as usize;
@@ -125,13 +126,20 @@ impl Fetches {
         let way = self.send_path.choose_for(&mut lent.cx, peer, fetch.total_bytes());
         fetch.draft.way = Some(way);
         for at in 0..fetch.parts_found() {
-            let Some((range, _)) = fetch.records(at) else { continue };
+            let Some(bytes) = fetch.records(at).map(|(range, _)| range.len) else { continue };
+            let (handle, now) = (fetch.ask.parts[at].handle, lent.cx.events.now());
+            lent.partitions.with(handle, |partition| partition.count_fetched(bytes, now));
+            let unwritten = lent
+                .partitions
+                .log_even_if_deleted(handle)
+                .map(|log| fetch.split_unwritten(at, log));
+            lent.cx.figures.count(|sum| sum.count_sent(SendPath::Send, unwritten.unwrap_or(0)));
+            let (range, _) = fetch.records(at).expect("it was looked at above");
             // The last part can be read without asking first whether it is cached. But if it is
             // not, this read makes the kernel fetch it from the disk. So it is not tried for
             // readers of old records, nor if fetches must leave nothing in the page cache.
             let tries = !reads_cold && lent.cx.config.fetch.cold_reads == ColdReads::Cached;
             let may_try = at + 1 == fetch.parts_found() && (tries || is_tail(range));
-            let handle = fetch.ask.parts[at].handle;
             let source = source_of(lent, way, handle, range, may_try);
             let by = match source {
                 Source::Pages => way,
@@ -139,8 +147,6 @@ impl Fetches {
                 _ => SendPath::Send,
             };
             lent.cx.figures.count(|sum| sum.count_sent(by, range.len));
-            let (now, bytes) = (lent.cx.events.now(), range.len);
-            lent.partitions.with(handle, |partition| partition.count_fetched(bytes, now));
             self.found_source(lent, fetch, at, source);
         }
     }
@@ -177,11 +183,16 @@ impl Fetches {
     ) -> Option<Answer> {
         let by_splice = fetch.draft.way == Some(SendPath::Splice);
         let mut head = std::mem::take(&mut self.head);
-        for at in from..fetch.parts_found() {
+        for at in from..=fetch.parts_found() {
+            let unwritten = at.checked_sub(1).map_or(&[][..], |before| fetch.unwritten(before));
+            unwritten.iter().for_each(|piece| window.extend_from_slice(piece));
+            if at == fetch.parts_found() {
+                break;
+            }
             head.clear();
             fetch.part_bytes(at, &mut head);
             window.extend_from_slice(&head);
-            if fetch.records(at).is_none() {
+            if fetch.records(at).is_none_or(|(range, _)| range.len == 0) {
                 continue;
             }
             let mut draft = std::mem::take(&mut fetch.draft);
@@ -384,6 +395,9 @@ fn source_of<I: Io>(
     range: &FileRange,
     may_try: bool,
 ) -> Source {
+    if range.len == 0 {
+        return Source::Memory(Vec::new());
+    }
     let held = lent.partitions.with(handle, |partition| partition.log().in_memory(range));
     if let Some(held) = held.flatten() {
         return Source::Memory(held);

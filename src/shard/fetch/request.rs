@@ -4,7 +4,7 @@
 //! that the reply may have.
 
 use crate::errors::ErrorCode;
-use crate::io::buffers::Window;
+use crate::io::buffers::{Shared, Window};
 use crate::io::{Errno, FileId};
 use crate::log::{CommittedLookup, FileRange, OffsetLookup, Partition, View};
 use crate::protocol::api::Api;
@@ -112,13 +112,17 @@ pub enum Found {
         limited: bool,
         /// Known when all parts are found.
         source: Source,
+        /// Bytes behind `range` that are not in the file yet. They are split off with the source.
+        unwritten: Vec<Shared>,
     },
 }
 
 impl Found {
     pub fn bytes(&self) -> u32 {
         match self {
-            Found::Range { range, .. } => range.len as u32,
+            Found::Range { range, unwritten, .. } => {
+                range.len as u32 + unwritten.iter().map(|piece| piece.len() as u32).sum::<u32>()
+            }
             _ => 0,
         }
     }
@@ -386,6 +390,21 @@ impl Fetch {
         match self.found.get(at) {
             Some(Found::Range { range, source, .. }) => Some((range, source)),
             _ => None,
+        }
+    }
+
+    /// Cuts the bytes off a part's range that write-behind holds in memory. Returns their number.
+    pub fn split_unwritten(&mut self, at: usize, log: &Partition) -> u64 {
+        let Some(Found::Range { range, unwritten, .. }) = self.found.get_mut(at) else { return 0 };
+        let whole = range.len;
+        *unwritten = log.split_unwritten(range);
+        whole - range.len
+    }
+
+    pub fn unwritten(&self, at: usize) -> &[Shared] {
+        match self.found.get(at) {
+            Some(Found::Range { unwritten, .. }) => unwritten,
+            _ => &[],
         }
     }
 

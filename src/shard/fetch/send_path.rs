@@ -25,6 +25,8 @@ use crate::types::{Micros, ShardId};
 /// Replies with fewer bytes of records leave by one plain send, unless a way is forced. Another way
 /// could not save anything there.
 const SMALL: u64 = 8 << 10;
+/// With `--autotune off`, replies of this many bytes or more leave by sendfile(2).
+const FIXED_SENDFILE_BYTES: u64 = 64 << 10;
 /// Number of replies of one kind between two trials: the first pause and the longest one. Each
 /// trial that changes nothing doubles the pause, because the costs on one machine seldom change.
 const REPLIES_BETWEEN: std::ops::RangeInclusive<u32> = 4096..=262_144;
@@ -99,6 +101,8 @@ struct TrialRun {
 #[derive(Debug)]
 pub struct SendPathChooser {
     forced: Option<SendPath>,
+    /// `--autotune off`: the size of a reply alone decides.
+    is_fixed: bool,
     has_send_zc: bool,
     choices: [SizeChoice; 2 * SIZES.len()],
     run: Option<TrialRun>,
@@ -134,7 +138,11 @@ impl SendPathChooser {
             let rival = if best == SendPath::Send { SendPath::Sendfile } else { SendPath::Send };
             SizeChoice { best, rival, wins: 0, replies: 0, pause: *REPLIES_BETWEEN.start() }
         });
-        SendPathChooser { forced, has_send_zc, choices, run: None }
+        SendPathChooser { forced, is_fixed: false, has_send_zc, choices, run: None }
+    }
+
+    pub fn fix(&mut self) {
+        self.is_fixed = true;
     }
 
     /// The way for a reply of so many record bytes.
@@ -161,6 +169,9 @@ impl SendPathChooser {
         }
         if bytes < SMALL {
             return SendPath::Send;
+        }
+        if self.is_fixed {
+            return if bytes < FIXED_SENDFILE_BYTES { SendPath::Send } else { SendPath::Sendfile };
         }
         let at = choice_for(peer, bytes);
         let choice = &mut self.choices[at];

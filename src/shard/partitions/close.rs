@@ -59,6 +59,7 @@ impl Partitions {
 
     /// Begins to close every partition: each flushes and trims its log.
     pub fn stop(&mut self, files_max: usize, now: Micros) {
+        self.journals.stop();
         self.stopping.left = self.slots_in_use();
         for slot in self.slots_in_use() {
             self.list(slot);
@@ -99,6 +100,7 @@ impl Partitions {
             Closing::Reopen => self.reopen(cx, slot, heard),
             Closing::Offline => self.gone_offline(slot, handle, heard),
             Closing::Deleted => {
+                self.slots[slot as usize].iter_mut().for_each(|one| self.journals.forget(one));
                 self.remove(slot, handle);
                 self.offline.remove(&handle);
                 cx.control.send(FromShard::Dropped { shard: cx.config.id, handle });
@@ -135,7 +137,7 @@ impl Partitions {
     }
 
     pub fn all_closed(&self) -> bool {
-        self.slots.iter().all(Option::is_none)
+        self.slots.iter().all(Option::is_none) && self.journals.is_idle()
     }
 
     /// The partitions that a stop has closed, and whether each log is whole on the disk.

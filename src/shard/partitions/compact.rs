@@ -14,6 +14,7 @@ use crate::format::name::{FileKind, FileState};
 use crate::io::blocking::Blocking;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Io};
+use crate::log::ClosedSegments;
 use crate::shard::context::Context;
 use crate::shard::mailbox::{CompactionOrder, LogToCompact};
 use crate::types::Handle;
@@ -29,18 +30,21 @@ impl Partitions {
     ) {
         match order {
             CompactionOrder::Look { wants_producers, to } => {
+                let named = self.first_journaled_segment(handle);
                 let looked = self.with(handle, |partition| {
                     let log = &mut partition.log;
                     (!log.take_new_settings()).then(|| LogToCompact {
-                        closed: log.closed_segments(),
+                        closed: before(log.closed_segments(), named),
                         producers: if wants_producers { log.last_batches() } else { Vec::new() },
                     })
                 });
                 answer(&to, looked.flatten());
             }
             CompactionOrder::Hold { old, to } => {
+                let named = self.first_journaled_segment(handle);
+                let is_free = old.iter().all(|segment| segment.base < named);
                 let held = self.with(handle, |partition| {
-                    !partition.log.has_new_settings() && partition.log.hold(&old)
+                    is_free && !partition.log.has_new_settings() && partition.log.hold(&old)
                 });
                 answer(&to, held);
             }
@@ -77,6 +81,20 @@ impl Partitions {
             }),
         }
     }
+
+    /// The base offset from which on a replay would write to the partition's segments.
+    fn first_journaled_segment(&self, handle: Handle) -> i64 {
+        let partition = self.find(handle).and_then(|slot| self.slots[slot as usize].as_ref());
+        let named = partition.and_then(|partition| self.journals.first_named_segment(partition));
+        named.map_or(i64::MAX, |base| base.get())
+    }
+}
+
+/// Hides the segments from `base` on from the cleaner, as if they were still growing.
+fn before(mut closed: ClosedSegments, base: i64) -> ClosedSegments {
+    closed.segments.retain(|segment| segment.base < base);
+    closed.ends.growing = closed.ends.growing.min(base);
+    closed
 }
 
 /// Whoever does not wait any more needs no answer.

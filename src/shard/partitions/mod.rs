@@ -12,6 +12,7 @@ mod close;
 mod compact;
 mod flush_queue;
 mod flushes;
+mod journal;
 mod kept_bytes;
 mod log_memory;
 mod open;
@@ -31,19 +32,19 @@ use super::catalogue::{Catalogue, Owner, handle_index};
 use super::mailbox::{Closed, Recovered, Settings};
 use crate::errors::ErrorCode;
 use crate::io::FileId;
-use crate::log::{Ack, OpSink, PartitionState, Waiter};
-use crate::policy::flush::FlushMethod;
-use crate::policy::prealloc::Prealloc;
+use crate::log::{Ack, OpSink, Partition, PartitionState, Waiter};
 use crate::protocol::error::Detail;
 use crate::types::{Handle, Micros, Offset, ShardId};
 use close::Stopping;
 use flushes::Flushes;
+use journal::Journals;
 use log_memory::LogMemory;
 use open_files::OpenFiles;
 use open_partition::Closing;
 use parallel_recovery::ParallelRecovery;
 use sums::Sums;
 
+pub use journal::JournalConfig;
 pub use open_partition::OpenPartition;
 
 /// The waiter of a flush that no request asked for: its ack finds nobody.
@@ -73,6 +74,7 @@ pub struct Partitions {
     /// Partitions that cannot be served here, and why.
     offline: HashMap<Handle, Arc<str>>,
     flushes: Flushes,
+    journals: Journals,
     open_files: OpenFiles,
     /// The slot whose memory for readers is looked at next.
     next_kept_bytes: u32,
@@ -103,6 +105,7 @@ impl Partitions {
             deadlines: BinaryHeap::new(),
             offline: HashMap::new(),
             flushes: Flushes::new(syncfs_file),
+            journals: Journals::default(),
             open_files: OpenFiles::default(),
             next_kept_bytes: 0,
             sums: Sums::default(),
@@ -151,6 +154,11 @@ impl Partitions {
         let result = work(partition);
         self.list_if_work(slot);
         Some(result)
+    }
+
+    /// A partition's log, also while it is closed for a deletion.
+    pub fn log_even_if_deleted(&self, handle: Handle) -> Option<&Partition> {
+        Some(&self.slots[self.find_any(handle)? as usize].as_ref()?.log)
     }
 
     /// The error for a request whose partition is not open here.
@@ -204,15 +212,9 @@ impl Partitions {
         });
     }
 
-    /// Applies to every log what was measured of the storage after the start.
-    pub fn learn(&mut self, storage: (Prealloc, FlushMethod)) {
-        for slot in self.slots_in_use() {
-            if let Some(partition) = self.get(slot) {
-                let log = &mut partition.settings.log;
-                (log.prealloc, log.flush_method) = storage;
-                partition.log.set_config(log.clone());
-            }
-        }
+    /// Makes the journal the flush method of the partitions that are opened from now on.
+    pub fn use_journal(&mut self, config: JournalConfig) {
+        self.journals.enable(config);
     }
 
     /// The control thread wrote down the start of a log, up to which a restart knows of deleted

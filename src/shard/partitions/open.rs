@@ -73,6 +73,7 @@ impl Partitions {
                 let retain_at = first_retention_pass(handle, now, cx.config.retention_interval);
                 let mut partition = OpenPartition::new(spec, log, now, retain_at);
                 partition.reopen = Reopen::new(now, usable);
+                partition.link = self.journals.link(&partition.spec, shard.0);
                 partition.publish();
                 let slot = self.add(partition);
                 self.count_files(slot);

@@ -33,7 +33,7 @@ impl Partitions {
     }
 
     pub fn has_too_many_files(&self, files_max: usize) -> bool {
-        self.open_files.total > files_max
+        self.open_files.total + self.journals.open_files() > files_max
     }
 
     /// Closes files of partitions that nobody used for a while, down to the shard's share.

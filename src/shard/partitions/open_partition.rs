@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use super::journal::JournalLink;
 use super::reopen::Reopen;
 use super::sums::Share;
 use super::traffic::Traffic;
@@ -34,6 +35,8 @@ pub enum Closing {
 pub struct OpenPartition {
     pub(super) handle: Handle,
     pub(super) log: Partition,
+    /// `None` if the flush method is not the journal.
+    pub(super) link: Option<JournalLink>,
     pub(super) settings: Settings,
     /// The order by which it was opened. A partition that is opened again needs it.
     pub(super) spec: Box<PartitionSpec>,
@@ -58,6 +61,8 @@ pub struct OpenPartition {
     pub(super) closing: Closing,
     /// The earliest of its deadlines that stands in the heap.
     pub(super) deadline_queued: Micros,
+    /// The retention pass that stands in the heap.
+    pub(super) retain_queued: Micros,
     /// The control thread knows that a write or flush failed.
     pub(super) poison_told: bool,
     /// Operations of its log that have not ended.
@@ -76,6 +81,7 @@ impl OpenPartition {
             settings: spec.settings.clone(),
             marks: Arc::clone(&spec.marks),
             spec,
+            link: None,
             traffic: Traffic::default(),
             share: Share::default(),
             is_changed: false,
@@ -88,6 +94,7 @@ impl OpenPartition {
             is_listed: false,
             closing: Closing::No,
             deadline_queued: Micros::NEVER,
+            retain_queued: Micros::NEVER,
             poison_told: false,
             in_flight: 0,
             log,

@@ -40,6 +40,34 @@ impl Partitions {
         self.flushes.reuse(flushed);
     }
 
+    /// A commit of a journal has ended.
+    pub fn committed<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        journal: u16,
+        completion: (Op, Result<Outcome, Errno>),
+    ) {
+        self.journals.committed(cx, &mut self.slots, journal, completion);
+        self.list_journaled();
+    }
+
+    /// An operation on a journal's files has ended.
+    pub fn journal_file_done<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        journal: u16,
+        completion: (Op, Result<Outcome, Errno>),
+    ) {
+        self.journals.file_done(cx, journal, completion);
+    }
+
+    /// Lists the partitions that the journals have given something to do.
+    fn list_journaled(&mut self) {
+        while let Some(slot) = self.journals.next_changed() {
+            self.list(slot);
+        }
+    }
+
     fn hand_over(
         &mut self,
         slot: u32,
@@ -61,7 +89,8 @@ impl Partitions {
 
     /// When a log wants to be planned although nothing has happened.
     pub fn next_deadline(&self) -> Micros {
-        self.deadlines.peek().map_or(Micros::NEVER, |Reverse((at, _))| *at)
+        let logs = self.deadlines.peek().map_or(Micros::NEVER, |Reverse((at, _))| *at);
+        logs.min(self.journals.next_deadline())
     }
 
     /// Lists the partitions whose deadline has come.
@@ -71,7 +100,9 @@ impl Partitions {
         {
             self.deadlines.pop();
             if let Some(partition) = self.get(slot) {
-                partition.deadline_queued = Micros::NEVER;
+                if partition.deadline_queued <= now {
+                    partition.deadline_queued = Micros::NEVER;
+                }
                 self.list(slot);
             }
         }
@@ -83,23 +114,34 @@ impl Partitions {
         self.bound_kept_bytes(cx.pool);
         self.bound_log_memory(cx.events.now(), cx.events.wall());
         let mut listed = std::mem::take(&mut self.listed);
+        let lacks_descriptors = self.has_too_many_files(cx.config.files_max);
         for slot in listed.drain(..) {
-            self.plan_one(cx, slot, heard);
+            self.plan_one(cx, slot, lacks_descriptors, heard);
         }
+        self.journals.plan(cx, &mut self.slots, lacks_descriptors);
+        self.list_journaled();
         self.flushes.submit_asked(cx.events, cx.figures);
         // A plan may have left more to do: that is for the next turn, which comes at once.
         listed.append(&mut self.listed);
         self.listed = listed;
     }
 
-    fn plan_one<I: Io>(&mut self, cx: &mut Context<'_, I>, slot: u32, heard: &mut Heard) {
+    fn plan_one<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        slot: u32,
+        lacks_descriptors: bool,
+        heard: &mut Heard,
+    ) {
         let (now, wall) = (cx.events.now(), cx.events.wall());
         let Some(partition) = self.slots.get_mut(slot as usize).and_then(Option::as_mut) else {
             return;
         };
         partition.is_listed = false;
         partition.retain_if_due(now, wall, cx.config.retention_interval);
+        self.journals.before_plan(cx, partition, lacks_descriptors);
         partition.log.plan(now, &mut self.ops);
+        self.journals.after_plan(partition, slot, now);
         partition.log.drain_acks(&mut self.acks);
         let log_start = partition.log.log_start();
         heard.acks.extend(self.acks.drain(..).map(|ack| (ack, log_start)));
@@ -119,9 +161,15 @@ impl Partitions {
     /// Notes when the partition wants to be planned next. That comes after [`Partitions::tell`],
     /// which may give the log another deadline.
     fn queue_deadline(&mut self, slot: u32) {
-        let Some(partition) = self.get(slot) else { return };
+        let Some(partition) = self.slots[slot as usize].as_mut() else { return };
+        // The retention pass has an entry of its own. Otherwise it would be queued again after
+        // every earlier deadline, and the heap would grow for minutes.
+        if std::mem::replace(&mut partition.retain_queued, partition.retain_at)
+            != partition.retain_at
+        {
+            self.deadlines.push(Reverse((partition.retain_at, slot)));
+        }
         let deadline = partition.log.next_deadline().min(partition.reopen_deadline());
-        let deadline = deadline.min(partition.retain_at);
         if deadline < partition.deadline_queued {
             partition.deadline_queued = deadline;
             self.deadlines.push(Reverse((deadline, slot)));

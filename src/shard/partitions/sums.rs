@@ -120,7 +120,9 @@ impl Partitions {
             self.sums.replace(&old, &new);
         }
         self.sums.changed = changed;
-        self.sums.sums
+        let mut counters = self.sums.sums;
+        self.journals.add_gauges(&mut counters);
+        counters
     }
 
     /// The partition in this slot goes: what it did stays counted, what it has does not.

@@ -2,10 +2,11 @@
 //! and every derived file against the log. Nothing is changed, and only one batch of a log is in
 //! memory at a time.
 //!
-//! `partition` checks one directory, `segment` reads one log, and `indexes` compares the index
-//! entries with the batches.
+//! `partition` checks one directory, `segment` reads one log, `indexes` compares the index
+//! entries with the batches, and `journal` the journal's entries with the logs.
 
 mod indexes;
+mod journal;
 mod partition;
 mod segment;
 
@@ -72,6 +73,7 @@ pub fn run(dir: &Path, watch: &mut dyn Watch) -> io::Result<Totals> {
     let mut totals = Totals::default();
     if is_data_dir(dir) {
         data_dir(dir, watch)?;
+        journal::check(dir, &kept_dirs(dir)?, watch)?;
     }
     let mut checkpoints = Checkpoints::default();
     for dir in kept_dirs(dir)? {
@@ -103,7 +105,7 @@ fn data_dir(dir: &Path, watch: &mut dyn Watch) -> io::Result<()> {
         let is_dir = entry.file_type().is_ok_and(|kind| kind.is_dir());
         if is_dir {
             match PartitionDir::parse(&name) {
-                Err(error) if name != KNOWN_DIR => {
+                Err(error) if name != KNOWN_DIR && name != crate::format::journal::DIR_NAME => {
                     watch.finding(Finding::new(Kind::Foreign, path, error));
                 }
                 _ => {}

@@ -6,7 +6,7 @@
 //! choose from. `RINGLOG_SEED=n` replays one seed, and `RINGLOG_SEEDS=n` runs n of them.
 
 mod model;
-mod process;
+pub mod process;
 mod values;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -219,7 +219,11 @@ fn verify(world: &World, stop: Stop) {
     copy(world, Path::new(DATA_DIR), dir.path());
     ringlog::tools::verify::run(dir.path(), &mut findings).unwrap();
     if stop == Stop::Kill {
-        if findings.0.iter().any(|finding| finding.kind == Kind::Unfinished) {
+        if findings
+            .0
+            .iter()
+            .any(|finding| matches!(finding.kind, Kind::Unfinished | Kind::Unreplayed))
+        {
             return;
         }
         findings.0.retain(|finding| finding.kind != Kind::TornTail);

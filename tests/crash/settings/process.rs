@@ -73,7 +73,7 @@ pub struct Process {
     responses: VecDeque<Response>,
 }
 
-fn shard_config() -> ShardConfig {
+pub fn shard_config() -> ShardConfig {
     ShardConfig {
         id: ShardId(0),
         fetch: FetchConfig::default(),
@@ -129,12 +129,17 @@ impl Process {
         let config = Config::resolve(flags, &[0]).unwrap();
         let control = Control::new(io, config, homes, topics, vec![intercepted]).unwrap();
         let (pool, control_box) = (Pool::new(64 << 20), ControlBox::new(to_control.clone()));
+        let mut shard = Shard::new(shard_io, pool, shard_config(), listener, inbox, control_box);
+        // The processes of a seed differ: with write-behind, with write-through, without a journal.
+        if let Some(logs) = [Some(0), Some(0), Some(usize::MAX), None][(world.ops() % 4) as usize] {
+            shard.use_journal(crate::journal::tiny_journal(logs));
+        }
         let mut process = Process {
             world: world.clone(),
             control,
             to_control,
             for_control,
-            shard: Some(Shard::new(shard_io, pool, shard_config(), listener, inbox, control_box)),
+            shard: Some(shard),
             waker,
             to_shard,
             for_shard,

@@ -14,7 +14,10 @@ pub const VALUES: &[(&str, &[&str])] = &[
     ("file.delete.delay.ms", &["0", "100"]),
     ("flush.messages", &["1", "7"]),
     ("flush.ms", &["0", "5"]),
-    ("flush.policy", &["each", "group:300us", "dsync", "os", "os", "bytes:900", "interval:5ms"]),
+    (
+        "flush.policy",
+        &["each", "group", "group:300us", "dsync", "os", "os", "bytes:900", "interval:5ms"],
+    ),
     ("follower.replication.throttled.replicas", &["*"]),
     ("index.interval.bytes", &["0", "100", "1000000"]),
     ("leader.replication.throttled.replicas", &["0:1"]),

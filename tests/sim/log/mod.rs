@@ -13,4 +13,3 @@ mod list_offsets;
 mod operations;
 mod process_bounds;
 mod retention;
-mod write_way;

@@ -1,0 +1,327 @@
+//! The files of the write-ahead journal, which only ringlog has. All numbers are big-endian.
+//!
+//! ```text
+//! file    header block, then commits; each starts at a multiple of 4096 and is padded with zeros
+//! header  "ringlogJ" | version u32 | salt u64 | CRC-32C of these u32
+//! commit  salt u64 | CRC-32C of the rest u32 | length of the entries u32
+//!         | salt of the previous commit's file u64 | end of that commit u64 | entries
+//! entry   topic id [16] | CRC-32C of the topic's name u32 | partition u32 | segment base i64
+//!         | position u32 | next offset i64 | length u32 | the batches, as they are in the segment
+//! ```
+//!
+//! The salt is random, and a commit counts only if it has the header's. So a new header retires all
+//! commits of a file with one sector write, and no record can pass for a commit. The bytes of an
+//! entry never change in their segment, so entries may be replayed in any order, and twice.
+
+use super::checksum::crc32c;
+
+/// The subdirectory of a data directory. A Kafka broker refuses to start while it exists.
+pub(crate) const DIR_NAME: &str = "ringlog-journal";
+/// An empty file in that directory, which makes ringlog 0.2.0 refuse to start.
+pub(crate) const GUARD_NAME: &str = "partition.metadata";
+pub(crate) const EXTENSION: &str = ".journal";
+
+pub(crate) const BLOCK_BYTES: usize = 4096;
+pub(crate) const COMMIT_HEAD_BYTES: usize = 32;
+pub(crate) const ENTRY_HEAD_BYTES: usize = 48;
+/// No file is larger, so a reader may hold one in memory.
+pub(crate) const FILE_BYTES_MAX: usize = 16 << 20;
+
+const MAGIC: [u8; 8] = *b"ringlogJ";
+const VERSION: u32 = 1;
+const HEADER_BYTES: usize = 24;
+
+/// Identifies a partition across restarts. The name counts too, because a copied directory has the
+/// topic id of its original.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub(crate) struct PartitionKey {
+    pub topic_id: [u8; 16],
+    pub name_crc: u32,
+    pub index: u32,
+}
+
+impl PartitionKey {
+    pub fn new(topic_id: [u8; 16], topic: &str, index: u32) -> PartitionKey {
+        PartitionKey { topic_id, name_crc: crc32c(topic.as_bytes()), index }
+    }
+}
+
+/// The place of an entry's batches in their log.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct EntryHead {
+    pub partition: PartitionKey,
+    pub segment: i64,
+    pub pos: u32,
+    pub next_offset: i64,
+    pub len: u32,
+}
+
+impl EntryHead {
+    pub fn encode(&self) -> [u8; ENTRY_HEAD_BYTES] {
+        concat(&[
+            &self.partition.topic_id,
+            &self.partition.name_crc.to_be_bytes(),
+            &self.partition.index.to_be_bytes(),
+            &self.segment.to_be_bytes(),
+            &self.pos.to_be_bytes(),
+            &self.next_offset.to_be_bytes(),
+            &self.len.to_be_bytes(),
+        ])
+    }
+}
+
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Entry<'a> {
+    pub head: EntryHead,
+    pub batches: &'a [u8],
+}
+
+/// The end of a commit, padding included, in the file with this salt.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct CommitEnd {
+    pub salt: u64,
+    pub pos: u64,
+}
+
+fn concat<const N: usize>(fields: &[&[u8]]) -> [u8; N] {
+    let mut bytes = [0; N];
+    let mut rest = &mut bytes[..];
+    for field in fields {
+        let (front, back) = rest.split_at_mut(field.len());
+        front.copy_from_slice(field);
+        rest = back;
+    }
+    bytes
+}
+
+fn take<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {
+    let (field, rest) = bytes.split_first_chunk()?;
+    *bytes = rest;
+    Some(*field)
+}
+
+/// A random salt. It is never 0, which blocks that were not written have.
+pub(crate) fn new_salt() -> u64 {
+    let (high, low) = uuid::Uuid::new_v4().as_u64_pair();
+    (high ^ low).max(1)
+}
+
+pub(crate) fn header_block(salt: u64) -> [u8; BLOCK_BYTES] {
+    let fields: [u8; 20] = concat(&[&MAGIC, &VERSION.to_be_bytes(), &salt.to_be_bytes()]);
+    concat(&[&fields, &crc32c(&fields).to_be_bytes()])
+}
+
+/// Fills in the head of a commit. `commit` has room for the head, and then the entries.
+pub(crate) fn seal_commit(commit: &mut [u8], salt: u64, previous: CommitEnd) {
+    let len = (commit.len() - COMMIT_HEAD_BYTES) as u32;
+    let (front, checked) = commit.split_at_mut(12);
+    let fields: [u8; 20] =
+        concat(&[&len.to_be_bytes(), &previous.salt.to_be_bytes(), &previous.pos.to_be_bytes()]);
+    checked.split_at_mut(fields.len()).0.copy_from_slice(&fields);
+    front.copy_from_slice(&concat::<12>(&[&salt.to_be_bytes(), &crc32c(checked).to_be_bytes()]));
+}
+
+#[derive(Debug)]
+pub(crate) struct Commit<'a> {
+    pub pos: u64,
+    pub previous: CommitEnd,
+    pub entries: Vec<Entry<'a>>,
+}
+
+impl<'a> Commit<'a> {
+    /// Returns the commit at `pos` and its padded length, if a valid one is there.
+    fn parse(file: &'a [u8], pos: usize, salt: u64) -> Option<(Commit<'a>, usize)> {
+        let rest = &mut file.get(pos..)?;
+        take(rest).filter(|found| *found == salt.to_be_bytes())?;
+        let crc = u32::from_be_bytes(take(rest)?);
+        let checked = *rest;
+        let len = u32::from_be_bytes(take(rest)?) as usize;
+        let (salt, end) = (u64::from_be_bytes(take(rest)?), u64::from_be_bytes(take(rest)?));
+        let body = &mut rest.get(..len)?;
+        checked.get(..len + 20).filter(|checked| crc32c(checked) == crc)?;
+        let mut entries = Vec::new();
+        while !body.is_empty() {
+            entries.push(parse_entry(body)?);
+        }
+        let commit = Commit { pos: pos as u64, previous: CommitEnd { salt, pos: end }, entries };
+        Some((commit, (COMMIT_HEAD_BYTES + len).next_multiple_of(BLOCK_BYTES)))
+    }
+}
+
+fn parse_entry<'a>(rest: &mut &'a [u8]) -> Option<Entry<'a>> {
+    let head = EntryHead {
+        partition: PartitionKey {
+            topic_id: take(rest)?,
+            name_crc: u32::from_be_bytes(take(rest)?),
+            index: u32::from_be_bytes(take(rest)?),
+        },
+        segment: i64::from_be_bytes(take(rest)?),
+        pos: u32::from_be_bytes(take(rest)?),
+        next_offset: i64::from_be_bytes(take(rest)?),
+        len: u32::from_be_bytes(take(rest)?),
+    };
+    let (batches, behind) = rest.split_at_checked(head.len as usize)?;
+    *rest = behind;
+    (0 <= head.segment && head.segment < head.next_offset).then_some(Entry { head, batches })
+}
+
+/// The reason why none of a file's commits can be read.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum HeaderError {
+    #[error("its header is damaged")]
+    Damaged,
+    #[error("it has format version {0}, which a later ringlog wrote: start that version")]
+    Version(u32),
+}
+
+/// The valid commits of a file.
+#[derive(Debug, Default)]
+pub(crate) struct JournalFile<'a> {
+    pub commits: Vec<Commit<'a>>,
+    /// The end of the last one.
+    pub end: CommitEnd,
+    /// The first position that has no valid commit although one follows. Commits are written one at
+    /// a time, so that is damage, and not a torn write.
+    pub damage: Option<u64>,
+}
+
+impl<'a> JournalFile<'a> {
+    pub fn parse(bytes: &'a [u8]) -> Result<JournalFile<'a>, HeaderError> {
+        // The header is written last, so a file whose creation was interrupted has only zeros.
+        if bytes.iter().take(2 * BLOCK_BYTES).all(|byte| *byte == 0) {
+            return Ok(JournalFile::default());
+        }
+        let salt = parse_header(bytes)?;
+        let end = CommitEnd { salt, pos: BLOCK_BYTES as u64 };
+        let (mut file, mut pos) = (JournalFile { end, ..JournalFile::default() }, BLOCK_BYTES);
+        // Failed checksums may cover the file's length twice, which bounds the work on any input.
+        let mut budget = 2 * bytes.len();
+        while pos < bytes.len() {
+            let Some((commit, len)) = Commit::parse(bytes, pos, salt) else {
+                let Some(left) = budget.checked_sub(claimed_len(bytes, pos, salt)) else {
+                    file.damage.get_or_insert(file.end.pos);
+                    break;
+                };
+                (budget, pos) = (left, pos + BLOCK_BYTES);
+                continue;
+            };
+            if commit.pos != file.end.pos {
+                file.damage.get_or_insert(file.end.pos);
+            }
+            file.commits.push(commit);
+            pos += len;
+            file.end.pos = pos as u64;
+        }
+        Ok(file)
+    }
+
+    pub fn entries(&self) -> impl Iterator<Item = &Entry<'a>> {
+        self.commits.iter().flat_map(|commit| &commit.entries)
+    }
+
+    /// The place where the commit before this file's first one ended.
+    pub fn previous(&self) -> Option<CommitEnd> {
+        self.commits.first().map(|commit| commit.previous)
+    }
+}
+
+impl CommitEnd {
+    /// Returns true if the file whose valid commits end here has lost its last ones: `named` is
+    /// what the first commit of another file says about its predecessor.
+    pub fn is_short_of(self, named: CommitEnd) -> bool {
+        self.salt == named.salt && self.pos < named.pos
+    }
+}
+
+/// The number of bytes whose checksum [`Commit::parse`] computes at `pos`.
+fn claimed_len(file: &[u8], pos: usize, salt: u64) -> usize {
+    let rest = &mut file.get(pos..).unwrap_or_default();
+    match (take(rest), take::<4>(rest), take(rest).map(u32::from_be_bytes)) {
+        (Some(found), _, Some(len)) if u64::from_be_bytes(found) == salt => {
+            rest.get(..len as usize).map_or(0, <[u8]>::len)
+        }
+        _ => 0,
+    }
+}
+
+fn parse_header(bytes: &[u8]) -> Result<u64, HeaderError> {
+    let parse = || {
+        let (fields, crc) = bytes.get(..HEADER_BYTES)?.split_last_chunk()?;
+        let rest = &mut Some(fields).filter(|fields| crc32c(fields).to_be_bytes() == *crc)?;
+        take(rest).filter(|magic| *magic == MAGIC)?;
+        Some((u32::from_be_bytes(take(rest)?), u64::from_be_bytes(take(rest)?)))
+    };
+    match parse().ok_or(HeaderError::Damaged)? {
+        (VERSION, salt) => Ok(salt),
+        (version, _) => Err(HeaderError::Version(version)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A file with one commit for each of these lengths.
+    fn file(salt: u64, lens: &[usize]) -> Vec<u8> {
+        let mut file = header_block(salt).to_vec();
+        for (index, len) in (0..).zip(lens) {
+            let partition = PartitionKey::new([7; 16], "t", index);
+            let head =
+                EntryHead { partition, segment: 5, pos: 9, next_offset: 6, len: *len as u32 };
+            let mut commit = [&[0; COMMIT_HEAD_BYTES][..], &head.encode(), &vec![1; *len]].concat();
+            seal_commit(&mut commit, salt, CommitEnd { salt, pos: file.len() as u64 });
+            file.extend(commit);
+            file.resize(file.len().next_multiple_of(BLOCK_BYTES), 0);
+        }
+        file
+    }
+
+    fn read(bytes: &[u8]) -> (Vec<u32>, Option<u64>) {
+        let file = JournalFile::parse(bytes).unwrap();
+        (file.entries().map(|entry| entry.head.partition.index).collect(), file.damage)
+    }
+
+    #[test]
+    fn a_bad_last_commit_is_torn_and_an_earlier_one_is_damage() {
+        let whole = file(3, &[10, 5000, 10]);
+        assert_eq!(read(&whole), (vec![0, 1, 2], None));
+        let flipped = |at: usize| {
+            let mut bytes = whole.clone();
+            bytes[at] ^= 1;
+            read(&bytes)
+        };
+        assert_eq!(flipped(4 * BLOCK_BYTES + 85), (vec![0, 1], None));
+        for at in (0..COMMIT_HEAD_BYTES + ENTRY_HEAD_BYTES + 5000).step_by(3) {
+            assert_eq!(flipped(2 * BLOCK_BYTES + at), (vec![0, 2], Some(8192)), "byte {at}");
+        }
+    }
+
+    #[test]
+    fn a_new_header_retires_every_commit() {
+        let mut bytes = file(3, &[10, 10]);
+        bytes[..BLOCK_BYTES].copy_from_slice(&header_block(4));
+        assert_eq!(read(&bytes), (vec![], None));
+    }
+
+    #[test]
+    fn a_damaged_header_is_never_taken_for_an_empty_file() {
+        assert_eq!(read(&[0; 3 * BLOCK_BYTES]), (vec![], None));
+        for at in 0..=HEADER_BYTES {
+            let mut bytes = file(3, &[10]);
+            match at {
+                HEADER_BYTES => bytes[..BLOCK_BYTES].fill(0),
+                _ => bytes[at] ^= 4,
+            }
+            assert_eq!(JournalFile::parse(&bytes).unwrap_err(), HeaderError::Damaged);
+        }
+    }
+
+    #[test]
+    fn a_file_cut_anywhere_yields_its_whole_commits() {
+        let whole = file(3, &[10, 5000]);
+        for len in HEADER_BYTES..whole.len() {
+            let commits = usize::from(len >= 4096 + 90) + usize::from(len >= 8192 + 5080);
+            assert_eq!(read(&whole[..len]).0.len(), commits, "{len} bytes");
+        }
+    }
+}

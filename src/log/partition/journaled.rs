@@ -1,0 +1,166 @@
+//! The log's side of the shard's journal: which appends go through it, and what a commit settles.
+
+use super::Partition;
+use super::close::Closing;
+use crate::io::buffers::Shared;
+use crate::log::journal_tail::{JournalMode, JournalOffer};
+use crate::log::lookup::by_offset::FileRange;
+use crate::log::write::StagedAppend;
+use crate::policy::FlushPolicy;
+use crate::types::{Micros, Offset};
+
+impl Partition {
+    /// Offers the shard's journal to this log, or withdraws it.
+    #[inline]
+    pub(crate) fn set_journal(&mut self, mode: Option<JournalMode>) {
+        self.journal = mode;
+    }
+
+    /// The journal's mode and the policy's linger, if appends may go through the journal now.
+    ///
+    /// All earlier segments must be sealed, and the active one's name durable: replay then needs
+    /// nothing but that file, and may move the recovery point into it.
+    #[inline]
+    fn usable_journal(&self) -> Option<(JournalMode, Micros)> {
+        let (Some(mode), FlushPolicy::Group { linger }) = (self.journal, self.common.config.flush)
+        else {
+            return None;
+        };
+        let is_usable = self.common.closing == Closing::No
+            && !self.common.config.direct
+            && !self.durable.is_changing_policy()
+            && self.health.is_fine()
+            && self.segments.is_only_active_live()
+            && self.segments.active().file().is_named()
+            && self.prealloc.flush_bytes() < mode.in_place_bytes;
+        is_usable.then_some((mode, linger))
+    }
+
+    /// Sends a staged append through the journal, or to the writer for a flush in place.
+    #[inline]
+    pub(super) fn route(&mut self, append: StagedAppend, now: Micros) {
+        let waiting = || self.tail.waiting_bytes() + append.bytes.len() as u64;
+        if self.usable_journal().is_some_and(|(mode, _)| waiting() <= mode.entry_bytes_max()) {
+            self.tail.push(append, now);
+        } else {
+            self.flush_in_place();
+            self.write.stage(append);
+        }
+    }
+
+    /// Leaves everything staged so far to an `fdatasync` of its segment.
+    pub(crate) fn flush_in_place(&mut self) {
+        if !self.health.is_poisoned() {
+            self.tail.bypass(&mut self.write);
+            self.durable.flush_in_place();
+            self.common.wake.soon();
+        }
+    }
+
+    /// Gives the writer the appends whose write is due.
+    pub(super) fn plan_tail(&mut self, now: Micros) {
+        if !self.tail.has_waiting() && !self.tail.has_deferred() || self.health.is_poisoned() {
+            return;
+        }
+        let Some((mode, linger)) = self.usable_journal() else {
+            self.tail.bypass(&mut self.write);
+            return self.durable.flush_in_place();
+        };
+        if !mode.write_behind || self.tail.has_gathered_enough(mode) {
+            self.tail.release(&mut self.write);
+        }
+        let due = self.tail.waiting_since().plus(linger);
+        if self.tail.has_waiting() && now < due {
+            self.common.wake.at(due);
+        }
+    }
+
+    /// The appends that the next commit should take.
+    #[inline]
+    pub(crate) fn journal_offer(&self, now: Micros) -> Option<JournalOffer> {
+        if !self.tail.has_waiting() {
+            return None;
+        }
+        let ((mode, linger), active) = (self.usable_journal()?, self.segments.active());
+        let is_ready = !self.durable.awaits_flush_in_place()
+            && active.open_file().is_some()
+            && now >= self.tail.waiting_since().plus(linger);
+        self.tail.offer(active.base(), active.progress().written().pos, mode).filter(|_| is_ready)
+    }
+
+    /// Passes the bytes of an offer to `copy`. From now on they are never taken back, because a
+    /// replay may write them.
+    pub(crate) fn accept_offer(
+        &mut self,
+        offer: &JournalOffer,
+        now: Micros,
+        copy: impl FnMut(&[u8]),
+    ) {
+        self.durable.begin_commit(&mut self.segments, self.tail.accept(offer, copy));
+        self.producers.written(offer.end);
+        self.acks.submitted(offer.end, now);
+        self.prealloc.rate().note_flush(offer.len);
+    }
+
+    /// The commit with the last accepted offer is durable.
+    pub(crate) fn on_committed(&mut self, now: Micros) {
+        let (number, end) = self.tail.end_commit();
+        if !self.health.is_poisoned() {
+            self.durable.committed(&mut self.segments, number, end);
+            self.settle(now);
+        }
+    }
+
+    /// The commit with the last accepted offer has failed.
+    pub(crate) fn on_commit_failed(&mut self) {
+        self.tail.end_commit();
+        self.flush_in_place();
+    }
+
+    /// Returns true if write-behind holds appends back from the segment.
+    pub(crate) fn has_deferred_writes(&self) -> bool {
+        self.tail.has_deferred() && !self.health.is_poisoned()
+    }
+
+    pub(crate) fn write_deferred(&mut self) {
+        if self.has_deferred_writes() {
+            self.tail.release(&mut self.write);
+            self.common.wake.soon();
+        }
+    }
+
+    /// Writes and flushes all that the journal has of this log. No ack waits for that.
+    pub(crate) fn checkpoint(&mut self) {
+        self.write_deferred();
+        self.durable.checkpoint();
+        self.common.wake.soon();
+    }
+
+    /// Returns true until the last checkpoint has ended, or has met an error.
+    pub(crate) fn is_checkpointing(&self) -> bool {
+        self.durable.is_checkpointing() && self.can_checkpoint()
+    }
+
+    pub(crate) fn can_checkpoint(&self) -> bool {
+        self.health.is_writable() && self.health.lets_work()
+    }
+
+    /// Records before this offset are flushed in their segments, and need no journal.
+    pub(crate) fn flushed_end(&self) -> Offset {
+        self.durable.flushed()
+    }
+
+    /// Cuts the bytes off a range that are not in the file yet, and returns them.
+    pub(crate) fn split_unwritten(&self, range: &mut FileRange) -> Vec<Shared> {
+        let number = self.segments.floor(range.segment);
+        let segment = self.segments.get(number).filter(|one| one.base() == range.segment);
+        let (Some(segment), end) = (segment, range.pos + range.len) else { return Vec::new() };
+        let from = segment.progress().written().pos.max(range.pos);
+        // A sealed segment has all its bytes, even if compaction has shortened it since the lookup.
+        if from >= end || segment.progress().written() == segment.progress().staged() {
+            return Vec::new();
+        }
+        range.len = from - range.pos;
+        self.tail.read(number, from..end).collect()
+    }
+}

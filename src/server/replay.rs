@@ -1,0 +1,399 @@
+//! Replays the journals of the last run into the segments, before any log is opened.
+//!
+//! Every entry is written, whatever the segment seems to hold: after a failed `fdatasync` the page
+//! cache has bytes that the disk lacks. The journal's files are removed only when the segments are
+//! flushed, so a crash in between replays again, to the same result.
+//!
+//! Entries that cannot be applied move to a new journal file, and their partitions stay offline
+//! until a later start has applied them.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::path::{Path, PathBuf};
+
+use super::control::{Control, ControlError, fault, topic_id};
+use crate::format::journal::{self, CommitEnd, Entry, HeaderError, JournalFile, PartitionKey};
+use crate::format::journal::{BLOCK_BYTES, COMMIT_HEAD_BYTES, ENTRY_HEAD_BYTES, FILE_BYTES_MAX};
+use crate::format::journal::{DIR_NAME, EXTENSION, GUARD_NAME};
+use crate::format::name::{FileKind, SegmentFile, file_name};
+use crate::io::blocking::Blocking;
+use crate::io::op::OpenHow;
+use crate::io::{Errno, FileId, Io, Op, kernel};
+use crate::log::datadir::{DataDirError, io};
+use crate::types::Offset;
+
+/// With less free space, a replay may find the disk full.
+const SPACE_BYTES_MIN: u64 = 1 << 30;
+
+/// A partition that the journal names.
+struct Target {
+    topic: String,
+    /// Its directory, or the reason why its entries cannot be applied.
+    dir: Result<PathBuf, String>,
+    /// The offset behind its last entry.
+    end: i64,
+}
+
+/// Finds the partition for a key. `None` means that its topic was deleted.
+type Resolver<'r> = &'r dyn Fn(PartitionKey) -> Option<Target>;
+
+struct Replay<'r, 'b, I: Io> {
+    b: Blocking<'b, I>,
+    dir: PathBuf,
+    resolve: Resolver<'r>,
+    targets: BTreeMap<PartitionKey, Option<Target>>,
+    /// The segments that are written and not flushed yet, by partition and base offset.
+    open: BTreeMap<(PartitionKey, i64), FileId>,
+    open_max: usize,
+    /// The files with commits, and those with damage.
+    live: Vec<PathBuf>,
+    damaged: BTreeSet<PathBuf>,
+    bytes: u64,
+}
+
+/// The result of the replay in one data directory.
+#[derive(Default)]
+struct Replayed {
+    targets: Vec<(u32, Target)>,
+    /// The files whose entries are applied, or have moved to another file.
+    spent: Vec<PathBuf>,
+    damaged: BTreeSet<PathBuf>,
+}
+
+impl<I: Io> Control<I> {
+    pub(super) fn replay_journals(&mut self) -> Result<(), ControlError> {
+        for at in 0..self.homes.dirs().len() {
+            let path = self.homes.dirs()[at].path.clone();
+            match self.homes.is_online(at).then(|| self.replay_journal(at, &path)) {
+                Some(Err(error)) if at == 0 || error.is_of_process() => {
+                    return Err(fault(&path, error));
+                }
+                Some(Err(error)) => self.homes.fail(at, error.to_string()),
+                None | Some(Ok(())) => {}
+            }
+        }
+        Ok(())
+    }
+
+    fn replay_journal(&mut self, at: usize, data_dir: &Path) -> Result<(), DataDirError> {
+        let dir = data_dir.join(DIR_NAME);
+        let Some(files) = list(&mut self.blocking(), &dir)? else { return Ok(()) };
+        let Replayed { targets, spent, damaged } = self.apply(at, &dir, &files)?;
+        if !damaged.is_empty() {
+            // Readers may have seen records that are gone, so every log gets a new leader epoch.
+            self.topics.topics.iter_mut().for_each(|topic| topic.shows_durable = false);
+            self.save_topics().unwrap_or_else(|error| tracing::error!("{error}"));
+        }
+        let mut ends = Vec::new();
+        for (index, Target { topic, dir: outcome, end }) in targets {
+            match outcome {
+                Ok(_) => ends.extend(Offset::new(end).map(|end| (topic, index, end))),
+                Err(why) => {
+                    let why = format!(
+                        "{} has acked records for it that could not be written: {why}. Fix that \
+                         and restart, or delete the topic",
+                        dir.display()
+                    );
+                    self.unfit.insert((topic, index), why);
+                }
+            }
+        }
+        let b = &mut Blocking::patient(&mut self.io, self.pool.clone());
+        self.homes.note_replayed(b, &ends)?;
+        for path in &damaged {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            let aside = data_dir.join(format!("ringlog-{name}.damaged"));
+            if spent.contains(path) {
+                b.rename(path, &aside).map_err(io("renaming", path))?;
+                b.sync_dir(data_dir).map_err(io("syncing", data_dir))?;
+                tracing::error!("the damaged journal file is kept as {}", aside.display());
+            }
+        }
+        for path in spent.iter().filter(|path| !damaged.contains(*path)) {
+            b.unlink(path).map_err(io("removing", path))?;
+        }
+        b.sync_dir(&dir).map_err(io("syncing", &dir))?;
+        remove_if_empty(b, data_dir).map(drop)
+    }
+
+    fn apply(
+        &mut self,
+        at: usize,
+        dir: &Path,
+        files: &[PathBuf],
+    ) -> Result<Replayed, DataDirError> {
+        let Control { io, pool, topics, homes, unfit, .. } = self;
+        let key = |name: &str, id: &str| PartitionKey::new(topic_id(id).into_bytes(), name, 0);
+        let by_key: HashMap<_, _> =
+            topics.topics.iter().map(|t| (key(&t.name, &t.id), t)).collect();
+        let home = homes.home(at).expect("it is online");
+        let resolve = |partition: PartitionKey| {
+            let (topic, index) =
+                (*by_key.get(&PartitionKey { index: 0, ..partition })?, partition.index);
+            let dir =
+                match (unfit.get(&(topic.name.clone(), index)), homes.place(&topic.name, index)) {
+                    (Some(why), _) => Err(why.clone()),
+                    (None, Some(place)) if place == at => Ok(home.log_dir(&topic.name, index)),
+                    // It may have taken appends there while this journal was out of sight.
+                    (None, Some(_)) => {
+                        Err("it was moved to another data directory: move it back".into())
+                    }
+                    (None, None) => Err(homes.why_missing(topics, topic, index)),
+                };
+            Some(Target { topic: topic.name.clone(), dir, end: 0 })
+        };
+        let started = io.now();
+        let mut replay = Replay {
+            b: Blocking::patient(io, pool.clone()),
+            dir: dir.to_path_buf(),
+            resolve: &resolve,
+            targets: BTreeMap::new(),
+            open: BTreeMap::new(),
+            open_max: kernel::nofile().soft.map_or(8192, |limit| (limit / 2).min(8192)) as usize,
+            live: Vec::new(),
+            damaged: BTreeSet::new(),
+            bytes: 0,
+        };
+        let replayed = replay.run(files)?;
+        if replay.bytes > 0 {
+            let took = std::time::Duration::from_millis(replay.b.io.now().since(started).0 / 1000);
+            let (bytes, partitions, path) =
+                (replay.bytes, replayed.targets.len(), &homes.dirs()[at].path);
+            tracing::info!(
+                "{}: replayed {bytes} bytes of the journal into {partitions} logs in {took:?}",
+                path.display()
+            );
+        }
+        Ok(replayed)
+    }
+}
+
+impl<I: Io> Replay<'_, '_, I> {
+    fn run(&mut self, files: &[PathBuf]) -> Result<Replayed, DataDirError> {
+        let (mut ends, mut named) = (Vec::new(), Vec::new());
+        files.iter().try_for_each(|path| self.free_space(path))?;
+        for path in files {
+            let bytes = read(&mut self.b, path)?;
+            match JournalFile::parse(&bytes) {
+                Ok(file) if file.commits.is_empty() && file.damage.is_none() => {
+                    self.b.unlink(path).map_err(io("removing", path))?;
+                    continue;
+                }
+                Ok(file) => {
+                    file.damage.into_iter().for_each(|pos| self.report_damage(path, pos));
+                    ends.push((path, file.end));
+                    named.extend(file.previous());
+                    self.apply_file(&file);
+                }
+                Err(HeaderError::Damaged) => self.report_damage(path, 0),
+                Err(error) => {
+                    tracing::error!("{}: {error}", path.display());
+                    return Err(io("reading", path)(Errno::EINVAL));
+                }
+            }
+            self.live.push(path.clone());
+        }
+        for (path, end) in ends {
+            if named.iter().any(|named| end.is_short_of(*named)) {
+                self.report_damage(path, end.pos);
+            }
+        }
+        self.flush_segments();
+        if let Err(error) = self.save_unapplied() {
+            // The old files stay, so no partition that they name may change.
+            let why = format!("saving the entries of another partition: {error}");
+            self.targets.values_mut().flatten().for_each(|one| one.fail(|| why.clone()));
+            self.live.clear();
+        }
+        let targets = std::mem::take(&mut self.targets).into_iter();
+        Ok(Replayed {
+            targets: targets.filter_map(|(key, target)| Some((key.index, target?))).collect(),
+            spent: std::mem::take(&mut self.live),
+            damaged: std::mem::take(&mut self.damaged),
+        })
+    }
+
+    /// On a full disk, gives back the blocks behind a file's last commit.
+    fn free_space(&mut self, path: &Path) -> Result<(), DataDirError> {
+        if self.b.io.usable_bytes(&self.dir).is_none_or(|bytes| bytes >= SPACE_BYTES_MIN) {
+            return Ok(());
+        }
+        let bytes = read(&mut self.b, path)?;
+        let Ok(JournalFile { end, damage: None, .. }) = JournalFile::parse(&bytes) else {
+            return Ok(());
+        };
+        let how = OpenHow { write: true, ..OpenHow::default() };
+        let file = self.b.open(path, how).map_err(io("opening", path))?;
+        let cut = self.b.truncate(file, end.pos.min(bytes.len() as u64));
+        cut.and(self.b.close(file)).map_err(io("truncating", path))
+    }
+
+    fn report_damage(&mut self, path: &Path, pos: u64) {
+        tracing::error!(
+            "{}: the journal is damaged at byte {pos}. Acked records that a power cut kept from \
+             their segments may be lost; all others are replayed. Check the disk",
+            path.display()
+        );
+        self.damaged.insert(path.to_path_buf());
+    }
+
+    /// Writes each run of adjacent entries with one call.
+    fn apply_file(&mut self, file: &JournalFile<'_>) {
+        let mut entries: Vec<&Entry<'_>> = file.entries().collect();
+        entries.sort_by_key(|entry| (entry.head.partition, entry.head.segment, entry.head.pos));
+        let follows = |a: &&Entry<'_>, b: &&Entry<'_>| {
+            (a.head.partition, a.head.segment) == (b.head.partition, b.head.segment)
+                && a.head.pos.checked_add(a.head.len) == Some(b.head.pos)
+        };
+        let mut bytes = Vec::new();
+        for run in entries.chunk_by(follows) {
+            let (first, last) = (run[0].head, run[run.len() - 1].head);
+            let target = self.targets.entry(first.partition);
+            let target = target.or_insert_with(|| (self.resolve)(first.partition));
+            let Some(Target { dir: Ok(dir), end, .. }) = target else { continue };
+            *end = last.next_offset.max(*end);
+            let path = dir.join(file_name(first.segment, FileKind::Log));
+            bytes.clear();
+            run.iter().for_each(|entry| bytes.extend_from_slice(entry.batches));
+            let written = self.segment(first.partition, first.segment, &path).and_then(|file| {
+                file.map_or(Ok(()), |file| self.b.write_at(file, u64::from(first.pos), &bytes))
+            });
+            match written {
+                Ok(()) => self.bytes += bytes.len() as u64,
+                Err(errno) => self.fail(first.partition, first.segment, errno),
+            }
+        }
+    }
+
+    /// Opens a segment. Returns `None` if retention has deleted it. One that is missing for another
+    /// reason is created, so that the journal's records of it are served.
+    fn segment(
+        &mut self,
+        key: PartitionKey,
+        base: i64,
+        path: &Path,
+    ) -> Result<Option<FileId>, Errno> {
+        if let Some(file) = self.open.get(&(key, base)) {
+            return Ok(Some(*file));
+        }
+        if self.open.len() >= self.open_max {
+            self.flush_segments();
+        }
+        let how = OpenHow { write: true, ..OpenHow::default() };
+        let file = match self.b.open(path, how) {
+            Err(Errno::ENOENT) => {
+                let dir = path.parent().unwrap_or(path);
+                let names = self.b.list(dir)?;
+                let files = names.iter().filter_map(|entry| SegmentFile::parse(&entry.name));
+                let mut logs =
+                    files.filter(|one| *one == SegmentFile::live(one.offset, FileKind::Log));
+                if logs.next().is_some_and(|first| first.offset > base) {
+                    return Ok(None);
+                }
+                tracing::error!("{} is missing: restoring what the journal has", path.display());
+                let file = self.b.open(path, OpenHow { create: true, ..how })?;
+                self.open.insert((key, base), file);
+                return self.b.sync_dir(dir).map(|()| Some(file));
+            }
+            opened => opened?,
+        };
+        self.open.insert((key, base), file);
+        Ok(Some(file))
+    }
+
+    /// Starts the write-back of all segments first, so that the device works on many at once.
+    fn flush_segments(&mut self) {
+        let open = std::mem::take(&mut self.open);
+        for &file in open.values() {
+            // This is only a hint, and the flush reports its errors.
+            let _ = self.b.run(Op::SyncRange { file, pos: 0, len: 0 });
+        }
+        for ((key, base), file) in open {
+            let flushed = self.b.fdatasync(file);
+            if let Err(errno) = flushed.and(self.b.close(file)) {
+                self.fail(key, base, errno);
+            }
+        }
+    }
+
+    fn fail(&mut self, key: PartitionKey, base: i64, errno: Errno) {
+        if let Some(Some(target)) = self.targets.get_mut(&key) {
+            target.fail(|| format!("{}: {errno}", file_name(base, FileKind::Log)));
+        }
+    }
+
+    /// Copies the entries of the partitions that failed into new files.
+    fn save_unapplied(&mut self) -> Result<(), DataDirError> {
+        let has_failed = |target: &Option<Target>| target.as_ref().is_some_and(|t| t.dir.is_err());
+        if !self.targets.values().any(has_failed) {
+            return Ok(());
+        }
+        for path in &self.live {
+            let bytes = read(&mut self.b, path)?;
+            let Ok(file) = JournalFile::parse(&bytes) else { continue };
+            let salt = journal::new_salt();
+            let mut copy = journal::header_block(salt).to_vec();
+            copy.resize(BLOCK_BYTES + COMMIT_HEAD_BYTES, 0);
+            let is_kept = |entry: &&Entry<'_>| {
+                self.targets.get(&entry.head.partition).is_some_and(has_failed)
+            };
+            for entry in file.entries().filter(is_kept) {
+                copy.extend_from_slice(&entry.head.encode());
+                copy.extend_from_slice(entry.batches);
+            }
+            if copy.len() >= BLOCK_BYTES + COMMIT_HEAD_BYTES + ENTRY_HEAD_BYTES {
+                journal::seal_commit(&mut copy[BLOCK_BYTES..], salt, CommitEnd::default());
+                let path =
+                    self.dir.join(format!("unapplied-{:016x}{EXTENSION}", journal::new_salt()));
+                self.b.replace_file(&path, &copy).map_err(io("writing", &path))?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Target {
+    /// Keeps the first reason.
+    fn fail(&mut self, why: impl FnOnce() -> String) {
+        if self.dir.is_ok() {
+            self.dir = Err(why());
+        }
+    }
+}
+
+fn read<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<Vec<u8>, DataDirError> {
+    Ok(b.read_file(path, FILE_BYTES_MAX).map_err(io("reading", path))?.unwrap_or_default())
+}
+
+/// The journal files in `dir`; `None` if there is no such directory.
+fn list<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Option<Vec<PathBuf>>, DataDirError> {
+    let entries = match b.list(dir) {
+        Err(Errno::ENOENT) => return Ok(None),
+        entries => entries.map_err(io("listing", dir))?,
+    };
+    let files = entries.iter().filter(|entry| entry.name.ends_with(EXTENSION));
+    Ok(Some(files.map(|entry| dir.join(&entry.name)).collect()))
+}
+
+/// Removes the journal's directory unless it has journal files, so that a Kafka broker or an older
+/// ringlog may open the data again. Returns true if none is left.
+pub(super) fn remove_if_empty<I: Io>(
+    b: &mut Blocking<'_, I>,
+    data_dir: &Path,
+) -> Result<bool, DataDirError> {
+    let dir = data_dir.join(DIR_NAME);
+    match list(b, &dir)? {
+        None => return Ok(true),
+        Some(files) if !files.is_empty() => return Ok(false),
+        Some(_) => b.sync_dir(&dir).map_err(io("syncing", &dir))?,
+    }
+    for entry in b.list(&dir).map_err(io("listing", &dir))? {
+        if entry.name == GUARD_NAME || entry.name.ends_with(&format!("{EXTENSION}.tmp")) {
+            b.unlink(&dir.join(&entry.name)).map_err(io("removing", &dir))?;
+        }
+    }
+    match b.remove_dir(&dir) {
+        Ok(()) => b.sync_dir(data_dir).map_err(io("syncing", data_dir))?,
+        Err(errno) => tracing::warn!("{}: {errno}; a Kafka broker refuses it", dir.display()),
+    }
+    Ok(true)
+}

@@ -1,0 +1,220 @@
+//! Group commit across partitions: one `O_DIRECT` write with `RWF_DSYNC` makes the appends of all
+//! waiting logs durable. One commit is in flight at a time, and the next one fills meanwhile.
+
+use std::collections::VecDeque;
+
+use super::files::{JournalFiles, TRIES_MAX, whole};
+use super::{Slots, linked};
+use crate::format::journal::{BLOCK_BYTES, COMMIT_HEAD_BYTES, ENTRY_HEAD_BYTES};
+use crate::format::journal::{CommitEnd, EntryHead, seal_commit};
+use crate::io::buffers::{Group, Pool, Window};
+use crate::io::{Errno, Op, Outcome, WriteHow};
+use crate::policy::company::Company;
+use crate::types::Micros;
+
+/// A commit has at most this many bytes. Logs that do not fit wait for the next one.
+const COMMIT_BYTES_MAX: u64 = 1 << 20;
+
+/// After a smaller commit, the next one waits a moment for the producers that it has acked. Larger
+/// ones gain more by overlapping with the shard's work on the next.
+const DELAYED_BYTES_MAX: u64 = 64 << 10;
+
+/// The size of the last commit, and the time when it began or ended.
+#[derive(Copy, Clone, Debug, Default)]
+pub(super) struct LastCommit {
+    pub bytes: u64,
+    pub logs: usize,
+    pub appends: u64,
+    pub at: Micros,
+}
+
+pub(super) enum Planned {
+    Nothing,
+    Write(Op),
+    /// The journal has no space, so the waiting logs must flush in place.
+    Full,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Committer {
+    /// The index of the journal in its shard.
+    journal: usize,
+    /// The slots of the logs that offer an entry.
+    waiting: VecDeque<u32>,
+    /// The slots of the logs in the commit in flight.
+    in_flight: Vec<u32>,
+    tries: u8,
+    previous: CommitEnd,
+    last: LastCommit,
+    delay: Company,
+    delayed_until: Option<Micros>,
+    spare: Group,
+}
+
+impl Committer {
+    pub fn new(journal: usize) -> Committer {
+        Committer { journal, ..Committer::default() }
+    }
+
+    pub fn last(&self) -> LastCommit {
+        self.last
+    }
+
+    pub fn is_committing(&self) -> bool {
+        !self.in_flight.is_empty()
+    }
+
+    pub fn is_idle(&self) -> bool {
+        self.in_flight.is_empty() && self.waiting.is_empty()
+    }
+
+    pub fn next_deadline(&self) -> Micros {
+        self.delayed_until.unwrap_or(Micros::NEVER)
+    }
+
+    pub fn push(&mut self, slot: u32) {
+        self.waiting.push_back(slot);
+    }
+
+    pub fn pop(&mut self) -> Option<u32> {
+        self.waiting.pop_front()
+    }
+
+    #[inline]
+    pub fn count_appends(&mut self, appends: usize) {
+        (0..appends).for_each(|_| self.delay.appended());
+    }
+
+    pub fn plan(
+        &mut self,
+        slots: &mut Slots,
+        files: &mut JournalFiles,
+        pool: &Pool,
+        now: Micros,
+    ) -> Planned {
+        self.delayed_until = None;
+        if self.is_committing() || self.waiting.is_empty() {
+            return Planned::Nothing;
+        }
+        self.delayed_until = if self.last.bytes < DELAYED_BYTES_MAX {
+            self.delay.wait_until(true, now)
+        } else {
+            None
+        };
+        if self.delayed_until.is_some() {
+            return Planned::Nothing;
+        }
+        let Some(len) = self.choose(slots, files, now) else { return Planned::Full };
+        if self.in_flight.is_empty() {
+            return Planned::Nothing;
+        }
+        let padded = len.next_multiple_of(BLOCK_BYTES);
+        let mut window = pool.window_past_bound(padded);
+        window.grow(COMMIT_HEAD_BYTES);
+        let appends = self.copy_entries(slots, files, &mut window, now);
+        assert_eq!(window.len(), len, "an offer has changed within a commit");
+        let (file, end) = files.advance(padded as u64);
+        seal_commit(window.bytes_mut(), end.salt, std::mem::replace(&mut self.previous, end));
+        window.spare_mut()[..padded - len].fill(0);
+        window.grow(padded - len);
+        let mut bufs = std::mem::take(&mut self.spare);
+        bufs.push(window.take(padded));
+        self.last =
+            LastCommit { bytes: padded as u64, logs: self.in_flight.len(), appends, at: now };
+        self.delay.flush_begins(now);
+        Planned::Write(Op::Write {
+            file,
+            pos: end.pos - padded as u64,
+            bufs,
+            how: WriteHow::Durable,
+        })
+    }
+
+    /// Moves the waiting logs that fit to `in_flight`, and returns the commit's length.
+    fn choose(
+        &mut self,
+        slots: &mut Slots,
+        files: &mut JournalFiles,
+        now: Micros,
+    ) -> Option<usize> {
+        let (mut len, mut len_max) = (COMMIT_HEAD_BYTES as u64, None);
+        while let Some(&slot) = self.waiting.front() {
+            if let Some((log, link, _)) = linked(slots, slot, self.journal)
+                && link.is_waiting
+            {
+                if let Some(offer) = log.journal_offer(now) {
+                    let longer = len + ENTRY_HEAD_BYTES as u64 + offer.len;
+                    match len_max {
+                        None => len_max = Some(files.reserve(longer, now)?.min(COMMIT_BYTES_MAX)),
+                        Some(len_max) if longer > len_max => break,
+                        Some(_) => {}
+                    }
+                    len = longer;
+                    self.in_flight.push(slot);
+                }
+                (link.is_waiting, link.appends_counted) = (false, 0);
+            }
+            self.waiting.pop_front();
+        }
+        Some(len as usize)
+    }
+
+    /// Returns the number of appends in the commit.
+    fn copy_entries(
+        &self,
+        slots: &mut Slots,
+        files: &mut JournalFiles,
+        window: &mut Window,
+        now: Micros,
+    ) -> u64 {
+        let mut appends = 0;
+        for &slot in &self.in_flight {
+            let (log, link, in_flight) = linked(slots, slot, self.journal).expect("it was chosen");
+            let offer = log.journal_offer(now).expect("it was chosen");
+            let head = EntryHead {
+                partition: link.key.expect("a log waits only with a key"),
+                segment: offer.segment.get(),
+                pos: u32::try_from(offer.pos).expect("a segment is shorter than 2 GiB"),
+                next_offset: offer.end.get(),
+                len: offer.len as u32,
+            };
+            window.extend_from_slice(&head.encode());
+            log.accept_offer(&offer, now, |bytes| window.extend_from_slice(bytes));
+            link.pin(files, &offer);
+            *in_flight += 1;
+            appends += offer.appends as u64;
+        }
+        appends
+    }
+
+    /// Takes the completion of a commit and tells its logs, whose slots are added to `changed`.
+    /// Returns the write if it was interrupted and has to be submitted again.
+    pub fn done(
+        &mut self,
+        slots: &mut Slots,
+        (op, result): (Op, Result<Outcome, Errno>),
+        changed: &mut Vec<u32>,
+        now: Micros,
+    ) -> Result<Option<Op>, Errno> {
+        let result = whole(&op, result);
+        self.tries += 1;
+        if result.as_ref().is_err_and(|errno| errno.is_transient()) && self.tries < TRIES_MAX {
+            return Ok(Some(op));
+        }
+        let Op::Write { mut bufs, .. } = op else { unreachable!("a commit is a write") };
+        bufs.clear();
+        (self.spare, self.tries, self.last.at) = (bufs, 0, now);
+        self.delay.answered(self.last.appends, now);
+        for slot in self.in_flight.drain(..) {
+            let (log, _, in_flight) = linked(slots, slot, self.journal).expect("it is in flight");
+            *in_flight -= 1;
+            if result.is_ok() {
+                log.on_committed(now);
+            } else {
+                log.on_commit_failed();
+            }
+            changed.push(slot);
+        }
+        result.map(|_| None)
+    }
+}

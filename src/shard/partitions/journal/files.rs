@@ -1,0 +1,400 @@
+//! The files of one journal: created on demand, filled one after the other, retired when their logs
+//! are flushed, and reused.
+//!
+//! ```text
+//! zero-fill, fdatasync, sync the directory, header -> free -> live -> new header -> free
+//! ```
+//! A commit overwrites blocks that exist, so it changes no metadata. One operation is in flight at
+//! a time, and no append ever waits for it.
+
+use std::collections::VecDeque;
+use std::path::{Path, PathBuf};
+
+use super::JournalConfig;
+use crate::format::journal::{self, BLOCK_BYTES, CommitEnd, DIR_NAME, EXTENSION, GUARD_NAME};
+use crate::io::buffers::{Group, Pool};
+use crate::io::op::OpenHow;
+use crate::io::{Errno, FileId, Op, Outcome, WriteHow};
+use crate::throttle::log_seldom;
+use crate::types::Micros;
+
+const BLOCK: u64 = BLOCK_BYTES as u64;
+/// Zeros are written in steps of at least this size. A commit may queue behind one.
+const FILL_BYTES_MIN: u64 = 256 << 10;
+/// After a creation has failed, the next one waits this long.
+const RETRY_AFTER: Micros = Micros(30_000_000);
+/// An operation that was interrupted or short is submitted at most this often.
+pub(super) const TRIES_MAX: u8 = 16;
+
+#[derive(Debug)]
+struct File {
+    id: FileId,
+    path: PathBuf,
+    salt: u64,
+}
+
+/// A file that may have commits.
+#[derive(Debug)]
+struct LiveFile {
+    file: File,
+    /// Counts the files that were made current before it.
+    generation: u64,
+    /// The position of the next commit.
+    pos: u64,
+    first_commit_at: Micros,
+    is_closed: bool,
+    /// The number of logs that have not flushed their entries in it.
+    pins: u32,
+}
+
+/// The work that `steps` belongs to.
+#[derive(Debug)]
+enum Job {
+    /// Makes the directory and its guard file.
+    Guard,
+    Create {
+        path: PathBuf,
+        id: Option<FileId>,
+        filled: u64,
+        salt: u64,
+    },
+    /// Gives a live file a new salt.
+    Retire {
+        generation: u64,
+        salt: u64,
+    },
+    /// Unlinks a live file.
+    Remove {
+        generation: u64,
+    },
+    /// Unlinks a file without commits. An error does no harm.
+    Discard,
+}
+
+#[derive(Debug)]
+pub(super) struct JournalFiles {
+    config: JournalConfig,
+    dir: PathBuf,
+    shard: u16,
+    has_guard: bool,
+    free: VecDeque<File>,
+    live: VecDeque<LiveFile>,
+    next_generation: u64,
+    job: Option<Job>,
+    steps: VecDeque<Op>,
+    in_flight: bool,
+    tries: u8,
+    create_at: Micros,
+    /// No more commits come, after an error or for a stop. Files are unlinked, not reused.
+    is_draining: bool,
+}
+
+/// The state of the journal that decides about the next job.
+#[derive(Copy, Clone)]
+pub(super) struct Demand {
+    pub wants_spare: bool,
+    pub is_committing: bool,
+    pub last_commit_bytes: u64,
+}
+
+impl JournalFiles {
+    pub fn new(data_dir: &Path, shard: u16, config: JournalConfig) -> JournalFiles {
+        JournalFiles {
+            config,
+            dir: data_dir.join(DIR_NAME),
+            shard,
+            has_guard: false,
+            free: VecDeque::with_capacity(config.files_max),
+            live: VecDeque::with_capacity(config.files_max),
+            next_generation: 0,
+            job: None,
+            steps: VecDeque::new(),
+            in_flight: false,
+            tries: 0,
+            create_at: Micros(0),
+            is_draining: false,
+        }
+    }
+
+    pub fn data_dir(&self) -> &Path {
+        self.dir.parent().expect("it was joined to one")
+    }
+
+    pub fn count(&self) -> usize {
+        self.free.len() + self.live.len()
+    }
+
+    /// Bytes of the commits that a start would replay.
+    pub fn live_bytes(&self) -> u64 {
+        self.live.iter().map(|live| live.pos - BLOCK).sum()
+    }
+
+    pub fn is_live(&self, generation: u64) -> bool {
+        self.live.iter().any(|live| live.generation == generation)
+    }
+
+    fn position(&self, generation: u64) -> usize {
+        self.live.iter().position(|live| live.generation == generation).expect("the file is live")
+    }
+
+    /// Returns true if only a checkpoint can provide the next file.
+    pub fn is_exhausted(&self) -> bool {
+        self.live.len() >= self.config.files_max
+    }
+
+    pub fn drain(&mut self) {
+        self.is_draining = true;
+        self.close_current();
+    }
+
+    pub fn is_draining(&self) -> bool {
+        self.is_draining
+    }
+
+    /// Returns true if no operation is in flight, or is left to submit.
+    pub fn is_idle(&self) -> bool {
+        self.job.is_none()
+    }
+
+    pub fn close_current(&mut self) {
+        self.live.back_mut().into_iter().for_each(|live| live.is_closed = true);
+    }
+
+    /// The time at which the current file is closed for its age, if it has a successor or is no
+    /// longer needed.
+    pub fn close_at(&self) -> Micros {
+        let current = self.live.back().filter(|live| !live.is_closed);
+        let current = current.filter(|live| live.pins == 0 || !self.free.is_empty());
+        let age_max = Micros(self.config.checkpoint_interval.0 / 2);
+        current.map_or(Micros::NEVER, |live| live.first_commit_at.plus(age_max))
+    }
+
+    /// Makes a file current that has `bytes` left, and returns how many it has.
+    pub fn reserve(&mut self, bytes: u64, now: Micros) -> Option<u64> {
+        let left = |live: &LiveFile| self.config.file_bytes - live.pos;
+        let current = self.live.back().filter(|live| !live.is_closed);
+        if let Some(left) = current.map(left).filter(|left| *left >= bytes) {
+            return Some(left);
+        }
+        self.close_current();
+        let file = self.free.pop_front_if(|_| !self.is_draining)?;
+        let generation = self.next_generation;
+        self.next_generation += 1;
+        let live = LiveFile {
+            file,
+            generation,
+            pos: BLOCK,
+            first_commit_at: now,
+            is_closed: false,
+            pins: 0,
+        };
+        self.live.push_back(live);
+        Some(self.config.file_bytes - BLOCK)
+    }
+
+    pub fn current_generation(&self) -> u64 {
+        self.next_generation - 1
+    }
+
+    /// Takes the next `bytes` of the current file. Returns the file and their end.
+    pub fn advance(&mut self, bytes: u64) -> (FileId, CommitEnd) {
+        let live = self.live.back_mut().expect("space was reserved");
+        live.pos += bytes;
+        (live.file.id, CommitEnd { salt: live.file.salt, pos: live.pos })
+    }
+
+    pub fn pin_current(&mut self) {
+        self.live.back_mut().expect("space was reserved").pins += 1;
+    }
+
+    pub fn unpin(&mut self, generation: u64) {
+        let at = self.position(generation);
+        self.live[at].pins -= 1;
+    }
+
+    /// Returns the next operation, if one is due.
+    pub fn plan(&mut self, demand: Demand, pool: &Pool, now: Micros) -> Option<Op> {
+        if self.in_flight {
+            return None;
+        }
+        if now >= self.close_at() {
+            self.close_current();
+        }
+        if self.job.is_none() {
+            self.job = self.next_job(demand, pool, now);
+        }
+        if self.steps.is_empty() && self.job.is_some() {
+            self.fill(demand, pool);
+        }
+        let op = self.steps.pop_front()?;
+        self.in_flight = true;
+        Some(op)
+    }
+
+    fn next_job(&mut self, demand: Demand, pool: &Pool, now: Micros) -> Option<Job> {
+        let is_written =
+            |live: &LiveFile| !demand.is_committing || live.generation != self.current_generation();
+        let unused =
+            self.live.iter().find(|live| live.is_closed && live.pins == 0 && is_written(live));
+        if let Some(&LiveFile { ref file, generation, .. }) = unused {
+            if self.is_draining {
+                let sync = Op::SyncDir { path: self.dir.clone() };
+                self.steps.extend([Op::Unlink { path: file.path.clone() }, sync]);
+                return Some(Job::Remove { generation });
+            }
+            let salt = journal::new_salt();
+            self.steps.push_back(write_header(file.id, salt, pool));
+            return Some(Job::Retire { generation, salt });
+        }
+        if self.is_draining {
+            let File { id, path, .. } = self.free.pop_front()?;
+            return Some(self.discard(path, Some(id)));
+        }
+        let lacks_spare = self.free.is_empty() && self.count() < self.config.files_max;
+        (demand.wants_spare && lacks_spare && now >= self.create_at).then(|| self.create())
+    }
+
+    /// The guard is durable before the first file is, so no other program ever ignores a commit.
+    fn create(&mut self) -> Job {
+        let how = OpenHow { write: true, create: true, ..OpenHow::default() };
+        if !self.has_guard {
+            self.steps.extend([
+                Op::CreateDir { path: self.dir.clone() },
+                Op::Open { path: self.dir.join(GUARD_NAME), how },
+                Op::SyncDir { path: self.dir.clone() },
+                Op::SyncDir { path: self.data_dir().to_path_buf() },
+            ]);
+            return Job::Guard;
+        }
+        let name = format!("shard{}-{:016x}{EXTENSION}", self.shard, journal::new_salt());
+        let path = self.dir.join(name);
+        let how = OpenHow { exclusive: true, direct: self.config.direct, ..how };
+        self.steps.push_back(Op::Open { path: path.clone(), how });
+        Job::Create { path, id: None, filled: 0, salt: journal::new_salt() }
+    }
+
+    /// Adds the next step of a zero-fill. Its size keeps it ahead of the commits.
+    fn fill(&mut self, demand: Demand, pool: &Pool) {
+        let Some(Job::Create { id: Some(file), filled, salt, .. }) = self.job else { return };
+        let len = FILL_BYTES_MIN.max(2 * demand.last_commit_bytes);
+        match len.min(self.config.file_bytes - filled) {
+            0 => self.steps.extend([
+                Op::Fdatasync { file },
+                Op::SyncDir { path: self.dir.clone() },
+                write_header(file, salt, pool),
+            ]),
+            len => {
+                let (bufs, how) = (pool.zeros_of(len), WriteHow::Ahead);
+                self.steps.push_back(Op::Write { file, pos: filled, bufs, how });
+            }
+        }
+    }
+
+    fn discard(&mut self, path: PathBuf, id: Option<FileId>) -> Job {
+        self.steps.clear();
+        self.steps.extend(id.map(|file| Op::Close { file }));
+        self.steps.push_back(Op::Unlink { path });
+        Job::Discard
+    }
+
+    /// Takes the completion of the last planned operation. An error means that the journal's disk
+    /// has failed.
+    pub fn done(
+        &mut self,
+        op: Op,
+        result: Result<Outcome, Errno>,
+        now: Micros,
+    ) -> Result<(), Errno> {
+        self.in_flight = false;
+        let result = whole(&op, result);
+        let is_flush = matches!(op, Op::Fdatasync { .. } | Op::SyncDir { .. });
+        if result.as_ref().is_err_and(|errno| errno.is_transient()) && !is_flush {
+            self.tries += 1;
+            if self.tries < TRIES_MAX {
+                self.steps.push_front(op);
+                return Ok(());
+            }
+        }
+        self.tries = 0;
+        match (self.job.as_mut().expect("an operation belongs to a job"), &op, result) {
+            (Job::Guard, _, Ok(Outcome::File(file))) => self.steps.push_front(Op::Close { file }),
+            (Job::Guard, Op::CreateDir { .. }, Err(Errno::EEXIST)) | (Job::Discard, ..) => {}
+            (Job::Create { id, .. }, _, Ok(Outcome::File(file))) => *id = Some(file),
+            (Job::Create { filled, .. }, Op::Write { how: WriteHow::Ahead, bufs, .. }, Ok(_)) => {
+                *filled += bufs.len() as u64;
+            }
+            (_, _, Ok(_)) => {}
+            (_, _, Err(errno)) => return self.fail_job(errno, now),
+        }
+        let is_filling = matches!(self.job, Some(Job::Create { .. }))
+            && !matches!(op, Op::Write { how: WriteHow::Durable, .. });
+        if is_filling && self.is_draining {
+            self.abandon_creation();
+        } else if self.steps.is_empty() && !is_filling {
+            self.end_job();
+        }
+        Ok(())
+    }
+
+    fn end_job(&mut self) {
+        match self.job.take().expect("the caller has looked") {
+            Job::Guard => self.has_guard = true,
+            Job::Create { path, id, salt, .. } => {
+                self.free.push_back(File { id: id.expect("it was opened"), path, salt });
+            }
+            Job::Retire { generation, salt } => {
+                let file = self.take_live(generation);
+                self.free.push_back(File { salt, ..file });
+            }
+            Job::Remove { generation } => {
+                let file = self.take_live(generation).id;
+                self.steps.push_back(Op::Close { file });
+                self.job = Some(Job::Discard);
+            }
+            Job::Discard => {}
+        }
+    }
+
+    fn take_live(&mut self, generation: u64) -> File {
+        self.live.remove(self.position(generation)).expect("it has a position").file
+    }
+
+    fn abandon_creation(&mut self) {
+        if let Some(Job::Create { path, id, .. }) = self.job.take() {
+            self.job = Some(self.discard(path, id));
+        }
+    }
+
+    fn fail_job(&mut self, errno: Errno, now: Micros) -> Result<(), Errno> {
+        self.steps.clear();
+        if let Some(Job::Guard | Job::Create { .. }) = self.job {
+            let dir = self.dir.display();
+            log_seldom!(warn, %dir, %errno, "no journal file could be created; trying again later");
+            self.create_at = now.plus(RETRY_AFTER);
+            self.abandon_creation();
+            return Ok(());
+        }
+        if let Some(Job::Remove { generation }) = self.job.take() {
+            // The file stays live until the next start.
+            let at = self.position(generation);
+            self.live[at].pins += 1;
+        }
+        Err(errno)
+    }
+}
+
+/// Turns a short write into an interruption. No ack depends on its blocks yet, so it is simply
+/// submitted again.
+pub(super) fn whole(op: &Op, result: Result<Outcome, Errno>) -> Result<Outcome, Errno> {
+    match (op, result) {
+        (Op::Write { bufs, .. }, Ok(Outcome::Bytes(n))) if (n as usize) < bufs.len() => {
+            Err(Errno::EINTR)
+        }
+        (_, result) => result,
+    }
+}
+
+fn write_header(file: FileId, salt: u64, pool: &Pool) -> Op {
+    let bufs = Group::of(pool.copied_past_bound(&journal::header_block(salt)));
+    Op::Write { file, pos: 0, bufs, how: WriteHow::Durable }
+}

@@ -1,0 +1,403 @@
+//! The shard's write-ahead journals, one for each data directory. A commit stands in for the
+//! `fdatasync` of many logs, so durable throughput does not depend on the number of partitions.
+//!
+//! | File            | Its part                                                  |
+//! |-----------------|-----------------------------------------------------------|
+//! | `commit.rs`     | gathers the logs' entries into one durable write          |
+//! | `files.rs`      | creates, retires and reuses the journal's files           |
+//! | `checkpoint.rs` | paces the flushes of the logs that let a file be retired  |
+//! | `link.rs`       | remembers which files name a partition                    |
+//!
+//! This file also ends write-behind, by age. The log's side is in `log::partition::journaled`, the
+//! format in `format::journal`, and the replay in `server::replay`.
+
+mod checkpoint;
+mod commit;
+mod files;
+mod link;
+
+use std::collections::VecDeque;
+
+use super::open_partition::OpenPartition;
+use crate::format::journal::{FILE_BYTES_MAX, PartitionKey};
+use crate::io::{Errno, Io, Op, Outcome};
+use crate::log::{JournalMode, Partition};
+use crate::shard::catalogue::Catalogue;
+use crate::shard::context::Context;
+use crate::shard::histograms::Counters;
+use crate::shard::label::Label;
+use crate::shard::mailbox::PartitionSpec;
+use crate::types::{Micros, Offset};
+use checkpoint::CheckpointPacer;
+use commit::{Committer, Planned};
+use files::{Demand, JournalFiles};
+
+pub(super) use link::JournalLink;
+
+/// With less free space, the journal gets no new file and write-behind is off. So a disk that fills
+/// up refuses appends, and does not strand acked ones in the journal.
+const FREE_BYTES_MIN: u64 = 1 << 30;
+const SPACE_CHECK_INTERVAL: Micros = Micros(100_000);
+/// Write-behind holds an append at most this long, and only while commits keep coming.
+const DEFERRED_MAX: Micros = Micros(200_000);
+const IDLE_AFTER: Micros = Micros(1_000);
+/// Write-behind is off while more than one part in this many of the buffer pool is in use.
+const POOL_PART: usize = 3;
+/// These bound the background work that delays an iteration of the event loop, or a commit.
+const WRITES_PER_ITERATION: usize = 8;
+const CHECKPOINT_FLUSHES_MAX: usize = 8;
+
+/// The settings of a shard's journals. The simulator chooses tiny ones.
+#[doc(hidden)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct JournalConfig {
+    /// A multiple of 4096, and at least 8 KiB more than four times `in_place_bytes`.
+    pub file_bytes: u64,
+    pub files_max: usize,
+    /// The files are opened with `O_DIRECT`.
+    pub direct: bool,
+    /// A log whose flushes average this many bytes flushes in place. At most 128 KiB.
+    pub in_place_bytes: u64,
+    /// Write-behind is on while commits have entries of at least this many logs.
+    pub write_behind_logs: usize,
+    pub checkpoint_interval: Micros,
+}
+
+impl Default for JournalConfig {
+    fn default() -> JournalConfig {
+        JournalConfig {
+            file_bytes: FILE_BYTES_MAX as u64,
+            files_max: 16,
+            direct: true,
+            in_place_bytes: 64 << 10,
+            write_behind_logs: 4,
+            checkpoint_interval: Micros(10_000_000),
+        }
+    }
+}
+
+type Slots = [Option<OpenPartition>];
+
+/// A partition's log, its link and its count of operations in flight, if it uses this journal. A
+/// slot in a queue may have been given to another partition since.
+#[inline]
+fn linked(
+    slots: &mut Slots,
+    slot: u32,
+    journal: usize,
+) -> Option<(&mut Partition, &mut JournalLink, &mut u32)> {
+    let OpenPartition { log, link, in_flight, .. } = slots[slot as usize].as_mut()?;
+    Some((log, link.as_mut().filter(|link| link.journal == journal)?, in_flight))
+}
+
+struct Journal {
+    index: usize,
+    committer: Committer,
+    files: JournalFiles,
+    pacer: CheckpointPacer,
+    /// The slots of the logs that are being flushed for the checkpoint.
+    flushing: Vec<u32>,
+    /// The slots of the logs with deferred writes, each with the time when those began.
+    deferred: VecDeque<(u32, Micros)>,
+    /// A log has offered an entry since the journal was last idle.
+    is_wanted: bool,
+    has_space: bool,
+    check_space_at: Micros,
+}
+
+#[derive(Default)]
+pub(super) struct Journals {
+    /// `None` if the flush method is not the journal.
+    config: Option<JournalConfig>,
+    journals: Vec<Journal>,
+    /// The number of partitions that were ever linked.
+    links: usize,
+    /// The slots whose logs have something new to plan.
+    changed: Vec<u32>,
+}
+
+impl Journals {
+    pub fn enable(&mut self, config: JournalConfig) {
+        self.config = Some(config);
+    }
+
+    /// Connects a partition to the journal of its data directory.
+    pub fn link(&mut self, spec: &PartitionSpec, shard: u16) -> Option<JournalLink> {
+        let (config, data_dir) = (self.config?, spec.dir.parent()?);
+        let known = self.journals.iter().position(|one| one.files.data_dir() == data_dir);
+        let index = known.unwrap_or(self.journals.len());
+        if known.is_none() {
+            self.journals.push(Journal {
+                index,
+                committer: Committer::new(index),
+                files: JournalFiles::new(data_dir, shard, config),
+                pacer: CheckpointPacer::new(&config),
+                flushing: Vec::new(),
+                deferred: VecDeque::new(),
+                is_wanted: false,
+                has_space: false,
+                check_space_at: Micros(0),
+            });
+        }
+        self.links += 1;
+        // The golden ratio spreads any number of partitions evenly.
+        Some(JournalLink::new(index, self.links.wrapping_mul(159) as u8))
+    }
+
+    /// Tells a log how it may use its journal, before it is planned. A log with journaled bytes
+    /// cannot close its file, so none may while the shard `lacks_descriptors`.
+    #[inline]
+    pub fn before_plan<I: Io>(
+        &self,
+        cx: &Context<'_, I>,
+        partition: &mut OpenPartition,
+        lacks_descriptors: bool,
+    ) {
+        let (Some(config), Some(link)) = (&self.config, &mut partition.link) else { return };
+        if link.key.is_none() {
+            link.key = key_of(&partition.spec, cx.catalogue);
+        }
+        let journal = &self.journals[link.journal];
+        let write_behind = journal.has_space
+            && journal.committer.last().logs >= config.write_behind_logs
+            && cx.pool.in_use() <= cx.pool.bytes_max() / POOL_PART;
+        let is_usable = link.key.is_some() && !lacks_descriptors && !journal.files.is_draining();
+        let mode = JournalMode {
+            in_place_bytes: config.in_place_bytes,
+            write_behind,
+            stagger: link.stagger,
+        };
+        partition.log.set_journal(is_usable.then_some(mode));
+    }
+
+    /// Queues a log that was just planned for what it needs: a commit, a write, a checkpoint.
+    #[inline]
+    pub fn after_plan(&mut self, partition: &mut OpenPartition, slot: u32, now: Micros) {
+        let OpenPartition { log, link: Some(link), .. } = partition else { return };
+        let journal = &mut self.journals[link.journal];
+        if let Some(offer) = log.journal_offer(now) {
+            let counted = std::mem::replace(&mut link.appends_counted, offer.appends);
+            journal.committer.count_appends(offer.appends.saturating_sub(counted));
+            if !std::mem::replace(&mut link.is_waiting, true) {
+                journal.committer.push(slot);
+            }
+            journal.is_wanted = true;
+        }
+        if log.has_deferred_writes() && !std::mem::replace(&mut link.is_deferred, true) {
+            journal.deferred.push_back((slot, now));
+        }
+        link.unpin(&mut journal.files, log.flushed_end());
+        if link.is_pinning() && !std::mem::replace(&mut link.is_dirty, true) {
+            journal.pacer.push(slot, now);
+        }
+    }
+
+    /// Lets go of a partition whose topic was deleted. A replay drops its entries.
+    pub fn forget(&mut self, partition: &mut OpenPartition) {
+        if let Some(link) = &mut partition.link {
+            link.unpin(&mut self.journals[link.journal].files, partition.log.staged_end());
+        }
+    }
+
+    /// The oldest segment of a partition that a replay would write to. Compaction reuses the names
+    /// of segments, so it must leave this one and all later ones alone.
+    pub fn first_named_segment(&self, partition: &OpenPartition) -> Option<Offset> {
+        let link = partition.link.as_ref()?;
+        link.first_named_segment(&self.journals[link.journal].files)
+    }
+
+    /// Submits the commits and the background work that are due.
+    pub fn plan<I: Io>(&mut self, cx: &mut Context<'_, I>, slots: &mut Slots, is_urgent: bool) {
+        for journal in &mut self.journals {
+            journal.plan_commit(cx, slots, &mut self.changed);
+            journal.plan_deferred(slots, &mut self.changed, cx.events.now());
+            journal.plan_checkpoint(cx, slots, &mut self.changed, is_urgent);
+            journal.plan_files(cx);
+        }
+    }
+
+    pub fn committed<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        slots: &mut Slots,
+        index: u16,
+        completion: (Op, Result<Outcome, Errno>),
+    ) {
+        let journal = &mut self.journals[usize::from(index)];
+        match journal.committer.done(slots, completion, &mut self.changed, cx.events.now()) {
+            Ok(None) => {}
+            Ok(Some(again)) => cx.events.submit(again, Label::JournalCommit(index)),
+            Err(errno) => journal.fail(cx, errno),
+        }
+    }
+
+    pub fn file_done<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        index: u16,
+        (op, result): (Op, Result<Outcome, Errno>),
+    ) {
+        let journal = &mut self.journals[usize::from(index)];
+        if let Err(errno) = journal.files.done(op, result, cx.events.now()) {
+            journal.fail(cx, errno);
+        }
+    }
+
+    pub fn next_changed(&mut self) -> Option<u32> {
+        self.changed.pop()
+    }
+
+    pub fn next_deadline(&self) -> Micros {
+        self.journals.iter().map(Journal::next_deadline).min().unwrap_or(Micros::NEVER)
+    }
+
+    /// Ends the commits for a stop. Each file is unlinked once its logs have closed.
+    pub fn stop(&mut self) {
+        self.journals.iter_mut().for_each(|journal| journal.files.drain());
+    }
+
+    pub fn is_idle(&self) -> bool {
+        self.journals.iter().all(|one| one.files.is_idle() && !one.committer.is_committing())
+    }
+
+    pub fn open_files(&self) -> usize {
+        self.journals.iter().map(|journal| journal.files.count()).sum()
+    }
+
+    pub fn add_gauges(&self, counters: &mut Counters) {
+        let file_bytes = self.config.map_or(0, |config| config.file_bytes);
+        counters.journal_file_bytes = self.open_files() as u64 * file_bytes;
+        counters.journal_live_bytes = self.journals.iter().map(|one| one.files.live_bytes()).sum();
+    }
+}
+
+/// A topic without an id cannot be told from its successor, so it stays out of the journal.
+fn key_of(spec: &PartitionSpec, catalogue: &Catalogue) -> Option<PartitionKey> {
+    let topic = catalogue.topic(&spec.topic).filter(|topic| topic.id != [0; 16])?;
+    topic.partitions.get(spec.index as usize).filter(|one| one.handle == spec.handle)?;
+    Some(PartitionKey::new(topic.id, &spec.topic, spec.index))
+}
+
+impl Journal {
+    fn plan_commit<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        slots: &mut Slots,
+        changed: &mut Vec<u32>,
+    ) {
+        match self.committer.plan(slots, &mut self.files, cx.pool, cx.events.now()) {
+            Planned::Nothing => {}
+            Planned::Write(op) => {
+                let last = self.committer.last();
+                self.pacer.count_commit(last.bytes);
+                cx.events.submit(op, Label::JournalCommit(self.index as u16));
+                cx.figures.count(|sum| {
+                    sum.flushes += 1;
+                    sum.journal_commits += 1;
+                    sum.journal_entries += last.logs as u64;
+                    sum.journal_bytes += last.bytes;
+                });
+            }
+            Planned::Full => {
+                while let Some(slot) = self.committer.pop() {
+                    let Some((log, link, _)) = linked(slots, slot, self.index) else { continue };
+                    (link.is_waiting, link.appends_counted) = (false, 0);
+                    log.flush_in_place();
+                    changed.push(slot);
+                    cx.figures.count(|sum| sum.journal_fallbacks += 1);
+                }
+            }
+        }
+    }
+
+    /// The time at which the oldest deferred writes are due.
+    fn deferred_deadline(&self) -> Micros {
+        let Some((_, since)) = self.deferred.front() else { return Micros::NEVER };
+        let idle_at = self.committer.is_idle().then(|| self.committer.last().at.plus(IDLE_AFTER));
+        since.plus(DEFERRED_MAX).min(idle_at.unwrap_or(Micros::NEVER))
+    }
+
+    fn plan_deferred(&mut self, slots: &mut Slots, changed: &mut Vec<u32>, now: Micros) {
+        for _ in 0..WRITES_PER_ITERATION {
+            let is_due = now >= self.deferred_deadline();
+            let Some((slot, _)) = self.deferred.pop_front_if(|_| is_due) else { return };
+            if let Some((log, link, _)) = linked(slots, slot, self.index) {
+                link.is_deferred = false;
+                log.write_deferred();
+                changed.push(slot);
+            }
+        }
+    }
+
+    fn plan_checkpoint<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        slots: &mut Slots,
+        changed: &mut Vec<u32>,
+        is_urgent: bool,
+    ) {
+        let now = cx.events.now();
+        self.flushing.retain(|&slot| {
+            let Some((log, link, _)) = linked(slots, slot, self.index) else { return false };
+            if !log.is_checkpointing() {
+                link.is_dirty = link.is_pinning();
+                // A log that cannot flush now stays out of the queue until it is planned again.
+                link.is_dirty &= log.can_checkpoint();
+                if link.is_dirty {
+                    self.pacer.push(slot, now);
+                }
+            }
+            log.is_checkpointing()
+        });
+        let is_urgent = is_urgent || self.files.is_exhausted() || self.files.is_draining();
+        while self.flushing.len() < CHECKPOINT_FLUSHES_MAX
+            && let Some(slot) = self.pacer.pop(now, is_urgent)
+        {
+            let Some((log, link, _)) = linked(slots, slot, self.index) else { continue };
+            link.is_dirty = link.is_pinning() && log.can_checkpoint();
+            if link.is_dirty {
+                log.checkpoint();
+                self.flushing.push(slot);
+                changed.push(slot);
+                cx.figures.count(|sum| sum.journal_checkpoint_flushes += 1);
+            }
+        }
+    }
+
+    fn plan_files<I: Io>(&mut self, cx: &mut Context<'_, I>) {
+        let now = cx.events.now();
+        if self.is_wanted && now >= self.check_space_at {
+            let usable = cx.events.usable_bytes(self.files.data_dir());
+            self.has_space = usable.is_none_or(|bytes| bytes >= FREE_BYTES_MIN);
+            self.check_space_at = now.plus(SPACE_CHECK_INTERVAL);
+        }
+        let demand = Demand {
+            wants_spare: self.is_wanted && self.has_space,
+            is_committing: self.committer.is_committing(),
+            last_commit_bytes: self.committer.last().bytes,
+        };
+        if let Some(op) = self.files.plan(demand, cx.pool, now) {
+            cx.events.submit(op, Label::JournalFile(self.index as u16));
+        }
+        self.is_wanted &= !self.committer.is_idle() || !self.files.is_idle();
+    }
+
+    fn next_deadline(&self) -> Micros {
+        let may_flush = self.flushing.len() < CHECKPOINT_FLUSHES_MAX;
+        let checkpoint = if may_flush { self.pacer.next_deadline() } else { Micros::NEVER };
+        let close = if self.files.is_idle() { self.files.close_at() } else { Micros::NEVER };
+        self.committer.next_deadline().min(self.deferred_deadline()).min(checkpoint).min(close)
+    }
+
+    /// A failed write is never retried. The logs have their bytes, and flush them in place.
+    fn fail<I: Io>(&mut self, cx: &mut Context<'_, I>, errno: Errno) {
+        cx.figures.count(|sum| sum.journal_failures += 1);
+        tracing::error!(
+            "shard {}: the journal in {} has failed: {errno}. Nothing is lost, but until a restart \
+             each partition needs its own fdatasync. Check the disk",
+            cx.config.id,
+            self.files.data_dir().display()
+        );
+        self.files.drain();
+    }
+}

@@ -1,0 +1,76 @@
+//! Checks the journal of a data directory, and compares its entries with the segments.
+
+use std::collections::HashMap;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use crate::format::identity::parse_partition_metadata;
+use crate::format::journal::{DIR_NAME, EXTENSION, Entry, JournalFile, PartitionKey};
+use crate::format::name::{FileKind, PartitionDir, file_name};
+use crate::tools::findings::{Finding, Kind, Watch};
+use crate::tools::partition::read_small;
+use crate::tools::source;
+
+/// `partitions` are the directories of the partitions in `data_dir`.
+pub(super) fn check(
+    data_dir: &Path,
+    partitions: &[PathBuf],
+    watch: &mut dyn Watch,
+) -> io::Result<()> {
+    let dir = data_dir.join(DIR_NAME);
+    let mut paths = match std::fs::read_dir(&dir) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        entries => entries?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?,
+    };
+    paths.retain(|path| path.to_string_lossy().ends_with(EXTENSION));
+    paths.sort();
+    let by_key: HashMap<_, _> =
+        partitions.iter().filter_map(|dir| Some((key_of(dir)?, dir))).collect();
+    let mut missing_bytes = 0;
+    for path in paths {
+        // A running server may have removed the file meanwhile.
+        let Some(bytes) = read_small(&path)? else { continue };
+        let file = match JournalFile::parse(&bytes) {
+            Ok(file) => file,
+            Err(error) => {
+                watch.finding(Finding::new(Kind::JournalDamage, path, error).at(0));
+                continue;
+            }
+        };
+        if let Some(pos) = file.damage {
+            let fault = "a commit is not valid, but later ones are";
+            watch.finding(Finding::new(Kind::JournalDamage, path, fault).at(pos));
+        }
+        for entry in file.entries() {
+            let dir = by_key.get(&entry.head.partition);
+            if dir.is_some_and(|dir| is_missing(dir, entry)) {
+                missing_bytes += entry.batches.len();
+            }
+        }
+    }
+    if missing_bytes > 0 {
+        let fault = format!("it has {missing_bytes} bytes of records that the segments lack");
+        watch.finding(Finding::new(Kind::Unreplayed, dir, fault));
+    } else {
+        let note = "the server is running, or was not stopped cleanly; a Kafka broker opens this \
+                    data only after a clean stop";
+        watch.note(&dir, note.to_owned());
+    }
+    Ok(())
+}
+
+fn key_of(dir: &Path) -> Option<PartitionKey> {
+    let name = PartitionDir::parse(dir.file_name()?.to_str()?).ok()?;
+    let id = parse_partition_metadata(&read_small(&dir.join("partition.metadata")).ok()??).ok()?;
+    Some(PartitionKey::new(id.into_bytes(), name.topic, u32::try_from(name.partition).ok()?))
+}
+
+/// A segment that cannot be opened was deleted by retention, or is a finding of its own.
+fn is_missing(dir: &Path, entry: &Entry<'_>) -> bool {
+    let Ok(file) = source::open(dir.join(file_name(entry.head.segment, FileKind::Log))) else {
+        return false;
+    };
+    let mut stored = vec![0; entry.batches.len()];
+    let read = source::read_full(&file, &mut stored, u64::from(entry.head.pos));
+    read.is_ok_and(|len| stored[..len] != *entry.batches)
+}

@@ -1,0 +1,148 @@
+//! Single situations of the journal and its replay.
+
+use ringlog::io::Errno;
+use ringlog::io::sim::World;
+use ringlog::shard::JournalConfig;
+use ringlog::types::{AckLevel, Micros};
+
+use super::server::{JOURNAL_DIR, Server, tiny_journal};
+use crate::support::said::warnings;
+
+const LOG: &str = "/data/t-0/00000000000000000000.log";
+const PARTITIONS: usize = 3;
+
+fn start(world: &World) -> Server {
+    let journal = JournalConfig {
+        file_bytes: 64 << 10,
+        checkpoint_interval: Micros::from_ms(100_000),
+        ..tiny_journal(0)
+    };
+    Server::start(world, 1, journal).unwrap()
+}
+
+/// Appends a record to every partition, and returns how many were acked.
+fn append(server: &mut Server, id: u64) -> usize {
+    (0..PARTITIONS).for_each(|partition| server.append(partition, id, 100, AckLevel::Policy));
+    server.drain().unwrap();
+    server.answers.drain(..).filter(|answer| answer.ack.is_some()).count()
+}
+
+/// Each partition has the records 0 to 3, and only the journal has the last three.
+fn loaded(world: &World) -> Server {
+    let mut server = start(world);
+    server.create(PARTITIONS as u32, "1000000").unwrap();
+    assert_eq!(append(&mut server, 0), PARTITIONS);
+    (0..50).for_each(|_| server.step().unwrap());
+    let flushed = world.durable_file(LOG);
+    (1..4).for_each(|id| assert_eq!(append(&mut server, id), PARTITIONS));
+    assert_eq!(world.durable_file(LOG), flushed, "the journal was not used");
+    server
+}
+
+fn ids(server: &mut Server, partition: usize) -> Option<Vec<u64>> {
+    server.read(partition, 1 << 20).unwrap().map(|contents| contents.ids)
+}
+
+#[test]
+fn a_clean_stop_leaves_only_files_that_a_broker_opens() {
+    let world = World::new(1);
+    let mut server = loaded(&world);
+    assert!(world.list(JOURNAL_DIR).contains(&"partition.metadata".to_owned()));
+    server.stop().unwrap();
+    world.power_cut();
+    let names = world.list("/data");
+    assert!(names.contains(&".kafka_cleanshutdown".to_owned()), "{names:?}");
+    assert!(!names.contains(&"ringlog-journal".to_owned()), "{names:?}");
+    assert_eq!(ids(&mut start(&world), 0), Some(vec![0, 1, 2, 3]));
+}
+
+#[test]
+fn an_idle_server_completes_its_segment_files() {
+    let world = World::new(2);
+    let mut server = loaded(&world);
+    (0..20).for_each(|_| server.step().unwrap());
+    let written = world.read_file(LOG).unwrap();
+    assert_eq!(ringlog::format::batch::scan(&written).count(), 4);
+    world.advance(Micros::from_ms(130_000));
+    (0..20).for_each(|_| server.step().unwrap());
+    assert_eq!(world.durable_file(LOG), Some(written));
+}
+
+#[test]
+fn acked_records_that_find_the_disk_full_are_served_and_written_later() {
+    let world = World::new(3);
+    let mut server = loaded(&world);
+    world.faults(|faults| faults.fail_write(LOG, 1, Errno::ENOSPC));
+    (0..20).for_each(|_| server.step().unwrap());
+    assert_eq!(append(&mut server, 4), PARTITIONS - 1);
+    assert_eq!(ids(&mut server, 0), Some(vec![0, 1, 2, 3]));
+    world.advance(Micros::from_ms(1100));
+    (0..20).for_each(|_| server.step().unwrap());
+    assert_eq!(append(&mut server, 5), PARTITIONS);
+    server.stop().unwrap();
+    world.power_cut();
+    assert_eq!(ids(&mut start(&world), 0), Some(vec![0, 1, 2, 3, 5]));
+}
+
+#[test]
+fn a_failed_journal_refuses_no_append() {
+    let world = World::new(4);
+    let mut server = loaded(&world);
+    world.faults(|faults| faults.fail_write(".journal", 1, Errno::EIO));
+    let (_, lines) = warnings(|| (4..7).for_each(|id| assert_eq!(append(&mut server, id), 3)));
+    assert_eq!(lines.iter().filter(|line| line.contains("has failed")).count(), 1, "{lines:?}");
+    world.power_cut();
+    assert_eq!(ids(&mut start(&world), 0), Some((0..7).collect()));
+}
+
+#[test]
+fn after_a_failed_fdatasync_the_journal_outlives_a_stop() {
+    let world = World::new(5);
+    let mut server = loaded(&world);
+    world.faults(|faults| faults.fail_fdatasync(LOG, 1, Errno::EIO));
+    server.stop().unwrap();
+    world.kill();
+    drop(start(&world));
+    world.power_cut();
+    assert_eq!(ids(&mut start(&world), 0), Some(vec![0, 1, 2, 3]));
+}
+
+#[test]
+fn entries_that_cannot_be_replayed_keep_only_their_partition_offline() {
+    let world = World::new(6);
+    let server = loaded(&world);
+    world.power_cut();
+    drop(server);
+    world.faults(|faults| faults.fail_write(LOG, 1, Errno::ENOSPC));
+    let mut server = start(&world);
+    assert_eq!((ids(&mut server, 0), append(&mut server, 4)), (None, PARTITIONS - 1));
+    server.stop().unwrap();
+    world.power_cut();
+    let mut server = start(&world);
+    assert_eq!(ids(&mut server, 0), Some(vec![0, 1, 2, 3]));
+    assert_eq!(ids(&mut server, 1), Some(vec![0, 1, 2, 3, 4]));
+    assert_eq!(world.list(JOURNAL_DIR), [""; 0]);
+}
+
+#[test]
+fn a_damaged_commit_is_reported_and_the_later_ones_are_replayed() {
+    let world = World::new(7);
+    let mut server = loaded(&world);
+    (0..20).for_each(|_| server.step().unwrap());
+    assert_eq!(append(&mut server, 4), PARTITIONS);
+    world.kill();
+    drop(server);
+    for name in world.list(JOURNAL_DIR) {
+        let path = format!("{JOURNAL_DIR}/{name}");
+        let mut bytes = world.read_file(&path).unwrap();
+        bytes.get_mut(4096 + 100).into_iter().for_each(|byte| *byte ^= 1);
+        world.write_file_durably(&path, bytes);
+    }
+    let epochs = || world.read_file("/data/t-0/leader-epoch-checkpoint");
+    let before = epochs();
+    let (mut server, lines) = warnings(|| start(&world));
+    assert!(lines.iter().any(|line| line.contains("damaged at byte 4096")), "{lines:?}");
+    assert_eq!(ids(&mut server, 0), Some(vec![0, 1, 2, 3, 4]));
+    assert_ne!(epochs(), before);
+    assert!(world.list("/data").iter().any(|name| name.ends_with(".journal.damaged")));
+}

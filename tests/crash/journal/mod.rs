@@ -1,0 +1,229 @@
+//! Power cuts with the journal: at random steps of a load, of a stop and of the replay, with tiny
+//! journals that wrap often. Rolls, retention, changed policies, deleted topics, failed writes and
+//! flushes, and another number of shards come in between. Compaction meets the journal in
+//! `settings`, and `cases` has single situations.
+//!
+//! `RINGLOG_SEED=n` begins with seed n, and `RINGLOG_POWER_CUTS=n` runs until there were n cuts.
+
+mod cases;
+mod server;
+
+use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use ringlog::io::Errno;
+use ringlog::io::sim::{Prng, World};
+use ringlog::protocol::topics::{AlterRequest, DeleteRequest};
+use ringlog::shard::JournalConfig;
+use ringlog::types::{AckLevel, Micros};
+
+use crate::settings::process::Crashed;
+pub use server::tiny_journal;
+use server::{Answer, JOURNAL_DIR, Server};
+
+/// Processes that one seed starts.
+const PROCESSES: usize = 20;
+const POLICIES: [&str; 8] =
+    ["group", "group", "group", "group", "group:300us", "each", "dsync", "os"];
+
+#[derive(Debug, Default)]
+struct Coverage {
+    power_cuts: u64,
+    /// Power cuts that found journal files.
+    with_journal: u64,
+    in_a_start: u64,
+    durable_acks: u64,
+}
+
+/// The acked records of each partition by offset, and whether each must survive a power cut.
+type Acked = Vec<BTreeMap<i64, (u64, bool)>>;
+
+struct Simulation<'a> {
+    world: World,
+    prng: Prng,
+    partitions: u32,
+    acked: Acked,
+    /// Retention has been on, so the log start may have moved.
+    has_retention: bool,
+    next_id: u64,
+    coverage: &'a mut Coverage,
+}
+
+impl Simulation<'_> {
+    fn below(&mut self, end: usize) -> usize {
+        self.prng.below(end as u64) as usize
+    }
+
+    /// Runs one process until it crashes or has stopped.
+    fn run(&mut self) {
+        let is_start_cut = self.below(2) == 0;
+        if is_start_cut {
+            self.world.cut_after(self.prng.below(30));
+        }
+        let write_behind_logs = [0, 0, 2, usize::MAX][self.below(4)];
+        let journal =
+            JournalConfig { direct: self.below(4) > 0, ..tiny_journal(write_behind_logs) };
+        let shards = if self.partitions > 1 && self.below(4) == 0 { 2 } else { 1 };
+        match Server::start(&self.world, shards, journal) {
+            Ok(mut server) => {
+                let served = self.serve(&mut server, is_start_cut);
+                self.note_answers(&mut server);
+                assert!(served.is_ok() || self.world.stopped());
+            }
+            Err(Crashed) => self.coverage.in_a_start += 1,
+        }
+        self.world.faults(|faults| faults.forget_plans());
+        if self.below(8) == 0 {
+            return self.world.kill();
+        }
+        self.coverage.power_cuts += 1;
+        self.coverage.with_journal += u64::from(self.world.list(JOURNAL_DIR).len() > 1);
+        self.world.power_cut();
+        self.acked.iter_mut().for_each(|acked| acked.retain(|_, (_, is_durable)| *is_durable));
+    }
+
+    fn serve(&mut self, server: &mut Server, is_cut_planned: bool) -> Result<(), Crashed> {
+        if server.partitions.is_empty() {
+            assert!(self.acked.iter().all(BTreeMap::is_empty), "the topic is gone");
+            self.has_retention = false;
+            let segment_bytes = ["4000", "20000", "1000000"][self.below(3)];
+            server.create(self.partitions, segment_bytes)?;
+        }
+        for partition in 0..server.partitions.len() {
+            self.check(server, partition, 1 << 20)?;
+        }
+        // Most processes get their first journal file before the cut is planned.
+        if self.below(6) > 0 {
+            self.append(server)?;
+            (0..14).try_for_each(|_| server.step())?;
+        }
+        if !is_cut_planned {
+            self.world.cut_after(self.prng.below(60 + 4 * u64::from(self.partitions)));
+        }
+        while !server.partitions.is_empty() && self.below(40) > 0 {
+            self.act(server)?;
+        }
+        server.stop()
+    }
+
+    fn act(&mut self, server: &mut Server) -> Result<(), Crashed> {
+        match self.below(60) {
+            0 => {
+                let changes = vec![("flush.policy", Some(POLICIES[self.below(POLICIES.len())]))];
+                server.call_control(&AlterRequest { name: "t", changes }).map(drop)
+            }
+            1 if self.below(4) == 0 => {
+                self.has_retention = true;
+                let changes = vec![("retention.bytes", Some("3000"))];
+                server.call_control(&AlterRequest { name: "t", changes }).map(drop)
+            }
+            2 if self.below(6) == 0 => {
+                server.drain()?;
+                server.answers.clear();
+                server.partitions.clear();
+                self.acked.iter_mut().for_each(BTreeMap::clear);
+                server.call_control(&DeleteRequest { name: "t" })?.expect("the topic is deleted");
+                server.create(self.partitions, "4000")
+            }
+            3 | 4 => {
+                self.plan_fault();
+                Ok(())
+            }
+            5 | 6 => {
+                self.world.advance(Micros::from_ms(self.prng.below(150)));
+                server.step()
+            }
+            7 => {
+                server.control.checkpoint();
+                server.step()
+            }
+            8..=11 => {
+                let partition = self.below(server.partitions.len());
+                self.check(server, partition, 700)
+            }
+            _ => self.append(server),
+        }
+    }
+
+    fn plan_fault(&mut self) {
+        let (kind, nth) = (self.below(5), 1 + self.below(4) as u32);
+        self.world.faults(|faults| match kind {
+            0 => faults.fail_fdatasync("0.log", nth, Errno::EIO),
+            1 => faults.fail_write(".journal", nth, Errno::EIO),
+            2 => faults.fail_write("0.log", nth, Errno::EIO),
+            3 => faults.fail_write(".log", nth, Errno::ENOSPC),
+            _ => faults.script_writes(".journal", &[4096]),
+        });
+    }
+
+    fn append(&mut self, server: &mut Server) -> Result<(), Crashed> {
+        for _ in 0..=self.below(3 + self.partitions as usize / 4) {
+            let partition = self.below(server.partitions.len());
+            let len = if self.below(25) == 0 { 3500 } else { self.below(150) };
+            let level = if self.below(16) == 0 { AckLevel::Written } else { AckLevel::Policy };
+            self.next_id += 1;
+            server.append(partition, self.next_id, len, level);
+        }
+        (0..=self.below(4)).try_for_each(|_| server.step())
+    }
+
+    fn note_answers(&mut self, server: &mut Server) {
+        for Answer { partition, id, ack } in server.answers.drain(..) {
+            let Some((offset, level)) = ack else { continue };
+            let is_durable = level == AckLevel::Durable;
+            self.coverage.durable_acks += u64::from(is_durable);
+            let before = self.acked[partition].insert(offset, (id, is_durable));
+            assert!(before.is_none_or(|before| !before.1), "offset {offset} was given twice");
+        }
+    }
+
+    /// Every durably acked record must be readable at its offset, and no record twice.
+    fn check(
+        &mut self,
+        server: &mut Server,
+        partition: usize,
+        max_bytes: u32,
+    ) -> Result<(), Crashed> {
+        let read = server.read(partition, max_bytes)?.expect("the partition is online");
+        self.note_answers(server);
+        assert!(read.start == 0 || self.has_retention, "t-{partition} starts at {}", read.start);
+        assert!(read.ids.is_sorted_by(|a, b| a < b), "t-{partition}: {read:?}");
+        for (offset, (id, is_durable)) in self.acked[partition].range(read.start..) {
+            let found = read.ids.get((offset - read.start) as usize);
+            assert!(
+                found == Some(id) || !is_durable,
+                "t-{partition} lost offset {offset}: {read:?}"
+            );
+        }
+        Ok(())
+    }
+}
+
+fn simulate(seed: u64, coverage: &mut Coverage) {
+    let partitions = if seed % 256 == 1 { 50 } else { [1, 3][(seed % 2) as usize] };
+    let mut simulation = Simulation {
+        world: World::new(seed),
+        prng: Prng::new(seed ^ 0x10a1),
+        partitions,
+        acked: vec![BTreeMap::new(); partitions as usize],
+        has_retention: false,
+        next_id: 0,
+        coverage,
+    };
+    (0..PROCESSES).for_each(|_| simulation.run());
+}
+
+#[test]
+fn no_power_cut_loses_or_doubles_a_record_that_the_journal_has_acked() {
+    let number = |name| std::env::var(name).ok().map(|text| text.parse::<u64>().expect(name));
+    let (mut seed, mut coverage) = (number("RINGLOG_SEED").unwrap_or(0), Coverage::default());
+    while coverage.power_cuts < number("RINGLOG_POWER_CUTS").unwrap_or(1200) {
+        let result = catch_unwind(AssertUnwindSafe(|| simulate(seed, &mut coverage)));
+        assert!(result.is_ok(), "seed {seed} fails, after {coverage:?}");
+        seed += 1;
+    }
+    println!("{coverage:?}");
+    let Coverage { power_cuts, with_journal, in_a_start, durable_acks } = coverage;
+    let is_varied = with_journal > power_cuts / 4 && in_a_start > power_cuts / 20;
+    assert!(is_varied && durable_acks > power_cuts, "these runs test little");
+}
