@@ -23,6 +23,7 @@ use super::topics::{self, TopicFile};
 use crate::format::identity::{MetaProperties, parse_uuid, render_uuid};
 use crate::io::blocking::Blocking;
 use crate::io::lock::{DirLock, LockError, WithoutLocks};
+use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
 use crate::log::datadir::DataDirError;
 
@@ -269,6 +270,14 @@ fn read_topics<I: Io>(
                       that were changed in the minute before it ended";
         fault(&path, format!("{why}; {remedy}"))
     })?;
+    // The start completes these deletions. After a kill they may be in the page cache only.
+    if !file.deleted.is_empty() {
+        if let Ok(log) = b.open(&path, OpenHow::default()) {
+            let flushed = b.fdatasync(log);
+            flushed.and(b.close(log)).map_err(|errno| fault(&path, errno))?;
+        }
+        b.sync_dir(dir).map_err(|errno| fault(dir, errno))?;
+    }
     Ok(Some(file))
 }
 

@@ -430,17 +430,22 @@ fn key(topic: &str, index: u32) -> (String, i32) {
 
 /// Creates the directory and its missing parents, and syncs every new name.
 pub fn make<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<(), DataDirError> {
-    match b.stat(path) {
-        Ok(stat) if stat.is_dir => return Ok(()),
-        Ok(_) => return Err(io("using", path)(Errno::ENOTDIR)),
-        Err(Errno::ENOENT) => {}
-        Err(errno) => return Err(io("looking at", path)(errno)),
-    }
     let parent = match path.parent() {
         Some(parent) if parent.as_os_str().is_empty() => Path::new("."),
         Some(parent) => parent,
         None => Path::new("/"),
     };
+    match b.stat(path) {
+        Ok(stat) if stat.is_dir => {
+            // An earlier start may have been killed before its sync. If the parent cannot be
+            // opened, somebody else has made the directory.
+            let _ = b.sync_dir(parent);
+            return Ok(());
+        }
+        Ok(_) => return Err(io("using", path)(Errno::ENOTDIR)),
+        Err(Errno::ENOENT) => {}
+        Err(errno) => return Err(io("looking at", path)(errno)),
+    }
     make(b, parent)?;
     b.create_dir(path).map_err(io("creating", path))?;
     b.sync_dir(parent).map_err(io("syncing", parent))

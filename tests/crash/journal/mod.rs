@@ -123,6 +123,7 @@ impl Simulation<'_> {
                 server.partitions.clear();
                 self.acked.iter_mut().for_each(BTreeMap::clear);
                 server.call_control(&DeleteRequest { name: "t" })?.expect("the topic is deleted");
+                self.world.faults(|faults| faults.forget_plans());
                 server.create(self.partitions, "4000")
             }
             3 | 4 => {
@@ -226,4 +227,38 @@ fn no_power_cut_loses_or_doubles_a_record_that_the_journal_has_acked() {
     let Coverage { power_cuts, with_journal, in_a_start, durable_acks } = coverage;
     let is_varied = with_journal > power_cuts / 4 && in_a_start > power_cuts / 20;
     assert!(is_varied && durable_acks > power_cuts, "these runs test little");
+}
+
+/// A kill between the creation of the data directory and the sync of its parent left a directory
+/// that every later power cut could take, with all acked records.
+#[test]
+fn a_data_directory_is_durable_even_if_its_first_start_was_killed() {
+    for seed in 0..20 {
+        let world = World::new(seed);
+        world.cut_after(1);
+        assert!(Server::start(&world, 1, tiny_journal(0)).is_err());
+        world.kill();
+        let mut server = Server::start(&world, 1, tiny_journal(0)).unwrap();
+        server.create(1, "4000").unwrap();
+        world.power_cut();
+        assert_eq!(Server::start(&world, 1, tiny_journal(0)).unwrap().partitions.len(), 1);
+    }
+}
+
+/// A start must not remove directories on the strength of a deletion that is not durable yet.
+#[test]
+fn an_interrupted_deletion_leaves_the_topic_whole_or_gone() {
+    for seed in 0..120 {
+        let world = World::new(seed);
+        let mut server = Server::start(&world, 1, tiny_journal(0)).unwrap();
+        server.create(1, "4000").unwrap();
+        world.cut_after(1);
+        assert!(server.call_control(&DeleteRequest { name: "t" }).is_err());
+        world.kill();
+        world.cut_after(seed % 12);
+        drop(Server::start(&world, 1, tiny_journal(0)));
+        world.power_cut();
+        let mut server = Server::start(&world, 1, tiny_journal(0)).unwrap();
+        assert!(server.partitions.is_empty() || server.read(0, 100).unwrap().is_some(), "{seed}");
+    }
 }
