@@ -29,9 +29,8 @@ Examples:
 It reads .log, .checkpoint, .index, .timeindex, .txnindex, .snapshot and
 .journal files, the checkpoints of offsets and leader epochs, and the small text
 files beside them. It changes nothing, so the server may be running. An index is
-compared with the .log beside it.
-The flags of kafka-dump-log work, too: --files a,b,
---print-data-log, --deep-iteration.
+compared with the .log beside it. The flags of kafka-dump-log work, too: --files
+a,b, --print-data-log, --deep-iteration.
 
 With --json each line is an object, and \"type\" says what it describes. Bytes
 that are not UTF-8 are {\"base64\": \"..\"}; null is not the same as the empty

@@ -11,7 +11,8 @@ fn log(server: &Server) -> std::path::PathBuf {
 
 /// Creates a topic of ten batches, and returns the byte position at which the seventh begins.
 fn ten_batches() -> (Server, u64) {
-    let server = Server::start();
+    // The journal would restore the records that these tests destroy.
+    let server = Server::with(&["--flush-method", "fdatasync"]);
     server.ok(&["topic", "create", "t"]);
     let mut kept = 0;
     for at in 0..10 {

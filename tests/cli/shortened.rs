@@ -1,4 +1,5 @@
-//! Another program shortens a log file while the server has it open.
+//! Another program shortens a log file while the server has it open. The journal is off, because
+//! its replay would restore the records.
 
 use super::server::{Server, records_len};
 
@@ -38,10 +39,10 @@ fn shortened(args: &'static [&'static str]) {
 
 #[test]
 fn a_log_that_is_cut_under_the_server_is_told_and_takes_no_more() {
-    shortened(&["--fetch-path", "send"]);
+    shortened(&["--fetch-path", "send", "--flush-method", "fdatasync"]);
 }
 
 #[test]
 fn a_log_that_is_cut_under_a_sendfile_is_told_and_takes_no_more() {
-    shortened(&["--fetch-path", "sendfile"]);
+    shortened(&["--fetch-path", "sendfile", "--flush-method", "fdatasync"]);
 }

@@ -210,7 +210,7 @@ fn memory_and_descriptors_hardly_grow_with_sealed_segments() {
     let args = ["--flush", "os", "--segment-bytes", "16KiB"];
     let server = Server::start(&data, 1, &args, |_| {});
     let mut client = server.client();
-    client.create_topic("t", 1, &[]).unwrap();
+    client.create_topic("t", 1, &[("retention.ms", "-1")]).unwrap();
     let segments = || {
         let names = std::fs::read_dir(data.join("t-0")).unwrap().flatten();
         names.filter(|entry| entry.path().extension().is_some_and(|kind| kind == "log")).count()

@@ -270,7 +270,7 @@ fn a_first_start_serves_while_it_measures() {
         producer.finish().unwrap();
     }
     let text = measured(dir.path(), "");
-    assert!(text.contains("sendfile = ") && text.contains("grows_us = "), "{text}");
+    assert!(text.contains("sendfile = "), "{text}");
     server.stop().unwrap();
 }
 
@@ -300,17 +300,26 @@ fn what_auto_measured_is_remembered_until_the_machine_changes() {
     server.stop().unwrap();
     assert_eq!(std::fs::read_to_string(&file).unwrap(), planted, "remembered");
     anew(true, &planted);
-    for outdated in [
-        planted.replace("kernel = \"", "kernel = \"another "),
-        // This says that the disk takes a MiB of zeros in a microsecond.
-        with_lines(&first, "zeros_us = ", "zeros_us = 1"),
-        "nonsense".to_string(),
-    ] {
+    for outdated in [planted.replace("kernel = \"", "kernel = \"another "), "nonsense".to_string()]
+    {
         std::fs::write(&file, &outdated).unwrap();
         let after = anew(false, &outdated);
         assert!(after.contains("sendfile = ") && !after.contains("another "), "{after}");
-        assert!(!after.contains("zeros_us = 1\n"), "{after}");
     }
+}
+
+#[test]
+fn with_autotune_off_nothing_is_measured() {
+    let dir = tempfile::tempdir().unwrap();
+    let flags = flags_for(dir.path(), EngineFlag::Syscall, FetchPathFlag::Auto);
+    let autotune = Some(ringlog::server::config::AutotuneFlag::Off);
+    let server = start(Flags { autotune, ..flags }).unwrap();
+    let other = tempfile::tempdir().unwrap();
+    let tuned = start(flags_for(other.path(), EngineFlag::Syscall, FetchPathFlag::Auto)).unwrap();
+    measured(other.path(), "");
+    tuned.stop().unwrap();
+    server.stop().unwrap();
+    assert!(!dir.path().join(MEASURED).exists());
 }
 
 /// A server that is killed while it tries the disk leaves a file. `verify` says what it is, and the

@@ -152,7 +152,7 @@ fn search<I: Io>(
         Located::Range(range) => {
             let limited = !range.at_end;
             let source = Source::default();
-            Found::Range { range, offsets, limited, source, unwritten: Vec::new() }
+            Found::Range { range, offsets, limited, source, unwritten: Box::default() }
         }
         Located::AtEnd => Found::Empty { offsets, limited: false },
         Located::NoRoom => Found::Empty { offsets, limited: true },

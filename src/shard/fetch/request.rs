@@ -113,7 +113,7 @@ pub enum Found {
         /// Known when all parts are found.
         source: Source,
         /// Bytes behind `range` that are not in the file yet. They are split off with the source.
-        unwritten: Vec<Shared>,
+        unwritten: Box<[Shared]>,
     },
 }
 
@@ -397,7 +397,7 @@ impl Fetch {
     pub fn split_unwritten(&mut self, at: usize, log: &Partition) -> u64 {
         let Some(Found::Range { range, unwritten, .. }) = self.found.get_mut(at) else { return 0 };
         let whole = range.len;
-        *unwritten = log.split_unwritten(range);
+        *unwritten = log.split_unwritten(range).into();
         whole - range.len
     }
 
