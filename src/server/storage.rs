@@ -67,7 +67,10 @@ impl Storage {
     fn text(&self) -> String {
         let io = if self.direct { "direct" } else { "buffered" };
         let flush = match self.journal {
-            Some(_) => "the journal (large appends: fdatasync)",
+            Some(JournalConfig { sole_writer_after: None, .. }) => {
+                "the journal (large appends: fdatasync)"
+            }
+            Some(_) => "the journal (large appends or one partition: fdatasync)",
             None => self.method.text(),
         };
         let ahead = prealloc::text(self.prealloc, self.direct);
@@ -107,6 +110,9 @@ fn journal_config(config: &Config, dirs: &[DirFacts]) -> JournalConfig {
     JournalConfig {
         direct: dirs.iter().all(|dir| dir.direct.works),
         write_behind_logs: if may_defer { usual.write_behind_logs } else { usize::MAX },
+        sole_writer_after: usual
+            .sole_writer_after
+            .filter(|_| config.flush_method == FlushMethodFlag::Auto),
         ..usual
     }
 }

@@ -70,8 +70,8 @@ fn directory(out: &mut String, dir: &DirFacts) {
         line(out, "direct alignment", &format!("memory {memory}, offset {offset}"));
     }
     let journal = dir.suits_journal();
-    let method = if journal.holds { "journal" } else { "fdatasync" };
-    line(out, "flush method", &format!("{method} by default: {}", journal.why));
+    let method = if journal.holds { "journal for several partitions" } else { "fdatasync" };
+    line(out, "flush method", &format!("{method}: {}", journal.why));
     if dir.copies_on_write {
         line(out, "zero-fill", "of no use: this file system copies on write");
     }

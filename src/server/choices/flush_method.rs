@@ -12,7 +12,8 @@ use crate::policy::flush::FlushMethod;
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum FlushMethodFlag {
-    /// The journal on ext4 and XFS with buffered I/O, else fdatasync
+    /// The journal on ext4 and XFS with buffered I/O, while a shard appends to more than one
+    /// partition; else fdatasync
     Auto,
     /// One fdatasync for each partition that has waiting appends
     Fdatasync,

@@ -12,7 +12,7 @@ use crate::policy::prealloc::Prealloc;
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum PreallocFlag {
-    /// Zero-fill where durable acks wait for flushes of under 32 KiB without the journal; else
+    /// Zero-fill where durable acks wait for flushes of under 96 KiB without the journal; else
     /// fallocate for direct I/O, and nothing for buffered I/O
     Auto,
     /// Nothing: the file grows with every append
@@ -26,7 +26,7 @@ pub enum PreallocFlag {
 }
 
 /// Zero-fill saves time at each flush and costs bandwidth, so it pays only below this size.
-const WORTH_BELOW: u64 = 32 << 10;
+const WORTH_BELOW: u64 = 96 << 10;
 
 /// Chooses for all logs.
 pub fn choose(asked: PreallocFlag, dirs: &[DirFacts], direct: bool) -> Prealloc {

@@ -139,7 +139,7 @@ impl Partitions {
         };
         partition.is_listed = false;
         partition.retain_if_due(now, wall, cx.config.retention_interval);
-        self.journals.before_plan(cx, partition, lacks_descriptors);
+        self.journals.before_plan(cx, partition, slot, lacks_descriptors);
         partition.log.plan(now, &mut self.ops);
         self.journals.after_plan(partition, slot, now);
         partition.log.drain_acks(&mut self.acks);

@@ -1,7 +1,8 @@
 //! Single situations of the journal and its replay.
 
+use ringlog::format::checksum::crc32c;
 use ringlog::io::Errno;
-use ringlog::io::sim::World;
+use ringlog::io::sim::{Prng, World};
 use ringlog::shard::JournalConfig;
 use ringlog::types::{AckLevel, Micros};
 
@@ -145,4 +146,61 @@ fn a_damaged_commit_is_reported_and_the_later_ones_are_replayed() {
     assert_eq!(ids(&mut server, 0), Some(vec![0, 1, 2, 3, 4]));
     assert_ne!(epochs(), before);
     assert!(world.list("/data").iter().any(|name| name.ends_with(".journal.damaged")));
+}
+
+#[test]
+fn the_only_partition_with_appends_flushes_in_place() {
+    let world = World::new(8);
+    let journal = JournalConfig {
+        sole_writer_after: Some(Micros::from_ms(1000)),
+        checkpoint_interval: Micros::from_ms(100_000),
+        ..tiny_journal(0)
+    };
+    let mut server = Server::start(&world, 1, journal).unwrap();
+    server.create(2, "1000000").unwrap();
+    let mut is_flushed_with_ack = |partitions: &[usize]| {
+        for &partition in partitions {
+            (0..30).for_each(|_| server.step().unwrap());
+            server.append(partition, 0, 100, AckLevel::Policy);
+            server.drain().unwrap();
+        }
+        let flushed = world.durable_file(LOG).unwrap();
+        let acks = server.answers.iter().filter(|answer| answer.partition == 0).count();
+        ringlog::format::batch::scan(&flushed).count() == acks
+    };
+    assert!(is_flushed_with_ack(&[0, 0, 0]));
+    assert_eq!(world.list(JOURNAL_DIR), [""; 0]);
+    assert!(!is_flushed_with_ack(&[1, 0, 1, 0]));
+    world.advance(Micros::from_ms(1001));
+    assert!(is_flushed_with_ack(&[0]));
+}
+
+/// The checksum of the changed commit is valid, so its entries reach the replay.
+#[test]
+fn a_commit_with_arbitrary_fields_never_stops_a_start() {
+    const COMMIT: usize = 4096;
+    for seed in 0..100 {
+        let (world, mut prng) = (World::new(seed), Prng::new(seed));
+        let server = loaded(&world);
+        world.power_cut();
+        drop(server);
+        for name in world.list(JOURNAL_DIR) {
+            let path = format!("{JOURNAL_DIR}/{name}");
+            let mut bytes = world.read_file(&path).unwrap();
+            let Some(len) = bytes.get(COMMIT + 12..COMMIT + 16) else { continue };
+            let end = COMMIT + 32 + u32::from_be_bytes(len.try_into().unwrap()) as usize;
+            for _ in 0..=prng.below(3) {
+                // These are the first entry's partition, segment, position, end, length and batch
+                // header. A position of gigabytes is valid, but the simulator has no sparse files.
+                let at = [20..32, 34..109][prng.below(2) as usize].clone();
+                let at = at.start + prng.below(at.end - at.start);
+                bytes[COMMIT + 32 + at as usize] = prng.below(256) as u8;
+            }
+            let crc = crc32c(&bytes[COMMIT + 12..end]);
+            bytes[COMMIT + 8..COMMIT + 12].copy_from_slice(&crc.to_be_bytes());
+            world.write_file_durably(&path, bytes);
+        }
+        let mut server = start(&world);
+        assert!(append(&mut server, 4) >= PARTITIONS - 2, "seed {seed}");
+    }
 }

@@ -61,8 +61,11 @@ impl Simulation<'_> {
             self.world.cut_after(self.prng.below(30));
         }
         let write_behind_logs = [0, 0, 2, usize::MAX][self.below(4)];
-        let journal =
-            JournalConfig { direct: self.below(4) > 0, ..tiny_journal(write_behind_logs) };
+        let journal = JournalConfig {
+            direct: self.below(4) > 0,
+            sole_writer_after: (self.below(4) == 0).then(|| Micros(self.prng.below(3000))),
+            ..tiny_journal(write_behind_logs)
+        };
         let shards = if self.partitions > 1 && self.below(4) == 0 { 2 } else { 1 };
         match Server::start(&self.world, shards, journal) {
             Ok(mut server) => {

@@ -38,6 +38,7 @@ pub fn tiny_journal(write_behind_logs: usize) -> JournalConfig {
         in_place_bytes: 2 << 10,
         write_behind_logs,
         checkpoint_interval: Micros::from_ms(100),
+        sole_writer_after: None,
     }
 }
 

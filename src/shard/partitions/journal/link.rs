@@ -28,6 +28,8 @@ pub(in crate::shard::partitions) struct JournalLink {
     pub(super) is_dirty: bool,
     /// The number of offered appends that the group commit delay knows of.
     pub(super) appends_counted: usize,
+    /// The log's end when it was last planned.
+    staged_end: Option<Offset>,
     /// One for each file with entries of the log, oldest first.
     pins: VecDeque<Pin>,
     /// This many pins, from the front, are released because their entries are flushed.
@@ -44,9 +46,16 @@ impl JournalLink {
             is_deferred: false,
             is_dirty: false,
             appends_counted: 0,
+            staged_end: None,
             pins: VecDeque::new(),
             released: 0,
         }
+    }
+
+    /// Returns true if the log's end has advanced since the last call.
+    #[inline]
+    pub(super) fn has_new_appends(&mut self, staged_end: Offset) -> bool {
+        self.staged_end.replace(staged_end).is_some_and(|before| before < staged_end)
     }
 
     /// Keeps the current file live until the log has flushed this offer.

@@ -61,6 +61,9 @@ pub struct JournalConfig {
     /// Write-behind is on while commits have entries of at least this many logs.
     pub write_behind_logs: usize,
     pub checkpoint_interval: Micros,
+    /// A log flushes in place once it has been the only one with appends for this long. One
+    /// `fdatasync` is no slower than a commit, and writes the bytes only once.
+    pub sole_writer_after: Option<Micros>,
 }
 
 impl Default for JournalConfig {
@@ -72,6 +75,7 @@ impl Default for JournalConfig {
             in_place_bytes: 64 << 10,
             write_behind_logs: 4,
             checkpoint_interval: Micros(10_000_000),
+            sole_writer_after: Some(Micros(1_000_000)),
         }
     }
 }
@@ -103,6 +107,8 @@ struct Journal {
     is_wanted: bool,
     has_space: bool,
     check_space_at: Micros,
+    /// The slot with the latest append, and the time from which it counts as the sole writer.
+    last_writer: Option<(u32, Micros)>,
 }
 
 #[derive(Default)]
@@ -137,6 +143,7 @@ impl Journals {
                 is_wanted: false,
                 has_space: false,
                 check_space_at: Micros(0),
+                last_writer: None,
             });
         }
         self.links += 1;
@@ -148,20 +155,35 @@ impl Journals {
     /// cannot close its file, so none may while the shard `lacks_descriptors`.
     #[inline]
     pub fn before_plan<I: Io>(
-        &self,
+        &mut self,
         cx: &Context<'_, I>,
         partition: &mut OpenPartition,
+        slot: u32,
         lacks_descriptors: bool,
     ) {
         let (Some(config), Some(link)) = (&self.config, &mut partition.link) else { return };
         if link.key.is_none() {
             link.key = key_of(&partition.spec, cx.catalogue);
         }
-        let journal = &self.journals[link.journal];
+        let (journal, now) = (&mut self.journals[link.journal], cx.events.now());
+        if let Some(after) = config.sole_writer_after
+            && link.has_new_appends(partition.log.staged_end())
+        {
+            journal.last_writer = Some(match journal.last_writer {
+                None => (slot, now),
+                Some((last, sole_at)) if last == slot => (slot, sole_at),
+                Some(_) => (slot, now.plus(after)),
+            });
+        }
+        let is_sole_writer =
+            journal.last_writer.is_some_and(|(last, at)| last == slot && now >= at);
         let write_behind = journal.has_space
             && journal.committer.last().logs >= config.write_behind_logs
             && cx.pool.in_use() <= cx.pool.bytes_max() / POOL_PART;
-        let is_usable = link.key.is_some() && !lacks_descriptors && !journal.files.is_draining();
+        let is_usable = link.key.is_some()
+            && !is_sole_writer
+            && !lacks_descriptors
+            && !journal.files.is_draining();
         let mode = JournalMode {
             in_place_bytes: config.in_place_bytes,
             write_behind,
