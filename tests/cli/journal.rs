@@ -9,6 +9,18 @@ fn serve(data: &Path) -> Server {
     Server::start(data, 1, &["--flush-method", "journal"], |_| {})
 }
 
+fn ask(server: &Server, args: &[&str]) -> String {
+    let output = ringlog(args).args(["--server", &server.addresses[0]]).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+fn commits(server: &Server) -> u64 {
+    let stats = ask(server, &["stats"]);
+    let line = stats.lines().find_map(|line| line.strip_prefix("journal_commits"));
+    line.unwrap().trim().parse().unwrap()
+}
+
 fn journal_files(data: &Path) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(data.join("ringlog-journal")).unwrap();
     let paths = entries.map(|entry| entry.unwrap().path());
@@ -22,17 +34,11 @@ fn verify_says_when_only_the_journal_has_a_record_and_a_start_restores_it() {
     let text = |path: &Path| path.to_str().unwrap().to_owned();
     std::fs::write(&input, "a record\n").unwrap();
     let server = serve(&data);
-    let ask = |server: &Server, args: &[&str]| {
-        let output = ringlog(args).args(["--server", &server.addresses[0]]).output().unwrap();
-        assert!(output.status.success(), "{output:?}");
-        String::from_utf8(output.stdout).unwrap()
-    };
     ask(&server, &["topic", "create", "t"]);
     // The first appends flush in place, until the journal has a file.
     let has_commit = |_: &usize| {
         ask(&server, &["produce", "t", "--file", &text(&input)]);
-        let stats = ask(&server, &["stats"]);
-        stats.lines().any(|line| line.starts_with("journal_commits") && !line.ends_with(" 0"))
+        commits(&server) > 0
     };
     let Some(records) = (1..300).find(has_commit) else {
         return assert!(ringlog::io::volume::space(&data).unwrap().usable_bytes < 2 << 30);
@@ -54,4 +60,32 @@ fn verify_says_when_only_the_journal_has_a_record_and_a_start_restores_it() {
     assert!(server.stop().success());
     assert!(!data.join("ringlog-journal").exists());
     assert_eq!(run(&["verify", &text(&data)]).0, 0);
+}
+
+#[test]
+fn a_committed_offset_that_only_the_journal_has_is_restored() {
+    let dir = tempfile::tempdir().unwrap();
+    let (data, input) = (dir.path().join("data"), dir.path().join("input"));
+    std::fs::write(&input, "a record\n").unwrap();
+    let server = serve(&data);
+    ask(&server, &["topic", "create", "t"]);
+    let offset_logs = || {
+        let dirs = std::fs::read_dir(&data).unwrap().map(|entry| entry.unwrap().path());
+        let dirs = dirs.filter(|path| path.to_str().unwrap().contains("__consumer_offsets-"));
+        let logs = dirs.map(|path| path.join("00000000000000000000.log"));
+        logs.map(|log| (std::fs::read(&log).unwrap(), log)).collect::<Vec<_>>()
+    };
+    let journaled_commit = |_| {
+        ask(&server, &["produce", "t", "--file", input.to_str().unwrap()]);
+        let (logs, before) = (offset_logs(), commits(&server));
+        assert_eq!(ask(&server, &["consume", "t", "--group", "g"]), "a record\n");
+        (commits(&server) > before).then_some(logs)
+    };
+    let Some(logs) = (0..100).filter_map(journaled_commit).nth(1) else {
+        return assert!(ringlog::io::volume::space(&data).unwrap().usable_bytes < 2 << 30);
+    };
+    server.kill();
+    assert_ne!(logs, offset_logs());
+    logs.iter().for_each(|(bytes, log)| std::fs::write(log, bytes).unwrap());
+    assert_eq!(ask(&serve(&data), &["consume", "t", "--group", "g"]), "");
 }
