@@ -13,6 +13,7 @@
 //! commits of a file with one sector write, and no record can pass for a commit. The bytes of an
 //! entry never change in their segment, so entries may be replayed in any order, and twice.
 
+use super::batch::scan;
 use super::checksum::crc32c;
 
 /// The subdirectory of a data directory. A Kafka broker refuses to start while it exists.
@@ -74,6 +75,20 @@ impl EntryHead {
 pub(crate) struct Entry<'a> {
     pub head: EntryHead,
     pub batches: &'a [u8],
+}
+
+impl Entry<'_> {
+    /// Returns true if the head agrees with the batches, and a segment can hold them there.
+    pub fn is_consistent(&self) -> bool {
+        let EntryHead { segment, pos, next_offset, len, .. } = self.head;
+        let mut batches = scan(self.batches);
+        let last = batches.try_fold(segment - 1, |last, batch| {
+            (batch.header.base_offset > last).then(|| batch.header.last_offset())
+        });
+        last == Some(next_offset - 1)
+            && batches.pos() == self.batches.len()
+            && u64::from(pos) + u64::from(len) <= i32::MAX as u64
+    }
 }
 
 /// The end of a commit, padding included, in the file with this salt.

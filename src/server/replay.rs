@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
 use super::control::{Control, ControlError, fault, topic_id};
+use super::datadir::FoundPartition;
 use crate::format::journal::{self, CommitEnd, Entry, HeaderError, JournalFile, PartitionKey};
 use crate::format::journal::{BLOCK_BYTES, COMMIT_HEAD_BYTES, ENTRY_HEAD_BYTES, FILE_BYTES_MAX};
 use crate::format::journal::{DIR_NAME, EXTENSION, GUARD_NAME};
@@ -127,8 +128,10 @@ impl<I: Io> Control<I> {
             topics.topics.iter().map(|t| (key(&t.name, &t.id), t)).collect();
         let home = homes.home(at).expect("it is online");
         let resolve = |partition: PartitionKey| {
-            let (topic, index) =
-                (*by_key.get(&PartitionKey { index: 0, ..partition })?, partition.index);
+            let index = partition.index;
+            let Some(topic) = by_key.get(&PartitionKey { index: 0, ..partition }) else {
+                return stranger(home.partitions(), unfit, partition);
+            };
             let dir =
                 match (unfit.get(&(topic.name.clone(), index)), homes.place(&topic.name, index)) {
                     (Some(why), _) => Err(why.clone()),
@@ -167,6 +170,22 @@ impl<I: Io> Control<I> {
     }
 }
 
+/// Finds a partition that is on the disk although the topic file lacks its id. It was not deleted,
+/// so its entries are kept.
+fn stranger(
+    found: &[FoundPartition],
+    unfit: &HashMap<(String, u32), String>,
+    key: PartitionKey,
+) -> Option<Target> {
+    let is_owner = |one: &&FoundPartition| {
+        let id = one.topic_id.clone().ok().flatten().map_or(key.topic_id, |id| id.into_bytes());
+        one.index == key.index && PartitionKey::new(id, &one.topic, one.index) == key
+    };
+    let topic = found.iter().find(is_owner)?.topic.clone();
+    let why = unfit.get(&(topic.clone(), key.index))?.clone();
+    Some(Target { topic, dir: Err(why), end: 0 })
+}
+
 impl<I: Io> Replay<'_, '_, I> {
     fn run(&mut self, files: &[PathBuf]) -> Result<Replayed, DataDirError> {
         let (mut ends, mut named) = (Vec::new(), Vec::new());
@@ -182,7 +201,7 @@ impl<I: Io> Replay<'_, '_, I> {
                     file.damage.into_iter().for_each(|pos| self.report_damage(path, pos));
                     ends.push((path, file.end));
                     named.extend(file.previous());
-                    self.apply_file(&file);
+                    self.apply_file(path, &file);
                 }
                 Err(HeaderError::Damaged) => self.report_damage(path, 0),
                 Err(error) => {
@@ -237,8 +256,15 @@ impl<I: Io> Replay<'_, '_, I> {
     }
 
     /// Writes each run of adjacent entries with one call.
-    fn apply_file(&mut self, file: &JournalFile<'_>) {
-        let mut entries: Vec<&Entry<'_>> = file.entries().collect();
+    fn apply_file(&mut self, source: &Path, file: &JournalFile<'_>) {
+        let mut entries: Vec<&Entry<'_>> = Vec::new();
+        for commit in &file.commits {
+            let whole = entries.len() + commit.entries.len();
+            entries.extend(commit.entries.iter().filter(|entry| entry.is_consistent()));
+            if entries.len() < whole && !self.damaged.contains(source) {
+                self.report_damage(source, commit.pos);
+            }
+        }
         entries.sort_by_key(|entry| (entry.head.partition, entry.head.segment, entry.head.pos));
         let follows = |a: &&Entry<'_>, b: &&Entry<'_>| {
             (a.head.partition, a.head.segment) == (b.head.partition, b.head.segment)

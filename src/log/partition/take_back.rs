@@ -76,8 +76,8 @@ impl Partition {
         }
         self.durable.take_back_active(&mut self.segments);
         let active = self.segments.active_mut();
-        active.room_mut().clear();
         if let Some(file) = active.open_file() {
+            active.room_mut().clear();
             steps.push_back(Op::Truncate { file, len: active.progress().written().pos });
             steps.push_back(Op::Fdatasync { file });
         }

@@ -176,30 +176,78 @@ fn the_only_partition_with_appends_flushes_in_place() {
 }
 
 /// The checksum of the changed commit is valid, so its entries reach the replay.
+fn change_first_entry(world: &World, mut change: impl FnMut(&mut [u8])) {
+    for name in world.list(JOURNAL_DIR) {
+        let path = format!("{JOURNAL_DIR}/{name}");
+        let mut bytes = world.read_file(&path).unwrap();
+        let Some(commit) = bytes.get_mut(4096..).filter(|rest| rest.len() > 4096) else { continue };
+        let end = 32 + u32::from_be_bytes(commit[12..16].try_into().unwrap()) as usize;
+        if end > 32 {
+            change(&mut commit[32..]);
+            let crc = crc32c(&commit[12..end]);
+            commit[8..12].copy_from_slice(&crc.to_be_bytes());
+            world.write_file_durably(&path, bytes);
+        }
+    }
+}
+
+#[test]
+fn an_entry_that_contradicts_its_batches_is_damage() {
+    // These are the highest bytes of its position and of its next offset.
+    for (at, byte) in [(32, 0x80), (36, 0x7f)] {
+        let world = World::new(9);
+        let server = loaded(&world);
+        world.power_cut();
+        drop(server);
+        change_first_entry(&world, |entry| entry[at] = byte);
+        let (mut server, lines) = warnings(|| start(&world));
+        assert!(lines.iter().any(|line| line.contains("journal is damaged")), "{lines:?}");
+        assert_eq!(append(&mut server, 4), PARTITIONS);
+    }
+}
+
+#[test]
+fn entries_of_a_partition_that_the_topic_file_disowns_are_kept() {
+    const TOPICS: [&str; 2] = ["/data/ringlog-topics.toml", "/data/ringlog-topics.changes"];
+    let world = World::new(10);
+    let mut server = start(&world);
+    server.create(PARTITIONS as u32, "1000000").unwrap();
+    server.stop().unwrap();
+    world.power_cut();
+    let mut server = start(&world);
+    assert_eq!(append(&mut server, 0), PARTITIONS);
+    (0..50).for_each(|_| server.step().unwrap());
+    (1..4).for_each(|id| assert_eq!(append(&mut server, id), PARTITIONS));
+    world.power_cut();
+    drop(server);
+    let own = TOPICS.map(|path| world.read_file(path));
+    let text = String::from_utf8(own[0].clone().unwrap()).unwrap();
+    let id = text.lines().find_map(|line| line.strip_prefix("id = ")).unwrap();
+    world
+        .write_file_durably(TOPICS[0], text.replace(id, "\"BGmD1o2jSE2aNzzNoyOx7A\"").into_bytes());
+    assert_eq!(ids(&mut start(&world), 0), None);
+    world.power_cut();
+    for (path, bytes) in TOPICS.into_iter().zip(own) {
+        bytes.into_iter().for_each(|bytes| world.write_file_durably(path, bytes));
+    }
+    assert_eq!(ids(&mut start(&world), 0), Some(vec![0, 1, 2, 3]));
+}
+
 #[test]
 fn a_commit_with_arbitrary_fields_never_stops_a_start() {
-    const COMMIT: usize = 4096;
     for seed in 0..100 {
         let (world, mut prng) = (World::new(seed), Prng::new(seed));
         let server = loaded(&world);
         world.power_cut();
         drop(server);
-        for name in world.list(JOURNAL_DIR) {
-            let path = format!("{JOURNAL_DIR}/{name}");
-            let mut bytes = world.read_file(&path).unwrap();
-            let Some(len) = bytes.get(COMMIT + 12..COMMIT + 16) else { continue };
-            let end = COMMIT + 32 + u32::from_be_bytes(len.try_into().unwrap()) as usize;
+        change_first_entry(&world, |entry| {
             for _ in 0..=prng.below(3) {
-                // These are the first entry's partition, segment, position, end, length and batch
-                // header. A position of gigabytes is valid, but the simulator has no sparse files.
+                // These are its partition, segment, position, end, length and batch header. A
+                // position of 2 GiB is valid, but the simulator has no sparse files.
                 let at = [20..32, 34..109][prng.below(2) as usize].clone();
-                let at = at.start + prng.below(at.end - at.start);
-                bytes[COMMIT + 32 + at as usize] = prng.below(256) as u8;
+                entry[(at.start + prng.below(at.end - at.start)) as usize] = prng.below(256) as u8;
             }
-            let crc = crc32c(&bytes[COMMIT + 12..end]);
-            bytes[COMMIT + 8..COMMIT + 12].copy_from_slice(&crc.to_be_bytes());
-            world.write_file_durably(&path, bytes);
-        }
+        });
         let mut server = start(&world);
         assert!(append(&mut server, 4) >= PARTITIONS - 2, "seed {seed}");
     }
