@@ -15,6 +15,7 @@ use crate::answer::Answer;
 use crate::figures::histogram::{Interval, write_log};
 use crate::figures::row::Row;
 use crate::turns::Turn;
+use crate::turns::search::SEARCH_BLOCK;
 use crate::work::task::Case;
 
 const ROWS: &str = "rows.jsonl";
@@ -57,8 +58,9 @@ pub fn reserve(dir: &Path) -> Result<(), String> {
 }
 
 /// Creates the folder, or returns the turns that a run left there when it was cut short, so that
-/// this run can continue it. Turns of cases other than `cases` are refused.
-pub fn begin_or_go_on(dir: &Path, cases: &[Case]) -> Result<Vec<Turn>, String> {
+/// this run can continue it. Turns of cases other than `cases` are refused, unless both runs begin
+/// with a search, which finds more cases.
+pub fn begin_or_go_on(dir: &Path, cases: &[Case], has_search: bool) -> Result<Vec<Turn>, String> {
     if !dir.join(ROWS).exists() || dir.join(ENV).exists() {
         return reserve(dir).map(|()| Vec::new());
     }
@@ -68,7 +70,8 @@ pub fn begin_or_go_on(dir: &Path, cases: &[Case]) -> Result<Vec<Turn>, String> {
     let whole = text.rfind('\n').map_or("", |end| &text[..=end]);
     fs::write(&path, whole).map_err(|error| format!("{}: {error}", path.display()))?;
     let turns = read_turns(dir)?;
-    match turns.iter().find(|turn| !cases.contains(&turn.case)) {
+    let has_search = has_search && turns.first().is_some_and(|turn| turn.row.pass == SEARCH_BLOCK);
+    match turns.iter().find(|turn| !has_search && !cases.contains(&turn.case)) {
         Some(other) => Err(format!(
             "--out {}: the folder has rows of another experiment ('{}')",
             dir.display(),

@@ -28,6 +28,7 @@ use crate::sys;
 use crate::turns::Turn;
 use crate::turns::engine::{Course, Entrant, Question, Run, SecondLook};
 use crate::turns::evidence::Evidence;
+use crate::turns::search::{SEARCH_BLOCK, Search, Strategy};
 use crate::work::folder::{in_folder, room};
 use crate::work::task::Case;
 use crate::work::workbench::{Span, Workbench};
@@ -38,6 +39,8 @@ const BUDGET_S: f64 = 60.0;
 /// Part of a budget that is kept for ending the servers, removing files and writing the answer, in
 /// seconds.
 const END_S: f64 = 1.5;
+/// A search may take this share of a budget.
+const SEARCH_SHARE: f64 = 0.45;
 /// Estimated time that a turn takes in addition to its load, in seconds.
 const ASIDE_S: f64 = 0.2;
 /// Most bytes that a run with a budget writes, if it isn't told otherwise.
@@ -68,6 +71,8 @@ pub struct Definition {
     pub bounds: Vec<(String, Vec<String>)>,
     /// Chooses what is measured again after the last block, if anything is.
     pub second_look: Option<Box<SecondLook>>,
+    /// Completes `ask` by trials before the first block.
+    pub search: Option<Box<Strategy>>,
 }
 
 impl Definition {
@@ -89,6 +94,7 @@ impl Definition {
             left_out: Vec::new(),
             bounds: Vec::new(),
             second_look: None,
+            search: None,
         }
     }
 }
@@ -97,6 +103,8 @@ impl Definition {
 pub struct Survey<'a> {
     pub definition: &'a Definition,
     pub turns: &'a [Turn],
+    /// The trials of the definition's search.
+    pub searched: &'a [Turn],
     /// The time that the run took.
     pub seconds: f64,
 }
@@ -145,7 +153,7 @@ pub fn survey(
         let cases: Vec<Case> =
             definition.ask.entrants.iter().map(|entrant| entrant.case.clone()).collect();
         let earlier = match &common.out {
-            Some(out) => result::begin_or_go_on(out, &cases)?,
+            Some(out) => result::begin_or_go_on(out, &cases, definition.search.is_some())?,
             None => Vec::new(),
         };
         let usual = match definition.course.budget {
@@ -161,15 +169,25 @@ pub fn survey(
         }
         let mut bench = open(&definition, dir, common)?;
         announce(&bench, &definition, writes);
-        let run = Run::new(&mut bench, &definition.ask, definition.course, (began, earlier));
         let out = common.out.as_deref();
-        let keep = |turn: &Turn| out.map_or(Ok(()), |out| result::append(out, turn));
+        let mut keep = |turn: &Turn| out.map_or(Ok(()), |out| result::append(out, turn));
+        let (mut searched, earlier): (Vec<Turn>, _) =
+            earlier.into_iter().partition(|turn| turn.row.pass == SEARCH_BLOCK);
+        if let Some(strategy) = definition.search.take() {
+            let deadline = definition.course.budget.map(|time| began + time.mul_f64(SEARCH_SHARE));
+            let mut search = Search::new(&mut bench, deadline, searched, &mut keep);
+            strategy(&mut search, &mut definition.ask);
+            searched = search.into_trials().map_err(|error| error.to_string())?;
+            share_out(&mut definition, writes);
+        }
+        let run = Run::new(&mut bench, &definition.ask, definition.course, (began, earlier));
         let turns = run.whole(definition.second_look.as_deref(), keep);
         let mut turns = turns.map_err(|error| error.to_string())?;
         set_shares(&mut turns, &definition.bounds);
         let ended = bench.end();
         let seconds = began.elapsed().as_secs_f64();
-        let survey = Survey { definition: &definition, turns: &turns, seconds };
+        let survey =
+            Survey { definition: &definition, turns: &turns, searched: &searched, seconds };
         let mut told = make(&survey);
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         told.answer.disturbed = disturbed(&turns, cores, bench.env.no_disk());

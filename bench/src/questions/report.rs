@@ -55,7 +55,8 @@ fn answer(head: &Head, turns: &[Turn]) -> Answer {
         rate: head.rate,
         ..Definition::named(&head.experiment)
     };
-    let mut answer = run::tell(&Survey { definition: &definition, turns, seconds: 0.0 }).answer;
+    let mut answer =
+        run::tell(&Survey { definition: &definition, turns, searched: &[], seconds: 0.0 }).answer;
     if !head.answer.is_empty() {
         answer.sentences = vec![Sentence::new("", head.answer.clone())];
     }

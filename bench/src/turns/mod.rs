@@ -4,6 +4,7 @@
 pub mod engine;
 pub mod evidence;
 pub mod figure;
+pub mod search;
 
 use serde::{Deserialize, Serialize};
 

@@ -1,7 +1,11 @@
 //! `ringlog-bench` as people run it, with loads so small that the results mean nothing.
 
+mod answers;
 mod compat;
+mod cores;
 mod experiments;
+mod flush;
+mod kafka;
 mod neighbours;
 mod shapes;
 mod smoke;

@@ -1,0 +1,69 @@
+//! Finds the loads that a question compares, by single trials before the interleaved ones.
+//!
+//! Each trial's load may depend on the results before it, as in a search for a peak. The best of
+//! several noisy trials is too high, so these results only choose loads: an answer reports the
+//! interleaved trials that follow.
+
+use std::io;
+use std::time::Instant;
+
+use super::Turn;
+use super::engine::Question;
+use crate::sys;
+use crate::work::task::Case;
+use crate::work::workbench::{Span, Workbench};
+
+/// The block number of a search's trials. Interleaved blocks count from 1.
+pub const SEARCH_BLOCK: u32 = 0;
+
+/// Runs trials, and adds the cases that it finds to the question.
+pub type Strategy = dyn FnOnce(&mut Search<'_>, &mut Question);
+
+pub struct Search<'a> {
+    bench: &'a mut Workbench,
+    deadline: Option<Instant>,
+    /// The trials so far, with those of an interrupted run that this one continues.
+    trials: Vec<Turn>,
+    keep: &'a mut dyn FnMut(&Turn) -> io::Result<()>,
+    kept: io::Result<()>,
+}
+
+impl<'a> Search<'a> {
+    pub fn new(
+        bench: &'a mut Workbench,
+        deadline: Option<Instant>,
+        trials: Vec<Turn>,
+        keep: &'a mut dyn FnMut(&Turn) -> io::Result<()>,
+    ) -> Search<'a> {
+        Search { bench, deadline, trials, keep, kept: Ok(()) }
+    }
+
+    /// Measures a case once; a second call returns the same trial. Returns `None` if the trial is
+    /// invalid, or if the search has used up its share of the time.
+    pub fn trial(&mut self, case: &Case, span: &Span) -> Option<Turn> {
+        if let Some(known) = self.trials.iter().find(|trial| trial.case == *case) {
+            return Some(known.clone()).filter(|trial| trial.row.is_valid());
+        }
+        if self.is_over() {
+            return None;
+        }
+        let trial = Turn { case: case.clone(), row: self.bench.turn(case, SEARCH_BLOCK, span) };
+        self.bench.close(case);
+        if !sys::stopped() {
+            self.kept = (self.keep)(&trial);
+        }
+        self.trials.push(trial.clone());
+        Some(trial).filter(|trial| trial.row.is_valid())
+    }
+
+    /// Returns true if no further trial will run.
+    pub fn is_over(&self) -> bool {
+        self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
+            || self.kept.is_err()
+            || sys::stopped()
+    }
+
+    pub fn into_trials(self) -> io::Result<Vec<Turn>> {
+        self.kept.map(|()| self.trials)
+    }
+}

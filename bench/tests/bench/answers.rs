@@ -1,0 +1,1 @@
+//! Answers say only what their results support.

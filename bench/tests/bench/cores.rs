@@ -1,0 +1,1 @@
+//! Runs with several shards and load threads.
