@@ -2,7 +2,7 @@
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
-use std::os::unix::fs::{FileExt, MetadataExt};
+use std::os::unix::fs::{FileExt, FileTypeExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -80,7 +80,7 @@ pub fn find_mount(mountinfo: &str, major_minor: &str, path: &Path) -> Option<Mou
         if best.as_ref().is_none_or(longer) {
             best = Some(Mount {
                 fs: right.first().unwrap_or(&"").to_string(),
-                source: right.get(1).unwrap_or(&"").to_string(),
+                source: right.get(1).unwrap_or(&"").replace("\\040", " "),
                 point,
                 options: options.to_string(),
                 super_options: right.get(2).unwrap_or(&"").to_string(),
@@ -164,11 +164,10 @@ impl Device {
     pub fn open(dir: &Path) -> io::Result<Device> {
         let dir = dir.canonicalize()?;
         let dir_file = File::open(&dir)?;
-        let dev = dir_file.metadata()?.dev();
-        let major_minor = format!("{}:{}", libc::major(dev), libc::minor(dev));
+        let major_minor = device_number(dir_file.metadata()?.dev());
         let mountinfo = fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
         let mount = find_mount(&mountinfo, &major_minor, &dir);
-        let (disk, volume) = block_names(Path::new("/sys/dev/block"), &major_minor);
+        let (disk, volume) = find_block_device(&major_minor, mount.as_ref());
         let flush_probe = FlushProbe::create(&dir.join("flush_probe"))?;
         Ok(Device { dir, dir_file, mount, disk, volume, flush_probe })
     }
@@ -258,6 +257,23 @@ pub fn read_trimmed(path: &Path) -> Option<String> {
     (!text.is_empty()).then(|| text.to_string())
 }
 
+/// Formats a device number as sysfs and `mountinfo` do: "259:0".
+fn device_number(dev: u64) -> String {
+    format!("{}:{}", libc::major(dev), libc::minor(dev))
+}
+
+/// Names of the whole disk and of the volume below a file system. btrfs and some others give their
+/// files an anonymous device number, and then the source of the mount leads to the device.
+fn find_block_device(major_minor: &str, mount: Option<&Mount>) -> (Option<String>, Option<String>) {
+    // The source of a tmpfs or an overlay is free text, which may look like a device.
+    let source = mount.filter(|mount| mount.is_disk()).and_then(|it| fs::metadata(&it.source).ok());
+    let source = source.filter(|source| source.file_type().is_block_device());
+    let numbers =
+        [Some(major_minor.to_string()), source.map(|source| device_number(source.rdev()))];
+    let names = |number: String| block_names(Path::new("/sys/dev/block"), &number);
+    numbers.into_iter().flatten().map(names).find(|(disk, _)| disk.is_some()).unwrap_or_default()
+}
+
 /// Names of the whole disk and of the volume with number `major_minor`, from the links in
 /// `/sys/dev/block`.
 fn block_names(by_number: &Path, major_minor: &str) -> (Option<String>, Option<String>) {
@@ -342,6 +358,21 @@ mod tests {
         assert!(!tmp.is_disk());
         assert_eq!(find_mount(info, "8:1", Path::new("/tmp/deep/z")).unwrap().fs, "xfs");
         assert_eq!(find_mount("", "8:1", Path::new("/")), None);
+    }
+
+    #[test]
+    fn the_device_below_an_anonymous_number_is_found_by_the_source_of_the_mount() {
+        let names = fs::read_dir("/sys/block").into_iter().flatten().flatten();
+        let mut names = names.map(|entry| entry.file_name().to_string_lossy().into_owned());
+        // A container may have no device nodes.
+        let Some(name) = names.find(|name| Path::new("/dev").join(name).exists()) else { return };
+        let found = |fs: &str, source: &str| {
+            let info = format!("30 22 0:40 / /data rw - {fs} {source} rw\n");
+            find_block_device("0:41", find_mount(&info, "0:41", Path::new("/data/x")).as_ref()).1
+        };
+        assert_eq!(found("btrfs", &format!("/dev/{name}")), Some(name.clone()));
+        assert_eq!(found("tmpfs", &format!("/dev/{name}")), None);
+        assert_eq!(found("btrfs", "/dev/null"), None);
     }
 
     #[test]

@@ -20,6 +20,8 @@ const READ_SHARE_MIN: f64 = 0.9;
 const STEP_BYTES: usize = 1 << 20;
 /// Bytes to read in the search for a cache below this kernel.
 const LOOK_BELOW_BYTES: u64 = 32 << 20;
+/// What to do about a directory from which nothing can be read cold, such as one on a tmpfs.
+const ADVICE: &str = "choose a --dir on a local disk";
 
 /// State of the page cache before a range is read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -88,9 +90,13 @@ pub fn warm(files: &[File]) -> io::Result<Option<f64>> {
 /// `None` if both halves of the proof hold.
 pub fn doubt(before: &Before, served: u64, device_read: Option<u64>) -> Option<String> {
     match (before, device_read) {
-        (Before::Cached(pages), _) => Some(format!("not cold: {pages} pages stayed cached")),
+        (Before::Cached(pages), _) => {
+            Some(format!("not cold: {pages} pages stayed cached; {ADVICE}"))
+        }
         (Before::Unknown(why), _) => Some(format!("cold unknown: {why}")),
-        (Before::Cold, None) => Some("cold unknown: no counters of a device".to_string()),
+        (Before::Cold, None) => {
+            Some(format!("cold unknown: no block device counts the reads; {ADVICE}"))
+        }
         (Before::Cold, Some(read)) if (read as f64) < served as f64 * READ_SHARE_MIN => {
             Some(format!("not cold: the device read {} of {} MiB", read >> 20, served >> 20))
         }
