@@ -10,7 +10,7 @@ use std::time::{Duration, SystemTime};
 use serde::Serialize;
 
 use super::head::Head;
-use super::verbose;
+use super::{page, readme, verbose};
 use crate::answer::Answer;
 use crate::figures::histogram::{Interval, write_log};
 use crate::figures::row::Row;
@@ -114,6 +114,11 @@ fn parse_line(line: &str) -> serde_json::Result<Turn> {
     Ok(Turn { case, row: serde_json::from_value(row)? })
 }
 
+/// True if the folder has its trials. A published result may have only the answer.
+pub fn has_trials(dir: &Path) -> bool {
+    dir.join(ROWS).exists()
+}
+
 pub fn read_turns(dir: &Path) -> Result<Vec<Turn>, String> {
     let path = dir.join(ROWS);
     let why = |what: String| format!("{}: {what}", path.display());
@@ -136,40 +141,32 @@ pub struct Kept<'a> {
     pub head: &'a Head,
     pub answer: &'a Answer,
     pub turns: &'a [Turn],
-    /// The answer as the terminal shows it.
-    pub screen: &'a str,
 }
 
 impl Kept<'_> {
     pub fn write(&self, dir: &Path) -> io::Result<()> {
-        let Kept { head, answer, turns, screen } = self;
+        let Kept { head, answer, turns } = self;
         let line = if head.has_flat_rows { flat_line } else { line::<Turn> };
         let lines: Vec<Vec<u8>> = turns.iter().map(line).collect::<io::Result<_>>()?;
         fs::write(dir.join(ROWS), lines.concat())?;
         write_histograms(turns, BufWriter::new(File::create(dir.join("latencies.hlog"))?))?;
         write_page(head, answer, turns, &dir.join(PAGE))?;
-        let readme = format!(
-            "# {}\n\n```\n{screen}```\n\nThe command, on {}:\n\n```sh\n{}\n```\n\n`{PAGE}` has the \
-             pictures, `{ROWS}` every turn, `latencies.hlog` their histograms in nanoseconds for \
-             any HdrHistogram reader, `{ENV}` the machine.\n",
-            head.question, head.day, head.command
-        );
-        fs::write(dir.join("README.md"), readme)?;
+        fs::write(dir.join("README.md"), readme::render(head, answer, &page::pictures(answer)))?;
         // This file comes last: if it exists, the run is complete.
         let env = serde_json::to_string_pretty(head).map_err(io::Error::other)?;
         fs::write(dir.join(ENV), env + "\n")
     }
 }
 
-/// Writes the page, and each picture with curves as an SVG file beside it.
+/// Writes the page, and each picture as an SVG file beside it.
 pub fn write_page(head: &Head, answer: &Answer, turns: &[Turn], path: &Path) -> io::Result<()> {
-    for (name, svg) in super::page::pictures(answer) {
+    for page::Chart { name, svg, .. } in page::pictures(answer) {
         fs::write(path.with_file_name(format!("{name}.svg")), svg)?;
     }
     let title = answer.sentences.first().map_or(&head.question, |sentence| &sentence.lead);
     let machine: Vec<(String, String)> =
         head.env.facts.iter().map(|(name, value)| (name.clone(), value.clone())).collect();
-    let sheet = super::page::Sheet {
+    let sheet = page::Sheet {
         title,
         answer,
         command: &head.command,
@@ -178,7 +175,7 @@ pub fn write_page(head: &Head, answer: &Answer, turns: &[Turn], path: &Path) -> 
         measurements: &verbose::measurements(turns),
         day: &head.day,
     };
-    fs::write(path, super::page::page(&sheet))
+    fs::write(path, page::page(&sheet))
 }
 
 /// Writes the latencies as an HdrHistogram log. Each turn is one interval, and the intervals follow

@@ -4,6 +4,7 @@
 pub mod folder;
 pub mod head;
 pub mod page;
+mod readme;
 pub mod screen;
 pub mod verbose;
 
@@ -31,7 +32,7 @@ impl Wishes {
             Some(out) => out.join(folder::PAGE).display().to_string(),
             None => "--out DIR".to_string(),
         };
-        format!("Every turn: --verbose. Pictures: {pictures}. For programs: --json.\n")
+        format!("Every trial: --verbose. Charts: {pictures}. For programs: --json.\n")
     }
 }
 
@@ -61,7 +62,7 @@ pub fn tell(head: &Head, answer: &Answer, turns: &[Turn], wishes: &Wishes) -> Re
         // A run that a signal has cut short is not completed here. Its turns are in the folder
         // already, so a later run can continue it.
         Some(out) if !head.interrupted => {
-            let kept = folder::Kept { head, answer, turns, screen: &screen };
+            let kept = folder::Kept { head, answer, turns };
             kept.write(out).map_err(|error| format!("{}: {error}", out.display()))
         }
         _ => Ok(()),

@@ -34,7 +34,8 @@ pub fn render(answer: &Answer) -> String {
     out
 }
 
-fn line(Sentence { lead, text }: &Sentence) -> String {
+/// A sentence as one text.
+pub fn line(Sentence { lead, text }: &Sentence) -> String {
     match (lead.is_empty(), text.is_empty()) {
         (true, _) => text.clone(),
         (_, true) => format!("{lead}."),
@@ -42,20 +43,18 @@ fn line(Sentence { lead, text }: &Sentence) -> String {
     }
 }
 
-/// The table, without its minor columns where the remarks would not fit beside them.
+/// The table. Its minor columns go, from right to left, while a remark does not fit beside them.
 fn table(whole: &Table) -> String {
-    let text = lines(whole);
-    if text.lines().all(|line| !line.starts_with("  ")) {
-        return text;
-    }
-    let mut small = whole.clone();
-    let minor = |at: usize| whole.columns[at].is_minor;
-    for at in (0..whole.columns.len()).rev().filter(|at| minor(*at)) {
-        small.columns.remove(at);
-        let cells = small.entries.iter_mut().map(|entry| &mut entry.cells);
+    let mut table = whole.clone();
+    loop {
+        let text = lines(&table);
+        let fits = |line: &str| !line.starts_with("  ") && line.chars().count() <= COLUMNS;
+        let minor = table.columns.iter().rposition(|column| column.is_minor);
+        let Some(at) = minor.filter(|_| !text.lines().all(fits)) else { return text };
+        table.columns.remove(at);
+        let cells = table.entries.iter_mut().map(|entry| &mut entry.cells);
         cells.filter(|cells| at < cells.len()).for_each(|cells| drop(cells.remove(at)));
     }
-    lines(&small)
 }
 
 /// The lines of a table. Names are aligned to the left and figures to the right; remarks come last.
@@ -87,7 +86,7 @@ fn lines(table: &Table) -> String {
         }
         out.push_str(line.trim_end());
         out.push('\n');
-        if !fits {
+        if !fits && !remark.is_empty() {
             out.push_str(&format!("  {remark}\n"));
         }
     };

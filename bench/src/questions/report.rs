@@ -6,7 +6,7 @@ use clap::Args;
 
 use super::{Definition, Survey, run};
 use crate::answer::{Answer, Sentence};
-use crate::output::folder::{PAGE, read_head, read_turns, write_page};
+use crate::output::folder::{PAGE, has_trials, read_head, read_turns, write_page};
 use crate::output::head::Head;
 use crate::output::{print, screen};
 use crate::turns::Turn;
@@ -22,7 +22,13 @@ pub struct Report {
 }
 
 pub fn main(flags: &Report) -> Result<(), String> {
-    let read = |dir: &PathBuf| Ok((read_head(dir)?, read_turns(dir)?));
+    let read = |dir: &PathBuf| {
+        let head = read_head(dir)?;
+        // The stored answer is enough for the page of one result. Several need their trials.
+        let has_answer = flags.dirs.len() == 1 && !head.verdict.sentences.is_empty();
+        let turns = if has_answer && !has_trials(dir) { Vec::new() } else { read_turns(dir)? };
+        Ok((head, turns))
+    };
     let runs = flags.dirs.iter().map(read).collect::<Result<Vec<_>, String>>()?;
     if let ([dir], [(head, turns)]) = (&flags.dirs[..], &runs[..]) {
         let path = flags.out.clone().unwrap_or_else(|| dir.join(PAGE));

@@ -7,22 +7,20 @@ mod curves;
 mod frame;
 mod labels;
 mod squares;
+mod standalone;
 mod tables;
 mod text;
 
 use std::fmt::Write as _;
 
 use crate::answer::{Answer, Curves, Picture, Sentence};
-use labels::{REGULAR, wrap};
+pub use standalone::Chart;
 use text::{capitalized, escape, plain, prose};
 
 /// Colours, lines and text of the pictures. A picture that stands alone has them inside.
 const PICTURE_STYLE: &str = include_str!("picture.css");
 const STYLE: &str = include_str!("style.css");
 const SCRIPT: &str = include_str!("script.js");
-
-/// Pixels around a picture that stands alone.
-const BORDER: f64 = 24.0;
 
 /// Most letters of a short headline. A longer one is a whole sentence, and set in smaller letters.
 const SHORT: usize = 36;
@@ -93,23 +91,22 @@ pub fn page(sheet: &Sheet<'_>) -> String {
     html
 }
 
-/// Each curve picture as an SVG file for a README: its name, and its text. The picture follows
-/// light and dark mode by itself.
-pub fn pictures(answer: &Answer) -> Vec<(String, String)> {
-    let mut pictures: Vec<(String, String)> = Vec::new();
+/// Each picture as an SVG file for a README, under a name of its own. The file follows light and
+/// dark mode by itself.
+pub fn pictures(answer: &Answer) -> Vec<Chart> {
+    let mut charts: Vec<Chart> = Vec::new();
     let names = names(answer);
-    for curves in all_curves(answer) {
-        let Some(svg) = alone(curves, &names) else { continue };
+    for chart in answer.pictures.iter().filter_map(|picture| standalone::draw(picture, &names)) {
         let is_plain = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
-        let plain = curves.name.replace(|letter| !is_plain(letter), "-");
+        let plain = chart.name.replace(|letter| !is_plain(letter), "-");
         let plain = plain.trim_matches('-').chars().take(60).collect::<String>();
         let stem = if plain.is_empty() { "picture".to_string() } else { plain };
-        let is_new = |name: &String| pictures.iter().all(|(other, _)| other != name);
+        let is_new = |name: &String| charts.iter().all(|other| other.name != *name);
         let numbered = (2..).map(|number| format!("{stem}-{number}"));
         let name = std::iter::once(stem.clone()).chain(numbered).find(is_new);
-        pictures.push((name.unwrap_or(stem), svg));
+        charts.push(Chart { name: name.unwrap_or(stem), ..chart });
     }
-    pictures
+    charts
 }
 
 /// The pictures that have lines.
@@ -236,46 +233,15 @@ fn both_sizes(curves: &Curves, names: &[&str]) -> String {
         );
     }
     html.push_str("</div>\n");
-    let (shown, all) = (curves::drawn(curves).count(), curves.lines.len());
-    if shown < all {
-        let text = format!("The picture shows {shown} of {all} lines.");
-        html.push_str(&paragraph("note", &text));
-    }
-    html
+    html + &paragraph("note", &line_count_note(curves))
 }
 
-/// A picture with its message as a title, its own colours and its own background.
-fn alone(curves: &Curves, names: &[&str]) -> Option<String> {
-    let drawing = curves::draw(curves, names, frame::WIDE)?;
-    let title = plain(&curves.title);
-    let titles = wrap(&title, 20.0, drawing.width);
-    let notes = wrap(&plain(&curves.note), 14.0 * REGULAR, drawing.width);
-    let titles = titles.iter().map(|line| ("title", 28.0, line));
-    let lines = titles.chain(notes.iter().map(|line| ("note", 22.0, line)));
-    let above = lines.clone().map(|(_, height, _)| height).sum::<f64>() + BORDER / 2.0;
-    let (width, height) = (drawing.width + 2.0 * BORDER, drawing.height + above + 2.0 * BORDER);
-    let (left, top) = (-BORDER, -BORDER - above);
-    let mut svg = format!(
-        "<svg xmlns=\"http://www.w3.org/2000/svg\" role=\"img\" width=\"{width}\" \
-         height=\"{height}\" viewBox=\"{left} {top} {width} {height}\">\n<title>{}</title>\n\
-         <desc>{}</desc>\n<style>\n{PICTURE_STYLE}</style>\n\
-         <rect class=\"page\" x=\"{left}\" y=\"{top}\" width=\"{width}\" height=\"{height}\"/>\n",
-        escape(&title),
-        escape(&plain(&curves.spoken))
-    );
-    let mut y = -above;
-    for (class, height, line) in lines {
-        y += height;
-        let _ = writeln!(
-            svg,
-            "<text class=\"{class}\" x=\"0\" y=\"{}\">{}</text>",
-            y - height / 4.0,
-            escape(line)
-        );
+/// Says that a picture lacks some of its lines. The text is empty if it has all.
+fn line_count_note(curves: &Curves) -> String {
+    match (curves::drawn(curves).count(), curves.lines.len()) {
+        (shown, all) if shown < all => format!("The chart shows {shown} of {all} lines."),
+        _ => String::new(),
     }
-    svg.push_str(&drawing.svg);
-    svg.push_str("</svg>\n");
-    Some(svg)
 }
 
 #[cfg(test)]
@@ -440,7 +406,7 @@ mod tests {
             measurements: &Measurements { heads: vec![head], rows: vec![vec![text()]] },
             day: evil,
         });
-        let (name, svg) = pictures(&answer).remove(0);
+        let Chart { name, svg, .. } = pictures(&answer).remove(0);
         assert_eq!(name, "script");
         for file in [html.replacen("<script>\n", "", 1), svg] {
             assert!(!file.contains("<script>"), "{file}");
@@ -474,7 +440,7 @@ mod tests {
             }
         }
         let answer = answer(all);
-        for text in pictures(&answer).into_iter().map(|(_, svg)| svg).chain([show(&answer)]) {
+        for text in pictures(&answer).into_iter().map(|chart| chart.svg).chain([show(&answer)]) {
             let is_drawn = |line: &&str| {
                 ["<path", "<circle", "<text", "<svg"].iter().any(|tag| line.starts_with(tag))
             };
@@ -488,7 +454,7 @@ mod tests {
     fn five_lines_are_drawn_and_the_recommended_one_is_among_them() {
         let names: Vec<String> = (0..10).map(|number| format!("policy {number}")).collect();
         let lines = names.iter().map(|name| line(name, &[(2.0, 1.0), (100.0, 5.0)])).collect();
-        let (_, svg) = pictures(&answer([picture(Scale::Percentiles, lines)])).remove(0);
+        let svg = pictures(&answer([picture(Scale::Percentiles, lines)])).remove(0).svg;
         assert_eq!(svg.matches("<path class=\"line").count(), 5);
         assert!(svg.contains("<path class=\"line c1 best\"") && svg.contains(">policy 0</text>"));
     }
@@ -500,7 +466,7 @@ mod tests {
             picture(Scale::Percentiles, lines)
         };
         let answer = answer([some(&["group", "each", "os"]), some(&["group", "os"])]);
-        for (_, svg) in pictures(&answer) {
+        for Chart { svg, .. } in pictures(&answer) {
             let tag = svg.lines().find(|line| line.ends_with(">os</text>")).expect("os has a name");
             assert_eq!(attribute(tag, "class"), "name c3");
         }
@@ -529,7 +495,8 @@ mod tests {
             Curves { name: name.into(), ..picture(Scale::Percentiles, lines) }
         };
         let all = ["latency", "latency", "../../etc/passwd", ""].map(named);
-        let names: Vec<String> = pictures(&answer(all)).into_iter().map(|(name, _)| name).collect();
+        let names: Vec<String> =
+            pictures(&answer(all)).into_iter().map(|chart| chart.name).collect();
         assert_eq!(names, ["latency", "latency-2", "etc-passwd", "picture"]);
     }
 
