@@ -73,6 +73,20 @@ pub fn spoken_apart(one: f64, other: f64) -> (String, String) {
     }
 }
 
+/// Formats a value that a ratio is computed from. Its three significant digits let a reader check
+/// the ratio.
+pub fn precise(value: f64) -> String {
+    to_digits(value, 3)
+}
+
+/// Formats a ratio: "0.022x", "0.29x", "1.05x", "1.7x", "45x".
+pub fn factor(times: f64) -> String {
+    match times {
+        0.095..1.495 => format!("{times:.2}x"),
+        _ => format!("{}x", spoken(times)),
+    }
+}
+
 fn to_digits(value: f64, kept: i32) -> String {
     if value == 0.0 || !value.is_finite() {
         return "0".to_string();
@@ -128,6 +142,8 @@ mod tests {
         assert_eq!(apart(0.921, 0.918), ("0.921".into(), "0.918".into()));
         assert_eq!(apart(1012.0, 1049.0), ("1,010".into(), "1,050".into()));
         assert_eq!(apart(1.0, 2.0), ("1.0".into(), "2.0".into()));
+        assert_eq!([0.921, 1012.0, 1049.0].map(precise), ["0.921", "1,010", "1,050"]);
+        assert_eq!([0.0222, 0.29, 1.05, 1.7].map(factor), ["0.022x", "0.29x", "1.05x", "1.7x"]);
         assert_eq!(thousands(-1_234_567), "-1,234,567");
     }
 

@@ -34,7 +34,7 @@ fn free_flushes(turns: &[&Turn]) -> Option<String> {
     })
 }
 
-/// Says how much processor time other programs used, and what to do about it. Returns `None` if it
+/// Says how much CPU time other programs used, and what to do about it. Returns `None` if it
 /// was too little to matter.
 fn other_programs(turns: &[Turn], cores: usize) -> Option<String> {
     let shares: Vec<f64> = turns.iter().filter_map(|turn| turn.row.others_core).collect();
@@ -45,7 +45,7 @@ fn other_programs(turns: &[Turn], cores: usize) -> Option<String> {
     })
 }
 
-/// Says how often the machine itself stood still. Returns `None` if too few records waited
+/// Says how often the host stalled. Returns `None` if too few records waited
 /// meanwhile to change a p99.
 fn standstills(turns: &[Turn]) -> Option<String> {
     let paced = turns.iter().filter(|turn| turn.case.task.rate().is_some());
@@ -58,7 +58,7 @@ fn standstills(turns: &[Turn]) -> Option<String> {
     let stops: u32 = stalls().map(|stalls| stalls.stops).sum();
     (share > SLOW / 10.0).then(|| {
         format!(
-            "This machine was stopped {} times, up to {} ms; latencies leave that out.",
+            "Host stalls: {}, up to {} ms. Latencies exclude them unless stated.",
             thousands(stops.into()),
             spoken(stalls().map(|stalls| stalls.longest_ms).fold(0.0, f64::max))
         )

@@ -4,6 +4,7 @@
 //! measures, and nothing here knows a colour or the width of a terminal.
 
 pub mod disturbance;
+pub mod ratio;
 pub mod words;
 
 use serde::{Deserialize, Serialize};
@@ -191,7 +192,7 @@ pub struct GridRow {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Square {
     pub text: String,
-    /// The comparison that the colour stands for: "+12 %".
+    /// The comparison that the colour stands for: "1.12x".
     pub beside: String,
     /// Another figure, which is left out where there is little room.
     pub more: String,

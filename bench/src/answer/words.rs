@@ -1,5 +1,7 @@
 //! Puts into words how sure a finding is, and gives the range on which that rests.
 
+use std::f64::consts::SQRT_2;
+
 use super::Sentence;
 use crate::stats::ratio::{Certainty, Compared, MATTERS, Range};
 use crate::stats::tail::{SLOW, Within};
@@ -25,13 +27,6 @@ impl Gain {
         let Compared { times, range, certainty, .. } = *compared;
         let gain = Gain { times, range, certainty };
         if less_is_better { gain.turned() } else { gain }
-    }
-
-    /// The gain in words, with the name of the other thing: "12 % faster than 'old'".
-    pub fn than(&self, (better, worse): (&str, &str), other: &str) -> String {
-        let words = self.words(better, worse);
-        let joint = if words.contains(" times as ") { "as" } else { "than" };
-        format!("{words} {joint} {other}")
     }
 
     /// The gain of the other thing over this one.
@@ -98,14 +93,21 @@ impl Gain {
         };
         let end = |times: f64| Gain { times, ..self.clone() }.words(better, worse);
         let text = format!("between {} and {}.", end(high), end(low));
-        // An interval half as wide takes four times as many blocks.
-        let needed = self.times.ln().abs().max(MATTERS);
-        let wider = (high / low).ln() / 2.0 / needed;
-        match seconds * wider * wider {
-            more if more <= BUDGET_MAX_S => format!("{text} {} should settle it.", budget(more)),
-            _ => text,
+        match longer_run(self.times, Range { low, high }, seconds) {
+            Some(budget) => format!("{text} {budget} should settle it."),
+            None => text,
         }
     }
+}
+
+/// The `--budget` option for a run that could decide a ratio, after `seconds` gave this interval.
+/// Returns `None` if that run would be too long to recommend.
+pub fn longer_run(times: f64, range: Range, seconds: f64) -> Option<String> {
+    // An interval half as wide takes four times as many blocks. The advice is always a run at
+    // least twice as long.
+    let needed = times.ln().abs().max(MATTERS);
+    let wider = ((range.high / range.low).ln() / 2.0 / needed).max(SQRT_2);
+    Some(seconds * wider * wider).filter(|more| *more <= BUDGET_MAX_S).map(budget)
 }
 
 /// Turns "faster" into "as fast", to follow words such as "2.9 times".

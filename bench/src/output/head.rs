@@ -7,7 +7,6 @@ use crate::answer::Answer;
 use crate::machine::env::{Cores, Env};
 use crate::stats::median;
 use crate::stats::ratio::{Certainty, Compared};
-use crate::stats::tail;
 use crate::turns::figure::Figure;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -88,7 +87,7 @@ impl Finding {
     pub fn new(
         case: String,
         against: String,
-        figure: &str,
+        figure: Figure,
         ratios: Vec<f64>,
         compared: Compared,
     ) -> Finding {
@@ -98,15 +97,12 @@ impl Finding {
             Certainty::NoDifference => Difference::Immaterial,
             Certainty::Likely | Certainty::TooClose => Difference::NotResolved,
         };
-        let confidence = match compared.certainty {
-            Certainty::Sure if figure == Figure::P99.name() => tail::CONFIDENCE,
-            certainty => certainty.confidence(),
-        };
+        let confidence = figure.confidence(compared.certainty);
         let interval = compared.range.map(|at| Interval { low: at.low, high: at.high, confidence });
         Finding {
             case,
             against,
-            figure: figure.to_string(),
+            figure: figure.name().to_string(),
             median: median(&mut ratios.clone()),
             ratios,
             interval,

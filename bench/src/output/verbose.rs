@@ -21,10 +21,10 @@ const STEAL_PERCENT: f64 = 4.0;
 const FLUSH_MOVED: f64 = 0.3;
 
 const LEGEND: [&str; 2] = [
-    "k/s and MB/s: thousands of records and megabytes a second, as medians of the n turns. p50, \
-     p99 and max: latencies in ms, of all turns together, with all stops of the machine. They \
-     count from the moment a record was due, or without a rate from when it was sent. !: no turn \
-     could be measured.",
+    "k/s and MB/s: thousands of records and megabytes a second, as medians of the n trials. p50, \
+     p99 and max: latencies in ms, of all trials together, host stalls included. They count from \
+     the moment a record was due, or without a rate from when it was sent. !: no trial could be \
+     measured.",
     "cpu/GB: CPU seconds of the server for 10^9 bytes. dev x: bytes on the device for each byte of \
      records.",
 ];
@@ -53,7 +53,7 @@ pub fn render(head: &Head, turns: &[Turn]) -> String {
     }
     chosen(turns).iter().for_each(|text| push_wrapped(&mut out, text, "    "));
     let disturbed = turns.iter().filter(|turn| !disturbed_by(&turn.row, turns).is_empty()).count();
-    push_wrapped(&mut out, &format!("Disturbed turns: {disturbed} of {}.", turns.len()), "  ");
+    push_wrapped(&mut out, &format!("Disturbed trials: {disturbed} of {}.", turns.len()), "  ");
     head.env.heading().iter().for_each(|text| push_wrapped(&mut out, text, "  "));
     head.env.warnings.iter().for_each(|text| push_wrapped(&mut out, text, "  "));
     push_wrapped(&mut out, &format!("To repeat it: {}", head.command), "  ");
@@ -128,13 +128,21 @@ fn words(finding: &Finding) -> String {
     let Finding { case, against, figure, .. } = finding;
     let times = finding.compared.as_ref().map_or(finding.median.unwrap_or(1.0), |it| it.times);
     let range = finding.interval.map_or(String::new(), |at| {
-        format!(", {:.2}-{:.2} with {:.1} %", at.low, at.high, at.confidence * 100.0)
+        format!(
+            ", {:.1} % confidence interval {:.2}-{:.2}x",
+            at.confidence * 100.0,
+            at.low,
+            at.high
+        )
     });
+    let blocks = finding.compared.as_ref().map_or(finding.ratios.len(), |it| it.blocks);
+    if blocks == 0 {
+        return format!("{case}: no block has its {figure} and that of {against}");
+    }
     let neighbours = finding.compared.as_ref().map_or(0.0, |it| it.neighbours);
     format!(
-        "{case}: {figure} {times:.3} times that of {against} ({} blocks{range}; neighbouring \
-         blocks correlate by {neighbours:.1})",
-        finding.ratios.len()
+        "{case}: {times:.3}x the {figure} of {against} (from {blocks} blocks with both{range}; \
+         neighbouring blocks correlate by {neighbours:.1})"
     )
 }
 
@@ -148,7 +156,7 @@ fn disturbed_by(row: &Row, turns: &[Turn]) -> String {
         said.push(format!("host withheld {steal:.0} %"));
     }
     if let Some(stalls) = row.stalls.filter(|stalls| stalls.stops > 0) {
-        said.push(format!("{} stops, up to {} ms", stalls.stops, spoken(stalls.longest_ms)));
+        said.push(format!("{} host stalls, up to {} ms", stalls.stops, spoken(stalls.longest_ms)));
     }
     let usual = median(&mut turns.iter().map(|turn| turn.row.sentinel_us).collect::<Vec<_>>());
     let moved = usual.filter(|us| *us > 0.0).map_or(0.0, |usual| row.sentinel_us / usual - 1.0);
@@ -170,7 +178,7 @@ pub fn measurements(turns: &[Turn]) -> Measurements {
         ("p99, ms", false),
         ("slowest, ms", true),
         ("CPU, s/GB", true),
-        ("bytes on drive", true),
+        ("write amplification", true),
         ("disturbed by", false),
     ];
     let ms = |us: Option<f64>| us.map_or("-".to_string(), |us| spoken(us / 1e3));

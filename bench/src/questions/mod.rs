@@ -8,6 +8,7 @@ mod fio;
 pub mod flags;
 pub mod flush;
 pub mod hotcold;
+mod metrics;
 pub mod quick;
 pub mod ratios;
 pub mod report;
@@ -315,7 +316,7 @@ pub fn findings(survey: &Survey<'_>) -> Vec<Finding> {
         let rivals = ask.rivals(case, against, *figure);
         let compared = evidence.compare((case, against), *figure, rivals, true)?;
         let ratios = evidence.ratios(case, against, *figure);
-        Some(Finding::new(case.title(), against.name.clone(), figure.name(), ratios, compared))
+        Some(Finding::new(case.title(), against.name.clone(), *figure, ratios, compared))
     };
     ask.pairs.iter().filter_map(finding).collect()
 }

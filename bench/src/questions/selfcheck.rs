@@ -8,12 +8,15 @@
 use clap::Args;
 
 use super::flags::{Common, Limits, Time};
+use super::metrics::missing;
 use super::{Definition, Survey, Told, course, survey};
-use crate::answer::{Answer, Column, Entry, Sentence, Table, Value};
+use crate::answer::ratio::interval;
+use crate::answer::{Answer, Bar, Bars, Column, Entry, Picture, Sentence, Table, Value};
 use crate::load::library::Sender;
 use crate::load::records::Records;
 use crate::served::subject::Target;
-use crate::stats::ratio::{Certainty, Compared};
+use crate::stats::ratio::{Certainty, Compared, RATIOS_MIN, usual_range};
+use crate::text::{factor, percent, spoken};
 use crate::turns::engine::{Entrant, Question};
 use crate::turns::figure::Figure;
 use crate::units::parse_seconds;
@@ -57,7 +60,9 @@ pub fn main(flags: &Selfcheck) -> Result<(), String> {
     })?;
     match is_found {
         true => Ok(()),
-        false => Err(format!("a slowdown of {PLANTED} % is lost in the noise of this machine")),
+        false => {
+            Err(format!("{PLANTED} % more latency was not detected in the noise of this machine"))
+        }
     }
 }
 
@@ -93,74 +98,119 @@ fn pairs([one, same, slower, group, again]: &[Case; 5]) -> [(Case, Case, Figure)
     ]
 }
 
-/// The smallest difference that would show, as a share. It is half the width of the interval.
-fn shows(compared: &Compared) -> Option<f64> {
-    compared.range.map(|range| (range.high / range.low).sqrt() - 1.0)
+/// The comparison of one pair by its p50 latency.
+struct Check {
+    name: &'static str,
+    /// `None` if no block has both values.
+    compared: Option<Compared>,
+    /// The smallest difference that would show, as a share: half the width of the 95 % confidence
+    /// interval.
+    resolution: Option<f64>,
+}
+
+fn checks(cases: &[Case; 5], survey: &Survey<'_>) -> [Check; 3] {
+    let (trials, pairs) = (survey.evidence(), pairs(cases));
+    let names = ["a small server and itself", "the same, 10 % slower", "policy group and itself"];
+    std::array::from_fn(|at| {
+        let (case, against, metric) = &pairs[at];
+        let range = usual_range(&trials.ratios(case, against, *metric));
+        Check {
+            name: names[at],
+            compared: trials.compare((case, against), *metric, 1, true).filter(|it| it.blocks > 0),
+            resolution: range.map(|range| (range.high / range.low).sqrt() - 1.0),
+        }
+    })
+}
+
+/// Says whether the added latency was detected. The flag is true if it was.
+fn detection(planted: Option<&Compared>) -> (Sentence, bool) {
+    let (is_found, finding) = match planted.map(|it| (it.times > 1.0, it.certainty)) {
+        Some((true, Certainty::Sure)) => (true, "was detected"),
+        Some((true, Certainty::Likely)) => (true, "was detected with low confidence"),
+        Some(_) => (false, "was not detected"),
+        None => (false, "was not measured"),
+    };
+    let text = planted.map_or(String::new(), |it| {
+        let range = it.range.filter(|_| it.blocks >= RATIOS_MIN).map_or(String::new(), |range| {
+            let level = (it.certainty.confidence() * 1000.0).round() / 10.0;
+            format!(" ({level} % confidence interval {})", interval(range))
+        });
+        format!("{} the p50 latency{range}.", factor(it.times))
+    });
+    (Sentence::new(format!("A delay of {PLANTED} %, added on purpose, {finding}"), text), is_found)
+}
+
+/// Says how many pairs of equal servers were called different.
+fn false_alarms(equal: [&Check; 2]) -> Option<Sentence> {
+    let measured: Vec<&Compared> = equal.iter().filter_map(|it| it.compared.as_ref()).collect();
+    let alarms = measured.iter().filter(|it| it.certainty == Certainty::Sure).count();
+    let advice =
+        if alarms > 0 { "; chance does that in up to 1 of 20 runs, so run it again" } else { "" };
+    let text = format!(
+        "{alarms} of {} pairs of equal servers were called different{advice}.",
+        measured.len()
+    );
+    (!measured.is_empty()).then(|| Sentence::new("False alarms", text))
+}
+
+fn table(checks: &[Check; 3]) -> Table {
+    let entry = |check: &Check| {
+        let cells = [
+            check.compared.as_ref().map_or("-".into(), |it| format!("{:.2}x", it.times)),
+            check.resolution.map_or("-".into(), percent),
+            check.compared.as_ref().map_or(0, |it| it.blocks).to_string(),
+        ];
+        let cells = cells.map(|text| Value { text, fails: false }).to_vec();
+        Entry { name: check.name.into(), cells, ..Entry::default() }
+    };
+    let column = |title: &str| Column { title: title.into(), is_minor: false };
+    Table {
+        title: "The pairs that were compared".into(),
+        of: "pair".into(),
+        columns: ["ratio of p50", "detectable from", "blocks"].map(column).to_vec(),
+        entries: checks.iter().map(entry).collect(),
+    }
+}
+
+fn chart(checks: &[Check; 3]) -> Option<Picture> {
+    let bar = |check: &Check| {
+        let value = check.resolution?;
+        Some(Bar { name: check.name.into(), value, text: percent(value), ..Bar::default() })
+    };
+    let bars: Vec<Bar> = checks.iter().filter_map(bar).collect();
+    (!bars.is_empty()).then(|| {
+        Picture::Bars(Bars {
+            title: "The smallest detectable difference in p50 latency".into(),
+            note: "Half the width of the 95 % confidence interval.".into(),
+            of: "pair".into(),
+            unit: "percent".into(),
+            bars,
+        })
+    })
 }
 
 fn tell(cases: &[Case; 5], survey: &Survey<'_>) -> (Told, bool) {
-    let compare = |(case, against, figure): &(Case, Case, Figure)| {
-        survey.evidence().compare((case, against), *figure, 1, true)
-    };
-    let [equal, planted, group] = pairs(cases).each_ref().map(compare);
-    let percent = |share: Option<f64>| {
-        share.map_or("-".to_string(), |share| format!("{:.1} %", share * 100.0))
-    };
-    let smallest = |compared: &Option<Compared>| percent(compared.as_ref().and_then(shows));
-    let certainty = planted.as_ref().filter(|it| it.times > 1.0).map(|it| it.certainty);
-    let (is_found, finding) = match certainty {
-        Some(Certainty::Sure) => (true, "is found"),
-        Some(Certainty::Likely) => (true, "is probably found"),
-        _ => (false, "is lost in the noise"),
-    };
-    let is_quiet =
-        |it: &Option<Compared>| it.as_ref().is_none_or(|it| it.certainty != Certainty::Sure);
-    let found = planted.as_ref().map_or("not measured".to_string(), |it| {
-        let range = it.range.map_or(String::new(), |range| {
-            format!(" ({:.0} to {:.0} %)", (range.low - 1.0) * 100.0, (range.high - 1.0) * 100.0)
-        });
-        format!("{:.0} % slower{range} after {} blocks", (it.times - 1.0) * 100.0, it.blocks)
-    });
-    let sentences = vec![
-        Sentence::new(
-            format!("Differences of {} and more show", smallest(&group)),
-            "this holds for the latency of durable appends, in a run of a minute.",
+    let checks = checks(cases, survey);
+    let [equal, planted, group] = &checks;
+    let resolution = match group.resolution {
+        Some(share) => Sentence::new(
+            format!("This machine shows differences in p50 latency from {} on", percent(share)),
+            format!("for durable appends, in a run of {} s.", spoken(survey.seconds)),
         ),
-        Sentence::new(
-            format!("A slowdown of {PLANTED} %, added on purpose, {finding}"),
-            format!("{found}."),
-        ),
-        match is_quiet(&equal) && is_quiet(&group) {
-            true => Sentence::new("Equal things", "no pair was called different.".to_string()),
-            false => Sentence::new(
-                "Equal things",
-                "one pair was called different; that may happen once in twenty runs. Run it again.",
-            ),
-        },
-    ];
-    let entry = |name: &str, compared: &Option<Compared>| {
-        let times = compared.as_ref().map_or("-".to_string(), |it| format!("{:.3}", it.times));
-        let blocks = compared.as_ref().map_or(0, |it| it.blocks).to_string();
-        let cells = [times, smallest(compared), blocks].map(|text| Value { text, fails: false });
-        Entry { name: name.into(), cells: cells.to_vec(), ..Entry::default() }
+        None => Sentence::new("Too few trials to tell how small a difference shows", ""),
     };
-    let column = |title: &str| Column { title: title.into(), is_minor: false };
+    let (detection, is_found) = detection(planted.compared.as_ref());
+    let mut sentences = vec![resolution, detection];
+    sentences.extend(false_alarms([equal, group]));
+    sentences.extend(missing(survey.evidence(), cases));
     let answer = Answer {
         sentences,
-        table: Table {
-            title: "What was compared".into(),
-            of: "pair".into(),
-            columns: vec![column("ratio"), column("detectable from"), column("blocks")],
-            entries: vec![
-                entry("a small server and itself", &equal),
-                entry("the same, 10 % slower", &planted),
-                entry("policy group and itself", &group),
-            ],
-        },
+        table: table(&checks),
+        pictures: chart(&checks).into_iter().collect(),
         method: vec![
             "A small server writes, flushes and acks, and so do two others: one like it, and one \
-             that waits before each ack for a tenth of the time it took. All have turns in random \
-             order."
+             that waits before each ack for a tenth of the time it took. All have trials in random \
+             order. A ratio is the geometric mean of the ratios within each block."
                 .into(),
         ],
         ..Answer::default()

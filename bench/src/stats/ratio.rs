@@ -14,7 +14,7 @@ pub const MATTERS: f64 = 0.05;
 /// A comparison may end early after this many blocks.
 pub const BLOCKS_MIN: usize = 5;
 /// The fewest ratios for which an interval is worth computing.
-const RATIOS_MIN: usize = 3;
+pub const RATIOS_MIN: usize = 3;
 /// With fewer ratios, a difference is likely if every one of them is at least this large.
 const LARGE: f64 = 1.5;
 /// A comparison may end early if its interval is at most this wide, to each side. "5 to 260 %

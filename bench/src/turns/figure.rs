@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use crate::figures::row::Row;
+use crate::stats::ratio::Certainty;
+use crate::stats::tail;
 use crate::work::task::Task;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,6 +55,14 @@ impl Figure {
 
     pub fn less_is_better(self) -> bool {
         self != Figure::Throughput
+    }
+
+    /// The level of the confidence interval on which a comparison by this metric rests.
+    pub fn confidence(self, certainty: Certainty) -> f64 {
+        match (self, certainty) {
+            (Figure::P99, Certainty::Sure) => tail::CONFIDENCE,
+            _ => certainty.confidence(),
+        }
     }
 
     /// The figures by which cases with this task are compared, the most important one first.

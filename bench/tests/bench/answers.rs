@@ -1,1 +1,145 @@
 //! Answers say only what their results support.
+
+use std::fs;
+use std::path::Path;
+use std::process::{Command, Output};
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use hdrhistogram::Histogram;
+use hdrhistogram::serialization::{Serializer, V2DeflateSerializer};
+use serde_json::{Value, json};
+
+const QUESTION: &str = r#"
+question = "Which is faster, ours or theirs?"
+seconds = 0.1
+[produce]
+flags = "--flush os"
+connections = 1
+[[row]]
+name = "ours"
+about = "our server"
+work = "produce"
+rate = 1000
+[[row]]
+name = "theirs"
+about = "a rival"
+work = "produce"
+rate = 1000
+against = "ours"
+"#;
+
+fn folder() -> tempfile::TempDir {
+    tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap()
+}
+
+fn bench(dir: &Path, words: &[&str]) -> Output {
+    Command::new(env!("CARGO_BIN_EXE_ringlog-bench")).args(words).current_dir(dir).output().unwrap()
+}
+
+fn stderr(output: &Output) -> String {
+    String::from_utf8_lossy(&output.stderr).into_owned()
+}
+
+/// Runs a command at tiny sizes, and returns its JSON.
+fn measure(dir: &Path, words: &[&str]) -> Value {
+    let output = bench(dir, &[words, &["--smoke", "--json", "--dir", "."]].concat());
+    assert!(output.status.success(), "{}", stderr(&output));
+    serde_json::from_slice(&output.stdout).unwrap()
+}
+
+/// Gives a trial these latencies: 95 of 100 records take `p50_us`, and the others `p99_us`.
+fn set_latencies(row: &mut Value, p50_us: u64, p99_us: u64) {
+    let mut histogram = Histogram::<u64>::new(3).unwrap();
+    histogram.record_n(p50_us * 1000, 19_000).unwrap();
+    histogram.record_n(p99_us * 1000, 1000).unwrap();
+    let mut bytes = Vec::new();
+    V2DeflateSerializer::new().serialize(&histogram, &mut bytes).unwrap();
+    row["histogram"] = json!(STANDARD.encode(bytes));
+    row["latency"] = json!({"n": 20_000, "p50_us": p50_us, "p99_us": p99_us, "max_us": p99_us});
+    (row["stopped"], row["invalid"]) = (Value::Null, json!([]));
+    row["open"]["behind"] = json!(0);
+    row["cpu_s_per_gb"]["server"] = json!(1.0);
+}
+
+/// A run continues a folder that has all its trials already, so the test decides the results.
+#[test]
+fn a_result_says_what_its_trials_say_and_stands_without_them() {
+    let dir = folder();
+    fs::write(dir.path().join("q.toml"), QUESTION).unwrap();
+    let templates = measure(dir.path(), &["run", "q.toml", "--rounds", "1"]);
+    let mut lines = String::new();
+    for block in 1..=6 {
+        for mut trial in templates["rows"].as_array().unwrap().iter().cloned() {
+            let is_ours = trial["case"]["name"] == "ours";
+            let (p50_us, p99_us) = if is_ours { (2000, 320_000) } else { (3000, 32_000) };
+            set_latencies(&mut trial["row"], p50_us, p99_us);
+            trial["row"]["pass"] = json!(block);
+            lines += &format!("{trial}\n");
+        }
+    }
+    let out = dir.path().join("out");
+    fs::create_dir(&out).unwrap();
+    fs::write(out.join("rows.jsonl"), lines).unwrap();
+    let result = measure(dir.path(), &["run", "q.toml", "--rounds", "6", "--out", "out"]);
+    let remark = &result["verdict"]["table"]["entries"][1]["remark"];
+    assert_eq!(remark, "1.5x the p50 but 0.10x the p99", "{}", result["verdict"]);
+    let readme = fs::read_to_string(out.join("README.md")).unwrap();
+    let headline = "# A rival has 1.5x the p50 latency but 0.10x the p99 latency of our server\n";
+    assert!(readme.starts_with(headline) && readme.contains("confidence"), "{readme}");
+
+    for file in ["rows.jsonl", "latencies.hlog", "report.html", "bars.svg"] {
+        fs::remove_file(out.join(file)).unwrap();
+    }
+    let report = bench(dir.path(), &["report", "out"]);
+    assert!(report.status.success(), "{}", stderr(&report));
+    assert!(fs::read_to_string(out.join("report.html")).unwrap().contains("A rival has 1.5x"));
+    for chart in ["latency.svg", "bars.svg"] {
+        assert!(readme.contains(&format!("]({chart})")) && out.join(chart).exists(), "{readme}");
+    }
+}
+
+/// Nothing can be read cold from a tmpfs.
+#[test]
+fn a_row_without_a_value_is_not_recommended_and_says_why() {
+    let Ok(dir) = tempfile::tempdir_in("/dev/shm") else { return };
+    let result = measure(dir.path(), &["hotcold", "--rounds", "1", "--seconds", "0.05"]);
+    let verdict = &result["verdict"];
+    let entries = verdict["table"]["entries"].as_array().unwrap();
+    assert!(entries.iter().all(|entry| entry["is_best"] == false), "{verdict}");
+    assert_eq!((&entries[1]["remark"], &verdict["next"]), (&json!("not measured"), &json!([])));
+    let answer = result["answer"].as_str().unwrap();
+    assert!(answer.contains("'cold'") && answer.contains("not measured: "), "{answer}");
+}
+
+#[test]
+fn question_files_are_read_as_editors_save_them() {
+    let dir = folder();
+    // The mistake in the row shows that the text was decoded, and nothing has to be measured.
+    let text = "question = \"?\"\r\n[[row]]\r\nname = \"a\"\r\nwork = \"s\u{e4}en\"\r\n";
+    let error = |bytes: &[u8]| {
+        fs::write(dir.path().join("q.toml"), bytes).unwrap();
+        stderr(&bench(dir.path(), &["run", "q.toml"]))
+    };
+    let marked = format!("\u{feff}{text}");
+    let little: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let big: Vec<u8> = marked.encode_utf16().flat_map(u16::to_be_bytes).collect();
+    for bytes in [text.as_bytes(), marked.as_bytes(), &little, &big] {
+        assert!(error(bytes).contains("work 's\u{e4}en' is not one of"), "{}", error(bytes));
+    }
+    let latin_1: Vec<u8> = text.chars().map(|letter| letter as u8).collect();
+    assert!(error(&latin_1).contains("line 4"), "{}", error(&latin_1));
+    for bytes in [&latin_1, &little[2..20], &little[..9]] {
+        assert!(error(bytes).contains("save the file as UTF-8"), "{}", error(bytes));
+    }
+}
+
+#[test]
+fn one_engine_alone_is_not_compared_with_the_other() {
+    let dir = folder();
+    let part = ["--only", "fetch", "--connections", "4", "--record", "100"];
+    let words = [&["run", "shapes", "--engine", "syscall", "--rounds", "1"], &part[..]].concat();
+    let verdict = &measure(dir.path(), &words)["verdict"];
+    let claims = [&verdict["sentences"], &verdict["pictures"][0]["title"]];
+    assert!(claims.iter().all(|text| !text.to_string().contains("io_uring")), "{verdict}");
+}

@@ -28,7 +28,7 @@ fn two_sides_are_compared_whoever_started_them() {
     assert_eq!(finding["ratios"].as_array().unwrap().len(), 2);
     let text = bench(dir.path(), &[&words[..], &["--seconds", "0.3"]].concat());
     let text = String::from_utf8(text.stdout).unwrap();
-    assert!(text.contains("Other figures") && text.lines().count() <= 16, "{text}");
+    assert!(text.contains("Ratio of the") && text.lines().count() <= 16, "{text}");
     assert!(stderr(&bench(dir.path(), &["compare", "--flush=os"])).contains("two sides"));
 }
 

@@ -28,12 +28,16 @@ pub struct Pair {
 
 #[derive(Clone, Debug, Serialize)]
 pub struct Answer {
+    pub name: &'static str,
+    /// The metric of which the ratios are taken: "throughput".
+    pub metric: &'static str,
     pub work: &'static str,
     pub row: &'static str,
     pub against: &'static str,
     /// The name of the row that is the bound, and the share of its figure that counts.
     pub bound_by: Option<(&'static str, f64)>,
     pub pairs: Vec<Pair>,
+    /// The geometric mean of the ratios.
     pub median: Option<f64>,
     /// Half the distance between the lowest and the highest ratio, as a share of their middle.
     pub spread: Option<f64>,
@@ -66,26 +70,33 @@ impl Answer {
     /// The verdict as people read it. Where the interval holds the target, the ratio itself says
     /// what is likely.
     pub fn words(&self) -> String {
-        let likely = |is_met| if is_met { "likely reached" } else { "likely missed" };
-        let text = match (self.verdict, self.median) {
-            (Verdict::Reached, _) => "reached".to_string(),
-            (Verdict::NotReached, _) => "missed".to_string(),
-            (Verdict::NotResolved, Some(median)) => likely(self.meets(median)).to_string(),
-            (Verdict::NotResolved, None) => "not measured".to_string(),
-            (Verdict::NotAsked, _) => String::new(),
+        let verdict = match (self.verdict, self.median) {
+            (_, None) => return "not measured".to_string(),
+            (Verdict::NotAsked, _) => "",
+            _ if self.meets(0.0) => "reached",
+            _ if self.is_met() => "within 5 %",
+            _ => "missed",
         };
-        match self.above_bound {
-            true => format!("{text}, above its bound").trim_start_matches(", ").to_string(),
-            false => text,
-        }
+        let likely = if self.verdict == Verdict::NotResolved { "likely " } else { "" };
+        let beats = if self.above_bound { ", beats its baseline" } else { "" };
+        format!("{likely}{verdict}{beats}").trim_start_matches(", ").to_string()
     }
 
-    fn meets(&self, ratio: f64) -> bool {
-        let target = self.target.as_deref().unwrap_or_default();
-        let share = target.trim_start_matches(['>', '<', '=']).parse::<f64>();
-        share.is_ok_and(|share| match target.starts_with('>') {
-            true => ratio >= share * (1.0 - SLACK),
-            false => ratio <= share * (1.0 + SLACK),
+    /// True if the ratio meets its target, or misses it by no more than the slack.
+    pub fn is_met(&self) -> bool {
+        self.meets(SLACK)
+    }
+
+    /// The ratio that the target asks for.
+    pub fn target_ratio(&self) -> Option<f64> {
+        self.target.as_deref()?.trim_start_matches(['>', '<', '=']).parse().ok()
+    }
+
+    fn meets(&self, slack: f64) -> bool {
+        let is_minimum = self.target.as_deref().is_some_and(|target| target.starts_with('>'));
+        self.median.zip(self.target_ratio()).is_some_and(|(ratio, target)| match is_minimum {
+            true => ratio >= target * (1.0 - slack),
+            false => ratio <= target * (1.0 + slack),
         })
     }
 }
@@ -127,6 +138,8 @@ pub fn answer(question: &Question, rows: &[&Row]) -> Answer {
     let allowed = !pairs.is_empty() || !asks_for_a_number;
     let target = question.target.filter(|_| allowed || own.is_empty() || bounds.is_empty());
     Answer {
+        name: question.name,
+        metric: question.metric.noun(),
         work: question.work,
         row: question.row,
         against: question.against_what,
@@ -289,12 +302,23 @@ mod tests {
         assert_eq!(blocks, [2, 3, 4, 5, 6]);
         assert!((answer.median.unwrap() - 1.44).abs() < 0.001, "{answer:?}");
         assert_eq!((answer.verdict, answer.screening), (Verdict::Reached, false));
-        assert_eq!(answer.words(), "reached, above its bound", "1.4 of the least that it must do");
+        assert_eq!(
+            answer.words(),
+            "reached, beats its baseline",
+            "1.4 of the least that it must do"
+        );
         let few = ask("os", "loop", &rows[..4]);
         assert_eq!(
             (few.verdict, few.words().as_str()),
-            (Verdict::NotResolved, "likely reached, above its bound")
+            (Verdict::NotResolved, "likely reached, beats its baseline")
         );
+    }
+
+    #[test]
+    fn a_ratio_on_the_wrong_side_of_its_target_is_not_called_reached() {
+        let block = |block| [row("os", block, 97), row("min os", block, 100)];
+        let near = ask("os", "loop", &(1..=5).flat_map(block).collect::<Vec<_>>());
+        assert_eq!((near.verdict, near.words().as_str()), (Verdict::Reached, "within 5 %"));
     }
 
     #[test]
@@ -334,7 +358,9 @@ mod tests {
             (1..=5).flat_map(block).collect()
         };
         let rows = of(40, 8);
-        assert_eq!(ask("small", "device", &rows).verdict, Verdict::NotReached);
+        let device = ask("small", "device", &rows);
+        assert!((device.median.unwrap() - 0.5).abs() < 0.001, "{device:?}");
+        assert_eq!((device.target, device.verdict), (None, Verdict::NotAsked));
         let acks = ask("small", "100,000", &rows);
         assert_eq!(acks.verdict, Verdict::NotAsked);
         assert!(acks.why.unwrap().contains("does not allow"));

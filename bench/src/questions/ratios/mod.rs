@@ -2,6 +2,7 @@
 //! needs, and checks its targets.
 
 mod answers;
+mod words;
 mod works;
 
 use clap::Args;
@@ -10,15 +11,14 @@ use serde_json::{Map, json};
 
 use super::flags::{Common, Limits, Time};
 use super::{Definition, Survey, Told, WRITES_IN_ROUNDS, course, survey};
-use crate::answer::{Answer as Told3, Column, Entry as Line, Sentence, Table, Value};
 use crate::output;
-use crate::text::{push_wrapped, spoken};
+use crate::text::push_wrapped;
 use crate::turns::engine::{Entrant, Question as Ask};
 use crate::turns::figure::Figure;
 use crate::units::{parse_budget, parse_bytes, parse_seconds};
 use crate::work::task::Case;
 use crate::work::workbench::Span;
-use answers::{Answer, Verdict, answer};
+use answers::{Answer, answer};
 use works::{Entry, Question, Target, WORKS};
 
 /// Time that a work usually needs for a verdict, in seconds.
@@ -28,7 +28,7 @@ const BYTES_MAX: u64 = 512 << 20;
 
 #[derive(Args, Clone, Debug, Serialize)]
 pub struct Ratios {
-    /// Measure only these kinds of work; --list shows all
+    /// Measure only these kinds of work, or these rows; --list shows all
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     pub works: Vec<String>,
     /// List the kinds of work and their targets
@@ -133,74 +133,7 @@ fn tell(flags: &Ratios, questions: &[&Question], survey: &Survey<'_>) -> Told {
     ];
     let more: Map<_, _> =
         fields.map(|(name, value)| (name.to_string(), value)).into_iter().collect();
-    let told = Told3 {
-        asked: "Each kind of work beside a minimal program that does the same.".into(),
-        sentences: sentences(&answers),
-        table: table(&answers),
-        method: vec![
-            "Ratios are taken block by block; the range holds the true one in 95 of 100 cases. A \
-             target is reached when all of the range lies on its right side, give or take 5 %. Of \
-             latencies and processor time less is better."
-                .into(),
-        ],
-        ..Told3::default()
-    };
-    Told { answer: told, more, has_flat_rows: true, ..Told::default() }
-}
-
-fn sentences(answers: &[Answer]) -> Vec<Sentence> {
-    let asked: Vec<&Answer> =
-        answers.iter().filter(|answer| answer.verdict != Verdict::NotAsked).collect();
-    let met = asked.iter().filter(|answer| answer.words().contains("reached")).count();
-    let sure = asked.iter().filter(|answer| answer.verdict != Verdict::NotResolved).count();
-    let missing = asked.iter().filter(|answer| answer.median.is_none()).count();
-    let mut told = vec![format!("sure about {sure}")];
-    let likely = asked.len() - sure - missing;
-    told.extend((likely > 0).then(|| format!("{likely} likely")));
-    told.extend((missing > 0).then(|| format!("{missing} not measured")));
-    let mut all = vec![Sentence::new(
-        format!("{met} of {} targets are reached", asked.len()),
-        format!("{}.", told.join(", ")),
-    )];
-    // The work that is farthest from its target is named, because improving it pays most.
-    let missed = asked.iter().filter(|answer| answer.words().contains("missed"));
-    let distance = |answer: &Answer| {
-        let target = answer.target.as_deref().unwrap_or_default();
-        let share: f64 = target.trim_start_matches(['>', '<', '=']).parse().unwrap_or(1.0);
-        answer.median.map_or(0.0, |median| (median / share).ln().abs())
-    };
-    let worst = missed.max_by(|one, other| distance(one).total_cmp(&distance(other)));
-    all.extend(worst.map(|answer| {
-        let ratio = answer.median.map_or("-".to_string(), spoken);
-        let target = answer.target.clone().unwrap_or_default();
-        let text = format!("{ratio} of '{}', target {target}.", answer.against);
-        Sentence::new(format!("Farthest from its target is '{}'", answer.work), text)
-    }));
-    all
-}
-
-fn table(answers: &[Answer]) -> Table {
-    let column = |(title, is_minor): (&str, bool)| Column { title: title.into(), is_minor };
-    let entry = |answer: &Answer| {
-        let ratio = |value: f64| format!("{value:.2}");
-        let range = answer.interval.map(|at| format!("{}-{}", ratio(at.low), ratio(at.high)));
-        let fails = answer.verdict == Verdict::NotReached;
-        let cells = [
-            (answer.against.to_string(), false),
-            (answer.median.map_or("-".into(), ratio), fails),
-            (range.unwrap_or("-".into()), false),
-            (answer.target.clone().unwrap_or("-".into()), false),
-        ];
-        let cells = cells.map(|(text, fails)| Value { text, fails }).to_vec();
-        Line { name: answer.work.into(), cells, remark: answer.words(), is_best: false }
-    };
-    let columns = [("compared with", true), ("ratio", false), ("range", true), ("target", false)];
-    Table {
-        title: "Works and their targets".into(),
-        of: "work".into(),
-        columns: columns.map(column).to_vec(),
-        entries: answers.iter().map(entry).collect(),
-    }
+    Told { answer: words::answer(&answers, survey), more, has_flat_rows: true, ..Told::default() }
 }
 
 /// The text for `--list`: the works with their targets.
@@ -213,12 +146,13 @@ fn list(questions: &[&Question]) -> String {
         }
         push_wrapped(&mut out, &format!("{work}: {text}"), "    ");
         for question in of_work {
+            let Question { name, metric, against_what, .. } = question;
             let target = match question.target {
-                Some(Target::AtLeast(share)) => format!("at least {share:.2}"),
-                Some(Target::AtMost(share)) => format!("at most {share:.2}"),
+                Some(Target::AtLeast(share)) => format!("at least {share:.2}x"),
+                Some(Target::AtMost(share)) => format!("at most {share:.2}x"),
                 None => "no target".to_string(),
             };
-            out += &format!("    {:<26}{target}\n", question.against_what);
+            out += &format!("    {name:<19}{:<13}{against_what:<25}{target}\n", metric.noun());
         }
     }
     out

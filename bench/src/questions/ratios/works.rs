@@ -1,6 +1,8 @@
 //! The kinds of work that `ratios` knows, the rows that measure them, and what each row is compared
 //! with.
 
+use crate::answer::ratio::noun;
+use crate::turns::figure::Figure;
 use crate::work::task::{Case, Task};
 
 /// The kinds of work with their descriptions, in the order of the answer.
@@ -98,6 +100,18 @@ pub enum Metric {
     Cpu,
 }
 
+impl Metric {
+    /// The name of the metric in a sentence.
+    pub fn noun(self) -> &'static str {
+        noun(match self {
+            Metric::Bytes => Figure::Throughput,
+            Metric::P50 => Figure::P50,
+            Metric::P99 => Figure::P99,
+            Metric::Cpu => Figure::Cpu,
+        })
+    }
+}
+
 /// The bound of a row, by which its figure is divided.
 #[derive(Copy, Clone, Debug)]
 pub enum Against {
@@ -131,6 +145,8 @@ pub enum Target {
 
 /// A row, its bound and its target: one line of the answer.
 pub struct Question {
+    /// The name of this line. It is that of the work if the work has no other line.
+    pub name: &'static str,
     pub work: &'static str,
     /// The bound in words.
     pub against_what: &'static str,
@@ -143,6 +159,7 @@ pub struct Question {
 
 const HOT_LOOPS: &[&str] = &["min hot send", "min hot sendfile", "min hot splice"];
 
+/// A question that is the only one about its work.
 const fn question(
     work: &'static str,
     against_what: &'static str,
@@ -151,7 +168,11 @@ const fn question(
     against: Against,
     target: Option<Target>,
 ) -> Question {
-    Question { work, against_what, row, metric, against, target }
+    Question { name: work, work, against_what, row, metric, against, target }
+}
+
+const fn named(name: &'static str, question: Question) -> Question {
+    Question { name, ..question }
 }
 
 const fn at_least(share: f64) -> Option<Target> {
@@ -166,17 +187,20 @@ const fn at_most(share: f64) -> Option<Target> {
 pub const QUESTIONS: [Question; 16] = [
     question("os", "recv, crc, pwrite loop", "os", Metric::Bytes,
         Against::Best(&["min os"]), at_least(1.0)),
-    question("durable", "lower: .8 os, .9 device", "durable", Metric::Bytes,
-        Against::Lowest(&[(0.8, "os"), (0.9, "device durable")]), at_least(1.0)),
-    question("durable", "os", "durable", Metric::Bytes, Against::Best(&["os"]), None),
-    question("durable", "device's dsync writes", "durable", Metric::Bytes,
-        Against::Best(&["device durable"]), None),
-    question("durable", "group, not pre-written", "durable", Metric::Bytes,
-        Against::Best(&["group grows"]), at_least(1.5)),
-    question("small", "device's dsync writes", "small", Metric::Bytes,
-        Against::Writes("device small"), at_least(0.7)),
-    question("small", "100,000 acks a second", "small", Metric::Bytes,
-        Against::Records(100_000.0, "device small"), at_least(1.0)),
+    named("durable-vs-limit", question("durable", "lower: .8 os, .9 device", "durable",
+        Metric::Bytes, Against::Lowest(&[(0.8, "os"), (0.9, "device durable")]), at_least(1.0))),
+    named("durable-vs-os", question("durable", "os", "durable", Metric::Bytes,
+        Against::Best(&["os"]), None)),
+    named("durable-vs-device", question("durable", "device's dsync writes", "durable",
+        Metric::Bytes, Against::Best(&["device durable"]), None)),
+    named("durable-vs-group", question("durable", "group, not pre-written", "durable",
+        Metric::Bytes, Against::Best(&["group grows"]), at_least(1.5))),
+    // Requests of 100 bytes are limited by the CPU time for each, so what the device could write is
+    // no target for them.
+    named("small-vs-device", question("small", "device's dsync writes", "small", Metric::Bytes,
+        Against::Writes("device small"), None)),
+    named("small-vs-100k", question("small", "100,000 acks a second", "small", Metric::Bytes,
+        Against::Records(100_000.0, "device small"), at_least(1.0))),
     question("single", "recv, dsync, send loop", "single", Metric::P50,
         Against::Best(&["min single"]), at_most(1.15)),
     question("prealloc", "segments that grow", "group ahead 1K", Metric::P50,
@@ -191,21 +215,27 @@ pub const QUESTIONS: [Question; 16] = [
         Against::Best(&["tail alone"]), at_most(3.0)),
     question("partitions", "best loop, 1,000 files", "partitions", Metric::Bytes,
         Against::Best(&["min fdatasync", "min syncfs"]), at_least(0.9)),
-    question("cpu", "produced: min os", "os", Metric::Cpu,
-        Against::Best(&["min os"]), at_most(1.15)),
-    question("cpu", "fetched: best loop", "hot", Metric::Cpu,
-        Against::Best(HOT_LOOPS), at_most(1.15)),
+    named("cpu-produce", question("cpu", "produced: min os", "os", Metric::Cpu,
+        Against::Best(&["min os"]), at_most(1.15))),
+    named("cpu-fetch", question("cpu", "fetched: best loop", "hot", Metric::Cpu,
+        Against::Best(HOT_LOOPS), at_most(1.15))),
 ];
 
-/// The questions about these works, or all questions if no work is named.
+/// The questions with these names or about these works, or all questions if none is named.
 pub fn questions(works: &[String]) -> Result<Vec<&'static Question>, String> {
-    let known = |name: &String| WORKS.iter().any(|(work, _)| work == name);
+    let is_called =
+        |question: &Question, name: &str| [question.work, question.name].contains(&name);
+    let known = |name: &String| QUESTIONS.iter().any(|question| is_called(question, name));
     if let Some(name) = works.iter().find(|name| !known(name)) {
         let names: Vec<&str> = WORKS.iter().map(|(work, _)| *work).collect();
-        return Err(format!("--works: no work is called '{name}'; there are {}", names.join(", ")));
+        return Err(format!(
+            "--works: no work is called '{name}'; there are {}, and the rows that --list shows",
+            names.join(", ")
+        ));
     }
-    let wanted =
-        |question: &&Question| works.is_empty() || works.iter().any(|name| name == question.work);
+    let wanted = |question: &&Question| {
+        works.is_empty() || works.iter().any(|name| is_called(question, name))
+    };
     Ok(QUESTIONS.iter().filter(wanted).collect())
 }
 
@@ -241,6 +271,13 @@ mod tests {
                 let case = entry.case(("--flush dsync --io direct", "auto"), smoke);
                 assert!(case.is_ok(), "{}: {case:?}", entry.name);
             }
+        }
+    }
+
+    #[test]
+    fn every_line_has_a_name_that_selects_it_alone() {
+        for question in &QUESTIONS {
+            assert_eq!(questions(&[question.name.into()]).unwrap().len(), 1, "{}", question.name);
         }
     }
 

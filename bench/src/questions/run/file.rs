@@ -6,6 +6,8 @@ use std::path::Path;
 use serde::Deserialize;
 use toml::{Spanned, Table, Value};
 
+use super::encoding::decode;
+use super::rows::Descriptions;
 use crate::work::task::{Case, Task};
 
 /// Names and texts of the questions that come with the program.
@@ -35,6 +37,7 @@ pub struct Experiment {
     pub rounds: Option<u32>,
     pub seconds: f64,
     pub cases: Vec<Case>,
+    pub descriptions: Descriptions,
 }
 
 #[derive(Deserialize)]
@@ -72,12 +75,13 @@ impl Experiment {
         if let Some((name, text)) = BUILT_IN.iter().find(|(built_in, _)| *built_in == name) {
             return Experiment::parse(name, text);
         }
-        let text = std::fs::read_to_string(name).map_err(|error| {
+        let bytes = std::fs::read(name).map_err(|error| {
             let known = BUILT_IN.map(|(name, _)| name).join(", ");
             format!(
                 "{name}: {error}; name a file or one of these questions: hotcold, shapes, {known}"
             )
         })?;
+        let text = decode(&bytes).map_err(|why| format!("{name}: {why}"))?;
         let stem = Path::new(name).file_stem().unwrap_or_default().to_string_lossy();
         Experiment::parse(&stem, &text)
     }
@@ -90,13 +94,17 @@ impl Experiment {
         }
         let mut cases = Vec::new();
         let mut lines = Vec::new();
+        let mut descriptions = Descriptions::new();
         for (number, row) in form.row.iter().enumerate() {
             let before = text.get(..row.span().start).unwrap_or_default();
             let line = 1 + before.matches('\n').count();
             let place = format!("{name}, line {line}, row {}", number + 1);
             let more = form.cases(row.get_ref()).map_err(|why| format!("{place}: {why}"))?;
             lines.extend(more.iter().map(|_| place.clone()));
-            cases.extend(more);
+            for Variant { case, about } in more {
+                descriptions.extend(about.map(|about| (case.name.clone(), about)));
+                cases.push(case);
+            }
             if cases.len() > ROWS_MAX {
                 return Err(format!("{name}: more than {ROWS_MAX} rows"));
             }
@@ -105,7 +113,8 @@ impl Experiment {
             partner(case, &cases).map_err(|why| format!("{place}: {why}"))?;
         }
         let Form { question, guess, rounds, seconds, .. } = form;
-        Ok(Experiment { name: name.to_string(), question, guess, rounds, seconds, cases })
+        let name = name.to_string();
+        Ok(Experiment { name, question, guess, rounds, seconds, cases, descriptions })
     }
 }
 
@@ -122,9 +131,16 @@ pub fn partner<'c>(case: &Case, all: &'c [Case]) -> Result<Option<&'c Case>, Str
     Ok(named.find(|other| other.task.rate() == rate))
 }
 
+/// A row of the file with one value from each of its lists.
+struct Variant {
+    case: Case,
+    /// The description by which sentences and charts name the row.
+    about: Option<String>,
+}
+
 impl Form {
     /// The cases of a row: one, or one for each combination of the values in its lists.
-    fn cases(&self, row: &Table) -> Result<Vec<Case>, String> {
+    fn cases(&self, row: &Table) -> Result<Vec<Variant>, String> {
         let text = |key: &str| row.get(key).and_then(Value::as_str);
         let name = text("name").ok_or("it has no name")?;
         let work = text("work").ok_or("it has no work")?;
@@ -140,7 +156,7 @@ impl Form {
         flags.extend(row.clone());
         let mut variants = vec![(vec![work.to_string()], String::new())];
         for (key, value) in &flags {
-            if ["name", "work", "against"].contains(&key.as_str()) {
+            if ["name", "about", "work", "against"].contains(&key.as_str()) {
                 continue;
             }
             let values = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
@@ -164,11 +180,12 @@ impl Form {
             }
         }
         let case = |(words, suffix): (Vec<String>, String)| {
-            Ok(Case {
+            let case = Case {
                 name: format!("{name}{suffix}"),
                 against: text("against").map(|against| format!("{against}{suffix}")),
                 task: Task::parse(words)?,
-            })
+            };
+            Ok(Variant { case, about: text("about").map(|about| format!("{about}{suffix}")) })
         };
         variants.into_iter().map(case).collect()
     }

@@ -1,35 +1,30 @@
 //! The command `run` answers a question from a file, or one that comes with the program. Single
 //! loads run here, too, as questions with one row.
 
+mod encoding;
 pub mod file;
+mod rows;
+mod sentences;
+mod table;
 
 use clap::Args;
 
 use super::flags::{Common, Limits, Set, Time};
+use super::metrics::{DOUBT_LEGEND, METHOD};
 use super::shapes::Part;
-use super::{Definition, Survey, Told, course, findings, hotcold, shapes, survey};
-use crate::answer::words::Gain;
-use crate::answer::{Answer, Column, Curves, Entry, Line, Picture, Scale, Sentence, Table, Value};
-use crate::figures::row::Row;
+use super::{Definition, Survey, Told, course, hotcold, shapes, survey};
+use crate::answer::Answer;
 use crate::output;
-use crate::output::head::Finding;
-use crate::output::verbose::cases;
-use crate::stats::ratio::Certainty;
-use crate::text::spoken;
 use crate::turns::engine::{Entrant, Question};
-use crate::turns::evidence::Evidence;
 use crate::turns::figure::Figure;
 use crate::units::parse_seconds;
 use crate::work::task::{Case, Task};
 use crate::work::workbench::Span;
 use file::{BUILT_IN, Experiment, partner};
+use rows::Descriptions;
 
-/// Most comparisons that get a sentence. `--verbose` shows them all.
-const SENTENCES: usize = 2;
 /// Turns of each case if nothing is compared.
 const TURNS: u32 = 5;
-/// A turn shows whether a server becomes slower only if it lasts at least this many seconds.
-const SLOWS_WITHIN_S: f64 = 5.0;
 
 #[derive(Args, Clone, Debug)]
 pub struct Run {
@@ -86,7 +81,8 @@ pub fn main(run: &Run) -> Result<(), String> {
 }
 
 fn from_file(name: &str, set: &Set) -> Result<(), String> {
-    let Experiment { name, question, guess, rounds, seconds, mut cases } = Experiment::open(name)?;
+    let Experiment { name, question, guess, rounds, seconds, mut cases, descriptions } =
+        Experiment::open(name)?;
     if set.common.smoke {
         cases.iter_mut().for_each(|case| case.task.shrink());
     }
@@ -98,7 +94,7 @@ fn from_file(name: &str, set: &Set) -> Result<(), String> {
     let course = course(&time, &set.common);
     let ask = ask(cases, Span { seconds, bytes_max: u64::MAX, warm_up: set.limits.warm_up });
     let definition = Definition { question, guess, ask, course, ..Definition::named(&name) };
-    survey(definition, (&set.common, &set.limits), tell)
+    survey(definition, (&set.common, &set.limits), |survey| describe(survey, &descriptions))
 }
 
 /// Measures one load from the command line.
@@ -145,229 +141,33 @@ fn ask(cases: Vec<Case>, span: Span) -> Question {
     Question { entrants, pairs, limits: Vec::new() }
 }
 
+/// Answers a question whose rows have only their names.
 pub fn tell(survey: &Survey<'_>) -> Told {
-    let turns = survey.evidence();
-    let found = findings(survey);
-    // Processor time gets no sentence, because speed matters more. `--verbose` shows it.
-    let mut told: Vec<&Finding> =
-        found.iter().filter(|finding| finding.figure != Figure::Cpu.name()).collect();
-    told.sort_by(|one, other| weight(other).total_cmp(&weight(one)));
-    let mut sentences: Vec<Sentence> = told.iter().map(|it| words(it, survey)).collect();
-    sentences.dedup();
-    sentences.truncate(SENTENCES);
-    match told.is_empty() {
-        true => sentences = in_order(survey).iter().map(|case| figures(case, turns)).collect(),
-        false => sentences.push(how_sure(&told, survey.seconds)),
+    describe(survey, &Descriptions::new())
+}
+
+fn describe(survey: &Survey<'_>, descriptions: &Descriptions) -> Told {
+    let (trials, rows) = (survey.evidence(), rows::results(survey, descriptions));
+    let mut notes = vec![survey.definition.question.as_str()];
+    if rows.iter().any(|row| row.comparison.is_some()) {
+        notes.extend(["Ratios are to the baseline above a row.", DOUBT_LEGEND]);
     }
+    if rows.iter().any(|row| matches!(row.case.task, Task::Ceiling(_))) {
+        notes.push("A loop without requests counts each write as one record.");
+    }
+    let legend = descriptions.iter().map(|(name, text)| format!("'{name}': {text}."));
+    let legend = format!("The rows. {}", legend.collect::<Vec<_>>().join(" "));
     let answer = Answer {
-        asked: survey.definition.question.clone(),
-        sentences,
-        table: table(survey, &found),
-        pictures: curves(survey).map(Picture::Curves).into_iter().collect(),
-        method: vec![
-            "The rows had turns in random order within each block. Ratios are taken block by \
-             block, and no turn was dropped for noise."
-                .into(),
-        ],
+        asked: notes.join(" "),
+        sentences: sentences::sentences(&rows, trials, survey.seconds),
+        table: table::table(&rows, trials),
+        pictures: table::charts(&rows, trials),
+        method: (!descriptions.is_empty())
+            .then_some(legend)
+            .into_iter()
+            .chain([METHOD.into()])
+            .collect(),
         ..Answer::default()
     };
     Told { answer, ..Told::default() }
-}
-
-/// The measured cases in the order of the question, not in that of their first turns.
-fn in_order<'s>(survey: &Survey<'s>) -> Vec<&'s Case> {
-    let mut all = cases(survey.turns);
-    let entrants = &survey.definition.ask.entrants;
-    all.sort_by_key(|case| entrants.iter().position(|entrant| entrant.case == **case));
-    all
-}
-
-/// The rank of a finding: sure ones come first, and large differences before small ones.
-fn weight(finding: &Finding) -> f64 {
-    let Some(compared) = &finding.compared else { return 0.0 };
-    let sure = match compared.certainty {
-        Certainty::Sure => 100.0,
-        Certainty::Likely => 50.0,
-        Certainty::NoDifference => 25.0,
-        Certainty::TooClose => 0.0,
-    };
-    sure + compared.times.ln().abs()
-}
-
-/// The words for a better and a worse figure, such as "faster" and "slower".
-fn comparatives(figure: &str) -> (&'static str, &'static str) {
-    match figure {
-        "CPU a GB" => ("cheaper", "costlier"),
-        _ => ("faster", "slower"),
-    }
-}
-
-fn gain(finding: &Finding) -> Option<Gain> {
-    let less_is_better = finding.figure != Figure::Throughput.name();
-    let measured = finding.compared.as_ref().filter(|compared| compared.blocks > 0);
-    measured.map(|compared| Gain::of(compared, less_is_better))
-}
-
-/// True if the finding is about a case that did not take its records at their rate. Its latencies
-/// then only show how long the queue has grown.
-fn lags(finding: &Finding, survey: &Survey<'_>) -> bool {
-    let all = in_order(survey);
-    let case = all.into_iter().find(|case| case.title() == finding.case);
-    case.is_some_and(|case| !survey.evidence().kept_up(case))
-}
-
-fn words(finding: &Finding, survey: &Survey<'_>) -> Sentence {
-    let Finding { case, against, figure, .. } = finding;
-    if lags(finding, survey) {
-        return Sentence::new(format!("'{case}' does not keep up"), "");
-    }
-    let text = match gain(finding) {
-        Some(gain) if gain.certainty == Certainty::NoDifference => {
-            format!("'{case}' and '{against}' are equal in {figure}, give or take 5 %")
-        }
-        Some(gain) => {
-            let known = match gain.certainty {
-                Certainty::Sure => "",
-                Certainty::Likely => "likely ",
-                _ => "perhaps ",
-            };
-            let about = if figure == "throughput" { "" } else { &format!(" in {figure}") };
-            let than = gain.than(comparatives(figure), &format!("'{against}'"));
-            format!("'{case}' is {known}{than}{about}")
-        }
-        None => format!("'{case}' was not compared with '{against}'"),
-    };
-    Sentence::new(text, "")
-}
-
-fn how_sure(told: &[&Finding], seconds: f64) -> Sentence {
-    let count = |certainty| {
-        told.iter()
-            .filter_map(|it| it.compared.as_ref())
-            .filter(|it| it.certainty == certainty && it.blocks > 0)
-            .count()
-    };
-    if let [only] = told
-        && let Some(gain) = gain(only)
-    {
-        return gain.sentence(comparatives(&only.figure), seconds);
-    }
-    let decided = count(Certainty::Sure) + count(Certainty::NoDifference);
-    let mut text = format!("{decided} of {} comparisons", told.len());
-    let open = [(Certainty::Likely, "likely"), (Certainty::TooClose, "too close to tell")];
-    for (certainty, name) in open {
-        if count(certainty) > 0 {
-            text += &format!(", {} {name}", count(certainty));
-        }
-    }
-    let missing = told.iter().filter(|finding| gain(finding).is_none()).count();
-    if missing > 0 {
-        text += &format!(", {missing} not measured");
-    }
-    Sentence::new("Sure", text + ".")
-}
-
-/// The sentence with the figures of a case, for runs in which nothing is compared.
-fn figures(case: &&Case, turns: Evidence<'_>) -> Sentence {
-    let rate = case.task.rate().map_or(String::new(), |rate| format!(" at {rate}/s"));
-    let name = format!("'{}'{rate}", case.name);
-    if turns.turns(case).is_empty() {
-        let why = turns.0.iter().filter(|turn| turn.case == **case);
-        let why = why.flat_map(|turn| turn.row.invalid.first()).next();
-        let why = why.map_or("no turn was measured", String::as_str);
-        return Sentence::new(name, format!("not measured: {why}."));
-    }
-    let median = |figure: fn(&Row) -> Option<f64>| turns.median(case, figure);
-    if let Some(restart) = median(|row| Some(row.restart?.first_produce_ms)) {
-        let fetch = median(|row| Some(row.restart?.first_fetch_ms)).unwrap_or(restart);
-        let text =
-            format!("first ack after {} ms, first fetch after {}.", spoken(restart), spoken(fetch));
-        return Sentence::new(name, text);
-    }
-    if let Some(seconds) = median(|row| row.caught_up_s) {
-        return Sentence::new(name, format!("caught up after {} s.", spoken(seconds)));
-    }
-    let rate = median(|row| Some(row.accepted.records_per_s)).unwrap_or(0.0);
-    let bytes = median(|row| Some(row.accepted.bytes_per_s / 1e6)).unwrap_or(0.0);
-    let latencies = turns.latencies(case);
-    let p99 = match latencies.summary().n {
-        0 => String::new(),
-        _ => format!(
-            ", p50 {} ms, p99 {} ms",
-            spoken(latencies.percentile_ms(0.5)),
-            spoken(latencies.percentile_ms(0.99))
-        ),
-    };
-    let behind = if turns.kept_up(case) { "" } else { "; it did not keep up" };
-    // A short turn slows down and recovers by chance.
-    let slows = |row: &Row| row.seconds >= SLOWS_WITHIN_S && row.is_slowing_down();
-    let slower = turns.turns(case).iter().any(|turn| slows(&turn.row));
-    let slower = if slower { "; it slowed down meanwhile" } else { "" };
-    let text = format!("{} records/s, {} MB/s{p99}{behind}{slower}.", spoken(rate), spoken(bytes));
-    Sentence::new(name, text)
-}
-
-fn table(survey: &Survey<'_>, found: &[Finding]) -> Table {
-    let turns = survey.evidence();
-    let entry = |case: &&Case| {
-        let name = case.title();
-        let latencies = turns.latencies(case);
-        let ms = |quantile| match latencies.summary().n {
-            0 => "-".to_string(),
-            _ => spoken(latencies.percentile_ms(quantile)),
-        };
-        let has_rate = !matches!(case.task, Task::Restart(_));
-        let median = |of: fn(&Row) -> Option<f64>| {
-            turns.median(case, of).filter(|_| has_rate).map_or("-".to_string(), spoken)
-        };
-        let own = found.iter().find(|finding| finding.case == name);
-        let remark = own.and_then(|finding| {
-            if lags(finding, survey) {
-                return Some("does not keep up".to_string());
-            }
-            let (gain, words) = (gain(finding)?, comparatives(&finding.figure));
-            Some(match gain.certainty {
-                Certainty::NoDifference => "no difference".to_string(),
-                Certainty::TooClose => "too close to tell".to_string(),
-                _ => gain.words(words.0, words.1),
-            })
-        });
-        let cells = [
-            median(|row| Some(row.accepted.records_per_s)),
-            median(|row| Some(row.accepted.bytes_per_s / 1e6)),
-            ms(0.5),
-            ms(0.99),
-        ];
-        let cells = cells.map(|text| Value { text, fails: false }).to_vec();
-        Entry { name, cells, remark: remark.unwrap_or_default(), is_best: false }
-    };
-    let column = |(title, is_minor): (&str, bool)| Column { title: title.into(), is_minor };
-    let columns =
-        [("records/s", false), ("MB/s", true), ("p50, ms", false), ("p99, ms", false)].map(column);
-    Table {
-        title: "All rows".into(),
-        of: "row".into(),
-        columns: columns.to_vec(),
-        entries: in_order(survey).iter().map(entry).collect(),
-    }
-}
-
-/// Latency by percentile of the rows that have a rate; `None` where there is none.
-fn curves(survey: &Survey<'_>) -> Option<Curves> {
-    let turns = survey.evidence();
-    let paced = in_order(survey).into_iter().filter(|case| case.task.rate().is_some());
-    let line = |case: &Case| {
-        let points = turns.latencies(case).curve();
-        Line { name: case.name.clone(), points, ..Line::default() }
-    };
-    let lines: Vec<Line> = paced.map(line).filter(|line| !line.points.is_empty()).collect();
-    (!lines.is_empty()).then(|| Curves {
-        name: "latency".into(),
-        title: "How long a record waits, from the usual to the slowest".into(),
-        spoken: "Latency by percentile, a line a row.".into(),
-        up: "milliseconds".into(),
-        scale: Scale::Percentiles,
-        lines,
-        ..Curves::default()
-    })
 }

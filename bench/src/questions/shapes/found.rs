@@ -134,6 +134,14 @@ pub enum Standing {
 }
 
 impl Standing {
+    fn if_sure(compared: &Compared, is_better: bool) -> Standing {
+        match (compared.certainty, is_better) {
+            (Certainty::Sure, true) => Standing::Ahead,
+            (Certainty::Sure, false) => Standing::Behind,
+            _ => Standing::Equal,
+        }
+    }
+
     /// `times` is the factor by which io_uring is better.
     fn of(times: f64) -> Standing {
         match times {
@@ -226,18 +234,15 @@ impl Found {
         }
     }
 
-    /// The standing of io_uring as far as it is sure. A lower rate outweighs saved processor time,
-    /// and a higher rate outweighs more of it. `None` unless both engines were measured.
+    /// The standing of io_uring by throughput, as far as it is sure. `None` unless both engines
+    /// were measured.
     pub fn sure_standing(&self) -> Option<Standing> {
-        let is_more = |compared: &Option<Compared>| {
-            let sure = compared.as_ref().filter(|it| it.certainty == Certainty::Sure);
-            sure.map(|it| it.times > 1.0)
-        };
-        self.rate.map(|_| match (is_more(&self.rate_compared), is_more(&self.cpu_compared)) {
-            (Some(true), _) | (None, Some(false)) => Standing::Ahead,
-            (Some(false), _) | (None, Some(true)) => Standing::Behind,
-            (None, None) => Standing::Equal,
-        })
+        self.rate.and(self.rate_compared.as_ref()).map(|it| Standing::if_sure(it, it.times > 1.0))
+    }
+
+    /// The same by CPU time.
+    pub fn sure_cpu_standing(&self) -> Option<Standing> {
+        self.cpu.and(self.cpu_compared.as_ref()).map(|it| Standing::if_sure(it, it.times < 1.0))
     }
 
     pub fn is_measured(&self) -> bool {

@@ -2,37 +2,39 @@
 
 use super::cells::{Cell, Load, SIZES};
 use super::found::{Found, Map, Side, Standing};
-use super::tell::short;
+use super::tell::{short, standings};
 use crate::answer::{Grid, GridRow, Picture, Square, Squares, Tone};
-use crate::text::spoken;
+use crate::text::{factor, spoken};
 
 /// From this factor on, one engine is much better than the other.
 const MUCH: f64 = 1.5;
 
 pub fn all(map: &Map, found: &[Found]) -> Vec<Picture> {
-    let behind = |of: fn(&Found) -> Option<Standing>| {
-        found.iter().filter(|one| of(one) == Some(Standing::Behind)).count()
-    };
     let rates = Squares {
-        title: match behind(|one| one.rate) {
-            0 => "Requests a second: io_uring is behind system calls in no shape".into(),
-            count => {
-                format!("Requests a second: io_uring is behind system calls in {count} shapes")
-            }
+        title: match standings(found, |one| one.rate) {
+            Some([more, fewer, _]) => format!(
+                "Requests a second: io_uring takes more than plain system calls in {more} shapes, \
+                 and fewer in {fewer}"
+            ),
+            None => "Requests a second".into(),
         },
-        note: "Blue: io_uring takes more requests than plain system calls; orange: fewer. A frame \
-               marks a rate far below its neighbours. '+': the client was the limit."
+        note: "Ratios are the throughput of io_uring to that of plain system calls; blue is more, \
+               orange less. A frame marks a rate far below its neighbours. '+': the client was \
+               the limit."
             .into(),
         of: "clients".into(),
         grids: grids(map, found, rate),
     };
     let cpu = Squares {
-        title: match behind(|one| one.cpu) {
-            0 => "Processor time: io_uring needs more than system calls in no shape".into(),
-            count => format!("Processor time: io_uring needs more in {count} shapes"),
+        title: match standings(found, |one| one.cpu) {
+            Some([less, more, _]) => format!(
+                "CPU time per request: io_uring needs less than plain system calls in {less} \
+                 shapes, and more in {more}"
+            ),
+            None => "CPU time per request".into(),
         },
-        note: "Microseconds of the server for each request. Blue: io_uring needs less than plain \
-               system calls; orange: more. Below it, the system calls for each request."
+        note: "Microseconds of the server. Ratios are the CPU time of io_uring to that of plain \
+               system calls; blue is less, orange more."
             .into(),
         of: "clients".into(),
         grids: grids(map, found, processor),
@@ -65,7 +67,7 @@ fn rate(one: &Found) -> Option<Square> {
     let more = if side.is_limited_by_client { "+" } else { "" };
     Some(Square {
         text: format!("{}{more}", short(side.requests_per_s)),
-        beside: one.rate_times.map(beside).unwrap_or_default(),
+        beside: one.rate_times.map(factor).unwrap_or_default(),
         more: format!("{} MB/s", spoken(side.bytes_per_s / 1e6)),
         tone: one.rate_times.map_or(Tone::Equal, |times| tone(times, one.rate)),
         is_marked: one.expected.is_some(),
@@ -76,24 +78,15 @@ fn processor(one: &Found) -> Option<Square> {
     let side = one.main()?;
     let kernel = |side: &Side| {
         let calls = side.enters? + side.other_calls?;
-        Some(format!("{} calls, {} sleeps", spoken(calls), spoken(side.sleeps?)))
+        Some(format!("{} syscalls, {} sleeps", spoken(calls), spoken(side.sleeps?)))
     };
     Some(Square {
         text: spoken(side.cpu_us?),
-        beside: one.cpu_times.map(beside).unwrap_or_default(),
+        beside: one.cpu_times.map(factor).unwrap_or_default(),
         more: kernel(side).unwrap_or_default(),
         tone: one.cpu_times.map_or(Tone::Equal, |times| tone(1.0 / times, one.cpu)),
         is_marked: false,
     })
-}
-
-/// The figure of io_uring beside that of system calls: "+12 %", "x 2.3".
-fn beside(times: f64) -> String {
-    match times {
-        2.0.. => format!("x {}", spoken(times)),
-        // Adding 0 turns a negative zero into a positive one.
-        _ => format!("{:+.0} %", ((times - 1.0) * 100.0).round() + 0.0),
-    }
 }
 
 /// `times` is the factor by which io_uring is better.

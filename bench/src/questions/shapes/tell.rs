@@ -7,7 +7,8 @@ use super::found::{Found, Map, Standing, cliffs};
 use super::{TURNS_BELIEVED, pictures};
 use crate::answer::{Answer, Column, Entry, Sentence, Table, Value};
 use crate::questions::{Survey, Told};
-use crate::text::spoken;
+use crate::stats::ratio::RATIOS_MIN;
+use crate::text::{factor, spoken};
 
 /// Most cliffs that get a sentence. The table marks them all.
 const CLIFFS: usize = 3;
@@ -20,26 +21,27 @@ pub fn tell(map: &Map, survey: &Survey<'_>) -> Told {
         0 => vec![Sentence::new("Nothing was measured", "give it more time with '--budget'.")],
         _ => vec![
             rates(&found),
-            processor(&found),
+            cpu_time(&found),
             worst(&found),
             client(&found),
             too_short(&found),
             failed(&found),
             missing(&found, survey),
-            how_sure(&found),
+            confidence(&found),
         ],
     };
     let answer = Answer {
         asked: "The table has requests a second, a row for each number of connections x requests \
-                in flight on each. '<': over 10 % behind plain system calls. '!': a fifth or more \
+                in flight on each. '<': at most 0.91x the throughput of plain system calls. '!': a fifth or more \
                 below what the neighbours let one expect. '+': the client was the limit."
             .into(),
         sentences: sentences.into_iter().filter(|it| *it != Sentence::default()).collect(),
         table: table(map, &found),
         pictures: pictures::all(map, &found),
         method: vec![
-            "Each shape had its turns on both engines right after each other, and the shapes came \
-             in random order. A reply has one batch, as large as a request of the same size. \
+            "The shapes came in random order, and the trials of one shape right after each other. \
+             Values are medians of the trials, and ratios between the engines are medians of the \
+             ratios within each block. A reply has one batch, as large as a request of the same size. \
              'os' and 'group' are flush policies."
                 .into(),
             "Nothing larger than 64 MiB was in flight: a server bounds its memory, and its clients \
@@ -53,29 +55,37 @@ pub fn tell(map: &Map, survey: &Survey<'_>) -> Told {
 }
 
 /// Counts the cells in which io_uring is ahead, behind and equal; `None` if nothing was compared.
-fn standings(found: &[Found], of: fn(&Found) -> Option<Standing>) -> Option<[usize; 3]> {
+pub fn standings(found: &[Found], of: fn(&Found) -> Option<Standing>) -> Option<[usize; 3]> {
     let count = |wanted| found.iter().filter(|one| of(one) == Some(wanted)).count();
     let counts = [Standing::Ahead, Standing::Behind, Standing::Equal].map(count);
     (counts != [0; 3]).then_some(counts)
 }
 
+/// The headline: the comparison of the engines, or the range of throughput if there is only one.
 fn rates(found: &[Found]) -> Sentence {
-    standings(found, |one| one.rate).map_or(Sentence::default(), |[ahead, behind, equal]| {
-        let all = ahead + behind + equal;
-        let lead = match behind {
-            0 => format!("io_uring is slower than plain system calls in none of {all} shapes"),
-            _ => format!("io_uring is slower than plain system calls in {behind} of {all} shapes"),
-        };
-        let text = format!("it is faster in {ahead}, and equal in {equal}, give or take 10 %.");
-        Sentence::new(lead, text)
-    })
+    if let Some([ahead, behind, equal]) = standings(found, |one| one.rate) {
+        let lead = format!(
+            "io_uring has more throughput than plain system calls in {ahead} of {} load shapes, \
+             and less in {behind}",
+            ahead + behind + equal
+        );
+        return Sentence::new(lead, format!("in {equal} they are within 10 % of each other."));
+    }
+    let rates = found.iter().filter_map(Found::main).map(|side| side.requests_per_s);
+    let (low, high) = (rates.clone().fold(f64::INFINITY, f64::min), rates.fold(0.0, f64::max));
+    let lead = format!(
+        "The server takes from {} to {} requests a second, by the shape of the load",
+        spoken(low),
+        spoken(high)
+    );
+    Sentence::new(lead, "no shape was measured on both engines.")
 }
 
-fn processor(found: &[Found]) -> Sentence {
+fn cpu_time(found: &[Found]) -> Sentence {
     standings(found, |one| one.cpu).map_or(Sentence::default(), |[less, more, equal]| {
         Sentence::new(
-            "Processor time a request",
-            format!("io_uring needs less in {less} shapes, more in {more}, as much in {equal}."),
+            "CPU time per request",
+            format!("io_uring needs less in {less} shapes, more in {more}, the same within 10 % in {equal}."),
         )
     })
 }
@@ -86,12 +96,11 @@ fn worst(found: &[Found]) -> Sentence {
     let (believed, doubted): (Vec<&Found>, Vec<&Found>) =
         cliffs(found).into_iter().partition(is_believed);
     let words = |one: &&Found| {
-        let percent = (1.0 - one.depth()) * 100.0;
-        let than = match one.is_behind_neighbours() {
-            true => "than its neighbours let one expect",
-            false => "than with system calls",
+        let baseline = match one.is_behind_neighbours() {
+            true => "that its neighbours suggest",
+            false => "of plain system calls",
         };
-        format!("'{}' is {percent:.0} % slower {than}", one.name)
+        format!("'{}' has {} the throughput {baseline}", one.name, factor(one.depth()))
     };
     let tell = |lead: &str, cliffs: &[&Found], rest: &str| {
         let told: Vec<String> = cliffs.iter().take(CLIFFS).map(words).collect();
@@ -102,11 +111,13 @@ fn worst(found: &[Found]) -> Sentence {
         Sentence::new(lead, format!("{}{more}.{rest}", told.join("; ")))
     };
     match (believed.is_empty(), doubted.len()) {
-        (true, 0) => Sentence::new("No cliffs", "no shape is far below its neighbours."),
+        (true, 0) => {
+            Sentence::new("No cliffs", "no measured shape is a fifth below its neighbours.")
+        }
         (true, _) => tell("Perhaps slow", &doubted, ""),
         (false, 0) => tell("Worst", &believed, ""),
         (false, count) => {
-            let rest = format!(" {count} others look slow, after few turns.");
+            let rest = format!(" {count} others look slow, after few trials.");
             tell("Worst", &believed, &rest)
         }
     }
@@ -127,7 +138,7 @@ fn too_short(found: &[Found]) -> Sentence {
     match found.iter().filter(|one| one.is_too_short()).count() {
         0 => Sentence::default(),
         count => Sentence::new(
-            format!("Turns were too short in {count} shapes ('?')"),
+            format!("Trials were too short in {count} shapes ('?')"),
             "raise '--seconds' or '--max-write', or measure them alone with '--record'.",
         ),
     }
@@ -155,29 +166,37 @@ fn missing(found: &[Found], survey: &Survey<'_>) -> Sentence {
     let minutes = (survey.seconds * found.len() as f64 / measured as f64 / 60.0).ceil();
     Sentence::new(
         format!("{missing} of {} shapes were not measured", found.len()),
-        format!("the table has a dash for them; '--budget {minutes:.0}min' is enough for all."),
+        format!(
+            "the table has a dash for them; '--budget {minutes:.0}min' should be enough for all."
+        ),
     )
 }
 
-fn how_sure(found: &[Found]) -> Sentence {
-    let turns = found.iter().filter(|one| one.is_measured()).map(Found::turns).min();
-    match turns.unwrap_or(0) {
-        ..=2 => Sentence::new(
-            "A first look",
-            "most shapes had only a turn or two on each engine, so single figures may be off; \
+/// Says how far the counts can be trusted. Throughput and CPU time are counted apart, because an
+/// engine may gain one at the cost of the other.
+fn confidence(found: &[Found]) -> Sentence {
+    let trials: Vec<usize> =
+        found.iter().filter(|one| one.is_measured()).map(Found::turns).collect();
+    let few = trials.iter().filter(|count| **count < RATIOS_MIN).count();
+    if few > 0 {
+        let text = format!(
+            "{few} of {} shapes had only one or two trials, so single values may be off; \
              '--rounds 15' says more, and '--only' chooses a part of the map.",
-        ),
-        turns => match standings(found, Found::sure_standing) {
-            Some([ahead, behind, open]) => Sentence::new(
-                "Sure",
-                format!(
-                    "by rate, or else by processor time, io_uring is ahead in {ahead} shapes and \
-                     behind in {behind}. In {open}, {turns} turns show no sure difference."
-                ),
-            ),
-            None => Sentence::new("Medians", format!("each shape had at least {turns} turns.")),
-        },
+            trials.len()
+        );
+        return Sentence::new("A first look", text);
     }
+    let Some([ahead, behind, _]) = standings(found, Found::sure_standing) else {
+        let least = trials.iter().min().unwrap_or(&0);
+        return Sentence::new("Medians", format!("each shape had at least {least} trials."));
+    };
+    let cpu = standings(found, Found::sure_cpu_standing)
+        .map_or(String::new(), |[less, more, _]| {
+            format!("; it needs less CPU time in {less}, and more in {more}")
+        });
+    let text =
+        format!("io_uring has more throughput in {ahead} shapes, and less in {behind}{cpu}.");
+    Sentence::new("With 99.5 % confidence", text)
 }
 
 /// The rates of the map: a row for each load and number of clients, a column for each size.

@@ -1,0 +1,154 @@
+//! Puts the results of `compare` into sentences, a table and charts.
+
+use super::{Compare, Side};
+use crate::answer::ratio::{Comparison, Ratio, noun};
+use crate::answer::{Answer, Column, Curves, Entry, Line, Picture, Scale, Sentence, Table};
+use crate::questions::Survey;
+use crate::questions::metrics::{
+    DOUBT_LEGEND, METHOD, Pair, bars, cell, is_overloaded, missing, value,
+};
+use crate::stats::ratio::Certainty;
+use crate::text::thousands;
+use crate::turns::evidence::Evidence;
+use crate::turns::figure::Figure;
+use crate::work::task::Case;
+
+/// The metrics by which the sides are compared, the most important one first.
+const METRICS: [Figure; 4] = [Figure::P50, Figure::Throughput, Figure::Cpu, Figure::P99];
+
+/// The two loads of a side.
+struct Loads {
+    name: String,
+    paced: Case,
+    peak: Case,
+}
+
+impl Loads {
+    /// The load under which a metric is measured.
+    fn of(&self, metric: Figure) -> &Case {
+        if metric == Figure::Throughput { &self.peak } else { &self.paced }
+    }
+}
+
+/// Compares one side with the other. The verdict rests on the first metric that differs for sure,
+/// or else on the first one. A likely difference doesn't count here: even between equal servers,
+/// one of several metrics often seems to differ.
+fn compare(side: &Loads, other: &Loads, trials: Evidence<'_>) -> Option<Comparison> {
+    let ratio = |metric| {
+        Pair { row: side.of(metric), baseline: other.of(metric), rivals: 1 }.ratio(trials, metric)
+    };
+    let mut ratios: Vec<Ratio> = METRICS.into_iter().filter_map(ratio).collect();
+    ratios.sort_by_key(|ratio| ratio.certainty() != Certainty::Sure);
+    Comparison::of(ratios)
+}
+
+pub fn answer(flags: &Compare, sides: &[Side; 2], survey: &Survey<'_>) -> Answer {
+    let trials = survey.evidence();
+    let sides = sides.each_ref().map(|side| Loads {
+        name: side.name.clone(),
+        paced: flags.case(side, Some(flags.rate)),
+        peak: flags.case(side, None),
+    });
+    // The better side is the subject of the sentences.
+    let second = compare(&sides[1], &sides[0], trials);
+    let best = usize::from(second.is_some_and(|it| it.primary.is_better()));
+    let comparison = compare(&sides[best], &sides[1 - best], trials);
+    let mut sentences = match &comparison {
+        Some(comparison) => verdict(comparison, [&sides[best], &sides[1 - best]], survey.seconds),
+        None => vec![Sentence::new("Nothing to compare", "no metric was measured on both sides.")],
+    };
+    for side in sides.iter().filter(|side| is_overloaded(trials, &side.paced)) {
+        let lead = format!("'{}' does not keep up with the rate", side.name);
+        sentences.push(Sentence::new(lead, "its latencies show a queue."));
+    }
+    sentences.extend(missing(trials, sides.iter().flat_map(|side| [&side.paced, &side.peak])));
+    let mut table = table(&sides, trials);
+    if let Some(comparison) = comparison.filter(|it| it.primary.certainty() == Certainty::Sure) {
+        let entry = &mut table.entries[best];
+        entry.is_best = !comparison.is_trade_off();
+        entry.remark = comparison.shown().into_iter().map(direction).collect::<Vec<_>>().join(", ");
+    }
+    let peaks = sides.each_ref().map(|side| (side.name.clone(), &side.peak));
+    let peaks = bars(trials, Figure::Throughput, &peaks).map(Picture::Bars);
+    let curves = curves(flags, [&sides[best], &sides[1 - best]], trials);
+    Answer {
+        asked: format!(
+            "{} records/s of {} bytes, {} a request, over {} connections; throughput is the peak, \
+             without that rate. {DOUBT_LEGEND}",
+            thousands(flags.rate as i64),
+            String::from(flags.record),
+            flags.batch,
+            flags.shape.connections
+        ),
+        sentences,
+        table,
+        next: vec![Sentence::new(
+            "How small a difference shows on this machine",
+            "ringlog-bench selfcheck",
+        )],
+        pictures: [Picture::Curves(curves)].into_iter().chain(peaks).collect(),
+        method: vec![METHOD.into()],
+        ..Answer::default()
+    }
+}
+
+/// The headline, the metrics that it leaves out, and the confidence interval of its first ratio.
+fn verdict(comparison: &Comparison, [side, other]: [&Loads; 2], seconds: f64) -> Vec<Sentence> {
+    let headline = comparison.headline(&format!("'{}'", side.name), &format!("'{}'", other.name));
+    let mut all =
+        vec![Sentence::new(headline, ""), comparison.primary.confidence_sentence(seconds)];
+    let shown = comparison.shown();
+    let rest = comparison.secondary.iter().filter(|ratio| !shown.contains(ratio));
+    let rest: Vec<String> = rest.map(Ratio::mark).collect();
+    if !rest.is_empty() {
+        all.push(Sentence::new(
+            "Other metrics",
+            format!("{}.", rest.join(", ")).replace("?.", "?"),
+        ));
+    }
+    all
+}
+
+/// "lower p50", "higher throughput".
+fn direction(ratio: &Ratio) -> String {
+    let way = if ratio.times() > 1.0 { "higher" } else { "lower" };
+    let doubt = if ratio.is_conclusive() { "" } else { "?" };
+    format!("{way} {}{doubt}", noun(ratio.metric).trim_end_matches(" latency"))
+}
+
+fn table(sides: &[Loads; 2], trials: Evidence<'_>) -> Table {
+    let entry = |side: &Loads| {
+        let values = [
+            value(trials, &side.paced, Figure::P50),
+            value(trials, &side.paced, Figure::P99),
+            trials.median(&side.peak, |row| Some(row.accepted.records_per_s)),
+            value(trials, &side.paced, Figure::Cpu),
+        ];
+        Entry { name: side.name.clone(), cells: values.map(cell).to_vec(), ..Entry::default() }
+    };
+    let column = |title: &str| Column { title: title.into(), is_minor: false };
+    let cpu = Column { title: "CPU, s/GB".into(), is_minor: true };
+    Table {
+        title: "Both sides under the same loads".into(),
+        of: "side".into(),
+        columns: vec![column("p50, ms"), column("p99, ms"), column("peak records/s"), cpu],
+        entries: sides.iter().map(entry).collect(),
+    }
+}
+
+fn curves(flags: &Compare, sides: [&Loads; 2], trials: Evidence<'_>) -> Curves {
+    let line = |side: &Loads| {
+        let points = trials.latencies(&side.paced).curve();
+        Line { name: side.name.clone(), points, ..Line::default() }
+    };
+    Curves {
+        name: "latency".into(),
+        title: "Latency until the ack, by percentile".into(),
+        note: format!("{} records a second.", thousands(flags.rate as i64)),
+        spoken: "Latency by percentile, with a line for each side.".into(),
+        up: "milliseconds until the ack".into(),
+        scale: Scale::Percentiles,
+        lines: sides.map(line).into_iter().filter(|line| !line.points.is_empty()).collect(),
+        ..Curves::default()
+    }
+}

@@ -1,0 +1,118 @@
+//! The table and the charts of a question file.
+
+use super::rows::RowResult;
+use crate::answer::ratio::unit;
+use crate::answer::{Column, Curves, Entry, Line, Picture, Scale, Table};
+use crate::questions::metrics::{bars, cell, value};
+use crate::turns::evidence::Evidence;
+use crate::turns::figure::Figure;
+use crate::work::task::Task;
+
+/// The columns that a table has only if some row has a value for them.
+const OPTIONAL: [(&str, Figure); 3] =
+    [("catch-up", Figure::CatchingUp), ("first ack", Figure::FirstAck), ("CPU", Figure::Cpu)];
+
+/// The rows in the order of the table: each baseline, and below it the rows that it is for.
+fn order(rows: &[RowResult<'_>]) -> Vec<usize> {
+    let mut order: Vec<usize> = (0..rows.len()).collect();
+    order.sort_by_key(|at| match rows[*at].baseline {
+        Some(baseline) if rows[baseline].baseline.is_none() => (baseline, true),
+        _ => (*at, false),
+    });
+    order
+}
+
+fn remark(rows: &[RowResult<'_>], at: usize, trials: Evidence<'_>) -> String {
+    let row = &rows[at];
+    let mut parts = Vec::new();
+    if trials.turns(row.case).is_empty() {
+        return "not measured".to_string();
+    }
+    match (&row.comparison, row.baseline.map(|baseline| &rows[baseline])) {
+        // A row that has a baseline itself is not marked as one, so it must be named.
+        (Some(comparison), Some(other)) if other.baseline.is_some() => {
+            parts.push(format!("{} of '{}'", comparison.mark(), other.case.name));
+        }
+        (Some(comparison), _) => parts.push(comparison.mark()),
+        (None, None) if rows.iter().any(|other| other.baseline == Some(at)) => {
+            parts.push("baseline".to_string());
+        }
+        (None, _) => {}
+    }
+    parts.extend(row.is_overloaded.then(|| "does not keep up".to_string()));
+    parts.extend(row.is_slowing_down.then(|| "slowed down".to_string()));
+    parts.join(", ")
+}
+
+pub fn table(rows: &[RowResult<'_>], trials: Evidence<'_>) -> Table {
+    let has_values = |metric| rows.iter().any(|row| value(trials, row.case, metric).is_some());
+    let optional: Vec<_> = OPTIONAL.into_iter().filter(|(_, metric)| has_values(*metric)).collect();
+    let entry = |at: usize| {
+        let case = rows[at].case;
+        let has_rate = !matches!(case.task, Task::Restart(_));
+        let mut values = vec![
+            trials.median(case, |row| Some(row.accepted.records_per_s)).filter(|_| has_rate),
+            value(trials, case, Figure::Throughput).filter(|_| has_rate),
+            value(trials, case, Figure::P50),
+            value(trials, case, Figure::P99),
+        ];
+        values.extend(optional.iter().map(|(_, metric)| value(trials, case, *metric)));
+        let cells = values.into_iter().map(cell).collect();
+        Entry { name: case.title(), cells, remark: remark(rows, at, trials), is_best: false }
+    };
+    // Ratios of throughput are those of bytes, so that column stays where they are shown.
+    let by_bytes = rows.iter().all(|row| row.metric() == Figure::Throughput);
+    let columns =
+        [("records/s", by_bytes), ("MB/s", !by_bytes), ("p50, ms", false), ("p99, ms", false)];
+    let columns = columns.map(|(title, is_minor)| Column { title: title.into(), is_minor });
+    let optional_column = |(name, metric): &(&str, Figure)| Column {
+        title: format!("{name}, {}", unit(*metric)),
+        is_minor: *metric == Figure::Cpu,
+    };
+    Table {
+        title: "All rows".into(),
+        of: "row".into(),
+        columns: columns.into_iter().chain(optional.iter().map(optional_column)).collect(),
+        entries: order(rows).into_iter().map(entry).collect(),
+    }
+}
+
+/// A bar chart for each metric by which rows are judged, and the latency curves of the rows that
+/// have a rate.
+pub fn charts(rows: &[RowResult<'_>], trials: Evidence<'_>) -> Vec<Picture> {
+    let ordered: Vec<&RowResult<'_>> = order(rows).into_iter().map(|at| &rows[at]).collect();
+    let chart = |judged_by: Figure, shown: Figure| {
+        let own = ordered.iter().filter(|row| row.metric() == judged_by);
+        let named: Vec<_> =
+            own.map(|row| (row.label.trim_matches('\'').into(), row.case)).collect();
+        bars(trials, shown, &named).map(Picture::Bars)
+    };
+    let all = [
+        chart(Figure::Throughput, Figure::Throughput),
+        curves(&ordered, trials).map(Picture::Curves),
+        chart(Figure::P50, Figure::P99),
+        chart(Figure::CatchingUp, Figure::CatchingUp),
+        chart(Figure::FirstAck, Figure::FirstAck),
+    ];
+    all.into_iter().flatten().collect()
+}
+
+fn curves(rows: &[&RowResult<'_>], trials: Evidence<'_>) -> Option<Curves> {
+    let paced = rows.iter().map(|row| row.case).filter(|case| case.task.rate().is_some());
+    let has_one_rate = paced.clone().map(|case| case.task.rate()).is_sorted_by(|a, b| a == b);
+    let lines = paced.map(|case| Line {
+        name: if has_one_rate { case.name.clone() } else { case.title() },
+        points: trials.latencies(case).curve(),
+        ..Line::default()
+    });
+    let lines: Vec<Line> = lines.filter(|line| !line.points.is_empty()).collect();
+    (!lines.is_empty()).then(|| Curves {
+        name: "latency".into(),
+        title: "Latency by percentile, at a fixed rate".into(),
+        spoken: "Latency by percentile, with a line for each row.".into(),
+        up: "milliseconds".into(),
+        scale: Scale::Percentiles,
+        lines,
+        ..Curves::default()
+    })
+}
