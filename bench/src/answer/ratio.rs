@@ -78,6 +78,13 @@ impl Ratio {
         matches!(self.certainty(), Certainty::Sure | Certainty::NoDifference)
     }
 
+    /// True if the difference is sure, or too large to leave out.
+    fn differs(&self) -> bool {
+        // CPU time varies so much between short trials that only a sure difference counts.
+        let is_large = self.metric != Figure::Cpu && self.times().ln().abs() >= NOTABLE.ln();
+        is_large || self.certainty() == Certainty::Sure
+    }
+
     /// "0.29x the throughput".
     pub fn phrase(&self) -> String {
         format!("{} the {}", factor(self.times()), noun(self.metric))
@@ -142,14 +149,11 @@ impl Comparison {
     }
 
     /// The secondary ratios that the primary one would hide: those that point the other way, and
-    /// those that differ although the primary one shows no clear difference.
+    /// those that differ although the primary one does not.
     pub fn dissent(&self) -> Vec<&Ratio> {
-        let is_clear = self.primary.certainty() == Certainty::Sure;
+        let is_clear = self.primary.differs();
         let dissents = |ratio: &&Ratio| {
-            // CPU time varies so much between short trials that only a sure difference counts.
-            let is_large = ratio.metric != Figure::Cpu && ratio.times().ln().abs() >= NOTABLE.ln();
-            let differs = is_large || ratio.certainty() == Certainty::Sure;
-            differs && (!is_clear || ratio.is_better() != self.primary.is_better())
+            ratio.differs() && (!is_clear || ratio.is_better() != self.primary.is_better())
         };
         self.secondary.iter().filter(dissents).collect()
     }

@@ -137,8 +137,8 @@ fn squares(chart: &Squares) -> Option<Drawing> {
                     top + 1.0,
                     step - 3.0
                 );
-                let text = format!("{} {}", square.text, square.beside);
-                label(&mut svg, "label tick", middle(at), top + 20.0, text.trim_end());
+                let text = format!("{} ({})", square.text, square.beside);
+                label(&mut svg, "label tick", middle(at), top + 20.0, text.trim_end_matches(" ()"));
             }
             top += ROW_HEIGHT;
         }

@@ -73,8 +73,7 @@ pub fn answer(flags: &Compare, sides: &[Side; 2], survey: &Survey<'_>) -> Answer
     let curves = curves(flags, [&sides[best], &sides[1 - best]], trials);
     Answer {
         asked: format!(
-            "{} records/s of {} bytes, {} a request, over {} connections; throughput is the peak, \
-             without that rate. {DOUBT_LEGEND}",
+            "{} records/s of {} bytes, {} a request, {} connections; then at full load.",
             thousands(flags.rate as i64),
             String::from(flags.record),
             flags.batch,
@@ -101,9 +100,11 @@ fn verdict(comparison: &Comparison, [side, other]: [&Loads; 2], seconds: f64) ->
     let rest = comparison.secondary.iter().filter(|ratio| !shown.contains(ratio));
     let rest: Vec<String> = rest.map(Ratio::mark).collect();
     if !rest.is_empty() {
+        let text = rest.join(", ");
+        let legend = if text.contains('?') { DOUBT_LEGEND } else { "" };
         all.push(Sentence::new(
             "Other metrics",
-            format!("{}.", rest.join(", ")).replace("?.", "?"),
+            format!("{text}. {legend}").replace("?.", "?").trim_end(),
         ));
     }
     all
