@@ -69,7 +69,8 @@ pub enum Command {
                             'compaction' does the same with the compaction of another \
                             topic.\n\nA file \
                             has a question and rows. In a row, 'work' names a command, the other \
-                            keys are its flags ('about' describes the row), and a list makes a row for each value:\n  \
+                            keys are its flags ('about' describes the row), and \
+                            a list makes a row for each value:\n  \
                             question = \"Does zstd pay?\"\n  [[row]]\n  name = \"plain\"\n  work \
                             = \"produce\"\n  [[row]]\n  name = \"zstd\"\n  work = \
                             \"produce\"\n  codec = \"zstd\"\n  compressible = 70\n  against \

@@ -11,8 +11,8 @@ use crate::answer::Answer;
 /// A lead with fewer characters, such as "Use 'group'", is no headline without its text.
 const HEADLINE_MIN: usize = 40;
 
-const FILES: &str = "`env.json` has this answer and the machine; `ringlog-bench report DIR` makes a \
-                     page from it. A run also leaves every trial in `rows.jsonl`, and their \
+const FILES: &str = "`env.json` has this answer and the machine; `ringlog-bench report DIR` makes \
+                     a page from it. A run also leaves every trial in `rows.jsonl`, and their \
                      histograms in `latencies.hlog`. Published results may omit these two.";
 
 pub fn render(head: &Head, answer: &Answer, charts: &[Chart]) -> String {

@@ -246,6 +246,7 @@ fn line_count_note(curves: &Curves) -> String {
 
 #[cfg(test)]
 mod tests {
+    use super::labels::REGULAR;
     use super::*;
     use crate::answer::{Bar, Bars, Column, Entry, Limit, Line, Scale, Table, Value};
 

@@ -99,7 +99,8 @@ fn bars(chart: &Bars) -> Option<Drawing> {
         label(&mut svg, "label right", names, top + 20.0, &cut(&bar.name, font, names));
         let _ = writeln!(
             svg,
-            "<rect class=\"{class}\" x=\"{left:.1}\" y=\"{}\" width=\"{length:.1}\" height=\"20\"/>",
+            "<rect class=\"{class}\" x=\"{left:.1}\" y=\"{}\" width=\"{length:.1}\" \
+             height=\"20\"/>",
             top + 5.0
         );
         label(&mut svg, "label", left + length + GAP, top + 20.0, &cut(&bar.text, font, texts));

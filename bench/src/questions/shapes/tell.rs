@@ -32,8 +32,9 @@ pub fn tell(map: &Map, survey: &Survey<'_>) -> Told {
     };
     let answer = Answer {
         asked: "The table has requests a second, a row for each number of connections x requests \
-                in flight on each. '<': at most 0.91x the throughput of plain system calls. '!': a fifth or more \
-                below what the neighbours let one expect. '+': the client was the limit."
+                in flight on each. '<': at most 0.91x the throughput of plain system calls. '!': \
+                a fifth or more below what the neighbours let one expect. '+': the client was the \
+                limit."
             .into(),
         sentences: sentences.into_iter().filter(|it| *it != Sentence::default()).collect(),
         table: table(map, &found),
@@ -41,8 +42,8 @@ pub fn tell(map: &Map, survey: &Survey<'_>) -> Told {
         method: vec![
             "The shapes came in random order, and the trials of one shape right after each other. \
              Values are medians of the trials, and ratios between the engines are medians of the \
-             ratios within each block. A reply has one batch, as large as a request of the same size. \
-             'os' and 'group' are flush policies."
+             ratios within each block. A reply has one batch, as large as a request of the same \
+             size. 'os' and 'group' are flush policies."
                 .into(),
             "Nothing larger than 64 MiB was in flight: a server bounds its memory, and its clients \
              would only wait."
@@ -85,7 +86,10 @@ fn cpu_time(found: &[Found]) -> Sentence {
     standings(found, |one| one.cpu).map_or(Sentence::default(), |[less, more, equal]| {
         Sentence::new(
             "CPU time per request",
-            format!("io_uring needs less in {less} shapes, more in {more}, the same within 10 % in {equal}."),
+            format!(
+                "io_uring needs less in {less} shapes, more in {more}, and is within 10 % in \
+                 {equal}."
+            ),
         )
     })
 }
