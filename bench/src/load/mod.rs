@@ -5,6 +5,7 @@
 //! and take no samples meanwhile. Their latencies omit that time, and every row made by one says
 //! so. `paced` and `tail` are open loops: their records are due at a rate, and waiting counts.
 
+pub mod address;
 pub mod batches;
 pub mod fetch;
 pub mod kafka;

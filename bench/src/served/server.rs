@@ -3,7 +3,7 @@
 
 use std::collections::VecDeque;
 use std::io::{self, BufRead, BufReader, Read, Write};
-use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
+use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
@@ -385,8 +385,7 @@ fn ask<'a, R: Request<'a>, T>(
 
 fn parse_address(text: &str) -> io::Result<SocketAddr> {
     let word = text.split_whitespace().next().unwrap_or("");
-    let wrong = || io::Error::other(format!("'{text}' is not an address"));
-    word.to_socket_addrs().map_err(|_| wrong())?.next().ok_or_else(wrong)
+    crate::load::address::resolve(word)
 }
 
 /// Passes on lines as they come. It reads to the end, because a full pipe would stop the server.

@@ -3,7 +3,7 @@
 
 use std::cell::RefCell;
 use std::io;
-use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
+use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use super::server::{self, Counts, Greeting, Server, Setup};
 use crate::figures::slices::Look;
+use crate::load::address::resolve;
 use crate::load::batches::Batches;
 use crate::load::fetch::Log;
 use crate::load::kafka;
@@ -500,12 +501,6 @@ fn unique(name: &str) -> String {
     static COUNT: AtomicU32 = AtomicU32::new(0);
     let clock = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
     format!("{name}-{}-{}", clock.as_millis(), COUNT.fetch_add(1, Ordering::Relaxed))
-}
-
-fn resolve(at: &str) -> io::Result<SocketAddr> {
-    let why = |error: io::Error| io::Error::new(error.kind(), format!("{at}: {error}"));
-    let none = || io::Error::other(format!("{at} is not an address"));
-    at.to_socket_addrs().map_err(why)?.next().ok_or_else(none)
 }
 
 #[cfg(test)]
