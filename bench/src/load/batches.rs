@@ -4,7 +4,7 @@
 use std::io;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use ringlog::format::batch::{Codec, HEADER_LEN};
+use ringlog::format::batch::HEADER_LEN;
 use ringlog::format::builder::BatchBuilder;
 
 use super::records::{Records, Source};
@@ -22,6 +22,8 @@ const RECORD_OVERHEAD: usize = 12;
 /// Batches that all have the same number of records.
 pub struct Batches {
     pub all: Vec<Vec<u8>>,
+    /// The settings that the batches were built from.
+    pub records: Records,
     pub records_each: u64,
     /// Mean size of a batch in bytes. All batches are of equal size if their records are.
     pub bytes_each: usize,
@@ -30,6 +32,17 @@ pub struct Batches {
 }
 
 impl Batches {
+    /// `all` must not be empty. `plain_bytes` is its total size before compression.
+    pub fn new(records: &Records, all: Vec<Vec<u8>>, plain_bytes: usize) -> Batches {
+        Batches {
+            records: records.clone(),
+            records_each: u64::from(records.batch),
+            bytes_each: all.iter().map(Vec::len).sum::<usize>() / all.len(),
+            plain_each: plain_bytes / all.len(),
+            all,
+        }
+    }
+
     pub fn records_per_byte(&self) -> f64 {
         self.records_each as f64 / self.bytes_each as f64
     }
@@ -54,7 +67,6 @@ fn plain(records: usize, value_len: usize) -> Batches {
 }
 
 pub fn made_of(records: &Records) -> io::Result<Batches> {
-    let codec = Codec::from_name(&records.codec).unwrap_or(Codec::None);
     let mut source = Source::open(records)?;
     let about = records.batch as usize * (records.sizes().mean() as usize + RECORD_OVERHEAD);
     let count = (BATCHES_BYTES / about).clamp(1, BATCHES_MAX);
@@ -72,14 +84,12 @@ pub fn made_of(records: &Records) -> io::Result<Batches> {
             builder.append(key, Some(&value), &[], now_ms);
         }
         plain += builder.plain_len();
-        all.push(builder.finish(codec, None)?.to_vec());
+        all.push(builder.finish(records.codec(), None)?.to_vec());
     }
-    let bytes_each = all.iter().map(Vec::len).sum::<usize>() / count;
-    let records_each = u64::from(records.batch);
-    Ok(Batches { all, records_each, bytes_each, plain_each: plain / count })
+    Ok(Batches::new(records, all, plain))
 }
 
-fn now_ms() -> i64 {
+pub fn now_ms() -> i64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
 }

@@ -1,143 +1,141 @@
-//! Speaks just enough of Kafka's protocol to put the same load on a broker as on ringlog.
+//! Puts the same load on a Kafka cluster as on ringlog.
 //!
-//! It has produce, fetch, create-topic and delete-topic requests in the oldest versions that
-//! brokers since 4.0 accept. Their formats are defined in Kafka's `clients/src/main/resources`. It
-//! does not look for partition leaders: the broker that is asked must lead every partition.
+//! This file has the Produce and Fetch requests of a trial. [`Cluster`] creates the topics and
+//! finds their leaders beforehand. All messages are encoded by `ringlog-kafka`.
 
-use std::io::{self, Read, Write};
-use std::net::{SocketAddr, TcpStream};
-use std::time::{Duration, Instant};
+mod cluster;
+mod keyed;
+mod refusal;
 
-use super::wire::{FETCH_BYTES, Frames, RESPONSE_LEN_MAX};
-use super::{batches::Batches, wire::Dialect};
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
 
-/// API key and version of each request.
-const PRODUCE: (i16, i16) = (0, 3);
-const FETCH: (i16, i16) = (1, 4);
-const CREATE_TOPICS: (i16, i16) = (19, 2);
-const DELETE_TOPICS: (i16, i16) = (20, 1);
-const CLIENT: &str = "ringlog-bench";
-/// The ack waits for all replicas that are in sync. With a single broker that is its own log.
+use ringlog_kafka::messages::{
+    FetchPartition, FetchRequest, FetchTopic, PartitionProduceData, ProduceRequest,
+    TopicProduceData,
+};
+use ringlog_kafka::{ApiKey, Ask, Encoded, Head, Records};
+
+use super::batches::Batches;
+use super::lane::{Door, by_address};
+use super::wire::{Dialect, FETCH_BYTES, Frames, RESPONSE_LEN_MAX};
+pub use cluster::{Cluster, offsets};
+use refusal::Refusal;
+
+const CLIENT_ID: &str = "ringlog-bench";
+/// The ack waits for all replicas that are in sync. The benchmark's topics have one replica.
 const ACKS_ALL: i16 = -1;
-const TIMEOUT: Duration = Duration::from_secs(30);
-/// The longest time that the broker may wait for records before it answers a fetch.
-const WAIT_MS: i32 = 1000;
-/// Time between two checks whether a new topic's partitions answer yet.
-const LOOK_AGAIN: Duration = Duration::from_millis(50);
+/// The longest time that a broker may take for a request.
+const TIMEOUT_MS: i32 = 30_000;
+/// The longest time that a broker may wait for records before it answers a fetch.
+const FETCH_WAIT_MS: i32 = 1000;
 
-/// A request while it is built. Its first four bytes are its length, set once it is complete.
-struct Out(Vec<u8>);
-
-impl Out {
-    fn request((key, version): (i16, i16), correlation: u32) -> Out {
-        let mut out = Out(vec![0; 4]);
-        out.i16(key).i16(version).i32(correlation.cast_signed()).text(CLIENT);
-        out
-    }
-
-    fn i16(&mut self, value: i16) -> &mut Out {
-        self.0.extend(value.to_be_bytes());
-        self
-    }
-
-    fn i32(&mut self, value: i32) -> &mut Out {
-        self.0.extend(value.to_be_bytes());
-        self
-    }
-
-    fn i64(&mut self, value: i64) -> &mut Out {
-        self.0.extend(value.to_be_bytes());
-        self
-    }
-
-    fn text(&mut self, text: &str) -> &mut Out {
-        self.i16(i16::try_from(text.len()).expect("names here are short"));
-        self.0.extend(text.as_bytes());
-        self
-    }
-
-    /// Sets the length. `more` is the number of bytes that the caller will append.
-    fn whole(mut self, more: usize) -> Vec<u8> {
-        let len = u32::try_from(self.0.len() - 4 + more).expect("a request is far below 4 GiB");
-        self.0[..4].copy_from_slice(&len.to_be_bytes());
-        self.0
-    }
+/// The header of a request. Every broker from Kafka 2.1 on has these versions. Older versions of
+/// Produce and Fetch would refuse zstd.
+fn head(api: ApiKey, correlation: u32) -> Head {
+    let version = match api {
+        ApiKey::Produce => 7,
+        ApiKey::Fetch => 10,
+        ApiKey::Metadata => 4,
+        _ => *api.versions().start(),
+    };
+    Head { api, version, correlation: correlation.cast_signed() }
 }
 
-/// A response while it is read. Reading past its end is an error.
-struct In<'a>(&'a [u8]);
-
-impl<'a> In<'a> {
-    fn bytes(&mut self, len: usize) -> io::Result<&'a [u8]> {
-        let short = || io::Error::other("a response of the broker ends too early");
-        let (taken, rest) = self.0.split_at_checked(len).ok_or_else(short)?;
-        self.0 = rest;
-        Ok(taken)
-    }
-
-    fn i16(&mut self) -> io::Result<i16> {
-        let bytes = self.bytes(2)?;
-        Ok(i16::from_be_bytes([bytes[0], bytes[1]]))
-    }
-
-    fn i32(&mut self) -> io::Result<i32> {
-        let bytes = self.bytes(4)?;
-        Ok(i32::from_be_bytes([bytes[0], bytes[1], bytes[2], bytes[3]]))
-    }
-
-    /// Reads a length; -1, which stands for "no bytes", becomes 0.
-    fn len(&mut self) -> io::Result<usize> {
-        Ok(usize::try_from(self.i32()?).unwrap_or(0))
-    }
-
-    fn text(&mut self) -> io::Result<&'a [u8]> {
-        let len = usize::try_from(self.i16()?).unwrap_or(0);
-        self.bytes(len)
-    }
-
-    /// Splits a response into its correlation id and the rest.
-    fn response(whole: &'a [u8]) -> io::Result<(u32, In<'a>)> {
-        let mut rest = In(whole);
-        rest.i32()?;
-        Ok((rest.i32()?.cast_unsigned(), rest))
-    }
-
-    /// Skips the topic and the partition number, which must be the only ones.
-    fn only_partition(&mut self) -> io::Result<()> {
-        let topics = self.i32()?;
-        self.text()?;
-        let partitions = self.i32()?;
-        self.i32()?;
-        match (topics, partitions) {
-            (1, 1) => Ok(()),
-            _ => Err(io::Error::other(format!("{topics} topics, {partitions} partitions for one"))),
-        }
-    }
-
-    fn error(&mut self) -> io::Result<()> {
-        match self.i16()? {
-            0 => Ok(()),
-            code => Err(io::Error::other(format!("the broker answered with error {code}"))),
-        }
-    }
+fn encode<R: Ask>(request: R, correlation: u32) -> Encoded {
+    head(R::API, correlation).request(CLIENT_ID, &request.into())
 }
 
-/// Produce requests that go to the partitions of a topic in turn.
-pub fn frames(topic: &str, partitions: usize, batches: &Batches) -> Frames {
-    Frames::build(Dialect::Kafka, partitions, batches, |number, partition, len| {
-        let mut head = Out::request(PRODUCE, number);
-        head.i16(-1).i16(ACKS_ALL).i32(TIMEOUT.as_millis() as i32);
-        head.i32(1).text(topic).i32(1).i32(partition as i32).i32(len as i32);
-        head.whole(len)
+/// Reads a whole response to a request of type `R`, and returns it with its correlation id.
+fn decode<R: Ask>(frame: &[u8]) -> io::Result<(u32, R::Response)> {
+    let malformed = |why: String| io::Error::other(format!("invalid {:?} response: {why}", R::API));
+    let Some(&[.., a, b, c, d]) = frame.first_chunk::<8>() else {
+        return Err(malformed("it has no header".into()));
+    };
+    let correlation = u32::from_be_bytes([a, b, c, d]);
+    let response = head(R::API, correlation).read_response(frame);
+    let response = response.map_err(|fault| malformed(fault.to_string()))?;
+    Ok((correlation, response.try_into().map_err(|_| malformed("it is of another API".into()))?))
+}
+
+/// Returns one door for each leader. `leaders` has the address of each partition's leader.
+///
+/// Records with keys go to the partitions of their keys, so a request has many batches. Without
+/// keys a request has one batch, and the leader's partitions take turns.
+pub fn doors(topic: &str, leaders: &[SocketAddr], batches: &Batches) -> io::Result<Vec<Door>> {
+    let is_keyed = batches.records.key.high > 0 && leaders.len() > 1;
+    let mut keyed = is_keyed.then(|| keyed::Splitter::new(batches, leaders)).transpose()?;
+    let door = |(addr, partitions): (SocketAddr, Vec<i32>)| {
+        let frames = match &mut keyed {
+            Some(splitter) => keyed_frames(topic, &splitter.requests(addr)?, partitions.len()),
+            None => frames(topic, &partitions, batches),
+        };
+        Ok(Door { addr, frames: Arc::new(frames) })
+    };
+    by_address(leaders.iter().copied().zip(0..)).into_iter().map(door).collect()
+}
+
+/// Produce requests of one batch each, which go to `partitions` in turn.
+pub fn frames(topic: &str, partitions: &[i32], batches: &Batches) -> Frames {
+    Frames::build(Dialect::Kafka, partitions.len(), batches, |number, batch| {
+        let index = partitions[number as usize % partitions.len()];
+        let records = Records { at: 0, len: batch.len() };
+        produce(topic, number, vec![PartitionProduceData { index, records }], batch)
     })
 }
 
-pub fn fetch(topic: &str, partition: i32, offset: i64, correlation: u32) -> Vec<u8> {
-    let mut out = Out::request(FETCH, correlation);
-    out.i32(-1).i32(WAIT_MS).i32(1).i32(FETCH_BYTES as i32);
-    out.0.push(0); // isolation level: uncommitted records too
-    out.i32(1).text(topic).i32(1).i32(partition).i64(offset).i32(FETCH_BYTES as i32);
-    out.whole(0)
+fn keyed_frames(topic: &str, requests: &keyed::Requests, partitions: usize) -> Frames {
+    let mut frames = Frames::build(Dialect::Kafka, 1, &requests.payloads, |number, payload| {
+        produce(topic, number, requests.partition_data[number as usize].clone(), payload)
+    });
+    frames.partitions = partitions.min(requests.partition_data.len());
+    frames
+}
+
+/// A whole Produce request. `partition_data` says where in `payload` each partition's batch lies.
+fn produce(
+    topic: &str,
+    correlation: u32,
+    partition_data: Vec<PartitionProduceData>,
+    payload: &[u8],
+) -> Vec<u8> {
+    let topic = TopicProduceData { name: topic.into(), partition_data, ..Default::default() };
+    let request = ProduceRequest {
+        transactional_id: None,
+        acks: ACKS_ALL,
+        timeout_ms: TIMEOUT_MS,
+        topic_data: vec![topic],
+    };
+    // `Encoded::filled_from` would move the rest of the frame once for each of thousands of batches.
+    let Encoded { bytes, gaps } = encode(request, correlation);
+    let (mut frame, mut copied) = (Vec::with_capacity(bytes.len() + payload.len()), 0);
+    for (pos, records) in gaps {
+        frame.extend_from_slice(&bytes[copied..pos]);
+        frame.extend_from_slice(&payload[records.range()]);
+        copied = pos;
+    }
+    frame.extend_from_slice(&bytes[copied..]);
+    frame
+}
+
+/// A whole Fetch request for one partition.
+pub fn fetch(topic: &str, partition: i32, fetch_offset: i64, correlation: u32) -> Vec<u8> {
+    let max_bytes = FETCH_BYTES as i32;
+    let partitions = vec![FetchPartition {
+        partition,
+        fetch_offset,
+        partition_max_bytes: max_bytes,
+        ..Default::default()
+    }];
+    let request = FetchRequest {
+        max_wait_ms: FETCH_WAIT_MS,
+        min_bytes: 1,
+        max_bytes,
+        topics: vec![FetchTopic { topic: topic.into(), partitions, ..Default::default() }],
+        ..Default::default()
+    };
+    encode(request, correlation).bytes
 }
 
 /// The length of a response, like [`super::wire::response_len`].
@@ -150,142 +148,142 @@ pub fn response_len(bytes: &[u8]) -> io::Result<Option<usize>> {
     }
 }
 
-/// The correlation id of the request that a produce response answers.
-pub fn acked(response: &[u8]) -> io::Result<u32> {
-    let (correlation, mut rest) = In::response(response)?;
-    rest.only_partition()?;
-    rest.error()?;
+/// The correlation id of the request that a Produce response answers. An error of any partition
+/// fails the trial, because the request's records could no longer be counted as acked.
+pub fn acked(frame: &[u8]) -> io::Result<u32> {
+    let (correlation, response) = decode::<ProduceRequest>(frame)?;
+    let topic = only(&response.responses, "topics")?;
+    if topic.partition_responses.is_empty() {
+        return Err(io::Error::other("the broker's Produce response names no partition"));
+    }
+    for partition in &topic.partition_responses {
+        let action = || format!("Produce to {}-{}", topic.name, partition.index);
+        Refusal::check(partition.error_code, action)?;
+    }
     Ok(correlation)
 }
 
-/// The correlation id of the request that a fetch response answers, and the response's batches.
-pub fn fetched(response: &[u8]) -> io::Result<(u32, &[u8])> {
-    let (correlation, _, batches) = fetched_with_end(response)?;
-    Ok((correlation, batches))
+/// The correlation id of the request that a Fetch response answers, and the response's batches.
+pub fn fetched(frame: &[u8]) -> io::Result<(u32, &[u8])> {
+    let (correlation, response) = decode::<FetchRequest>(frame)?;
+    Refusal::check(response.error_code, || "Fetch".into())?;
+    let topic = only(&response.responses, "topics")?;
+    let partition = only(&topic.partitions, "partitions")?;
+    let action = || format!("Fetch from {}-{}", topic.topic, partition.partition_index);
+    Refusal::check(partition.error_code, action)?;
+    Ok((correlation, &frame[partition.records.range()]))
 }
 
-/// Like [`fetched`], with the high watermark in between.
-fn fetched_with_end(response: &[u8]) -> io::Result<(u32, i64, &[u8])> {
-    /// Bytes of an aborted transaction's entry: a producer id and an offset.
-    const ABORTED: usize = 16;
-    let (correlation, mut rest) = In::response(response)?;
-    rest.i32()?; // throttle time
-    rest.only_partition()?;
-    rest.error()?;
-    let mut end = [0; 8];
-    end.copy_from_slice(rest.bytes(8)?);
-    rest.bytes(8)?; // last stable offset
-    let aborted = rest.len()?;
-    rest.bytes(aborted.saturating_mul(ABORTED))?;
-    let len = rest.len()?;
-    Ok((correlation, i64::from_be_bytes(end), rest.bytes(len)?))
-}
-
-/// Sends one request on a new connection and returns the response.
-fn ask(addr: SocketAddr, request: &[u8]) -> io::Result<Vec<u8>> {
-    let mut stream = TcpStream::connect_timeout(&addr, TIMEOUT)?;
-    stream.set_read_timeout(Some(TIMEOUT))?;
-    stream.write_all(request)?;
-    let mut response = vec![0; 4];
-    stream.read_exact(&mut response)?;
-    let len = response_len(&response)?.unwrap_or(0);
-    response.resize(len, 0);
-    stream.read_exact(&mut response[4..])?;
-    Ok(response)
-}
-
-/// Creates a topic and waits until its partitions answer.
-pub fn create_topic(
-    addr: SocketAddr,
-    topic: &str,
-    partitions: u32,
-    settings: &[(&str, &str)],
-) -> io::Result<()> {
-    let mut out = Out::request(CREATE_TOPICS, 0);
-    out.i32(1).text(topic).i32(partitions.cast_signed()).i16(1).i32(0);
-    out.i32(settings.len() as i32);
-    for (name, value) in settings {
-        out.text(name).text(value);
+/// The single item of a list in a response to a request that named one.
+fn only<'a, T>(items: &'a [T], what: &str) -> io::Result<&'a T> {
+    match items {
+        [item] => Ok(item),
+        _ => Err(io::Error::other(format!(
+            "the broker answered with {} {what} for one",
+            items.len()
+        ))),
     }
-    out.i32(TIMEOUT.as_millis() as i32);
-    out.0.push(0); // create it, do not only validate
-    let response = ask(addr, &out.whole(0))?;
-    let (_, mut rest) = In::response(&response)?;
-    rest.bytes(8)?; // throttle time, then the number of topics
-    rest.text()?;
-    rest.error()?;
-    let deadline = Instant::now() + TIMEOUT;
-    for partition in 0..partitions.cast_signed() {
-        while let Err(error) = end(addr, topic, partition) {
-            if Instant::now() > deadline {
-                return Err(error);
-            }
-            std::thread::sleep(LOOK_AGAIN);
-        }
-    }
-    Ok(())
-}
-
-pub fn delete_topic(addr: SocketAddr, topic: &str) -> io::Result<()> {
-    let mut out = Out::request(DELETE_TOPICS, 0);
-    out.i32(1).text(topic).i32(TIMEOUT.as_millis() as i32);
-    let response = ask(addr, &out.whole(0))?;
-    let (_, mut rest) = In::response(&response)?;
-    rest.bytes(8)?; // throttle time, then the number of topics
-    rest.text()?;
-    rest.error()
-}
-
-/// The partition's high watermark. The broker answers for an empty partition after [`WAIT_MS`].
-pub fn end(addr: SocketAddr, topic: &str, partition: i32) -> io::Result<i64> {
-    let response = ask(addr, &fetch(topic, partition, 0, 0))?;
-    Ok(fetched_with_end(&response)?.1)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::load::batches;
+    use crate::load::records::{self, Sizes};
+    use ringlog::format::batch;
+    use ringlog_kafka::messages::{
+        AbortedTransaction, FetchResponse, FetchedPartition, FetchedTopic,
+        PartitionProduceResponse, ProduceResponse, TopicProduceResponse,
+    };
+    use ringlog_kafka::{Code, Received};
+
+    fn frame(frames: &Frames, number: u64) -> &[u8] {
+        frames.stretch(frames.start(number), frames.start(number + 1) - frames.start(number))
+    }
+
+    fn partition_data(frame: &[u8]) -> Vec<PartitionProduceData> {
+        let request = ProduceRequest::try_from(Received::read(frame).unwrap().request).unwrap();
+        request.topic_data[0].partition_data.clone()
+    }
+
+    /// Two brokers that lead the partitions alternately.
+    fn leaders(partitions: u16) -> Vec<SocketAddr> {
+        (0..partitions).map(|index| SocketAddr::from(([127, 0, 0, 1], 1 + index % 2))).collect()
+    }
 
     #[test]
     fn a_produce_request_says_its_own_length_and_ends_in_its_batch() {
         let batches = batches::build(1024);
-        let frames = frames("t", 3, &batches);
+        let frames = frames("t", &[1, 3, 5], &batches);
         assert_eq!(frames.count() % 3, 0);
-        let frame = frames.stretch(frames.start(4), frames.start(5) - frames.start(4));
+        let frame = frame(&frames, 4);
         assert_eq!(response_len(frame).unwrap(), Some(frame.len()));
         assert_eq!(frame[8..12], 4u32.to_be_bytes());
+        assert_eq!(partition_data(frame)[0].index, 3);
         assert!(frame.ends_with(&batches.all[4]));
         assert_eq!(frames.payload(4), batches.all[4].len() as u64);
     }
 
-    /// A broker's response for topic `t`, partition 0.
-    fn response(correlation: u32, throttled_first: bool, error: i16, rest: &[u8]) -> Vec<u8> {
-        let mut out = Out(vec![0; 4]);
-        out.i32(correlation.cast_signed());
-        if throttled_first {
-            out.i32(0);
+    #[test]
+    fn keyed_requests_count_their_records_and_bytes_exactly_and_reach_every_partition() {
+        for (batch, low, codec) in [(1, 8, "none"), (50, 8, "lz4"), (50, 0, "none")] {
+            let (key, record) = (Sizes { low, high: 8 }, Sizes { low: 10, high: 90 });
+            let plain = records::Records::plain(0, batch);
+            let records = records::Records { key, record, codec: codec.into(), ..plain };
+            let leaders = leaders(301);
+            let mut is_reached = vec![false; leaders.len()];
+            for door in doors("t", &leaders, &batches::made_of(&records).unwrap()).unwrap() {
+                for number in 0..door.frames.count() {
+                    let frame = frame(&door.frames, number);
+                    let (mut records, mut bytes) = (0, 0);
+                    for data in partition_data(frame) {
+                        assert_eq!(leaders[data.index as usize], door.addr);
+                        is_reached[data.index as usize] = true;
+                        let header = batch::verify_stored(&frame[data.records.range()]).unwrap();
+                        records += header.records_count as u64;
+                        bytes += header.total_len() as u64;
+                    }
+                    assert_eq!(records, door.frames.records_each);
+                    assert_eq!(bytes, door.frames.payload(number));
+                }
+            }
+            assert!(is_reached.iter().all(|is_reached| *is_reached), "{batch} {low} {codec}");
         }
-        out.i32(1).text("t").i32(1).i32(0).i16(error);
-        out.0.extend(rest);
-        out.whole(0)
+    }
+
+    fn ack(codes: &[Code]) -> Vec<u8> {
+        let partition = |(index, code): (i32, &Code)| PartitionProduceResponse {
+            index,
+            error_code: *code,
+            ..Default::default()
+        };
+        let partition_responses = (0..).zip(codes).map(partition).collect();
+        let topic =
+            TopicProduceResponse { name: "t".into(), partition_responses, ..Default::default() };
+        let response = ProduceResponse { responses: vec![topic], ..Default::default() };
+        head(ApiKey::Produce, 7).respond(&response.into()).bytes
     }
 
     #[test]
     fn acks_and_errors_are_told_apart() {
-        assert_eq!(acked(&response(7, false, 0, &[0; 20])).unwrap(), 7);
-        let refused = acked(&response(7, false, 6, &[0; 20])).unwrap_err();
-        assert!(refused.to_string().contains("error 6"), "{refused}");
-        assert!(acked(&[0; 9]).is_err());
+        assert_eq!(acked(&ack(&[Code::NONE; 3])).unwrap(), 7);
+        let refused = acked(&ack(&[Code::NONE, Code(6), Code::NONE])).unwrap_err().to_string();
+        assert!(refused.contains("t-1") && refused.contains("NOT_LEADER_OR_FOLLOWER"), "{refused}");
+        assert!(acked(&ack(&[])).is_err());
+        assert!(acked(&[0; 9]).is_err() && acked(&[0; 7]).is_err());
     }
 
     #[test]
     fn fetched_batches_stand_behind_aborted_transactions() {
-        let mut rest = Out(Vec::new());
-        rest.i64(42).i64(42).i32(1).i64(5).i64(6).i32(3);
-        rest.0.extend(b"abc");
-        let whole = response(9, true, 0, &rest.0);
-        assert_eq!(fetched_with_end(&whole).unwrap(), (9, 42, &b"abc"[..]));
+        let partitions = vec![FetchedPartition {
+            aborted_transactions: Some(vec![AbortedTransaction::default()]),
+            records: Records { at: 0, len: 3 },
+            ..Default::default()
+        }];
+        let responses = vec![FetchedTopic { partitions, ..Default::default() }];
+        let response = FetchResponse { responses, ..Default::default() };
+        let whole = head(ApiKey::Fetch, 9).respond(&response.into()).filled_from(b"abc");
+        assert_eq!(fetched(&whole).unwrap(), (9, &b"abc"[..]));
         assert!(fetched(&whole[..whole.len() - 1]).is_err());
     }
 

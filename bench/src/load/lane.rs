@@ -19,6 +19,20 @@ pub struct Door {
     pub frames: Arc<Frames>,
 }
 
+/// Groups partitions by the address that serves them, in the order of each address's first one.
+pub fn by_address<T>(
+    partitions: impl Iterator<Item = (SocketAddr, T)>,
+) -> Vec<(SocketAddr, Vec<T>)> {
+    let mut groups: Vec<(SocketAddr, Vec<T>)> = Vec::new();
+    for (addr, partition) in partitions {
+        match groups.iter_mut().find(|(other, _)| *other == addr) {
+            Some((_, group)) => group.push(partition),
+            None => groups.push((addr, vec![partition])),
+        }
+    }
+    groups
+}
+
 pub struct Lane {
     pub stream: TcpStream,
     pub frames: Arc<Frames>,

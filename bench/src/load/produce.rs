@@ -23,6 +23,7 @@ pub const LOOK_AGAIN: Duration = Duration::from_millis(100);
 
 /// A server that sends no ack for this long counts as hung.
 const SILENCE_MAX: Duration = Duration::from_secs(10);
+/// The initial size of the buffer for acks. It grows for a Kafka ack that names many partitions.
 const INBOX_BYTES: usize = 4096;
 /// Frames that are sent together share one send time. This limit on their bytes keeps it accurate.
 const TOGETHER_BYTES: usize = 64 << 10;
@@ -203,13 +204,13 @@ impl Client {
 /// Reads produce responses from a socket, and keeps the part of one that has arrived so far.
 pub struct Acks {
     dialect: Dialect,
-    inbox: Box<[u8; INBOX_BYTES]>,
+    inbox: Vec<u8>,
     filled: usize,
 }
 
 impl Acks {
     pub fn of(dialect: Dialect) -> Acks {
-        Acks { dialect, inbox: Box::new([0; INBOX_BYTES]), filled: 0 }
+        Acks { dialect, inbox: vec![0; INBOX_BYTES], filled: 0 }
     }
 
     /// Reads once, and calls `heard` with the time and the correlation id of each whole ack.
@@ -219,7 +220,11 @@ impl Acks {
         stream: &mut TcpStream,
         mut heard: impl FnMut(Instant, u32) -> io::Result<()>,
     ) -> io::Result<bool> {
-        let room = INBOX_BYTES - self.filled;
+        if self.filled == self.inbox.len() {
+            // `response_len` bounds the length of an ack, and with it this growth.
+            self.inbox.resize(2 * self.filled, 0);
+        }
+        let room = self.inbox.len() - self.filled;
         let n = match stream.read(&mut self.inbox[self.filled..]) {
             Ok(0) => return Err(io::Error::other("the server closed the connection")),
             Ok(n) => n,
@@ -231,9 +236,6 @@ impl Acks {
         let now = Instant::now();
         let mut pos = 0;
         while let Some(len) = self.dialect.response_len(&self.inbox[pos..self.filled])? {
-            if len > INBOX_BYTES {
-                return Err(io::Error::other(format!("an ack of {len} bytes")));
-            }
             if pos + len > self.filled {
                 break;
             }

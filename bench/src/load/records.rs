@@ -75,10 +75,11 @@ pub struct Records {
     /// Size of each record's value in bytes, or a range to draw it from, such as 100-2000
     #[arg(long, default_value = "1024", value_name = "BYTES")]
     pub record: Sizes,
-    /// Size of each record's key in bytes, or a range to draw it from; 0 for no key
+    /// Size of each record's key in bytes, or a range to draw it from; 0 for no key. With
+    /// --kafka, a record goes to the partition of its key, as from Kafka's Java producer
     #[arg(long, default_value = "0", value_name = "BYTES")]
     pub key: Sizes,
-    /// Number of records in each request; they form one batch
+    /// Number of records in each request; they form one batch for each of its partitions
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub batch: u32,
     /// Use the lines of this file as values, over and over, instead of random bytes
@@ -159,6 +160,10 @@ impl Records {
     /// Sizes of the values: those of the payload file's lines, if there is one.
     pub fn sizes(&self) -> Sizes {
         self.payload_file.as_ref().map_or(self.record, |lines| lines.sizes)
+    }
+
+    pub fn codec(&self) -> Codec {
+        Codec::from_name(&self.codec).unwrap_or(Codec::None)
     }
 
     /// Describes the payload in words.

@@ -39,14 +39,17 @@ pub struct Frames {
     tape: Vec<u8>,
     /// Position of each frame on the tape, and the end of the last one.
     starts: Vec<u64>,
-    /// Bytes of a frame before its batch.
-    head_len: u64,
+    /// Bytes of record batches in each frame.
+    payloads: Vec<u64>,
     /// Length of the longest frame in bytes. All are equal if the records are.
     pub frame_len: usize,
     pub records_each: u64,
-    /// Mean size of a frame's batch in bytes.
+    /// Mean size of a frame's batches in bytes.
     pub bytes_each: usize,
-    /// Number of partitions that the frames go to in turn.
+    /// Mean size of a frame's batches before compression.
+    pub plain_each: usize,
+    /// Number of partitions that the frames go to in turn. Where a frame has batches for several,
+    /// it is at most the number of frames.
     pub partitions: usize,
     pub dialect: Dialect,
 }
@@ -54,36 +57,37 @@ pub struct Frames {
 impl Frames {
     /// Frames for ringlog, which go to the partitions of `handles` in turn.
     pub fn new(handles: &[Handle], batches: &Batches) -> Frames {
-        Frames::build(Dialect::Ringlog, handles.len(), batches, |number, partition, len| {
-            request_head(handles[partition], AckLevel::Policy, number, len).to_vec()
+        Frames::build(Dialect::Ringlog, handles.len(), batches, |number, batch| {
+            let handle = handles[number as usize % handles.len()];
+            [&request_head(handle, AckLevel::Policy, number, batch.len())[..], batch].concat()
         })
     }
 
-    /// `head` returns the bytes before a batch, given its frame's number, its partition and its
-    /// length.
+    /// `frame` returns a whole request, given its number and its batch. The number of frames is a
+    /// multiple of `partitions`, so that each partition gets as many.
     pub fn build(
         dialect: Dialect,
         partitions: usize,
         batches: &Batches,
-        head: impl Fn(u32, usize, usize) -> Vec<u8>,
+        frame: impl Fn(u32, &[u8]) -> Vec<u8>,
     ) -> Frames {
         let count = batches.all.len().div_ceil(partitions) * partitions;
         let mut frames = Frames {
             tape: Vec::with_capacity(count * (batches.bytes_each + 64)),
             starts: vec![0],
-            head_len: 0,
+            payloads: Vec::with_capacity(count),
             frame_len: 0,
             records_each: batches.records_each,
             bytes_each: batches.bytes_each,
+            plain_each: batches.plain_each,
             partitions,
             dialect,
         };
         for (number, batch) in (0..count as u32).zip(batches.all.iter().cycle()) {
-            let head = head(number, number as usize % partitions, batch.len());
-            frames.head_len = head.len() as u64;
-            frames.frame_len = frames.frame_len.max(head.len() + batch.len());
-            frames.tape.extend(head);
-            frames.tape.extend_from_slice(batch);
+            let frame = frame(number, batch);
+            frames.payloads.push(batch.len() as u64);
+            frames.frame_len = frames.frame_len.max(frame.len());
+            frames.tape.extend(frame);
             frames.starts.push(frames.tape.len() as u64);
         }
         frames
@@ -100,10 +104,9 @@ impl Frames {
         rounds + self.starts[(number % self.count()) as usize]
     }
 
-    /// Size of the batch in frame `number`, in bytes.
+    /// Size of the batches in frame `number`, in bytes.
     pub fn payload(&self, number: u64) -> u64 {
-        let at = (number % self.count()) as usize;
-        self.starts[at + 1] - self.starts[at] - self.head_len
+        self.payloads[(number % self.count()) as usize]
     }
 
     /// The bytes at `pos` of the endless repetition of the tape: `len` of them, or fewer where the

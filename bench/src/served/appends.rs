@@ -12,7 +12,6 @@ use crate::ceiling::Bench;
 use crate::figures::histogram::Summary;
 use crate::figures::row::{Measured, OpenLoop};
 use crate::figures::slices::{exposed_bytes, watched};
-use crate::load::batches::Batches;
 use crate::load::paced::{self, Paced};
 use crate::load::{Shape, library, produce};
 use crate::machine::meter::{Snapshot, Window};
@@ -57,14 +56,10 @@ pub struct Appends {
 
 impl Appends {
     /// Appends to a topic of the server. `drains` says that acks don't wait for the device.
-    pub fn new(
-        (subject, topic): (Rc<Subject>, Topic),
-        drains: bool,
-        batches: &Batches,
-        load: Load,
-    ) -> Appends {
-        let wire_share = (batches.plain_each != batches.bytes_each)
-            .then(|| batches.bytes_each as f64 / batches.plain_each as f64);
+    pub fn new((subject, topic): (Rc<Subject>, Topic), drains: bool, load: Load) -> Appends {
+        let frames = &topic.doors[0].frames;
+        let wire_share = (frames.plain_each != frames.bytes_each)
+            .then(|| frames.bytes_each as f64 / frames.plain_each as f64);
         Appends { subject, topic, load, drains, wire_share, client: None }
     }
 

@@ -1,4 +1,4 @@
-//! The server that a run measures: a ringlog that it starts, one that runs already, a Kafka broker,
+//! The server that a run measures: a ringlog that it starts, one that runs already, a Kafka cluster,
 //! or a small server on tokio-uring. All are asked for topics, logs and counters in the same way.
 
 use std::cell::RefCell;
@@ -18,8 +18,8 @@ use crate::figures::slices::Look;
 use crate::load::address::resolve;
 use crate::load::batches::Batches;
 use crate::load::fetch::Log;
-use crate::load::kafka;
-use crate::load::lane::Door;
+use crate::load::kafka::{self, Cluster};
+use crate::load::lane::{Door, by_address};
 use crate::load::wire::{ANY_HANDLE, Frames};
 use crate::machine::device::Device;
 use crate::machine::listener;
@@ -155,30 +155,53 @@ impl Place {
     pub fn frames(&self, batches: &Batches) -> Arc<Frames> {
         Arc::new(match &self.log {
             Log::Ringlog(handle) => Frames::new(&[*handle], batches),
-            Log::Kafka { topic, .. } => kafka::frames(topic, 1, batches),
+            Log::Kafka { topic, partition } => kafka::frames(topic, &[*partition], batches),
         })
     }
 }
 
 /// A topic that was created for this run.
 pub struct Topic {
-    /// The addresses that take its appends: one for each shard that has partitions of it.
+    /// The addresses that take its appends: one for each shard or Kafka broker that has partitions
+    /// of it. The first one serves the first partition.
     pub doors: Vec<Door>,
+    /// All its partitions, in order.
     pub places: Vec<Place>,
     /// The folder of its first partition, if this process can see it.
     pub folder: Option<PathBuf>,
 }
 
 impl Topic {
+    fn new(places: Vec<Place>, folder: Option<PathBuf>, batches: &Batches) -> io::Result<Topic> {
+        let handle = |place: &Place| match place.log {
+            Log::Ringlog(handle) => Some((place.addr, handle)),
+            Log::Kafka { .. } => None,
+        };
+        let door = |(addr, handles): (SocketAddr, Vec<Handle>)| Door {
+            addr,
+            frames: Arc::new(Frames::new(&handles, batches)),
+        };
+        let doors = match places.first().map(|place| &place.log) {
+            Some(Log::Kafka { topic, .. }) => {
+                let leaders: Vec<_> = places.iter().map(|place| place.addr).collect();
+                kafka::doors(topic, &leaders, batches)?
+            }
+            Some(Log::Ringlog(_)) => {
+                by_address(places.iter().filter_map(handle)).into_iter().map(door).collect()
+            }
+            None => return Err(io::Error::other("the server created a topic without partitions")),
+        };
+        Ok(Topic { doors, places, folder })
+    }
+
     /// The name of the topic and an address of its server, where that is known.
     pub fn name(&self) -> Option<(SocketAddr, &str)> {
         self.places.first().map(|place| (place.addr, place.topic.as_str()))
     }
 
     /// The same topic, with frames of other batches.
-    pub fn with(self, batches: &Batches) -> Topic {
-        let door = |place: &Place| Door { addr: place.addr, frames: place.frames(batches) };
-        Topic { doors: self.places.iter().map(door).collect(), ..self }
+    pub fn with(self, batches: &Batches) -> io::Result<Topic> {
+        Topic::new(self.places, self.folder, batches)
     }
 }
 
@@ -237,7 +260,11 @@ impl Subject {
             Speaks::Loop => named("tokio-uring"),
         };
         let pid = child.as_ref().map(Server::pid).or(target.pid);
-        let pid = pid.or_else(|| listener::process_at(addr));
+        let pid = match (pid, speaks) {
+            (Some(pid), _) => Some(pid),
+            (None, Speaks::Kafka) => only_process(&Cluster { bootstrap: addr }.brokers()?),
+            (None, _) => listener::process_at(addr),
+        };
         let data_dir = child.as_ref().map(|_| data_dir.to_path_buf());
         let made = RefCell::default();
         Ok(Subject { greeting, addr, speaks, pid, child, data_dir, made })
@@ -265,30 +292,24 @@ impl Subject {
         let settings = target.topic_settings();
         let own = settings.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let settings: Vec<(&str, &str)> = own.chain(more.iter().copied()).collect();
-        let door = |addr, frames| Door { addr, frames: Arc::new(frames) };
         match self.speaks {
             Speaks::Ringlog => self.ringlog_topic(name, partitions, &settings, batches),
             Speaks::Kafka => {
                 let name = unique(name);
                 // The name is noted first, because creating the topic may fail half way.
                 self.made.borrow_mut().push(name.clone());
-                kafka::create_topic(self.addr, &name, partitions, &settings)?;
-                let log = |partition| Log::Kafka { topic: name.clone(), partition };
-                let place = |log| Place { addr: self.addr, log, topic: name.clone() };
-                let frames = kafka::frames(&name, partitions as usize, batches);
-                Ok(Topic {
-                    doors: vec![door(self.addr, frames)],
-                    places: (0..partitions.cast_signed()).map(|at| place(log(at))).collect(),
-                    folder: None,
-                })
+                let cluster = Cluster { bootstrap: self.addr };
+                let leaders = cluster.create_topic(&name, partitions, &settings)?;
+                let place = |(addr, partition)| {
+                    let log = Log::Kafka { topic: name.clone(), partition };
+                    Place { addr, log, topic: name.clone() }
+                };
+                Topic::new(leaders.into_iter().zip(0..).map(place).collect(), None, batches)
             }
             Speaks::Loop if partitions == 1 => {
                 let log = Log::Ringlog(ANY_HANDLE);
-                Ok(Topic {
-                    doors: vec![door(self.addr, Frames::new(&[ANY_HANDLE], batches))],
-                    places: vec![Place { addr: self.addr, log, topic: name.to_string() }],
-                    folder: None,
-                })
+                let place = Place { addr: self.addr, log, topic: name.to_string() };
+                Topic::new(vec![place], None, batches)
             }
             Speaks::Loop => Err(io::Error::other("the tokio-uring server has only one partition")),
         }
@@ -304,21 +325,12 @@ impl Subject {
         let (name, placed) = self.begin_on_first_shard(name, partitions, settings)?;
         let shards = &self.greeting.shards;
         let shard = |at: usize| shards.get(at).copied().unwrap_or(self.addr);
-        let of_shard = |at: usize| {
-            let own = placed.iter().filter(|(_, shard)| *shard == at);
-            let handles: Vec<_> = own.map(|(handle, _)| *handle).collect();
-            let frames = || Arc::new(Frames::new(&handles, batches));
-            (!handles.is_empty()).then(|| Door { addr: shard(at), frames: frames() })
-        };
         let place = |(handle, at): &(_, usize)| {
             let log = Log::Ringlog(*handle);
             Place { addr: shard(*at), log, topic: name.clone() }
         };
-        Ok(Topic {
-            doors: (0..shards.len()).filter_map(of_shard).collect(),
-            places: placed.iter().map(place).collect(),
-            folder: self.data_dir.as_ref().map(|dir| dir.join(format!("{name}-0"))),
-        })
+        let folder = self.data_dir.as_ref().map(|dir| dir.join(format!("{name}-0")));
+        Topic::new(placed.iter().map(place).collect(), folder, batches)
     }
 
     /// The name of a topic decides on which shard its partitions begin. The load of two servers is
@@ -349,7 +361,7 @@ impl Subject {
     /// The range of offsets that a partition holds now.
     pub fn ends(&self, place: &Place) -> io::Result<std::ops::Range<i64>> {
         match &place.log {
-            Log::Kafka { topic, partition } => Ok(0..kafka::end(place.addr, topic, *partition)?),
+            Log::Kafka { topic, partition } => kafka::offsets(place.addr, topic, *partition),
             Log::Ringlog(_) => {
                 server::ends(place.addr, &place.topic).map(|ends| ends.start..ends.end)
             }
@@ -439,14 +451,11 @@ impl Subject {
         let mut left = Vec::new();
         for name in std::mem::take(&mut *self.made.borrow_mut()) {
             let deleted = match self.speaks {
-                Speaks::Kafka => kafka::delete_topic(self.addr, &name),
+                Speaks::Kafka => Cluster { bootstrap: self.addr }.delete_topic(&name),
                 _ => server::delete_topic(self.addr, &name),
             };
             // A topic that was never created need not be deleted.
-            let is_gone = |error: &io::Error| {
-                let text = error.to_string();
-                text.contains("no such topic") || text.ends_with("error 3")
-            };
+            let is_gone = |error: &io::Error| error.to_string().contains("no such topic");
             if let Some(error) = deleted.err().filter(|error| !is_gone(error)) {
                 left.push(format!("{name} ({error})"));
             }
@@ -503,6 +512,14 @@ fn unique(name: &str) -> String {
     format!("{name}-{}-{}", clock.as_millis(), COUNT.fetch_add(1, Ordering::Relaxed))
 }
 
+/// The process behind all brokers of a cluster, if it is one. Where they are several, the CPU time
+/// of one would pass for that of the cluster.
+fn only_process(brokers: &[SocketAddr]) -> Option<u32> {
+    let (first, others) = brokers.split_first()?;
+    let pid = listener::process_at(*first)?;
+    others.iter().all(|other| listener::process_at(*other) == Some(pid)).then_some(pid)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -516,6 +533,24 @@ mod tests {
         assert_eq!(target("--flush=os").server_flags(), "");
         assert_eq!(target("--io direct").topic_settings(), []);
         assert!(one.is_direct() && !target("--io=buffered").is_direct());
+    }
+
+    #[test]
+    fn a_reused_topic_has_one_door_for_each_shard_or_leader() {
+        let logs: [fn(u16) -> Log; 2] = [
+            |index| Log::Ringlog(Handle(index.into())),
+            |index| Log::Kafka { topic: "t".into(), partition: index.into() },
+        ];
+        for log in logs {
+            let addr = |index: u16| SocketAddr::from(([127, 0, 0, 1], 1 + index % 2));
+            let place = |index| Place { addr: addr(index), log: log(index), topic: "t".into() };
+            let batches = crate::load::batches::of_one_record(10);
+            let topic = Topic::new((0..5).map(place).collect(), None, &batches).unwrap();
+            let doors = topic.with(&batches).unwrap().doors;
+            let doors: Vec<_> =
+                doors.iter().map(|door| (door.addr, door.frames.partitions)).collect();
+            assert_eq!(doors, [(addr(0), 3), (addr(1), 2)]);
+        }
     }
 
     #[test]

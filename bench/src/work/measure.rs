@@ -136,7 +136,7 @@ impl Shared {
         let is_alike =
             |(other, partitions, _): &(Target, u32, Topic)| other == target && *partitions == count;
         match self.free.iter().position(is_alike) {
-            Some(at) => Ok(self.free.swap_remove(at).2.with(batches)),
+            Some(at) => self.free.swap_remove(at).2.with(batches),
             None => self.servers.of(target)?.topic(target, "bench", count, batches),
         }
     }
@@ -178,7 +178,7 @@ impl Shared {
                 let (subject, drains) = (self.servers.of(target)?, target.loss() != Loss::None);
                 let batches = batches::made_of(records)?;
                 let topic = self.topic(target, *partitions, &batches)?;
-                let appends = Appends::new((subject, topic), drains, &batches, load);
+                let appends = Appends::new((subject, topic), drains, load);
                 Stand::Appends(Box::new(appends))
             }
             Task::Fetch(Fetch { target, log, cold, connections, replies }) => {

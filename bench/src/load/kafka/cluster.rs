@@ -1,0 +1,230 @@
+//! The requests to a Kafka cluster outside of trials: Metadata, CreateTopics, DeleteTopics and
+//! ListOffsets. Each goes to the broker that is responsible for it, on a connection of its own.
+
+use std::collections::HashMap;
+use std::io::{self, Read, Write};
+use std::net::{SocketAddr, TcpStream};
+use std::ops::Range;
+use std::time::{Duration, Instant};
+
+use ringlog_kafka::messages::{
+    CreatableTopic, CreatableTopicConfig, CreateTopicsRequest, DeleteTopicsRequest,
+    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic, MetadataRequest,
+    MetadataRequestTopic, MetadataResponse, NodeEndpoint,
+};
+use ringlog_kafka::{Ask, Code};
+
+use super::refusal::Refusal;
+use super::{TIMEOUT_MS, decode, encode, only, response_len};
+use crate::load::address::resolve;
+use crate::load::lane::by_address;
+use crate::sys;
+
+/// The longest wait for a response, and for a cluster to elect its leaders.
+const TIMEOUT: Duration = Duration::from_millis(TIMEOUT_MS as u64);
+const RETRY_DELAY: Duration = Duration::from_millis(50);
+/// The timestamps by which ListOffsets asks for the two ends of a log.
+const EARLIEST: i64 = -2;
+const LATEST: i64 = -1;
+
+/// A Kafka cluster, known by one of its brokers. It caches nothing, so each new topic is placed by
+/// current metadata.
+#[derive(Copy, Clone, Debug)]
+pub struct Cluster {
+    pub bootstrap: SocketAddr,
+}
+
+impl Cluster {
+    /// The addresses of all brokers.
+    pub fn brokers(self) -> io::Result<Vec<SocketAddr>> {
+        self.metadata(None)?.brokers.iter().map(address).collect()
+    }
+
+    /// Creates a topic with one replica, waits until every partition's leader serves it, and
+    /// returns the address of each partition's leader.
+    pub fn create_topic(
+        self,
+        topic: &str,
+        partitions: u32,
+        settings: &[(&str, &str)],
+    ) -> io::Result<Vec<SocketAddr>> {
+        let config = |(name, value): &(&str, &str)| CreatableTopicConfig {
+            name: name.to_string(),
+            value: Some(value.to_string()),
+        };
+        let topics = vec![CreatableTopic {
+            name: topic.into(),
+            num_partitions: partitions.cast_signed(),
+            replication_factor: 1,
+            assignments: Vec::new(),
+            configs: settings.iter().map(config).collect(),
+        }];
+        let request = CreateTopicsRequest { topics, timeout_ms: TIMEOUT_MS, validate_only: false };
+        retry(|| {
+            let response = ask(self.controller()?, request.clone())?;
+            let result = only(&response.topics, "topics")?;
+            let (action, message) = (format!("Creating {topic}"), result.error_message.clone());
+            match result.error_code {
+                Code::NONE => Ok(()),
+                code => Err(Refusal { code, action, message }.into()),
+            }
+        })?;
+        retry(|| {
+            let leaders = self.leaders(topic, partitions as usize)?;
+            // Metadata may name a leader before that broker has opened the log.
+            for (leader, partitions) in by_address(leaders.iter().copied().zip(0..)) {
+                list_offsets(leader, topic, &partitions, LATEST)?;
+            }
+            Ok(leaders)
+        })
+    }
+
+    /// Deletes a topic. It is no error if the topic does not exist.
+    pub fn delete_topic(self, topic: &str) -> io::Result<()> {
+        let topic_names = vec![topic.to_string()];
+        let request =
+            DeleteTopicsRequest { topics: Vec::new(), topic_names, timeout_ms: TIMEOUT_MS };
+        retry(|| {
+            let response = ask(self.controller()?, request.clone())?;
+            match only(&response.responses, "topics")?.error_code {
+                Code::UNKNOWN_TOPIC_OR_PARTITION => Ok(()),
+                code => Refusal::check(code, || format!("Deleting {topic}")),
+            }
+        })
+    }
+
+    fn metadata(self, topic: Option<&str>) -> io::Result<MetadataResponse> {
+        let named =
+            |name: &str| MetadataRequestTopic { name: Some(name.into()), topic_id: [0; 16] };
+        let topics = Some(topic.into_iter().map(named).collect());
+        let request =
+            MetadataRequest { topics, allow_auto_topic_creation: false, ..Default::default() };
+        ask(self.bootstrap, request)
+    }
+
+    /// The broker that takes CreateTopics and DeleteTopics. With ZooKeeper only the controller
+    /// does. With KRaft, Metadata names any broker, which forwards them.
+    fn controller(self) -> io::Result<SocketAddr> {
+        let metadata = self.metadata(None)?;
+        let broker = metadata.brokers.iter().find(|node| node.node_id == metadata.controller_id);
+        broker.map_or(Ok(self.bootstrap), address)
+    }
+
+    /// The address of each partition's leader. It is a retriable error if one has none yet.
+    fn leaders(self, topic: &str, partitions: usize) -> io::Result<Vec<SocketAddr>> {
+        let metadata = self.metadata(Some(topic))?;
+        let described = only(&metadata.topics, "topics")?;
+        Refusal::check(described.error_code, || format!("Metadata for {topic}"))?;
+        let leader_ids: HashMap<i32, i32> =
+            described.partitions.iter().map(|one| (one.partition_index, one.leader_id)).collect();
+        // A broker's name is resolved once, however many partitions it leads.
+        let mut addresses = HashMap::new();
+        let leader = |partition: i32| {
+            let id = leader_ids.get(&partition);
+            let Some(broker) = metadata.brokers.iter().find(|node| Some(&node.node_id) == id)
+            else {
+                let action = format!("Finding the leader of {topic}-{partition}");
+                let code = Code::LEADER_NOT_AVAILABLE;
+                return Err(Refusal { code, action, message: None }.into());
+            };
+            let addr = addresses.get(&id).copied().map_or_else(|| address(broker), Ok)?;
+            addresses.insert(id, addr);
+            Ok(addr)
+        };
+        (0..).take(partitions).map(leader).collect()
+    }
+}
+
+/// The range of offsets that a partition holds now, according to its leader.
+pub fn offsets(leader: SocketAddr, topic: &str, partition: i32) -> io::Result<Range<i64>> {
+    let offset = |timestamp| {
+        only(&list_offsets(leader, topic, &[partition], timestamp)?, "partitions").copied()
+    };
+    match (offset(EARLIEST)?, offset(LATEST)?) {
+        (start, end) if 0 <= start && start <= end => Ok(start..end),
+        (start, end) => Err(io::Error::other(format!(
+            "the broker at {leader} says that {topic}-{partition} has the offsets {start} to {end}"
+        ))),
+    }
+}
+
+fn list_offsets(
+    leader: SocketAddr,
+    topic: &str,
+    partitions: &[i32],
+    timestamp: i64,
+) -> io::Result<Vec<i64>> {
+    let partition = |index: &i32| ListOffsetsPartition {
+        partition_index: *index,
+        timestamp,
+        ..Default::default()
+    };
+    let partitions = partitions.iter().map(partition).collect();
+    let topics = vec![ListOffsetsTopic { name: topic.into(), partitions }];
+    let response =
+        ask(leader, ListOffsetsRequest { replica_id: -1, topics, ..Default::default() })?;
+    let mut offsets = Vec::new();
+    for partition in &only(&response.topics, "topics")?.partitions {
+        let action =
+            || format!("ListOffsets for {topic}-{} at {leader}", partition.partition_index);
+        Refusal::check(partition.error_code, action)?;
+        offsets.push(partition.offset);
+    }
+    Ok(offsets)
+}
+
+/// Resolves the name that a broker advertises.
+fn address(broker: &NodeEndpoint) -> io::Result<SocketAddr> {
+    let NodeEndpoint { node_id, host, port, .. } = broker;
+    let name =
+        if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") };
+    resolve(&name).map_err(|error| {
+        let advice = "Its advertised.listeners must be reachable from this machine";
+        io::Error::new(error.kind(), format!("Kafka broker {node_id} at {error}. {advice}"))
+    })
+}
+
+/// Repeats `attempt` while it fails with a retriable error, for at most [`TIMEOUT`].
+fn retry<T>(mut attempt: impl FnMut() -> io::Result<T>) -> io::Result<T> {
+    let deadline = Instant::now() + TIMEOUT;
+    loop {
+        match attempt() {
+            Err(error)
+                if Refusal::is_retriable(&error)
+                    && Instant::now() < deadline
+                    && !sys::stopped() =>
+            {
+                std::thread::sleep(RETRY_DELAY);
+            }
+            outcome => return outcome,
+        }
+    }
+}
+
+fn ask<R: Ask>(broker: SocketAddr, request: R) -> io::Result<R::Response> {
+    let failed = |error: io::Error, advice: &str| {
+        let text =
+            format!("{:?} request to the Kafka broker at {broker}: {error}. {advice}", R::API);
+        io::Error::new(error.kind(), text)
+    };
+    let stream = TcpStream::connect_timeout(&broker, TIMEOUT).map_err(|error| {
+        failed(error, "Check that the broker runs, and that its advertised.listeners are reachable")
+    })?;
+    let frame = exchange(stream, &encode(request, 0).bytes);
+    let response = frame.and_then(|frame| decode::<R>(&frame)).map_err(|error| {
+        failed(error, "Check that this is a PLAINTEXT listener of Kafka 2.1 or later")
+    });
+    Ok(response?.1)
+}
+
+fn exchange(mut stream: TcpStream, request: &[u8]) -> io::Result<Vec<u8>> {
+    // The broker's own REQUEST_TIMED_OUT says more than a timeout of the socket, so it comes first.
+    stream.set_read_timeout(Some(TIMEOUT + Duration::from_secs(1)))?;
+    stream.write_all(request)?;
+    let mut frame = Vec::new();
+    (&stream).take(4).read_to_end(&mut frame)?;
+    let closed = || io::Error::other("it closed the connection");
+    let len = response_len(&frame)?.ok_or_else(closed)?;
+    stream.take(len as u64 - 4).read_to_end(&mut frame)?;
+    if frame.len() < len { Err(closed()) } else { Ok(frame) }
+}
