@@ -98,7 +98,10 @@ pub struct CeilingShare {
 pub struct Served {
     pub records: u64,
     pub writes: u64,
+    /// Calls of `fdatasync` and journal commits. Writes with `RWF_DSYNC` count as `writes` only.
     pub flushes: u64,
+    #[serde(default)]
+    pub journal_commits: u64,
     pub segments_rolled: u64,
     /// Writes in flight on average: the sum of their latencies over the row's time.
     pub writes_in_flight: f64,
@@ -158,8 +161,9 @@ pub struct Measured {
     pub open: Option<OpenLoop>,
     /// Acked bytes that a power cut could have taken: the median over the turn, and the maximum.
     pub exposed_bytes: Option<[u64; 2]>,
-    /// Latencies of the server's flushes.
+    /// The time from each append's completed write until its ack was released.
     pub flushes: Option<Latencies>,
+    pub sync_wait: Option<Latencies>,
     /// Time that a consumer which began behind needed to catch up with the live records.
     pub caught_up_s: Option<f64>,
     pub restart: Option<Restart>,
@@ -255,9 +259,12 @@ pub struct Row {
     /// `histogram`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped: Option<Latencies>,
-    /// Latencies of the server's flushes.
+    /// The time from each append's completed write until its ack was released.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub flush_latency: Option<Summary>,
+    /// The time that each append of an open loop waited in the server for a sync.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sync_wait: Option<Latencies>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub open: Option<OpenLoop>,
     /// Acked bytes that a power cut could have taken: the median over the turn, and the maximum.
@@ -344,6 +351,7 @@ impl Row {
                 .as_ref()
                 .filter(|_| measured.served.is_some_and(|served| served.flushes > 0))
                 .map(Latencies::summary),
+            sync_wait: measured.sync_wait.clone(),
             open: measured.open.clone(),
             exposed_bytes: measured.exposed_bytes,
             caught_up_s: measured.caught_up_s,

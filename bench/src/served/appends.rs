@@ -70,14 +70,15 @@ impl Appends {
 
     pub fn turn(&mut self, bench: &Bench<'_>) -> io::Result<Measured> {
         let (mut client, warm_up) = self.connect(bench)?;
+        let (subject, device) = (&self.subject, bench.device);
+        let look = subject.looks(device);
+        // Unflushed bytes before the warm-up belong to other topics, and those after it to this one.
+        let before = look();
         if let Client::Paced(client) = &mut client {
             client.warm_up(warm_up)?;
         }
-        let (subject, device) = (&self.subject, bench.device);
         let counts = subject.counts()?;
         let cpu = subject.cpu_seconds()?;
-        let look = subject.looks(device);
-        let before = look();
         let (measured, looks) = watched(look, || match &mut client {
             Client::Paced(client) => {
                 client.turn(device, bench.seconds).map(|paced| open(paced, &self.load))
@@ -95,9 +96,16 @@ impl Appends {
             let (served, flushes) = now.since(&before, seconds);
             (measured.served, measured.flushes) = (Some(served), Some(flushes));
             measured.calls = Some(now.calls_since(&before));
+            measured.sync_wait =
+                measured.open.is_some().then(|| now.sync_wait_since(&before, !self.drains));
         }
         if self.drains {
             measured.exposed_bytes = exposed_bytes(before, &looks);
+        }
+        // The segments of journaled appends are written back later, which the write amplification
+        // must include. A closed loop writes enough to start that write-back by itself.
+        let is_journaled = measured.served.is_some_and(|served| served.journal_commits > 0);
+        if self.drains || (is_journaled && measured.open.is_some()) {
             // Data that the server has not written back would slow down the next turn, on this
             // machine's disk.
             if subject.is_here() {

@@ -273,6 +273,7 @@ pub struct Counts {
     records: u64,
     writes: u64,
     flushes: u64,
+    journal_commits: u64,
     segments_rolled: u64,
     calls: Calls,
     /// Latencies of all writes so far.
@@ -290,10 +291,21 @@ impl Counts {
             records: self.records.saturating_sub(earlier.records),
             writes: self.writes.saturating_sub(earlier.writes),
             flushes: self.flushes.saturating_sub(earlier.flushes),
+            journal_commits: self.journal_commits.saturating_sub(earlier.journal_commits),
             segments_rolled: self.segments_rolled.saturating_sub(earlier.segments_rolled),
             writes_in_flight: writes.sum_s() / seconds.max(1e-9),
         };
         (served, self.flush.without(&earlier.flush))
+    }
+
+    /// The time that the appends since `earlier` waited for a sync. The server times appends, not
+    /// syncs. The wait for an `fdatasync` is in the stage `produce.flush`. A write with `RWF_DSYNC`
+    /// and a write-behind journal commit are in `produce.write`, so durable appends use the slower
+    /// of the two stages.
+    pub fn sync_wait_since(&self, earlier: &Counts, is_durable: bool) -> Latencies {
+        let write = self.write.without(&earlier.write);
+        let flush = self.flush.without(&earlier.flush);
+        if is_durable && write.sum_s() > flush.sum_s() { write } else { flush }
     }
 
     /// The system calls since `earlier`.
@@ -319,6 +331,7 @@ pub fn counts(addr: SocketAddr) -> io::Result<Counts> {
             records: of("records"),
             writes: of("writes"),
             flushes: of("flushes"),
+            journal_commits: of("journal_commits"),
             segments_rolled: of("segments_rolled"),
             calls: Calls { enters: of("io_enters"), others: of("io_calls"), sleeps: of("sleeps") },
             write: stage("produce.write"),
