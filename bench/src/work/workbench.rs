@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::measure::{Shared, Stand, label};
-use super::task::{Case, Task};
+use super::task::{Case, Produce, Task};
 use crate::ceiling::Bench;
 use crate::figures::row::{Measured, Row};
 use crate::figures::slices::course;
@@ -21,6 +21,10 @@ use crate::sys;
 /// Size of the file for loops that write to pre-written blocks, in bytes. After its end they start
 /// again at its beginning.
 const PREWRITTEN_BYTES: u64 = 256 << 20;
+
+/// A topic with this many partitions takes long to create and to remove, so cases that differ only
+/// in their rate share one.
+pub const MANY_PARTITIONS: u32 = 16;
 
 /// The length of a turn.
 #[derive(Copy, Clone, Debug, PartialEq)]
@@ -107,6 +111,7 @@ impl Workbench {
 
     /// Runs one turn of a case. If the turn fails, the row holds the reason.
     pub fn turn(&mut self, case: &Case, block: u32, span: &Span) -> Row {
+        self.close_other_rates(case);
         let label = label(case, block);
         let mut row = match self.measure(case, span) {
             Ok((measured, others, stops)) => {
@@ -140,6 +145,21 @@ impl Workbench {
         }
         self.shared.learn(&case.name, &row);
         row
+    }
+
+    /// Frees the topic that the same case has at another rate, if it has many partitions.
+    fn close_other_rates(&mut self, case: &Case) {
+        let without_rate = |case: &Case| match &case.task {
+            Task::Produce(it) if it.partitions >= MANY_PARTITIONS => {
+                Some((case.name.clone(), Produce { rate: None, ..it.clone() }))
+            }
+            _ => None,
+        };
+        let Some(own) = without_rate(case) else { return };
+        let mut others = self.stands.iter().map(|(other, _)| other).filter(|other| *other != case);
+        if let Some(other) = others.find(|it| without_rate(it).as_ref() == Some(&own)).cloned() {
+            self.close(&other);
+        }
     }
 
     /// Closes the connections of a case. Its next turn opens new ones.
