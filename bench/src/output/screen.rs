@@ -8,10 +8,18 @@ const GAP: usize = 2;
 
 pub fn render(answer: &Answer) -> String {
     let mut out = String::new();
+    // Warnings come first, unless the answer is that no entry meets the user's limits.
+    let entries = &answer.table.entries;
+    let fails = |entry: &Entry| entry.cells.iter().any(|cell| cell.fails);
+    let is_empty = |entry: &Entry| entry.cells.iter().all(|cell| cell.text == "-");
+    let is_refusal =
+        entries.iter().any(fails) && entries.iter().all(|it| fails(it) || is_empty(it));
+    let (above, below) = answer.sentences.split_at(answer.sentences.len().min(is_refusal.into()));
+    above.iter().for_each(|sentence| push_wrapped(&mut out, &line(sentence), "  "));
     if let Some(disturbed) = &answer.disturbed {
         push_wrapped(&mut out, disturbed, "");
     }
-    for sentence in &answer.sentences {
+    for sentence in below {
         push_wrapped(&mut out, &line(sentence), "  ");
     }
     if !answer.table.entries.is_empty() {
@@ -48,13 +56,18 @@ fn table(whole: &Table) -> String {
     let mut table = whole.clone();
     loop {
         let text = lines(&table);
-        let fits = |line: &str| !line.starts_with("  ") && line.chars().count() <= COLUMNS;
+        let fits = |line: &str| !line.starts_with("  ") && line.chars().count() <= width_max(whole);
         let minor = table.columns.iter().rposition(|column| column.is_minor);
         let Some(at) = minor.filter(|_| !text.lines().all(fits)) else { return text };
         table.columns.remove(at);
         let cells = table.entries.iter_mut().map(|entry| &mut entry.cells);
         cells.filter(|cells| at < cells.len()).for_each(|cells| drop(cells.remove(at)));
     }
+}
+
+/// A table of seven or more columns cannot fit into 80 characters, so it may take 100.
+fn width_max(table: &Table) -> usize {
+    if table.columns.len() >= 7 { COLUMNS.max(100) } else { COLUMNS }
 }
 
 /// The lines of a table. Names are aligned to the left and figures to the right; remarks come last.
@@ -80,7 +93,7 @@ fn lines(table: &Table) -> String {
         for (cell, width) in cells.iter().zip(&widths) {
             line.push_str(&format!("{:GAP$}{cell:>width$}", ""));
         }
-        let fits = whole + GAP + width(remark) <= COLUMNS;
+        let fits = whole + GAP + width(remark) <= width_max(table);
         if fits && !remark.is_empty() {
             line.push_str(&format!("{:GAP$}{remark}", ""));
         }
