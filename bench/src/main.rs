@@ -1,5 +1,6 @@
 //! The `ringlog-bench` binary. It parses the command line, runs the command, and ends with an exit
-//! code: 0 if that succeeded, 1 if it failed, 2 if the command line was wrong.
+//! code: 0 if that succeeded, 1 if it failed, 2 if the command line was wrong, 3 if
+//! `flush --check` found no policy within the limits.
 //!
 //! Some words have a fixed meaning in this crate. A *case* is one thing to measure, such as a flush
 //! policy under a given load. It is measured in many short *turns*. A *block* has one turn of each
@@ -54,7 +55,10 @@ fn main() -> ExitCode {
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     let result = match cli.command {
         Command::Quick(flags) => quick::main(&flags),
-        Command::Flush(flags) => flush::main(&flags),
+        Command::Flush(flags) => match flush::main(&flags) {
+            Ok(code) => return code,
+            Err(why) => Err(why),
+        },
         Command::Hotcold(flags) => hotcold::main(&flags),
         Command::Compare(flags) => compare::main(&flags),
         Command::Run(flags) => run::main(&flags),

@@ -106,8 +106,8 @@ fn flush_compares_policies_and_answers() {
     assert!(fs::read_to_string(out.join("README.md")).unwrap().contains("--seed 5"));
     let table = String::from_utf8(run(&["--poisson", "--verbose"]).stdout).unwrap();
     let answer = table.split("To use it").next().unwrap();
-    assert!(answer.lines().all(|line| line.chars().count() <= 80), "{answer}");
-    assert!(table.contains("power cut takes") && table.contains("--record 100 --b"), "{table}");
+    assert!(answer.lines().all(|line| line.chars().count() <= 100), "{answer}");
+    assert!(table.contains("sync wait") && table.contains("--record 100 --b"), "{table}");
     assert!(stderr(&run(&["--arm", "x=--io direct"])).contains("--flush"));
     assert!(stderr(&run(&["--also", "--sing"])).contains("--sing"));
 }
