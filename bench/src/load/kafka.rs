@@ -107,7 +107,7 @@ fn produce(
         timeout_ms: TIMEOUT_MS,
         topic_data: vec![topic],
     };
-    // `Encoded::filled_from` would move the rest of the frame once for each of thousands of batches.
+    // `Encoded::filled_from` would move the rest of the frame once for each of many batches.
     let Encoded { bytes, gaps } = encode(request, correlation);
     let (mut frame, mut copied) = (Vec::with_capacity(bytes.len() + payload.len()), 0);
     for (pos, records) in gaps {

@@ -1,5 +1,5 @@
-//! The server that a run measures: a ringlog that it starts, one that runs already, a Kafka cluster,
-//! or a small server on tokio-uring. All are asked for topics, logs and counters in the same way.
+//! The server that a run measures: a ringlog that it starts, one that runs already, a Kafka
+//! cluster, or a small server on tokio-uring. All are asked for topics, logs and counters alike.
 
 use std::cell::RefCell;
 use std::io;
