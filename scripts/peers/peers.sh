@@ -1,0 +1,307 @@
+#!/usr/bin/env bash
+# Starts one broker on fresh data, loads it through its own Java client, and prints one line.
+#
+#   peers.sh CACHE_DIR SYSTEM PARTITIONS [RATE]
+#
+# SYSTEM is one of
+#   pulsar       standalone, with a journal that is flushed before each ack
+#   rocketmq     name server and broker, SYNC_FLUSH
+#   rabbitmq     quorum queues and publisher confirms
+#   kafka        its defaults, so acks do not wait for the disk
+#   kafka-flush  flush.messages=1
+#   ringlog      the program $RINGLOG or that on the PATH, with one shard and $RINGLOG_FLAGS
+#
+# Records have 1,000 bytes. Without RATE, 1,024 are in flight. With it, RATE records are due each
+# second and are timed from then; the line ends in BEHIND if that rate was not kept.
+#
+# WARM (8) and MEASURE (6) set the seconds. KEEP=1 keeps the folder with the data and the logs.
+# Downloads and data go to CACHE_DIR, so that should be on the disk that is to be measured.
+# compare.py runs this script for all systems and writes a summary.
+# It needs Java 17 with javac, mvn, and for RabbitMQ Debian's apt-get. Nothing is installed.
+set -euo pipefail
+export LC_ALL=C
+
+fail() { echo "$*" >&2; exit 1; }
+
+[[ $# == [34] && $3 =~ ^[1-9][0-9]*$ && ${4:-1} =~ ^[1-9][0-9]*$ ]] ||
+  fail "usage: peers.sh CACHE_DIR SYSTEM PARTITIONS [RATE]"
+system=$2 partitions=$3 rate=${4:-0}
+case $system in
+  pulsar | rocketmq | rabbitmq) client=$system ;;
+  kafka | kafka-flush | ringlog) client=kafka ;;
+  *) fail "SYSTEM must be pulsar, rocketmq, rabbitmq, kafka, kafka-flush or ringlog" ;;
+esac
+here=$(dirname "$(realpath "$0")")
+mkdir -p "$1/$client"
+cache=$(realpath "$1")
+jars=$cache/$client
+classpath="$jars/classes:$jars/lib/*"
+
+# Downloads the jars and compiles the load generator, unless the cache has them.
+prepare() {
+  if ! cmp -s "$here/$client/pom.xml" "$jars/pom.xml"; then
+    rm -rf "${jars:?}/lib" "$jars/pom.xml" "$jars/sources"
+    mvn -q -B -f "$here/$client/pom.xml" dependency:copy-dependencies -DincludeScope=runtime \
+      -DoutputDirectory="$jars/lib" >"$jars/maven.log" 2>&1 ||
+      fail "$(tail -n 20 "$jars/maven.log")"
+    cp "$here/$client/pom.xml" "$jars/pom.xml"
+  fi
+  local sources=("$here/src/Load.java" "$here/src/${client^}"*.java)
+  if ! cat "${sources[@]}" | cmp -s - "$jars/sources"; then
+    rm -rf "$jars/classes"
+    javac -proc:none -nowarn -d "$jars/classes" -cp "$jars/lib/*" "${sources[@]}" >&2
+    cat "${sources[@]}" >"$jars/sources"
+  fi
+}
+
+# Unpacks Debian's packages into the cache. Their scripts do not run, so no service is set up.
+prepare_rabbitmq() {
+  [ ! -d "$jars/root" ] || return 0
+  rm -rf "$jars/new"
+  mkdir "$jars/new"
+  (cd "$jars/new" && apt-get download rabbitmq-server erlang-{base,asn1,crypto,eldap,ftp,inets} \
+    erlang-{mnesia,os-mon,parsetools,public-key,runtime-tools,snmp,ssl,syntax-tools,tftp} \
+    erlang-{tools,xmerl}) >"$jars/apt.log" 2>&1 || fail "$(tail -n 20 "$jars/apt.log")"
+  local package
+  for package in "$jars"/new/*.deb; do
+    dpkg-deb -x "$package" "$jars/new"
+    rm "$package"
+  done
+  # Debian's start script has Erlang's place built in.
+  # shellcheck disable=SC2016 # The variable is for that script to expand.
+  sed -i --follow-symlinks 's|^\( *ROOTDIR=\)/.*|\1$ERL_ROOTDIR|' \
+    "$jars"/new/usr/lib/erlang/{,erts-*/}bin/erl
+  mv "$jars/new" "$jars/root"
+}
+
+# Kills processes that the script has started, with all their descendants.
+kill_trees() { # [PID...]
+  local pid children
+  for pid; do
+    kill -STOP "$pid" 2>/dev/null || continue
+    read -ra children <<<"$(cat /proc/"$pid"/task/*/children 2>/dev/null || pgrep -d ' ' -P "$pid")"
+    kill_trees "${children[@]}"
+    { kill -9 "$pid" && wait "$pid"; } 2>/dev/null || true
+  done
+}
+
+finish() {
+  local status=$? started
+  mapfile -t started <<<"$(jobs -p)"
+  kill_trees "${started[@]}"
+  [ $status = 0 ] || tail -n 20 "$work"/*.log >&2 || true
+  if [ -n "${KEEP:-}" ]; then echo "kept $work" >&2; else rm -rf "$work"; fi
+}
+
+# Prints the first of ten free ports in a row.
+free_ports() {
+  local first
+  for first in $(seq 26000 10 26990 | shuf); do
+    grep -qsFf <(seq "$first" $((first + 9)) | xargs printf ':%04X \n') /proc/net/tcp{,6} ||
+      { echo "$first"; return; }
+  done
+  fail "no free ports"
+}
+
+# Starts a process of the server, and waits until its output has a line that matches.
+start() { # NAME PATTERN COMMAND...
+  "${@:3}" </dev/null >"$work/$1.log" 2>&1 &
+  pids+=($!)
+  for _ in $(seq 1800); do
+    grep -qsE -- "$2" "$work/$1.log" && return
+    kill -0 "${pids[-1]}" 2>/dev/null || break
+    sleep 0.1
+  done
+  fail "$1 did not start"
+}
+
+start_ringlog() {
+  start ringlog '^kafka on ' "$ringlog" serve --data-dir "$work/data" --listen 127.0.0.1:0 \
+    --kafka "127.0.0.1:$port" --shards 1 "${ringlog_flags[@]}"
+}
+
+start_kafka() { # [SETTING=VALUE...]
+  local broker=127.0.0.1:$port controller=127.0.0.1:$((port + 1))
+  printf '%s\n' "$@" >"$work/kafka.conf"
+  cat >>"$work/kafka.conf" <<END
+process.roles=broker,controller
+node.id=1
+controller.quorum.bootstrap.servers=$controller
+listeners=PLAINTEXT://$broker,CONTROLLER://$controller
+advertised.listeners=PLAINTEXT://$broker,CONTROLLER://$controller
+controller.listener.names=CONTROLLER
+listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT
+log.dirs=$work/data
+END
+  "${java[@]}" -XX:TieredStopAtLevel=1 kafka.tools.StorageTool format --standalone \
+    -t ringlogPeerBroker0000A -c "$work/kafka.conf" >"$work/format.log" 2>&1
+  start kafka 'Kafka Server started' "${broker_java[@]}" kafka.Kafka "$work/kafka.conf"
+}
+
+start_pulsar() {
+  cat >"$work/pulsar.conf" <<END
+clusterName=standalone
+bindAddress=127.0.0.1
+advertisedAddress=127.0.0.1
+brokerServicePort=$port
+webServicePort=$((port + 1))
+managedLedgerDefaultEnsembleSize=1
+managedLedgerDefaultWriteQuorum=1
+managedLedgerDefaultAckQuorum=1
+loadBalancerEnabled=false
+loadManagerClassName=org.apache.pulsar.broker.loadbalance.NoopLoadManager
+functionsWorkerEnabled=false
+webSocketServiceEnabled=false
+brokerClient_dnsLookupBindAddress=127.0.0.1
+# The bookie. Without bookieId it asks a DNS server for the name of its address, and without
+# allowEphemeralPorts it ignores the port that it is given.
+bookieId=127.0.0.1:$((port + 2))
+listeningInterface=lo
+allowLoopback=true
+allowEphemeralPorts=true
+httpServerEnabled=false
+diskUsageThreshold=0.99
+diskUsageWarnThreshold=0.98
+journalSyncData=true
+journalWriteData=true
+# These are as in the bookkeeper.conf of Pulsar's release.
+journalMaxGroupWaitMSec=1
+journalAlignmentSize=4096
+numAddWorkerThreads=0
+flushInterval=60000
+flushEntrylogBytes=33554432
+ledgerStorageClass=org.apache.bookkeeper.bookie.storage.ldb.DbLedgerStorage
+END
+  start pulsar 'setup completed' "${broker_java[@]}" -XX:MaxDirectMemorySize=4g \
+    -Dotel.sdk.disabled=true -Dpulsar.allocator.exit_on_oom=true \
+    -Dio.netty.recycler.maxCapacityPerThread=4096 org.apache.pulsar.PulsarStandaloneStarter \
+    --config "$work/pulsar.conf" --no-functions-worker --no-stream-storage \
+    --metadata-dir "$work/data/metadata" --bookkeeper-dir "$work/data/bookie" \
+    --zookeeper-dir "$work/data/unused" --bookkeeper-port $((port + 2))
+}
+
+start_rocketmq() {
+  port=$((port + 2)) # The broker also listens two ports below its own.
+  printf '%s\n' bindAddress=127.0.0.1 "listenPort=$((port + 1))" >"$work/namesrv.conf"
+  cat >"$work/broker.conf" <<END
+brokerName=broker
+bindAddress=127.0.0.1
+listenPort=$port
+brokerIP1=127.0.0.1
+brokerIP2=127.0.0.1
+namesrvAddr=127.0.0.1:$((port + 1))
+fetchNamesrvAddrByAddressServer=false
+metricsExporterType=DISABLE
+storePathRootDir=$work/data
+flushDiskType=SYNC_FLUSH
+# Under too much load, let requests wait as the other brokers do, instead of refusing them.
+brokerFastFailureEnable=false
+sendThreadPoolQueueCapacity=65536
+osPageCacheBusyTimeOutMills=30000
+syncFlushTimeout=30000
+END
+  mkdir -p "$jars/classes/META-INF/service"
+  echo RocketmqNoReplicas >"$jars/classes/META-INF/service/org.apache.rocketmq.store.ha.HAService"
+  cp "$here/rocketmq/rmq.logback.xml" "$jars/classes"
+  export ROCKETMQ_HOME=$work
+  start namesrv 'boot success' "${java[@]}" -Xmx256m org.apache.rocketmq.namesrv.NamesrvStartup \
+    -c "$work/namesrv.conf"
+  start broker 'boot success' "${broker_java[@]}" -XX:MaxDirectMemorySize=4g \
+    org.apache.rocketmq.broker.BrokerStartup -c "$work/broker.conf"
+}
+
+start_rabbitmq() {
+  local erlang=$jars/root/usr/lib/erlang loopback='{127,0,0,1}'
+  local programs
+  programs=$(echo "$erlang"/erts-*/bin)
+  cat >"$work/rabbitmq.conf" <<END
+listeners.tcp.1 = 127.0.0.1:$port
+distribution.listener.interface = 127.0.0.1
+log.console = true
+log.file = false
+END
+  echo '[].' >"$work/plugins"
+  # Erlang resolves names from this file alone.
+  printf '%s\n' '{resolv_conf, ""}.' '{hosts_file, ""}.' '{lookup, [file]}.' \
+    "{host, $loopback, [\"localhost\", \"$HOSTNAME\"]}." >"$work/inetrc"
+  # If RabbitMQ had to name the node itself, it would try the port on all addresses first.
+  local distribution="-sname rabbit@localhost -start_epmd false
+    -kernel inet_dist_use_interface $loopback
+    -kernel inet_dist_listen_min $((port + 2)) -kernel inet_dist_listen_max $((port + 2))"
+  start epmd 'epmd running' "$programs/epmd" -d -address 127.0.0.1 -port $((port + 1))
+  start rabbitmq 'Server startup complete' env -i LANG=C.UTF-8 HOME="$work" \
+    PATH="$erlang/bin:$PATH" ERL_ROOTDIR="$erlang" ERL_INETRC="$work/inetrc" \
+    ERL_EPMD_ADDRESS=127.0.0.1 ERL_EPMD_PORT=$((port + 1)) \
+    RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="$distribution" \
+    RABBITMQ_NODENAME=rabbit@localhost RABBITMQ_DIST_PORT=$((port + 2)) \
+    RABBITMQ_CONF_ENV_FILE="$work/none" RABBITMQ_ADVANCED_CONFIG_FILE="$work/none.config" \
+    RABBITMQ_CONFIG_FILE="$work/rabbitmq.conf" RABBITMQ_CONFIG_FILES="$work/none" \
+    RABBITMQ_ENABLED_PLUGINS_FILE="$work/plugins" RABBITMQ_MNESIA_BASE="$work/data" \
+    RABBITMQ_LOG_BASE="$work/log" "$jars"/root/usr/lib/rabbitmq/lib/*/sbin/rabbitmq-server
+}
+
+# Prints the version of the server that is measured.
+version() {
+  local file
+  case $system in
+    ringlog) "$ringlog" --version | awk 'NR == 1 { print $2 }'; return ;;
+    rabbitmq) file=$(echo "$jars"/root/usr/lib/rabbitmq/lib/rabbitmq_server-*) ;;
+    kafka*) file=$(echo "$jars"/lib/kafka_*.jar) ;;
+    *) file=$(echo "$jars/lib/$system"-broker-[0-9]*.jar) ;;
+  esac
+  file=${file%.jar}
+  echo "${file##*-}"
+}
+
+# Prints whether an ack waits until its records are flushed to the disk.
+durable() {
+  local policy=group
+  if [[ ${RINGLOG_FLAGS:-} =~ .*--flush[\ =]+([a-z]+) ]]; then policy=${BASH_REMATCH[1]}; fi
+  case $system:$policy in
+    kafka:*) echo no ;;
+    ringlog:group | ringlog:each | ringlog:dsync) echo yes ;;
+    ringlog:*) echo no ;;
+    *) echo yes ;;
+  esac
+}
+
+read -ra ringlog_flags <<<"${RINGLOG_FLAGS:-}"
+if [ "$system" = ringlog ]; then
+  ringlog=$(command -v "${RINGLOG:-ringlog}") || fail "set RINGLOG, or put ringlog on the PATH"
+  ringlog=$(realpath "$ringlog")
+fi
+prepare
+[ "$system" != rabbitmq ] || prepare_rabbitmq
+
+work=$(mktemp -d "$cache/run.XXXXXX")
+trap finish EXIT
+trap 'exit 130' INT TERM HUP
+cd "$work"
+ulimit -n "$(ulimit -Hn)"
+port=$(free_ports)
+pids=()
+
+# The JVMs resolve names from this file alone, and keep their files in the work folder.
+echo "127.0.0.1 localhost $HOSTNAME" >"$work/hosts"
+java=(java -cp "$classpath" "-Djdk.net.hosts.file=$work/hosts" -Djava.net.preferIPv4Stack=true
+  "-Duser.home=$work" "-Djava.io.tmpdir=$work" -XX:-UsePerfData
+  "-Dlog4j2.configurationFile=$here/log4j2.properties" -Dio.netty.tryReflectionSetAccessible=true)
+# RocketMQ's own benchmark also uses these binary headers in place of JSON.
+java+=(-Drocketmq.serialize.type=ROCKETMQ -Drocketmq.namesrv.domain=127.0.0.1)
+for package in java.{io,lang,nio,util.zip} jdk.internal.{misc,platform,ref} sun.{net,nio.ch}; do
+  java+=("--add-opens=java.base/$package=ALL-UNNAMED")
+done
+java+=(--add-opens=java.management/sun.management=ALL-UNNAMED
+  --add-opens=jdk.management/com.sun.management.internal=ALL-UNNAMED)
+broker_java=("${java[@]}" -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -Xms2g -Xmx2g -XX:+AlwaysPreTouch)
+
+case $system in
+  kafka-flush) start_kafka log.flush.interval.messages=1 ;; # The default of flush.messages.
+  *) "start_$system" ;;
+esac
+
+label="$system version=$(version) durable=$(durable)"
+# The load runs in the background, so that a signal ends the script at once.
+"${java[@]}" -XX:+UseG1GC -Xms1g -Xmx1g -XX:+AlwaysPreTouch Load "$label" "${client^}Adapter" \
+  "$port" "$partitions" "$rate" "${WARM:-8}" "${MEASURE:-6}" "${pids[@]}" 2>"$work/load.log" &
+wait $!

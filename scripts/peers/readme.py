@@ -1,0 +1,148 @@
+"""Writes the summary of a comparison. Every claim in it is computed from the trials."""
+
+import shlex
+import textwrap
+
+from trials import (
+    METRICS,
+    P99,
+    PARTITIONS,
+    SYSTEMS,
+    THROUGHPUT,
+    Metric,
+    Result,
+    Trial,
+    partition_count,
+    results,
+    rounded,
+)
+
+
+def ratio(ours: Result, other: Result) -> str:
+    return f"{rounded(ours.median / other.median, 2)}x"
+
+
+def against_best(trials: list[Trial], metric: Metric) -> str:
+    """Compares ringlog with the best other durable system; empty if either has no result."""
+    parts = []
+    for partitions in PARTITIONS:
+        found = results(trials, metric, partitions)
+        ours = found.pop("ringlog", None)
+        others = [other for other in found.values() if other.durable and other.median > 0]
+        if ours and others:
+            best = (max if metric.more_is_better else min)(others, key=lambda other: other.median)
+            where = partition_count(partitions)
+            parts.append(f"{ratio(ours, best)} that of {best.name} at {where}")
+    return " and ".join(parts)
+
+
+def headline(trials: list[Trial]) -> list[str]:
+    is_durable = all(trial.durable for trial in trials if trial.case.system == "ringlog")
+    subject = "Durable appends" if is_durable else "Appends that ringlog does not flush"
+    throughput, latency = against_best(trials, THROUGHPUT), against_best(trials, P99)
+    claim = f"ringlog's peak throughput is {throughput}" if throughput else "results so far"
+    sentences = [f"Its {P99.name} is {latency} (less is better)."] if throughput and latency else []
+    if throughput:
+        sentences.append("Each ratio is against the best other durable system in that metric.")
+    return [f"# {subject}: {claim}", " ".join(sentences)]
+
+
+def cell(result: Result | None) -> str:
+    if result is None:
+        return "-"
+    spread = f" ({rounded(result.low)}-{rounded(result.high)})" if result.trials > 1 else ""
+    return rounded(result.median) + spread + (", fell behind" if result.behind else "")
+
+
+def table(header: list[str], rows: list[list[str]], align: str) -> str:
+    lines = [header, ["---"] + [align] * (len(header) - 1), *rows]
+    return "\n".join(f"| {' | '.join(line)} |" for line in lines)
+
+
+def medians(trials: list[Trial], partitions: int) -> str:
+    columns = [results(trials, metric, partitions) for metric in METRICS]
+    labels = {system: result.label for column in columns for system, result in column.items()}
+    rows = [
+        [labels[system], *(cell(column.get(system)) for column in columns)]
+        for system in SYSTEMS
+        if system in labels
+    ]
+    header = [partition_count(partitions), *(f"{metric.name}, {metric.unit}" for metric in METRICS)]
+    return table(header, rows, "---:")
+
+
+def losses(trials: list[Trial]) -> str:
+    """Lists every median of another system that is better than ringlog's."""
+    lines = []
+    for partitions in PARTITIONS:
+        for metric in METRICS:
+            found = results(trials, metric, partitions)
+            if (ours := found.pop("ringlog", None)) is None:
+                continue
+            sign = 1 if metric.more_is_better else -1
+            better = [
+                f"{ratio(ours, other)} that of {other.label}"
+                + (" (their ranges overlap)" if ours.overlaps(other) else "")
+                for other in found.values()
+                if other.median > 0 and sign * other.median > sign * ours.median
+            ]
+            if better:
+                where = partition_count(partitions)
+                lines.append(f"- At {where}, ringlog's {metric.name} is {'; '.join(better)}.")
+    return "\n".join(lines) or "No other system has a better median than ringlog in these trials."
+
+
+def systems(trials: list[Trial]) -> str:
+    rows = []
+    for system, (name, settings) in SYSTEMS.items():
+        if own := [trial for trial in trials if trial.case.system == system]:
+            if system == "ringlog":
+                settings += f", `{f'--shards 1 {own[0].setup.ringlog_flags}'.strip()}`"
+            versions = ", ".join(sorted({trial.version for trial in own}))
+            durable = "yes" if all(trial.durable for trial in own) else "no"
+            rows.append([name, versions, durable, settings, str(len(own))])
+    return table(["system", "version", "durable", "settings", "trials"], rows, "---")
+
+
+def method(trials: list[Trial]) -> list[str]:
+    setup, rounds = trials[0].setup, max(trial.round for trial in trials)
+    measured = [system for system in SYSTEMS if any(t.case.system == system for t in trials)]
+    command = f"WARM={setup.warm_up_s} MEASURE={setup.measure_s} "
+    if setup.ringlog_flags:
+        command += f"RINGLOG_FLAGS={shlex.quote(setup.ringlog_flags)} "
+    command += f"scripts/peers/compare.py CACHE_DIR OUT_DIR --rounds {rounds}"
+    if measured != list(SYSTEMS):
+        command += f" --systems {' '.join(measured)}"
+    load = (
+        "Durable means that an ack waits until its records are flushed to the disk. Each system is "
+        "a single node without replicas, started on fresh data for each trial. One thread sends "
+        "records of 1,000 bytes through the system's Java client, to the partitions in turn, with "
+        "a linger of 1 ms where the client has batches. The peak is measured with 1,024 records in "
+        "flight. At a fixed rate, a record's latency counts from the moment it was due."
+    )
+    machine = (
+        f"A trial has {setup.warm_up_s} s of warm-up and measures {setup.measure_s} s. Client and "
+        f"server share {setup.cores} cores, so the client's CPU time can limit the peak. Linux "
+        f"{setup.kernel}, {setup.file_system}, {trials[-1].date}. "
+        "[trials.jsonl](trials.jsonl) has every trial."
+    )
+    return [load, machine, f"```sh\n{command}\n```"]
+
+
+def render(trials: list[Trial]) -> str:
+    blocks = [
+        *headline(trials),
+        "![Peak throughput and p99 latency of each system](chart.svg)",
+        "Each value is the median of its trials, with their range if there are several.",
+        *(medians(trials, partitions) for partitions in PARTITIONS),
+        "## Where ringlog loses",
+        losses(trials),
+        "## Systems and method",
+        systems(trials),
+        *method(trials),
+    ]
+    wrapped = (
+        textwrap.fill(block, 100, break_on_hyphens=False) if block[0].isalpha() else block
+        for block in filter(None, blocks)
+    )
+    return "\n\n".join(wrapped) + "\n"
