@@ -1,16 +1,20 @@
 #!/usr/bin/env bash
-# Runs Apache Iggy's own benchmark against its server, and ringlog-bench against ringlog, in turns.
+# Alternates between Apache Iggy's own benchmark on its server and ringlog-bench on ringlog.
 # One and four producers send 1,000-byte records and wait for each ack; neither server waits for the
-# disk. Prints records a second and how many times as fast ringlog was (medians of five turns).
+# disk. Prints records/s (medians of five trials) and ringlog's throughput as a multiple of Iggy's.
 #
-# IGGY is a folder with the programs iggy-server and iggy-bench, built from github.com/apache/iggy:
-#   cargo build --release -p server -p iggy-bench
-# ringlog's programs come from `cargo build --release --workspace --bins`.
+# Usage: IGGY=DIR scripts/beside_iggy.sh
+# DIR has the programs iggy-server and iggy-bench. RINGLOG_BENCH names ringlog-bench, unless that is
+# on the PATH. SCRATCH is a folder on the disk to measure (default: the current one).
 set -euo pipefail
-cd "$(dirname "$0")/.."
+fail() { echo "$*" >&2; exit 1; }
 iggy=$(realpath "${IGGY:?name the folder with iggy-server and iggy-bench}")
-here=$PWD
-scratch=$(mktemp -d "${SCRATCH:-$here/target}/beside-iggy-XXXXXX")
+for program in iggy-server iggy-bench; do
+  [ -x "$iggy/$program" ] || fail "$iggy has no program $program"
+done
+bench=$(command -v "${RINGLOG_BENCH:-ringlog-bench}") ||
+  fail "set RINGLOG_BENCH, or put ringlog-bench on the PATH"
+scratch=$(mktemp -d "$(realpath "${SCRATCH:-.}")/beside-iggy-XXXXXX")
 server=
 end() {
   if [ -n "$server" ]; then kill "$server" 2>/dev/null || true; fi
@@ -22,7 +26,7 @@ export IGGY_SYSTEM_PATH=$scratch/iggy IGGY_ROOT_USERNAME=iggy IGGY_ROOT_PASSWORD
 # Records in a request, producers, and the requests of each producer.
 shapes=("1000 1 800" "64 1 8000" "1 1 20000" "1000 4 200" "64 4 2000" "1 4 7500")
 
-# Uses and frees more memory than a turn fills. In a virtual machine, other free pages may have to
+# Uses and frees more memory than a trial fills. In a virtual machine, other free pages may have to
 # come from the host first, which takes longer than either server does.
 ready_pages() { dd if=/dev/zero of=/dev/null bs=2000M count=1 status=none; }
 
@@ -39,11 +43,11 @@ run_iggy() {
   rm -rf "$IGGY_SYSTEM_PATH"
 }
 
-# A turn ends after as many bytes as Iggy's: the records get half of --max-write.
+# A trial ends after as many bytes as Iggy's: the records get half of --max-write.
 run_ringlog() {
   sleep 2
   ready_pages
-  target/release/ringlog-bench produce --flags="--flush os" --record 1000 --batch "$1" \
+  "$bench" produce --flags="--flush os" --record 1000 --batch "$1" \
     --connections "$2" --window 1 --rounds 1 --seconds 10 --max-write $((2000 * $1 * $2 * $3)) \
     --dir "$scratch" --json 2>/dev/null |
     grep -oE '"records_per_s": ?[0-9.]+' | head -n 1 | grep -oE '[0-9.]+$'
@@ -51,7 +55,7 @@ run_ringlog() {
 
 median() { printf '%s\n' "$@" | sort -g | sed -n "$((($# + 1) / 2))p"; }
 
-printf '%-34s %12s %12s %6s\n' 'records a request, producers' iggy ringlog times
+printf '%-34s %12s %12s %6s\n' 'records a request, producers' iggy ringlog ratio
 for shape in "${shapes[@]}"; do
   read -r batch producers requests <<<"$shape"
   theirs=() ours=()
