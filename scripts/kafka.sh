@@ -43,10 +43,9 @@ group.initial.rebalance.delay.ms=0
 EOF
 }
 
-# Becomes a JVM that starts quickly, on `classpath`. Call it with `&` or in a subshell. The flags in
-# `jvm_flags`, if it is set, replace those for a quick start.
+# Becomes a JVM that starts quickly, on `classpath`. Call it with `&` or in a subshell.
 kafka_exec() { # [JVM_FLAGS] CLASS [ARGUMENTS]
-  exec java ${jvm_flags--XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xshare:auto -Xmx1g} \
+  exec java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xshare:auto -Xmx1g \
     "-Dlog4j2.configurationFile=$kafka_tests/log4j2.yaml" -cp "$classpath" "$@"
 }
 kafka_tests=$PWD/tests/kafka
