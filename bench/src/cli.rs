@@ -1,6 +1,7 @@
 //! Defines the commands of the benchmark. Their flags are defined in the modules that use them.
 
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::parser::ValueSource;
+use clap::{ArgMatches, CommandFactory, Parser, Subcommand};
 use ringlog::cli::help::{Group, grouped};
 
 use crate::ceiling::tokio::Loop;
@@ -30,7 +31,7 @@ pub struct Cli {
 
 #[derive(Subcommand)]
 pub enum Command {
-    /// Measure how fast records can be appended and read on this machine
+    /// Find the peak throughput of appends and reads on this machine, and what limits it
     #[command(
         after_help = "Examples:\n  ringlog-bench quick\n  ringlog-bench quick --dir /mnt/nvme \
                             --json > quick.json"
@@ -152,6 +153,20 @@ const GROUPS: &[Group] = &[
 /// The definition of the command line. Help and manual page are made from it, too.
 pub fn command_line() -> clap::Command {
     grouped(Cli::command(), GROUPS)
+}
+
+/// Parses this process's arguments. `--shards` is also the default of a command's `--partitions`,
+/// because a shard without a partition has nothing to do.
+pub fn matches() -> ArgMatches {
+    let matches = command_line().get_matches();
+    let shards = matches.subcommand().and_then(|(_, flags)| {
+        flags.try_contains_id("partitions").ok()?;
+        let is_default = flags.value_source("partitions") == Some(ValueSource::DefaultValue);
+        flags.try_get_one::<u32>("shards").ok()?.filter(|_| is_default)
+    });
+    let Some(shards) = shards else { return matches };
+    let partitions = format!("--partitions={shards}").into();
+    command_line().get_matches_from(std::env::args_os().chain([partitions]))
 }
 
 #[cfg(test)]

@@ -51,7 +51,7 @@ fn main() -> ExitCode {
     // Everything that is compared keeps its connections open, so the limit of open files is raised.
     // If the kernel refuses, the old limit stays.
     let _ = signal::raise_nofile();
-    let matches = command_line().get_matches();
+    let matches = cli::matches();
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     let result = match cli.command {
         Command::Quick(flags) => quick::main(&flags),

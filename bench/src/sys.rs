@@ -35,6 +35,15 @@ unsafe impl Send for AlignedBuf {}
 unsafe impl Sync for AlignedBuf {}
 
 impl AlignedBuf {
+    /// Some drives and hypervisors store zeros faster than data.
+    pub fn random(len: usize) -> AlignedBuf {
+        let (mut buf, mut dice) = (AlignedBuf::zeroed(len), crate::dice::Dice::new(len as u64));
+        for word in buf.chunks_exact_mut(8) {
+            word.copy_from_slice(&dice.below(i64::MAX).to_le_bytes());
+        }
+        buf
+    }
+
     /// # Panics
     /// When `len` is zero or memory is exhausted.
     pub fn zeroed(len: usize) -> AlignedBuf {
@@ -347,7 +356,7 @@ impl DirectRing {
     /// A ring for pieces of at most `len_max` bytes, with `depth` of them in flight.
     pub fn new(what: Direct, len_max: usize, depth: usize) -> io::Result<DirectRing> {
         let entries = u32::try_from(depth.max(1).next_power_of_two()).map_err(io::Error::other)?;
-        let bufs = (0..depth.max(1)).map(|_| AlignedBuf::zeroed(len_max)).collect();
+        let bufs = (0..depth.max(1)).map(|_| AlignedBuf::random(len_max)).collect();
         Ok(DirectRing { ring: IoUring::new(entries)?, bufs, what })
     }
 

@@ -105,6 +105,11 @@ fn to_digits(value: f64, kept: i32) -> String {
     }
 }
 
+/// A count with its noun: "1 shard", "2 shards".
+pub fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
 pub fn thousands(value: i64) -> String {
     let digits = value.unsigned_abs().to_string();
     let mut out = if value < 0 { "-".to_string() } else { String::new() };

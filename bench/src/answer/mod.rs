@@ -118,6 +118,8 @@ pub enum Scale {
     Percentiles,
     /// Logarithmic, for rates such as records a second.
     Rates,
+    /// Logarithmic, for numbers of shards.
+    Shards,
     /// Linear, in seconds from 0 on.
     Seconds,
 }

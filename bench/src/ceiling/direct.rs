@@ -4,13 +4,15 @@
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
-use std::path::PathBuf;
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use super::append::Writes;
 use super::{Bench, goes_on, pinned};
 use crate::figures::row::Measured;
+use crate::load::on_core;
+use crate::load::threads::in_parallel;
 use crate::machine::meter::{Snapshot, Window};
 use crate::sys::{self, AlignedBuf, DIRECT_ALIGN, Direct, DirectRing, Piece};
 
@@ -20,8 +22,6 @@ const ZEROS_STEP: usize = 1 << 20;
 /// The payload waits when the writer of zeros is this many bytes behind.
 const ZEROS_BEHIND_MAX: u64 = 32 << 20;
 const READ_BYTES: usize = 1 << 20;
-/// Reads in flight: enough that the device always has the next one.
-const READ_DEPTH: usize = 4;
 
 /// The way to keep several operations in flight.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -65,6 +65,8 @@ impl std::fmt::Display for Geometry {
 /// Writes durably, past the page cache, into a file that already has its blocks.
 pub fn dsync(bench: &Bench<'_>, geometry: Geometry, how: Depth) -> io::Result<Measured> {
     let file = open(bench, geometry.blocks)?;
+    let len_max = geometry.bytes.next_multiple_of(DIRECT_ALIGN) + DIRECT_ALIGN;
+    let mut flight = Flight::new(Direct::WriteDsync, len_max, geometry.depth, how)?;
     let ended = AtomicBool::new(false);
     let before = sys::process_cpu();
     let begin = Snapshot::take(bench.device);
@@ -72,10 +74,7 @@ pub fn dsync(bench: &Bench<'_>, geometry: Geometry, how: Depth) -> io::Result<Me
     let writes = std::thread::scope(|scope| {
         let zeros = (geometry.blocks == Blocks::ZerosBeside)
             .then(|| scope.spawn(|| pieces.write_zeros(&ended)));
-        let len_max = geometry.bytes.next_multiple_of(DIRECT_ALIGN) + DIRECT_ALIGN;
-        let flight =
-            Flight { bench, file: &file, what: Direct::WriteDsync, len_max, depth: geometry.depth };
-        let writes = flight.run(how, &|| pieces.next());
+        let writes = flight.run(bench.server_cpu, &file, &|| pieces.next());
         ended.store(true, Ordering::Relaxed);
         match zeros.map(|thread| thread.join()) {
             None | Some(Ok(Ok(()))) => writes,
@@ -105,28 +104,18 @@ fn open(bench: &Bench<'_>, blocks: Blocks) -> io::Result<File> {
     Ok(file)
 }
 
-/// Reads each file once, in order, from its start to its last whole step.
-pub fn read(bench: &Bench<'_>, paths: &[PathBuf], how: Depth) -> io::Result<Measured> {
+/// Reads a file once, in order, from its start to its last whole step.
+pub fn read(bench: &Bench<'_>, path: &Path, depth: usize, how: Depth) -> io::Result<Measured> {
+    let file = sys::open_direct(path, false)?;
+    let (steps, next) = (file.metadata()?.len() / READ_BYTES as u64, AtomicU64::new(0));
+    let mut flight = Flight::new(Direct::Read, READ_BYTES, depth, how)?;
     let before = sys::process_cpu();
     let begin = Snapshot::take(bench.device);
-    let mut all = Writes::default();
-    for path in paths {
-        let file = sys::open_direct(path, false)?;
-        let steps = file.metadata()?.len() / READ_BYTES as u64;
-        let next = AtomicU64::new(0);
-        let flight = Flight {
-            bench,
-            file: &file,
-            what: Direct::Read,
-            len_max: READ_BYTES,
-            depth: READ_DEPTH,
-        };
-        all.merge(&flight.run(how, &|| {
-            let step = next.fetch_add(1, Ordering::Relaxed);
-            let piece = Piece { pos: step * READ_BYTES as u64, len: READ_BYTES };
-            (step < steps && !sys::stopped()).then_some(piece)
-        })?);
-    }
+    let all = flight.run(bench.server_cpu, &file, &|| {
+        let step = next.fetch_add(1, Ordering::Relaxed);
+        let piece = Piece { pos: step * READ_BYTES as u64, len: READ_BYTES };
+        (step < steps && !sys::stopped()).then_some(piece)
+    })?;
     let window = Window::between(&begin, &Snapshot::take(bench.device));
     let cpu = (sys::process_cpu() - before).as_secs_f64();
     let engine = if how == Depth::Ring { "uring" } else { "syscall" };
@@ -227,67 +216,65 @@ fn blocks(from: u64, to: u64, depth: usize) -> (u64, u64) {
     (from / BLOCK * BLOCK, end)
 }
 
-/// Operations on one file, with `depth` of them in flight.
-struct Flight<'a> {
-    bench: &'a Bench<'a>,
-    file: &'a File,
-    what: Direct,
-    len_max: usize,
-    depth: usize,
+/// The buffers of the operations in flight. They are filled before the clock starts, and freed
+/// after it has stopped.
+enum Flight {
+    Ring(Box<DirectRing>),
+    Threads(Direct, Vec<AlignedBuf>),
 }
 
-impl Flight<'_> {
-    fn run(&self, how: Depth, next: &(dyn Fn() -> Option<Piece> + Sync)) -> io::Result<Writes> {
-        match how {
-            Depth::Ring => self.on_ring(next),
-            Depth::Threads => self.on_threads(next),
-        }
-    }
+type NextPiece<'a> = &'a (dyn Fn() -> Option<Piece> + Sync);
 
-    fn on_ring(&self, next: &(dyn Fn() -> Option<Piece> + Sync)) -> io::Result<Writes> {
-        let run = || {
-            let mut ring = DirectRing::new(self.what, self.len_max, self.depth)?;
-            let mut writes = Writes::default();
-            let mut bytes = 0;
-            let next = || next().inspect(|piece| bytes += piece.len as u64);
-            ring.run(self.file, next, |took| {
-                writes.latencies.record(took);
-                writes.count += 1;
-            })?;
-            Ok(Writes { bytes, ..writes })
-        };
-        pinned(self.bench.server_cpu, run).map(|(writes, _)| writes)
-    }
-
-    fn on_threads(&self, next: &(dyn Fn() -> Option<Piece> + Sync)) -> io::Result<Writes> {
-        let one = || {
-            let mut buf = AlignedBuf::zeroed(self.len_max);
-            let mut writes = Writes::default();
-            while let Some(Piece { pos, len }) = next() {
-                let began = Instant::now();
-                let n = match self.what {
-                    Direct::Read => self.file.read_at(&mut buf[..len], pos)?,
-                    Direct::WriteDsync => sys::pwrite_dsync(self.file, &buf[..len], pos)?,
-                };
-                if n != len {
-                    return Err(io::Error::other(format!("{n} of {len} bytes")));
-                }
-                writes.add(len, began);
-            }
-            Ok(writes)
-        };
-        std::thread::scope(|scope| {
-            let cpu = self.bench.server_cpu;
-            let threads: Vec<_> =
-                (0..self.depth.max(1)).map(|_| scope.spawn(move || pinned(cpu, one))).collect();
-            let mut all = Writes::default();
-            for thread in threads {
-                let joined = thread.join().map_err(|_| io::Error::other("a writer panicked"))?;
-                all.merge(&joined?.0);
-            }
-            Ok(all)
+impl Flight {
+    fn new(what: Direct, len_max: usize, depth: usize, how: Depth) -> io::Result<Flight> {
+        Ok(match how {
+            Depth::Ring => Flight::Ring(Box::new(DirectRing::new(what, len_max, depth)?)),
+            Depth::Threads => Flight::Threads(
+                what,
+                (0..depth.max(1)).map(|_| AlignedBuf::random(len_max)).collect(),
+            ),
         })
     }
+
+    fn run(&mut self, cpu: Option<usize>, file: &File, next: NextPiece<'_>) -> io::Result<Writes> {
+        match self {
+            Flight::Ring(ring) => on_core(cpu, || on_ring(ring, file, next)),
+            Flight::Threads(what, bufs) => {
+                let what = *what;
+                let each =
+                    in_parallel(bufs, |buf| on_core(cpu, || blocking(what, buf, file, next)))?;
+                let mut all = Writes::default();
+                each.iter().for_each(|writes| all.merge(writes));
+                Ok(all)
+            }
+        }
+    }
+}
+
+fn on_ring(ring: &mut DirectRing, file: &File, next: NextPiece<'_>) -> io::Result<Writes> {
+    let (mut writes, mut bytes) = (Writes::default(), 0);
+    let next = || next().inspect(|piece| bytes += piece.len as u64);
+    ring.run(file, next, |took| {
+        writes.latencies.record(took);
+        writes.count += 1;
+    })?;
+    Ok(Writes { bytes, ..writes })
+}
+
+fn blocking(what: Direct, buf: &mut [u8], file: &File, next: NextPiece<'_>) -> io::Result<Writes> {
+    let mut writes = Writes::default();
+    while let Some(Piece { pos, len }) = next() {
+        let began = Instant::now();
+        let n = match what {
+            Direct::Read => file.read_at(&mut buf[..len], pos)?,
+            Direct::WriteDsync => sys::pwrite_dsync(file, &buf[..len], pos)?,
+        };
+        if n != len {
+            return Err(io::Error::other(format!("{n} of {len} bytes")));
+        }
+        writes.add(len, began);
+    }
+    Ok(writes)
 }
 
 #[cfg(test)]

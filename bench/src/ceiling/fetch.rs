@@ -13,8 +13,11 @@ use super::{Bench, pinned};
 use crate::figures::row::Measured;
 use crate::load::CLOSED_LOOP;
 use crate::load::fetch::{self as client, Cursor, Plan};
+use crate::load::produce::Load;
+use crate::load::threads::in_parallel;
 use crate::load::wire::{self, FETCH_BYTES, FETCH_LEN, FETCHED_HEAD_LEN};
 use crate::machine::meter::Window;
+use crate::machine::placement::Placement;
 use crate::sys::{self, Pipe};
 
 /// The system calls that move bytes from the file to the socket.
@@ -38,27 +41,15 @@ pub struct Range<'a> {
     pub readers: usize,
 }
 
+/// Runs one server and one client for each pair of CPUs in the placement.
 pub fn run(bench: &Bench<'_>, range: Range<'_>, via: Via) -> io::Result<Measured> {
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
-    let plan = Plan {
-        to: listener.local_addr()?,
-        seconds: bench.seconds,
-        bytes_max: if range.once { range.len } else { u64::MAX },
-        records_per_byte: range.records_per_byte,
-        cpu: bench.client_cpu,
-    };
-    let cursors = vec![Cursor::anything(); range.readers];
-    let (load, cpu) = std::thread::scope(|scope| {
-        let server = scope.spawn(|| pinned(bench.server_cpu, || serve(&listener, range, via)));
-        let load = client::run(&plan, &cursors, bench.device);
-        if load.is_err() {
-            // The server may still wait in accept. These connections let it go on and end.
-            (0..range.readers).for_each(|_| drop(TcpStream::connect(plan.to)));
-        }
-        let served = server.join().unwrap_or_else(|_| Err(io::Error::other("the loop panicked")));
-        let load = load?;
-        Ok::<_, io::Error>((load, served?.1))
-    })?;
+    let Placement { shards, clients, .. } = bench.placement;
+    let on =
+        |(&server, &client)| Bench { server_cpu: Some(server), client_cpu: Some(client), ..*bench };
+    let mut pairs: Vec<Bench<'_>> = shards.iter().zip(clients).map(on).collect();
+    let results = in_parallel(&mut pairs, |bench| run_pair(bench, range, via))?;
+    let cpu = results.iter().map(|(_, cpu)| cpu).sum();
+    let load = Load::sum(results.into_iter().map(|(load, _)| load).collect());
     Ok(Measured {
         bytes: load.bytes,
         records: load.records,
@@ -71,6 +62,31 @@ pub fn run(bench: &Bench<'_>, range: Range<'_>, via: Via) -> io::Result<Measured
         extents: sys::extents(range.file),
         flags: vec![CLOSED_LOOP.into()],
         ..Measured::default()
+    })
+}
+
+/// Returns the client's result and the server's CPU time.
+fn run_pair(bench: &Bench<'_>, range: Range<'_>, via: Via) -> io::Result<(Load, f64)> {
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+    let to = listener.local_addr()?;
+    let plan = Plan {
+        to: vec![to; range.readers],
+        seconds: bench.seconds,
+        bytes_max: if range.once { range.len } else { u64::MAX },
+        records_per_byte: range.records_per_byte,
+        cpu: bench.client_cpu,
+    };
+    let cursors = vec![Cursor::anything(); range.readers];
+    std::thread::scope(|scope| {
+        let server = scope.spawn(|| pinned(bench.server_cpu, || serve(&listener, range, via)));
+        let load = client::run(&plan, &cursors, bench.device);
+        if load.is_err() {
+            // The server may still wait in accept. These connections let it go on and end.
+            (0..range.readers).for_each(|_| drop(TcpStream::connect(to)));
+        }
+        let served = server.join().unwrap_or_else(|_| Err(io::Error::other("the loop panicked")));
+        let load = load?;
+        Ok((load, served?.1))
     })
 }
 

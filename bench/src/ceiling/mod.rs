@@ -23,6 +23,7 @@ use std::time::{Duration, Instant};
 
 use crate::load::on_core;
 use crate::machine::device::Device;
+use crate::machine::placement::Placement;
 use crate::sys;
 
 /// Settings that all loops need.
@@ -33,6 +34,8 @@ pub struct Bench<'a> {
     pub bytes_max: u64,
     /// Size of the pre-written file. After its end, writing starts again at its beginning.
     pub prewritten_bytes: u64,
+    pub placement: &'a Placement,
+    /// The first CPUs of the placement, for loops and loads that have one thread.
     pub server_cpu: Option<usize>,
     pub client_cpu: Option<usize>,
 }

@@ -10,6 +10,7 @@ use crate::figures::histogram::{Latencies, Summary};
 use crate::figures::series::Series;
 use crate::figures::slices::{Look, Slice, by_rolls, slices};
 use crate::machine::meter::{Idle, Snapshot, Window};
+use crate::machine::placement::{Placement, distinct};
 use crate::machine::stalls::Stalls;
 
 /// A resource limits the row if more than this share of a core, or of the device's time, was used.
@@ -78,7 +79,7 @@ pub struct CpuPerGb {
     pub machine: Option<f64>,
 }
 
-/// The part of each resource that the row used; 1.0 is one whole core, or all the device's time.
+/// The part of each resource that the row used; 1.0 is all the time of its CPUs, or of the device.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Shares {
     pub server_core: Option<f64>,
@@ -175,6 +176,8 @@ pub struct Measured {
     /// CPU seconds of the serving process or loop, until all data was written back.
     pub server_cpu: Option<f64>,
     pub client_cpu: f64,
+    pub placement: Option<Placement>,
+    pub requests_by_shard: Vec<u64>,
     pub engine: String,
     /// The server's description of itself: its version, and how it chose to write.
     pub server: String,
@@ -215,6 +218,11 @@ pub struct Row {
     pub bytes: u64,
     pub records: u64,
     pub requests: u64,
+    /// The acked appends of each shard or broker that has a partition of the topic.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub requests_by_shard: Vec<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub placement: Option<Placement>,
     /// Rate until the last ack or byte.
     pub accepted: Rate,
     /// Rate until all data was written back, for rows whose acks do not wait for that.
@@ -320,6 +328,8 @@ impl Row {
             bytes: measured.bytes,
             records: measured.records,
             requests: measured.requests,
+            requests_by_shard: measured.requests_by_shard.clone(),
+            placement: measured.placement.clone(),
             accepted: Rate::of(measured.bytes, measured.records, seconds),
             drained: measured.drained.map(|window| {
                 Rate::of(measured.bytes, measured.records, window.wall.as_secs_f64())
@@ -434,9 +444,13 @@ fn shares(measured: &Measured, seconds: f64) -> Shares {
     let seconds = seconds.max(1e-9);
     // The server's CPU time also covers writing back after the last ack, but nearly all of it was
     // used before.
+    let Placement { shards, clients, .. } = measured.placement.clone().unwrap_or_default();
+    let busy = Some(measured.requests_by_shard.len()).filter(|shards| *shards > 0);
+    let time_of = |cpus: &[usize]| seconds * distinct(cpus.iter().copied()).max(1) as f64;
+    let server_time = time_of(&shards).min(busy.map_or(f64::MAX, |busy| busy as f64 * seconds));
     Shares {
-        server_core: measured.server_cpu.map(|cpu| cpu / seconds),
-        client_core: (measured.client_cpu > 0.0).then_some(measured.client_cpu / seconds),
+        server_core: measured.server_cpu.map(|cpu| cpu / server_time),
+        client_core: (measured.client_cpu > 0.0).then(|| measured.client_cpu / time_of(&clients)),
         device_time: measured.accepted.disk.map(|disk| disk.busy_ms as f64 / 1e3 / seconds),
     }
 }

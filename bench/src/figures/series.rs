@@ -60,6 +60,12 @@ impl Series {
         found
     }
 
+    /// Adds the series of another thread of the same trial.
+    pub fn merge(&mut self, other: Series) {
+        self.slices.iter_mut().zip(&other.slices).for_each(|(own, other)| own.merge(other));
+        self.slow.extend(other.slow);
+    }
+
     pub fn whole(&self) -> Latencies {
         let mut whole = Latencies::default();
         self.slices.iter().for_each(|slice| whole.merge(slice));

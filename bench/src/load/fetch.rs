@@ -18,7 +18,8 @@ use crate::sys;
 const SILENCE_MAX: Duration = Duration::from_secs(10);
 
 pub struct Plan {
-    pub to: SocketAddr,
+    /// The server of each cursor.
+    pub to: Vec<SocketAddr>,
     pub seconds: Duration,
     /// The client stops once it has received this many payload bytes.
     pub bytes_max: u64,
@@ -34,12 +35,12 @@ pub fn run(plan: &Plan, cursors: &[Cursor], device: &Device) -> io::Result<Load>
 }
 
 fn load(plan: &Plan, cursors: &[Cursor], device: &Device) -> io::Result<Load> {
-    let connect = |cursor: &Cursor| {
-        let reader = Reader::connect(plan.to, cursor.clone())?;
+    let connect = |(cursor, to): (&Cursor, &SocketAddr)| {
+        let reader = Reader::connect(*to, cursor.clone())?;
         reader.stream.set_read_timeout(Some(SILENCE_MAX))?;
         Ok(reader)
     };
-    let mut readers = cursors.iter().map(connect).collect::<io::Result<Vec<_>>>()?;
+    let mut readers = cursors.iter().zip(&plan.to).map(connect).collect::<io::Result<Vec<_>>>()?;
     let (mut bytes, mut requests) = (0u64, 0u64);
 
     let begin = Snapshot::take(device);

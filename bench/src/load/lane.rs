@@ -8,6 +8,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::os::fd::AsRawFd;
 use std::sync::Arc;
 
+use super::threads::Share;
 use super::wire::Frames;
 use crate::sys::{self, Epoll};
 
@@ -36,6 +37,8 @@ pub fn by_address<T>(
 pub struct Lane {
     pub stream: TcpStream,
     pub frames: Arc<Frames>,
+    /// The index of its door.
+    pub door: usize,
     /// The frame that the connection began with. Each connection begins with a different one, to
     /// spread the load over the partitions.
     pub first: u64,
@@ -46,19 +49,25 @@ pub struct Lane {
 }
 
 impl Lane {
-    /// Opens the connections of a client and shares them out among the doors, with at least one for
-    /// each. `epoll` reports a connection by its index in the list.
-    pub fn open_all(doors: &[Door], connections: usize, epoll: &Epoll) -> io::Result<Vec<Lane>> {
+    /// Opens one thread's share of a load's connections. These are spread over the doors, with at
+    /// least one for each. `epoll` reports a connection by its index in the list.
+    pub fn open_all(
+        doors: &[Door],
+        connections: usize,
+        share: Share,
+        epoll: &Epoll,
+    ) -> io::Result<Vec<Lane>> {
         let connections = connections.max(doors.len());
-        let open = |token: usize| {
-            let Door { addr, frames } = &doors[token % doors.len()];
+        let open = |(token, number): (usize, usize)| {
+            let door = number % doors.len();
+            let Door { addr, frames } = &doors[door];
             let stream = sys::connect(*addr)?;
             stream.set_nonblocking(true)?;
             epoll.add(stream.as_raw_fd(), token)?;
-            let first = token as u64 * frames.count() / connections as u64;
-            Ok(Lane { stream, frames: frames.clone(), first, begun: 0, sent: 0 })
+            let first = number as u64 * frames.count() / connections as u64;
+            Ok(Lane { stream, frames: frames.clone(), door, first, begun: 0, sent: 0 })
         };
-        (0..connections).map(open).collect()
+        share.of(connections).enumerate().map(open).collect()
     }
 
     /// Allows `count` more frames to be sent.

@@ -1,5 +1,5 @@
 //! The load: batches and frames built in advance, and the clients that send them and fetch them
-//! back. Each client is one pinned thread with plain sockets.
+//! back. Each client is one pinned thread with plain sockets; `threads` runs several at once.
 //!
 //! The clients of `produce` and `fetch` are closed loops: they wait while the server stands still,
 //! and take no samples meanwhile. Their latencies omit that time, and every row made by one says
@@ -16,6 +16,7 @@ pub mod produce;
 pub mod records;
 pub mod replies;
 pub mod tail;
+pub mod threads;
 pub mod wire;
 
 use std::io;

@@ -15,8 +15,9 @@ use std::time::{Duration, Instant};
 use super::lane::{Door, Lane};
 use super::on_core;
 use super::produce::{Acks, Load};
+use super::threads::Share;
 use crate::dice::Dice;
-use crate::figures::histogram::{Latencies, Summary};
+use crate::figures::histogram::Latencies;
 use crate::figures::series::Series;
 use crate::machine::device::Device;
 use crate::machine::meter::Snapshot;
@@ -53,10 +54,11 @@ pub enum Arrivals {
 #[derive(Clone, Debug)]
 pub struct Plan {
     pub connections: usize,
-    /// The sum over all connections.
+    /// The sum over all connections of all threads.
     pub records_per_second: f64,
     pub arrivals: Arrivals,
     pub cpu: Option<usize>,
+    pub share: Share,
 }
 
 pub struct Paced {
@@ -67,7 +69,16 @@ pub struct Paced {
     /// Records that were due but had no ack when the time was up.
     pub behind: u64,
     /// Latencies of the warm-up, which do not count for the turn.
-    pub warm_up: Summary,
+    pub warm_up: Latencies,
+}
+
+impl Paced {
+    /// The sum of two threads' results.
+    pub fn merged(mut self, other: Paced) -> Paced {
+        self.lag.merge(&other.lag);
+        self.warm_up.merge(&other.warm_up);
+        Paced { load: self.load.merged(other.load), behind: self.behind + other.behind, ..self }
+    }
 }
 
 /// When the first and the last record of a frame are due. The others lie evenly in between.
@@ -81,6 +92,11 @@ struct Schedule {
     records_each: u64,
     /// When the first and the last record of the next frame are due, in nanoseconds since `start`.
     next: (f64, f64),
+    /// Frames go to the load's connections in turn. Every thread draws the same times, and skips the
+    /// frames of the other threads' connections.
+    share: Share,
+    connections: usize,
+    drawn: usize,
 }
 
 impl Schedule {
@@ -90,7 +106,9 @@ impl Schedule {
             Arrivals::Poisson(seed) => Some(Dice::new(seed)),
         };
         let gap_ns = 1e9 / plan.records_per_second;
-        let mut schedule = Schedule { start, gap_ns, dice, records_each, next: (0.0, 0.0) };
+        let (share, connections, next) = (plan.share, plan.connections, (0.0, 0.0));
+        let mut schedule =
+            Schedule { start, gap_ns, dice, records_each, next, share, connections, drawn: 0 };
         schedule.draw();
         schedule
     }
@@ -103,11 +121,17 @@ impl Schedule {
         }
     }
 
-    /// Draws the times of the frame after the current one.
+    /// Draws the times of this thread's next frame.
     fn draw(&mut self) {
-        let first = self.next.1 + self.gap();
-        let last = (1..self.records_each).fold(first, |at, _| at + self.gap());
-        self.next = (first, last);
+        loop {
+            let first = self.next.1 + self.gap();
+            let last = (1..self.records_each).fold(first, |at, _| at + self.gap());
+            let connection = self.drawn % self.connections;
+            (self.next, self.drawn) = ((first, last), self.drawn + 1);
+            if connection % self.share.threads == self.share.thread {
+                return;
+            }
+        }
     }
 
     fn at(&self, ns: f64) -> Instant {
@@ -145,7 +169,7 @@ pub struct Client {
     epoll: Epoll,
     latencies: Series,
     /// Latencies of the warm-up before the next turn. They do not count for it.
-    warm_up: Summary,
+    warm_up: Latencies,
     lag: Latencies,
     /// Number of records in a frame.
     records_each: u64,
@@ -154,13 +178,14 @@ pub struct Client {
 }
 
 impl Client {
-    pub fn connect(plan: Plan, doors: &[Door]) -> io::Result<Client> {
-        let epoll = Epoll::new(plan.connections.max(doors.len()))?;
+    pub fn connect(mut plan: Plan, doors: &[Door]) -> io::Result<Client> {
+        plan.connections = plan.connections.max(doors.len());
+        let epoll = Epoll::new(plan.connections)?;
         let conn = |lane: Lane| {
             let acks = Acks::of(lane.frames.dialect);
             Conn { lane, heard: 0, waiting: VecDeque::new(), acks }
         };
-        let lanes = Lane::open_all(doors, plan.connections, &epoll)?;
+        let lanes = Lane::open_all(doors, plan.connections, plan.share, &epoll)?;
         let records_each = lanes.first().map_or(1, |lane| lane.frames.records_each);
         let conns = lanes.into_iter().map(conn).collect();
         Ok(Client {
@@ -168,7 +193,7 @@ impl Client {
             conns,
             epoll,
             latencies: Series::over(Duration::ZERO),
-            warm_up: Summary::default(),
+            warm_up: Latencies::default(),
             lag: Latencies::default(),
             records_each,
             acked: 0,
@@ -181,7 +206,7 @@ impl Client {
         on_core(self.plan.cpu, || {
             self.latencies = Series::over(time);
             self.phase(time)?;
-            self.warm_up = self.latencies.whole().summary();
+            self.warm_up = self.latencies.whole();
             Ok(())
         })
     }
@@ -189,6 +214,11 @@ impl Client {
     /// Sends at the plan's rate for `time`.
     pub fn turn(&mut self, device: &Device, time: Duration) -> io::Result<Paced> {
         on_core(self.plan.cpu, || self.pace(device, time))
+    }
+
+    /// The door of each connection, and its acks since it was opened.
+    pub fn acks_by_door(&self) -> impl Iterator<Item = (usize, u64)> {
+        self.conns.iter().map(|conn| (conn.lane.door, conn.heard))
     }
 
     /// True if acks of an earlier turn are still missing. They would spoil the next turn.
@@ -335,7 +365,8 @@ mod tests {
         let (stalled, paced) = std::thread::scope(|scope| {
             let server = scope.spawn(server);
             let (records_per_second, arrivals) = (PER_SECOND, Arrivals::Constant);
-            let plan = Plan { connections: 1, records_per_second, arrivals, cpu: None };
+            let plan =
+                Plan { connections: 1, records_per_second, arrivals, cpu: None, share: Share::ALL };
             let mut client = Client::connect(plan, &doors).unwrap();
             client.warm_up(FIRST_USES).unwrap();
             let paced = client.turn(&device, seconds).unwrap();
@@ -367,7 +398,8 @@ mod tests {
         let start = Instant::now();
         let dues = |arrivals| {
             let (records_per_second, connections) = (70_000.0, 1);
-            let plan = Plan { connections, records_per_second, arrivals, cpu: None };
+            let plan =
+                Plan { connections, records_per_second, arrivals, cpu: None, share: Share::ALL };
             let mut schedule = Schedule::new(start, &plan, frames.records_each);
             let later = start + Duration::from_secs(1);
             std::iter::from_fn(|| schedule.due(later)).collect::<Vec<Due>>()

@@ -8,9 +8,11 @@
 use std::collections::VecDeque;
 use std::io::{self, Read};
 use std::net::TcpStream;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{Duration, Instant};
 
 use super::lane::{Door, Lane};
+use super::threads::Share;
 use super::wire::Dialect;
 use super::{Shape, on_core};
 use crate::figures::series::Series;
@@ -59,30 +61,37 @@ pub struct Client {
     last_ack: Instant,
 }
 
-/// A stretch of sending. It ends with its time or its last request, whichever comes first.
-struct Phase {
-    start: Instant,
-    seconds: Duration,
-    requests_max: u64,
-    window: usize,
-    sent: u64,
+/// The bytes that all threads of a trial may still send. The last request may exceed them.
+pub struct Allowance(AtomicI64);
+
+impl Allowance {
+    pub fn of(bytes: u64) -> Allowance {
+        Allowance(AtomicI64::new(i64::try_from(bytes).unwrap_or(i64::MAX).max(1)))
+    }
 }
 
-impl Phase {
+/// A stretch of sending. It ends with its time or its allowance, whichever comes first.
+struct Phase<'a> {
+    start: Instant,
+    seconds: Duration,
+    allowance: &'a Allowance,
+    window: usize,
+}
+
+impl Phase<'_> {
     fn may_send(&self, now: Instant) -> bool {
-        self.sent < self.requests_max
+        self.allowance.0.load(Ordering::Relaxed) > 0
             && now.duration_since(self.start) < self.seconds
             && !sys::stopped()
     }
 
-    /// Grants up to `wanted` requests that may be sent now, and counts them as sent.
-    fn grant(&mut self, wanted: usize, now: Instant) -> usize {
-        let granted = match self.may_send(now) {
-            true => (wanted as u64).min(self.requests_max - self.sent),
-            false => 0,
-        };
-        self.sent += granted;
-        granted as usize
+    /// Grants up to `wanted` requests of `bytes_each` that may be sent now.
+    fn grant(&self, wanted: usize, bytes_each: usize, now: Instant) -> usize {
+        if !self.may_send(now) {
+            return 0;
+        }
+        let left = self.allowance.0.fetch_sub((wanted * bytes_each) as i64, Ordering::Relaxed);
+        wanted.min((left.max(0) as usize).div_ceil(bytes_each))
     }
 }
 
@@ -91,35 +100,60 @@ impl Client {
     /// are more), so that whatever the server sets up on first use is not measured. `cpu` is the
     /// core that the client runs on.
     pub fn connect(shape: Shape, cpu: Option<usize>, doors: &[Door]) -> io::Result<Client> {
+        Client::connect_share(shape, Share::ALL, cpu, doors)
+    }
+
+    /// Like [`Client::connect`], for one of several threads.
+    pub fn connect_share(
+        shape: Shape,
+        share: Share,
+        cpu: Option<usize>,
+        doors: &[Door],
+    ) -> io::Result<Client> {
         let epoll = Epoll::new(shape.connections.max(doors.len()))?;
         let conn = |lane: Lane| {
             let acks = Acks::of(lane.frames.dialect);
             Conn { lane, acked: 0, sent_at: VecDeque::with_capacity(shape.window), acks }
         };
-        let lanes = Lane::open_all(doors, shape.connections, &epoll)?;
+        let lanes = Lane::open_all(doors, shape.connections, share, &epoll)?;
         let partitions: usize = doors.iter().map(|door| door.frames.partitions).sum();
-        let first_uses = lanes.len().max(partitions) as u64;
+        let first_uses = lanes.len().max(partitions.div_ceil(share.threads));
+        let first_uses = Allowance::of((first_uses * lanes[0].frames.bytes_each) as u64);
         let conns = lanes.into_iter().map(conn).collect();
         let (latencies, last_ack) = (Series::over(Duration::ZERO), Instant::now());
         let mut client =
             Client { shape, cpu, conns, epoll, latencies, acked: 0, bytes: 0, last_ack };
-        on_core(cpu, || client.pump(SILENCE_MAX, first_uses, 1))?;
+        on_core(cpu, || client.pump(SILENCE_MAX, &first_uses, 1))?;
         Ok(client)
     }
 
     /// Sends as much as the server takes, until the time or the bytes are used up.
     pub fn turn(&mut self, device: &Device, time: Duration, bytes_max: u64) -> io::Result<Load> {
-        on_core(self.cpu, || self.load(device, time, bytes_max))
+        self.trial(device, time, &Allowance::of(bytes_max))
     }
 
-    fn load(&mut self, device: &Device, time: Duration, bytes_max: u64) -> io::Result<Load> {
+    /// Like [`Client::turn`], with an allowance that other threads share.
+    pub fn trial(
+        &mut self,
+        device: &Device,
+        time: Duration,
+        bytes: &Allowance,
+    ) -> io::Result<Load> {
+        on_core(self.cpu, || self.load(device, time, bytes))
+    }
+
+    /// The door of each connection, and its acks since it was opened.
+    pub fn acks_by_door(&self) -> impl Iterator<Item = (usize, u64)> {
+        self.conns.iter().map(|conn| (conn.lane.door, conn.acked))
+    }
+
+    fn load(&mut self, device: &Device, time: Duration, bytes: &Allowance) -> io::Result<Load> {
         self.latencies = Series::over(time);
         (self.acked, self.bytes) = (0, 0);
         let begin = Snapshot::take(device);
         let cpu = sys::thread_cpu();
-        let frames = &self.conns[0].lane.frames;
-        let (each, records_each) = (frames.bytes_each as u64, frames.records_each);
-        self.pump(time, (bytes_max / each).max(1), self.shape.window)?;
+        let records_each = self.conns[0].lane.frames.records_each;
+        self.pump(time, bytes, self.shape.window)?;
         let client_cpu = (sys::thread_cpu() - cpu).as_secs_f64();
         Ok(Load {
             begin,
@@ -134,14 +168,14 @@ impl Client {
 
     /// Keeps `window` requests in flight on each connection until a limit is reached, then waits
     /// for the missing acks.
-    fn pump(&mut self, seconds: Duration, requests_max: u64, window: usize) -> io::Result<()> {
-        let mut phase = Phase { start: Instant::now(), seconds, requests_max, window, sent: 0 };
+    fn pump(&mut self, seconds: Duration, allowance: &Allowance, window: usize) -> io::Result<()> {
+        let phase = Phase { start: Instant::now(), seconds, allowance, window };
         self.last_ack = phase.start;
         let mut ready: Vec<usize> = (0..self.conns.len()).collect();
         loop {
             for &token in &ready {
                 self.take_acks(token)?;
-                self.send(token, &mut phase)?;
+                self.send(token, &phase)?;
             }
             // The phase ends when every frame that was begun has its ack.
             let rests = |conn: &Conn| conn.sent_at.is_empty();
@@ -156,7 +190,7 @@ impl Client {
     }
 
     /// Sends on one connection until its window or its socket is full, or the phase is over.
-    fn send(&mut self, token: usize, phase: &mut Phase) -> io::Result<()> {
+    fn send(&mut self, token: usize, phase: &Phase<'_>) -> io::Result<()> {
         let conn = &mut self.conns[token];
         let together = (TOGETHER_BYTES / conn.lane.frames.frame_len).max(1);
         while conn.lane.push()? {
@@ -165,7 +199,7 @@ impl Client {
                 return Ok(());
             }
             let now = Instant::now();
-            let count = phase.grant(room.min(together), now);
+            let count = phase.grant(room.min(together), conn.lane.frames.bytes_each, now);
             if count == 0 {
                 return Ok(());
             }

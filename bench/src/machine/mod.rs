@@ -5,4 +5,6 @@ pub mod env;
 pub mod listener;
 pub mod meter;
 pub mod pages;
+pub mod placement;
 pub mod stalls;
+pub mod topology;

@@ -7,6 +7,7 @@ use serde::Serialize;
 
 use crate::output::Wishes;
 use crate::units::{parse_budget, parse_bytes, parse_seconds};
+use crate::work::threads::Threads;
 
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "kebab-case")]
@@ -53,6 +54,9 @@ pub struct Common {
     /// I/O engine of the server under test
     #[arg(long, value_enum, default_value_t = Engine::Auto)]
     pub engine: Engine,
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub threads: Threads,
     /// Keep the temporary folder
     #[arg(long)]
     pub keep: bool,
@@ -72,8 +76,8 @@ pub struct Limits {
     /// Seconds of warm-up before the first turn of a load with a fixed rate
     #[arg(long, default_value_t = 0.2, value_parser = parse_seconds)]
     pub warm_up: f64,
-    /// Most bytes that the run may write, zeros ahead of the records included; turns without a rate
-    /// end early to keep within it [default: 16GiB, or 64GiB with --rounds]
+    /// Most bytes that the run may write, write amplification included; trials and logs are
+    /// shortened to keep within it [default: 16GiB, or 64GiB with --rounds]
     #[arg(long, value_parser = parse_bytes, value_name = "BYTES")]
     pub max_write: Option<u64>,
 }
@@ -87,7 +91,8 @@ impl Default for Limits {
 // The time that a run may take, for questions that end once they are decided.
 #[derive(Args, Clone, Debug, Default)]
 pub struct Time {
-    /// The longest that the run may take; it ends earlier once it is sure [default: 60s]
+    /// Time for the run; it ends earlier once it is decided, and later only if one trial of each
+    /// case does not fit [default: 60s]
     #[arg(long, value_parser = parse_budget, value_name = "TIME")]
     pub budget: Option<f64>,
     /// Number of turns for everything that is compared, instead of a budget

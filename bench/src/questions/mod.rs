@@ -4,6 +4,7 @@
 
 pub mod ceiling;
 pub mod compare;
+mod conditions;
 mod fio;
 pub mod flags;
 pub mod flush;
@@ -32,7 +33,9 @@ use crate::turns::evidence::Evidence;
 use crate::turns::search::{SEARCH_BLOCK, Search, Strategy};
 use crate::work::folder::{in_folder, room};
 use crate::work::task::Case;
-use crate::work::workbench::{Span, Workbench};
+use crate::work::threads::Threads;
+use crate::work::workbench::{Settings, Span, Workbench};
+use conditions::Logs;
 use flags::{Common, Engine, Limits, Time};
 
 /// Time for a run in seconds, unless the user gives another one.
@@ -84,13 +87,7 @@ impl Definition {
             question: String::new(),
             guess: String::new(),
             ask: Question::default(),
-            course: Course {
-                budget: None,
-                blocks: 1,
-                seed: 0,
-                writes_max: u64::MAX,
-                is_map: false,
-            },
+            course: Course { budget: None, blocks: 1, seed: 0, is_map: false },
             rate: None,
             left_out: Vec::new(),
             bounds: Vec::new(),
@@ -140,7 +137,7 @@ pub fn course(time: &Time, common: &Common) -> Course {
         true => (None, time.rounds.unwrap_or(2)),
         false => (budget, time.rounds.unwrap_or(u32::MAX)),
     };
-    Course { budget, blocks, seed, writes_max: u64::MAX, is_map: false }
+    Course { budget, blocks, seed, is_map: false }
 }
 
 /// Runs a question: measures its cases, lets `make` turn the results into an answer, and shows it.
@@ -163,12 +160,11 @@ pub fn survey(
         };
         let writes = room(limits.max_write.unwrap_or(usual), dir);
         let writes = writes.map_err(|error| error.to_string())?;
-        definition.course.writes_max = writes;
-        share_out(&mut definition, writes);
+        let logs = conditions::fit_logs(&definition.ask, writes);
         if let Some(budget) = &mut definition.course.budget {
             *budget = budget.saturating_sub(Duration::from_secs_f64(END_S));
         }
-        let mut bench = open(&definition, dir, common)?;
+        let mut bench = open(&definition, dir, common, writes, logs)?;
         announce(&bench, &definition, writes);
         let out = common.out.as_deref();
         let mut keep = |turn: &Turn| out.map_or(Ok(()), |out| result::append(out, turn));
@@ -179,8 +175,8 @@ pub fn survey(
             let mut search = Search::new(&mut bench, deadline, searched, &mut keep);
             strategy(&mut search, &mut definition.ask);
             searched = search.into_trials().map_err(|error| error.to_string())?;
-            share_out(&mut definition, writes);
         }
+        share_out(&mut definition, bench.bytes_left().saturating_sub(logs.total_bytes));
         let run = Run::new(&mut bench, &definition.ask, definition.course, (began, earlier));
         let turns = run.whole(definition.second_look.as_deref(), keep);
         let mut turns = turns.map_err(|error| error.to_string())?;
@@ -192,10 +188,11 @@ pub fn survey(
         let mut told = make(&survey);
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         told.answer.disturbed = disturbed(&turns, cores, bench.env.no_disk());
+        conditions::add(&mut told.answer, &survey, logs);
         let (answer, head) = head(&survey, &bench, told);
         tell(&head, &answer, &turns, &common.wishes())?;
         ended.map_err(|error| format!("stopping the server: {error}"))?;
-        verdict(&bench, &turns)
+        verdict(&bench, &survey)
     })
 }
 
@@ -213,7 +210,13 @@ fn set_shares(turns: &mut [Turn], bounds: &[(String, Vec<String>)]) {
     }
 }
 
-fn open(definition: &Definition, dir: &Path, common: &Common) -> Result<Workbench, String> {
+fn open(
+    definition: &Definition,
+    dir: &Path,
+    common: &Common,
+    write_bytes_max: u64,
+    logs: Logs,
+) -> Result<Workbench, String> {
     let entrants = &definition.ask.entrants;
     let fills = entrants.iter().filter(|entrant| entrant.case.task.is_closed_append());
     let fills = fills.map(|entrant| entrant.span.bytes_max.min(FILLS_MAX)).max().unwrap_or(0);
@@ -226,8 +229,18 @@ fn open(definition: &Definition, dir: &Path, common: &Common) -> Result<Workbenc
         // only make its start longer.
         flags.push(("--fetch-path", "send"));
     }
-    let fills = if common.smoke { 0 } else { fills };
-    let mut bench = Workbench::open(dir, definition.course.seed, fills, flags)?;
+    // A baseline has one thread, so ringlog gets no more beside it unless the user asks.
+    let has_baseline = entrants.iter().any(|entrant| entrant.case.task.target().is_none());
+    let shards = common.threads.shards.or(has_baseline.then_some(1));
+    let settings = Settings {
+        seed: definition.course.seed,
+        fill_bytes: if common.smoke { 0 } else { fills },
+        server_flags: flags,
+        threads: Threads { shards, ..common.threads },
+        write_bytes_max,
+        log_bytes_max: logs.bytes_max,
+    };
+    let mut bench = Workbench::open(dir, settings)?;
     bench.observe_idle(Duration::from_millis(if common.smoke { 50 } else { 300 }));
     Ok(bench)
 }
@@ -263,7 +276,10 @@ fn announce(bench: &Workbench, definition: &Definition, writes: u64) {
     remark!("writes     at most {} MiB", writes >> 20);
     bench.env.warnings.iter().for_each(|warning| remark!("note       {warning}"));
     match definition.course.budget {
-        Some(budget) => remark!("takes      at most {:.0} s", budget.as_secs_f64() + END_S),
+        Some(budget) => remark!(
+            "takes      about {:.0} s or less, unless one trial of each case needs longer",
+            budget.as_secs_f64() + END_S
+        ),
         None => {
             let entrants = definition.ask.entrants.iter();
             let turns: f64 = entrants.map(|entrant| entrant.span.seconds + ASIDE_S).sum();
@@ -300,7 +316,7 @@ fn head(survey: &Survey<'_>, bench: &Workbench, told: Told) -> (Answer, Head) {
         env: bench.env.clone(),
         cores: bench.cores,
         idle_busy_cores: bench.idle.busy,
-        interrupted: sys::stopped(),
+        interrupted: sys::is_interrupted(),
         verdict: answer.clone(),
         day: day.get(..10).unwrap_or_default().to_string(),
         more,
@@ -323,11 +339,16 @@ pub fn findings(survey: &Survey<'_>) -> Vec<Finding> {
 
 /// Decides the exit code: it is an error if a signal stopped the run, or if a case could never be
 /// measured. If this machine can't do what a case needs, that is no error.
-fn verdict(bench: &Workbench, turns: &[Turn]) -> Result<(), String> {
-    if sys::stopped() {
+fn verdict(bench: &Workbench, survey: &Survey<'_>) -> Result<(), String> {
+    let Survey { definition, turns, .. } = survey;
+    if sys::is_interrupted() {
         return Err("stopped by a signal: what was measured so far is above".into());
     }
     let measured = |case: &Case| turns.iter().any(|turn| turn.case == *case && turn.row.is_valid());
+    let mut cases = definition.ask.entrants.iter().map(|entrant| &entrant.case);
+    if let Some(case) = cases.find(|case| sys::is_halted() && !measured(case)) {
+        return Err(format!("'{}' was not measured within --max-write: raise it", case.name));
+    }
     match bench.failures().iter().find(|(case, _)| !measured(case)) {
         Some((case, why)) => Err(format!("'{}' could not be measured: {why}", case.name)),
         None => Ok(()),

@@ -1,7 +1,14 @@
-//! The command `quick` measures within a minute what this machine and its disk can do, and how near
-//! ringlog comes to that.
+//! The command `quick` finds ringlog's peaks on this machine within a minute, and the ceilings that
+//! the hardware sets them.
 
+mod loads;
+mod peaks;
+mod rows;
+mod verdict;
+
+use std::cell::OnceCell;
 use std::path::PathBuf;
+use std::rc::Rc;
 
 use clap::Args;
 use serde::{Serialize, Serializer};
@@ -9,25 +16,23 @@ use serde_json::{Map, json};
 
 use super::flags::{Common, Engine, Limits, Time};
 use super::{Definition, Survey, Told, course, quoted, survey};
-use crate::answer::words::Gain;
-use crate::answer::{Answer, Bar, Bars, Column, Entry, Picture, Sentence, Table, Value};
+use crate::answer::{Answer, Sentence};
 use crate::stats::median;
-use crate::stats::ratio::{Certainty, Compared};
-use crate::text::spoken;
 use crate::turns::engine::{Entrant, Question};
 use crate::turns::figure::Figure;
 use crate::units::{parse_budget, parse_bytes, parse_seconds};
-use crate::work::task::{Case, Task};
+use crate::work::task::Case;
+use crate::work::threads::Threads;
 use crate::work::workbench::Span;
+use loads::Kind;
+use peaks::{Bounds, Peaks};
+use rows::ROWS;
+use verdict::Verdict;
 
-mod rows;
-
-use rows::{HEADLINES, Headline, ROWS};
-
-/// Most bytes that a turn may write.
+/// Most bytes that a trial may write, and the size of the logs that are read.
 const BYTES_MAX: u64 = 256 << 20;
-/// Number of turns for a row about which nothing is left to find out.
-const TURNS: u32 = 5;
+/// Number of trials for a row of the table.
+const TRIALS: u32 = 7;
 
 #[derive(Args, Clone, Debug, Serialize)]
 pub struct Quick {
@@ -47,7 +52,7 @@ pub struct Quick {
     #[arg(long, value_name = "DIR")]
     #[serde(skip)]
     pub out: Option<PathBuf>,
-    /// The longest that the run may take; it ends earlier once it is sure [default: 60s]
+    /// Time for the run [default: 60s]
     #[arg(long, value_parser = parse_budget, value_name = "TIME")]
     pub budget: Option<f64>,
     /// Number of turns for each row, instead of a budget
@@ -59,6 +64,12 @@ pub struct Quick {
     /// I/O engine of the server under test
     #[arg(long, value_enum, default_value_t = Engine::Auto)]
     pub engine: Engine,
+    /// Most shards that the search tries [default: half the physical cores]
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=64))]
+    pub shards: Option<u32>,
+    /// Load threads [default: one for each shard]
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1000))]
+    pub clients: Option<u32>,
     /// Most bytes that the run may write; turns end early to keep within it
     #[arg(long, default_value = "16GiB", value_parser = parse_bytes, value_name = "BYTES")]
     pub max_write: u64,
@@ -94,18 +105,21 @@ impl Quick {
             verbose: self.verbose,
             out: self.out.clone(),
             engine: self.engine,
+            threads: Threads { shards: None, clients: self.clients },
             keep: self.keep,
             smoke: self.smoke,
         }
     }
 
-    /// The command to run next, which asks about the flush policy on the same disk.
-    fn next(&self) -> String {
+    /// The commands to run next on the same disk.
+    fn next(&self) -> Vec<Sentence> {
         let dir = self
             .dir
             .as_ref()
             .map_or(String::new(), |dir| format!(" --dir {}", quoted(&dir.display().to_string())));
-        format!("ringlog-bench flush{dir} --rate 10000 --p99 10ms")
+        let flush = format!("ringlog-bench flush{dir} --rate 10000 --p99 10ms --partitions 100");
+        let soak = format!("ringlog-bench soak{dir}");
+        vec![Sentence::new("Sustained", soak), Sentence::new("Your load", flush)]
     }
 
     /// True if the user wants more rows than the answer needs.
@@ -115,46 +129,60 @@ impl Quick {
 }
 
 pub fn main(flags: &Quick) -> Result<(), String> {
-    let definition = define(flags)?;
-    let limits = Limits { max_write: Some(flags.max_write), ..Limits::default() };
-    survey(definition, (&flags.common(), &limits), |survey| tell(flags, survey))
-}
-
-/// The row with this name. With `smoke` its log is small.
-fn case(name: &str, smoke: bool) -> Case {
-    let found = ROWS.iter().find(|row| row.name == name);
-    let row = found.expect("rows are asked for by names of our own");
-    let words = if smoke { row.words.replace("256MiB", "4MiB") } else { row.words.to_string() };
-    let task = Task::parse(words.split_whitespace().map(String::from));
-    Case { name: name.into(), against: None, task: task.expect("rows of our own") }
-}
-
-fn define(flags: &Quick) -> Result<Definition, String> {
-    let is_headline =
-        |name: &str| HEADLINES.iter().any(|line| line.row == name || line.limits.contains(&name));
-    let is_wanted = |name: &str| {
-        let is_named =
-            flags.rows.is_empty() || flags.rows.iter().any(|part| name.contains(part.as_str()));
-        is_named && (flags.wants_all() || is_headline(name))
+    let seconds = if flags.smoke { 0.1 } else { flags.seconds_per_row.unwrap_or(0.5) };
+    let bounds = Bounds {
+        shards_max: flags.shards,
+        log_bytes: if flags.smoke { 4 << 20 } else { BYTES_MAX },
+        span: Span { seconds, bytes_max: BYTES_MAX, warm_up: 0.1 },
+        is_smoke: flags.smoke,
     };
-    let seconds = flags.seconds_per_row.unwrap_or(0.5);
-    let seconds = if flags.smoke { 0.1 } else { seconds };
-    let span = Span { seconds, bytes_max: BYTES_MAX, warm_up: 0.1 };
-    let entrant =
-        |name: &str| Entrant { case: case(name, flags.smoke), span, least: TURNS, field: 0 };
-    let rows = ROWS.iter().filter(|row| !(flags.ceilings && row.is_server()));
-    let entrants: Vec<Entrant> =
-        rows.filter(|row| is_wanted(row.name)).map(|row| entrant(row.name)).collect();
+    let mut definition = define(flags, bounds)?;
+    let peaks = Rc::new(OnceCell::new());
+    let found = Rc::clone(&peaks);
+    definition.search = Some(Box::new(move |search, question| {
+        found.get_or_init(|| peaks::search(search, question, bounds));
+    }));
+    let limits = Limits { max_write: Some(flags.max_write), ..Limits::default() };
+    survey(definition, (&flags.common(), &limits), |survey| {
+        tell(flags, survey, peaks.get().expect("the search comes first"))
+    })
+}
+
+/// The rows of the table with their first loads and ceilings, and the rows with fixed loads.
+fn all_entrants(flags: &Quick, bounds: Bounds) -> Vec<Entrant> {
+    let of_table = Kind::ALL.into_iter().flat_map(|kind| {
+        let load = kind.first_load(1, bounds.log_bytes);
+        [load.case()].into_iter().chain(load.ceilings().into_iter().take(1).map(|one| one.case))
+    });
+    let entrant = |case: Case| Entrant { case, span: bounds.span, least: TRIALS, field: 0 };
+    // These rows are many, so by default each gets one short trial.
+    let is_screening = flags.rows.is_empty() && !flags.ceilings && flags.passes.is_none();
+    let fixed = |row: &rows::Row| {
+        let words = row.words.replace("256MiB", &bounds.log_bytes.to_string());
+        let mut entrant = entrant(loads::case(row.name, &words, None));
+        if is_screening {
+            entrant.least = 1;
+            entrant.span.seconds = flags.seconds_per_row.unwrap_or(0.2).min(bounds.span.seconds);
+        }
+        entrant
+    };
+    of_table.map(entrant).chain(ROWS.iter().filter(|_| flags.wants_all()).map(fixed)).collect()
+}
+
+fn define(flags: &Quick, bounds: Bounds) -> Result<Definition, String> {
+    let all = all_entrants(flags, bounds);
+    let is_wanted = |Entrant { case, .. }: &&Entrant| {
+        (flags.rows.is_empty() || flags.rows.iter().any(|part| case.name.contains(part.as_str())))
+            && !(flags.ceilings && case.task.target().is_some())
+    };
+    let entrants: Vec<Entrant> = all.iter().filter(is_wanted).cloned().collect();
     if entrants.is_empty() {
-        let names: Vec<&str> = ROWS.iter().map(|row| row.name).collect();
+        let names: Vec<&str> = all.iter().map(|one| one.case.name.as_str()).collect();
         return Err(format!("--rows: no row has such a name; there are {}", names.join(", ")));
     }
-    let has = |name: &str| entrants.iter().any(|entrant| entrant.case.name == name);
-    let pair = |one: &str, other: &str| {
-        (has(one) && has(other))
-            .then(|| (case(one, flags.smoke), case(other, flags.smoke), Figure::Throughput))
-    };
-    let pairs = pair("produce group 1K", "produce each 1K").into_iter().collect();
+    let case = |name| entrants.iter().find(|one| one.case.name == name).map(|one| one.case.clone());
+    let pair = case("produce group 1K").zip(case("produce each 1K"));
+    let pairs = pair.map(|(group, each)| (group, each, Figure::Throughput)).into_iter().collect();
     let time = Time { budget: flags.budget, rounds: flags.passes, ..Time::default() };
     Ok(Definition {
         question: "How fast can records be appended and read on this machine?".into(),
@@ -165,21 +193,9 @@ fn define(flags: &Quick) -> Result<Definition, String> {
     })
 }
 
-fn tell(flags: &Quick, survey: &Survey<'_>) -> Told {
-    let found = Found { flags, survey };
-    let answer = Answer {
-        asked: "Records of 1 KB; durable appends from 16 connections.".into(),
-        sentences: found.sentences(),
-        table: found.table(),
-        next: vec![Sentence::new("For your rate and p99", flags.next())],
-        pictures: vec![Picture::Bars(found.bars())],
-        method: vec![
-            "Each row had short turns in random order. The limit of a row is a small server that \
-             does the least it must: receive, write, flush, ack; or read and send."
-                .into(),
-        ],
-        disturbed: None,
-    };
+fn tell(flags: &Quick, survey: &Survey<'_>, peaks: &Peaks) -> Told {
+    let verdict = Verdict::new(survey, peaks);
+    let answer = Answer { next: flags.next(), ..verdict.answer() };
     let mut flushes: Vec<f64> = survey.turns.iter().map(|turn| turn.row.sentinel_us).collect();
     let bytes: u64 = survey.turns.iter().filter_map(|turn| turn.row.device_written).sum();
     let budget = json!({
@@ -196,116 +212,8 @@ fn tell(flags: &Quick, survey: &Survey<'_>) -> Told {
     ];
     let more: Map<_, _> =
         fields.map(|(name, value)| (name.to_string(), value)).into_iter().collect();
-    Told { answer, more, has_flat_rows: true, ..Told::default() }
-}
-
-struct Found<'a> {
-    flags: &'a Quick,
-    survey: &'a Survey<'a>,
-}
-
-impl Found<'_> {
-    /// The speed of a row in megabytes a second.
-    fn speed(&self, name: &str) -> Option<f64> {
-        let case = case(name, self.flags.smoke);
-        self.survey.evidence().median(&case, |row| Some(row.accepted.bytes_per_s / 1e6))
-    }
-
-    /// The speed of the fastest loop that limits the row, in megabytes a second.
-    fn limit(&self, line: &Headline) -> Option<f64> {
-        line.limits.iter().filter_map(|name| self.speed(name)).reduce(f64::max)
-    }
-
-    fn group_beside_each(&self) -> Option<Compared> {
-        let both = ["produce group 1K", "produce each 1K"].map(|name| case(name, self.flags.smoke));
-        let compared =
-            self.survey.evidence().compare((&both[0], &both[1]), Figure::Throughput, 1, true)?;
-        (compared.blocks > 0).then_some(compared)
-    }
-
-    fn sentences(&self) -> Vec<Sentence> {
-        let mut all = Vec::new();
-        let (group, each) = (self.speed("produce group 1K"), self.speed("produce each 1K"));
-        if let Some((compared, (group, each))) = self.group_beside_each().zip(group.zip(each)) {
-            let gain = Gain::of(&compared, false);
-            let use_each = gain.certainty == Certainty::Sure && gain.times < 1.0;
-            let (best, name) = match use_each {
-                true => (gain.turned(), "each"),
-                false => (gain, "group"),
-            };
-            let text = format!(
-                "durable appends run at {} MB/s with 'group' and at {} MB/s with 'each' (1 KB \
-                 records).",
-                spoken(group),
-                spoken(each)
-            );
-            all.push(Sentence::new(format!("Use '{name}'"), text));
-            all.extend(self.reads());
-            let mut sure = best.sentence(("faster", "slower"), self.survey.seconds);
-            if matches!(best.certainty, Certainty::Sure | Certainty::Likely) {
-                sure.text = format!("'{name}' is {}", sure.text);
-            }
-            all.push(sure);
-        } else {
-            all.extend(self.reads());
-        }
-        if all.is_empty() {
-            let rows = self.survey.evidence();
-            let cases = crate::output::verbose::cases(self.survey.turns);
-            let said = cases.into_iter().filter_map(|case| {
-                let speed = rows.median(case, |row| Some(row.accepted.bytes_per_s / 1e6))?;
-                Some(format!("{} {} MB/s", case.name, spoken(speed)))
-            });
-            let text = said.collect::<Vec<_>>().join(", ");
-            all.push(Sentence::new("Measured", format!("{text}.")));
-        }
-        all
-    }
-
-    fn reads(&self) -> Option<Sentence> {
-        let (hot, cold) = (self.speed("fetch hot")?, self.speed("fetch cold")?);
-        let text =
-            format!("{} MB/s from memory, {} MB/s from the disk.", spoken(hot), spoken(cold));
-        Some(Sentence::new("Reads", text))
-    }
-
-    fn table(&self) -> Table {
-        let column = |title: &str, is_minor| Column { title: title.into(), is_minor };
-        let entry = |line: &Headline| {
-            let (speed, limit) = (self.speed(line.row)?, self.limit(line));
-            let shown = |value: Option<f64>| value.map_or("-".to_string(), spoken);
-            let reached =
-                limit.map_or("-".to_string(), |limit| format!("{:.0} %", 100.0 * speed / limit));
-            let cells = [spoken(speed), shown(limit), reached];
-            let cells = cells.map(|text| Value { text, fails: false }).to_vec();
-            Some(Entry { name: line.name.into(), cells, ..Entry::default() })
-        };
-        Table {
-            title: "How near ringlog comes to the limits of this machine".into(),
-            of: String::new(),
-            columns: vec![
-                column("ringlog, MB/s", false),
-                column("this machine's limit", false),
-                column("reached", false),
-            ],
-            entries: HEADLINES.iter().filter_map(entry).collect(),
-        }
-    }
-
-    fn bars(&self) -> Bars {
-        let bar = |line: &Headline| {
-            let value = self.speed(line.row)?;
-            let (name, text) = (line.name.into(), format!("{} MB/s", spoken(value)));
-            Some(Bar { name, value, text, ..Bar::default() })
-        };
-        Bars {
-            title: "How much goes through in a second".into(),
-            note: "Small durable appends wait for the flushes of the disk.".into(),
-            of: "what".into(),
-            unit: "megabytes a second".into(),
-            bars: HEADLINES.iter().filter_map(bar).collect(),
-        }
-    }
+    let details = json!({ "peaks": verdict.rows });
+    Told { answer, details, more, has_flat_rows: true }
 }
 
 #[cfg(test)]
@@ -315,20 +223,12 @@ mod tests {
 
     #[test]
     fn every_row_can_be_measured_and_has_a_name_of_its_own() {
-        let names: HashSet<&str> = ROWS.iter().map(|row| row.name).collect();
-        assert_eq!(names.len(), ROWS.len());
+        let own = Kind::ALL.into_iter().flat_map(|kind| [Some(kind.name()), kind.ceiling_name()]);
+        let names: Vec<&str> = ROWS.iter().map(|row| row.name).chain(own.flatten()).collect();
+        assert_eq!(names.iter().collect::<HashSet<_>>().len(), names.len());
         for row in &ROWS {
-            assert_eq!(
-                case(row.name, false).task.target().is_some(),
-                row.is_server(),
-                "{}",
-                row.name
-            );
-        }
-        for line in &HEADLINES {
-            assert!(
-                names.contains(line.row) && line.limits.iter().all(|name| names.contains(name))
-            );
+            let case = loads::case(row.name, row.words, None);
+            assert_eq!(case.task.target().is_some(), row.is_server(), "{}", row.name);
         }
     }
 }

@@ -13,6 +13,8 @@ use crate::figures::histogram::Summary;
 use crate::figures::row::{Measured, OpenLoop};
 use crate::figures::slices::{exposed_bytes, watched};
 use crate::load::paced::{self, Paced};
+use crate::load::produce::Allowance;
+use crate::load::threads::{Share, in_parallel};
 use crate::load::{Shape, library, produce};
 use crate::machine::meter::{Snapshot, Window};
 use crate::sys;
@@ -35,10 +37,41 @@ pub enum Load {
     Library(Box<library::Plan>),
 }
 
+/// The threads of a load.
 enum Client {
-    Paced(paced::Client),
-    Most(produce::Client),
-    Library(library::Client),
+    Paced(Vec<paced::Client>),
+    Most(Vec<produce::Client>),
+    Library(Box<library::Client>),
+}
+
+impl Client {
+    fn trial(&mut self, bench: &Bench<'_>, load: &Load) -> io::Result<Measured> {
+        let Bench { device, seconds, bytes_max, .. } = *bench;
+        match self {
+            Client::Paced(threads) => {
+                let results = in_parallel(threads, |one| one.turn(device, seconds))?;
+                Ok(open(results.into_iter().reduce(Paced::merged).expect("it has a thread"), load))
+            }
+            Client::Most(threads) => {
+                let allowance = Allowance::of(bytes_max);
+                let loads = in_parallel(threads, |one| one.trial(device, seconds, &allowance))?;
+                Ok(super::from_load(produce::Load::sum(loads)))
+            }
+            Client::Library(one) => one.turn(device, seconds, bytes_max).map(super::from_load),
+        }
+    }
+
+    /// The acks from each door so far. It is empty for the client library, which routes by itself.
+    fn acks_by_door(&self, doors: usize) -> Vec<u64> {
+        let acks: Vec<(usize, u64)> = match self {
+            Client::Paced(threads) => threads.iter().flat_map(|one| one.acks_by_door()).collect(),
+            Client::Most(threads) => threads.iter().flat_map(|one| one.acks_by_door()).collect(),
+            Client::Library(_) => return Vec::new(),
+        };
+        let mut sums = vec![0; doors];
+        acks.into_iter().for_each(|(door, acks)| sums[door] += acks);
+        sums
+    }
 }
 
 pub struct Appends {
@@ -74,23 +107,16 @@ impl Appends {
         let look = subject.looks(device);
         // Unflushed bytes before the warm-up belong to other topics, and those after it to this one.
         let before = look();
-        if let Client::Paced(client) = &mut client {
-            client.warm_up(warm_up)?;
+        if let Client::Paced(threads) = &mut client {
+            in_parallel(threads, |one| one.warm_up(warm_up))?;
         }
+        let acks = client.acks_by_door(self.topic.doors.len());
         let counts = subject.counts()?;
         let cpu = subject.cpu_seconds()?;
-        let (measured, looks) = watched(look, || match &mut client {
-            Client::Paced(client) => {
-                client.turn(device, bench.seconds).map(|paced| open(paced, &self.load))
-            }
-            Client::Most(client) => {
-                client.turn(device, bench.seconds, bench.bytes_max).map(super::from_load)
-            }
-            Client::Library(client) => {
-                client.turn(device, bench.seconds, bench.bytes_max).map(super::from_load)
-            }
-        });
+        let (measured, looks) = watched(look, || client.trial(bench, &self.load));
         let mut measured = measured?;
+        let acks = client.acks_by_door(acks.len()).into_iter().zip(acks);
+        measured.requests_by_shard = acks.map(|(after, before)| after - before).collect();
         let seconds = measured.accepted.wall.as_secs_f64();
         if let Some((now, before)) = subject.counts()?.zip(counts) {
             let (served, flushes) = now.since(&before, seconds);
@@ -128,7 +154,8 @@ impl Appends {
         measured.server = subject.greeting.server.clone();
         measured.extents = self.topic.folder.as_deref().and_then(extents_of_first);
         // Late acks of this turn would be counted in the next one, so the next one connects anew.
-        let is_stuck = matches!(&client, Client::Paced(client) if client.is_stuck());
+        let is_stuck =
+            matches!(&client, Client::Paced(all) if all.iter().any(|one| one.is_stuck()));
         self.client = (!is_stuck).then_some(client);
         Ok(measured)
     }
@@ -137,20 +164,28 @@ impl Appends {
     fn connect(&mut self, bench: &Bench<'_>) -> io::Result<(Client, Duration)> {
         let is_new = self.client.is_none();
         let doors = &self.topic.doors;
+        let shares = |connections: usize| {
+            Share::each(&bench.placement.clients, connections.max(doors.len()))
+        };
         let client = match (self.client.take(), &self.load) {
             (Some(client), _) => client,
             (None, Load::Paced(plan, _)) => {
-                Client::Paced(paced::Client::connect(plan.clone(), doors)?)
+                let connect = |(share, cpu)| {
+                    paced::Client::connect(paced::Plan { share, cpu: Some(cpu), ..*plan }, doors)
+                };
+                Client::Paced(shares(plan.connections).map(connect).collect::<io::Result<_>>()?)
             }
             (None, Load::Most(shape)) => {
-                Client::Most(produce::Client::connect(*shape, bench.client_cpu, doors)?)
+                let connect =
+                    |(share, cpu)| produce::Client::connect_share(*shape, share, Some(cpu), doors);
+                Client::Most(shares(shape.connections).map(connect).collect::<io::Result<_>>()?)
             }
             (None, Load::Library(plan)) => {
                 let (addr, name) = self
                     .topic
                     .name()
                     .ok_or_else(|| io::Error::other("the client library speaks to ringlog only"))?;
-                Client::Library(library::Client::connect(plan, addr, name)?)
+                Client::Library(Box::new(library::Client::connect(plan, addr, name)?))
             }
         };
         let first = match &self.load {
@@ -170,7 +205,7 @@ fn open(Paced { load, lag, behind, warm_up }: Paced, how: &Load) -> Measured {
     let mut measured = super::from_load(load);
     measured.flags = vec!["open loop".into()];
     measured.doubt = late(&lag, &measured.latencies.summary());
-    measured.open = Some(OpenLoop { offered, behind, lag, warm_up });
+    measured.open = Some(OpenLoop { offered, behind, lag, warm_up: warm_up.summary() });
     measured
 }
 

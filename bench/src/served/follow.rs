@@ -120,7 +120,7 @@ impl Follow {
         }
         if let Some((bytes, old)) = behind.zip(self.old.as_ref()) {
             let records = (bytes as f64 * old.records_per_byte) as i64;
-            from = first.saturating_sub(records).max(old.range.start);
+            from = first.saturating_sub(records).max(old.ranges[0].start);
         }
         let plan = tail::Plan {
             to: self.door.addr,
@@ -135,7 +135,7 @@ impl Follow {
                 // with records that are cached by now.
                 (Some(old), _) if reads_old => tail::Beside::Old(
                     old.place().addr,
-                    Cursor::over(old.place().log.clone(), old.range.clone()),
+                    Cursor::over(old.place().log.clone(), old.ranges[0].clone()),
                     (old.bytes as f64 * 0.99) as u64,
                 ),
                 (_, Some(producer)) => producer.load(),

@@ -10,6 +10,7 @@ use std::time::Duration;
 use super::appends::segments;
 use super::subject::{Place, Subject, Target, Topic};
 use crate::load::batches::Batches;
+use crate::load::lane::Door;
 use crate::load::{Shape, produce};
 use crate::machine::device::Device;
 
@@ -20,8 +21,8 @@ const FILLS_WITHIN: Duration = Duration::from_secs(60);
 
 pub struct OldLog {
     pub topic: Topic,
-    /// Offsets of the records that were written.
-    pub range: Range<i64>,
+    /// Offsets of the records that were written to each partition.
+    pub ranges: Vec<Range<i64>>,
     pub bytes: u64,
     pub records_per_byte: f64,
     /// Number of records in each batch, and the mean size of a batch in bytes.
@@ -35,24 +36,31 @@ impl OldLog {
         subject: &Rc<Subject>,
         (device, cpu): (&Device, Option<usize>),
         bytes: u64,
+        partitions: u32,
         batches: &Batches,
     ) -> io::Result<OldLog> {
         // Readers see no difference between logs that were flushed in different ways, so this takes
         // the fastest one. A Kafka broker leaves flushing to the kernel anyway, and refuses the
         // setting.
         let flags = if subject.is_kafka() { "" } else { "--flush os" }.to_string();
-        let topic = subject.topic(&Target { flags, ..Target::default() }, "old", 1, batches)?;
-        let mut client = produce::Client::connect(FILLING, cpu, &topic.doors)?;
-        client.turn(device, FILLS_WITHIN, bytes)?;
-        drop(client);
+        let topic =
+            subject.topic(&Target { flags, ..Target::default() }, "old", partitions, batches)?;
+        let bytes_each = bytes / u64::from(partitions);
+        for place in &topic.places {
+            let door = Door { addr: place.addr, frames: place.frames(batches) };
+            let mut client = produce::Client::connect(FILLING, cpu, &[door])?;
+            client.turn(device, FILLS_WITHIN / partitions, bytes_each)?;
+        }
         if subject.is_child() {
             device.syncfs()?;
         }
-        let range = subject.ends(&topic.places[0])?;
+        let ranges = topic.places.iter().map(|place| subject.ends(place));
+        let ranges = ranges.collect::<io::Result<Vec<_>>>()?;
+        let records: i64 = ranges.iter().map(|range| range.end - range.start).sum();
         let records_per_byte = batches.records_per_byte();
         let wanted = bytes;
-        let bytes = ((range.end - range.start) as f64 / records_per_byte) as u64;
-        if bytes < wanted / 10 * 9 {
+        let bytes = (records as f64 / records_per_byte) as u64;
+        if bytes < wanted / 10 * 9 && !crate::sys::stopped() {
             remark!(
                 "only {} of {} MiB of old records: the server took no more in {} s",
                 bytes >> 20,
@@ -61,7 +69,7 @@ impl OldLog {
             );
         }
         let batch = (batches.records_each, batches.bytes_each);
-        Ok(OldLog { topic, range, bytes, records_per_byte, batch })
+        Ok(OldLog { topic, ranges, bytes, records_per_byte, batch })
     }
 
     pub fn place(&self) -> &Place {
@@ -70,7 +78,11 @@ impl OldLog {
 
     /// The segment files of the log; empty if this process cannot see them.
     pub fn files(&self) -> io::Result<Vec<PathBuf>> {
-        self.topic.folder.as_deref().map_or(Ok(Vec::new()), segments)
+        let (Some(first), Some((_, name))) = (&self.topic.folder, self.topic.name()) else {
+            return Ok(Vec::new());
+        };
+        let of = |index| segments(&first.with_file_name(format!("{name}-{index}")));
+        Ok((0..self.ranges.len()).map(of).collect::<io::Result<Vec<_>>>()?.concat())
     }
 
     /// The newest segment files that together hold at least `bytes` bytes.

@@ -1,17 +1,19 @@
 //! Measures fetches of old records, hot (from the page cache) or cold (from the disk).
 
 use std::io;
+use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
 use super::appends::extents_of_first;
 use super::cold::Heat;
 use super::logs::OldLog;
-use super::subject::Subject;
+use super::subject::{Place, Subject};
 use crate::ceiling::Bench;
 use crate::figures::row::Measured;
 use crate::load::fetch::{self, Cursor, Log};
 use crate::load::produce::Load;
+use crate::load::threads::{Share, in_parallel};
 use crate::load::{Shape, replies};
 
 /// A cold turn ends when its log was read once. This limit only stops one that hangs.
@@ -29,31 +31,45 @@ pub struct Reads {
 }
 
 impl Reads {
-    /// One cursor for each reader. Cold records can be read only once, so each reader gets its own
-    /// part of them. Hot records are read by all, again and again.
-    fn cursors(&self) -> Vec<Cursor> {
-        let (log, range) = (&self.old.place().log, &self.old.range);
-        let parts = if self.is_cold { self.readers as i64 } else { 1 };
-        let part = ((range.end - range.start) / parts).max(1);
-        let of_reader = |reader: usize| {
-            let start = range.start + part * (reader as i64 % parts);
-            let end = if parts == 1 { range.end } else { (start + part).min(range.end) };
-            Cursor::over(log.clone(), start.min(range.end - 1)..end)
-        };
-        (0..self.readers).map(of_reader).collect()
+    /// The partition and the offsets of one of `readers`, which take the partitions in turn. Cold
+    /// records can be read only once, so each reader gets its own part of them. Hot records are read
+    /// by all, again and again.
+    fn part(&self, reader: usize, readers: usize) -> (&Place, Range<i64>) {
+        let partitions = self.old.ranges.len();
+        let partition = reader % partitions;
+        let (place, range) = (&self.old.topic.places[partition], &self.old.ranges[partition]);
+        if !self.is_cold {
+            return (place, range.clone());
+        }
+        let parts = (readers - partition).div_ceil(partitions) as i64;
+        let len = ((range.end - range.start) / parts).max(1);
+        let start = (range.start + len * (reader / partitions) as i64).min(range.end - 1);
+        (place, start..(start + len).min(range.end))
     }
 
     /// Fetches as many records at once as one reply holds.
     fn fetch(&self, bench: &Bench<'_>) -> io::Result<Load> {
-        let old = &self.old;
-        let plan = fetch::Plan {
-            to: old.place().addr,
-            seconds: if self.is_cold { COLD_SECONDS_MAX } else { bench.seconds },
-            bytes_max: if self.is_cold { old.bytes } else { u64::MAX },
-            records_per_byte: old.records_per_byte,
-            cpu: bench.client_cpu,
+        let (readers, records_per_byte) =
+            (self.readers.max(self.old.ranges.len()), self.old.records_per_byte);
+        let thread = |(share, cpu): (Share, usize)| {
+            let parts: Vec<_> = share.of(readers).map(|one| self.part(one, readers)).collect();
+            let records: i64 = parts.iter().map(|(_, range)| range.end - range.start).sum();
+            let bytes = (records as f64 / records_per_byte) as u64;
+            let plan = fetch::Plan {
+                to: parts.iter().map(|(place, _)| place.addr).collect(),
+                seconds: if self.is_cold { COLD_SECONDS_MAX } else { bench.seconds },
+                bytes_max: if self.is_cold { bytes } else { u64::MAX },
+                records_per_byte,
+                cpu: Some(cpu),
+            };
+            let cursor = |(place, range): (&Place, _)| Cursor::over(place.log.clone(), range);
+            (plan, parts.into_iter().map(cursor).collect::<Vec<_>>())
         };
-        fetch::run(&plan, &self.cursors(), bench.device)
+        let mut threads: Vec<_> =
+            Share::each(&bench.placement.clients, readers).map(thread).collect();
+        let device = bench.device;
+        in_parallel(&mut threads, |(plan, cursors)| fetch::run(plan, cursors, device))
+            .map(Load::sum)
     }
 
     /// Connects a client that fetches one batch at a time.
@@ -64,7 +80,7 @@ impl Reads {
             return Err(io::Error::new(io::ErrorKind::Unsupported, why));
         };
         let shape = Shape { connections: self.readers, window };
-        let (to, range, batch) = (old.place().addr, old.range.clone(), old.batch);
+        let (to, range, batch) = (old.place().addr, old.ranges[0].clone(), old.batch);
         replies::Client::connect(replies::Plan { to, handle, range, batch, shape, cpu })
     }
 

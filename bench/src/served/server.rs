@@ -19,6 +19,7 @@ use ringlog::server::config::{BusyPollFlag, Flags};
 use ringlog::server::run;
 use ringlog::types::{Handle, ShardId};
 
+use super::subject::flag_value;
 use crate::figures::histogram::Latencies;
 use crate::figures::row::{Calls, Served};
 use crate::figures::slices::Look;
@@ -40,27 +41,25 @@ const SETTINGS: &str = "RINGLOG_";
 /// Arguments of the child process that runs the server.
 #[derive(clap::Args)]
 pub struct Serve {
-    /// The core to run on
-    #[arg(long)]
-    cpu: Option<usize>,
     #[command(flatten)]
     flags: Flags,
 }
 
-/// Runs the server in the child process, on one core if `cpu` is given.
-pub fn serve(Serve { cpu, mut flags }: Serve) -> Result<(), String> {
+/// Runs the server in the child process.
+pub fn serve(Serve { mut flags }: Serve) -> Result<(), String> {
     sys::end_with_parent().map_err(|error| format!("prctl: {error}"))?;
-    if let Some(cpu) = cpu {
-        pin(&mut flags, cpu).map_err(|error| format!("pinning to core {cpu}: {error}"))?;
-    }
+    pin(&mut flags).map_err(|error| format!("--cores {:?}: {error}", flags.cores))?;
     run(flags).map_err(|error| error.to_string())
 }
 
-/// Binds the server to one core. Busy polling is decided first, because afterwards the server would
-/// think that its clients need the same core.
-fn pin(flags: &mut Flags, cpu: usize) -> io::Result<()> {
+/// Confines all threads of the server to its shards' CPUs, so that none takes time from a load
+/// thread. Busy polling is decided first, because afterwards the server would think that its clients
+/// need the same cores.
+fn pin(flags: &mut Flags) -> io::Result<()> {
+    let cpus = flags.cores.iter().flat_map(|list| list.split(','));
+    let cpus: Vec<usize> = cpus.filter_map(|cpu| cpu.parse().ok()).collect();
     flags.busy_poll = Some(flags.busy_poll.unwrap_or(BusyPollFlag::Auto).decided());
-    sys::pin_to(cpu)
+    if cpus.is_empty() { Ok(()) } else { sys::confine_to(&cpus) }
 }
 
 /// Settings for the start of a server.
@@ -70,6 +69,7 @@ pub struct Setup<'a> {
     pub flags: &'a str,
     /// Another build of `ringlog`; without it, this program runs the server that it contains.
     pub binary: Option<&'a Path>,
+    /// The CPU of the only shard, unless the flags name others.
     pub cpu: Option<usize>,
 }
 
@@ -103,12 +103,15 @@ impl Server {
         let mut command = match setup.binary {
             Some(binary) => {
                 let mut command = Command::new(binary);
-                command.arg("serve").args(setup.cpu.map(|cpu| format!("--cores={cpu}")));
+                command.arg("serve");
                 command
             }
-            None => own("__serve", setup.cpu)?,
+            None => own("__serve", None)?,
         };
-        command.args(["--shards", "1", "--listen", "127.0.0.1:0"]).args(flags);
+        if flag_value(setup.flags, "--cores").is_none() {
+            command.args(["--shards", "1"]).args(setup.cpu.map(|cpu| format!("--cores={cpu}")));
+        }
+        command.args(["--listen", "127.0.0.1:0"]).args(flags);
         command.arg("--data-dir").arg(setup.data_dir);
         Server::spawn(command).map_err(|error| match setup.binary {
             Some(binary) => io::Error::new(error.kind(), format!("{}: {error}", binary.display())),
@@ -472,7 +475,8 @@ mod tests {
             let mut flags = Flags { busy_poll, ..Flags::default() };
             let unpinned = decided(&flags);
             let pinned = std::thread::spawn(move || {
-                pin(&mut flags, sys::allowed_cpus().unwrap()[0]).unwrap();
+                flags.cores = Some(sys::allowed_cpus().unwrap()[0].to_string());
+                pin(&mut flags).unwrap();
                 decided(&flags)
             });
             assert_eq!(pinned.join().unwrap(), unpinned);

@@ -20,13 +20,20 @@ pub fn allowed_cpus() -> io::Result<Vec<usize>> {
 
 /// Pins the calling thread, and every thread it starts later, to one CPU.
 pub fn pin_to(cpu: usize) -> io::Result<()> {
-    if cpu >= libc::CPU_SETSIZE as usize {
+    confine_to(&[cpu])
+}
+
+/// Like [`pin_to`], for a set of CPUs.
+pub fn confine_to(cpus: &[usize]) -> io::Result<()> {
+    if cpus.iter().any(|cpu| *cpu >= libc::CPU_SETSIZE as usize) {
         return Err(io::Error::from_raw_os_error(libc::EINVAL));
     }
     // SAFETY: all-zero is a valid (empty) cpu_set_t.
     let mut set: libc::cpu_set_t = unsafe { std::mem::zeroed() };
-    // SAFETY: `cpu` is below CPU_SETSIZE, checked above.
-    unsafe { libc::CPU_SET(cpu, &mut set) };
+    for &cpu in cpus {
+        // SAFETY: `cpu` is below CPU_SETSIZE, checked above.
+        unsafe { libc::CPU_SET(cpu, &mut set) };
+    }
     let size = std::mem::size_of::<libc::cpu_set_t>();
     // SAFETY: `set` is a whole cpu_set_t of the size given; 0 is the calling thread.
     check(unsafe { libc::sched_setaffinity(0, size, &set) }.into()).map(|_| ())
@@ -135,9 +142,24 @@ pub fn catch_stop_signals() -> io::Result<()> {
     Ok(())
 }
 
-/// True once a stop signal has arrived. Every loop of the benchmark checks this.
-pub fn stopped() -> bool {
+static HALT: AtomicBool = AtomicBool::new(false);
+
+/// Ends all loops as a stop signal does, because the run has reached `--max-write`.
+pub fn halt() {
+    HALT.store(true, Ordering::Relaxed);
+}
+
+pub fn is_halted() -> bool {
+    HALT.load(Ordering::Relaxed)
+}
+
+pub fn is_interrupted() -> bool {
     STOP.load(Ordering::Relaxed)
+}
+
+/// True after a stop signal or a halt. Every loop of the benchmark checks this.
+pub fn stopped() -> bool {
+    is_interrupted() || is_halted()
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use super::evidence::Evidence;
 use super::figure::Figure;
 use crate::dice::Dice;
 use crate::sys;
-use crate::work::task::Case;
+use crate::work::task::{Case, Task};
 use crate::work::workbench::{Span, Workbench};
 
 /// A case that takes part in a run.
@@ -46,8 +46,6 @@ pub struct Course {
     pub blocks: u32,
     /// Seed for the random order of the turns.
     pub seed: u64,
-    /// Most bytes that the run may write to the device.
-    pub writes_max: u64,
     /// True if there are so many cases that most of them get one turn only. Then each server warms
     /// up first, no connection stays open after a turn, and a run whose time is used up ends in the
     /// middle of a block.
@@ -70,6 +68,8 @@ pub struct Run<'a> {
     /// Seconds that the last turn of each entrant took, with the time for setting up and cleaning
     /// up.
     took: Vec<f64>,
+    /// Bytes that the last trial of each entrant wrote.
+    wrote: Vec<u64>,
     /// Cases that had clearly kept or broken their limit when half of the time was used up; `None`
     /// until then. Limits are judged only at that moment and at the end, because each judgement may
     /// be wrong.
@@ -85,7 +85,8 @@ impl<'a> Run<'a> {
     ) -> Run<'a> {
         let took = question.entrants.iter().map(|entrant| entrant.span.seconds).collect();
         let bar = bar(&course, question, began);
-        Run { bench, question, course, began, turns, bar, took, settled: None }
+        let wrote = vec![0; question.entrants.len()];
+        Run { bench, question, course, began, turns, bar, took, wrote, settled: None }
     }
 
     /// Runs block after block, and then gives more turns to the cases that `second_look` chooses.
@@ -102,7 +103,7 @@ impl<'a> Run<'a> {
         for block in 1..=self.course.blocks {
             let order = self.wanted(block);
             let has_time = self.course.is_map || block == 1 || self.has_time(&order);
-            if order.is_empty() || !has_time || !self.has_bytes(block) || sys::stopped() {
+            if order.is_empty() || !has_time || !self.has_bytes(&order) || sys::stopped() {
                 break;
             }
             if !self.block(order, block, &mut keep)? {
@@ -114,7 +115,7 @@ impl<'a> Run<'a> {
             let is_doubtful = |at: &usize| doubtful.contains(&self.question.entrants[*at].case);
             let order: Vec<usize> = (0..self.question.entrants.len()).filter(is_doubtful).collect();
             let block = self.turns.iter().map(|turn| turn.row.pass).max().unwrap_or(0) + 1;
-            if order.is_empty() || !self.has_bytes(block) || sys::stopped() {
+            if order.is_empty() || !self.has_bytes(&order) || sys::stopped() {
                 break;
             }
             self.bar.inc_length(if self.course.budget.is_none() { order.len() as u64 } else { 0 });
@@ -138,11 +139,11 @@ impl<'a> Run<'a> {
         let entrants = &self.question.entrants;
         for together in order.chunk_by(|one, other| entrants[*one].field == entrants[*other].field)
         {
-            if self.course.is_map && !self.has_time(together) {
+            if (self.course.is_map || block > 1) && !self.has_time(together) {
                 return Ok(false);
             }
             for at in together {
-                if sys::stopped() {
+                if sys::stopped() || block > 1 && !self.has_time(&[*at]) {
                     return Ok(false);
                 }
                 self.turn(*at, block, keep)?;
@@ -188,18 +189,22 @@ impl<'a> Run<'a> {
             return Ok(()); // measured before the run was cut short
         }
         self.bar.set_message(case.name.clone());
-        let start = Instant::now();
+        let (start, left) = (Instant::now(), self.bench.bytes_left());
         let turn = Turn { case: case.clone(), row: self.bench.turn(case, block, span) };
         if self.course.is_map {
             self.bench.close(case);
         }
         self.took[at] = start.elapsed().as_secs_f64();
+        // The first trial of a reader also writes its log.
+        let is_setup =
+            block == 1 && !matches!(case.task, Task::Produce(_)) && !case.task.is_closed_append();
+        self.wrote[at] = if is_setup { 0 } else { left.saturating_sub(self.bench.bytes_left()) };
         match self.course.budget {
             Some(_) => self.bar.set_position(self.began.elapsed().as_millis() as u64),
             None => self.bar.inc(1),
         }
         // A turn that a signal has cut short isn't saved. A later run measures it again.
-        if !sys::stopped() {
+        if !sys::is_interrupted() {
             keep(&turn)?;
         }
         self.turns.push(turn);
@@ -214,11 +219,9 @@ impl<'a> Run<'a> {
         self.began.elapsed().as_secs_f64() + expected <= budget.as_secs_f64()
     }
 
-    /// True if a block that writes as much as the earlier ones keeps within the bytes of the run.
-    fn has_bytes(&self, block: u32) -> bool {
-        let records = || self.turns.iter().map(|turn| turn.row.bytes).sum();
-        let written = self.bench.written().unwrap_or_else(records);
-        block == 1 || written + written / u64::from(block - 1) <= self.course.writes_max
+    /// True if another turn of each of these entrants fits into the bytes of the run.
+    fn has_bytes(&self, entrants: &[usize]) -> bool {
+        entrants.iter().map(|at| self.wrote[*at]).sum::<u64>() <= self.bench.bytes_left()
     }
 
     /// Indexes of the entrants that need another turn.

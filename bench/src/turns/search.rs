@@ -56,6 +56,10 @@ impl<'a> Search<'a> {
         Some(trial).filter(|trial| trial.row.is_valid())
     }
 
+    pub fn workbench(&self) -> &Workbench {
+        self.bench
+    }
+
     /// Returns true if no further trial will run.
     pub fn is_over(&self) -> bool {
         self.deadline.is_some_and(|deadline| Instant::now() >= deadline)

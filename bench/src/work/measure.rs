@@ -23,6 +23,7 @@ use crate::load::batches::{self, Batches};
 use crate::load::library::{self, Sender};
 use crate::load::paced::{self, Arrivals};
 use crate::load::records::Records;
+use crate::load::threads::Share;
 use crate::load::wire::Frames;
 use crate::served::Servers;
 use crate::served::appends::{Appends, Load};
@@ -76,6 +77,7 @@ pub enum Stand {
 #[derive(Clone, Debug, PartialEq)]
 struct Old {
     bytes: u64,
+    partitions: u32,
     /// True if live records are appended to it.
     is_appended: bool,
     /// The records of each batch; `None` for batches of 64 KiB.
@@ -171,6 +173,7 @@ impl Shared {
                                 false => Arrivals::Constant,
                             },
                             cpu: bench.client_cpu,
+                            share: Share::ALL,
                         };
                         Load::Paced(plan, warm_up)
                     }
@@ -181,9 +184,9 @@ impl Shared {
                 let appends = Appends::new((subject, topic), drains, load);
                 Stand::Appends(Box::new(appends))
             }
-            Task::Fetch(Fetch { target, log, cold, connections, replies }) => {
+            Task::Fetch(Fetch { target, log, cold, connections, partitions, replies }) => {
                 let batch = replies.as_ref().map(|replies| replies.batch.clone());
-                let old = Old { bytes: *log, is_appended: false, batch };
+                let old = Old { bytes: *log, partitions: *partitions, is_appended: false, batch };
                 let old = self.log(bench, target, old)?;
                 Stand::Reads(Reads {
                     subject: self.servers.of(target)?,
@@ -200,7 +203,7 @@ impl Shared {
 
     fn follow(&mut self, bench: &Bench<'_>, row: &Endtoend) -> io::Result<Follow> {
         let Endtoend { records, target, rate, beside, crowd, pace, log, behind, cold } = row;
-        let old = |is_appended| Old { bytes: *log, is_appended, batch: None };
+        let old = |is_appended| Old { bytes: *log, partitions: 1, is_appended, batch: None };
         let old = match (beside, behind) {
             // The live records go into the log on which a consumer has to catch up, so that log is
             // not shared with readers that expect a fixed one.
@@ -251,7 +254,8 @@ impl Shared {
             None => batches::build(LOG_BATCH_BYTES),
         };
         let place = (bench.device, bench.client_cpu);
-        let log = Rc::new(OldLog::write(&self.servers.of(target)?, place, old.bytes, &batches)?);
+        let subject = self.servers.of(target)?;
+        let log = Rc::new(OldLog::write(&subject, place, old.bytes, old.partitions, &batches)?);
         self.logs.push((server, old, log.clone()));
         Ok(log)
     }
@@ -297,7 +301,8 @@ impl Shared {
     }
 
     fn least(&self, bench: &Bench<'_>, ceiling: &Ceiling) -> io::Result<Measured> {
-        let Ceiling { of, records, shape, partitions, log, cold, like, slower } = ceiling;
+        let Ceiling { of, records, shape, partitions, log, cold, like, depth, slower, .. } =
+            ceiling;
         let (batches, shape): (Batches, Shape) = (batches::made_of(records)?, (*shape).into());
         let name = format!("loop-{}", self.turns);
         let ring = crate::sys::ring_available().is_ok();
@@ -336,7 +341,7 @@ impl Shared {
             Least::Send => send(Via::Send),
             Least::Sendfile => send(Via::Sendfile),
             Least::Splice => send(Via::Splice),
-            Least::Read => read_file(bench, (*log, true), 1, None, how),
+            Least::Read => read_file(bench, (*log, true), *depth as usize, None, how),
             Least::Compact => {
                 let value_len = records.sizes().mean() as usize;
                 ceiling::compact::run(bench, &name, (*log, i64::from(records.batch), value_len))
@@ -346,7 +351,7 @@ impl Shared {
 }
 
 /// Reads a file of batches, from memory or from the disk, and sends it to clients. Without `via`
-/// the file is only read.
+/// the file is only read, with `readers` reads in flight.
 fn read_file(
     bench: &Bench<'_>,
     (bytes, cold): (u64, bool),
@@ -362,7 +367,7 @@ fn read_file(
     }
     let heat = Heat::apply(cold, std::slice::from_ref(&path))?;
     let Some(via) = via else {
-        let measured = ceiling::direct::read(bench, &[path], how)?;
+        let measured = ceiling::direct::read(bench, &path, readers, how)?;
         let read = measured.bytes;
         return Ok(heat.vouch(measured, read));
     };

@@ -3,4 +3,6 @@
 pub mod folder;
 mod measure;
 pub mod task;
+pub mod threads;
 pub mod workbench;
+pub mod write_limit;

@@ -11,6 +11,7 @@ use crate::load::library::Sender;
 use crate::load::records::Records;
 use crate::served::follow::Beside;
 use crate::served::subject::{Target, flag_value};
+use crate::text::counted;
 use crate::units::{parse_bytes, parse_log, parse_rate};
 
 /// Number of partitions beside a live consumer in a run that only tries out a question.
@@ -104,8 +105,12 @@ pub struct Fetch {
     #[arg(long)]
     pub cold: bool,
     /// Readers, each with one request of 1 MiB in flight
-    #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u32).range(1..=100))]
+    #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub connections: u32,
+    /// Number of partitions that the log is spread over; each has at least one reader
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=100))]
+    #[serde(default = "one")]
+    pub partitions: u32,
     // No flag: only the question 'shapes' sets it.
     #[arg(skip)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -193,6 +198,14 @@ pub struct Ceiling {
     #[arg(long, value_name = "NAME")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub like: Option<String>,
+    /// Reads of 1 MiB that `read` has in flight
+    #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..=256))]
+    #[serde(default = "four")]
+    pub depth: u32,
+    /// Pairs of server and client threads that send a cached file
+    #[arg(long, default_value_t = 1, conflicts_with = "cold")]
+    #[serde(default = "one")]
+    pub threads: u32,
     /// Delay each ack of a serving loop by this many percent of the time it took
     #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u32).range(0..=1000))]
     #[serde(default)]
@@ -203,6 +216,10 @@ fn one() -> u32 {
     1
 }
 
+fn four() -> u32 {
+    4
+}
+
 fn quarter_gib() -> u64 {
     256 << 20
 }
@@ -211,7 +228,8 @@ impl Ceiling {
     /// A loop for these records and connections, with defaults for everything else.
     pub fn plain(of: Least, records: Records, shape: Connections) -> Ceiling {
         let (partitions, log, cold, like, slower) = (one(), quarter_gib(), false, None, 0);
-        Ceiling { of, records, shape, partitions, log, cold, like, slower }
+        let (depth, threads) = (four(), one());
+        Ceiling { of, records, shape, partitions, log, cold, like, depth, threads, slower }
     }
 }
 
@@ -453,6 +471,38 @@ impl Task {
         }
     }
 
+    pub fn target_mut(&mut self) -> Option<&mut Target> {
+        match self {
+            Task::Produce(Produce { target, .. })
+            | Task::Fetch(Fetch { target, .. })
+            | Task::Endtoend(Endtoend { target, .. })
+            | Task::Restart(Restart { target, .. }) => Some(target),
+            Task::Ceiling(_) => None,
+        }
+    }
+
+    /// The number of partitions of the measured topic.
+    pub fn partitions(&self) -> usize {
+        match self {
+            Task::Produce(Produce { partitions, .. }) | Task::Fetch(Fetch { partitions, .. }) => {
+                *partitions as usize
+            }
+            _ => 1,
+        }
+    }
+
+    /// The size of the log that is written before the task's first trial, if there is one.
+    pub fn log_bytes_mut(&mut self) -> Option<&mut u64> {
+        match self {
+            Task::Fetch(Fetch { log, .. }) | Task::Restart(Restart { log, .. }) => Some(log),
+            Task::Endtoend(it) if it.behind.is_some() || it.beside == Beside::ColdReader => {
+                Some(&mut it.log)
+            }
+            Task::Ceiling(it) if it.of.reads() || it.of == Least::Compact => Some(&mut it.log),
+            _ => None,
+        }
+    }
+
     /// The load in a few words, without its rate. Cases with the same words can be compared.
     pub fn load(&self) -> String {
         let records = |records: &Records| {
@@ -470,7 +520,7 @@ impl Task {
                 let replies = it.replies.as_ref().map_or(String::new(), |replies| {
                     format!(", {}, {} in flight", records(&replies.batch), replies.window)
                 });
-                let connections = many(it.connections, "connection");
+                let connections = many(it.connections.max(it.partitions), "connection");
                 format!("{heat}, {} MiB, {connections}{replies}", it.log >> 20)
             }
             Task::Endtoend(it) => match it.behind {
@@ -501,8 +551,8 @@ impl Task {
     }
 }
 
-fn many(count: u32, what: &str) -> String {
-    format!("{count} {what}{}", if count == 1 { "" } else { "s" })
+fn many(count: u32, noun: &str) -> String {
+    counted(count as usize, noun)
 }
 
 #[cfg(test)]

@@ -7,16 +7,21 @@ use std::time::Duration;
 
 use super::measure::{Shared, Stand, label};
 use super::task::{Case, Produce, Task};
+use super::threads::{Threads, pin_shards};
+use super::write_limit::WriteLimit;
 use crate::ceiling::Bench;
 use crate::figures::row::{Measured, Row};
 use crate::figures::slices::course;
-use crate::machine::device::{Device, DiskCounters};
+use crate::machine::device::Device;
 use crate::machine::env::{Cores, Env};
 use crate::machine::meter::{self, Idle, Others};
 use crate::machine::pages::Pages;
+use crate::machine::placement::{Demand, Placement, place};
 use crate::machine::stalls::{Stalls, Stop, Watch};
+use crate::machine::topology::Topology;
 use crate::served::Servers;
 use crate::sys;
+use crate::text::counted;
 
 /// Size of the file for loops that write to pre-written blocks, in bytes. After its end they start
 /// again at its beginning.
@@ -36,10 +41,26 @@ pub struct Span {
     pub warm_up: f64,
 }
 
+/// The settings that hold for a whole run.
+pub struct Settings {
+    /// Seed for the random times at which records are due.
+    pub seed: u64,
+    /// The most bytes that a trial puts into the page cache.
+    pub fill_bytes: u64,
+    /// Flags for each server that is started, unless its own flags say otherwise.
+    pub server_flags: Vec<(&'static str, &'static str)>,
+    pub threads: Threads,
+    pub write_bytes_max: u64,
+    /// No log that is written for reading is larger.
+    pub log_bytes_max: u64,
+}
+
 pub struct Workbench {
     pub device: Device,
-    /// Counters of the device when the run began.
-    before: Option<DiskCounters>,
+    pub topology: Topology,
+    threads: Threads,
+    write_limit: WriteLimit,
+    log_bytes_max: u64,
     pub env: Env,
     pub cores: Cores,
     pub idle: Idle,
@@ -57,32 +78,34 @@ pub struct Workbench {
 }
 
 impl Workbench {
-    /// Prepares a run in the folder `dir`. `fills` is the most that a turn puts into the page
-    /// cache, in bytes. `flags` are given to each server that is started, unless its own flags say
-    /// otherwise.
-    pub fn open(
-        dir: &Path,
-        seed: u64,
-        fills: u64,
-        flags: Vec<(&'static str, &'static str)>,
-    ) -> Result<Workbench, String> {
+    /// Prepares a run in the folder `dir`.
+    pub fn open(dir: &Path, settings: Settings) -> Result<Workbench, String> {
+        let Settings { seed, fill_bytes, server_flags, threads, .. } = settings;
         let device = Device::open(dir).map_err(|error| format!("{}: {error}", dir.display()))?;
         let allowed = sys::allowed_cpus().map_err(|error| error.to_string())?;
-        let cores = Cores::choose(&allowed);
+        // An NVMe namespace and a virtio disk differ in how far their PCI function is from them.
+        let node = ["device/numa_node", "device/device/numa_node", "device/../numa_node"];
+        let node = node.iter().find_map(|name| device.disk_fact(name)?.parse().ok());
+        let topology = Topology::read(&allowed, node);
+        let first = place(&topology, &Demand { shards: 1, clients: 1, ..Demand::default() });
+        let watched = [first.shards, first.clients].concat();
+        let cores = Cores::choose(&watched);
         let ring = sys::ring_available().map_err(|error| error.to_string());
         let env = Env::collect(&device, cores, ring);
-        let before = device.counters();
-        let watched: Vec<usize> = allowed.into_iter().take(2).collect();
-        let shared = Shared::new(Servers::new(device.dir().to_path_buf(), cores.server, flags));
+        let servers = Servers::new(device.dir().to_path_buf(), cores.server, server_flags);
+        let shared = Shared::new(servers);
         Ok(Workbench {
+            write_limit: WriteLimit::new(settings.write_bytes_max, &device),
+            log_bytes_max: settings.log_bytes_max,
             device,
-            before,
+            topology,
+            threads,
             env,
             cores,
             idle: Idle::default(),
             shared,
             stands: Vec::new(),
-            pages: Pages::new(fills),
+            pages: Pages::new(fill_bytes),
             watch: Watch::over(&watched),
             seed,
             flush_us: 0.0,
@@ -96,11 +119,34 @@ impl Workbench {
         self.idle = Idle::observe(&self.device, time);
     }
 
-    /// Bytes that all programs have written to the device since the run began. `None` if this
-    /// kernel doesn't count them.
-    pub fn written(&self) -> Option<u64> {
-        let now = self.device.counters()?;
-        Some(now.since(self.before.as_ref()?).written_bytes)
+    /// Such as "ext4 on vda, Linux 6.18, 16 cores (32 CPUs)".
+    pub fn summary(&self) -> String {
+        let fact = |name| self.env.facts.get(name).map_or("", String::as_str);
+        let (cores, cpus) = (self.topology.cores(), self.topology.cpus.len());
+        let on = self.device.disk.as_ref().map_or(String::new(), |disk| format!(" on {disk}"));
+        let kernel = fact("kernel").split('-').next().unwrap_or_default();
+        let smt = if cpus > cores { format!(" ({cpus} CPUs)") } else { String::new() };
+        let quota = self.topology.quota.map_or(String::new(), |cpus| format!(", quota {cpus}"));
+        format!(
+            "{}{on}, Linux {kernel}, {}{smt}{quota}",
+            fact("file system"),
+            counted(cores, "core")
+        )
+    }
+
+    /// Bytes that the run may still write.
+    pub fn bytes_left(&self) -> u64 {
+        self.write_limit.left(&self.device)
+    }
+
+    /// The task as it is run: with its shards pinned, and its log within the write limit.
+    fn fitted(&self, case: &Case) -> (Case, Placement) {
+        let (mut case, placement) = (case.clone(), self.threads.place(&case.task, &self.topology));
+        pin_shards(&mut case.task, &placement);
+        if let Some(log) = case.task.log_bytes_mut() {
+            *log = self.log_bytes_max.min(*log);
+        }
+        (case, placement)
     }
 
     /// Measures how fast the disk flushes right now.
@@ -111,9 +157,10 @@ impl Workbench {
 
     /// Runs one turn of a case. If the turn fails, the row holds the reason.
     pub fn turn(&mut self, case: &Case, block: u32, span: &Span) -> Row {
-        self.close_other_rates(case);
-        let label = label(case, block);
-        let mut row = match self.measure(case, span) {
+        let (fitted, placement) = self.fitted(case);
+        self.close_other_rates(&fitted);
+        let label = label(&fitted, block);
+        let mut row = match self.measure(&fitted, &placement, span) {
             Ok((measured, others, stops)) => {
                 let stopped = measured.series.as_ref().map(|series| series.during(&stops));
                 let mut row = Row::new(label, measured, &self.idle);
@@ -127,11 +174,11 @@ impl Workbench {
             }
             Err(error) => {
                 // The open connections may be the cause, so the next turn starts with new ones.
-                self.stands.retain(|(other, _)| other != case);
+                self.stands.retain(|(other, _)| *other != fitted);
                 if self.shared.forget_dead() {
                     self.stands.clear();
                 }
-                if error.kind() != io::ErrorKind::Unsupported {
+                if error.kind() != io::ErrorKind::Unsupported && !sys::is_halted() {
                     self.failed.push((case.clone(), error.to_string()));
                 }
                 Row::left_out(label, error.to_string())
@@ -140,8 +187,15 @@ impl Workbench {
         row.sentinel_us = self.flush_us;
         row.cpu_pressure = meter::pressure_some("cpu");
         row.io_pressure = meter::pressure_some("io");
-        if sys::stopped() {
-            row.invalid.push("cut short by a signal".to_string());
+        let appends = matches!(case.task, Task::Produce(_)) || case.task.is_closed_append();
+        match (sys::is_interrupted(), sys::is_halted()) {
+            (true, _) => row.invalid.push("cut short by a signal".to_string()),
+            (_, true) if appends => row.flag("ended early by --max-write"),
+            (_, true) => row.invalid.push("cut short by --max-write".to_string()),
+            _ => {}
+        }
+        if appends && case.task.target().is_none_or(|target| target.is_ours()) {
+            self.write_limit.count_payload(row.bytes);
         }
         self.shared.learn(&case.name, &row);
         row
@@ -164,7 +218,8 @@ impl Workbench {
 
     /// Closes the connections of a case. Its next turn opens new ones.
     pub fn close(&mut self, case: &Case) {
-        if let Some(at) = self.stands.iter().position(|(other, _)| other == case) {
+        let (case, _) = self.fitted(case);
+        if let Some(at) = self.stands.iter().position(|(other, _)| *other == case) {
             let (case, stand) = self.stands.swap_remove(at);
             self.shared.take_back(&case.task, stand);
         }
@@ -173,21 +228,25 @@ impl Workbench {
     fn measure(
         &mut self,
         case: &Case,
+        placement: &Placement,
         span: &Span,
     ) -> io::Result<(Measured, Option<f64>, Vec<Stop>)> {
+        let bytes_max = span.bytes_max.min(self.bytes_left());
         let bench = Bench {
             device: &self.device,
             seconds: Duration::from_secs_f64(span.seconds),
-            bytes_max: span.bytes_max,
-            prewritten_bytes: PREWRITTEN_BYTES.min(span.bytes_max.max(1 << 20)),
-            server_cpu: self.cores.server,
-            client_cpu: self.cores.client,
+            bytes_max,
+            prewritten_bytes: PREWRITTEN_BYTES.min(bytes_max.max(1 << 20)),
+            placement,
+            server_cpu: placement.shards.first().copied().or(self.cores.server),
+            client_cpu: placement.clients.first().copied(),
         };
+        let (limit, device) = (&self.write_limit, &self.device);
         let at = match self.stands.iter().position(|(other, _)| other == case) {
             Some(at) => at,
             None => {
                 let how = (Duration::from_secs_f64(span.warm_up), self.seed);
-                let stand = self.shared.open(&bench, &case.task, how)?;
+                let stand = limit.enforce(device, || self.shared.open(&bench, &case.task, how))?;
                 self.stands.push((case.clone(), stand));
                 self.stands.len() - 1
             }
@@ -198,7 +257,7 @@ impl Workbench {
         }
         let others = self.shared.pids().map(Others::watch);
         self.watch.take();
-        let measured = self.shared.turn(&bench, &mut self.stands[at].1);
+        let measured = limit.enforce(device, || self.shared.turn(&bench, &mut self.stands[at].1));
         let seen = (others.and_then(|others| others.share()), self.watch.take());
         if is_filling {
             // Frees the cached pages and holds them again, so that the next such turn finds the
@@ -206,7 +265,7 @@ impl Workbench {
             self.device.forget_pages()?;
             self.pages.hold();
         }
-        Ok((measured?, seen.0, seen.1))
+        Ok((Measured { placement: Some(placement.clone()), ..measured? }, seen.0, seen.1))
     }
 
     pub fn failures(&self) -> &[(Case, String)] {

@@ -7,8 +7,8 @@ use std::process::{Command, Output, Stdio};
 
 use serde_json::Value;
 
-/// Number of rows of `quick`. Two of them read in the way that the server itself chooses.
-const ROWS: usize = 31 + 2;
+/// The rows of `quick` with one shard: fixed loads, peaks, their ceilings, and the latency curve.
+const ROWS: usize = 33 + 6 + 4 + 2;
 
 fn quick(extra: &[&str]) -> (Output, tempfile::TempDir) {
     let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
@@ -27,7 +27,7 @@ fn stderr(output: &Output) -> String {
 
 #[test]
 fn json_holds_every_row_of_both_passes_and_nothing_stays_behind() {
-    let (output, dir) = quick(&["--json"]);
+    let (output, dir) = quick(&["--json", "--shards", "1"]);
     assert!(output.status.success(), "{}", stderr(&output));
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
     let rows = report["rows"].as_array().unwrap();
@@ -39,8 +39,9 @@ fn json_holds_every_row_of_both_passes_and_nothing_stays_behind() {
         assert!(row["seconds"].as_f64().unwrap() > 0.0, "{row}");
         assert!(row["accepted"]["bytes_per_s"].as_f64().unwrap() > 0.0, "{row}");
         assert!(!row["setup"].as_str().unwrap().is_empty(), "{row}");
-        let buffered =
-            row["name"] == "raw append 64K" || row["name"].as_str().unwrap().ends_with(" os 64K");
+        let buffered = row["name"] == "raw append 64K"
+            || row["name"] == "peak os"
+            || row["name"].as_str().unwrap().ends_with(" os 64K");
         assert_eq!(row["drained"].is_object(), buffered, "{row}");
     }
     let reached = rows.iter().filter(|row| row["ceiling"]["percent"].as_f64() > Some(0.0));
@@ -65,7 +66,7 @@ fn the_answer_is_short_and_says_beforehand_where_and_how_much_it_writes() {
     // A command to copy stays on one line, whatever the folder is called.
     let fits = |line: &str| line.chars().count() <= 80 || line.starts_with("  ringlog-bench ");
     assert!(answer.lines().all(fits), "{answer}");
-    assert!(answer.lines().count() <= 18 && answer.contains("'group'"), "{answer}");
+    assert!(answer.lines().count() <= 30 && answer.contains("limited by"), "{answer}");
     let said = stderr(&output);
     assert!(["directory", "device", "writes"].iter().all(|word| said.contains(word)), "{said}");
     let (all, _dir) = quick(&["--engine", "syscall", "--verbose", "--passes", "1"]);

@@ -77,7 +77,8 @@ impl Frame {
         let label = rows.iter().map(|(_, text)| width(text, size.font)).fold(0.0, f64::max);
         let left = (label + GAP).max(40.0);
         let right = size.width - if extent.names > 0.0 { extent.names + GAP } else { MARGIN };
-        let pad = if curves.scale == Scale::Rates { MARGIN + 2.0 } else { 0.0 };
+        let pad =
+            if matches!(curves.scale, Scale::Rates | Scale::Shards) { MARGIN + 2.0 } else { 0.0 };
         let across = across(curves, extent, (left + pad, right - pad));
         let unit = unit(&across, curves.scale, size);
         let ticks = ticks(curves, extent, &across, size, unit);
@@ -119,7 +120,7 @@ pub fn limit(curves: &Curves) -> Option<f64> {
 pub fn lies_across(value: f64, scale: Scale) -> bool {
     match scale {
         Scale::Percentiles => value > 1.0 && DRAWABLE.contains(&value),
-        Scale::Rates => DRAWABLE.contains(&value),
+        Scale::Rates | Scale::Shards => DRAWABLE.contains(&value),
         Scale::Seconds => value == 0.0 || DRAWABLE.contains(&value),
     }
 }
@@ -185,6 +186,7 @@ fn caption(curves: &Curves, size: Size, unit: f64) -> String {
         Scale::Percentiles if size == NARROW => "of the records take longer",
         Scale::Percentiles => "of the records take longer than the line shows",
         Scale::Rates => "records a second",
+        Scale::Shards => "shards",
         Scale::Seconds => "seconds",
     };
     let counted = if unit > 1.0 { "thousand " } else { "" };
@@ -232,6 +234,7 @@ fn ticks(curves: &Curves, extent: &Extent, across: &Axis, size: Size, unit: f64)
             let others = axis::decades_first(across).into_iter();
             others.for_each(|rate| add(rate, size.width / 8.0, false));
         }
+        Scale::Shards => extent.points.iter().for_each(|point| add(point.0, 0.0, false)),
         Scale::Seconds => {
             let most = (size.width / 90.0).floor();
             axis::even(across, most).into_iter().for_each(|at| add(at, 0.0, false));

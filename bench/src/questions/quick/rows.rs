@@ -1,4 +1,4 @@
-//! The rows of `quick`, and which of them are in the table of its answer.
+//! The rows with fixed loads, which `quick` adds for `--verbose`, `--json` and `--rows`.
 
 /// A row: its name, and its task as on the command line. The size in a name is that of a batch.
 /// Batches of 1 KiB, 4 KiB and 64 KiB hold one, three and 63 records.
@@ -14,25 +14,6 @@ impl Row {
         !self.words.starts_with("ceiling")
     }
 }
-
-/// A line of the table: a row, and the loops that limit it. The fastest of these loops counts.
-pub struct Headline {
-    pub name: &'static str,
-    pub row: &'static str,
-    pub limits: &'static [&'static str],
-}
-
-const fn line(name: &'static str, row: &'static str, limits: &'static [&'static str]) -> Headline {
-    Headline { name, row, limits }
-}
-
-pub const HEADLINES: [Headline; 5] = [
-    line("append, durable, group", "produce group 1K", &["min group 1K"]),
-    line("append, durable, each", "produce each 1K", &["min each 1K"]),
-    line("append, not durable", "produce os 64K", &["min os 64K"]),
-    line("read, from memory", "fetch hot", &["min hot sendfile", "min hot send"]),
-    line("read, from the disk", "fetch cold", &["min cold sendfile", "min cold send"]),
-];
 
 /// The rows that measure a server, each with the loops that limit it.
 pub fn bounds() -> Vec<(String, Vec<String>)> {

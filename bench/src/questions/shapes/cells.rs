@@ -139,6 +139,7 @@ impl Cell {
                 log: log_max.min(size.bytes * LOG_BATCHES_MAX),
                 cold: false,
                 connections: shape.connections,
+                partitions: 1,
                 replies: Some(Replies { batch: records.clone(), window: shape.window }),
             }),
         };
