@@ -8,12 +8,15 @@
 # The processor counts the instructions (perf) if this machine allows it. Otherwise valgrind does.
 # It does not support io_uring, so the server then uses plain system calls.
 #
+# SHARDS=n gives the server n shards, each with a partition and a producer of its own.
+#
 # Needs: cargo build --release --workspace
 # Usage: scripts/cost_per_message.sh [MESSAGES] [FLAGS of ringlog serve]     (default: 20000)
 set -euo pipefail
 cd "$(dirname "$0")/.."
 messages=${1:-20000}
 shift || true
+shards=${SHARDS:-1}
 ringlog=$PWD/target/release/ringlog
 [ -x "$ringlog" ] || { echo "build first: cargo build --release --workspace" >&2; exit 2; }
 mkdir -p target
@@ -37,10 +40,10 @@ fi
 
 # Sends messages to a new server. Prints the server's instructions and system calls.
 run() { # MESSAGES [FLAGS of ringlog serve]
-  local sent=$1 address='' calls
+  local sent=$1 address='' calls partition producers=()
   shift
   rm -rf "$work/data" "$work/count"
-  "${count[@]}" "$ringlog" serve --data-dir "$work/data" --listen 127.0.0.1:0 --shards 1 \
+  "${count[@]}" "$ringlog" serve --data-dir "$work/data" --listen 127.0.0.1:0 --shards "$shards" \
     --fetch-path send "${flags[@]}" "$@" >"$work/out" 2>"$work/log" &
   server=$!
   while [ -z "$address" ]; do
@@ -48,9 +51,13 @@ run() { # MESSAGES [FLAGS of ringlog serve]
     sleep 0.1
     address=$(sed -n 's/^listening on //p' "$work/out" | head -n 1)
   done
-  "$ringlog" topic create cost --server "$address" >/dev/null
-  awk -v n="$sent" 'BEGIN { for (i = 0; i < n; i++) printf "%0100d\n", i }' |
-    "$ringlog" produce cost --batch-bytes 1 --server "$address" >/dev/null
+  "$ringlog" topic create cost --partitions "$shards" --server "$address" >/dev/null
+  for ((partition = 0; partition < shards; partition++)); do
+    awk -v n="$((sent / shards))" 'BEGIN { for (i = 0; i < n; i++) printf "%0100d\n", i }' |
+      "$ringlog" produce cost --partition "$partition" --batch-bytes 1 --server "$address" >/dev/null &
+    producers+=($!)
+  done
+  wait "${producers[@]}"
   calls=$("$ringlog" stats --json --server "$address" |
     sed -E 's/.*"io_calls":([0-9]+).*"io_enters":([0-9]+).*/\1 \2/' | awk '{ print $1 + $2 }')
   kill -TERM "$server"
