@@ -7,7 +7,7 @@ use super::peaks::{Peak, Peaks, score};
 use crate::answer::{Answer, Bar, Bars, Column, Curves, Entry, Line, Picture, Scale};
 use crate::answer::{Sentence, Table, Value};
 use crate::figures::row::{Bound, Row};
-use crate::questions::Survey;
+use crate::questions::{Survey, metrics};
 use crate::text::{counted, spoken};
 use crate::turns::figure::Figure;
 use crate::work::task::Case;
@@ -122,12 +122,15 @@ impl<'a> Verdict<'a> {
     pub fn answer(&self) -> Answer {
         let machine = Sentence::new("Machine", format!("{}.", self.peaks.machine));
         let sentences = [self.headline(), self.by_shards(), self.drive(), self.above_ceilings()];
+        let cases = self.survey.definition.ask.entrants.iter().map(|one| &one.case);
+        let missing = metrics::missing(self.survey.evidence(), cases);
         let pictures = [self.shards_curve(), self.latency_curve(), self.bars()];
         Answer {
             sentences: sentences
                 .into_iter()
                 .flatten()
                 .chain(self.others())
+                .chain(missing)
                 .chain([machine])
                 .collect(),
             table: self.table(),
