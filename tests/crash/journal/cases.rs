@@ -3,6 +3,7 @@
 use ringlog::format::checksum::crc32c;
 use ringlog::io::Errno;
 use ringlog::io::sim::{Prng, World};
+use ringlog::protocol::topics::AlterRequest;
 use ringlog::shard::JournalConfig;
 use ringlog::types::{AckLevel, Micros};
 
@@ -175,6 +176,53 @@ fn the_only_partition_with_appends_flushes_in_place() {
     assert!(is_flushed_with_ack(&[0]));
 }
 
+/// A stale commit would write into a segment that compaction has replaced since.
+#[test]
+fn a_retired_file_is_never_replayed() {
+    let world = World::new(11);
+    let mut server = loaded(&world);
+    world.advance(Micros::from_ms(130_000));
+    (0..40).for_each(|_| server.step().unwrap());
+    world.power_cut();
+    drop(server);
+    world.write_file_durably(LOG, Vec::new());
+    drop(start(&world));
+    assert_eq!(world.read_file(LOG).unwrap_or_default(), [0; 0]);
+}
+
+#[test]
+fn a_replay_does_not_bring_back_a_segment_that_retention_has_deleted() {
+    let world = World::new(12);
+    let mut server = start(&world);
+    server.create(1, "4000").unwrap();
+    for id in 0..6 {
+        server.append(0, id, 900, AckLevel::Policy);
+        (0..50).for_each(|_| server.step().unwrap());
+    }
+    let changes = vec![("retention.bytes", Some("1"))];
+    server.call_control(&AlterRequest { name: "t", changes }).unwrap().unwrap();
+    server.run_until(|_| world.read_file(LOG).is_none()).unwrap();
+    (0..50).for_each(|_| server.step().unwrap());
+    world.kill();
+    drop(server);
+    let (_, lines) = warnings(|| start(&world));
+    assert!(lines.is_empty() && world.read_file(LOG).is_none(), "{lines:?}");
+}
+
+#[test]
+fn damage_in_front_of_replayed_records_is_not_taken_for_a_torn_tail() {
+    let world = World::new(13);
+    let server = loaded(&world);
+    world.power_cut();
+    drop(server);
+    let first =
+        ringlog::format::batch::scan(&world.read_file(LOG).unwrap()).next().unwrap().bytes.len();
+    world.write_file_durably(LOG, vec![0; first]);
+    drop(start(&world));
+    let log = world.read_file(LOG).unwrap();
+    assert_eq!(ringlog::format::batch::scan(log.get(first..).unwrap_or_default()).count(), 3);
+}
+
 /// The checksum of the changed commit is valid, so its entries reach the replay.
 fn change_first_entry(world: &World, mut change: impl FnMut(&mut [u8])) {
     for name in world.list(JOURNAL_DIR) {
@@ -222,7 +270,7 @@ fn entries_of_a_partition_that_the_topic_file_disowns_are_kept() {
     drop(server);
     let own = TOPICS.map(|path| world.read_file(path));
     let text = String::from_utf8(own[0].clone().unwrap()).unwrap();
-    let id = text.lines().find_map(|line| line.strip_prefix("id = ")).unwrap();
+    let id = text.lines().rev().find_map(|line| line.strip_prefix("id = ")).unwrap();
     world
         .write_file_durably(TOPICS[0], text.replace(id, "\"BGmD1o2jSE2aNzzNoyOx7A\"").into_bytes());
     assert_eq!(ids(&mut start(&world), 0), None);
