@@ -43,12 +43,12 @@ run_iggy() {
   rm -rf "$IGGY_SYSTEM_PATH"
 }
 
-# A trial ends after as many bytes as Iggy's: the records get half of --max-write.
+# A trial ends after as many bytes as Iggy's: the records get 45 % of --max-write.
 run_ringlog() {
   sleep 2
   ready_pages
   "$bench" produce --flags="--flush os" --record 1000 --batch "$1" \
-    --connections "$2" --window 1 --rounds 1 --seconds 10 --max-write $((2000 * $1 * $2 * $3)) \
+    --connections "$2" --window 1 --rounds 1 --seconds 10 --max-write $((2222 * $1 * $2 * $3)) \
     --dir "$scratch" --json 2>/dev/null |
     grep -oE '"records_per_s": ?[0-9.]+' | head -n 1 | grep -oE '[0-9.]+$'
 }

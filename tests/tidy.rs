@@ -87,25 +87,25 @@ const CLIENT_LAYERS: &[(&str, &[&str])] = &[
 /// The same for the benchmark, from its system calls to its command line.
 const BENCH_LAYERS: &[(&str, &[&str])] = &[
     ("remark", &[]),
-    ("sys", &[]),
     ("dice", &[]),
+    ("sys", &["dice"]),
     ("text", &[]),
     ("units", &[]),
     ("stats", &["dice"]),
-    ("machine", &["sys", "stats"]),
+    ("machine", &["sys", "text", "stats"]),
     ("figures", &["stats", "machine"]),
     ("load", &["sys", "dice", "text", "machine", "figures"]),
     ("ceiling", &["sys", "machine", "figures", "load"]),
     ("served", &["sys", "machine", "figures", "load", "ceiling"]),
-    ("work", &["sys", "units", "machine", "figures", "load", "ceiling", "served"]),
+    ("work", &["sys", "text", "units", "machine", "figures", "load", "ceiling", "served"]),
     ("turns", &["sys", "dice", "stats", "figures", "work"]),
     ("answer", &["text", "stats", "machine", "turns"]),
     ("output", &["text", "stats", "machine", "figures", "work", "turns", "answer"]),
     (
         "questions",
         &[
-            "sys", "text", "units", "stats", "figures", "load", "served", "work", "turns",
-            "answer", "output",
+            "sys", "text", "units", "stats", "machine", "figures", "load", "served", "work",
+            "turns", "answer", "output",
         ],
     ),
     (

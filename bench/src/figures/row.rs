@@ -313,7 +313,6 @@ impl Row {
         let whole = measured.drained.unwrap_or(measured.accepted);
         let shares = shares(&measured, seconds);
         let written = whole.disk.map(|disk| disk.written_bytes);
-        let steal = whole.cpu.map(|cpu| cpu.steal_percent());
         let series = measured.series.as_ref();
         let slices = series.map_or(Vec::new(), |series| slices(series, &measured.looks));
         let mut row = Row {
@@ -350,7 +349,7 @@ impl Row {
             served: measured.served,
             calls: measured.calls,
             sentinel_us: 0.0,
-            steal_percent: steal,
+            steal_percent: whole.cpu.map(|cpu| cpu.steal_percent()),
             cpu_pressure: None,
             io_pressure: None,
             others_core: None,

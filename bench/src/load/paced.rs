@@ -92,8 +92,8 @@ struct Schedule {
     records_each: u64,
     /// When the first and the last record of the next frame are due, in nanoseconds since `start`.
     next: (f64, f64),
-    /// Frames go to the load's connections in turn. Every thread draws the same times, and skips the
-    /// frames of the other threads' connections.
+    /// Frames go to the load's connections in turn. Every thread draws the same times, and skips
+    /// the frames of the other threads' connections.
     share: Share,
     connections: usize,
     drawn: usize,

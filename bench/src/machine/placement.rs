@@ -82,8 +82,8 @@ pub fn distinct(items: impl Iterator<Item = usize>) -> usize {
 }
 
 impl Placement {
-    /// Such as "2 shards on CPUs 0-1, 2 load threads on CPUs 2-3". A server that was already running
-    /// has no shards here.
+    /// Such as "2 shards on CPUs 0-1, 2 load threads on CPUs 2-3". A server that was already
+    /// running has no shards here.
     pub fn text(&self) -> String {
         let part = |cpus: &[usize], noun| {
             let plural = if distinct(cpus.iter().copied()) > 1 { "s" } else { "" };
@@ -111,7 +111,8 @@ fn ranges(cpus: &[usize]) -> String {
 mod tests {
     use super::*;
 
-    /// Linux numbers x86 CPUs so: the first thread of every core, socket by socket, then the second.
+    /// Linux numbers x86 CPUs so: the first thread of every core, socket by socket, then the
+    /// second.
     fn machine(sockets: usize, cores_each: usize, smt: usize) -> Topology {
         let cores = sockets * cores_each;
         let cpu = |id| Cpu { id, core: id % cores, node: id % cores / cores_each };

@@ -105,7 +105,8 @@ impl Appends {
         let (mut client, warm_up) = self.connect(bench)?;
         let (subject, device) = (&self.subject, bench.device);
         let look = subject.looks(device);
-        // Unflushed bytes before the warm-up belong to other topics, and those after it to this one.
+        // Unflushed bytes before the warm-up belong to other topics, and those after it to this
+        // one.
         let before = look();
         if let Client::Paced(threads) = &mut client {
             in_parallel(threads, |one| one.warm_up(warm_up))?;

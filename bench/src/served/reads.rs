@@ -32,8 +32,8 @@ pub struct Reads {
 
 impl Reads {
     /// The partition and the offsets of one of `readers`, which take the partitions in turn. Cold
-    /// records can be read only once, so each reader gets its own part of them. Hot records are read
-    /// by all, again and again.
+    /// records can be read only once, so each reader gets its own part of them. Hot records are
+    /// read by all, again and again.
     fn part(&self, reader: usize, readers: usize) -> (&Place, Range<i64>) {
         let partitions = self.old.ranges.len();
         let partition = reader % partitions;

@@ -53,8 +53,8 @@ pub fn serve(Serve { mut flags }: Serve) -> Result<(), String> {
 }
 
 /// Confines all threads of the server to its shards' CPUs, so that none takes time from a load
-/// thread. Busy polling is decided first, because afterwards the server would think that its clients
-/// need the same cores.
+/// thread. Busy polling is decided first, because afterwards the server would think that its
+/// clients need the same cores.
 fn pin(flags: &mut Flags) -> io::Result<()> {
     let cpus = flags.cores.iter().flat_map(|list| list.split(','));
     let cpus: Vec<usize> = cpus.filter_map(|cpu| cpu.parse().ok()).collect();

@@ -250,7 +250,8 @@ impl Candidate {
         self.is_fast() && self.is_safe
     }
 
-    /// An element of `details.answer.candidates`, where `p50_ms` and `p99_ms` leave out host stalls.
+    /// An element of `details.answer.candidates`, where `p50_ms` and `p99_ms` leave out host
+    /// stalls.
     pub fn json(&self) -> Value {
         json!({
             "arm": self.policy.row_name(),
