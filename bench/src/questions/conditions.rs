@@ -3,6 +3,7 @@
 
 use super::Survey;
 use crate::answer::Answer;
+use crate::machine::env::Env;
 use crate::machine::placement::Placement;
 use crate::sys;
 use crate::text::counted;
@@ -50,7 +51,7 @@ pub fn fit_logs(question: &Question, write_bytes_max: u64) -> Logs {
     Logs { bytes_max, total_bytes: total(bytes_max), is_cut }
 }
 
-pub fn add(answer: &mut Answer, survey: &Survey<'_>, logs: Logs) {
+pub fn add(answer: &mut Answer, env: &mut Env, survey: &Survey<'_>, logs: Logs) {
     let served = survey.turns.iter().filter(|turn| turn.case.task.target().is_some());
     let placed: Vec<(&Turn, &Placement)> =
         served.filter_map(|turn| Some((turn, turn.row.placement.as_ref()?))).collect();
@@ -59,8 +60,9 @@ pub fn add(answer: &mut Answer, survey: &Survey<'_>, logs: Logs) {
     if let Some(largest) = largest {
         let is_only = placed.iter().all(|(_, placement)| *placement == largest);
         let up_to = if is_only { "" } else { "up to " };
-        let cores = format!("Cores: {up_to}{}.", largest.text());
-        answer.asked = format!("{} {cores}", answer.asked).trim_start().to_string();
+        let cores = format!("{up_to}{}", largest.text());
+        answer.asked = format!("{} Cores: {cores}.", answer.asked).trim_start().to_string();
+        env.facts.insert("cores".into(), cores);
     }
     let shared = largest.and_then(|placement| placement.oversubscription.as_ref());
     let idle = placed.iter().find(|(turn, placement)| {

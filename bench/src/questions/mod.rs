@@ -188,7 +188,7 @@ pub fn survey(
         let mut told = make(&survey);
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         told.answer.disturbed = disturbed(&turns, cores, bench.env.no_disk());
-        conditions::add(&mut told.answer, &survey, logs);
+        conditions::add(&mut told.answer, &mut bench.env, &survey, logs);
         let (answer, head) = head(&survey, &bench, told);
         tell(&head, &answer, &turns, &common.wishes())?;
         ended.map_err(|error| format!("stopping the server: {error}"))?;
