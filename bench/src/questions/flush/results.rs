@@ -15,6 +15,8 @@ use crate::work::task::Case;
 
 /// Host stalls matter if leaving them out changes a latency by more than this share.
 const STALL_SHARE_MIN: f64 = 0.2;
+/// The share of a trial's records that may lack an ack at its end without proving an overload.
+const BACKLOG_SHARE_MAX: f64 = 0.1;
 /// A confirmed rate counts as the highest one if the limit broke within this factor above it.
 const BRACKET_MAX: f64 = 2.0;
 
@@ -183,7 +185,7 @@ fn candidate(
         p50: Latency::new(evidence, &case, 0.5),
         p99,
         within: within_limit(&trials, p99, flags.p99),
-        keeps_up: evidence.kept_up(&case),
+        keeps_up: keeps_up(&trials),
         is_safe: policy.loss() <= flags.max_loss,
         max_rate: MaxRate::new(flags, &by_rate, search),
         peak_rate: evidence.median(&closed_loop, |row| Some(row.accepted.records_per_s)),
@@ -198,6 +200,17 @@ fn candidate(
         by_rate,
         policy,
     }
+}
+
+/// Returns true if the server kept up in most trials. One slow sync at the end of a short trial
+/// leaves a small backlog too, so that is left to the p99 limit.
+pub fn keeps_up(trials: &[&Turn]) -> bool {
+    let has_small_backlog = |row: &Row| {
+        let due = |offered: f64| offered * row.seconds;
+        row.open.as_ref().is_some_and(|it| (it.behind as f64) < due(it.offered) * BACKLOG_SHARE_MAX)
+    };
+    let good = trials.iter().filter(|trial| trial.kept_up() || has_small_backlog(&trial.row));
+    good.count() * 2 > trials.len()
 }
 
 fn exposed_records(row: &Row) -> Option<f64> {
@@ -234,7 +247,8 @@ fn by_rate(
     rates.dedup();
     let result = |rate: f64| {
         let case = cases::at_rate(flags, policy, rate);
-        let (p99, keeps_up) = (Latency::new(evidence, &case, 0.99), evidence.kept_up(&case));
+        let (p99, keeps_up) =
+            (Latency::new(evidence, &case, 0.99), keeps_up(&evidence.turns(&case)));
         (p99.measured_ms > 0.0).then_some(RateResult { rate, p99, keeps_up })
     };
     rates.into_iter().filter_map(result).collect()

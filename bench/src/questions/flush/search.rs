@@ -9,9 +9,8 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::policy::Policy;
-use super::results::Latency;
+use super::results::{Latency, keeps_up};
 use super::{Flush, cases};
-use crate::questions::WRITES_IN_BUDGET;
 use crate::turns::Turn;
 use crate::turns::engine::{Entrant, Question};
 use crate::turns::evidence::Evidence;
@@ -130,7 +129,7 @@ fn two_digits(rate: f64) -> f64 {
 /// policy.
 pub fn run(flags: &Flush, trials: &mut Search<'_>, question: &mut Question) -> Vec<RateSearch> {
     let policies = cases::policies(flags);
-    let bytes_left = flags.limits.max_write.unwrap_or(WRITES_IN_BUDGET) as f64 * WRITES_SHARE;
+    let bytes_left = trials.workbench().bytes_left() as f64 * WRITES_SHARE;
     let searches = vec![RateSearch::default(); policies.len()];
     let mut searcher = Searcher { flags, searches, bytes_left };
     while searcher.searches.iter().any(|search| !search.is_finished) {
@@ -181,7 +180,7 @@ impl Searcher<'_> {
         self.bytes_left -= written * (1.0 + span.warm_up / span.seconds);
         match case.task.rate() {
             Some(rate) => {
-                search.record(rate, trial.kept_up() && judged_p99_ms(&trial) <= flags.p99)
+                search.record(rate, keeps_up(&[&trial]) && judged_p99_ms(&trial) <= flags.p99)
             }
             None => search.peak = Some(row.accepted.records_per_s),
         }
@@ -221,7 +220,7 @@ pub fn trial_json(trial: &Turn) -> Value {
         "rate": trial.case.task.rate(),
         "records_per_s": trial.row.accepted.records_per_s,
         "p99_judged_ms": judged_p99_ms(trial),
-        "keeps_up": trial.kept_up(),
+        "keeps_up": keeps_up(&[trial]),
         "invalid": trial.row.invalid,
     })
 }
@@ -247,7 +246,10 @@ fn add_confirmation(
     for rate in &search.to_confirm {
         let case = cases::at_rate(flags, policy, *rate);
         if question.entrants.iter().all(|entrant| entrant.case != case) {
-            let (span, least) = (cases::span(flags, CONFIRM_TRIAL_SHARE), confirmations(flags));
+            // The less important rates leave time for more trials at the user's rate.
+            let is_important = search.passed == Some(*rate) && policy.loss() <= flags.max_loss;
+            let least = confirmations(flags).div_ceil(if is_important { 1 } else { 2 });
+            let span = cases::span(flags, CONFIRM_TRIAL_SHARE);
             question.entrants.push(Entrant { case, span, least, field: 0 });
         }
     }

@@ -253,3 +253,13 @@ fn a_full_table_counts_durable_writes_as_syncs_and_fits_100_columns() {
     assert!(screen.lines().all(|line| line.chars().count() <= 100), "{screen}");
     assert!(screen.lines().all(|line| line.trim() != "<- use this"), "{screen}");
 }
+
+#[test]
+fn one_slow_sync_at_the_end_of_a_trial_is_no_overload() {
+    let advised = |behind| {
+        let mut run = Run::new(&["--p99", "1s"]);
+        run.trial(JOURNAL, RATE, 5.0).open.as_mut().unwrap().behind = behind;
+        run.advised()
+    };
+    assert!(advised(400).is_some() && advised(3000).is_none());
+}
