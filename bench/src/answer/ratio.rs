@@ -18,7 +18,7 @@ const NOTABLE: f64 = 1.2;
 #[derive(Clone, Debug, PartialEq)]
 pub struct Ratio {
     pub metric: Figure,
-    /// The row's value, in the unit that [`unit`] names.
+    /// The row's value, in the unit that [`unit()`] names.
     pub value: f64,
     pub baseline: f64,
     /// The comparison of the two rows block by block.
