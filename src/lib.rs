@@ -8,6 +8,7 @@
 pub use ringlog_client::raw as client;
 pub use ringlog_wire::{errors, protocol, types};
 
+mod compat;
 mod text;
 mod throttle;
 

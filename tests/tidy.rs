@@ -272,7 +272,8 @@ fn module_of<'p>(path: &'p str, below: &str) -> Option<&'p str> {
     let inner = path.strip_prefix(below)?;
     let first = inner.split('/').next()?;
     match first.strip_suffix(".rs").unwrap_or(first) {
-        "lib" => None,
+        // `compat.rs` holds aliases for all layers.
+        "lib" | "compat" => None,
         module => Some(module),
     }
 }
