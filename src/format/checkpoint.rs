@@ -1,11 +1,10 @@
-//! Kafka's checkpoint files: text with a version, a number of rows, and the rows.
+//! Kafka's checkpoint files (offsets by partition, and leader epochs) and the leader epoch cache.
 //!
-//! There are two kinds, offsets by partition and the leader epochs of one partition; the rules for
-//! leader epochs are here, too. `log` reads and replaces the files themselves.
+//! The format is text: a version, a row count, and the rows. `log` does the file I/O.
 
 use std::fmt::Write;
 
-/// A fault in a text file, and the line that has it, counted from 1.
+/// A parse error in a text file, with its 1-based line number.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("line {line}: {fault}")]
 pub struct TextError {
@@ -48,8 +47,8 @@ pub(super) fn utf8(bytes: &[u8]) -> Result<&str, TextError> {
 
 const VERSION: &str = "0";
 
-/// Parses a checkpoint file. An empty file, or one with nothing but a version, has no rows. The
-/// declared number of rows is only compared; memory is allocated for the rows that are there.
+/// Parses a checkpoint file. An empty file, or one with only a version, has no rows. The declared
+/// row count is validated, but never sizes an allocation.
 pub(super) fn parse_rows<T>(
     bytes: &[u8],
     columns: &'static str,
@@ -180,16 +179,15 @@ impl EpochCache {
         true
     }
 
-    /// Removes the epochs that begin at or behind `end_offset`, the log's new end. Returns true if
-    /// anything changed.
+    /// Removes the epochs that start at or after the new log end. Returns true on a change.
     pub fn truncate_end(&mut self, end_offset: i64) -> bool {
         let before = self.entries.len();
         self.entries.retain(|entry| entry.start_offset < end_offset);
         self.entries.len() != before
     }
 
-    /// Removes the epochs that end at or before `start_offset`, the log's new start, and lets the
-    /// oldest one left begin there. Returns true if anything changed.
+    /// Removes the epochs that end at or before the new log start, and moves the oldest remaining
+    /// one's start there. Returns true on a change.
     pub fn truncate_start(&mut self, start_offset: i64) -> bool {
         let below = self.entries.partition_point(|entry| entry.start_offset <= start_offset);
         let Some(covering) = self.entries.drain(..below).next_back() else { return false };
@@ -197,9 +195,8 @@ impl EpochCache {
         below > 1 || covering.start_offset != start_offset
     }
 
-    /// Returns the offset where the records of `epoch` end: the start of the next epoch, or the
-    /// log's end for the latest one. If `epoch` is not known, the answer is for the one before it,
-    /// so the epoch is returned, too. None if `epoch` is -1 or newer than all known ones.
+    /// Returns the greatest known epoch up to `epoch`, and its end offset: the start of the next
+    /// epoch, or the log end. `None` if `epoch` is -1 or newer than all known ones.
     pub fn end_offset_for(&self, epoch: i32, log_end_offset: i64) -> Option<(i32, i64)> {
         if epoch < 0 {
             return None;

@@ -1,31 +1,31 @@
-//! Names of the side files in which recovery keeps the bytes that it took out of a log.
+//! Names of the side files in which recovery saves the bytes that it truncates from a log.
 //!
-//! A name is `cut-<base offset>-<position>-<reason>`, with `-<number>` behind it if the same place
-//! was cut before. It must not begin with a number and a dot: a Kafka broker that finishes an
-//! interrupted compaction deletes all such files whose number is in the compacted range.
+//! A name is `cut-<base offset>-<position>-<reason>`, plus `-<number>` if the same place was cut
+//! before. It must not begin with a number and a dot: a Kafka broker that finishes an interrupted
+//! compaction deletes all such files whose number is in the compacted range.
 
-/// The reason why recovery took bytes out of a log, or listed them as damaged.
+/// The reason why recovery truncated a log, or listed a range as damaged.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum CutReason {
-    /// The header of the batch is impossible: its magic, its length or a count.
+    /// The batch header has an invalid magic, length or count.
     Header,
     /// The checksum of the batch is wrong.
     Checksum,
     /// The file ends inside a batch.
     Short,
-    /// The offsets of the batch repeat earlier ones, or reach into the next batch.
+    /// The batch's offsets overlap those of the previous or the next batch.
     Order,
     /// The offsets of the batch do not fit the segment's base offset.
     Range,
-    /// The end of the segment before is missing, so this segment does not continue the log.
+    /// The previous segment has lost its tail, so this segment does not continue the log.
     Gap,
-    /// The segment before was cut, so this segment does not continue the log.
+    /// The previous segment was truncated, so this segment does not continue the log.
     Behind,
     /// The whole log ended before its start offset.
     Start,
     /// The file is empty and lies before the log's first segment.
     Stray,
-    /// The `.log` of the segment is gone, while its index is there.
+    /// The segment has an index, but no `.log`.
     Missing,
 }
 
@@ -142,7 +142,7 @@ mod tests {
                 let name = file.to_string();
                 assert_eq!(CutFile::parse(&name), Some(file), "{name}");
                 assert_eq!(SegmentFile::parse(&name), None, "{name}");
-                // A broker takes a file for its own by a number before the first dot.
+                // A broker recognises its own files by a number before the first dot.
                 assert!(!name.contains('.'), "{name}");
             }
         }

@@ -28,8 +28,7 @@ pub struct DamageRow {
     pub reason: CutReason,
 }
 
-/// Parses the file. A row is refused if it has no bytes, if its offsets fall, or if they lie below
-/// the segment's base offset.
+/// Parses the file. Rows with an empty byte range or inconsistent offsets are errors.
 pub fn parse(bytes: &[u8]) -> Result<Vec<DamageRow>, TextError> {
     parse_rows(bytes, "base, position, end, first offset, next offset and reason", |line| {
         let [base, pos, end_pos, first, next, reason] = columns(line)?;
@@ -50,7 +49,6 @@ pub fn render(rows: &[DamageRow]) -> String {
     let mut text = rows_head(rows.len());
     for DamageRow { base, pos, end_pos, first, next, reason } in rows {
         let reason = reason.name();
-        // Writing to a String cannot fail.
         let _ = writeln!(text, "{base} {pos} {end_pos} {first} {next} {reason}");
     }
     text

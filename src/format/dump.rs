@@ -1,6 +1,4 @@
-//! The text of `ringlog dump`: the same lines that `kafka-dump-log` prints for the same files.
-//!
-//! The files are read in `tools`, and `cli` prints the lines.
+//! The output lines of `ringlog dump`, which match those of `kafka-dump-log`.
 
 use std::borrow::Cow;
 use std::fmt::Write;

@@ -1,7 +1,4 @@
-//! Kafka's small text files that identify a directory: `partition.metadata` and `meta.properties`;
-//! and `.kafka_cleanshutdown`, the marker of a clean stop.
-//!
-//! `log` and `server` read and replace the files themselves.
+//! Kafka's `partition.metadata`, `meta.properties` and `.kafka_cleanshutdown` files.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -32,7 +29,7 @@ pub fn parse_partition_metadata(bytes: &[u8]) -> Result<Uuid, TextError> {
         .ok_or(TextFault::Value { name: "topic_id", found: id.into() }.at(2))
 }
 
-/// Returns the value in a line `name: value`.
+/// Returns the value of a line `name: value`.
 fn keyed<'a>(line: Option<&'a str>, name: &'static str) -> Result<&'a str, TextFault> {
     let value = line.and_then(|line| line.strip_prefix(name)?.strip_prefix(':'));
     value.map(str::trim).ok_or(TextFault::Missing { name })
@@ -43,8 +40,8 @@ pub fn render_partition_metadata(topic_id: Uuid) -> String {
     format!("version: 0\ntopic_id: {}", render_uuid(topic_id))
 }
 
-/// The content of `meta.properties`, which says to which node and cluster a data directory belongs.
-/// Node id and cluster id are required in version 1 and optional in version 0.
+/// The content of `meta.properties`: the node and cluster that a data directory belongs to. Both
+/// ids are required in version 1 and optional in version 0.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct MetaProperties {
     pub version: i32,
@@ -180,8 +177,7 @@ fn ends_in_backslash(line: &str) -> bool {
     line.bytes().rev().take_while(|byte| *byte == b'\\').count() % 2 == 1
 }
 
-/// Splits a line into key and value at the first `=`, `:` or blank without a backslash before it,
-/// and unescapes both.
+/// Splits a line at the first unescaped `=`, `:` or blank, and unescapes key and value.
 fn split_property(line: &str) -> (String, String) {
     let mut escaped = false;
     let cut = line.find(|c: char| {

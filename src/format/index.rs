@@ -1,11 +1,8 @@
-//! The two sparse indexes of a segment, `.index` and `.timeindex`: the layout of their entries,
-//! searches, checks, and the rule that decides which batches get an entry.
-//!
-//! `log::segment` keeps the bytes and the files. After each batch it asks [`IndexBuilder`] for new
-//! entries, and a search tells it where to begin a scan.
+//! A segment's sparse indexes, `.index` and `.timeindex`: entry layout, binary search, validation,
+//! and the rule for which batches get an entry ([`IndexBuilder`]). `log` owns the files.
 
-/// An `.index` entry. The batch that holds `relative_offset` begins at `pos`, or behind it in a
-/// segment that Kafka compacted, so a scan from `pos` finds it.
+/// An `.index` entry. The batch that holds `relative_offset` starts at `pos`, or later in a segment
+/// that Kafka compacted, so a scan from `pos` finds it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct OffsetEntry {
     /// An offset minus the segment's base offset, at most i32::MAX.
@@ -84,7 +81,7 @@ pub fn floor_time(entries: &[u8], timestamp: i64) -> Option<TimeEntry> {
     entries.get(above.checked_sub(1)?).map(|entry| TimeEntry::decode(*entry))
 }
 
-/// Length in bytes to which an `.index` must be cut when the log is truncated to `relative_offset`.
+/// Returns the length of an `.index` after the log is truncated to `relative_offset`.
 pub fn offset_len_below(entries: &[u8], relative_offset: u32) -> usize {
     let entries = entries.as_chunks().0;
     OFFSET_ENTRY_LEN
@@ -92,8 +89,7 @@ pub fn offset_len_below(entries: &[u8], relative_offset: u32) -> usize {
             .partition_point(|entry| OffsetEntry::decode(*entry).relative_offset < relative_offset)
 }
 
-/// Length in bytes to which a `.timeindex` must be cut when the log is truncated to
-/// `relative_offset`.
+/// Returns the length of a `.timeindex` after the log is truncated to `relative_offset`.
 pub fn time_len_below(entries: &[u8], relative_offset: u32) -> usize {
     let entries = entries.as_chunks().0;
     TIME_ENTRY_LEN
@@ -101,14 +97,13 @@ pub fn time_len_below(entries: &[u8], relative_offset: u32) -> usize {
             .partition_point(|entry| TimeEntry::decode(*entry).relative_offset < relative_offset)
 }
 
-/// Converts `offset` for an index entry. None if it is too far from the base offset to fit there;
-/// the log must begin a new segment before it appends such an offset.
+/// Makes `offset` relative. `None` if it overflows an index entry: the log must roll first.
 pub fn relative_offset(base_offset: i64, offset: i64) -> Option<u32> {
     let relative = u32::try_from(offset.checked_sub(base_offset)?).ok()?;
     (relative <= COLUMN_MAX).then_some(relative)
 }
 
-/// A fault in an index file. Such an index must be rebuilt from the log.
+/// A validation error in an index file, which must then be rebuilt from the log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum IndexFault {
     #[error("its length of {len} bytes is not a multiple of {entry_len}, the length of an entry")]
@@ -121,8 +116,7 @@ pub enum IndexFault {
     Column { entry: usize },
 }
 
-/// Checks an `.index` against the length of its log in bytes. The index must have no unused space
-/// at its end. A first entry for the base offset itself is unusual, but valid.
+/// Validates a trimmed `.index` against its log's length. An entry for the base offset is valid.
 pub fn check_offset_index(bytes: &[u8], log_len: u64) -> Result<(), IndexFault> {
     check_len(bytes.len(), OFFSET_ENTRY_LEN)?;
     let mut last: Option<OffsetEntry> = None;
@@ -141,7 +135,7 @@ pub fn check_offset_index(bytes: &[u8], log_len: u64) -> Result<(), IndexFault> 
     Ok(())
 }
 
-/// Checks a `.timeindex`, which must have no unused space at its end.
+/// Validates a trimmed `.timeindex`.
 pub fn check_time_index(bytes: &[u8]) -> Result<(), IndexFault> {
     check_len(bytes.len(), TIME_ENTRY_LEN)?;
     let mut last: Option<TimeEntry> = None;
@@ -163,13 +157,12 @@ fn check_len(len: usize, entry_len: usize) -> Result<(), IndexFault> {
     if len.is_multiple_of(entry_len) { Ok(()) } else { Err(IndexFault::Length { len, entry_len }) }
 }
 
-/// The limits for the size of a segment's indexes and for the distance between their entries.
+/// The size limit and the density of a segment's indexes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct IndexLimits {
-    /// The setting `index.interval.bytes`: a batch gets an entry if it begins more than this many
-    /// bytes behind the batch of the last entry.
+    /// `index.interval.bytes`: the log bytes between two index entries.
     pub interval_bytes: u32,
-    /// The setting `segment.index.bytes`: the largest size in bytes of each index.
+    /// `segment.index.bytes`: the size limit of each index.
     pub index_bytes_max: usize,
 }
 
@@ -184,25 +177,21 @@ impl IndexLimits {
     }
 }
 
-/// Decides for each batch which entries the two indexes of its segment get.
+/// Decides which batches get index entries.
 ///
-/// A batch gets an entry if it begins more than `interval_bytes` behind the position of the last
-/// entry, or behind position 0 if there is none. Appends and recovery use the same rule, so a
-/// rebuilt index is equal to the original, byte for byte.
+/// A batch gets one if it starts more than `interval_bytes` after the last indexed position, or
+/// after position 0. Appends and recovery share this rule, so a rebuilt index is byte-identical.
 #[derive(Clone, Debug)]
 pub struct IndexBuilder {
     base_offset: i64,
     limits: IndexLimits,
-    /// Number of entries in `.index`.
     offset_count: usize,
-    /// Number of entries in `.timeindex`.
     time_count: usize,
     /// The last entry of `.index`, or zeros if there is none.
     last: OffsetEntry,
     /// The timestamp of the last entry of `.timeindex`, or -1 if there is none.
     last_timestamp: i64,
-    /// The greatest batch timestamp so far, or -1. The next field is the last offset of the first
-    /// batch that has it.
+    /// The greatest batch timestamp so far, or -1, and the last offset of its first batch.
     max_timestamp: i64,
     relative_offset_of_max: u32,
 }
@@ -222,10 +211,10 @@ impl IndexBuilder {
         }
     }
 
-    /// Continues the indexes of a segment. Both must be checked and have no unused space.
+    /// Continues the validated, trimmed indexes of a segment.
     ///
-    /// The greatest timestamp is taken from the last time entry. It is right if the segment was
-    /// closed; otherwise the caller must pass the batches behind that entry to `on_stored`.
+    /// The greatest timestamp comes from the last time entry. If the segment was not closed, the
+    /// caller must pass the batches after that entry to `on_stored`.
     pub fn resume(base_offset: i64, limits: IndexLimits, index: &[u8], timeindex: &[u8]) -> Self {
         let mut builder = IndexBuilder::new(base_offset, limits);
         builder.offset_count = index.len() / OFFSET_ENTRY_LEN;
@@ -241,11 +230,10 @@ impl IndexBuilder {
         builder
     }
 
-    /// Returns the new entries for the batch at `pos`, if it gets any. The caller passes all
-    /// batches in the order of the log.
+    /// Returns the entries for the batch at `pos`, if any. Call it for all batches, in log order.
     ///
-    /// There is no entry once an index is full, or for an offset that does not fit. Lookups are
-    /// still right then, but scan more of the log. The log avoids this by a new segment in time.
+    /// A full index or an overflowing offset yields no entry. Lookups stay correct but scan
+    /// further, so the log rolls before that.
     pub fn on_batch(
         &mut self,
         pos: u64,
@@ -270,8 +258,8 @@ impl IndexBuilder {
     pub fn on_stored(&mut self, last_offset: i64, max_timestamp: i64) {
         match relative_offset(self.base_offset, last_offset) {
             Some(relative_offset) => self.note_timestamp(relative_offset, max_timestamp),
-            // The offset is too large for an entry. The greatest one that fits is below it, and an
-            // entry's timestamp holds for all offsets up to its own.
+            // The offset overflows an entry. Use the greatest one that fits, since an entry's
+            // timestamp bounds all offsets up to its own.
             None if last_offset > self.base_offset => {
                 self.note_timestamp(COLUMN_MAX, max_timestamp);
             }
@@ -279,15 +267,13 @@ impl IndexBuilder {
         }
     }
 
-    /// Returns the last entry of the time index, which must be added when the segment is complete,
-    /// closed or recovered. It holds the greatest timestamp of the segment. None if the index has
-    /// that one already. `IndexLimits::time_capacity` keeps room for this entry.
+    /// Returns the time index's final entry, with the segment's greatest timestamp, unless the
+    /// index already has it. Append it when the segment is sealed, closed or recovered.
     pub fn close(&mut self) -> Option<TimeEntry> {
         self.time_entry()
     }
 
-    /// Tells whether one of the indexes has no room for another entry. The log must then begin a
-    /// new segment.
+    /// Returns true if either index is full, so that the log must roll.
     pub fn is_full(&self) -> bool {
         self.offset_count >= self.limits.offset_capacity()
             || self.time_count >= self.limits.time_capacity()

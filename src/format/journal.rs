@@ -25,7 +25,7 @@ pub(crate) const EXTENSION: &str = ".journal";
 pub(crate) const BLOCK_BYTES: usize = 4096;
 pub(crate) const COMMIT_HEAD_BYTES: usize = 32;
 pub(crate) const ENTRY_HEAD_BYTES: usize = 48;
-/// No file is larger, so a reader may hold one in memory.
+/// The size limit of a journal file, so that a reader may load one whole.
 pub(crate) const FILE_BYTES_MAX: usize = 16 << 20;
 
 const MAGIC: [u8; 8] = *b"ringlogJ";
@@ -47,7 +47,7 @@ impl PartitionKey {
     }
 }
 
-/// The place of an entry's batches in their log.
+/// The position of an entry's batches in their log.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct EntryHead {
     pub partition: PartitionKey,
@@ -115,7 +115,7 @@ fn take<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {
     Some(*field)
 }
 
-/// A random salt. It is never 0, which blocks that were not written have.
+/// Returns a random salt. It is never 0, the content of unwritten blocks.
 pub(crate) fn new_salt() -> u64 {
     let (high, low) = uuid::Uuid::new_v4().as_u64_pair();
     (high ^ low).max(1)
@@ -126,7 +126,7 @@ pub(crate) fn header_block(salt: u64) -> [u8; BLOCK_BYTES] {
     concat(&[&fields, &crc32c(&fields).to_be_bytes()])
 }
 
-/// Fills in the head of a commit. `commit` has room for the head, and then the entries.
+/// Fills in the head of `commit`, which holds space for the head and then the entries.
 pub(crate) fn seal_commit(commit: &mut [u8], salt: u64, previous: CommitEnd) {
     let len = (commit.len() - COMMIT_HEAD_BYTES) as u32;
     let (front, checked) = commit.split_at_mut(12);
@@ -193,7 +193,7 @@ pub(crate) enum HeaderError {
 #[derive(Debug, Default)]
 pub(crate) struct JournalFile<'a> {
     pub commits: Vec<Commit<'a>>,
-    /// The end of the last one.
+    /// The end of the last valid commit.
     pub end: CommitEnd,
     /// The first position that has no valid commit although one follows. Commits are written one at
     /// a time, so that is damage, and not a torn write.
@@ -234,15 +234,15 @@ impl<'a> JournalFile<'a> {
         self.commits.iter().flat_map(|commit| &commit.entries)
     }
 
-    /// The place where the commit before this file's first one ended.
+    /// Returns the end of the commit that precedes this file's first one.
     pub fn previous(&self) -> Option<CommitEnd> {
         self.commits.first().map(|commit| commit.previous)
     }
 }
 
 impl CommitEnd {
-    /// Returns true if the file whose valid commits end here has lost its last ones: `named` is
-    /// what the first commit of another file says about its predecessor.
+    /// Returns true if the file whose valid commits end here has lost later ones. `named` is the
+    /// predecessor recorded in another file's first commit.
     pub fn is_short_of(self, named: CommitEnd) -> bool {
         self.salt == named.salt && self.pos < named.pos
     }

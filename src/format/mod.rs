@@ -1,9 +1,8 @@
-//! Kafka's formats on disk: record batches, indexes, checkpoints, producer snapshots, file names.
-//! Clients need record batches too, so these are in the crate `ringlog-wire`.
+//! Kafka's on-disk formats: indexes, checkpoints, producer snapshots and file names; and ringlog's
+//! journal. Record batches are re-exported from `ringlog-wire`, because clients need them too.
 //!
-//! Everything here turns bytes into values and back, without I/O and without a clock; `log` reads
-//! and writes the files. The bytes may be hostile. So nothing here panics on them, or allocates
-//! memory only because a number in them asks for it, and work is bounded by their length (for
+//! This module only encodes and decodes; `log` does the I/O. Input is untrusted: nothing here
+//! panics on it or allocates by a length field, and work is bounded by the input's length (for
 //! compressed data, by a limit that the caller sets).
 
 #![cfg_attr(not(test), deny(clippy::indexing_slicing, clippy::unwrap_used))]

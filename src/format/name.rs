@@ -46,7 +46,7 @@ impl FileState {
     pub const ALL: [FileState; 4] =
         [FileState::Live, FileState::Cleaned, FileState::Swap, FileState::Deleted];
 
-    /// The suffix behind the extension, with its dot.
+    /// The suffix after the extension, with its dot.
     pub const fn suffix(self) -> &'static str {
         match self {
             FileState::Live => "",
@@ -104,8 +104,7 @@ pub fn deleted_name(offset: i64, kind: FileKind) -> String {
     SegmentFile { offset, kind, state: FileState::Deleted }.to_string()
 }
 
-/// Parses the 20 digits that names are padded to. Shorter numbers are refused, because then two
-/// files could stand for the same offset.
+/// Parses a number zero-padded to exactly `digits`, so that no two names mean the same offset.
 fn parse_offset(digits: &str) -> Option<i64> {
     let decimal = digits.bytes().all(|byte| byte.is_ascii_digit());
     (digits.len() == 20 && decimal).then(|| digits.parse().ok()).flatten()
@@ -119,7 +118,7 @@ pub enum DirState {
     Delete,
     /// The directory is being copied from another disk.
     Future,
-    /// The directory is kept aside, because its topic is not known here.
+    /// The directory is set aside, because its topic is unknown.
     Stray,
 }
 
@@ -206,12 +205,11 @@ const SYSTEM_NAMES: &[&str] = &[
     "aquota.user",
     "aquota.group",
 ];
-/// The same for names that continue with a number or with the name of another file.
+/// Prefixes of such names, followed by a number or another file's name.
 const SYSTEM_PREFIXES: &[&str] = &[".Trash-", ".nfs", ".fuse_hidden", ".smbdelete", "._"];
 
-/// Tells whether an operating system or a common tool creates files or directories of this name
-/// anywhere, so that they say nothing about a log. A few of the names could also belong to a
-/// partition, such as `.Trash-0`; only the content of the directory tells them apart.
+/// Returns true for names that an operating system or a common tool may create in any directory. A
+/// few, such as `.Trash-0`, are valid partition names too; only the content tells them apart.
 pub fn is_of_system(name: &str) -> bool {
     SYSTEM_NAMES.contains(&name) || SYSTEM_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
 }
@@ -224,10 +222,8 @@ pub fn dir_name(topic: &str, partition: i32) -> String {
 /// Length of the longest file name on common file systems, in bytes.
 const DIR_NAME_LEN_MAX: usize = 255;
 
-/// The name of a partition's directory in another state, such as
-/// `<topic>-<partition>.<id>-delete`. As in Kafka, the topic's name is shortened if the name of a
-/// directory to delete or keep aside would be too long. `topic` must be a valid name, so it is
-/// ASCII.
+/// Returns a name such as `<topic>-<partition>.<id>-delete`. As in Kafka, the topic is shortened if
+/// a `-delete` or `-stray` name would be too long. `topic` must be a valid topic name.
 pub fn marked_dir_name(topic: &str, partition: i32, id: u128, state: DirState) -> String {
     let tail = format!("-{partition}.{id:032x}{}", state.suffix());
     let room = match state {
@@ -240,7 +236,7 @@ pub fn marked_dir_name(topic: &str, partition: i32, id: u128, state: DirState) -
 
 pub const TOPIC_NAME_LEN_MAX: usize = 249;
 
-/// The reason why a topic may not have some name. The rules are Kafka's.
+/// The reason why a topic name is invalid. The rules are Kafka's.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum TopicError {
     #[error("a topic name may not be empty")]
@@ -253,7 +249,7 @@ pub enum TopicError {
     Character { at: usize },
 }
 
-/// Checks whether a topic may have this name. A valid name is safe as a part of a path.
+/// Validates a topic name. A valid name is safe as a path component.
 pub fn check_topic(name: &str) -> Result<(), TopicError> {
     let legal = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
     if name.is_empty() {

@@ -1,7 +1,6 @@
-//! Names of the files that a Kafka node keeps for itself beside its records, such as snapshots of
-//! the cluster's metadata. The names of segment files are in `name`.
+//! Names of a Kafka node's own files, such as KRaft metadata snapshots.
 
-/// The kinds of these files.
+/// A file of a Kafka node that is not part of a segment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum NodeFile {
     /// Record batches with the cluster's metadata up to `end_offset`, which is not included.
@@ -10,12 +9,11 @@ pub enum NodeFile {
     Bootstrap,
     /// A text file with ids, votes or a marker.
     Text,
-    /// A file that is not complete yet, or about to be deleted. Nobody reads it.
+    /// A temporary file: incomplete, or about to be deleted.
     Passing,
 }
 
-/// Names of the text files. Each is first written with `.tmp` behind its name, and then renamed.
-/// The last one is only found in directories that Kafka 3 has used.
+/// The text files. Each is written as `<name>.tmp` and renamed. Only Kafka 3 writes the last.
 const TEXTS: [&str; 6] = [
     "meta.properties",
     "partition.metadata",

@@ -1,5 +1,5 @@
-//! The `.snapshot` files of a partition: the state of its idempotent producers up to an offset.
-//! A restart reads the newest one, and then only the batches behind it.
+//! Producer state snapshots (`.snapshot`): a partition's idempotent producers up to an offset.
+//! Recovery loads the newest one and replays only the later batches.
 
 use super::checksum::crc32c;
 use super::sequence::sequence_sub;
@@ -7,7 +7,7 @@ use super::sequence::sequence_sub;
 const VERSION: i16 = 1;
 /// Length of the fields before the entries (version, CRC, number of entries), in bytes.
 const PREFIX_LEN: usize = 10;
-/// Position of the first byte that the CRC covers. It covers all the bytes behind it, too.
+/// The CRC covers the file from this position to its end.
 const CRC_FROM: usize = 6;
 const ENTRY_LEN: usize = 46;
 
@@ -105,8 +105,7 @@ pub fn parse(bytes: &[u8]) -> Result<Vec<ProducerEntry>, SnapshotError> {
     Ok(entries.iter().filter_map(ProducerEntry::decode).collect())
 }
 
-/// Returns the bytes of a snapshot file. There may be no entries: Kafka writes such a snapshot with
-/// each new segment of a log that has no idempotent producers.
+/// Encodes a snapshot file. Like Kafka, a log without idempotent producers writes empty ones.
 pub fn render(entries: &[ProducerEntry]) -> Vec<u8> {
     let mut body = Vec::with_capacity(4 + entries.len() * ENTRY_LEN);
     body.extend((entries.len() as i32).to_be_bytes());

@@ -1,4 +1,4 @@
-//! Lists and removes the side files in which recovery keeps the bytes that it cut off a log.
+//! Lists and removes the side files in which recovery saves the bytes that it truncates.
 
 use std::fs::{self, File};
 use std::io;
@@ -10,7 +10,7 @@ use super::source;
 use super::walk::{Item, Walk};
 use crate::format::cut_name::CutReason;
 
-/// A side file, and what is in it.
+/// A side file and a summary of its content.
 #[derive(Clone, Debug)]
 pub struct SideFile {
     pub path: PathBuf,
@@ -20,9 +20,9 @@ pub struct SideFile {
     pub pos: u64,
     pub bytes: u64,
     pub modified: Option<SystemTime>,
-    /// The reason why they were cut.
+    /// The reason for the truncation.
     pub reason: CutReason,
-    /// Number of whole, sound batches in the file.
+    /// Number of valid batches in the file.
     pub batches: u64,
     /// The first offset of these batches, and the one after the last.
     pub offsets: Option<(i64, i64)>,

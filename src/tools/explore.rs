@@ -1,6 +1,5 @@
-//! Describes what is in a partition's directory: segments, indexes, snapshots, leader epochs,
-//! checkpoints and side files. It reads only the last headers of the log, and checks nothing; that
-//! is done in `verify`.
+//! Summarises a partition directory: segments, indexes, snapshots, leader epochs, checkpoints and
+//! side files. It reads only the last batch headers, and leaves validation to `verify`.
 
 use std::io;
 use std::path::Path;
@@ -54,8 +53,7 @@ pub struct CutAside {
 #[derive(Clone, Debug, Serialize)]
 pub struct Picture {
     pub directory: String,
-    /// True if the last stop was clean and no server has started since. `None` if the partition is
-    /// in no data directory.
+    /// Whether the clean-shutdown marker exists. `None` outside a data directory.
     pub clean: Option<bool>,
     pub log_start: i64,
     /// The offset after the last batch whose header can be read.
@@ -134,8 +132,7 @@ fn segment(listing: &Listing, files: &SegmentFiles) -> io::Result<Segment> {
     })
 }
 
-/// Returns the number of entries in use and the last one of them, or `None` if there is no such
-/// file.
+/// Returns the number of used entries and the last one, or `None` if the file is missing.
 fn last<E: Entry>(
     listing: &Listing,
     base: i64,
@@ -158,8 +155,7 @@ fn epochs(dir: &Path) -> Result<Vec<Epoch>, String> {
     Ok(entries.map(|e| Epoch { epoch: e.epoch, start_offset: e.start_offset }).collect())
 }
 
-/// Finds the end of the log. Reads header after header, beginning at the last index entry of the
-/// last segment.
+/// Finds the log end offset by scanning batch headers from the last index entry.
 fn log_end(listing: &Listing) -> io::Result<i64> {
     let Some(base) = listing.last_base() else { return Ok(0) };
     let log = source::open(listing.path(base, FileKind::Log))?;

@@ -1,18 +1,17 @@
-//! The faults that a check of a data directory can find. An operator needs to know what is wrong
-//! and where, what effect it has, and what to do next. The checks themselves are in `verify`.
+//! The problems that `verify` reports, each with its effect and the operator's next step.
 
 use std::path::PathBuf;
 
 /// The kinds of findings. Each kind has one effect and one next step.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Kind {
-    /// The last bytes of the last segment are not a whole, sound batch.
+    /// The last segment ends in an incomplete or invalid batch.
     TornTail,
-    /// Some bytes in the log are not a sound batch.
+    /// A range inside the log is not a valid batch.
     Damage,
-    /// A sound batch has offsets that cannot follow those before it.
+    /// A valid batch has offsets that overlap earlier ones.
     Order,
-    /// A sound batch has records that cannot be read.
+    /// A batch with a valid checksum has malformed records.
     Records,
     Index,
     TimeIndex,
@@ -20,17 +19,17 @@ pub enum Kind {
     Snapshot,
     Epochs,
     Metadata,
-    /// A text file that the server needs is not sound: a checkpoint, or `meta.properties`.
+    /// A checkpoint or `meta.properties` is invalid.
     Checkpoint,
-    /// The file that lists a partition's damage is not sound.
+    /// The partition's `ringlog-damage` file is invalid.
     DamageList,
-    /// A file that a Kafka node keeps about its cluster is not sound.
+    /// A KRaft metadata file is invalid.
     NodeFile,
-    /// A file with the server's topics or producer ids is not sound.
+    /// The server's topic file or producer id file is invalid.
     OwnFile,
-    /// The log ends before an offset that was flushed or shown to readers.
+    /// The log ends before a checkpointed offset.
     LogEnd,
-    /// The log that a file belongs to is missing.
+    /// An index has no `.log`.
     Orphan,
     /// An interrupted compaction left this file.
     Unfinished,
@@ -172,7 +171,7 @@ impl Kind {
     }
 }
 
-/// A fault that was found.
+/// One problem in one file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Finding {
     pub kind: Kind,
@@ -203,10 +202,10 @@ impl Finding {
     }
 }
 
-/// Receives what is found while a directory is checked.
+/// Receives the findings and the progress of a check.
 pub trait Watch {
     fn finding(&mut self, finding: Finding);
-    /// Reports something that is unusual, but sound.
+    /// Reports something unusual but valid.
     fn note(&mut self, path: &std::path::Path, text: String);
     /// Reports how many bytes of logs were read since the last call.
     fn progress(&mut self, bytes: u64);

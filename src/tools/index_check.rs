@@ -1,5 +1,4 @@
-//! Compares the entries of an index file with the log beside it, as `kafka-dump-log` does. Whether
-//! lookups still work is checked in `verify`.
+//! Compares index entries with their log, as `kafka-dump-log` does.
 
 use std::fs::File;
 use std::io;
@@ -12,14 +11,13 @@ use crate::format::index::{OffsetEntry, TimeEntry};
 use crate::format::name::{FileKind, SegmentFile};
 use crate::format::stored;
 
-/// The log that an index belongs to, and the offset index beside it.
+/// Checks the entries of one index against its segment's `.log` and offset index.
 #[derive(Debug)]
 pub struct Beside {
     log: File,
     index: Option<File>,
     base_offset: i64,
-    /// The offset of the last search, and the position at which it ended. A search for a later
-    /// offset begins there.
+    /// The offset and resulting position of the last search, where a later one can resume.
     found: (i64, u64),
 }
 
@@ -28,8 +26,7 @@ pub struct Beside {
 pub enum TimeMismatch {
     /// The greatest timestamp of the batch is not the entry's, but `log`.
     Timestamp { log: i64 },
-    /// The entry's offset is not the last one of any batch. The batch that has it, or the next one,
-    /// ends at `log`; -1 if there is none.
+    /// No batch ends at the entry's offset. The next batch end is `log`, or -1 if there is none.
     Offset { log: i64 },
 }
 
@@ -43,8 +40,8 @@ impl Beside {
         Some(Beside { log, index, base_offset: file.offset, found: (i64::MIN, 0) })
     }
 
-    /// Returns the last offset of the batch at an entry's position, if it is not the entry's
-    /// offset.
+    /// Returns the last offset of the batch at the entry's position, if it differs from the
+    /// entry's.
     pub fn offset_mismatch(&self, entry: OffsetEntry) -> io::Result<Option<i64>> {
         let offset = self.base_offset.saturating_add(i64::from(entry.relative_offset));
         let last = self.header(u64::from(entry.pos))?.map_or(-1, |header| header.last_offset());

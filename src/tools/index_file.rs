@@ -1,6 +1,5 @@
-//! Reads the entries of an offset index or a time index, and finds out where they end: a live index
-//! file is as long as it may ever become, and its rest is empty. Whether the entries are true of
-//! the log is checked in `index_check` and `verify`.
+//! Reads and searches an offset or time index file. An active segment's index is preallocated, so
+//! its entries end at the first blank slot. `index_check` and `verify` compare them with the log.
 
 use std::io;
 
@@ -19,7 +18,7 @@ pub trait Entry: Copy {
     fn relative_offset(&self) -> u32;
     /// Returns true if the slot was never written.
     fn is_blank(&self) -> bool;
-    /// Returns what is wrong with the numbers of this entry, if it follows `last`.
+    /// Validates this entry as the successor of `last`.
     fn fault(&self, last: Option<Self>, number: usize) -> Option<IndexFault>;
 }
 
@@ -77,7 +76,6 @@ impl Entry for TimeEntry {
 pub struct Entries<S, E> {
     window: Window<S>,
     len: u64,
-    /// Number of entries read so far.
     number: usize,
     last: Option<E>,
     fault: Option<IndexFault>,
@@ -99,8 +97,8 @@ impl<S: Source, E: Entry> Entries<S, E> {
         self.number
     }
 
-    /// Returns the next entry, until a slot comes that was never written. The first slot always
-    /// counts as an entry, as in Kafka's tool.
+    /// Returns the next entry, up to the first blank slot. As in Kafka's tool, slot 0 always
+    /// counts.
     pub fn next_entry(&mut self) -> io::Result<Option<E>> {
         let pos = (self.number * E::LEN) as u64;
         if pos + E::LEN as u64 > self.len {
@@ -121,13 +119,13 @@ impl<S: Source, E: Entry> Entries<S, E> {
         Ok(Some(entry))
     }
 
-    /// The first fault in the numbers of the entries read so far.
+    /// Returns the first validation error in the entries read so far.
     pub fn fault(&self) -> Option<IndexFault> {
         self.fault
     }
 
-    /// Examines the space after the used entries. Returns its length in bytes, and the position of
-    /// the first byte in it that is not zero.
+    /// Returns the length of the space after the entries, and the position of its first nonzero
+    /// byte.
     pub fn unused(&mut self) -> io::Result<(u64, Option<u64>)> {
         let from = (self.number * E::LEN) as u64;
         let mut pos = from;
@@ -149,15 +147,14 @@ impl<S: Source, E: Entry> Entries<S, E> {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Floor<E> {
     pub entry: Option<E>,
-    /// Place of the entry in the file, counted from 0.
+    /// The entry's 0-based slot.
     pub number: u64,
     /// Number of entries that the search has read.
     pub probes: u32,
 }
 
-/// Finds the last used entry for which `is_floor` returns true. The entries for which it is true
-/// must come before the others. However large the file is, a search reads only a few dozen entries,
-/// one at a time.
+/// Binary-searches the file for the last used entry that satisfies `is_floor`, reading one entry at
+/// a time. The entries that satisfy it must precede the others.
 pub fn floor<E: Entry>(
     source: &impl Source,
     is_floor: impl Fn(&E) -> bool,

@@ -1,5 +1,5 @@
-//! Looks up an offset or a time as a server does, and reports each step with the bytes that it
-//! read. Only the files are used, not what a server has in memory.
+//! Traces a lookup by offset or time for `ringlog explore`: each step, and the bytes that it reads.
+//! It follows the server's algorithm, but uses only the files.
 
 use std::fs::File;
 use std::io;
@@ -16,7 +16,7 @@ use crate::format::batch::HEADER_LEN;
 use crate::format::index::{OFFSET_ENTRY_LEN, OffsetEntry, TIME_ENTRY_LEN, TimeEntry};
 use crate::format::name::FileKind;
 
-/// One step of a lookup, for people and programs.
+/// One step of a lookup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Step {
     pub what: String,
@@ -172,8 +172,8 @@ pub fn by_time(listing: &Listing, time: i64) -> io::Result<Lookup> {
     Ok(lookup)
 }
 
-/// Returns true if a segment may have a record that is new enough, according to the last entry of
-/// its time index. The last segment always may, because that entry may not be written yet.
+/// Returns true if the segment's last time index entry allows a record at or after `time`. The
+/// active segment always qualifies, because that entry may not be written yet.
 fn may_hold(
     listing: &Listing,
     base: i64,
@@ -236,7 +236,7 @@ fn scan_records(
             continue;
         }
         opened += 1;
-        // A batch that cannot be read to its end is passed over here, and reported by `verify`.
+        // A malformed batch is skipped here; `verify` reports it.
         let _ = reader.each(&batch, &mut |unpacked| {
             let record = &unpacked.record;
             if record.timestamp >= time && hit.is_none() {

@@ -1,6 +1,5 @@
-//! Tools that read a data directory from outside, even while a server uses it: what is in it,
-//! whether it is sound, and which steps a lookup takes. They use little memory, whatever the files
-//! say. Only `rebuild` and `cuts` change files, and only when asked to.
+//! Offline tools behind `dump`, `explore`, `verify`, `index-rebuild` and `cuts`. They read a data
+//! directory in bounded memory, even while a server runs. Only `rebuild` and `cuts` change files.
 
 pub mod cuts;
 pub mod explore;

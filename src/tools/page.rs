@@ -1,8 +1,5 @@
-//! Draws a partition as a page for the browser: its segments to scale, the steps of a lookup, and a
-//! batch's bytes with their names. The page needs no network and no server.
-//!
-//! All batches of a small partition are on it. Of a large one it has a window, so that a page never
-//! grows beyond a megabyte.
+//! Renders a partition as a self-contained HTML page: segments to scale, the steps of a lookup, and
+//! annotated batch bytes. A large partition is shown as a window, to keep the page below 1 MB.
 
 use std::collections::VecDeque;
 use std::io;
@@ -25,15 +22,14 @@ use crate::format::record::Record;
 use crate::format::varint;
 
 const PAGE: &str = include_str!("page.html");
-/// The most batches on a page.
 const BATCHES_MAX: usize = 400;
-/// The most records on a page. Those nearest to the offset that was asked for are on it.
+/// Record limit of a page. The records nearest to the requested offset are kept.
 const RECORDS_MAX: usize = 4000;
 /// Keys, values and headers are cut to this length in bytes.
 const CUT: usize = 24;
-/// The most entries of an index on a page.
+/// Limit of the entries shown for each index.
 const ENTRIES_MAX: usize = 4000;
-/// A larger partition is not read whole to find out whether its batches fit.
+/// A larger partition gets a window without a count of its batches.
 const WHOLE_BYTES_MAX: u64 = 16 << 20;
 
 #[derive(Serialize)]
@@ -45,20 +41,20 @@ struct Data {
 #[derive(Serialize)]
 struct Shown {
     name: String,
-    /// The directory, as the user has named it.
+    /// The directory, as given on the command line.
     path: String,
     start: i64,
     end: i64,
-    /// The offset up to which it was compacted, if it was.
+    /// The offset up to which the log is compacted.
     cleaned: Option<i64>,
     /// The offset or time that the user asked for.
     asked: Option<i64>,
     /// The offsets whose batches are on the page; `None` for all.
     window: Option<(i64, i64)>,
-    /// The offsets whose records are on it, too.
+    /// The offsets whose records are on the page.
     known: (i64, i64),
     epochs: Vec<(i32, i64)>,
-    /// The kinds of files, with their number and their size in bytes.
+    /// File count and total bytes, by file type.
     files: Vec<(String, u64, u64)>,
     segments: Vec<Segment>,
 }
@@ -89,11 +85,11 @@ struct Found {
     next: i64,
     count: usize,
     header: String,
-    /// `None` if they are not on the page.
+    /// `None` if the records are not on the page.
     records: Option<Vec<u8>>,
 }
 
-/// Makes the page. `asked` is an offset that has to be on it.
+/// Renders the page, which includes the offset `asked`.
 pub fn page(
     dir: &Path,
     listing: &Listing,
@@ -153,11 +149,11 @@ pub fn page(
         segments,
     };
     let data = serde_json::to_string(&Data { cut: CUT, partitions: [shown] })?;
-    // The element that holds the data must not end inside a text that users wrote.
+    // Record data must not be able to close the `<script>` element.
     Ok(PAGE.replace("@DATA@", &data.replace('<', "\\u003c")))
 }
 
-/// The files of the directory by the ends of their names.
+/// Returns the directory's file count and total bytes, by extension.
 fn files(dir: &Path) -> io::Result<Vec<(String, u64, u64)>> {
     let mut kinds: Vec<(String, u64, u64)> = Vec::new();
     for entry in std::fs::read_dir(dir)? {
@@ -178,7 +174,7 @@ fn files(dir: &Path) -> io::Result<Vec<(String, u64, u64)>> {
     Ok(kinds)
 }
 
-/// Chooses the batches: all, or those around an offset. If that is behind the end, the newest.
+/// Selects all batches, or those around `wanted`, or the newest if that is past the end.
 fn window(listing: &Listing, wanted: i64) -> io::Result<Window> {
     let bases: Vec<i64> = listing
         .segments
@@ -202,7 +198,7 @@ fn window(listing: &Listing, wanted: i64) -> io::Result<Window> {
     let mut entries = entries_of(holder)?;
     let mut at = entries.partition_point(|(offset, _)| *offset <= wanted);
     let mut back = 1;
-    // Half of the page lies before the offset. The index tells where that may begin.
+    // Half of the window precedes the offset. Step back through the index until enough batches do.
     loop {
         if at == 0 && holder > 0 {
             holder -= 1;
@@ -225,7 +221,7 @@ fn window(listing: &Listing, wanted: i64) -> io::Result<Window> {
 
 type Batches = VecDeque<(i64, Found)>;
 
-/// Reads the batches on both sides of an offset, each as many as a page may have.
+/// Reads up to `BATCHES_MAX` batches on each side of `wanted`.
 fn around(
     listing: &Listing,
     bases: &[i64],
@@ -247,7 +243,7 @@ fn around(
     Ok((before, after))
 }
 
-/// Reads headers of batches from a position of the first segment on, until `then` returns false.
+/// Visits the batches from position `from` of the first segment on, until `then` returns false.
 fn each_batch(
     listing: &Listing,
     bases: &[i64],
@@ -260,7 +256,7 @@ fn each_batch(
         let mut walk = Walk::part(log, from, u64::MAX)?;
         while let Some(item) = walk.next_item()? {
             match item {
-                // Messages of the old formats have no such header.
+                // Legacy messages have no batch header.
                 Item::Batch(batch) if !batch.header.is_legacy() => {
                     let found = Found {
                         pos: batch.pos,
@@ -282,8 +278,8 @@ fn each_batch(
     Ok(())
 }
 
-/// Adds the records of the batch with an offset, and those of its neighbours as long as there is
-/// room. Returns the range of offsets whose records are there.
+/// Loads the records of the batch at `wanted` and of its neighbours, up to `RECORDS_MAX`. Returns
+/// their offset range.
 fn add_records(
     listing: &Listing,
     batches: &mut [(i64, Found)],
@@ -318,7 +314,7 @@ fn add_records(
     Ok(known.unwrap_or((0, 0)))
 }
 
-/// Reads the records of a batch, and returns the offset behind the last one.
+/// Reads the records of a batch, and returns the offset after the last one.
 fn read_records(batch: &Batch<'_>, reader: &mut RecordReader, one: &mut Found) -> i64 {
     let (mut bytes, mut left, mut last) = (Vec::new(), RECORDS_MAX, one.first - 1);
     let mut add = |record: &Record<'_>| {
@@ -335,7 +331,7 @@ fn read_records(batch: &Batch<'_>, reader: &mut RecordReader, one: &mut Found) -
     if is_whole { one.next } else { last + 1 }
 }
 
-/// Writes a record as it lies in the log, with its true lengths, but with long fields cut.
+/// Encodes a record as in the log, with its true lengths, but with long fields truncated.
 fn put(record: &Record<'_>, (time, offset): (i64, i64), out: &mut Vec<u8>) {
     let field = |bytes: Option<&[u8]>, into: &mut Vec<u8>| {
         varint::encode_i32(bytes.map_or(-1, |bytes| bytes.len() as i32), into);

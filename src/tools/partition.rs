@@ -1,5 +1,4 @@
-//! Lists the files in a partition's directory by their names, and reads what the checkpoints of the
-//! data directory say about the partition. No log is opened here.
+//! Lists a partition directory, and reads its rows in the data directory's checkpoints.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -22,8 +21,7 @@ const TEXT_BYTES_MAX: u64 = 64 << 20;
 pub const CLEAN_MARKER: &str = ".kafka_cleanshutdown";
 pub const EPOCHS: &str = "leader-epoch-checkpoint";
 pub const METADATA: &str = "partition.metadata";
-/// The checkpoint files of a data directory. They have, for each partition, the recovery point, the
-/// high watermark, the log start, and the offset up to which it was compacted.
+/// The checkpoint files for recovery point, high watermark, log start and compacted offset.
 pub const CHECKPOINTS: [&str; 4] = [
     "recovery-point-offset-checkpoint",
     "replication-offset-checkpoint",
@@ -60,12 +58,11 @@ pub struct Listing {
     pub cuts: Vec<Cut>,
     /// Files that were renamed and will soon be deleted, with their lengths.
     pub deleted: Vec<(PathBuf, u64)>,
-    /// Files that a compaction is writing, or a server that writes an index. If they are left over,
-    /// the next start removes them.
+    /// Unfinished `.cleaned` files of a compaction or index write. The next start removes them.
     pub cleaned: Vec<PathBuf>,
-    /// Files that a compaction had finished, but not yet put in the place of the old ones.
+    /// Finished `.swap` files of a compaction, not yet renamed into place.
     pub swaps: Vec<PathBuf>,
-    /// Snapshots of a Kafka cluster's metadata. They consist of batches, like a log.
+    /// KRaft metadata snapshots, which consist of batches like a log.
     pub metadata_snapshots: Vec<PathBuf>,
     pub foreign: Vec<PathBuf>,
 }
@@ -158,12 +155,12 @@ pub fn read_small(path: &Path) -> io::Result<Option<Vec<u8>>> {
     Ok(Some(bytes))
 }
 
-/// The checkpoints of a data directory. A file is read again only if it was replaced: with ten
-/// thousand partitions, reading it for each of them would take minutes.
+/// A cache of parsed checkpoint files. Parsing them again for each of ten thousand partitions would
+/// take minutes.
 #[derive(Default)]
 pub struct Checkpoints(BTreeMap<PathBuf, (Stamp, Rows)>);
 
-/// Inode, length and time of the last change. If a file is replaced, at least one of them changes.
+/// Inode, length and mtime. At least one changes when a file is replaced.
 type Stamp = (u64, u64, i64, i64);
 type Rows = BTreeMap<(String, i32), i64>;
 
@@ -183,16 +180,15 @@ impl Checkpoints {
     }
 }
 
-/// The facts that a data directory has about one of its partitions. All are `None` if the partition
-/// is in no data directory.
+/// A partition's checkpointed state. All fields are `None` outside a data directory.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Around {
-    /// True if the last stop was clean and no server has started since.
+    /// Whether the clean-shutdown marker exists.
     pub clean: Option<bool>,
     pub recovery_point: Option<i64>,
     pub high_watermark: Option<i64>,
     pub log_start: Option<i64>,
-    /// The offset up to which it was compacted.
+    /// The offset up to which the log is compacted.
     pub compacted_to: Option<i64>,
 }
 
@@ -232,8 +228,7 @@ fn holds_log(dir: &Path) -> bool {
     names.into_iter().any(|name| SegmentFile::parse(&name.to_string_lossy()).is_some())
 }
 
-/// The partition directories in `dir`, sorted by name. If `dir` is itself the directory of a
-/// partition, only that one.
+/// Returns the partition directories in `dir`, sorted, or `dir` alone if it is one itself.
 pub fn partition_dirs(dir: &Path) -> io::Result<Vec<PathBuf>> {
     let mut dirs = Vec::new();
     for entry in fs::read_dir(dir)? {

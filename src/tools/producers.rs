@@ -1,6 +1,5 @@
-//! Finds out from the batches of a log which producers wrote with sequences or in transactions.
-//! Snapshots and the transaction index are made from this. No producer is ever forgotten here,
-//! because only a server knows how long one may be silent.
+//! Rebuilds producer state from a log's batches, for snapshots and the transaction index. No
+//! producer expires here, because only a server knows the expiration time.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +9,7 @@ use crate::format::record::records;
 use crate::format::snapshot::{ProducerEntry, render};
 use crate::format::txn_index::AbortedTxn;
 
-/// The end of a transaction: its outcome, and the epoch of its coordinator.
+/// A transaction marker.
 struct Marker {
     aborts: bool,
     coordinator_epoch: i32,
@@ -26,7 +25,7 @@ impl Producers {
         Producers { entries: entries.into_iter().map(|entry| (entry.producer_id, entry)).collect() }
     }
 
-    /// Takes in a batch. If it aborts a transaction, returns the entry for the transaction index.
+    /// Applies a batch. Returns the transaction index entry if it aborts a transaction.
     pub fn see(&mut self, batch: &Batch<'_>) -> Option<AbortedTxn> {
         let header = &batch.header;
         if !header.has_producer() {
@@ -84,7 +83,7 @@ impl Producers {
         })
     }
 
-    /// The bytes of a snapshot file.
+    /// Encodes the state as a snapshot file.
     pub fn snapshot(&self) -> Vec<u8> {
         render(&self.entries.values().copied().collect::<Vec<_>>())
     }

@@ -1,6 +1,5 @@
-//! Rebuilds derived files from the log: the indexes, the list of aborted transactions, and the
-//! producer snapshots. The logs themselves are never changed. No server may use the directory
-//! meanwhile, so the caller must hold its lock.
+//! Rebuilds indexes, transaction indexes and producer snapshots from the log, which is never
+//! changed. The caller must hold the data directory's lock.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -21,7 +20,7 @@ use crate::format::snapshot;
 #[derive(Clone, Copy, Debug)]
 pub struct Options {
     pub limits: IndexLimits,
-    /// Rebuild files that are sound, too.
+    /// Also rebuild valid files.
     pub all: bool,
     /// Write nothing, and only report what would change.
     pub dry_run: bool,
@@ -37,7 +36,7 @@ pub struct Change {
     pub bytes: Option<u64>,
 }
 
-/// The derived files that are not sound.
+/// Collects the derived files that fail verification.
 #[derive(Default)]
 struct Wrong(BTreeSet<PathBuf>);
 
@@ -88,7 +87,7 @@ pub fn run(dir: &Path, options: &Options, watch: &mut dyn Watch) -> io::Result<V
     Ok(changes)
 }
 
-/// The producers from before the first segment. A transaction may have begun there.
+/// Loads the producer state at the first segment's base, where a transaction may be open.
 fn producers_before(listing: &Listing) -> io::Result<Producers> {
     let first = listing.segments.keys().next().copied().unwrap_or(0);
     let path = listing.path(first, FileKind::Snapshot);
@@ -138,8 +137,8 @@ impl Rebuild<'_> {
         Ok(end)
     }
 
-    /// Rebuilds the snapshot at `offset`. At the beginning of the first segment the state is not
-    /// `known`, because the log does not have it. A broken snapshot is then removed.
+    /// Rebuilds the snapshot at `offset`. Where the state is not `known`, as at the first segment's
+    /// base, an invalid snapshot is removed.
     fn snapshot(&mut self, offset: i64, known: bool) -> io::Result<()> {
         let path = self.listing.path(offset, FileKind::Snapshot);
         let broken = self.wrong.contains(&path);
@@ -164,8 +163,7 @@ impl Rebuild<'_> {
         Ok(())
     }
 
-    /// Replaces a file, or removes it if `bytes` is `None`. Files that are sound are left alone
-    /// unless `all` was asked for.
+    /// Replaces a file, or removes it if `bytes` is `None`. Valid files stay unless `all` is set.
     fn put(&mut self, offset: i64, kind: FileKind, bytes: Option<Vec<u8>>) -> io::Result<()> {
         let path = self.listing.path(offset, kind);
         if !self.options.all && !self.wrong.contains(&path) {
@@ -188,8 +186,7 @@ impl Rebuild<'_> {
     }
 }
 
-/// Replaces a file so that a crash leaves either the old or the new one. The caller syncs the
-/// directory.
+/// Replaces a file atomically. The caller syncs the directory.
 fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let mut temporary = path.as_os_str().to_owned();
     temporary.push(".tmp");

@@ -4,8 +4,7 @@ use super::walk::Batch;
 use crate::format::batch::BatchHeader;
 use crate::format::unpack::{UnpackError, Unpacked, Unpacker};
 
-/// Largest size of one batch after decompression, in bytes. If a batch expands to more, the rest of
-/// its records is not read. Only one record is in memory at a time.
+/// Limit of a batch's decompressed size. Only one record is in memory at a time.
 const DECOMPRESSED_BYTES_MAX: u64 = 256 << 20;
 
 /// Reads the records of batches. Its buffers are kept from one batch to the next.
@@ -19,7 +18,7 @@ impl Default for RecordReader {
 }
 
 impl RecordReader {
-    /// Calls `show` for each record of a batch. The error says why the records end too soon.
+    /// Calls `show` for each record of a batch, up to the first error.
     pub fn each(
         &mut self,
         batch: &Batch<'_>,
@@ -28,7 +27,7 @@ impl RecordReader {
         self.each_as(&batch.header, batch.bytes, show)
     }
 
-    /// Does the same with another header, which decides how timestamps are read.
+    /// Like `each`, with a separate header, which determines the timestamps.
     pub fn each_as(
         &mut self,
         header: &BatchHeader,

@@ -1,5 +1,4 @@
-//! Reads a file through a window in memory, so that a large file needs no more memory than a small
-//! one.
+//! Buffered positional reads, so that memory use does not depend on a file's size.
 
 use std::fs::File;
 use std::io;
@@ -8,11 +7,10 @@ use std::path::Path;
 
 /// Bytes that are read at once, unless a batch needs more.
 pub const STEP_BYTES: usize = 256 << 10;
-/// A window that grew beyond this size for one batch shrinks again after it.
+/// A buffer that one batch grew beyond this size shrinks again afterwards.
 const KEPT_BYTES: usize = 4 << 20;
 
-/// Opens a regular file. Anything else is an error, because a reader could wait for ever on a FIFO,
-/// for example.
+/// Opens a regular file. Other file types are errors, because reading a FIFO could block.
 pub fn open(path: impl AsRef<Path>) -> io::Result<File> {
     let mut how = File::options();
     let file = how.read(true).custom_flags(libc::O_NONBLOCK).open(path)?;
@@ -52,8 +50,7 @@ impl Source for &[u8] {
     }
 }
 
-/// Reads as many bytes as there are at `pos`, but not more than fit into `into`. Returns their
-/// number.
+/// Fills `into` from `pos`, short only at the end of the file. Returns the number of bytes.
 pub fn read_full(source: &impl Source, into: &mut [u8], pos: u64) -> io::Result<usize> {
     let mut len = 0;
     while let Some(rest) = into.get_mut(len..).filter(|rest| !rest.is_empty()) {
@@ -116,8 +113,7 @@ impl<S: Source> Window<S> {
         Ok(())
     }
 
-    /// Empties the window, so that the next call reads again. The file may have been written
-    /// meanwhile.
+    /// Drops the buffered bytes, because the file may have been written meanwhile.
     pub fn forget(&mut self) {
         self.bytes.clear();
     }

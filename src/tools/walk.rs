@@ -1,5 +1,5 @@
-//! Reads the batches of a `.log` file one after the other, and finds the next sound batch after
-//! damaged bytes. Only one batch is in memory at a time. Its records are read in `records`.
+//! Scans the batches of a `.log` file, one in memory at a time, and resynchronises after corrupt
+//! bytes. `records` reads the records of a batch.
 
 use std::io;
 
@@ -9,11 +9,9 @@ use crate::format::batch::{
 };
 use crate::format::stored;
 
-/// Largest batch that is believed, in bytes. A header that claims more counts as damage, which
-/// limits the window in memory.
+/// Size limit of a batch, which bounds memory use. A longer one counts as damage.
 pub const BATCH_BYTES_MAX: usize = 128 << 20;
-/// A search for a sound batch may compute checksums over this many times the length of the file.
-/// Then it gives up.
+/// Resynchronisation gives up after checksumming this many times the file's length.
 const EFFORT: u64 = 4;
 
 /// The next part of a log.
@@ -23,14 +21,14 @@ pub enum Item<'a> {
     Bad(Bad),
 }
 
-/// A whole batch. If it has a fault, at least its length can be trusted.
+/// A complete batch. Even with a `fault`, its length is reliable.
 #[derive(Clone, Copy, Debug)]
 pub struct Batch<'a> {
     pub pos: u64,
     pub header: BatchHeader,
     /// The batch with its header.
     pub bytes: &'a [u8],
-    /// The checksum is wrong, or the batch cannot have as many records as it says.
+    /// A wrong checksum or an impossible record count.
     pub fault: Option<BatchError>,
 }
 
@@ -39,25 +37,24 @@ impl<'a> Batch<'a> {
         !matches!(self.fault, Some(BatchError::Crc { .. }))
     }
 
-    /// The records, or the compressed stream of them. Only for batches of magic 2, the current
-    /// format.
+    /// Returns the records, possibly compressed. Only valid for magic 2.
     pub fn payload(&self) -> &'a [u8] {
         self.bytes.get(RECORDS..).unwrap_or_default()
     }
 }
 
-/// A range of bytes that is no batch.
+/// A byte range that holds no batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Bad {
     pub pos: u64,
     pub len: u64,
     /// The reason why no batch begins at `pos`.
     pub why: BatchError,
-    /// True if no batch follows that can be trusted.
+    /// True if no valid batch follows.
     pub at_end: bool,
-    /// True if nothing was ever written there. The space is prepared for later batches.
+    /// True if the range is all zeros, as preallocated space is.
     pub zeros: bool,
-    /// The next offset that can be trusted is not below this one.
+    /// The lowest offset that the next valid batch may have.
     pub offset_min: i64,
 }
 
@@ -72,13 +69,12 @@ enum Step {
 pub struct Walk<S> {
     window: Window<S>,
     pos: u64,
-    /// Reading ends here. This is the length of the file when the walk began.
+    /// The file's length when the scan began.
     end: u64,
     /// Position up to which the caller wants to read.
     limit: u64,
     offset_min: i64,
-    /// Lowest magic that may still come. Formats only get newer within a log, so bytes that look
-    /// like an older message are a coincidence.
+    /// Lowest magic still possible. Formats only get newer within a log.
     magic_min: i8,
 }
 
@@ -87,7 +83,7 @@ impl<S: Source> Walk<S> {
         Walk::part(source, 0, u64::MAX)
     }
 
-    /// Begins at `pos`, where a batch must begin, and reads no further than `limit`.
+    /// Starts at `pos`, which must be a batch boundary, and reads no further than `limit`.
     pub fn part(source: S, pos: u64, limit: u64) -> io::Result<Walk<S>> {
         let end = source.size()?;
         Ok(Walk {
@@ -109,7 +105,7 @@ impl<S: Source> Walk<S> {
         self.window.read_bytes()
     }
 
-    /// Position from which on nothing is read.
+    /// Returns the position at which reading stops.
     fn stop(&self) -> u64 {
         self.end.min(self.limit)
     }
@@ -164,8 +160,8 @@ impl<S: Source> Walk<S> {
         }
     }
 
-    /// Examines the batch at `pos`. Returns its header and its fault, if it has one. The inner
-    /// error says why there is no whole batch.
+    /// Returns the header and the fault of the batch at `pos`. The inner error says why no complete
+    /// batch is there.
     fn judge(
         &mut self,
         pos: u64,
@@ -195,8 +191,8 @@ impl<S: Source> Walk<S> {
         Ok(Ok((header, fault)))
     }
 
-    /// Returns true if a server may be writing the last bytes just now. They are then read once
-    /// more, and the walk goes on until the end of that one batch.
+    /// Returns true if a running server may be writing this batch. The caller then reads it again,
+    /// and the scan extends to its end.
     fn may_still_come(
         &mut self,
         judged: &Result<(BatchHeader, Option<BatchError>), BatchError>,
@@ -219,8 +215,7 @@ impl<S: Source> Walk<S> {
         }
     }
 
-    /// Checks the length of a batch whose checksum is wrong: it is right if another batch follows
-    /// directly, or the end of the log.
+    /// A batch with a wrong checksum has the right length if a batch or the log end follows it.
     fn length_holds(&mut self, header: &BatchHeader) -> io::Result<bool> {
         let behind = self.pos + header.total_len() as u64;
         if behind >= self.stop() {
@@ -232,8 +227,7 @@ impl<S: Source> Walk<S> {
         Ok(next.is_ok_and(|next| plausible(bytes, &next) && next.base_offset >= offset_min))
     }
 
-    /// Searches for the next batch that can be trusted: its numbers are possible, its offset is not
-    /// below those that were read, and its checksum is right.
+    /// Resynchronises at the next batch with a plausible header, a new offset and a valid checksum.
     fn search(&mut self, why: BatchError) -> io::Result<Step> {
         let mut effort = self.end.saturating_mul(EFFORT);
         let (pos, end) = (self.pos, self.stop());
@@ -286,8 +280,7 @@ impl<S: Source> Walk<S> {
     }
 }
 
-/// Finds the first place from `skip` on that looks like a header, and whose batch would end within
-/// `left` bytes.
+/// Finds the first plausible header from `skip` on whose batch ends within `left` bytes.
 fn candidate(
     bytes: &[u8],
     skip: usize,
@@ -307,7 +300,7 @@ fn candidate(
     })
 }
 
-/// Returns true if all bytes are zero. It has no branch for each byte, which makes it fast.
+/// A branch-free test for zeros, which the compiler vectorises.
 fn is_zero(bytes: &[u8]) -> bool {
     bytes.iter().fold(0, |seen, byte| seen | byte) == 0
 }
@@ -337,8 +330,7 @@ mod tests {
         (bytes, starts)
     }
 
-    /// Returns the positions of sound batches, the positions of those with a fault, and the bad
-    /// ranges.
+    /// Returns the positions of valid and of faulty batches, and the invalid ranges.
     fn seen(bytes: &[u8]) -> (Vec<u64>, Vec<u64>, Vec<Bad>) {
         let (mut sound, mut faulty, mut bad) = (Vec::new(), Vec::new(), Vec::new());
         let mut walk = Walk::new(bytes).expect("a slice");

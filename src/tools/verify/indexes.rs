@@ -1,5 +1,4 @@
-//! Compares the entries of a segment's indexes with its batches. Both are read in one pass, so no
-//! index has to be in memory.
+//! Compares a segment's index entries with its batches, streaming both in one pass.
 
 use std::fs::File;
 use std::io;
@@ -15,7 +14,7 @@ use crate::tools::partition::read_small;
 use crate::tools::source;
 use crate::tools::walk::Batch;
 
-/// One index: the next entry that the batches have not reached, and the faults so far.
+/// A position in one index, at the next entry that the scan has not reached, and its faults.
 struct Side<E> {
     path: PathBuf,
     entries: Entries<File, E>,
@@ -51,8 +50,8 @@ impl<E: Entry> Side<E> {
         self.fault.get_or_insert_with(|| (fault(number), Some(offset)));
     }
 
-    /// Reports the faults of an index. The entries that are left were met by no batch. If `trimmed`
-    /// is true, the file must have no unused space.
+    /// Reports the index's faults; remaining entries match no batch. `trimmed` forbids unused
+    /// space.
     fn close(
         mut self,
         kind: Kind,
@@ -103,7 +102,7 @@ pub(super) struct Indexes {
     /// Greatest timestamp of the batches so far.
     max_timestamp: i64,
     last_time: Option<i64>,
-    /// True if some batches could not be read. An entry may then be about one of these.
+    /// True after unreadable batches, to which an entry may refer.
     gap: bool,
 }
 
@@ -120,7 +119,7 @@ impl Indexes {
         })
     }
 
-    /// The index files that a closed segment must have, and this one has not.
+    /// Returns the indexes that a closed segment needs and this one lacks.
     pub fn missing(&self) -> impl Iterator<Item = (Kind, &'static str)> + use<> {
         let offsets = self.offsets.is_none().then_some((Kind::Index, "index"));
         let times = self.times.is_none().then_some((Kind::TimeIndex, "timeindex"));
@@ -147,8 +146,8 @@ impl Indexes {
                 let fault = |n| format!("entry {n} points at position {at}, where no batch begins");
                 side.wrong(fault, offset);
             } else if offset < header.base_offset {
-                // An offset above the batch's last one is sound: an append of several batches gets
-                // one entry.
+                // An offset above the batch's last one is valid: a multi-batch append gets one
+                // entry.
                 let first = header.base_offset;
                 let fault = |n| {
                     format!(
@@ -189,7 +188,7 @@ impl Indexes {
         Ok(())
     }
 
-    /// Passes over bytes that are no batch. Entries that point there are not wrong themselves.
+    /// Skips an invalid range, and the entries that point into it.
     pub fn skip(&mut self, end_pos: u64) -> io::Result<()> {
         self.gap = true;
         if let Some(side) = &mut self.offsets {
@@ -200,8 +199,7 @@ impl Indexes {
         Ok(())
     }
 
-    /// Reports what is wrong at the end of the log. `closed` is true if the segment is sealed, or
-    /// if its log was closed cleanly.
+    /// Reports all faults. `closed` is true for a sealed segment, or after a clean stop.
     pub fn close(mut self, log_bytes: u64, closed: bool, watch: &mut dyn Watch) -> io::Result<()> {
         let (max, last_time) = (self.max_timestamp, self.last_time);
         let base_offset = self.base_offset;

@@ -1,9 +1,8 @@
-//! Checks whether a data directory or a partition is sound: every checksum, the order of offsets,
-//! and every derived file against the log. Nothing is changed, and only one batch of a log is in
-//! memory at a time.
+//! Verifies a data directory or a partition, read-only: checksums, offset order, and every derived
+//! file against the log. Only one batch is in memory at a time.
 //!
-//! `partition` checks one directory, `segment` reads one log, `indexes` compares the index
-//! entries with the batches, and `journal` the journal's entries with the logs.
+//! `partition` checks one directory, `segment` one `.log`, and `indexes`, `epochs` and `journal`
+//! compare those files with the batches.
 
 mod indexes;
 mod journal;
@@ -24,14 +23,12 @@ use crate::format::identity::MetaProperties;
 use crate::format::name::{DirState, PartitionDir, is_of_system};
 use crate::format::node_file::NodeFile;
 
-/// Files that belong in a data directory, so that their names are no finding.
+/// Other files that belong in a data directory.
 const KNOWN_FILES: [&str; 3] = [".lock", CLEAN_MARKER, META];
-/// The names of the server's own files begin with this: its topics, its producer ids, its
-/// measurements.
+/// Prefix of the server's own files: topics, producer ids, calibration.
 const OURS: &str = "ringlog-";
 const META: &str = "meta.properties";
-/// The names of files with which the server tests the disk begin with this. Such a file is left
-/// over only if the server was killed.
+/// Prefix of the disk probe's temporary files, which a killed server leaves behind.
 const TRIAL: &str = ".ringlog-probe-";
 /// A directory in which a broker caches indexes of remote segments.
 const KNOWN_DIR: &str = "remote-log-index-cache";
@@ -47,8 +44,7 @@ pub struct Totals {
     pub bytes: u64,
 }
 
-/// The partition directories of `dir`, without those that a deletion has renamed. Nobody reads
-/// these again, and a running server removes their files one by one.
+/// Returns the partition directories without those marked `-delete`, which may be half removed.
 fn kept_dirs(dir: &Path) -> io::Result<Vec<PathBuf>> {
     let mut dirs = partition_dirs(dir)?;
     dirs.retain(|found| {
@@ -138,8 +134,7 @@ fn data_dir(dir: &Path, watch: &mut dyn Watch) -> io::Result<()> {
     Ok(())
 }
 
-/// Checks a file with the metadata of a Kafka cluster. It consists of batches, like a log, and all
-/// of them must be whole.
+/// Checks that a KRaft metadata file consists of valid batches.
 pub(super) fn batches(path: &Path, watch: &mut dyn Watch) {
     let mut walk = match source::open(path).and_then(Walk::new) {
         Ok(walk) => walk,

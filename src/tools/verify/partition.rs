@@ -1,5 +1,4 @@
-//! Checks one partition's directory: the names in it, the snapshots, the leader epochs, and what
-//! the checkpoints of the data directory say about it. Its logs are read in `segment`.
+//! Verifies one partition directory: file names, segments, snapshots and checkpointed offsets.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -61,9 +60,8 @@ pub(super) fn check(
     Ok(())
 }
 
-/// Returns true if a segment should be as sealing or a clean stop leaves it. A server seals a
-/// segment some time after it has begun the next one, and a crash may come in between. The recovery
-/// point, or the index of a later segment, shows that it was sealed.
+/// Returns true if a segment must be sealed or cleanly closed. Sealing follows the roll with a
+/// delay, so after a crash only the recovery point or a later segment's index proves it.
 fn is_closed(listing: &Listing, around: &Around, base: i64) -> bool {
     if around.clean == Some(true) {
         return true;
@@ -112,8 +110,8 @@ fn metadata(dir: &Path, watch: &mut dyn Watch) {
     });
 }
 
-/// Reports files whose log is missing. If there are index entries, and segments before and after, a
-/// log was lost. Otherwise an interrupted deletion left the files.
+/// Reports indexes without a `.log`. If they have entries and lie between other segments, a segment
+/// was lost. Otherwise a deletion was interrupted.
 fn orphans(listing: &Listing, base: i64, watch: &mut dyn Watch) {
     let Some(files) = listing.segments.get(&base) else { return };
     let with_log = |(base, files): (&i64, &SegmentFiles)| files.log_bytes.map(|_| *base);
@@ -152,8 +150,8 @@ fn snapshots(listing: &Listing, end: i64, watch: &mut dyn Watch) {
     }
 }
 
-/// Checks that the log reaches the offsets in the data directory's checkpoints. If it does not,
-/// records are missing that were flushed or shown to readers.
+/// Checks that the log reaches its checkpointed offsets. If not, flushed or visible records are
+/// lost.
 fn checkpoints(listing: &Listing, around: &Around, end: i64, watch: &mut dyn Watch) {
     let root = listing.dir.parent().unwrap_or(&listing.dir);
     let [recovery, replication, log_start, _] = crate::tools::partition::CHECKPOINTS;
@@ -175,7 +173,7 @@ pub(super) struct Epochs {
     path: PathBuf,
     /// `None` if the file cannot be read, which was reported before.
     cache: Option<EpochCache>,
-    /// Leader epoch of the batch before. Only changes are looked up.
+    /// Leader epoch of the previous batch. Only changes are looked up.
     last: Option<i32>,
     /// The file may lack epochs from before this offset. `None` if the log start is not known.
     log_start: Option<i64>,

@@ -1,5 +1,4 @@
-//! Checks one `.log` file from its first byte to its last: which batches can be trusted, what is in
-//! the gaps between them, and whether offsets rise. Index entries are checked in `indexes`.
+//! Verifies one `.log` file: checksums, invalid ranges, offset order and records.
 
 use std::io;
 use std::path::PathBuf;
@@ -16,13 +15,13 @@ use crate::tools::records::RecordReader;
 use crate::tools::source;
 use crate::tools::walk::{Bad, Batch, Item, Walk};
 
-/// Largest number of batches out of order that are reported one by one for a log.
+/// At most this many out-of-order batches of a segment are reported individually.
 const ORDER_LISTED_MAX: u32 = 20;
 
-/// A segment's place in its partition.
+/// A segment and its neighbours in the partition.
 pub(super) struct Place<'a> {
     pub files: &'a SegmentFiles,
-    /// True if the segment should be as sealing or a clean stop leaves it.
+    /// True if the segment must be sealed or cleanly closed.
     pub is_closed: bool,
     pub next_base: Option<i64>,
     pub around: &'a Around,
@@ -30,7 +29,7 @@ pub(super) struct Place<'a> {
     pub expected: i64,
 }
 
-/// A range of bytes that cannot be trusted. It may still grow.
+/// An invalid byte range that may still grow.
 struct Pending {
     pos: u64,
     end_pos: u64,
@@ -161,8 +160,7 @@ impl Check<'_> {
         self.records(batch);
     }
 
-    /// Reports a sound batch whose offset is too low. It may be a copy of an old batch, or the
-    /// batch before it had a wrong offset.
+    /// Reports a valid batch whose offset is too low: a stale copy, or its predecessor was wrong.
     fn order(&mut self, batch: &Batch<'_>) {
         self.out_of_order += 1;
         if self.out_of_order > ORDER_LISTED_MAX {
@@ -175,7 +173,7 @@ impl Check<'_> {
 
     fn records(&mut self, batch: &Batch<'_>) {
         let header = &batch.header;
-        // The header of an older message has the offset of its last record, not of its first.
+        // A legacy message's header has the offset of its last record, not of its first.
         let before = if header.is_legacy() { -1 } else { header.base_offset - 1 };
         let (mut last, mut max_timestamp) = (before, -1);
         let mut fault = None;
@@ -213,7 +211,7 @@ impl Check<'_> {
         self.watch.finding(finding.offsets(pending.first, next));
     }
 
-    /// Reports the end of the log, if it is not a sound batch.
+    /// Reports an invalid range at the end of the file.
     fn finish(&mut self) {
         if self.out_of_order > ORDER_LISTED_MAX {
             let more = self.out_of_order - ORDER_LISTED_MAX;
