@@ -1,10 +1,10 @@
-//! The settings of an adopted topic: one whose partitions were found on disk without an entry in
-//! the topic file, as in a Kafka broker's data directory.
+//! Settings of an adopted topic: one whose partitions are on disk but not in the topic file, as in
+//! a Kafka broker's data directory.
 //!
-//! A broker keeps its topics' settings elsewhere, so an adopted topic loses no record until
-//! somebody sets them. A topic that `cleaner-offset-checkpoint` names gets
-//! `cleanup.policy=compact`, which Kafka Connect insists on. But that file also names topics that
-//! were compacted once and are plain logs now, so the cleaner waits until somebody confirms it.
+//! A broker stores topic settings elsewhere, so an adopted topic gets unlimited retention. A topic
+//! listed in `cleaner-offset-checkpoint` gets `cleanup.policy=compact`, which Kafka Connect
+//! requires. That file also lists topics that are no longer compacted, so compaction stays paused
+//! until an operator confirms the policy.
 
 use ringlog_kafka::stored::OFFSETS_TOPIC;
 use uuid::Uuid;
@@ -14,7 +14,7 @@ use crate::format::identity::render_uuid;
 
 pub(super) const POLICY: &str = "cleanup.policy";
 
-/// Adds a topic without partitions to the topic file, and logs what its owner has to decide.
+/// Adds a topic without partitions to the topic file, and logs what the operator must decide.
 pub(super) fn adopt(file: &mut TopicFile, name: &str, id: Uuid, looks_compacted: bool) {
     let keep = ["retention.ms", "retention.bytes"].map(|key| (key.to_owned(), "-1".to_owned()));
     let mut topic = Topic {
@@ -22,7 +22,7 @@ pub(super) fn adopt(file: &mut TopicFile, name: &str, id: Uuid, looks_compacted:
         id: render_uuid(id),
         partitions: 0,
         making: false,
-        // Partitions that are not found were never here: another broker has them.
+        // Partitions that are not found belong to another broker.
         dirs: vec![NOWHERE],
         configs: keep.into(),
         unflushed_bytes: None,
@@ -45,7 +45,7 @@ pub(super) fn adopt(file: &mut TopicFile, name: &str, id: Uuid, looks_compacted:
     file.topics.push(topic);
 }
 
-/// Says that the compaction of this topic is paused, and how to end that.
+/// Returns the notice for a topic whose compaction is paused.
 pub(super) fn pause_notice(file: &TopicFile, topic: &Topic) -> Option<String> {
     file.compaction_paused.contains(&topic.id).then(|| {
         format!(

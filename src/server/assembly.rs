@@ -1,13 +1,13 @@
-//! Opens the data directories at the start: locks and reads each one, and checks that they belong
-//! together.
+//! Opens the data directories at startup: locks and reads each, and checks that they belong to one
+//! server.
 //!
-//! If the storage of a directory fails, the server starts without it, and its partitions are
-//! offline. These faults stop the start instead, because a guess could damage data:
+//! A directory with a storage error is left offline. These errors abort startup instead, because a
+//! guess could damage data:
 //! - directories of different servers;
-//! - a partition that is in two directories, or one whose directory has no partition's name;
-//! - a directory that another process has locked;
-//! - a failing first directory, because it holds the topic file, which lists all topics;
-//! - a lack of descriptors or memory, which says nothing about the directories.
+//! - a partition in two directories, or one whose directory name is not a partition name;
+//! - a directory locked by another process;
+//! - any error in the first directory, which holds the topic file;
+//! - a lack of file descriptors or memory, which says nothing about the directory.
 
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -27,18 +27,17 @@ use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
 use crate::log::datadir::DataDirError;
 
-/// Locks a directory. Returns `None` where there are no locks, as in the simulator.
+/// Locks a directory. Returns `None` if locks are unavailable, as in the simulator.
 pub type Locker<'l> = &'l mut dyn FnMut(&Path) -> Result<Option<DirLock>, LockError>;
 
-/// The state of a `--data-dir` at the start.
+/// The result of reading a directory's `meta.properties`.
 enum Met {
-    /// Nobody has used the directory yet.
     New,
     Known(MetaProperties),
     Failed(String),
 }
 
-/// A `--data-dir` that was looked at, with the lock on it.
+/// A `--data-dir` that is locked but not loaded yet.
 struct Candidate {
     path: PathBuf,
     lock: Option<DirLock>,
@@ -46,7 +45,7 @@ struct Candidate {
 }
 
 impl Homes {
-    /// Opens the data directories of these settings, with a lock on each.
+    /// Locks and opens the configured data directories.
     pub fn open_locked<I: Io>(
         b: &mut Blocking<'_, I>,
         config: &Config,
@@ -57,9 +56,8 @@ impl Homes {
         Homes::open(b, &config.data_dirs, &mut lock)
     }
 
-    /// Locks and reads the directories, and creates what a first start needs. Afterwards no
-    /// directory that is online has a clean marker any more: while the server runs, a crash must
-    /// lead to a recovery.
+    /// Locks and reads the directories, and initializes new ones. Removes the clean-shutdown
+    /// markers, so that a crash from now on leads to recovery.
     pub fn open<I: Io>(
         b: &mut Blocking<'_, I>,
         paths: &[PathBuf],
@@ -90,7 +88,7 @@ impl Homes {
         Ok((homes, file))
     }
 
-    /// Reads a directory, and gives it a number in the topic file.
+    /// Loads a directory and registers it in the topic file.
     fn read<I: Io>(
         &self,
         b: &mut Blocking<'_, I>,
@@ -118,8 +116,7 @@ impl Homes {
         Ok(dir)
     }
 
-    /// Reads the state of a directory. The inner error takes only this directory offline; the outer
-    /// one stops the start.
+    /// The inner error takes this directory offline; the outer error aborts startup.
     fn read_home<I: Io>(
         &self,
         b: &mut Blocking<'_, I>,
@@ -147,8 +144,7 @@ impl Homes {
         Err(fault(path, why))
     }
 
-    /// Notes which directory holds each partition. A partition that is in two directories stops the
-    /// start.
+    /// Builds the placement map. A partition in two directories aborts startup.
     fn find_all(&mut self) -> Result<(), ControlError> {
         let Homes { dirs, lies, .. } = self;
         for at in 0..dirs.len() {
@@ -180,15 +176,15 @@ impl Homes {
                 Err(error) => return Err(fault(&self.dirs[at].path, error)),
             }
         }
-        // Directories of deleted partitions are gone now, so the partitions are listed again.
+        // `prepare` has renamed the directories of deleted partitions.
         self.lies.clear();
         self.find_all()
     }
 }
 
-/// Looks at a directory for the first time. If it is `remembered`, it held data before: should it
-/// be missing or empty now, its file system is not mounted, and nothing may be created in its
-/// place.
+/// Locks a directory and reads its `meta.properties`. If a `remembered` directory, one that the
+/// topic file lists, is missing or empty, its file system is probably not mounted, so nothing is
+/// created there.
 fn meet<I: Io>(
     b: &mut Blocking<'_, I>,
     path: &Path,
@@ -228,8 +224,7 @@ fn meet<I: Io>(
     candidate(held, met)
 }
 
-/// Stops the start if the process lacks descriptors or memory: such an error says nothing about the
-/// directory.
+/// Aborts startup if the process is out of file descriptors or memory.
 fn unless_of_process(path: &Path, errno: Errno) -> Result<(), ControlError> {
     if errno.is_of_process() { Err(fault(path, errno)) } else { Ok(()) }
 }
@@ -270,7 +265,8 @@ fn read_topics<I: Io>(
                       that were changed in the minute before it ended";
         fault(&path, format!("{why}; {remedy}"))
     })?;
-    // The start completes these deletions. After a kill they may be in the page cache only.
+    // Startup completes these deletions, so they must be durable first. After a `kill -9` they may
+    // be in the page cache only.
     if !file.deleted.is_empty() {
         if let Ok(log) = b.open(&path, OpenHow::default()) {
             let flushed = b.fdatasync(log);
@@ -281,8 +277,8 @@ fn read_topics<I: Io>(
     Ok(Some(file))
 }
 
-/// Checks the order of the directories. The topic file may only be in the first one, and a new
-/// directory must not be named before one that is in use.
+/// Checks the order of the directories: only the first may hold the topic file, and the first must
+/// not be new if another is in use.
 fn must_be_first<I: Io>(
     b: &mut Blocking<'_, I>,
     found: &[Candidate],
@@ -314,7 +310,7 @@ fn must_be_first<I: Io>(
     Ok(())
 }
 
-/// Returns the cluster id and the node id, which must be the same in all directories.
+/// Returns the cluster id and node id, on which all directories must agree.
 fn identity(found: &[Candidate]) -> Result<(String, i32), ControlError> {
     let mut cluster: Option<(&str, &Path)> = None;
     let mut node: Option<(i32, &Path)> = None;

@@ -1,5 +1,4 @@
-//! Finds the busiest partitions for `ringlog top`. It reads the counters that the shards publish,
-//! so it never has to ask a shard.
+//! Ranks partitions by recent traffic for `ringlog top`, from counters that the shards publish.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -9,8 +8,8 @@ use crate::shard::catalogue::{Catalogue, MarksNow};
 use crate::shard::traffic::cooled;
 use crate::types::Micros;
 
-/// The `max` busiest partitions, busiest first. Partitions that are equally busy now are ordered by
-/// the bytes that they moved since the start, then by topic and number.
+/// Returns the `max` busiest partitions. Ties are broken by total bytes in and out, then by topic
+/// and partition index.
 pub(super) fn busiest(catalogue: &Catalogue, max: usize, now: Micros) -> Busiest<'_> {
     let mut best = BinaryHeap::with_capacity(max.saturating_add(1));
     let mut of = 0;

@@ -1,6 +1,5 @@
-//! The settings of the server: first as the user gave them ([`Flags`]), then checked and complete
-//! ([`Config`]). A flag wins over its environment variable, the variable over the settings file,
-//! and the file over the default.
+//! Server settings, as given ([`Flags`]) and as validated and completed ([`Config`]). Precedence:
+//! flag, environment variable, settings file, default.
 
 mod advertised;
 mod file;
@@ -37,12 +36,12 @@ pub use sample::sample;
 
 pub const DEFAULT_LISTEN: &str = "127.0.0.1:7440";
 
-/// The settings in force: each has a value, and each value is within its bounds. Serialized, the
-/// settings have the names that they have in a settings file.
+/// The effective settings, validated and with defaults filled in. They serialize to the keys of the
+/// settings file.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Config {
-    /// At least one directory, and none of them twice.
+    /// Not empty, and without duplicates.
     #[serde(rename = "data-dir")]
     pub data_dirs: Vec<PathBuf>,
     pub listen: SocketAddr,
@@ -59,8 +58,8 @@ pub struct Config {
     pub io: IoFlag,
     pub prealloc: PreallocFlag,
     pub flush_method: FlushMethodFlag,
-    /// The way of writing that follows from the three settings above. It is known only after the
-    /// data directories were examined.
+    /// The write method that results from `io`, `prealloc` and `flush_method`. It is set after the
+    /// data directories have been probed.
     #[serde(skip)]
     pub storage: Storage,
     pub fetch_path: FetchPathFlag,
@@ -79,13 +78,12 @@ pub struct Config {
     #[serde(rename = "shard-memory", serialize_with = "as_size")]
     pub shard_memory_bytes: usize,
     pub partitions_max: usize,
-    /// The bounds on memory that have no flag.
+    /// Memory limits that have no flag.
     #[serde(skip)]
     pub(crate) memory: MemoryBudget,
     #[serde(serialize_with = "as_size")]
     pub cut_bytes_max: u64,
-    /// Values for topics that do not set these themselves, by the names of topic settings. The
-    /// values of --flush and --segment-bytes are among them.
+    /// Defaults for topic settings, by name, including `--flush` and `--segment-bytes`.
     pub topic_defaults: BTreeMap<String, String>,
     #[serde(serialize_with = "as_span")]
     pub checkpoint_interval: Duration,
@@ -130,7 +128,7 @@ fn as_span<S: serde::Serializer>(v: &Duration, s: S) -> Result<S::Ok, S::Error> 
     s.collect_str(&Span(*v))
 }
 
-/// An error in a setting: which setting it is, why it cannot be used, and what would be accepted.
+/// An invalid setting. The message names the setting and the accepted values.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum ConfigError {
     #[error("--{name}: {given} is outside {bounds}")]
@@ -147,7 +145,7 @@ pub enum ConfigError {
     Address { name: &'static str, given: String, why: String },
     #[error("--topic-default: {0}")]
     TopicDefault(String),
-    /// All mistakes in a settings file, one on each line.
+    /// All errors in a settings file, one per line.
     #[error("{0}")]
     File(String),
     #[error("--shard-memory {given} is below {least}, which is twice --frame-max plus --fetch-max")]
@@ -159,7 +157,7 @@ const MIB: u64 = 1 << 20;
 const GIB: u64 = 1 << 30;
 /// The default of `--partitions-max`.
 const PARTITIONS_MAX: u32 = 65536;
-/// Largest frame that the protocol allows, in bytes.
+/// The largest frame that the native protocol allows.
 const FRAME_MAX: u64 = 256 * MIB;
 
 fn bounded(
@@ -217,7 +215,7 @@ fn resolve_metrics(given: Option<String>) -> Result<Option<String>, ConfigError>
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 
-/// Checks a time that Kafka counts in whole milliseconds: at least 1 ms, at most 100 years.
+/// Validates a duration that Kafka counts in milliseconds: 1 ms to 100 years.
 fn at_least_ms(
     name: &'static str,
     given: Option<Span>,
@@ -256,12 +254,11 @@ fn resolve_cores(
         return Err(fault("no core is named".to_string()));
     }
     let shards = shards.map_or(cores.len().min(64), usize::from);
-    // If there are more shards than cores, several shards share a core.
+    // Surplus shards share cores round-robin.
     Ok((0..shards).map(|shard| cores[shard % cores.len()]).collect())
 }
 
-/// The topic defaults that the server's settings give. `flush.policy` and `segment.bytes` may also
-/// come from --flush and --segment-bytes.
+/// Merges `--topic-default`, `--flush` and `--segment-bytes`.
 fn topic_defaults(flags: &Flags) -> Result<BTreeMap<String, String>, ConfigError> {
     let twice = |name: &str, flag: &str| {
         ConfigError::TopicDefault(format!("{name} is given twice{flag}: set one of them"))
@@ -287,13 +284,12 @@ fn topic_defaults(flags: &Flags) -> Result<BTreeMap<String, String>, ConfigError
 }
 
 impl Config {
-    /// Checks every setting and fills in the defaults. `allowed` has the cores that this process
-    /// may run on.
+    /// Validates the settings and fills in defaults. `allowed` is the process's CPU affinity.
     pub fn resolve(flags: Flags, allowed: &[usize]) -> Result<Config, ConfigError> {
         Config::resolve_within(flags, allowed, MemoryBudget::NO_LIMIT_BYTES)
     }
 
-    /// Like [`Config::resolve`], with defaults that fit this much memory.
+    /// Like [`Config::resolve`], with defaults scaled to a memory limit.
     pub(crate) fn resolve_within(
         flags: Flags,
         allowed: &[usize],
@@ -366,18 +362,17 @@ impl Config {
         })
     }
 
-    /// The address of `--advertise`.
     pub(crate) fn advertised(&self) -> Option<AdvertisedAddress<'_>> {
         AdvertisedAddress::parse(self.advertise.as_deref()?).ok()
     }
 
-    /// Segment size in bytes for topics that do not set one.
+    /// The default segment size in bytes.
     pub fn segment_bytes(&self) -> u64 {
         let given = self.topic_defaults.get("segment.bytes").and_then(|bytes| bytes.parse().ok());
         given.unwrap_or(LogConfig::default().segment_bytes)
     }
 
-    /// The settings that have a value, as keys and values of a settings file.
+    /// Returns the settings that have a value, as keys and values of a settings file.
     pub fn settings(&self) -> Vec<(String, String)> {
         let value = serde_json::to_value(self).unwrap_or_default();
         let is_said = |value: &serde_json::Value| !value.is_null() && !value.is_object();
@@ -388,7 +383,7 @@ impl Config {
             .collect();
         let segment = Size(self.segment_bytes());
         settings.push(("segment-bytes".to_string(), format!("\"{segment}\"")));
-        // The loop leaves these out: they are listed above under their names for the whole server.
+        // These are already listed as `segment-bytes` and `flush`.
         let told = |name: &str| name == "segment.bytes" || name.starts_with("flush.");
         for (name, value) in self.topic_defaults.iter().filter(|(name, _)| !told(name)) {
             settings.push((format!("topic-defaults.{name}"), format!("{value:?}")));
@@ -468,8 +463,7 @@ mod tests {
         }
     }
 
-    /// The sample file must give the settings of a server without any flags, both as it is printed
-    /// and after every commented setting was switched on.
+    /// The sample file must yield the defaults, both as printed and with every setting uncommented.
     #[test]
     fn the_sample_file_has_every_setting_with_its_default() {
         let defaults = Config::resolve(flags(), &[0, 1]).expect("in bounds");

@@ -1,6 +1,5 @@
-//! One data directory: its identity, its checkpoints, its clean marker, and the directories of its
-//! partitions. The formats of these files are in `log::datadir`; all directories of a server
-//! together are in `homes`.
+//! One data directory: its id, checkpoint files, clean-shutdown marker and partition directories.
+//! The file formats are in `log::datadir`.
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
@@ -17,18 +16,17 @@ use crate::log::datadir::{Checkpoint, DataDir, DataDirError, LogDir, Offsets, ho
 use crate::log::{METADATA_NAME, is_only_begun};
 use crate::types::Offset;
 
-/// Largest `partition.metadata` file that is read, in bytes.
+/// Size limit for reading `partition.metadata`.
 const FILE_BYTES_MAX: usize = 1 << 20;
 
-/// A partition's directory that was found on disk.
+/// A partition directory found at startup.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FoundPartition {
     pub topic: String,
     pub index: u32,
-    /// The topic id in `partition.metadata`, or `None` if there is no such file. The error says why
-    /// the file cannot be read.
+    /// The topic id in `partition.metadata`; `None` if that file is missing.
     pub topic_id: Result<Option<Uuid>, String>,
-    /// A crash interrupted the creation of this partition. Nothing was ever stored in it.
+    /// A crash interrupted the partition's creation, so it never held records.
     is_unfinished: bool,
 }
 
@@ -39,13 +37,12 @@ pub struct Point {
     pub index: u32,
     pub recovery_point: Offset,
     pub log_start: Offset,
-    /// Base offset of the first segment. A log start that is not above it is left out of the
-    /// checkpoint.
+    /// Base offset of the first segment. The log start offset is checkpointed only if it is higher.
     pub first_base: Offset,
     pub high_watermark: Offset,
 }
 
-/// The log start of a partition.
+/// The log start offset of a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogStart {
     pub topic: String,
@@ -53,7 +50,7 @@ pub struct LogStart {
     pub offset: Offset,
 }
 
-/// The rows of a checkpoint. `is_written` is true if the file on disk has the same rows.
+/// The rows of one checkpoint file. `is_written` is true if they match the file on disk.
 #[derive(Debug, Default)]
 struct Rows {
     offsets: Offsets,
@@ -70,21 +67,21 @@ impl Rows {
     }
 }
 
-/// A data directory that this server has locked.
+/// The in-memory state of a locked data directory.
 #[derive(Debug)]
 pub struct Home {
     dir: DataDir,
     id: Uuid,
     was_clean: bool,
     partitions: Vec<FoundPartition>,
-    /// Directories of deleted partitions that still have to be removed.
+    /// Directories of deleted partitions that await removal.
     leftovers: Vec<PathBuf>,
-    /// The rows of each checkpoint, in the order of [`Checkpoint::ALL`].
+    /// Indexed like [`Checkpoint::ALL`].
     rows: [Rows; 4],
 }
 
 impl Home {
-    /// Reads a locked directory whose id is `id`. Nothing in it is changed.
+    /// Reads a locked directory without modifying it.
     pub fn read<I: Io>(
         b: &mut Blocking<'_, I>,
         path: &Path,
@@ -108,8 +105,8 @@ impl Home {
         Ok(home)
     }
 
-    /// Looks for partitions to serve, and for directories of deleted ones, which will be removed.
-    /// Directories that a broker set aside, or was moving here, are left alone.
+    /// Scans for live and deleted partitions. A broker's `-future` and `-stray` directories are
+    /// ignored.
     fn find<I: Io>(&mut self, b: &mut Blocking<'_, I>) -> Result<(), DataDirError> {
         let (logs, mut others) = self.dir.scan_all(b)?;
         for LogDir { topic, partition, path, state } in logs {
@@ -137,9 +134,9 @@ impl Home {
                 DirState::Current => {
                     let topic_id = read_topic_id(b, &path.join(METADATA_NAME));
                     let is_unfinished = topic_id == Ok(None) && !has_log(b, &path)?;
-                    // Unfinished partitions are removed later. A directory such as `photos-2024`
-                    // may have the name of a partition and yet belong to somebody: it must hold
-                    // nothing but what a creation writes.
+                    // Unfinished partitions get removed, but a user's directory such as
+                    // `photos-2024` also looks like one. Only a directory with nothing but our own
+                    // initial files qualifies.
                     let is_begun = |b| is_only_begun(b, &path).map_err(io("listing", &path));
                     if is_unfinished && !is_begun(b)? {
                         others.push(path);
@@ -161,10 +158,9 @@ impl Home {
         Ok(())
     }
 
-    /// Makes the directory ready for use: completes deletions that a crash interrupted, drops
-    /// checkpoint rows of partitions that are gone, and creates missing checkpoints. Then it
-    /// removes the clean marker and syncs the removal. This must happen before the first append: a
-    /// start that finds the marker trusts the logs and checks only their ends.
+    /// Completes interrupted deletions, drops stale checkpoint rows, creates missing checkpoint
+    /// files, and durably removes the clean-shutdown marker. This must precede the first append: a
+    /// startup that finds the marker skips recovery.
     pub fn prepare<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -191,7 +187,7 @@ impl Home {
             rows.offsets.retain(|(topic, index), _| known.contains(&(topic.as_str(), *index)));
             rows.is_written &= rows.offsets.len() == before;
         }
-        // A full disk must not stop the start: the records that are there can still be read.
+        // A full disk must not abort startup: existing records can still be read.
         let made = self.dir.make_checkpoints(b).and_then(|()| self.write_changed(b));
         self.unless_full(made)?;
         self.was_clean = self.dir.take_clean_marker(b)?;
@@ -216,7 +212,6 @@ impl Home {
         self.id
     }
 
-    /// The directory with the files of a partition.
     pub fn log_dir(&self, topic: &str, index: u32) -> PathBuf {
         self.dir.log_dir(topic, index as i32)
     }
@@ -225,13 +220,12 @@ impl Home {
         &self.partitions
     }
 
-    /// Hands out the directories of deleted partitions, for the caller to remove. A second call
-    /// returns nothing.
+    /// Takes the directories of deleted partitions, for the caller to remove.
     pub fn take_leftovers(&mut self) -> Vec<PathBuf> {
         std::mem::take(&mut self.leftovers)
     }
 
-    /// True if the server stopped cleanly the last time.
+    /// Returns true if the last shutdown was clean.
     pub fn was_clean(&self) -> bool {
         self.was_clean
     }
@@ -248,12 +242,12 @@ impl Home {
         self.rows(Checkpoint::LogStart).get(&key(topic, index)).copied()
     }
 
-    /// The offset up to which a partition was compacted.
+    /// The offset up to which a partition is compacted.
     pub fn clean_to(&self, topic: &str, index: u32) -> Option<Offset> {
         self.rows(Checkpoint::Cleaner).get(&key(topic, index)).copied()
     }
 
-    /// Notes how far a partition was compacted, on the disk, too.
+    /// Checkpoints the offset up to which a partition is compacted.
     pub fn write_clean_to<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -264,8 +258,8 @@ impl Home {
         self.write_changed(b)
     }
 
-    /// Raises the recovery points to the ends of a replay, so that recovery never takes a replayed
-    /// record for part of a torn tail.
+    /// Raises recovery points to the end offsets of a journal replay, so that recovery never
+    /// mistakes a replayed record for a torn tail.
     pub(super) fn note_replayed<'e, I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -273,7 +267,7 @@ impl Home {
     ) -> Result<(), DataDirError> {
         for (topic, index, end) in ends {
             self.was_clean = false;
-            // The next segment may begin at the very end, and the scan would begin with it.
+            // With `end` itself, recovery could start in the next segment and skip this one.
             let last = Offset::new(end.get() - 1).max(self.recovery_point(topic, *index));
             let rows = &mut self.rows[Checkpoint::RecoveryPoint as usize];
             last.into_iter().for_each(|last| rows.set(key(topic, *index), last));
@@ -282,7 +276,7 @@ impl Home {
         self.unless_full(written)
     }
 
-    /// Creates a partition's directory and files. They are on disk when this returns.
+    /// Durably creates a partition's directory and files.
     pub fn create<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -290,14 +284,13 @@ impl Home {
         index: u32,
         id: Uuid,
     ) -> Result<(), DataDirError> {
-        // A deleted topic of the same name may have left rows here. They must be gone from the disk
-        // first, or the next start would take them for the new partition's.
+        // Rows of a deleted topic with the same name must leave the disk first, or the next startup
+        // would apply them to the new partition.
         self.write_changed(b)?;
         Ok(crate::log::create(b, &self.log_dir(topic, index), id, 0)?)
     }
 
-    /// Does what `create` does for many partitions of one topic. One flush may then cover many
-    /// files.
+    /// Like `create` for many partitions, with one `syncfs` for all their files.
     pub fn create_many<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -310,8 +303,7 @@ impl Home {
         Ok(crate::log::create_many(b, &dirs, id, 0)?)
     }
 
-    /// Writes the topic's id into a partition that was found without one. A broker does the same
-    /// when it learns the id.
+    /// Writes `partition.metadata` for a partition that lacks it, as a broker does.
     pub fn write_topic_id<I: Io>(
         &self,
         b: &mut Blocking<'_, I>,
@@ -324,8 +316,8 @@ impl Home {
         self.unless_full(b.replace_file(&path, text.as_bytes()).map_err(io("writing", &path)))
     }
 
-    /// Renames a partition's directory so that it counts as deleted, and forgets its offsets. The
-    /// rename is not synced yet. Returns the new path, or `None` if there was no such directory.
+    /// Renames a partition's directory to `*-delete`, without a sync, and drops its checkpoint
+    /// rows. Returns the new path, or `None` if the directory does not exist.
     fn set_aside<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -343,9 +335,8 @@ impl Home {
         Ok(aside)
     }
 
-    /// Renames partitions' directories so that they count as deleted, and syncs the renames. Then
-    /// it writes the checkpoints without these partitions, because a new topic of the same name
-    /// must not find old rows. Returns the new paths, for the caller to remove.
+    /// Durably renames partition directories to `*-delete`, then rewrites the checkpoints so that a
+    /// new topic of the same name finds no stale rows. Returns the paths to remove.
     pub fn delete<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -362,8 +353,7 @@ impl Home {
         Ok(gone)
     }
 
-    /// Takes over these offsets and rewrites the checkpoint files that change. Partitions that are
-    /// not in `points` keep their rows.
+    /// Updates the rows of these partitions and rewrites the checkpoint files that changed.
     pub fn write_checkpoints<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -392,15 +382,14 @@ impl Home {
         Ok(())
     }
 
-    /// Tests whether the directory can still be written, by writing a checkpoint again. A full disk
-    /// is no error here.
+    /// Tests that the directory is writable by rewriting a checkpoint. `ENOSPC` is not an error.
     pub fn try_out<I: Io>(&mut self, b: &mut Blocking<'_, I>) -> Result<(), DataDirError> {
         self.rows[Checkpoint::RecoveryPoint as usize].is_written = false;
         let written = self.write_changed(b);
         self.unless_full(written)
     }
 
-    /// Takes over these log starts and rewrites their checkpoint file.
+    /// Updates log start offsets and rewrites their checkpoint file.
     pub fn write_log_starts<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -417,8 +406,8 @@ impl Home {
         Ok(())
     }
 
-    /// Writes the clean marker. This must be the last write of a clean stop, because the next start
-    /// then trusts the logs and checks only their ends.
+    /// Writes the clean-shutdown marker. This must be the last write: the next startup skips
+    /// recovery.
     pub fn write_clean_marker<I: Io>(&self, b: &mut Blocking<'_, I>) -> Result<(), DataDirError> {
         self.dir.write_clean_marker(b)
     }
@@ -428,7 +417,7 @@ fn key(topic: &str, index: u32) -> (String, i32) {
     (topic.to_string(), index as i32)
 }
 
-/// Creates the directory and its missing parents, and syncs every new name.
+/// Creates a directory and its missing parents, and syncs each new directory entry.
 pub fn make<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<(), DataDirError> {
     let parent = match path.parent() {
         Some(parent) if parent.as_os_str().is_empty() => Path::new("."),
@@ -437,8 +426,8 @@ pub fn make<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<(), DataDirEr
     };
     match b.stat(path) {
         Ok(stat) if stat.is_dir => {
-            // An earlier start may have been killed before its sync. If the parent cannot be
-            // opened, somebody else has made the directory.
+            // An earlier startup may have been killed before this sync. If the parent cannot be
+            // opened, ringlog did not create the directory.
             let _ = b.sync_dir(parent);
             return Ok(());
         }
@@ -451,7 +440,7 @@ pub fn make<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<(), DataDirEr
     b.sync_dir(parent).map_err(io("syncing", parent))
 }
 
-/// Reads a directory's `meta.properties`. Returns `None` for a directory that nobody has used.
+/// Reads `meta.properties`. Returns `None` for an unused directory.
 pub fn read_meta<I: Io>(
     b: &mut Blocking<'_, I>,
     path: &Path,
@@ -459,8 +448,7 @@ pub fn read_meta<I: Io>(
     DataDir::new(path).read_meta(b)
 }
 
-/// Returns the id of a data directory. If its `meta.properties` is missing or incomplete, the file
-/// is written first.
+/// Returns the directory id, after writing `meta.properties` if that is missing or incomplete.
 pub fn settle_meta<I: Io>(
     b: &mut Blocking<'_, I>,
     path: &Path,
@@ -484,7 +472,7 @@ pub fn settle_meta<I: Io>(
     Ok(id)
 }
 
-/// A new random id. As in Kafka, its text never begins with a dash.
+/// Returns a random id whose text, as in Kafka, does not begin with a dash.
 pub fn random_id() -> Uuid {
     loop {
         let id = Uuid::new_v4();
@@ -500,7 +488,7 @@ fn read_topic_id<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<Option<U
     };
     match b.read_file(path, FILE_BYTES_MAX) {
         Ok(None) => Ok(None),
-        // A power cut interrupted the creation: the file's name is there, its bytes are not.
+        // A power cut during creation left the file without its contents.
         Ok(Some(bytes)) if bytes.iter().all(|byte| *byte == 0) => Ok(None),
         Ok(Some(bytes)) => parse_partition_metadata(&bytes).map(Some).map_err(|e| fault(&e)),
         Err(errno) => Err(fault(&errno)),

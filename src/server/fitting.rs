@@ -1,12 +1,12 @@
-//! Chooses the number of shards by the CPU quota and the memory limit of this process, unless a
-//! person has chosen it. `config/memory.rs` then splits the memory.
+//! Derives the default number of shards from the cgroup's CPU quota and the memory limit. `memory`
+//! then divides the memory.
 
 use super::config::{Config, ConfigError, Flags, MemoryBudget};
 use crate::io::cgroup::{Quota, machine_memory_bytes};
 use crate::io::kernel::data_limit;
 
 impl Config {
-    /// Like [`Config::resolve`], with defaults that fit the cgroup and the machine.
+    /// Like [`Config::resolve`], with defaults scaled to the cgroup and the machine.
     pub(crate) fn fitted(mut flags: Flags, allowed: &[usize]) -> Result<Config, ConfigError> {
         let quota = Quota::read();
         let limits = [quota.memory_bytes, data_limit().soft, machine_memory_bytes()];

@@ -1,8 +1,7 @@
-//! All data directories of this server: which of them work, which one holds which partition, and
-//! where new partitions go. The inside of one directory is in `datadir`, and opening them all is in
-//! `assembly`.
+//! The data directories: which are online, which holds each partition, and where new partitions go.
+//! A storage error takes only the partitions of its own directory offline.
 //!
-//! If the storage of a directory fails, only its own partitions go offline.
+//! A directory is identified by its index in `--data-dir` order, called `at`.
 
 use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
@@ -17,32 +16,29 @@ use crate::io::{Errno, Io};
 use crate::log::datadir::{DataDirError, io};
 use crate::types::Offset;
 
-/// From this number of partitions on, the files of a new topic are made durable together by
-/// `syncfs`, where that is possible. For fewer it is not worth it, because it also writes back what
-/// other files have dirty.
+/// From this many partitions on, one `syncfs` makes a new topic durable. For fewer it does not pay,
+/// because it also writes back the dirty pages of all other files.
 pub(super) const MANY: usize = 8;
 
 #[derive(Debug)]
 pub struct Dir {
     pub path: PathBuf,
-    /// The directory's number in the topic file. `None` if it failed before it was ever used.
+    /// The directory's number in the topic file; `None` if it failed before its first use.
     pub(super) number: Option<u16>,
-    /// `None` if the directory could not be read at the start.
+    /// `None` if the directory was unreadable at startup.
     pub(super) home: Option<Home>,
     pub(super) failed: Option<String>,
-    /// Number of partitions in this directory.
     pub(super) held: usize,
-    /// Dropping this releases the lock.
     pub(super) _lock: Option<DirLock>,
 }
 
 impl Dir {
-    /// The reason why the directory is offline, if it is.
+    /// The reason why the directory is offline.
     pub fn failure(&self) -> Option<&str> {
         self.failed.as_deref()
     }
 
-    /// Number of partitions in this directory.
+    /// The number of partitions in this directory.
     pub fn partitions(&self) -> usize {
         self.held
     }
@@ -64,7 +60,7 @@ pub struct Homes {
     pub(super) dirs: Vec<Dir>,
     pub(super) cluster_id: String,
     pub(super) node_id: i32,
-    /// The place of each partition: topic -> partition -> index into `dirs`.
+    /// Maps topic and partition index to a directory.
     pub(super) lies: HashMap<String, BTreeMap<u32, usize>>,
 }
 
@@ -86,8 +82,7 @@ impl Homes {
         self.node_id
     }
 
-    /// The partitions that the start found in directories that are online, each with its index into
-    /// `dirs`.
+    /// The partitions that startup found in online directories, each with its directory.
     pub fn found(&self) -> impl Iterator<Item = (usize, &FoundPartition)> {
         let online = |(at, dir): (usize, &'_ Dir)| match (&dir.failed, &dir.home) {
             (None, Some(_)) => Some(at),
@@ -104,12 +99,12 @@ impl Homes {
         self.dirs[at].failed.is_none() && self.dirs[at].home.is_some()
     }
 
-    /// The directory that holds a partition, online or not, as an index into `dirs`.
+    /// The directory that holds a partition, online or not.
     pub fn place(&self, topic: &str, index: u32) -> Option<usize> {
         self.lies.get(topic)?.get(&index).copied()
     }
 
-    /// The contents of a directory, or `None` if it was never read.
+    /// The state of a directory; `None` if it was unreadable at startup.
     pub fn home(&self, at: usize) -> Option<&Home> {
         self.dirs[at].home.as_ref()
     }
@@ -124,7 +119,7 @@ impl Homes {
         self.dirs.iter().position(|dir| dir.number == Some(number) && dir.failed.is_none())
     }
 
-    /// Explains why a partition that is in no directory cannot be served, and what to do about it.
+    /// Explains why a partition is in no directory, and what to do.
     pub fn why_missing(&self, file: &TopicFile, topic: &Topic, index: u32) -> String {
         let Some(known) = file.place_of(topic, index) else {
             let why = "it is in no data directory. If another broker or disk has it, copy its \
@@ -145,8 +140,8 @@ impl Homes {
         }
     }
 
-    /// Chooses directories for `count` new partitions. As in Kafka, each goes to the directory that
-    /// has the fewest. Returns `None` if all directories are offline.
+    /// Chooses directories for `count` new partitions: as in Kafka, always the one with the fewest.
+    /// Returns `None` if all are offline.
     pub fn choose(&self, count: u32) -> Option<Vec<usize>> {
         let mut loads: Vec<(usize, usize)> = (0..self.dirs.len())
             .filter(|&at| self.dirs[at].failed.is_none())
@@ -161,7 +156,7 @@ impl Homes {
         Some(chosen)
     }
 
-    /// Creates a partition's directory and files. They are on disk when this returns.
+    /// Durably creates a partition's directory and files.
     pub fn create<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -173,17 +168,16 @@ impl Homes {
         let path = dir.path.clone();
         let Some(home) = dir.online() else { return Err(io("using", &path)(Errno::EIO)) };
         let created = home.create(b, topic, index, id);
-        // Even after an error a part of the partition may be here, so it is noted: the caller then
-        // deletes it.
+        // A failed creation may leave files. Record the partition, so that the caller can delete
+        // it.
         if !matches!(created, Err(DataDirError::Exists { .. })) {
             self.note(topic, index, at);
         }
         created
     }
 
-    /// Creates all partitions of a new topic, each in its place. They are on disk when this
-    /// returns. If `together` is true, one flush may cover many files. An error comes with the
-    /// index of its directory.
+    /// Durably creates all partitions of a topic in the given directories. `together` allows one
+    /// `syncfs` instead of an `fsync` per file.
     pub fn create_topic<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -226,9 +220,8 @@ impl Homes {
         self.dirs[at].held += usize::from(!was_known);
     }
 
-    /// Renames a topic's partitions in all directories that are online, so that they count as
-    /// deleted, and syncs the renames. Returns the new paths, and each error with the index of its
-    /// directory.
+    /// Durably renames a topic's partitions to `*-delete` in all online directories. Returns the
+    /// new paths and the errors.
     pub fn delete<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -251,7 +244,7 @@ impl Homes {
         (gone, failed)
     }
 
-    /// Writes the topic's id into a partition that has none.
+    /// Writes `partition.metadata` for a partition that lacks it.
     pub fn write_topic_id<I: Io>(
         &self,
         b: &mut Blocking<'_, I>,
@@ -265,8 +258,7 @@ impl Homes {
         }
     }
 
-    /// Writes the checkpoints of every directory that is online. Returns each error with the index
-    /// of its directory.
+    /// Writes the checkpoint files of every online directory.
     pub fn write_checkpoints<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -281,8 +273,7 @@ impl Homes {
         self.each_online(|at, home| home.write_checkpoints(b, &by_dir[at]))
     }
 
-    /// Writes the log starts in the directories that hold one of these partitions. Returns each
-    /// error with the index of its directory.
+    /// Checkpoints the log start offsets of these partitions.
     pub fn write_log_starts<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -300,7 +291,7 @@ impl Homes {
         })
     }
 
-    /// Notes that the journal was replayed into these partitions, up to these offsets.
+    /// Records the end offsets of a journal replay.
     pub(super) fn note_replayed<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -315,7 +306,7 @@ impl Homes {
         failed.into_iter().next().map_or(Ok(()), |(_, error)| Err(error))
     }
 
-    /// Notes how far a partition was compacted. An error comes with the index of its directory.
+    /// Checkpoints the offset up to which a partition is compacted.
     pub fn write_clean_to<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -329,8 +320,8 @@ impl Homes {
         }
     }
 
-    /// Writes the clean marker of each directory for which `is_clean` returns true, and whose
-    /// journal is gone. This must be the last write of a stop.
+    /// Writes the clean-shutdown marker of each directory that `is_clean` and has no journal files
+    /// left. This must be the last write of a shutdown.
     pub fn write_clean_markers<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -357,7 +348,7 @@ impl Homes {
         failed
     }
 
-    /// Tests whether a directory can still be written, and returns the error if not.
+    /// Tests that a directory is still writable.
     pub fn try_out<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -369,7 +360,7 @@ impl Homes {
         }
     }
 
-    /// Takes a directory offline. It stays so until a restart finds that it works.
+    /// Takes a directory offline until the next restart.
     pub fn fail(&mut self, at: usize, why: String) {
         tracing::error!("data directory {} is offline: {why}", self.dirs[at].path.display());
         self.dirs[at].failed = Some(why);
@@ -379,13 +370,13 @@ impl Homes {
         self.dirs.iter().all(|dir| dir.failed.is_some())
     }
 
-    /// The directories of deleted partitions that the start found, for the caller to remove.
+    /// Takes the directories of deleted partitions found at startup, for the caller to remove.
     pub fn take_leftovers(&mut self) -> Vec<PathBuf> {
         self.dirs.iter_mut().filter_map(Dir::online).flat_map(Home::take_leftovers).collect()
     }
 }
 
-/// Sets the directory of a partition, and returns the one that it was in before.
+/// Sets a partition's directory and returns the previous one.
 pub(super) fn set_place(
     lies: &mut HashMap<String, BTreeMap<u32, usize>>,
     topic: &str,

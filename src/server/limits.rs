@@ -1,36 +1,26 @@
-//! Shares the file descriptors of the process among the shards, so that it never runs out of them.
-//! The limit itself is read in `run`.
+//! Divides `RLIMIT_NOFILE` among the shards, so that the process never runs out of descriptors.
 
-/// Descriptors for rings, listeners, locks, standard streams and the files of a checkpoint, with
-/// some to spare.
+/// Descriptors for rings, listeners, locks, standard streams and checkpoint files, with a margin.
 const FIXED: u64 = 64;
 const FIXED_PER_SHARD: u64 = 8;
-/// Least number of log files that a shard can keep open. With fewer it would open and close files
-/// for every request.
+/// With fewer open segment files, a shard would reopen files for every request.
 const FILES_MIN: u64 = 16;
-/// Descriptors that each shard holds back: for directories that a roll syncs, for indexes that a
-/// lookup reads, and for connections that are accepted only to be closed.
+/// Descriptors for directory syncs, index lookups, and connections accepted only to be closed.
 const RESERVE_PER_SHARD: u64 = 8;
-/// Least number of connections that a shard must be able to take.
 const CONNECTIONS_MIN: u64 = 4;
 
-/// Pipes that a shard may open for splices. Each takes two descriptors.
+/// Pipes for `splice`; each takes two descriptors.
 const PIPES_PER_SHARD: usize = 8;
-/// A shard opens no pipes if it can keep fewer log files open than this.
+/// A shard with a smaller file budget opens no pipes.
 const FILES_FOR_PIPES: usize = 128;
 
-/// The number of descriptors for each purpose.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Shares {
-    /// Files that the process may have open.
     pub limit: u64,
-    /// Log files that a shard may keep open.
     pub files_per_shard: usize,
-    /// Connections that a shard accepts.
     pub connections_per_shard: usize,
 }
 
-/// The limit on open files is too low for this number of shards.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "the limit on open files is {limit}, but {shards} shards need at least {needed}: raise \
@@ -43,11 +33,10 @@ pub struct TooFew {
 }
 
 impl Shares {
-    /// Shares out `limit` descriptors; `None` means unlimited. Connections get as many as they may
-    /// ever need, but at most half. The log files get the rest.
+    /// Divides `limit` descriptors (`None`: unlimited). Connections get at most half, and segment
+    /// files get the rest.
     pub fn new(limit: Option<u64>, shards: u64, connections_max: u64) -> Result<Shares, TooFew> {
-        // This is more than a process can use, and small enough that the sums below cannot
-        // overflow.
+        // The cap keeps the sums below from overflowing.
         let limit = limit.unwrap_or(1 << 30).min(1 << 30);
         let fixed = FIXED + (FIXED_PER_SHARD + RESERVE_PER_SHARD) * shards;
         let needed = fixed + (FILES_MIN + CONNECTIONS_MIN) * shards;
@@ -63,13 +52,12 @@ impl Shares {
         })
     }
 
-    /// Pipes that a shard may open. Their descriptors are taken from the share of the log files.
+    /// The pipes' descriptors come out of `files_per_shard`.
     pub fn pipes_per_shard(&self) -> usize {
         if self.files_per_shard < FILES_FOR_PIPES { 0 } else { PIPES_PER_SHARD }
     }
 
-    /// The line for the log at the start of the server. `partitions` is the number of partitions
-    /// that the start found.
+    /// The startup log line, for a server that found this many `partitions`.
     pub fn line(&self, partitions: usize) -> String {
         format!(
             "open files: limit {}; each shard accepts {} connections and keeps at most {} log \

@@ -1,10 +1,9 @@
-//! Measures the send paths for `--fetch-path auto`, and remembers the results in a file beside the
-//! data.
+//! Calibrates `--fetch-path auto`: measures the send paths and caches the results in the first data
+//! directory.
 //!
-//! A start uses the results of an earlier start, or the defaults, so that clients need not wait.
-//! Missing ones are measured on a thread of its own while the server already runs, in short trials
-//! with pauses, and apply as soon as they are known. A broker ignores the file, and it is safe to
-//! delete.
+//! Startup uses cached results or defaults, so clients never wait. Missing results are measured in
+//! short trials on a background thread, and apply as soon as they are known. The cache file is safe
+//! to delete, and Kafka brokers ignore it.
 
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{
@@ -32,17 +31,15 @@ pub use crate::io::probe::Figures;
 pub const FILE_NAME: &str = "ringlog-measured.toml";
 const FILE_BYTES_MAX: usize = 64 << 10;
 
-/// Turns of each measurement.
 const TURNS: usize = 5;
-/// Pause before each turn. It leaves the disk and the processor to clients.
+/// The pause before each trial, which leaves disk and CPU to clients.
 const PAUSE: Duration = Duration::from_millis(150);
-/// Time that a stop waits for the current turn to end. The measuring thread has a low priority, so
-/// a turn may take longer.
+/// How long shutdown waits for a running trial. The thread has low priority and may take longer.
 const PATIENCE: Duration = Duration::from_millis(100);
-/// Attempts at a measurement if its turns give impossible figures.
+/// Attempts at a measurement whose trials give implausible results.
 const TRIES: usize = 3;
 
-/// The machine on which figures were measured. On a different one they do not count.
+/// Identifies the machine. Results from a different one are discarded.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Machine {
     kernel: String,
@@ -52,8 +49,8 @@ struct Machine {
 
 #[derive(Debug, Serialize, Deserialize)]
 struct File {
-    /// Measurements whose turns differed widely, because other load disturbed them. The next start
-    /// repeats them. Until then their figures are better than nothing.
+    /// Measurements with a high variance. Their results are used, and the next startup repeats
+    /// them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     again: Vec<String>,
     machine: Machine,
@@ -61,10 +58,10 @@ struct File {
     figures: Figures,
 }
 
-/// The name of the one measurement in `File::again`.
+/// The name of the only measurement in `again`.
 const FETCH: &str = "fetch";
 
-/// Returns the figures that a start begins with, and the measurements to make once the server runs.
+/// Returns the cached results, and the calibration to run if they are missing or unreliable.
 pub fn known<I: Io>(
     b: &mut Blocking<'_, I>,
     config: &Config,
@@ -85,10 +82,10 @@ pub fn known<I: Io>(
     (figures, is_due.then_some(trials))
 }
 
-/// The server is stopping, so nothing more is measured.
+/// The server is shutting down.
 struct Stopped;
 
-/// Measurements that are still to be made.
+/// A calibration that has not started yet.
 pub struct Trials {
     dir: PathBuf,
     engine: EngineKind,
@@ -98,15 +95,14 @@ pub struct Trials {
 }
 
 impl Trials {
-    /// Measures on a thread of its own and sends the figures to the control thread.
+    /// Starts the calibration thread, which sends its results to the control thread.
     pub fn start(self, control: SyncSender<FromShard>) -> Measuring {
         let (stop, is_stopped) = sync_channel(0);
         let run = move || {
             affinity::let_others_first();
             let Ok(figures) = self.run(&is_stopped) else { return };
             let mut message = FromShard::Measured(Box::new(figures));
-            // If the mailbox is full, the control thread is busy, and this tries again. If the
-            // thread has ended, nobody needs the figures.
+            // Retry while the mailbox is full; give up if the control thread has exited.
             while let Err(TrySendError::Full(back)) = control.try_send(message) {
                 message = back;
                 let Err(RecvTimeoutError::Timeout) = is_stopped.recv_timeout(PAUSE) else { return };
@@ -122,8 +118,7 @@ impl Trials {
             self.figures.fetch = Some(rates);
             self.again.extend((!agree).then(|| FETCH.to_owned()));
         }
-        // A server that has stopped no longer has a lock on the directory, so it must not write
-        // there.
+        // A stopped server has released the directory lock and must not write there.
         if let Err(TryRecvError::Disconnected) = stop.try_recv() {
             return Err(Stopped);
         }
@@ -146,9 +141,8 @@ impl Trials {
     }
 }
 
-/// Takes the turns of one measurement, and returns the result, and true if the turns agree. Returns
-/// `None` if nothing could be measured, on a full disk for example, or if the figures are
-/// impossible. The setting then behaves as if nothing were known.
+/// Runs the trials of one measurement. Returns the result and whether the trials agree, or `None`
+/// if measuring failed (a full disk, for example) or gave implausible results.
 fn settle<T: Measured>(
     stop: &Receiver<()>,
     measure: impl Fn() -> Result<T, Errno>,
@@ -182,8 +176,7 @@ fn settle<T: Measured>(
     Ok(None)
 }
 
-/// Measurements in progress. Dropping this ends them. A turn that has already begun runs to its
-/// end, but its result is ignored.
+/// The calibration thread. Dropping this stops it; a running trial finishes and is discarded.
 pub struct Measuring {
     stop: Option<SyncSender<()>>,
     thread: Option<JoinHandle<()>>,
@@ -224,7 +217,7 @@ impl Machine {
     }
 }
 
-/// Reads the remembered figures. If the file cannot be read, everything is measured again.
+/// Returns `None` if the cache file is missing or invalid.
 fn read<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Option<File> {
     let bytes = b.read_file(path, FILE_BYTES_MAX).ok()??;
     toml::from_str(std::str::from_utf8(&bytes).ok()?).ok()

@@ -1,14 +1,11 @@
-//! Gives out producer ids, and never the same one twice. Partitions recognize repeated batches by
-//! these ids: with an old id, a new producer's first batch could be acked and not stored.
+//! Allocates producer ids, never the same one twice: with a reused id, a new producer's first batch
+//! could be taken for a duplicate, and acked without being stored.
 //!
-//! Ids are reserved in blocks. The file on disk, synced with its name, has a number that is above
-//! every id that may have been given out. After a crash the next start begins there, or above the
-//! ids that it found in the partitions.
+//! Ids are reserved in blocks. A durable file holds an upper bound of all allocated ids. After a
+//! crash, allocation resumes at that bound, or above the highest id in any partition.
 //!
-//! A cluster of Kafka brokers counts its ids from 0 and does not look at those in its logs. If it
-//! got back a directory that ringlog had used, both could have given out the same id. So ringlog's
-//! ids begin at [`FIRST`] or above, which no cluster reaches. Brokers accept any id that they find
-//! in a log.
+//! A Kafka cluster counts its ids from 0 and ignores those in its logs. To keep a directory usable
+//! by both, ringlog's ids start at [`FIRST`]. Brokers accept any id that they find in a log.
 
 use std::path::{Path, PathBuf};
 
@@ -21,18 +18,18 @@ use crate::io::{Errno, Io};
 use crate::protocol::api::Message;
 use crate::protocol::offsets::{InitProducerRequest, InitProducerResponse};
 
-/// The file with the reservation, beside the topic file. Brokers ignore it.
+/// The reservation file, next to the topic file. Brokers ignore it.
 pub const FILE_NAME: &str = "ringlog-producer-ids.toml";
 const FILE_BYTES_MAX: usize = 4096;
-/// Number of ids that one write of the file reserves.
+/// Ids reserved by one write of the file.
 const BLOCK: i64 = 1000;
-/// No id below this is given out. A cluster gets here only after a thousand billion ids.
+/// The lowest id that ringlog allocates, far above any that a Kafka cluster reaches.
 pub const FIRST: i64 = 1 << 40;
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct File {
-    /// Every id that was given out is below this number.
+    /// Every allocated id is below this.
     next: i64,
 }
 
@@ -40,15 +37,14 @@ struct File {
 pub(super) struct ProducerIds {
     path: PathBuf,
     next: i64,
-    /// The number in the file on disk. Ids below it may be given out.
+    /// The bound in the file. Only ids below it may be allocated.
     reserved: i64,
 }
 
 impl ProducerIds {
-    /// Continues above the reserved ids; the rest of the last block is never used. If there is no
-    /// file, or an old one whose ids began at 0, ids begin at the current time in microseconds.
-    /// They are then also above the ids of other servers, whose partitions may be moved here one
-    /// day.
+    /// Resumes after the last reserved block. Without a file, or with one from a version that
+    /// counted from 0, ids start at the current time in microseconds. That also puts them above the
+    /// ids of other servers whose partitions may be moved here.
     pub fn load<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<ProducerIds, ControlError> {
         let path = dir.join(FILE_NAME);
         let read = b.read_file(&path, FILE_BYTES_MAX).map_err(|errno| fault(&path, errno))?;
@@ -66,12 +62,12 @@ impl ProducerIds {
         Ok(ProducerIds { path, next, reserved: next })
     }
 
-    /// Notes that a partition has batches with this id, so that it is not given out.
+    /// Excludes an id found in a partition, and all lower ones, from allocation.
     pub fn found(&mut self, id: i64) {
         self.next = self.next.max(id.saturating_add(1));
     }
 
-    /// Returns a new id, which was reserved on disk before.
+    /// Returns a new id, after reserving it durably.
     fn take<I: Io>(&mut self, b: &mut Blocking<'_, I>) -> Result<i64, Errno> {
         if self.next >= self.reserved {
             let next = self.next.checked_add(BLOCK).ok_or(Errno(libc::EOVERFLOW))?;
@@ -87,7 +83,7 @@ impl ProducerIds {
     }
 }
 
-/// Parses the file, and returns the first id that was not reserved.
+/// Parses the reservation file and returns the first unreserved id.
 pub fn parse(bytes: &[u8]) -> Result<i64, String> {
     let text = std::str::from_utf8(bytes).map_err(|e| e.to_string())?;
     let file: File = toml::from_str(text).map_err(|e| e.message().to_string())?;
@@ -113,7 +109,7 @@ impl<I: Io> Control<I> {
                 let why = format!("producer id {id} is not from this server: ask for a new one");
                 return Err((ErrorCode::InvalidProducerIdMapping, why));
             }
-            // As in Kafka, the greatest epoch is never used.
+            // As in Kafka, the highest epoch is never used.
             (_, epoch) if epoch >= i16::MAX - 1 => self.new_producer()?,
             (producer_id, epoch) => InitProducerResponse { producer_id, epoch: epoch + 1 },
         };
@@ -142,8 +138,7 @@ mod tests {
     use crate::io::buffers::Pool;
     use crate::io::sim::World;
 
-    /// Starts three times and gives out more than a block of ids each time. Returns when the world
-    /// stops.
+    /// Starts three times and allocates more than a block each time, until the power is cut.
     fn live(world: &World, handed_out: &mut Vec<i64>) {
         for _ in 0..3 {
             let mut io = world.engine();
@@ -183,7 +178,7 @@ mod tests {
         }
     }
 
-    /// A file from the time when ids began at 0 still works, and new ids are at [`FIRST`] or above.
+    /// A file from a version that counted from 0 still loads, and new ids start at [`FIRST`].
     #[test]
     fn ids_lie_above_all_that_a_broker_gives_out() {
         for file in [None, Some("next = 0\n"), Some("next = 3000\n")] {

@@ -1,11 +1,11 @@
-//! Replays the journals of the last run into the segments, before any log is opened.
+//! Replays the previous run's journals into the segments, before any log is opened.
 //!
-//! Every entry is written, whatever the segment seems to hold: after a failed `fdatasync` the page
-//! cache has bytes that the disk lacks. The journal's files are removed only when the segments are
-//! flushed, so a crash in between replays again, to the same result.
+//! Every entry is written, whatever the segment appears to hold: after a failed `fdatasync` the
+//! page cache has bytes that the disk lacks. Journal files are removed only after the segments are
+//! flushed, and replay is idempotent, so a crash during replay is safe.
 //!
-//! Entries that cannot be applied move to a new journal file, and their partitions stay offline
-//! until a later start has applied them.
+//! Entries that cannot be applied are copied to a new journal file. Their partitions stay offline
+//! until a later startup applies them.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
@@ -22,19 +22,19 @@ use crate::io::{Errno, FileId, Io, Op, kernel};
 use crate::log::datadir::{DataDirError, io};
 use crate::types::Offset;
 
-/// With less free space, a replay may find the disk full.
+/// With less free space than this, journal files are truncated before the replay.
 const SPACE_BYTES_MIN: u64 = 1 << 30;
 
-/// A partition that the journal names.
+/// A partition that has journal entries.
 struct Target {
     topic: String,
-    /// Its directory, or the reason why its entries cannot be applied.
+    /// The partition's directory, or the reason why its entries cannot be applied.
     dir: Result<PathBuf, String>,
-    /// The offset behind its last entry.
+    /// The end offset of the last entry.
     end: i64,
 }
 
-/// Finds the partition for a key. `None` means that its topic was deleted.
+/// Finds the partition for a journal key. Returns `None` if its topic was deleted.
 type Resolver<'r> = &'r dyn Fn(PartitionKey) -> Option<Target>;
 
 struct Replay<'r, 'b, I: Io> {
@@ -42,10 +42,10 @@ struct Replay<'r, 'b, I: Io> {
     dir: PathBuf,
     resolve: Resolver<'r>,
     targets: BTreeMap<PartitionKey, Option<Target>>,
-    /// The segments that are written and not flushed yet, by partition and base offset.
+    /// Segments with unflushed writes, by partition and base offset.
     open: BTreeMap<(PartitionKey, i64), FileId>,
     open_max: usize,
-    /// The files with commits, and those with damage.
+    /// Journal files that have commits or damage.
     live: Vec<PathBuf>,
     damaged: BTreeSet<PathBuf>,
     bytes: u64,
@@ -55,7 +55,7 @@ struct Replay<'r, 'b, I: Io> {
 #[derive(Default)]
 struct Replayed {
     targets: Vec<(u32, Target)>,
-    /// The files whose entries are applied, or have moved to another file.
+    /// Journal files whose entries are all applied or copied to another file.
     spent: Vec<PathBuf>,
     damaged: BTreeSet<PathBuf>,
 }
@@ -136,7 +136,7 @@ impl<I: Io> Control<I> {
                 match (unfit.get(&(topic.name.clone(), index)), homes.place(&topic.name, index)) {
                     (Some(why), _) => Err(why.clone()),
                     (None, Some(place)) if place == at => Ok(home.log_dir(&topic.name, index)),
-                    // It may have taken appends there while this journal was out of sight.
+                    // The partition may have taken appends there while this journal was offline.
                     (None, Some(_)) => {
                         Err("it was moved to another data directory: move it back".into())
                     }
@@ -170,8 +170,8 @@ impl<I: Io> Control<I> {
     }
 }
 
-/// Finds a partition that is on the disk although the topic file lacks its id. It was not deleted,
-/// so its entries are kept.
+/// Finds a partition that is on disk although its topic id is not in the topic file. It was not
+/// deleted, so its entries are kept.
 fn stranger(
     found: &[FoundPartition],
     unfit: &HashMap<(String, u32), String>,
@@ -218,7 +218,8 @@ impl<I: Io> Replay<'_, '_, I> {
         }
         self.flush_segments();
         if let Err(error) = self.save_unapplied() {
-            // The old files stay, so no partition that they name may change.
+            // The old files stay and will be replayed again, so none of their partitions may
+            // change.
             let why = format!("saving the entries of another partition: {error}");
             self.targets.values_mut().flatten().for_each(|one| one.fail(|| why.clone()));
             self.live.clear();
@@ -231,7 +232,7 @@ impl<I: Io> Replay<'_, '_, I> {
         })
     }
 
-    /// On a full disk, gives back the blocks behind a file's last commit.
+    /// On a nearly full disk, truncates a journal file after its last commit.
     fn free_space(&mut self, path: &Path) -> Result<(), DataDirError> {
         if self.b.io.usable_bytes(&self.dir).is_none_or(|bytes| bytes >= SPACE_BYTES_MIN) {
             return Ok(());
@@ -255,7 +256,7 @@ impl<I: Io> Replay<'_, '_, I> {
         self.damaged.insert(path.to_path_buf());
     }
 
-    /// Writes each run of adjacent entries with one call.
+    /// Writes each run of adjacent entries with one system call.
     fn apply_file(&mut self, source: &Path, file: &JournalFile<'_>) {
         let mut entries: Vec<&Entry<'_>> = Vec::new();
         for commit in &file.commits {
@@ -290,8 +291,8 @@ impl<I: Io> Replay<'_, '_, I> {
         }
     }
 
-    /// Opens a segment. Returns `None` if retention has deleted it. One that is missing for another
-    /// reason is created, so that the journal's records of it are served.
+    /// Opens a segment. Returns `None` if retention has deleted it. A segment that is missing for
+    /// another reason is recreated, so that its journaled records are served.
     fn segment(
         &mut self,
         key: PartitionKey,
@@ -326,11 +327,11 @@ impl<I: Io> Replay<'_, '_, I> {
         Ok(Some(file))
     }
 
-    /// Starts the write-back of all segments first, so that the device works on many at once.
+    /// Starts writeback of all segments before the first `fdatasync`, to keep the device busy.
     fn flush_segments(&mut self) {
         let open = std::mem::take(&mut self.open);
         for &file in open.values() {
-            // This is only a hint, and the flush reports its errors.
+            // This is only a hint: `fdatasync` reports any error.
             let _ = self.b.run(Op::SyncRange { file, pos: 0, len: 0 });
         }
         for ((key, base), file) in open {
@@ -347,7 +348,7 @@ impl<I: Io> Replay<'_, '_, I> {
         }
     }
 
-    /// Copies the entries of the partitions that failed into new files.
+    /// Copies the entries of failed partitions into new journal files.
     fn save_unapplied(&mut self) -> Result<(), DataDirError> {
         let has_failed = |target: &Option<Target>| target.as_ref().is_some_and(|t| t.dir.is_err());
         if !self.targets.values().any(has_failed) {
@@ -378,7 +379,7 @@ impl<I: Io> Replay<'_, '_, I> {
 }
 
 impl Target {
-    /// Keeps the first reason.
+    /// Keeps the first error.
     fn fail(&mut self, why: impl FnOnce() -> String) {
         if self.dir.is_ok() {
             self.dir = Err(why());
@@ -390,7 +391,7 @@ fn read<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<Vec<u8>, DataDirE
     Ok(b.read_file(path, FILE_BYTES_MAX).map_err(io("reading", path))?.unwrap_or_default())
 }
 
-/// The journal files in `dir`; `None` if there is no such directory.
+/// Lists the journal files. Returns `None` if `dir` does not exist.
 fn list<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Option<Vec<PathBuf>>, DataDirError> {
     let entries = match b.list(dir) {
         Err(Errno::ENOENT) => return Ok(None),
@@ -400,8 +401,8 @@ fn list<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Option<Vec<PathBuf
     Ok(Some(files.map(|entry| dir.join(&entry.name)).collect()))
 }
 
-/// Removes the journal's directory unless it has journal files, so that a Kafka broker or an older
-/// ringlog may open the data again. Returns true if none is left.
+/// Removes the journal directory unless it holds journal files, so that a Kafka broker or an older
+/// ringlog can open the data. Returns true if no journal file is left.
 pub(super) fn remove_if_empty<I: Io>(
     b: &mut Blocking<'_, I>,
     data_dir: &Path,

@@ -1,8 +1,8 @@
-//! Holds space in reserve in each data directory, for requests that must work on a full disk:
-//! deleting a topic, shortening its retention, deleting records.
+//! Reserves disk space in each data directory for requests that must work on a full disk: deleting
+//! a topic, shortening its retention, deleting records.
 //!
-//! Each of them must write a small file before anything can be deleted. On a full disk,
-//! `io::blocking` writes that file into the blocks of a reserve.
+//! Each must write a small file before it can free anything. On `ENOSPC`, `io::blocking` reuses the
+//! blocks of a reserve file for that.
 
 use std::path::Path;
 
@@ -12,11 +12,10 @@ use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
 use crate::log::datadir::Checkpoint;
 
-/// The size of a reserve is a multiple of this, in bytes.
+/// The size of a reserve file is a multiple of this.
 const STEP_BYTES: u64 = 64 << 10;
 
-/// Creates the reserves of a directory that are missing, or that have become too small for the
-/// largest file that they may have to make room for.
+/// Creates missing reserve files, and grows them to twice the largest file they may replace.
 pub fn keep<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<(), Errno> {
     let names = Checkpoint::ALL.iter().map(|which| which.file_name()).chain([topics::FILE_NAME]);
     let lengths = names.filter_map(|name| b.stat(&dir.join(name)).ok()).map(|stat| stat.len);
@@ -28,8 +27,8 @@ pub fn keep<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<(), Errno> {
         }
         let how = OpenHow { write: true, create: true, ..OpenHow::default() };
         let file = b.open(&path, how)?;
-        // The zeros are written, because on some file systems the first write into allocated blocks
-        // needs space of its own.
+        // Zero-fill instead of `fallocate`: on some file systems the first write to an unwritten
+        // extent needs space of its own.
         let zeros = vec![0; STEP_BYTES as usize];
         let steps = (0..wanted).step_by(zeros.len());
         let written = steps.into_iter().try_for_each(|pos| b.write_at(file, pos, &zeros));

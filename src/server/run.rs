@@ -1,7 +1,7 @@
-//! Starts and stops the server: the order in which threads, engines and files come and go.
+//! Startup and shutdown order, and the control thread's loop.
 //!
-//! Connections are served only after the data directories were opened and recovered. At a stop the
-//! shards end first, then `control` writes the clean markers, and the locks are released last.
+//! Clients are served only after all partitions are recovered. At shutdown the shards exit first,
+//! then the control thread writes the clean-shutdown markers, and last the locks are released.
 
 use std::io::Write;
 use std::net::SocketAddr;
@@ -30,10 +30,10 @@ use crate::shard::Hello;
 use crate::shard::mailbox::{FromShard, MAILBOX_MESSAGES_MAX};
 use crate::types::AckLevel;
 
-/// Pause before a checkpoint is tried again that lacked descriptors or memory.
+/// Retry delay for a checkpoint that failed for lack of file descriptors or memory.
 const CHECKPOINT_RETRY: Duration = Duration::from_secs(1);
 
-/// The reason why a server did not start, or why it ended.
+/// The reason why the server failed to start or stopped.
 #[derive(Debug, thiserror::Error)]
 pub enum RunError {
     #[error(transparent)]
@@ -54,7 +54,7 @@ pub enum RunError {
 pub struct Running {
     /// The listening address of each shard, in order.
     pub addresses: Vec<SocketAddr>,
-    /// The same for Kafka's clients. Empty if they are not served.
+    /// The Kafka listener of each shard; empty without `--kafka`.
     pub kafka: Vec<SocketAddr>,
     metrics: Option<Metrics>,
     control: SyncSender<FromShard>,
@@ -62,19 +62,19 @@ pub struct Running {
 }
 
 impl Running {
-    /// The address of the metrics page, if there is one.
+    /// The address of the Prometheus endpoint, if enabled.
     pub fn metrics(&self) -> Option<SocketAddr> {
         self.metrics.as_ref().map(Metrics::address)
     }
 
-    /// Stops the server cleanly and waits until it has ended.
+    /// Shuts the server down cleanly and waits for it to exit.
     pub fn stop(self) -> Result<(), RunError> {
-        // If the control thread has ended already, the message is lost, and nobody needs it.
+        // This fails only if the control thread has already exited.
         let _ = self.control.send(FromShard::StopAsked);
         self.wait()
     }
 
-    /// Waits until the server has ended.
+    /// Waits for the server to exit.
     pub fn wait(self) -> Result<(), RunError> {
         match self.thread.join() {
             Ok(ended) => ended,
@@ -88,7 +88,7 @@ pub fn run(flags: Flags) -> Result<(), RunError> {
     let running = launch(flags, |control| {
         signal::on_stop(move |stop| {
             tracing::info!("stopping: {stop}");
-            // If the control thread has ended already, the message is lost, and nobody needs it.
+            // This fails only if the control thread has already exited.
             let _ = control.send(FromShard::StopAsked);
         })
         .map_err(|errno| RunError::Failed(format!("watching for SIGTERM: {errno}")))
@@ -107,13 +107,13 @@ pub fn run(flags: Flags) -> Result<(), RunError> {
     running.wait()
 }
 
-/// Starts a server on threads of its own. Returns when it accepts connections.
+/// Starts a server on background threads. Returns when it accepts connections.
 pub fn start(flags: Flags) -> Result<Running, RunError> {
     launch(flags, |_| Ok(()))
 }
 
-/// Starts a server, and calls `before_listening` just before it says that it listens: whoever hears
-/// that may send it a signal at once.
+/// Calls `before_listening` before the addresses are announced, because a supervisor may send a
+/// signal as soon as it sees them.
 fn launch(
     flags: Flags,
     before_listening: impl FnOnce(SyncSender<FromShard>) -> Result<(), RunError> + Send + 'static,
@@ -150,7 +150,7 @@ fn launch(
     }
 }
 
-/// Raises the limits of this process, and warns if one is too low for its settings.
+/// Raises the resource limits, and warns if one is too low for the settings.
 fn survive_limits(config: &Config) {
     if let Err(errno) = signal::raise_nofile() {
         tracing::warn!("open files: the limit stays as it is: {errno}");
@@ -166,7 +166,7 @@ fn survive_limits(config: &Config) {
     }
 }
 
-/// Runs the control thread, from the start of the server to its end.
+/// The body of the control thread.
 fn serve(
     mut config: Config,
     sender: SyncSender<FromShard>,
@@ -224,7 +224,7 @@ fn serve(
     }
     drop((measuring, cleaner));
     threads.join();
-    // The locks of the data directories are released last, when `control` is dropped.
+    // Dropping `control` releases the directory locks.
     control.failure().map_or(Ok(()), |why| Err(RunError::Failed(why)))
 }
 
@@ -235,7 +235,7 @@ fn start_shards(
     sender: &SyncSender<FromShard>,
 ) -> Result<Threads, RunError> {
     match Threads::start(config, chosen, found, sender) {
-        // One ring works, but not one for each shard: the locked memory may not suffice.
+        // The probe's ring worked, but `RLIMIT_MEMLOCK` may not allow one per shard.
         Err(RunError::Engine(why)) if may_fall_back(config, chosen) => {
             tracing::warn!("engine syscall: running on plain system calls, which is slower: {why}");
             *chosen = Chosen { kind: EngineKind::Syscall, why, is_fallback: true };
@@ -245,10 +245,10 @@ fn start_shards(
     }
 }
 
-/// Logs what the partitions that the start found need. All of them are opened, even too many.
+/// All partitions on disk are opened, even beyond `--partitions-max`.
 fn say_partitions(config: &Config, shares: Shares, found: usize) {
     tracing::debug!("{}", shares.line(found));
-    // The one partition of the groups does not count.
+    // The partition of `__consumer_offsets` does not count.
     if found > config.partitions_max + 1 {
         tracing::warn!(
             "the data has {found} partitions, but --partitions-max, which follows the memory limit \
@@ -258,7 +258,6 @@ fn say_partitions(config: &Config, shares: Shares, found: usize) {
     }
 }
 
-/// Logs the addresses of both listeners, and gives them.
 fn announce(Threads { addresses, kafka, .. }: &Threads) -> (Vec<SocketAddr>, Vec<SocketAddr>) {
     tracing::info!("listening on {}", listed(addresses));
     if !kafka.is_empty() {
@@ -267,7 +266,6 @@ fn announce(Threads { addresses, kafka, .. }: &Threads) -> (Vec<SocketAddr>, Vec
     (addresses.clone(), kafka.clone())
 }
 
-/// The time until the next checkpoint: a failed one is tried again soon.
 fn pause_after(is_saved: bool, interval: Duration) -> Duration {
     if is_saved { interval } else { interval.min(CHECKPOINT_RETRY) }
 }
@@ -291,7 +289,7 @@ fn may_fall_back(config: &Config, chosen: &Chosen) -> bool {
     config.engine == EngineFlag::Auto && chosen.kind != EngineKind::Syscall
 }
 
-/// Examines each directory that is online, to find out what its file system can do.
+/// Probes the file system of each online directory.
 fn probe(homes: &Homes) -> Vec<DirFacts> {
     let (mut all, mut places) = (Vec::new(), Vec::new());
     for dir in homes.dirs().iter().filter(|dir| dir.failure().is_none()) {
@@ -304,7 +302,7 @@ fn probe(homes: &Homes) -> Vec<DirFacts> {
                 tracing::debug!("data directory {path}: O_DIRECT: {}", facts.direct.why);
                 all.push(facts);
             }
-            // The disk may be full, for example. The records that are there can still be served.
+            // A full disk, for example. Existing records can still be served.
             Err(errno) => tracing::warn!("data directory {}: {errno}", dir.path.display()),
         }
     }
@@ -318,7 +316,7 @@ fn listed(all: &[impl ToString]) -> String {
     all.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }
 
-/// Logs what the flush policy promises, and warns about directories that cannot keep the promise.
+/// Logs the flush policy's guarantee, and warns about directories that cannot give it.
 fn say_promise(config: &Config, dirs: &[DirFacts]) {
     tracing::info!("flush policy {}: {}", config.flush, config.flush.promise());
     for facts in dirs.iter().filter(|facts| !facts.durable.holds) {
@@ -353,7 +351,6 @@ fn hello(config: &Config, chosen: &Chosen, homes: &Homes, at: &[SocketAddr]) -> 
     }
 }
 
-/// Shares out the descriptors that this process may have. Their limit was raised at the start.
 fn shares(config: &Config) -> Result<Shares, RunError> {
     let metrics = config.metrics.as_ref().map_or(0, |_| metrics::DESCRIPTORS_MAX);
     let limit = kernel::nofile().soft.map(|limit| limit.saturating_sub(metrics));

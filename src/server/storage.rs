@@ -1,6 +1,5 @@
-//! Decides how records are written on this machine: through the page cache or past it, with which
-//! space prepared ahead of them, and with which kind of flush. The settings are compared with what
-//! the data directories can do. The measurements themselves are in `io::probe`.
+//! Chooses the write method from the settings and the probed file systems: buffered I/O or
+//! `O_DIRECT`, preallocation, and flush method.
 
 use super::choices::{flush_method, page_cache, prealloc};
 use super::config::Config;
@@ -16,13 +15,13 @@ pub use super::choices::flush_method::FlushMethodFlag;
 pub use super::choices::page_cache::IoFlag;
 pub use super::choices::prealloc::PreallocFlag;
 
-/// Direct writes of one log that may be in flight at once.
+/// Maximum `O_DIRECT` writes in flight per log.
 const DIRECT_WRITES_MAX: usize = 16;
 
-/// Write-behind needs a buffer pool of this size to hold enough for many partitions.
+/// The smallest buffer pool with which write-behind is useful for many partitions.
 const WRITE_BEHIND_POOL_BYTES: usize = 32 << 20;
 
-/// The write method that was chosen for every log.
+/// The write method of all logs.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub struct Storage {
     direct: bool,
@@ -58,12 +57,11 @@ impl Storage {
         self.journal
     }
 
-    /// The text with which the server describes itself to its clients.
+    /// The server's description in the Hello response.
     pub fn greeting(&self) -> String {
         format!("ringlog {}; {}", env!("CARGO_PKG_VERSION"), self.text())
     }
 
-    /// The choices in words, for `ringlog stats`.
     fn text(&self) -> String {
         let io = if self.direct { "direct" } else { "buffered" };
         let flush = match self.journal {
@@ -77,7 +75,7 @@ impl Storage {
         format!("appends: {io} I/O, made durable by {flush}, ahead of them: {ahead}")
     }
 
-    /// Returns true if one syncfs(2) may flush many logs.
+    /// Returns true if one `syncfs` may flush many logs.
     pub fn flushes_together(&self) -> bool {
         self.flushes_together
     }
@@ -104,7 +102,7 @@ impl Storage {
 
 fn journal_config(config: &Config, dirs: &[DirFacts]) -> JournalConfig {
     let usual = JournalConfig::default();
-    // With a limit on file sizes, a deferred write could fail for good after its ack.
+    // Under `RLIMIT_FSIZE`, a deferred write could fail permanently after its ack.
     let may_defer = config.shard_memory_bytes >= WRITE_BEHIND_POOL_BYTES
         && kernel::limit(libc::RLIMIT_FSIZE).soft.is_none();
     JournalConfig {

@@ -1,5 +1,5 @@
-//! The threads of the shards. Each makes its engine, opens its listeners, and then turns its shard
-//! until that ends.
+//! The shard threads. Each pins itself to a core, creates its I/O engine and listeners, and runs
+//! its event loop until shutdown.
 
 use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
@@ -24,19 +24,18 @@ use crate::shard::mailbox::{ControlBox, FromShard, ShardBox, ToShard};
 use crate::shard::{ColdReads, FetchConfig, Hello, Shard, ShardConfig, ShardLimits};
 use crate::types::{Micros, ShardId};
 
-/// Buffer memory that each ring registers with the kernel, in bytes, if the limit on locked memory
-/// allows it. It is a quarter of the usual limit (8 MiB), which all processes of a user share.
+/// Buffer memory registered with each ring, if `RLIMIT_MEMLOCK` allows: a quarter of the usual 8
+/// MiB limit, which all processes of a user share.
 const ARENA_BYTES: usize = 2 << 20;
 
-/// Sends by reference may hold one part in this many of a shard's memory after the answer.
+/// Zero-copy sends may pin at most this fraction (1/n) of a shard's memory.
 const PINNED_PART: usize = 4;
 
-/// Time for which a listening address that is in use is tried again.
+/// How long `bind` is retried on `EADDRINUSE`.
 const LISTEN_TRIES_FOR: Duration = Duration::from_secs(2);
-/// Pause between two of these tries.
 const LISTEN_TRY_EVERY: Duration = Duration::from_millis(50);
 
-/// Facts about this machine that the start found out.
+/// The choices that startup made for all shards.
 #[derive(Copy, Clone)]
 pub struct Found {
     pub write_path: WritePath,
@@ -45,7 +44,7 @@ pub struct Found {
     pub rates: Option<Rates>,
 }
 
-/// The message from a shard's thread when its engine and its listeners exist.
+/// A shard thread's report that its engine and listeners exist.
 struct Born {
     waker: Waker,
     address: SocketAddr,
@@ -54,14 +53,13 @@ struct Born {
 
 type Introduction = (Hello, Cluster, Receiver<ToShard>);
 
-/// The threads of all shards.
 pub struct Threads {
     handles: Vec<JoinHandle<()>>,
     pub boxes: Vec<ShardBox>,
     inboxes: Vec<Receiver<ToShard>>,
     introductions: Vec<SyncSender<Introduction>>,
     pub addresses: Vec<SocketAddr>,
-    /// The addresses of the Kafka listener. Empty if it is off.
+    /// Empty without `--kafka`.
     pub kafka: Vec<SocketAddr>,
 }
 
@@ -112,7 +110,7 @@ impl Threads {
         Ok(threads)
     }
 
-    /// Tells all shards the addresses of the server. They begin to work now.
+    /// Sends all shards the server's addresses, which starts their event loops.
     pub fn introduce(&mut self, config: &Config, hello: Hello) {
         let (host, first_port) = config.kafka.advertised().unzip();
         let port = |(shard, at): (u16, &SocketAddr)| {
@@ -133,13 +131,13 @@ impl Threads {
 
     pub fn join(self) {
         for handle in self.handles {
-            // The shard itself has reported a panic.
+            // The shard has already reported any panic.
             let _ = handle.join();
         }
     }
 }
 
-/// Everything that a shard's thread needs to start.
+/// The arguments of a shard thread.
 struct Seed {
     id: ShardId,
     core: usize,
@@ -152,7 +150,6 @@ struct Seed {
 }
 
 impl Seed {
-    /// Runs a shard's thread from its start to its end.
     fn grow(self) {
         if let Err(errno) = affinity::pin(self.core) {
             tracing::warn!("shard {} is not pinned to core {}: {errno}", self.id, self.core);
@@ -210,7 +207,7 @@ impl Seed {
         Ok(())
     }
 
-    /// Opens this shard's listener. `addr` is the first shard's address, which `flag` has set.
+    /// Opens this shard's listener. `addr` is the first shard's address, set by `flag`.
     fn listen<I: Io>(
         &self,
         io: &mut I,
@@ -243,7 +240,7 @@ impl Seed {
             }
         };
         let _ = self.born.send(Ok(Born { waker: io.waker(), address, kafka }));
-        // If the start has failed elsewhere, there is nothing to do.
+        // The channel closes if startup failed elsewhere.
         let Ok((hello, cluster, inbox)) = self.introduction.recv() else { return Ok(()) };
         let fetch = fetch_config(&self.config, self.kind, self.found.rates);
         let config = shard_config(self.id, &self.config, self.found.shares, fetch, hello);
@@ -276,8 +273,7 @@ impl Seed {
     }
 }
 
-/// Opens a listener. An address that is in use is tried again for a while, because a killed
-/// server's ring may hold its listeners for a moment longer.
+/// Retries on `EADDRINUSE`, because the ring of a killed server holds its listeners for a moment.
 fn listen<I: Io>(io: &mut I, addr: SocketAddr) -> Result<(FileId, SocketAddr), Errno> {
     let until = Instant::now() + LISTEN_TRIES_FOR;
     loop {

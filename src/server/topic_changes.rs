@@ -1,10 +1,9 @@
-//! The change log of the topic file, which makes the cost of a change independent of the number of
-//! topics.
+//! The topic file's change log, which makes the cost of a change independent of the topic count.
 //!
-//! A change of one topic is a line in `ringlog-topics.changes`: a CRC-32C in hexadecimal, a space,
-//! and the topic's new state as JSON. The next checkpoint rewrites the topic file. Each version of
-//! that file names its lines by a random id, so older lines are ignored until they are overwritten.
-//! After a clean stop there is neither a log nor such an id.
+//! Each change is a line in `ringlog-topics.changes`: a hexadecimal CRC-32C, a space, and the
+//! topic's new state as JSON. The next checkpoint rewrites the topic file. Each version of that
+//! file has a random log id, and lines with another id are ignored. A clean shutdown leaves neither
+//! a log nor an id.
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -21,10 +20,10 @@ use crate::io::{Errno, Io};
 
 pub(crate) const FILE_NAME: &str = "ringlog-topics.changes";
 
-/// The log may grow to the size of the topic file, or to this many bytes if that is smaller.
+/// The log may grow to the larger of this and the size of the topic file.
 const LOG_BYTES_MIN: u64 = 4 << 20;
 
-/// All that the topic file says about one topic name.
+/// The complete state of one topic name.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Change {
@@ -40,13 +39,13 @@ struct Change {
 #[derive(Default)]
 pub(super) struct TopicWriter {
     log_bytes: u64,
-    /// The size up to which the log may grow. It is 0 while the topic file has to be rewritten
-    /// first: at the start, and after an error that leaves the files in an unknown state.
+    /// Zero forces a rewrite of the topic file: at startup, and after an error that left the files
+    /// in an unknown state.
     log_bytes_max: u64,
 }
 
 impl TopicWriter {
-    /// Rewrites the topic file in `dir`, which voids the log. If `is_final`, no log may follow.
+    /// Rewrites the topic file, which invalidates the log. If `is_final`, no new log is started.
     pub fn rewrite<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -55,7 +54,7 @@ impl TopicWriter {
         is_final: bool,
     ) -> Result<(), Errno> {
         *self = TopicWriter::default();
-        // A topic file names a log only while that exists, so that a start can tell a lost log.
+        // The topic file refers to a log only if that exists, so that startup can detect its loss.
         let log = dir.join(FILE_NAME);
         let has_log = !is_final && create(b, &log).and_then(|()| b.sync_dir(dir)).is_ok();
         file.change_log = has_log.then(|| render_uuid(random_id()));
@@ -64,14 +63,14 @@ impl TopicWriter {
         if has_log {
             self.log_bytes_max = LOG_BYTES_MIN.max(text.len() as u64);
         } else {
-            // A log that stays is ignored.
+            // A leftover log is ignored.
             let _ = b.unlink(&log);
         }
         Ok(())
     }
 
-    /// Makes the state of the topic `name` durable in the log. Returns false if that has failed or
-    /// the log is full: the caller then rewrites the topic file.
+    /// Durably appends the state of a topic. Returns false on an error or if the log is full; the
+    /// caller then rewrites the topic file.
     pub fn append<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -80,7 +79,7 @@ impl TopicWriter {
         name: &str,
     ) -> bool {
         let Some(log) = file.change_log.clone() else { return false };
-        // A topic that is being created is the last one.
+        // A topic that is being created is last in the list.
         let topic = file.topics.iter().rfind(|topic| topic.name == name);
         let change = Change {
             log,
@@ -109,7 +108,7 @@ impl TopicWriter {
     }
 }
 
-/// Creates the log, unless it exists. Its lines count until the topic file is replaced.
+/// Creates the log if it is missing. Existing lines stay valid until the topic file is replaced.
 fn create<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<(), Errno> {
     let how = OpenHow { write: true, create: true, exclusive: true, ..OpenHow::default() };
     let log = match b.open(path, how) {
@@ -120,10 +119,10 @@ fn create<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<(), Errno> {
     flushed.and(b.close(log))
 }
 
-/// Applies the change log `bytes` to the topic file that it belongs to.
+/// Applies a change log to its topic file.
 ///
-/// Each line was flushed before the next was written. So only the last one can be torn, and that
-/// change was never acked. An invalid line before a valid one is damage.
+/// Each line was flushed before the next was written, so only the last can be torn, and that change
+/// was never acked. An invalid line before a valid one is corruption.
 pub(crate) fn replay(file: &mut TopicFile, bytes: &[u8]) -> Result<(), String> {
     let (mut changes, mut invalid) = (Vec::new(), None);
     for (number, line) in (1..).zip(bytes.split(|byte| *byte == b'\n')) {
@@ -159,7 +158,7 @@ pub(crate) fn replay(file: &mut TopicFile, bytes: &[u8]) -> Result<(), String> {
     Ok(())
 }
 
-/// The JSON of a line whose checksum is right.
+/// Returns the JSON of a line if its checksum matches.
 fn checked(line: &[u8]) -> Option<&[u8]> {
     let (checksum, json) = line.split_at_checked(9)?;
     (checksum == format!("{:08x} ", crc32c(json)).as_bytes()).then_some(json)

@@ -1,19 +1,18 @@
-//! The topic file, in the first data directory. It lists the topics with their settings and the
-//! places of their partitions, all data directories, and deletions that are not complete yet. The
-//! control thread reads and writes it. Its most recent changes may be in `topic_changes`.
+//! The topic file, `ringlog-topics.toml` in the first data directory. It lists topics with their
+//! settings and partition placement, all data directories, and unfinished deletions. Recent changes
+//! may be in its change log only.
 //!
-//! It is a plain file because Kafka brokers ignore plain files. A directory that they do not know
-//! would keep them from starting.
+//! It is a plain file because Kafka brokers ignore unknown files but refuse unknown directories.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-/// Stands in a topic's `dirs` for a partition whose directory is not known.
+/// The entry in [`Topic::dirs`] for a partition whose directory is unknown.
 pub const NOWHERE: u16 = u16::MAX;
 pub const FILE_NAME: &str = "ringlog-topics.toml";
-/// A larger file is not read, because it cannot be ringlog's.
+/// Size limit for reading the topic file.
 pub const FILE_BYTES_MAX: usize = 256 << 20;
 const VERSION: u32 = 1;
 
@@ -21,35 +20,34 @@ const VERSION: u32 = 1;
 #[serde(deny_unknown_fields)]
 pub struct TopicFile {
     version: u32,
-    /// Changes at every start and every deletion. Handles have its low bits, so that old ones are
-    /// refused.
+    /// Incremented at every startup and deletion. Partition handles carry its low bits, so that
+    /// stale handles are rejected.
     pub generation: u32,
-    /// The id of the change log that continues this file; see `topic_changes`.
+    /// The id of the change log that continues this file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) change_log: Option<String>,
-    /// The ids of adopted topics that look compacted. The cleaner leaves them alone until somebody
-    /// sets their `cleanup.policy`; see `adoption`.
+    /// Ids of adopted topics that are not compacted until an operator sets `cleanup.policy`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) compaction_paused: BTreeSet<String>,
-    /// Every data directory that was ever used. Only people remove entries, by hand.
+    /// Every data directory ever used. Entries are removed only by hand.
     #[serde(default, rename = "directory", skip_serializing_if = "Vec::is_empty")]
     pub directories: Vec<Directory>,
-    /// Deleted topics whose partitions may still be in a directory under their old names.
+    /// Deleted topics whose partition directories or committed offsets may still exist.
     #[serde(default, rename = "deleted", skip_serializing_if = "Vec::is_empty")]
     pub deleted: Vec<Deleted>,
     #[serde(default, rename = "topic")]
     pub topics: Vec<Topic>,
 }
 
-/// A data directory. It is recognized by its id, wherever it is mounted.
+/// A data directory, recognized by its id wherever it is mounted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Directory {
-    /// The number that topics' `dirs` have for this directory. No other directory ever gets it.
+    /// The directory's number in [`Topic::dirs`]. Numbers are never reused.
     pub number: u16,
     /// The `directory.id` in its `meta.properties`.
     pub id: String,
-    /// The path at which it was used last.
+    /// The path at which it was last used.
     pub path: PathBuf,
 }
 
@@ -67,26 +65,25 @@ pub struct Topic {
     /// The topic id as in `partition.metadata`: base64url, 22 characters.
     pub id: String,
     pub partitions: u32,
-    /// The creation may be incomplete. The next start then creates the partitions that are missing.
+    /// True while the creation may be incomplete. Startup then creates the missing partitions.
     #[serde(default, skip_serializing_if = "is_false")]
     pub making: bool,
-    /// The number of each partition's data directory. Empty while there is only one directory,
-    /// and that has held all partitions.
+    /// The directory number of each partition. Empty if there has only ever been one directory.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub dirs: Vec<u16>,
-    /// The settings that this topic sets itself, by name.
+    /// The topic's setting overrides.
     #[serde(default)]
     pub configs: BTreeMap<String, String>,
-    /// The most bytes that a power cut may find written and not flushed. `None` means no bound; see
-    /// `window`.
+    /// The unflushed window: the most bytes that can be written but not durable at a power cut.
+    /// `None` means unbounded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unflushed_bytes: Option<u64>,
-    /// True if readers have only seen records that were on disk, since the last recovery.
+    /// True if consumers have seen only durable records since the last recovery.
     #[serde(default, skip_serializing_if = "is_false")]
     pub shows_durable: bool,
 }
 
-/// Makes a path independent of the directory in which the server was started.
+/// Makes a path independent of the working directory.
 pub(super) fn absolute(path: &Path) -> PathBuf {
     std::path::absolute(path).unwrap_or_else(|_| path.to_path_buf())
 }
@@ -145,12 +142,11 @@ impl TopicFile {
         self.directories.iter().find(|dir| dir.number == number)
     }
 
-    /// The number of the directory with this id, which is now at `path`. A new directory gets the
-    /// next number.
+    /// Returns the number of the directory with this id, and updates its path. Registers a new
+    /// directory under the next free number.
     pub fn number_of(&mut self, id: &str, path: &Path) -> u16 {
         let path = absolute(path);
-        // Another directory may be listed with this path. It has moved or is gone, and its entry
-        // stays.
+        // Another entry may have the same path: that directory moved or is gone, and stays listed.
         if let Some(known) = self.directories.iter_mut().find(|dir| dir.id == id) {
             known.path = path;
             return known.number;
@@ -163,12 +159,12 @@ impl TopicFile {
         number
     }
 
-    /// The `dirs` of a new topic. They are empty while there is only one directory.
+    /// Returns [`Topic::dirs`] for a new topic.
     pub fn numbers_of(&self, numbers: impl Iterator<Item = u16>) -> Vec<u16> {
         if self.directories.len() < 2 { Vec::new() } else { numbers.collect() }
     }
 
-    /// The directory that holds this partition, according to the topic file.
+    /// The directory that holds a partition, according to this file.
     pub fn place_of(&self, topic: &Topic, index: u32) -> Option<&Directory> {
         match (topic.dirs.get(index as usize), self.directories.as_slice()) {
             (Some(number), _) => self.directory(*number),

@@ -1,5 +1,4 @@
-//! The types of sizes and times in settings, which people write like `64KiB` or `10ms`. Their
-//! bounds are checked in `Config::resolve`.
+//! Sizes and durations as flag values, such as `64KiB` or `10ms`. The parser is `policy::units`.
 
 use std::fmt;
 use std::str::FromStr;
@@ -30,7 +29,7 @@ impl fmt::Display for Size {
     }
 }
 
-/// A length of time, written like `50us`, `10ms`, `2s` or `7days`.
+/// A duration, written like `50us`, `10ms`, `2s` or `7days`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Span(pub Duration);
 

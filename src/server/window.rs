@@ -1,25 +1,22 @@
-//! The unflushed window of a topic: the most bytes that a crash may find written to a partition and
-//! not flushed. Recovery needs it to tell a torn tail from damage. If more sound data than this
-//! follows a bad batch, the batch is damage, and what follows it is kept.
+//! A topic's unflushed window: the most bytes that can be written to a partition but not durable at
+//! a crash. Recovery uses it to tell a torn tail from corruption: a bad batch followed by more
+//! valid data than the window is corruption, and the data after it is kept.
 //!
-//! The topic file always has the largest window since the last recovery. It grows there before a
-//! policy with a larger window takes effect, and shrinks only when every partition was recovered.
-//! The file also says whether readers may have seen records that were not on disk.
+//! The topic file holds the largest window since the last recovery. It grows before a policy with a
+//! larger window takes effect, and shrinks only after every partition is recovered.
 //!
-//! `None` is a window without bound. Topics of which nothing is recorded, such as a broker's, have
-//! one: their tails are always cut at the first bad batch.
+//! `None` means unbounded, as for adopted topics: the log is truncated at the first bad batch.
 
 use super::control::Control;
 use crate::io::Io;
 use crate::shard::catalogue::PartitionEntry;
 use crate::shard::mailbox::Settings;
 
-/// Largest number that a TOML file can hold.
+/// TOML's largest integer.
 const WINDOW_MAX: u64 = i64::MAX as u64;
 
-/// The window of these settings, if requests have at most `frame_bytes_max` bytes. An append of any
-/// size is accepted when nothing else waits. It is at most as large as its request, or as a segment
-/// if batches are compressed again and may grow.
+/// Computes the window. An append of any size is accepted when no other is pending, so the window
+/// includes the largest append: one request, or one segment if batches are recompressed.
 pub fn of(settings: &Settings, frame_bytes_max: usize) -> Option<u64> {
     let log = &settings.log;
     let append_max = match settings.compression {
@@ -90,7 +87,7 @@ mod tests {
         settings
     }
 
-    /// A started control thread with one shard, and the messages that this shard gets.
+    /// Starts a control thread with one shard, and returns that shard's inbox.
     fn control(world: &World) -> Option<(Control<SimIo>, Receiver<ToShard>)> {
         let mut io = world.engine();
         let mut b = Blocking::new(&mut io, Pool::new(16 << 20));
@@ -137,8 +134,8 @@ mod tests {
         (first, inbox)
     }
 
-    /// Cuts the power at each step of an alteration. The window that is found then must cover every
-    /// policy that a partition may have been told, until all have been recovered.
+    /// Cuts the power at each step of an alter request. Until recovery is complete, the stored
+    /// window must cover every policy that a partition may have used.
     #[test]
     fn the_recorded_window_covers_every_policy_since_the_last_recovery() {
         for (from, to) in [("group", "os"), ("os", "group"), ("bytes:1MiB", "group")] {
@@ -156,7 +153,7 @@ mod tests {
                 let found = after.topics.find("t").unwrap().unflushed_bytes;
                 let least = if told { larger(bounded(from), bounded(to)) } else { bounded(from) };
                 assert_eq!(larger(found, least), found, "{from} to {to}, step {n}");
-                // After the recovery only the policy in force counts.
+                // After recovery only the current policy counts.
                 opened(&mut after);
                 let topic = after.topics.find("t").unwrap();
                 let now = bounded(&topic.configs["flush.policy"]);
@@ -175,7 +172,7 @@ mod tests {
         assert!(of(&with("bytes:1MiB")) > of(&with("group")));
     }
 
-    /// A torn append must not count as damage, however large a request or a re-encoded batch is.
+    /// A torn append must not count as corruption, however large the request or recompressed batch.
     #[test]
     fn the_window_holds_the_largest_append() {
         for policy in ["group", "each", "bytes:1MiB"] {

@@ -1,4 +1,4 @@
-//! `--busy-poll`: whether a shard looks for a lone client's next request before it sleeps.
+//! `--busy-poll`: whether a shard spins for a lone client's next request before it sleeps.
 
 use clap::ValueEnum;
 use serde::Serialize;
@@ -8,22 +8,21 @@ use crate::io::affinity;
 use crate::io::cgroup::Quota;
 use crate::io::engine::EngineKind;
 
-/// The way in which a shard waits for a client that sends one request at a time.
+/// Busy polling for a client that sends one request at a time.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum BusyPollFlag {
-    /// With io_uring, look for its next request for up to 50 us before sleeping, unless the server
-    /// has only one core or a limit on its processor time
+    /// With io_uring, spin for up to 50 us, unless the server has only one core or a CPU quota
     Auto,
-    /// The same, also with only one core or a limit; for a server that has its cores to itself
+    /// Spin even with one core or a CPU quota; for dedicated cores
     On,
-    /// Always sleep at once
+    /// Never spin
     Off,
 }
 
 impl BusyPollFlag {
-    /// Decides `Auto` by the cores and the limit that this thread has now. A program calls it
-    /// before it binds the server to one of its cores.
+    /// Resolves `Auto` from this thread's CPU affinity and quota. Call it before pinning the server
+    /// to one core.
     pub fn decided(self) -> BusyPollFlag {
         match by_machine(self, EngineKind::Uring, cores(), Quota::read()) {
             (true, _) => BusyPollFlag::On,
@@ -36,14 +35,12 @@ fn cores() -> usize {
     affinity::allowed_cores().map_or(1, |cores| cores.len())
 }
 
-/// Chooses for all shards.
 pub fn choose(asked: BusyPollFlag, engine: EngineKind) -> bool {
     let (is_on, why) = by_machine(asked, engine, cores(), Quota::read());
     log("busy poll", if is_on { "on" } else { "off" }, why);
     is_on
 }
 
-/// Chooses for a machine with so many cores.
 fn by_machine(
     asked: BusyPollFlag,
     engine: EngineKind,

@@ -1,31 +1,30 @@
-//! `--fetch-path`: the way in which fetched records reach the socket. `shard::fetch::send_path` has
-//! the rule behind `auto`, because it corrects the choice by what replies really cost.
+//! `--fetch-path`: how fetched records reach the socket. The rule for `auto` is in
+//! `shard::fetch::send_path`, because it adapts to the measured cost of responses.
 
 use clap::ValueEnum;
 use serde::Serialize;
 
 use crate::io::sending::SendPath;
 
-/// The way in which fetched records reach the socket.
+/// The method that sends fetched records.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum FetchPathFlag {
-    /// The fastest way on this machine: measured once, and corrected while the server runs
+    /// The fastest method on this machine: calibrated once, then adjusted at run time
     Auto,
-    /// Read the records into a buffer and send them together with the response head
+    /// Copy the records into a buffer and send it with the response header
     Send,
-    /// Like send, but without a copy into the kernel (needs io_uring; helps on a fast network,
-    /// never on loopback)
+    /// Like send, with zero-copy SEND_ZC (needs io_uring; helps on fast networks, never on
+    /// loopback)
     SendZc,
-    /// Send the records from the page cache with sendfile(2); records that are not cached go by
-    /// send
+    /// Zero-copy from the page cache with sendfile(2); uncached records use send
     Sendfile,
-    /// Like sendfile, but with splice(2) through a pipe of 1 MiB
+    /// Like sendfile, with splice(2) through a 1 MiB pipe
     Splice,
 }
 
 impl FetchPathFlag {
-    /// The way that the user has asked for; none for `auto`.
+    /// The send path that the flag forces; `None` for `auto`.
     pub fn forced(self) -> Option<SendPath> {
         match self {
             FetchPathFlag::Auto => None,

@@ -8,37 +8,36 @@ use crate::io::kernel::Version;
 use crate::io::probe::{DirFacts, journal};
 use crate::policy::flush::FlushMethod;
 
-/// The method that makes writes durable, under flush policies that promise it.
+/// The method that makes writes durable when the flush policy asks for it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum FlushMethodFlag {
-    /// The journal on ext4 and XFS with buffered I/O, while a shard appends to more than one
-    /// partition; else fdatasync
+    /// The journal on ext4 and XFS with buffered I/O, while a shard appends to several partitions;
+    /// otherwise fdatasync
     Auto,
-    /// One fdatasync for each partition that has waiting appends
+    /// One fdatasync per partition with pending appends
     Fdatasync,
-    /// Each write is durable by itself (RWF_DSYNC), with several at once
+    /// Concurrent writes with RWF_DSYNC, each durable on completion
     Dsync,
-    /// Under the policy `group`, one durable write to the shard's journal for the small appends of
-    /// all partitions; fdatasync for large ones and under other policies
+    /// Under --flush group, one write to the shard's write-ahead journal commits the small appends
+    /// of all partitions; otherwise fdatasync
     Journal,
 }
 
-/// The first kernel whose ext4 also syncs the new length of a file that a durable direct write made
-/// longer (commit "ext4: properly sync file size update after O_SYNC direct IO").
+/// The first kernel whose ext4 syncs the file size after an extending `O_DIRECT | O_DSYNC` write
+/// (commit "ext4: properly sync file size update after O_SYNC direct IO").
 const EXT4_GROWS_DURABLY: Version = Version::new(6, 7);
 
-/// The first kernel whose syncfs(2) reports every error. Since 5.8 it reports pages that could not
-/// be written. Since 5.17 it also reports a journal or a device's cache that could not be flushed
-/// (commit "vfs: make sync_filesystem return errors from ->sync_fs").
+/// The first kernel whose `syncfs` reports every error: writeback errors since 5.8, journal and
+/// cache flush errors since 5.17 (commit "vfs: make sync_filesystem return errors from ->sync_fs").
 const SYNCFS_TELLS: Version = Version::new(5, 17);
 
-/// The method by which a log flushes in place.
+/// The method that flushes a segment file.
 pub fn in_place(asked: FlushMethodFlag) -> FlushMethod {
     if asked == FlushMethodFlag::Dsync { FlushMethod::Dsync } else { FlushMethod::Fdatasync }
 }
 
-/// Returns true if the shards keep journals. One setting holds for all data directories.
+/// Returns true if the shards use journals. The choice applies to all data directories.
 pub fn uses_journal(asked: FlushMethodFlag, direct: bool, dirs: &[DirFacts]) -> bool {
     let unsuited = dirs.iter().map(DirFacts::suits_journal).find(|verdict| !verdict.holds);
     let (uses, why) = match (asked, &unsuited) {
@@ -57,12 +56,12 @@ pub fn uses_journal(asked: FlushMethodFlag, direct: bool, dirs: &[DirFacts]) -> 
     uses
 }
 
-/// Returns true if one syncfs(2) may flush many logs: they must all be on the same ext4.
+/// Returns true if one `syncfs` may flush many logs, which must all be on the same ext4.
 ///
-/// With a journal, syncfs always ends with a commit or a flush of the device's cache
-/// (`ext4_sync_fs`). Without one, it flushes the device first and writes the blocks with the files'
-/// extents after that (`sync_filesystem`). So `io::sys::sync_fs` calls fdatasync(2) after each
-/// syncfs, which flushes the device once more, whatever file it is called for (`ext4_sync_file`).
+/// With an ext4 journal, `syncfs` ends with a commit or a device cache flush (`ext4_sync_fs`).
+/// Without one, it flushes the device before it writes the extent blocks (`sync_filesystem`). So
+/// the I/O layer follows each `syncfs` with an `fdatasync`, which flushes the device again whatever
+/// the file (`ext4_sync_file`).
 pub fn may_flush_together(asked: FlushMethodFlag, dirs: &[DirFacts], kernel: Version) -> bool {
     let is_same = |dir: &DirFacts| dir.source == dirs[0].source && dir.has_journal.is_some();
     matches!(asked, FlushMethodFlag::Auto | FlushMethodFlag::Journal)
@@ -71,9 +70,9 @@ pub fn may_flush_together(asked: FlushMethodFlag, dirs: &[DirFacts], kernel: Ver
         && dirs.iter().all(|dir| is_same(dir) && dir.durable.holds)
 }
 
-/// Returns true if a direct write with RWF_DSYNC that makes a file longer also makes the new length
-/// durable. XFS does so, and ext4 since 6.7. For other file systems it is not certain: on btrfs,
-/// syncs have raced with writes beside them. There, a plain write is followed by a flush.
+/// Returns true if an extending `O_DIRECT` write with `RWF_DSYNC` also makes the new file size
+/// durable: on XFS, and on ext4 since Linux 6.7. Elsewhere (btrfs has had races between syncs and
+/// concurrent writes), a plain write is followed by `fdatasync`.
 pub fn grows_durably(dir: &DirFacts, kernel: Version) -> bool {
     match dir.fs.as_str() {
         "xfs" => true,

@@ -1,9 +1,6 @@
-//! The ways of working that the server can choose by itself. Each choice has a file with the values
-//! of its flag, the rule behind `auto`, and the reason for the log.
-//!
-//! A choice is logged in one line when it is made, at the start and again when this machine has
-//! been measured (`measured`). The engine is chosen in `io::engine`, because `ringlog probe` needs
-//! that choice, too.
+//! Adapts the server to the machine. Each I/O option has a file with its flag values and the rule
+//! for `auto`; `storage` combines those for writes. The engine is chosen in `io::engine`, which
+//! `ringlog probe` also uses.
 
 pub mod busy_poll;
 pub mod fetch_path;
@@ -12,10 +9,9 @@ pub mod page_cache;
 pub mod prealloc;
 pub mod write_path;
 
-/// The reason for a way that a setting names, be it the user's or the default.
+/// The logged reason for a choice that a flag or its default dictates.
 const ASKED_FOR: &str = "by the settings";
 
-/// Logs a choice: the setting, the way that was chosen, and why.
 fn log(setting: &str, way: &str, why: &str) {
     tracing::debug!("{setting}: {way}: {why}");
 }

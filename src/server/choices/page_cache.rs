@@ -1,4 +1,4 @@
-//! `--io`: appends go through the page cache or past it.
+//! `--io`: buffered I/O or `O_DIRECT` for appends.
 
 use clap::ValueEnum;
 use serde::Serialize;
@@ -6,19 +6,17 @@ use serde::Serialize;
 use super::{ASKED_FOR, log};
 use crate::io::probe::DirFacts;
 
-/// The choice whether appends go through the page cache.
+/// The I/O mode of appends.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum IoFlag {
-    /// Through the page cache, which also serves readers
+    /// Write through the page cache, which also serves consumers
     Buffered,
-    /// Past the page cache (O_DIRECT), in whole blocks; the newest records are read from the
-    /// server's memory
+    /// Write whole blocks with O_DIRECT; the newest records are served from the server's memory
     Direct,
 }
 
-/// Returns true if appends use direct I/O. One setting holds for all logs, so every directory must
-/// be able to do it.
+/// Returns true if appends use `O_DIRECT`, which every data directory must support.
 pub fn is_direct(asked: IoFlag, dirs: &[DirFacts]) -> bool {
     if asked == IoFlag::Buffered {
         log("io", "buffered", ASKED_FOR);

@@ -1,5 +1,5 @@
-//! `--prealloc`: the space that is prepared ahead of the records. `policy::prealloc` says how much
-//! of it a log gets, and `log::prealloc` prepares it.
+//! `--prealloc`: the preallocation method. `policy::prealloc` decides the amount, and
+//! `log::prealloc` does the work.
 
 use clap::ValueEnum;
 use serde::Serialize;
@@ -8,30 +8,28 @@ use super::{ASKED_FOR, log};
 use crate::io::probe::DirFacts;
 use crate::policy::prealloc::Prealloc;
 
-/// The space that is prepared ahead of the records, in the file that takes appends.
+/// The preallocation method for the active segment.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum PreallocFlag {
-    /// Zero-fill where durable acks wait for flushes of under 96 KiB without the journal; else
-    /// fallocate for direct I/O, and nothing for buffered I/O
+    /// Zero-fill where durable acks wait for flushes below 96 KiB outside the journal; otherwise
+    /// fallocate with O_DIRECT and none with buffered I/O
     Auto,
-    /// Nothing: the file grows with every append
+    /// No preallocation: every append extends the file
     None,
-    /// Reserved blocks that were never written
+    /// Reserve unwritten extents with fallocate(2)
     Fallocate,
-    /// Blocks of zeros, written in the background
+    /// Zero-fill in the background
     Zero,
-    /// Like zero, but with direct I/O in old files that retention has removed
+    /// Like zero, but reuse segment files that retention deleted (needs --io direct)
     Recycle,
 }
 
-/// Zero-fill saves time at each flush and costs bandwidth, so it pays only below this size.
+/// Zero-fill speeds up each flush but costs bandwidth, so it pays only for flushes below this size.
 const WORTH_BELOW: u64 = 96 << 10;
 
-/// Chooses for all logs.
 pub fn choose(asked: PreallocFlag, dirs: &[DirFacts], direct: bool) -> Prealloc {
-    // A file system that copies on write never writes a block twice in the same place, so space
-    // that is prepared there is of no use.
+    // A copy-on-write file system never overwrites in place, so preallocation is useless.
     let copies = dirs.iter().find(|facts| facts.copies_on_write);
     if let Some(facts) = copies.filter(|_| asked != PreallocFlag::None) {
         log("prealloc", "nothing", &format!("{} copies on write", facts.fs));
@@ -42,8 +40,7 @@ pub fn choose(asked: PreallocFlag, dirs: &[DirFacts], direct: bool) -> Prealloc 
         PreallocFlag::None => Prealloc::None,
         PreallocFlag::Fallocate => Prealloc::Fallocate,
         PreallocFlag::Zero => Prealloc::Zero,
-        // With buffered I/O, an append that fills only a part of an old block would first have to
-        // read it.
+        // A buffered write to part of a recycled block would have to read that block first.
         PreallocFlag::Recycle if !direct => {
             tracing::warn!("--prealloc recycle needs --io direct; it works like zero now");
             Prealloc::Zero
@@ -54,7 +51,6 @@ pub fn choose(asked: PreallocFlag, dirs: &[DirFacts], direct: bool) -> Prealloc 
     way
 }
 
-/// Describes the prepared space.
 pub fn text(way: Prealloc, direct: bool) -> String {
     match way {
         Prealloc::Auto { .. } => {

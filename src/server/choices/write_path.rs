@@ -1,4 +1,4 @@
-//! `--write-path`: who carries out buffered writes when the engine is io_uring.
+//! `--write-path`: whether buffered writes go through io_uring or a system call.
 
 use clap::ValueEnum;
 use serde::Serialize;
@@ -8,21 +8,21 @@ use crate::io::engine::EngineKind;
 use crate::io::probe::DirFacts;
 use crate::io::uring::WritePath;
 
-/// The place where buffered writes are carried out.
+/// The submission path of buffered writes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum WritePathFlag {
-    /// Depends on the file system: io_uring if it can write without worker threads (XFS, btrfs),
-    /// else a system call
+    /// io_uring if the file system needs no worker threads for that (XFS, btrfs), otherwise
+    /// pwritev2
     Auto,
-    /// io_uring, even if it needs worker threads
+    /// Always io_uring, even through its worker threads
     Ring,
-    /// A system call on the shard's own thread, pwritev2(2)
+    /// pwritev2(2) on the shard's thread (unrelated to O_DIRECT)
     Direct,
 }
 
-/// Chooses for all shards. One ring writes to all directories, so it gets the buffered writes only
-/// if no file system would hand them to a worker thread.
+/// One ring serves all directories, so `auto` uses it only if no file system punts buffered writes
+/// to an io_uring worker thread.
 pub fn choose(asked: WritePathFlag, engine: EngineKind, dirs: &[DirFacts]) -> WritePath {
     let slowest = dirs.iter().find(|facts| !facts.inline_writes.inline).or(dirs.first());
     let (way, why) = match (asked, slowest) {

@@ -1,4 +1,4 @@
-//! The cleaner's messages to the control thread and the shards, and its waits for their answers.
+//! The cleaner's requests to the control thread and the shards.
 
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, TrySendError, sync_channel};
 use std::time::Duration;
@@ -7,17 +7,16 @@ use crate::shard::mailbox::{
     CompactionOrder, FromShard, LogToCompact, ShardBox, ToCompact, ToShard,
 };
 
-/// The mailboxes of the other threads.
 pub(super) struct Mailboxes {
     pub control: SyncSender<FromShard>,
     pub shards: Vec<ShardBox>,
-    /// Longest time for which the cleaner blocks without a call of [`Link::sleep`].
+    /// The longest that the cleaner blocks without calling [`Link::sleep`].
     pub timeout: Duration,
 }
 
 pub(super) struct Link<'a> {
     pub mailboxes: &'a Mailboxes,
-    /// Sleeps, and returns true if the server stops. The simulator runs the other threads here.
+    /// Sleeps, and returns true on shutdown. The simulator runs the other threads here.
     pub sleep: &'a mut dyn FnMut(Duration) -> bool,
 }
 
@@ -26,14 +25,14 @@ impl Link<'_> {
         (self.sleep)(Duration::ZERO)
     }
 
-    /// Asks the control thread for all compacted logs, with copies of their settings.
+    /// Asks the control thread for all compacted logs and their settings.
     pub fn compacted_logs(&mut self) -> Vec<ToCompact> {
         let (to, answer) = sync_channel(1);
         self.tell_control(FromShard::CompactionAsked(to));
         self.receive(&answer).unwrap_or_default()
     }
 
-    /// Sends a message to the control thread, which may be busy. It is dropped if the server stops.
+    /// Retries while the control thread's mailbox is full. Drops the message on shutdown.
     pub fn tell_control(&mut self, mut message: FromShard) {
         while let Err(TrySendError::Full(back)) = self.mailboxes.control.try_send(message) {
             if (self.sleep)(self.mailboxes.timeout) {
@@ -43,8 +42,8 @@ impl Link<'_> {
         }
     }
 
-    /// Asks a shard for the state of a log. There is no answer if the log is not open, or if its
-    /// settings were changed since the last question. They have to be fetched again then.
+    /// Asks a shard for a log's state. Returns `None` if the log is not open, or if its settings
+    /// changed since the last request and must be fetched again.
     pub fn look(&mut self, log: &ToCompact, wants_producers: bool) -> Option<LogToCompact> {
         let (to, answer) = sync_channel(1);
         self.order(log, CompactionOrder::Look { wants_producers, to });
@@ -57,8 +56,8 @@ impl Link<'_> {
         }
     }
 
-    /// Asks a shard for a yes or no. This waits even while the server stops, because the names of
-    /// files depend on the answer. A dropped order counts as a no.
+    /// Asks a shard to confirm a step. Waits even during shutdown, because file renames depend on
+    /// the answer. A dropped request counts as a refusal.
     pub fn ask(
         &mut self,
         log: &ToCompact,
@@ -74,7 +73,7 @@ impl Link<'_> {
         }
     }
 
-    /// Waits for an answer. Returns `None` if the server stops, or if nobody will answer.
+    /// Returns `None` on shutdown or if the request was dropped.
     fn receive<T>(&mut self, answer: &Receiver<T>) -> Option<T> {
         loop {
             match answer.recv_timeout(self.mailboxes.timeout) {

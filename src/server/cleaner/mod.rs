@@ -1,10 +1,9 @@
-//! The cleaner: the thread that compacts logs (`cleanup.policy=compact`).
+//! The log cleaner: the thread that compacts topics with `cleanup.policy=compact`.
 //!
-//! It has an engine of its own and may wait for the disk. A log's shard only says what there is,
-//! and takes the new segments over. The thread keeps to a rate, so that appends and fetches keep
-//! the disk.
+//! It has its own engine and blocks on I/O. A shard only reports a log's segments and swaps in the
+//! new ones. The cleaner is rate-limited, to leave disk bandwidth to appends and fetches.
 //!
-//! `rounds` chooses the logs, `pass` compacts one of them, and `link` talks to the other threads.
+//! `rounds` chooses the logs, `pass` compacts one, and `link` talks to the other threads.
 
 mod link;
 mod pass;
@@ -25,17 +24,17 @@ use link::Mailboxes;
 use pass::Resources;
 use rounds::Rounds;
 
-/// While the thread waits for another one, it checks this often whether the server stops.
+/// How often the cleaner checks for shutdown while it waits for another thread.
 const STOP_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Dropping this ends the thread.
+/// Dropping this stops the thread.
 pub struct Cleaner {
     is_stopped: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
 }
 
 impl Cleaner {
-    /// Starts the thread. Without one, logs are served all the same and only grow.
+    /// If the thread cannot be spawned, the server runs without compaction.
     pub fn start(
         config: &Config,
         control: SyncSender<FromShard>,
@@ -51,7 +50,7 @@ impl Cleaner {
         Cleaner { is_stopped, thread: thread.ok() }
     }
 
-    /// Ends the pass under way soon. New segments that a log is taking over are still completed.
+    /// Aborts the running pass. A segment swap that has begun still completes.
     pub fn stop(&self) {
         self.is_stopped.store(true, Ordering::Release);
         self.thread.iter().for_each(|thread| thread.thread().unpark());
@@ -79,7 +78,7 @@ impl<I: Io> Control<I> {
     }
 }
 
-/// Runs rounds until the server stops. It sleeps for `interval` after one that compacted nothing.
+/// Runs rounds until shutdown, and sleeps for `interval` after one that compacted nothing.
 fn run(mut rounds: Rounds, interval: Duration, is_stopped: &AtomicBool) {
     let mut io = match SyscallIo::new(SyscallOptions::inline()) {
         Ok(io) => io,

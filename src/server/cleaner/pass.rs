@@ -1,8 +1,7 @@
-//! Runs one pass of compaction over a log that its shard has open.
+//! Runs one compaction pass over a log that is open on its shard.
 //!
-//! A pass works with a copy of the topic's settings, and ends when they change. What protects the
-//! records is that the shard refuses the exchange of segments then (`shard::partitions::compact`).
-//! The pass also asks from time to time, so that it does not copy a large log in vain.
+//! A pass uses a copy of the topic's settings. If they change, the shard refuses the segment swap,
+//! which protects the records. The pass also polls for changes, to abort early.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -19,19 +18,17 @@ use crate::server::config::Config;
 use crate::shard::mailbox::{CompactionOrder, LogToCompact, ToCompact};
 use crate::types::Micros;
 
-/// A pass sleeps only when it is this much ahead of its rate.
+/// A pass sleeps only when it is this far ahead of its rate limit.
 const AHEAD_MAX: Duration = Duration::from_millis(5);
-/// A pass asks this often whether its settings still hold.
 const SETTINGS_CHECK_INTERVAL: Micros = Micros(250_000);
 
 /// The resource limits of one pass.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Resources {
-    /// All memory of the cleaner.
     pub memory_bytes: usize,
-    /// The bound on the key map, which is a part of that memory.
+    /// The part of `memory_bytes` that the key map may use.
     pub key_map_bytes: usize,
-    /// Bytes that may be read and written in a second.
+    /// Bytes read and written per second.
     pub rate_bytes: u64,
 }
 
@@ -50,15 +47,14 @@ impl Resources {
     }
 }
 
-/// A log that is due, its shard's view of it, and the part to compact.
+/// A log that is due for compaction, its state, and the range to compact.
 pub(super) struct DueLog<'a> {
     pub log: &'a ToCompact,
     pub state: LogToCompact,
     pub part: Cleanable,
 }
 
-/// Asks a shard for the state of a log. Returns `None` unless the topic still has the settings in
-/// `log`. An alteration that changes nothing does not count.
+/// Asks a shard for a log's state. Returns `None` if the topic's settings differ from `log`'s.
 pub(super) fn look_with_same_settings(
     link: &mut Link<'_>,
     log: &ToCompact,
@@ -113,7 +109,7 @@ pub(super) fn run<I: Io>(
     }
 }
 
-/// Returns true if the log no longer begins with the first of these segments, or is not open.
+/// Returns true if the log no longer starts with the first of `segments`, or is not open.
 fn has_lost_front(link: &mut Link<'_>, log: &ToCompact, segments: &[OldSegment]) -> bool {
     let first = segments.first().map(|segment| segment.base);
     let state = link.look(log, false);
@@ -133,7 +129,7 @@ fn old_segment<I: Io>(b: &mut Blocking<'_, I>, log: &ToCompact, segment: &Segmen
     }
 }
 
-/// A log that its shard has open while it is compacted.
+/// A log that stays open on its shard during compaction.
 struct ServedLog<'a, 'l> {
     link: &'a mut Link<'l>,
     log: &'a ToCompact,
@@ -141,7 +137,7 @@ struct ServedLog<'a, 'l> {
     began: Micros,
     /// Bytes read and written since the pass began.
     moved_bytes: u64,
-    /// The time when the shard last confirmed the settings.
+    /// When the shard last confirmed the settings.
     checked_at: Micros,
 }
 
@@ -185,8 +181,7 @@ impl<I: Io> Host<I> for ServedLog<'_, '_> {
             }
             (committed, _) => compaction::undo(b, dir).and(committed).and(Err(Error::Changed)),
         };
-        // Nothing has changed if the log did not take them. If their names could not be changed, a
-        // restart does it.
+        // If the shard refused the swap, nothing changed. A restart completes failed renames.
         let are_named = !taken || done.is_ok();
         self.link.order(log, CompactionOrder::Release { are_named });
         done

@@ -1,8 +1,7 @@
 //! Chooses the logs to compact.
 //!
-//! The cleaner works in rounds. A round looks at all logs and gives one pass to each that is due,
-//! in the order of their dirty ratios. So a log that grows faster than it is compacted cannot
-//! starve the others.
+//! Each round gives one pass to every log that is due, highest dirty ratio first. A log that grows
+//! faster than it is compacted therefore cannot starve the others.
 
 use std::cmp::Reverse;
 use std::collections::HashSet;
@@ -22,24 +21,23 @@ use crate::policy::compaction::{Cleanable, Ends, Segment, cleanable};
 use crate::shard::mailbox::{CompactionOrder, FromShard, LogToCompact, ToCompact};
 use crate::types::Handle;
 
-/// Bound on the buffers for reads and writes. A pass has one operation in flight.
+/// The size of the buffer pool. A pass has one operation in flight.
 const POOL_BYTES: usize = 2 << 20;
-/// A log with large batches gets a key map that is smaller by this factor.
+/// The key map of a log with large batches shrinks by this factor.
 const SMALL_KEY_MAP_FACTOR: usize = 16;
 
-/// The state of the cleaner between two rounds.
+/// The cleaner's state between rounds.
 pub struct Rounds {
     mailboxes: Mailboxes,
     resources: Resources,
     failures: Failures,
 }
 
-/// The logs whose passes have failed.
 #[derive(Default)]
 struct Failures {
-    /// Logs with a batch that did not fit beside a key map of the full size.
+    /// Logs with a batch that did not fit into memory next to a full-size key map.
     large_batches: HashSet<Handle>,
-    /// Logs that are left alone until the server restarts.
+    /// Logs that are skipped until the next restart.
     uncleanable: HashSet<Handle>,
 }
 
@@ -48,14 +46,14 @@ impl Rounds {
         Rounds { mailboxes, resources, failures: Failures::default() }
     }
 
-    /// Runs one round, and returns true if the next one should follow at once. `sleep` waits for
-    /// the given time, and returns true if the server stops.
+    /// Runs one round, and returns true if the next should follow at once. `sleep` waits for the
+    /// given time and returns true on shutdown.
     pub fn run_one<I: Io>(&mut self, io: &mut I, sleep: &mut dyn FnMut(Duration) -> bool) -> bool {
         let b = &mut Blocking::patient(io, Pool::new(POOL_BYTES));
         let link = &mut Link { mailboxes: &self.mailboxes, sleep };
         let mut has_progress = false;
         for log in due_logs(b, link, &self.failures.uncleanable) {
-            // The log and its settings may have changed during the passes before this one.
+            // The log and its settings may have changed during earlier passes.
             let Some(state) = pass::look_with_same_settings(link, &log, true) else { continue };
             let Some(part) = due_part(b, &log, &state) else { continue };
             let mut resources = self.resources;
@@ -75,7 +73,7 @@ impl Rounds {
 }
 
 impl Failures {
-    /// Notes a failed pass. Returns true if another one is worth trying at once.
+    /// Records a failed pass. Returns true if an immediate retry may succeed.
     fn note(&mut self, log: &ToCompact, error: &Error) -> bool {
         let name = &log.name;
         match error {
@@ -93,7 +91,7 @@ impl Failures {
     }
 }
 
-/// The logs that are due, those with the greatest dirty ratio first.
+/// Returns the logs that are due, highest dirty ratio first.
 fn due_logs<I: Io>(
     b: &mut Blocking<'_, I>,
     link: &mut Link<'_>,
@@ -101,7 +99,7 @@ fn due_logs<I: Io>(
 ) -> Vec<ToCompact> {
     let mut due = Vec::new();
     let mut answered = HashSet::new();
-    // A log with new settings answers only the second time, after these were fetched again.
+    // A log with new settings answers only after they have been fetched again.
     for _ in 0..2 {
         let mut is_complete = true;
         for log in link.compacted_logs() {
@@ -123,7 +121,7 @@ fn due_logs<I: Io>(
     due.into_iter().map(|(_, log)| log).collect()
 }
 
-/// The part of a log that a pass would compact. Returns `None` if the log is not due.
+/// Returns the range to compact, or `None` if the log is not due.
 fn due_part<I: Io>(
     b: &mut Blocking<'_, I>,
     log: &ToCompact,
@@ -140,7 +138,7 @@ fn due_part<I: Io>(
     part.is_due(config, oldest_ms, now_ms).then_some(part)
 }
 
-/// The time of the first record that was not compacted, as its batch says it.
+/// The maximum timestamp of the first batch in the first dirty segment.
 fn oldest_ms<I: Io>(
     b: &mut Blocking<'_, I>,
     log: &ToCompact,
@@ -157,7 +155,7 @@ fn oldest_ms<I: Io>(
     Some(header.max_timestamp).filter(|time| *time >= 0)
 }
 
-/// Logs a finished pass, and sends it to the metrics and the cleaner's checkpoint.
+/// Reports a finished pass to the log, the metrics and `cleaner-offset-checkpoint`.
 fn report(link: &mut Link<'_>, log: &ToCompact, done: Done) {
     let Done { clean_to, bytes_before, bytes_after, segments_before, segments_after, .. } = done;
     tracing::info!(

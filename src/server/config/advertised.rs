@@ -1,19 +1,17 @@
-//! The addresses of `--advertise` and `--kafka-advertise`, which clients are told to connect to.
+//! Validates `--advertise` and `--kafka-advertise`, the addresses that clients are told to use.
 
 use std::net::{IpAddr, Ipv6Addr};
 
 use super::ConfigError;
 
-/// Longest host name that DNS has, in bytes.
+/// The longest DNS name.
 const HOST_BYTES_MAX: usize = 255;
 
-/// An address that a client can dial.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct AdvertisedAddress<'a> {
-    /// A name or an IP address, without brackets.
+    /// A host name or an IP address, without brackets.
     pub host: &'a str,
-    /// The port of the first shard. Without one, each shard is advertised with the port that it
-    /// listens on.
+    /// The first shard's port. If `None`, each shard advertises its listening port.
     pub(super) first_port: Option<u16>,
 }
 
@@ -44,7 +42,6 @@ impl<'a> AdvertisedAddress<'a> {
         }
     }
 
-    /// The port that clients are told for `shard`, which listens on `listening_port`.
     pub fn port(&self, shard: u16, listening_port: u16) -> u16 {
         self.first_port.map_or(listening_port, |first| first + shard)
     }
@@ -54,15 +51,15 @@ fn is_ipv6(text: &str) -> bool {
     text.parse::<Ipv6Addr>().is_ok()
 }
 
-/// Underscores are not legal in DNS, but Docker's names have them. Digits and dots alone are a
-/// mistyped IPv4 address, or a port without a host.
+/// Underscores are illegal in DNS, but Docker uses them. Digits and dots alone are a mistyped IPv4
+/// address or a port without a host.
 fn is_host_name(host: &str) -> bool {
     let is_legal = |c: char| c.is_ascii_alphanumeric() || "-._".contains(c);
     let is_numeric = host.chars().all(|c| c.is_ascii_digit() || c == '.');
     host.len() <= HOST_BYTES_MAX && host.chars().all(is_legal) && !is_numeric
 }
 
-/// Checks the value of the flag `name`, and returns it unchanged.
+/// Validates the value of the flag `name` and returns it unchanged.
 pub(super) fn checked(
     name: &'static str,
     given: Option<String>,
@@ -77,7 +74,7 @@ pub(super) fn checked(
     }
 }
 
-/// Checks that each shard has a port if the first shard has `first`.
+/// Checks that the consecutive ports of all shards are below 65536.
 pub(super) fn check_ports(first: u16, shards: u16) -> Result<(), String> {
     let why = || format!("{shards} shards need as many ports from this one on: take a lower one");
     first.checked_add(shards - 1).map(drop).ok_or_else(why)

@@ -1,6 +1,5 @@
-//! Reads the settings file: TOML whose keys are the names of the flags. Each value is parsed like
-//! the value of its flag, so both accept the same words. All mistakes are reported at once, each
-//! with its line.
+//! Reads the settings file: TOML whose keys are flag names. Values go through the flags' parsers,
+//! so both accept the same syntax. All errors are reported at once, with line numbers.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -18,22 +17,22 @@ use super::{ConfigError, Flags, TopicDefault};
 use crate::server::topic_config::{canonical, known_name};
 use crate::text::did_you_mean;
 
-/// The section with defaults for topics that do not set a value themselves.
+/// The TOML table with defaults for topic settings.
 const TOPICS: &str = "topic-defaults";
 
-/// The settings from the command line and the environment, completed from a settings file.
+/// Settings from the command line and environment, merged with those of a settings file.
 pub struct Sources {
     pub flags: Flags,
     path: PathBuf,
-    /// The line of each setting whose value comes from the file.
+    /// The line number of each setting whose value comes from the file.
     lines: BTreeMap<String, usize>,
 }
 
 impl Sources {
-    /// Reads the settings file, if there is one. Values in `flags` win over those in the file.
+    /// Reads the settings file, if any. Values in `flags` take precedence.
     ///
     /// # Errors
-    /// Reports all mistakes in the file at once, each with its line.
+    /// Reports all errors in the file, with line numbers.
     pub fn read(flags: Flags, file: Option<&Path>) -> Result<Sources, ConfigError> {
         let Some(path) = file else {
             return Ok(Sources { flags, path: PathBuf::new(), lines: BTreeMap::new() });
@@ -53,14 +52,13 @@ impl Sources {
         Ok(Sources { flags: flags.or(below), path: path.to_path_buf(), lines })
     }
 
-    /// The place in the file that decides a setting, such as `ringlog.toml, line 3`.
+    /// The location of a setting that comes from the file, such as `ringlog.toml, line 3`.
     pub fn place(&self, key: &str) -> Option<String> {
         let line = self.lines.get(key)?;
         Some(format!("{}, line {line}", self.path.display()))
     }
 
-    /// The text of an error. If the value came from the file, the text names the place in the file
-    /// instead of the flag.
+    /// Formats an error. For a value from the file, its location replaces the flag name.
     pub fn explain(&self, error: &ConfigError) -> String {
         let told = error.to_string();
         let Some(rest) = told.strip_prefix("--") else { return told };
@@ -79,10 +77,10 @@ impl Sources {
     }
 }
 
-/// A line of the file, counted from 1, and the mistake in it.
+/// A line number, counted from 1, and a message.
 type Mistake = (usize, String);
 
-/// Parses a settings file. Returns the settings with the line of each, or all mistakes.
+/// Returns the settings and their line numbers, or all errors.
 pub(super) fn parse(text: &str) -> Result<(Flags, BTreeMap<String, usize>), Vec<Mistake>> {
     let mut reader = Reader::default();
     reader.document(text);
@@ -93,7 +91,7 @@ pub(super) fn parse(text: &str) -> Result<(Flags, BTreeMap<String, usize>), Vec<
     }
 }
 
-/// Decodes the file as editors save it: UTF-8 or UTF-16, with or without a byte-order mark.
+/// Decodes UTF-8, with or without a byte-order mark, or UTF-16 with one.
 fn decode(bytes: &[u8]) -> Result<String, Mistake> {
     let utf16 = |number: fn([u8; 2]) -> u16| {
         let pairs = bytes.chunks(2).skip(1).map(|pair| match pair {
@@ -120,7 +118,6 @@ fn decode(bytes: &[u8]) -> Result<String, Mistake> {
     }
 }
 
-/// The settings and the mistakes that were found so far.
 #[derive(Default)]
 struct Reader {
     flags: Flags,
@@ -162,8 +159,7 @@ impl Reader {
         }
     }
 
-    /// Reads the topic defaults. Their names contain dots, which TOML reads as tables inside
-    /// tables.
+    /// Reads the topic defaults. TOML parses their dotted names as nested tables.
     fn topics(&mut self, prefix: &str, table: &DeTable<'_>, line: &dyn Fn(usize) -> usize) {
         for (key, value) in table {
             let name = format!("{prefix}{}", key.get_ref());
@@ -191,14 +187,14 @@ impl Reader {
     }
 }
 
-/// The names of all settings of the server, as written in a file. [`TOPICS`] is not among them.
+/// The top-level keys of a settings file, except [`TOPICS`].
 fn keys() -> Vec<String> {
     let command = Flags::augment_args(Command::new("settings"));
     let names = command.get_arguments().filter_map(|arg| arg.get_long());
     names.filter(|name| *name != "topic-default").map(str::to_string).collect()
 }
 
-/// Parses one setting of the server.
+/// Parses one top-level setting.
 fn setting(name: &str, value: &DeValue<'_>) -> Result<Flags, String> {
     if !keys().iter().any(|key| key == name) {
         return Err(unknown(name, value));
@@ -215,7 +211,7 @@ fn setting(name: &str, value: &DeValue<'_>) -> Result<Flags, String> {
     }
     let text = scalar(value).ok_or_else(|| format!("{name} takes one value"))?;
     let command = Flags::augment_args(Command::new("settings").no_binary_name(true));
-    // Only this one setting is wanted here, so the parser must not add values from the environment.
+    // The parser must not add other settings from the environment.
     let command = command.mut_args(|arg| arg.env(Resettable::Reset));
     let read = command.try_get_matches_from([format!("--{name}={text}")]);
     read.and_then(|matches| Flags::from_arg_matches(&matches))
@@ -234,7 +230,7 @@ fn scalar(value: &DeValue<'_>) -> Option<String> {
     })
 }
 
-/// Explains why a setting does not accept this text, and what it accepts.
+/// Explains why a value is rejected, and what is accepted.
 fn why_not(text: &str, error: &clap::Error) -> String {
     if let Some(ContextValue::Strings(words)) = error.get(ContextKind::ValidValue)
         && !words.is_empty()
@@ -253,7 +249,7 @@ fn why_not(text: &str, error: &clap::Error) -> String {
 }
 
 fn unknown(name: &str, value: &DeValue<'_>) -> String {
-    // If a name with dots stands at the top of the file, TOML reads it as a table.
+    // TOML parses a dotted top-level key as a table.
     if let Some(topics) = dotted(name, value)
         && known_name(&topics).is_ok()
     {
@@ -282,7 +278,7 @@ mod tests {
     use super::*;
     use crate::server::config::Config;
 
-    /// The first mistake in a file.
+    /// The first error in a file.
     fn mistake(text: &str) -> Mistake {
         parse(text).map(|(flags, _)| flags).expect_err(text).remove(0)
     }

@@ -12,7 +12,7 @@ use super::{
 
 #[derive(Clone, Debug, Serialize)]
 pub struct KafkaConfig {
-    /// The address of the first shard's listener. `None`: Kafka's clients are not served.
+    /// The first shard's listening address; `None` disables the Kafka listener.
     #[serde(rename = "kafka")]
     pub listen: Option<SocketAddr>,
     #[serde(rename = "kafka-advertise")]
@@ -51,14 +51,14 @@ impl KafkaConfig {
         })
     }
 
-    /// The host that clients are told, and the first shard's port if that is given, too.
+    /// The advertised host, and the first shard's advertised port if one is set.
     pub fn advertised(&self) -> Option<(&str, Option<u16>)> {
         let address = AdvertisedAddress::parse(self.advertise.as_deref()?).ok()?;
         Some((address.host, address.first_port))
     }
 }
 
-/// If a name has addresses of both kinds, the one of IPv4 is taken, which all clients can reach.
+/// Resolves the listening address. IPv4 is preferred, because all clients can reach it.
 fn listening(text: &str, shards: u16, own: Option<SocketAddr>) -> Result<SocketAddr, String> {
     let how = "write HOST:PORT, for example 127.0.0.1:9092";
     if text.contains('/') {

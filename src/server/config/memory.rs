@@ -12,8 +12,8 @@
 //! | compaction (`--compaction-memory` is half of it)     | 1/16               | 8 MiB      |
 //! | the program, its threads and rings                   | fixed              | 9 MiB      |
 //!
-//! Each share is an upper bound, and most also have a maximum that a large machine reaches. What
-//! the parts do not use is page cache. A flag replaces its share and changes no other.
+//! Each share is an upper bound, and most are capped on large machines. Unused memory serves as
+//! page cache. A flag overrides its own share and changes no other.
 
 use super::{Config, ConfigError, FRAME_MAX, Flags, GIB, KIB, MIB, PARTITIONS_MAX};
 use super::{bounded, counted};
@@ -21,30 +21,30 @@ use crate::server::DECOMPRESSED_BYTES_MAX;
 use crate::server::units::Size;
 use crate::shard::ShardLimits;
 
-/// A broker's default of `socket.request.max.bytes`, on which stock clients rely.
+/// Kafka's default `socket.request.max.bytes`, on which stock clients rely.
 const KAFKA_REQUEST_BYTES: u64 = 100 * MIB;
 
 const POOL_BYTES_MIN: u64 = 6 * MIB;
 const POOL_BYTES_MAX: u64 = 256 * MIB;
-/// Half of it holds offsets and members, which is enough for all that version 0.2.0 could store.
+/// Half of this holds offsets and members, enough for all that version 0.2.0 could store.
 const GROUPS_BYTES_MAX: u64 = GIB;
 const COMPACTION_KEYS_BYTES_MAX: u64 = 128 * MIB;
 const CONNECTIONS_MAX: u64 = 8192;
 
-/// Without `--shards`, there is at most one shard for this much of the limit.
+/// By default there is at most one shard per this much memory.
 const LIMIT_PER_SHARD_BYTES: u64 = 128 * MIB;
-/// Below this limit, socket buffers and the allocator are restricted. Above it they are left to
-/// tune themselves, which is faster.
+/// Below this limit, socket buffers and the allocator are restricted. Above it they autotune, which
+/// is faster.
 const SMALL_LIMIT_BYTES: u64 = 512 * MIB;
 
-// The measured memory of one of each thing, with the kernel's part of it.
+// Measured memory per item, including kernel memory.
 const PROCESS_BYTES: u64 = 7 * MIB;
 const SHARD_BYTES: u64 = 2 * MIB;
 const CONNECTION_BYTES: u64 = 22 * KIB;
 const PARTITION_BYTES: u64 = 10 * KIB;
 const PRODUCER_BYTES: u64 = 384;
 
-/// The bounds that follow from the memory limit and the flags.
+/// The limits derived from the memory limit and the flags.
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct MemoryBudget {
     limit_bytes: u64,
@@ -52,21 +52,21 @@ pub(crate) struct MemoryBudget {
     pub groups_bytes: usize,
     /// All memory of the cleaner: its buffers, and `compaction_keys_bytes`.
     pub compaction_bytes: usize,
-    /// The bounds of each shard that have no flag.
+    /// Per-shard limits that have no flag.
     pub shard: ShardLimits,
     pub decompressed_bytes_max: u64,
-    // `Config` has these under the names of their flags.
+    // `Config` copies these into the fields of their flags.
     pub(super) pool_bytes: usize,
     pub(super) frame_bytes_max: usize,
     pub(super) fetch_bytes_max: usize,
     pub(super) compaction_keys_bytes: usize,
     pub(super) connections_max: usize,
     pub(super) partitions_max: usize,
-    /// The shares of the defaults, and what flags have added to them.
+    /// The worst-case memory use under these limits.
     total_bytes: u64,
 }
 
-/// The sizes that must fit a shard's buffer pool together.
+/// Sizes that must fit into a shard's buffer pool together.
 struct Buffers {
     pool_bytes: u64,
     frame_bytes_max: u64,
@@ -76,8 +76,8 @@ struct Buffers {
 impl Buffers {
     fn new(flags: &Flags, pool_share_bytes: u64) -> Result<Buffers, ConfigError> {
         let share = (pool_share_bytes / MIB * MIB).clamp(POOL_BYTES_MIN, POOL_BYTES_MAX);
-        // A reply takes a whole chunk of the pool, so the fetch sizes are those of chunks. A frame
-        // must hold a batch of the default `max.message.bytes`, which is just over 1 MiB.
+        // A response takes a whole pool chunk, so fetch sizes are chunk sizes. A frame must hold a
+        // batch of the default `max.message.bytes`, just over 1 MiB.
         let (usual_frame, usual_fetch) = match share / MIB {
             _ if flags.shard_memory.is_some() => (8 * MIB, 8 * MIB),
             ..16 => (2 * MIB, MIB),
@@ -101,7 +101,7 @@ impl MemoryBudget {
     /// A limit at which every share has reached its maximum.
     pub const NO_LIMIT_BYTES: u64 = 1 << 50;
 
-    /// The number of shards that a limit has room for.
+    /// The largest default number of shards under a memory limit.
     pub fn shards_max(limit_bytes: u64) -> u64 {
         (limit_bytes / LIMIT_PER_SHARD_BYTES).max(1)
     }
@@ -161,12 +161,12 @@ fn shard_limits(flags: &Flags, buffers: &Buffers, limit_bytes: u64, per_shard: u
     }
 }
 
-/// The most memory that a shard takes, without its connections and partitions.
+/// A shard's peak memory, excluding connections and partitions.
 fn shard_peak_bytes(shard: &ShardLimits, pool_bytes: u64, decompressed_bytes: u64) -> u64 {
-    // One connection at a time may exceed the pool, with a frame and the buffer that it outgrew.
+    // One connection at a time may exceed the pool, by a frame and the buffer it outgrew.
     let overdraft = pool_bytes / 8 + shard.kafka_buffered_bytes_max as u64 * 3 / 2;
     let fetch_sessions = pool_bytes / 16;
-    // A shard decodes one request or compresses one batch anew at a time, never both.
+    // A shard either decodes one request or recompresses one batch, never both at once.
     let decoding = (shard.kafka_items_max * ShardLimits::ITEM_BYTES) as u64;
     let transient = decompressed_bytes + decoding.max(pool_bytes / 4 * 3);
     let waiting = 2 * shard.decoded_bytes_max + shard.socket_bytes.unwrap_or(0);
@@ -175,8 +175,8 @@ fn shard_peak_bytes(shard: &ShardLimits, pool_bytes: u64, decompressed_bytes: u6
 }
 
 impl Config {
-    /// One sentence for each pair of limits that contradict each other. The server runs with them
-    /// all the same, because a person has chosen them.
+    /// Returns a warning for each conflict between limits. The server still starts, because the
+    /// operator set them explicitly.
     pub(crate) fn contradictions(&self) -> Vec<String> {
         let MemoryBudget { limit_bytes, total_bytes, shard, .. } = self.memory;
         let (frame, mut found) = (Size(self.frame_bytes_max as u64), Vec::new());

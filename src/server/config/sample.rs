@@ -1,5 +1,4 @@
-//! Writes the sample settings file of `ringlog serve --print-config`. The text is made from the
-//! definitions of the flags, so it always has every setting.
+//! Generates the settings file of `ringlog serve --print-config` from the flag definitions.
 
 use clap::builder::PossibleValue;
 use clap::{Args, Command};
@@ -8,7 +7,6 @@ use super::{Config, Flags};
 use crate::server::topic_config;
 use crate::text::wrap;
 
-/// Width at which comments are wrapped, in columns.
 const COLUMNS: usize = 80;
 
 const HEAD: &str = "\
@@ -20,8 +18,8 @@ const TOPICS: &str = "\
 For topics that do not set these themselves. `ringlog topic describe` tells what
 holds for a topic, and lists the settings that are not here.";
 
-/// The text of a settings file that explains every setting. The data directory and all settings
-/// that differ from their defaults are set; the others are commented out.
+/// Returns a settings file that documents every setting. The data directory and non-default values
+/// are set; the rest are commented out.
 pub fn sample(config: &Config, defaults: &Config) -> String {
     let (set, defaults) = (config.settings(), defaults.settings());
     let mut text = String::new();
@@ -43,7 +41,7 @@ pub fn sample(config: &Config, defaults: &Config) -> String {
     text.push_str("[topic-defaults]\n");
     for (name, usual) in topic_config::with_effect() {
         match config.topic_defaults.get(name) {
-            // These two are above, as `flush` and `segment-bytes`.
+            // These are printed above as `flush` and `segment-bytes`.
             _ if ["flush.policy", "segment.bytes"].contains(&name) => {}
             Some(value) if !name.starts_with("flush.") => {
                 text.push_str(&format!("{name} = {value:?}\n"));

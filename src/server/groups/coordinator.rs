@@ -1,5 +1,5 @@
-//! Gives each request to the group that it names, if that group is available and the request fits
-//! into memory. Also expires members and offsets, and deletes the offsets of deleted topics.
+//! Dispatches each request to its group, if the group is available and the request fits into
+//! memory. Also expires members and offsets, and purges the offsets of deleted topics.
 
 use std::collections::HashSet;
 use std::net::SocketAddr;
@@ -30,21 +30,19 @@ use crate::throttle::log_seldom;
 
 /// Kafka's `offsets.retention.check.interval.ms`.
 const SWEEP_EVERY_MS: i64 = 600_000;
-/// Partitions that have failed are loaded again at most this often.
+/// The minimum interval between reloads of failed partitions.
 const RELOAD_EVERY_MS: i64 = 1000;
-/// No group is served during a load, so the pause after it is at least this many times as long.
+/// A load blocks all groups, so the pause after it is at least this many times its duration.
 const RELOAD_PAUSE_FACTOR: i64 = 10;
-/// A request with many small items takes up to this many times its own bytes while it is served.
+/// Serving a request with many small items takes up to this multiple of its size.
 const REQUEST_WORK_FACTOR: usize = 8;
-/// Groups whose deadlines one round acts on.
 const EXPIRED_PER_ROUND_MAX: usize = 1024;
 
 pub struct Coordinator {
     table: GroupTable,
     placement: Placement,
     budget: Budget,
-    /// Deleted topics in which a group may still have a stored offset. The first `purged` of them
-    /// have no offset in the table any more.
+    /// Deleted topics that may still have stored offsets. The first `purged` have none in memory.
     deleted: Vec<DeletedTopic>,
     purged: usize,
     retention_ms: i64,
@@ -55,7 +53,7 @@ pub struct Coordinator {
 }
 
 impl Coordinator {
-    /// `partitions` is their number in `__consumer_offsets`.
+    /// `partitions` is the partition count of `__consumer_offsets`.
     pub(super) fn new(config: &KafkaConfig, budget: Budget, partitions: usize) -> Coordinator {
         let millis = |time: std::time::Duration| time.as_millis().try_into().unwrap_or(i64::MAX);
         Coordinator {
@@ -71,7 +69,7 @@ impl Coordinator {
         }
     }
 
-    /// Loads the partitions that are not in memory, unless that was tried a moment ago.
+    /// Loads the partitions that are not in memory, unless a reload is not due yet.
     pub(super) fn load(
         &mut self,
         store: &StateStore,
@@ -96,8 +94,8 @@ impl Coordinator {
         }
     }
 
-    /// After a failed append nobody knows what the partition has. So its groups are forgotten and
-    /// loaded again, as after a restart. Returns their requests that wait for a rebalance.
+    /// After a failed append the partition's contents are unknown, so its groups are dropped and
+    /// reloaded as after a restart. Returns the callers that were waiting for a rebalance.
     pub(super) fn fail_partition(&mut self, partition: usize, error: InternalError) -> Vec<Caller> {
         let groups = self.table.iter().filter(|(_, group)| group.partition == partition);
         let waiting = groups.flat_map(|(_, group)| group.members.waiting()).collect();
@@ -106,13 +104,13 @@ impl Coordinator {
         waiting
     }
 
-    /// All requests that wait for a rebalance to continue.
+    /// All callers that are waiting for a rebalance.
     pub(super) fn waiting(&self) -> impl Iterator<Item = Caller> {
         self.table.iter().flat_map(|(_, group)| group.members.waiting())
     }
 
-    /// Deletes the offsets in these topics, and in earlier ones if a load has brought some back. A
-    /// new topic of the same name must not be read from where its predecessor was.
+    /// Deletes the offsets of these topics, and of earlier ones that a reload brought back. A new
+    /// topic of the same name must not inherit them.
     pub(super) fn delete_topics(&mut self, topics: Vec<DeletedTopic>, round: &mut Round<'_>) {
         self.deleted.extend(topics);
         for topic in &self.deleted[self.purged..] {
@@ -124,7 +122,7 @@ impl Coordinator {
         self.purged = self.deleted.len();
     }
 
-    /// Between rounds: takes the deleted topics in which no offset is stored any more.
+    /// Takes the deleted topics that have no stored offsets left. Call it between rounds.
     pub(super) fn take_purged_topics(&mut self) -> Vec<TopicId> {
         let count = if self.placement.is_complete() { std::mem::take(&mut self.purged) } else { 0 };
         self.deleted.drain(..count).map(|topic| topic.id).collect()
@@ -144,7 +142,7 @@ impl Coordinator {
         self.sweep_at = Some(now + SWEEP_EVERY_MS.min(self.retention_ms));
     }
 
-    /// Acts on the deadlines that have passed.
+    /// Handles expired sessions, rebalance timeouts and offset retention.
     pub(super) fn expire(&mut self, round: &mut Round<'_>) {
         for _ in 0..EXPIRED_PER_ROUND_MAX {
             let due = self.table.first_deadline().filter(|(at, _)| *at <= round.now);
@@ -173,7 +171,7 @@ impl Coordinator {
         let QueuedCall { call, charge } = queued;
         let caller = call.caller;
         round.select(None);
-        // Kafka's errors have no room for a reason, but those of the native protocol have.
+        // Kafka's error codes carry no message, but native errors do.
         if let Some(why) = self.unavailable(&call.request) {
             log_seldom!(warn, "{why}");
             if call.cluster.is_none() {
@@ -199,7 +197,7 @@ impl Coordinator {
         }
     }
 
-    /// The reason why one of the groups that a request names cannot be served.
+    /// Returns the reason why a group in the request cannot be served.
     fn unavailable(&self, request: &Request) -> Option<String> {
         let check = |name: &String| {
             let why = self.placement.locate(name, &self.table).err()?;
@@ -265,11 +263,11 @@ impl Coordinator {
                 query.describe(request)?.into()
             }
             Request::ListGroups(request) => match cluster {
-                // Kafka's tools ask every broker and join the answers, so each names only its own.
+                // Kafka's tools merge the lists of all brokers, so each shard lists only its own.
                 Some(cluster) => {
                     query.list(&request, |name| cluster.coordinator(name) == caller.shard).into()
                 }
-                // ringlog's command prints the groups, and says by the error that some are missing.
+                // The CLI prints the groups, and the error code tells it that some are missing.
                 None => {
                     let error_code = if placement.is_complete() {
                         Code::NONE
@@ -285,13 +283,13 @@ impl Coordinator {
         Ok(())
     }
 
-    /// The partition of these groups, if they are all in one.
+    /// Returns the partition of these groups if they share one.
     fn common_partition<'a>(&self, names: impl Iterator<Item = &'a String>) -> Option<usize> {
         let mut partitions = names.filter_map(|name| self.placement.locate(name, &self.table).ok());
         partitions.next().filter(|first| partitions.all(|other| other == *first))
     }
 
-    /// Works on a group, if it is available.
+    /// Runs `work` on a group, if it is available.
     fn update<R>(
         &mut self,
         name: &str,
@@ -326,7 +324,7 @@ impl Coordinator {
             (self.table.bytes() + request_bytes, self.members_bytes(&name) + request_bytes);
         let own_max = self.budget.members_bytes_max();
         let room = JoinRoom {
-            // A quarter is left for the assignments.
+            // A quarter is reserved for assignments.
             for_new: all <= self.budget.state_bytes() && own <= own_max / 4 * 3,
             for_known: all <= self.budget.state_bytes_max() && own <= own_max,
         };
@@ -429,7 +427,7 @@ impl Coordinator {
         left.unwrap_or_else(|error_code| LeaveGroupResponse { error_code, ..Default::default() })
     }
 
-    /// Deletes offsets on request, but not those of topics that members still read.
+    /// Handles OffsetDelete. Offsets of subscribed topics are not deleted.
     fn delete_offsets(
         &mut self,
         request: OffsetDeleteRequest,
@@ -489,8 +487,8 @@ impl Coordinator {
     }
 }
 
-/// Applies the retention, by a broker's rules. The offsets of a group with members expire only in
-/// topics that none of them subscribes to.
+/// Applies offset retention by Kafka's rules. In a group with members, only offsets of unsubscribed
+/// topics expire.
 fn expire_offsets(
     group: &mut Group,
     retention_ms: i64,
@@ -519,7 +517,7 @@ fn expire_offsets(
     }
 }
 
-/// The group of a request that changes just one.
+/// The group of a request that modifies exactly one.
 fn changed_group(request: &Request) -> Option<&String> {
     match request {
         Request::JoinGroup(request) => Some(&request.group_id),

@@ -1,7 +1,7 @@
-//! Rebuilds the groups from the records of `__consumer_offsets`, within the memory budget.
+//! Rebuilds the groups from `__consumer_offsets`, within the memory budget.
 //!
-//! A group is loaded whole or not at all. One that does not fit is dropped from memory, and noted
-//! so that it is refused. Its records stay, for a start with more memory.
+//! A group is loaded completely or not at all. Requests for a group that does not fit are rejected;
+//! its records stay on disk for a restart with more memory.
 
 use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
@@ -19,11 +19,9 @@ use crate::shard::catalogue::{Catalogue, PartitionEntry};
 use crate::shard::internal::{InternalReply, InternalRequest, PartitionEpoch};
 use crate::types::ShardId;
 
-/// Times that the topic is read, at most, to load groups that did not fit at first.
+/// The maximum number of passes over the topic to load groups that did not fit at first.
 const PASSES_MAX: usize = 16;
-/// Epochs whose ends are asked for at once.
 const EPOCH_QUERIES_MAX: usize = 8192;
-/// A loaded member takes at least this many bytes.
 const MEMBER_BYTES_MIN: usize = 512;
 
 pub(super) struct Loader<'a> {
@@ -34,7 +32,7 @@ pub(super) struct Loader<'a> {
     pub clocks: &'a dyn Fn() -> Clocks,
 }
 
-/// The state that is collected while one partition is loaded.
+/// Record counts of one partition's load.
 #[derive(Default)]
 struct LoadCounts {
     records: u64,
@@ -43,12 +41,12 @@ struct LoadCounts {
 }
 
 impl Loader<'_> {
-    /// Loads these partitions. Returns true if one of them could be read.
+    /// Returns true if at least one partition could be read.
     pub fn load(&mut self, partitions: &[usize], catalogue: &Catalogue) -> bool {
         if !self.pass(partitions, None) {
             return false;
         }
-        // Groups that were deleted later in the log may have taken the room of others.
+        // Groups that were deleted later in the log may have displaced others.
         for _ in 1..PASSES_MAX {
             if self.placement.oversized.is_empty()
                 || self.table.bytes() >= self.budget.state_bytes()
@@ -67,7 +65,7 @@ impl Loader<'_> {
         true
     }
 
-    /// Reads partitions once, for the `wanted` groups or for all that are not in memory.
+    /// Reads the partitions once, for the `wanted` groups or for all that are not in memory.
     fn pass(&mut self, partitions: &[usize], wanted: Option<&NameFilter>) -> bool {
         let (store, mut has_loaded) = (self.store, false);
         for &partition in partitions {
@@ -147,7 +145,7 @@ impl Loader<'_> {
         }
     }
 
-    /// A group with more members than fit is loaded without them. They have to join again.
+    /// A group whose members do not fit is loaded without them, and they must rejoin.
     fn parse(&self, record: &LoadedRecord<'_>) -> Result<Option<Stored>, ringlog_kafka::Malformed> {
         let members_max = self.budget.members_bytes_max() / MEMBER_BYTES_MIN;
         Stored::parse_within(record.key, record.value, members_max).or_else(|malformed| {
@@ -174,7 +172,7 @@ impl Loader<'_> {
         self.placement.oversized.insert(name);
     }
 
-    /// If memory is short, the groups that are served must still be able to rebalance.
+    /// Evicts groups until the remaining ones have the memory to rebalance.
     fn make_room_for_rebalances(&mut self) {
         if self.placement.oversized.is_empty() {
             return;
@@ -194,8 +192,8 @@ impl Loader<'_> {
         );
     }
 
-    /// Lowers the offsets that lie beyond a truncation. A leader epoch rises only when its log is
-    /// opened, so this is needed once. Nothing is written: the next load comes to the same result.
+    /// Lowers committed offsets that lie beyond a log truncation. Leader epochs change only when a
+    /// log opens, so once per load suffices. Nothing is written: a reload gives the same result.
     fn follow_truncations(&mut self, catalogue: &Catalogue) {
         let (mut ends, mut lowered) = (HashMap::new(), 0);
         loop {
@@ -224,7 +222,7 @@ impl Loader<'_> {
         }
     }
 
-    /// An end that a shard does not know is `i64::MAX`, which lowers no offset.
+    /// An unknown end offset becomes `i64::MAX`, which lowers nothing.
     fn epoch_ends(
         &self,
         queries: HashMap<PartitionEpoch, ShardId>,

@@ -1,4 +1,4 @@
-//! One member of a group, with its requests that wait. `members.rs` decides what becomes of it.
+//! One group member and its pending requests. The state machine is in `members`.
 
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::{JoinGroupRequestProtocol, JoinGroupResponse, SyncGroupResponse};
@@ -10,14 +10,14 @@ use crate::shard::kafka::Caller;
 
 #[derive(Default)]
 pub struct Member {
-    /// Its `subscription` stays empty here: that is the metadata of the protocol that was chosen.
+    /// `subscription` stays empty here: it is the metadata of the selected protocol.
     pub stored: StoredMember,
-    /// The ways of assigning that it can follow, the preferred one first.
+    /// The member's assignment protocols, in order of preference.
     pub protocols: Vec<JoinGroupRequestProtocol>,
-    /// Its JoinGroup and its SyncGroup, while they wait for their responses.
+    /// The pending JoinGroup and SyncGroup requests.
     pub joining: Option<Caller>,
     pub syncing: Option<Caller>,
-    /// It has not asked for its assignment in this generation.
+    /// The member has not sent SyncGroup in this generation.
     pub owes_sync: bool,
     pub heard_at: MonotonicMs,
 }
@@ -27,13 +27,13 @@ impl Member {
         self.protocols.iter().find(|one| one.name == protocol).map(|one| &one.metadata)
     }
 
-    /// A member that waits for a response sends no heartbeats, so its session does not run out.
+    /// A member with a pending request sends no heartbeats, so its session does not expire.
     pub fn expires_at(&self) -> Option<MonotonicMs> {
         let waits = self.joining.is_some() || self.syncing.is_some();
         (!waits).then_some(self.heard_at + i64::from(self.stored.session_timeout))
     }
 
-    /// The heap bytes that the member owns, and those of its id as a key.
+    /// The member's heap size, including its id as a map key.
     pub fn bytes(&self) -> usize {
         let StoredMember { member_id, group_instance_id, client_id, client_host, .. } =
             &self.stored;

@@ -1,13 +1,13 @@
-//! The members of one group, and its rebalances. The rules are a broker's.
+//! One group's membership and rebalance state machine, by Kafka's rules.
 //!
 //! ```text
 //! Empty -> PreparingRebalance -> CompletingRebalance -> Stable
-//!          all members join      the leader sends       a member comes, goes or changes:
+//!          all members join      the leader sends       a member joins, leaves or changes:
 //!          again                 the assignments        back to PreparingRebalance
 //! ```
 //!
-//! The leader is one of the clients. The server passes subscriptions and assignments on as bytes.
-//! A *static* member has an instance id, and may come back under it without a rebalance.
+//! The leader is one of the clients; subscriptions and assignments are opaque to the server.
+//! A *static* member has an instance id, and may rejoin under it without a rebalance.
 
 use std::collections::{BTreeMap, HashSet};
 use std::rc::Rc;
@@ -25,16 +25,16 @@ use crate::shard::groups_mailbox::{allocated, string_bytes};
 use crate::shard::kafka::Caller;
 use crate::types::WallMs;
 
-/// Most requests look at every member of their group, so there must not be too many.
+/// Most requests scan all members of their group, hence this limit.
 const MEMBERS_MAX: usize = 10_000;
 const PROTOCOLS_MAX: usize = 32;
 const SUBSCRIBED_MAX: usize = 16_384;
 /// Kafka's `group.max.session.timeout.ms`.
 const SESSION_MS_MAX: i32 = 1_800_000;
-/// Longest name of a group, an instance or a protocol, in bytes.
+/// The length limit of group, instance and protocol names.
 pub const NAME_BYTES_MAX: usize = 1024;
 
-/// The states have the names that Kafka's tools show.
+/// Variant names are the state names that Kafka's tools show.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub enum State {
     #[default]
@@ -44,7 +44,7 @@ pub enum State {
     Stable,
 }
 
-/// The member that a request claims to come from.
+/// The member identity that a request claims.
 #[derive(Copy, Clone)]
 pub struct Claim<'a> {
     pub member: &'a str,
@@ -52,17 +52,17 @@ pub struct Claim<'a> {
     pub generation: i32,
 }
 
-/// A request to join, with the client that sent it.
+/// A JoinGroup request and its client.
 pub struct Joining {
     pub caller: Caller,
     pub client_id: String,
     pub client_host: String,
     pub request: JoinGroupRequest,
-    /// Time that a group which was empty waits for further members after this one.
+    /// How long a previously empty group waits for more members.
     pub delay_ms: i64,
 }
 
-/// Says for which members there is memory.
+/// Whether there is memory for a new member, and for a rejoining one.
 #[derive(Copy, Clone)]
 pub struct JoinRoom {
     pub for_new: bool,
@@ -73,17 +73,17 @@ pub struct JoinRoom {
 pub struct Members {
     group: Rc<str>,
     state: State,
-    /// When the group came into its state, by both clocks.
+    /// When the group entered its state, on both clocks.
     since: MonotonicMs,
     since_wall: WallMs,
-    /// The group was empty, and waits for further members until then.
+    /// The end of the initial rebalance delay.
     gathers_until: Option<MonotonicMs>,
     generation: i32,
     protocol_type: String,
     protocol: String,
     leader: String,
     members: BTreeMap<String, Member>,
-    /// Member ids that were given out and have not joined yet, each with the time when it expires.
+    /// Member ids that were issued but have not joined yet, with their expiry times.
     promised: BTreeMap<String, MonotonicMs>,
 }
 
@@ -104,7 +104,7 @@ impl Members {
         *self = Members::new(&self.group);
     }
 
-    /// Makes a loaded group empty. Its members have to join again.
+    /// Empties a loaded group. Its members must rejoin.
     pub fn expel_all(&mut self, wall: WallMs) {
         (self.state, self.since_wall) = (State::Empty, wall);
         self.members.clear();
@@ -134,12 +134,12 @@ impl Members {
         }
     }
 
-    /// Gives each member a whole session to come back after a restart.
+    /// Gives each member a full session timeout to reconnect after a restart.
     pub fn resume(&mut self, now: MonotonicMs) {
         self.members.values_mut().for_each(|member| member.heard_at = now);
     }
 
-    /// Takes a JoinGroup. The caller responds with the error, if there is one.
+    /// Handles JoinGroup. On an error, the caller sends the response.
     pub fn join(
         &mut self,
         joining: Joining,
@@ -154,8 +154,7 @@ impl Members {
             let name = instance.unwrap_or(client_id);
             id =
                 format!("{}-{}", &name[..name.floor_char_boundary(NAME_BYTES_MAX)], Uuid::new_v4());
-            // The client comes back with this id. If it then has to repeat its request, the group
-            // does not get a second member for it.
+            // The client rejoins with this id, so that its retries cannot add a second member.
             if instance.is_none() && caller.head.version >= 4 {
                 round.respond(*caller, join_refused(Code::MEMBER_ID_REQUIRED, &id));
                 self.promised.insert(id, round.now + i64::from(request.session_timeout_ms));
@@ -170,7 +169,7 @@ impl Members {
         Ok(())
     }
 
-    /// Checks a request to join. Gives the id under which the group knows this member, if any.
+    /// Validates JoinGroup. Returns the member's current id if the group knows it.
     fn may_join(&self, request: &JoinGroupRequest, room: JoinRoom) -> Result<Option<String>, Code> {
         let (id, instance) = (&request.member_id, request.group_instance_id.as_deref());
         if !(1..=SESSION_MS_MAX).contains(&request.session_timeout_ms) {
@@ -202,7 +201,7 @@ impl Members {
         Ok(known.cloned())
     }
 
-    /// Takes a member in under `id`, in the place of the `known` one.
+    /// Adds a member under `id`, replacing the `known` one.
     fn admit(
         &mut self,
         id: String,
@@ -239,14 +238,13 @@ impl Members {
             State::Stable if has_same_topics && self.vote() == self.protocol => {
                 self.store(round);
                 let mut response = JoinGroupResponse { skip_assignment: leads, ..self.joined(&id) };
-                // An older client cannot be told to skip the assignment, so it is not told that it
-                // leads.
+                // An older client cannot skip the assignment, so it is not told that it leads.
                 if caller.head.version < 9 {
                     (response.leader, response.members) = (old_leader, Vec::new());
                 }
                 round.respond(caller, response);
             }
-            // The member has missed its response. A leader joins again to ask for a rebalance.
+            // The member missed its response. Only a leader rejoins to force a rebalance.
             State::Stable if is_unchanged && !replaces && !leads => {
                 round.respond(caller, self.joined(&id))
             }
@@ -260,7 +258,7 @@ impl Members {
         }
     }
 
-    /// Begins a rebalance unless one is under way, and goes on if nobody is missing.
+    /// Starts a rebalance if none is running, and ends the join phase once all have joined.
     fn rebalance(&mut self, round: &mut Round<'_>) {
         if self.state != State::PreparingRebalance {
             self.enter(State::PreparingRebalance, round);
@@ -274,8 +272,8 @@ impl Members {
         }
     }
 
-    /// Ends the joining. Members that have not joined are out, but static ones keep their place
-    /// until their session ends.
+    /// Ends the join phase. Dynamic members that did not join are removed; static ones stay until
+    /// their session expires.
     fn next_generation(&mut self, round: &mut Round<'_>) {
         self.members
             .retain(|_, one| one.joining.is_some() || one.stored.group_instance_id.is_some());
@@ -283,7 +281,7 @@ impl Members {
         let joined = self.members.iter().filter_map(|(id, one)| Some((id.clone(), one.joining?)));
         let joined: BTreeMap<String, Caller> = joined.collect();
         if joined.is_empty() && !self.members.is_empty() {
-            return; // nobody could lead, so the wait begins again
+            return; // no member can lead, so the timeout restarts
         }
         self.generation = self.generation.checked_add(1).unwrap_or(1);
         self.protocol = self.vote();
@@ -304,7 +302,7 @@ impl Members {
         }
     }
 
-    /// The protocol that most members prefer among those that all of them have.
+    /// Selects the protocol that most members prefer among those that all support.
     fn vote(&self) -> String {
         let offered = self.members.values().take(1).flat_map(|first| &first.protocols);
         let is_shared = |name: &&String| self.members.values().all(|m| m.metadata(name).is_some());
@@ -335,7 +333,7 @@ impl Members {
         }
     }
 
-    /// Takes a SyncGroup. It is answered when the leader's has come, which has the assignments.
+    /// Handles SyncGroup. Responses wait for the leader's request, which has the assignments.
     pub fn sync(
         &mut self,
         caller: Caller,
@@ -381,8 +379,8 @@ impl Members {
         self.hear(claim, now, State::PreparingRebalance)
     }
 
-    /// A client that is no member may commit while the group is empty. A member may commit until it
-    /// has joined again, and then not before it has its new partitions.
+    /// A non-member may commit while the group is empty. A member may commit except between the end
+    /// of the join phase and its new assignment.
     pub fn may_commit(&mut self, claim: Claim<'_>, now: MonotonicMs) -> Result<(), Code> {
         match claim.generation < 0 && self.state == State::Empty {
             true => Ok(()),
@@ -390,7 +388,7 @@ impl Members {
         }
     }
 
-    /// Checks that a member of this generation speaks, and extends its session.
+    /// Validates a member and its generation, and extends its session.
     fn hear(&mut self, claim: Claim<'_>, now: MonotonicMs, refused_in: State) -> Result<(), Code> {
         self.identify(claim.member, claim.instance)?;
         if claim.generation != self.generation {
@@ -413,7 +411,7 @@ impl Members {
         self.members.values().find(has_it).map(|member| &member.stored.member_id)
     }
 
-    /// An administrator removes a static member by its instance id alone.
+    /// An administrator may remove a static member by instance id alone.
     pub fn leave(
         &mut self,
         id: &str,
@@ -429,8 +427,7 @@ impl Members {
         Ok(())
     }
 
-    /// Removes members and begins a rebalance for that. A rebalance that is under way goes on if it
-    /// has nobody to wait for any more.
+    /// Removes members and starts a rebalance, or advances the running one.
     fn remove(&mut self, is_out: impl Fn(&Member) -> bool, round: &mut Round<'_>) {
         let before = self.members.len();
         for (_, mut member) in self.members.extract_if(.., |_, member| is_out(member)) {
@@ -441,7 +438,7 @@ impl Members {
         }
     }
 
-    /// The time by which all members must have joined, or have asked for their assignments.
+    /// The deadline of the join or sync phase.
     fn step_ends_at(&self) -> Option<MonotonicMs> {
         let owed = self.members.values().any(|member| member.owes_sync);
         let timeout = |member: &Member| match member.stored.rebalance_timeout {
@@ -458,7 +455,7 @@ impl Members {
         sessions.chain(waits).chain(self.step_ends_at()).min()
     }
 
-    /// Acts on the deadlines that have passed.
+    /// Handles expired sessions and rebalance timeouts.
     pub fn expire(&mut self, round: &mut Round<'_>) {
         let now = round.now;
         self.promised.retain(|_, until| *until > now);
@@ -491,7 +488,7 @@ impl Members {
         round.write_group(&self.group, Some(group));
     }
 
-    /// During a rebalance the old assignments no longer hold, so they are not shown.
+    /// Assignments are stale during a rebalance, so they are omitted.
     pub fn describe(&self) -> DescribedGroup {
         let is_stable = self.state == State::Stable;
         let describe = |member: StoredMember| DescribedGroupMember {
@@ -522,8 +519,7 @@ impl Members {
         }
     }
 
-    /// Those topics that members read and that are wanted. `None`: there are members who are no
-    /// consumers.
+    /// The subscribed topics that pass `is_wanted`; `None` if a member is not a consumer.
     pub fn topics(&self, is_wanted: impl Fn(&str) -> bool) -> Option<HashSet<String>> {
         let mut all = HashSet::new();
         for member in self.members.values() {
@@ -532,8 +528,8 @@ impl Members {
         Some(all)
     }
 
-    /// The topics that a member reads, sorted. A list of short names takes many times its encoded
-    /// bytes, so one that is far longer than any real one counts as unreadable.
+    /// A member's subscribed topics, sorted. Decoding inflates short names many times, so an
+    /// implausibly long list counts as unreadable.
     fn topics_of(&self, member: &Member) -> Option<Vec<String>> {
         let first = member.protocols.first().filter(|_| self.protocol_type == PROTOCOL_TYPE)?;
         let mut topics = Subscription::parse_within(&first.metadata, SUBSCRIBED_MAX).ok()?.topics;
@@ -546,12 +542,11 @@ impl Members {
         self.state == State::Stable
     }
 
-    /// The time since which the group has had no members.
     pub fn empty_since(&self) -> Option<WallMs> {
         (self.state == State::Empty).then_some(self.since_wall)
     }
 
-    /// True if nobody has ever joined, and nobody is about to.
+    /// Returns true if no member has ever joined or is about to.
     pub fn is_unused(&self) -> bool {
         self.protocol_type.is_empty() && self.promised.is_empty()
     }
@@ -560,7 +555,7 @@ impl Members {
         self.members.values().flat_map(|member| [member.joining, member.syncing]).flatten()
     }
 
-    /// The heap bytes of the members, and of the texts of the group.
+    /// The heap size of the members and the group's strings.
     pub fn bytes(&self) -> usize {
         let texts = [&self.protocol_type, &self.protocol, &self.leader].into_iter();
         let texts: usize = texts.chain(self.promised.keys()).map(string_bytes).sum();
@@ -573,7 +568,7 @@ impl Members {
         self.members.values().map(|member| allocated(member.stored.assignment.capacity())).sum()
     }
 
-    /// A map that has become empty keeps its last node, which `bytes` does not count.
+    /// An emptied `BTreeMap` keeps its last node, which `bytes` does not count.
     pub fn release_empty_maps(&mut self) {
         if self.members.is_empty() {
             self.members = BTreeMap::new();

@@ -1,23 +1,23 @@
-//! Consumer groups, by Kafka's classic protocol. One thread serves all of them. It starts with the
-//! first request about a group, or when a topic is deleted in which groups may have offsets.
+//! The group coordinator, for Kafka's classic protocol. One thread serves all consumer groups. It
+//! starts with the first group request, or when a topic that may have offsets is deleted.
 //!
-//! The thread works in rounds: it takes the requests that wait, appends the records that they
-//! caused to `__consumer_offsets`, and sends the responses when those are durable. So no client
-//! ever learns of an offset that a power cut could take.
+//! The thread uses group commit: each round takes the queued requests, appends their records to
+//! `__consumer_offsets`, and responds once those are durable. No client ever sees an offset that a
+//! power cut could lose.
 //!
-//! | File             | Its part                                                         |
-//! |------------------|------------------------------------------------------------------|
-//! | `worker.rs`      | the thread's loop: mailbox, clocks, responses                    |
-//! | `round.rs`       | the records and responses of one round                           |
-//! | `coordinator.rs` | gives each request to its group, and expires members and offsets |
-//! | `queries.rs`     | answers OffsetFetch, DescribeGroups and ListGroups               |
-//! | `table.rs`       | all groups, indexed by name, deadline and topic                  |
-//! | `members.rs`     | the members of one group, and its rebalances                     |
-//! | `member.rs`      | one of them, with its requests that wait                         |
-//! | `offsets.rs`     | the committed offsets of one group                               |
-//! | `placement.rs`   | the partition of each group, and which groups are unavailable    |
-//! | `loader.rs`      | rebuilds the groups from their records                           |
-//! | `budget.rs`      | divides the thread's memory                                      |
+//! | File             | Job                                                         |
+//! |------------------|-------------------------------------------------------------|
+//! | `worker.rs`      | the thread's loop: mailbox, clocks, responses               |
+//! | `round.rs`       | the records and responses of one round                      |
+//! | `coordinator.rs` | dispatches requests; expires members and offsets            |
+//! | `queries.rs`     | OffsetFetch, DescribeGroups and ListGroups                  |
+//! | `table.rs`       | all groups, indexed by name, deadline and topic             |
+//! | `members.rs`     | one group's membership and rebalances                       |
+//! | `member.rs`      | one member and its pending requests                         |
+//! | `offsets.rs`     | one group's committed offsets                               |
+//! | `placement.rs`   | each group's partition, and which groups are unavailable    |
+//! | `loader.rs`      | rebuilds the groups from their records                      |
+//! | `budget.rs`      | divides the thread's memory                                 |
 
 mod budget;
 mod coordinator;
@@ -51,8 +51,8 @@ pub(super) struct DeletedTopic {
     pub id: TopicId,
 }
 
-/// Changes of topics that the thread has not seen yet. They are not sent as mail: the control
-/// thread must never wait for this thread, which may itself be waiting for its topic to be created.
+/// Topic changes that the coordinator has not seen yet. They bypass its mailbox because the control
+/// thread must never block on the coordinator, which may be waiting for its topic to be created.
 struct TopicUpdates {
     catalogue: Arc<Catalogue>,
     deleted: Vec<DeletedTopic>,
@@ -67,14 +67,14 @@ impl SharedUpdates {
     }
 }
 
-/// The control thread's end of the thread. That ends when nobody has its mailbox any more.
+/// A handle to the coordinator thread, which exits when all its mailbox senders are dropped.
 pub struct Groups {
     mailbox: GroupsMailbox,
     updates: SharedUpdates,
 }
 
 impl Groups {
-    /// The offsets in the `deleted` topics are deleted before any request is served.
+    /// The offsets of `deleted` topics are purged before any request is served.
     pub(super) fn start(
         config: &Config,
         mailboxes: Mailboxes,
@@ -97,7 +97,7 @@ impl Groups {
         self.updates.lock().catalogue = Arc::clone(catalogue);
     }
 
-    /// Call this after [`Groups::topics_changed`], so that no commit in the topic can follow.
+    /// Call this after [`Self::topics_changed`], so that no commit for the topic can follow.
     pub(super) fn topic_deleted(&self, topic: DeletedTopic) {
         self.updates.lock().deleted.push(topic);
         self.mailbox.wake();

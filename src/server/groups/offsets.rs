@@ -1,8 +1,8 @@
-//! The committed offsets of one group. Whether a client may commit is decided in `members.rs`.
+//! The committed offsets of one group. `members` decides whether a client may commit.
 //!
-//! An offset belongs to a topic's name and id. It is not shown while another topic has that name,
-//! and it is deleted only on request, by retention, or with its topic. A topic that is merely
-//! absent, because another disk or broker has it, keeps its offsets.
+//! An offset belongs to a topic name and id. It is hidden while another topic has that name, and
+//! deleted only on request, by retention, or with its topic. A topic that is merely absent, because
+//! another disk or broker has it, keeps its offsets.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet, VecDeque};
 use std::ops::{Bound, Range};
@@ -22,10 +22,10 @@ use crate::types::WallMs;
 
 /// Kafka's `offset.metadata.max.bytes`.
 const METADATA_BYTES_MAX: usize = 4096;
-/// Heap bytes of a group's topic beside its name and its offsets.
+/// Heap overhead per topic of a group, beyond its name and offsets.
 const TOPIC_BYTES: usize = 2 * size_of::<usize>() + btree_entry_bytes(2 * size_of::<Rc<str>>());
 
-/// Pairs of a topic's name and a group that has offsets in it.
+/// Pairs of a topic name and a group that has offsets for it.
 #[derive(Default)]
 pub(super) struct TopicIndex(BTreeSet<(Rc<str>, Rc<str>)>);
 
@@ -40,17 +40,17 @@ impl TopicIndex {
     }
 }
 
-/// One offset. Most have neither metadata nor an expiry time, and take just these 40 bytes.
+/// One committed offset. Without metadata or an expiry time it takes 40 bytes.
 struct Offset {
     partition: i32,
-    /// The epoch that the client has named.
+    /// The leader epoch that the client sent.
     leader_epoch: i32,
-    /// The partition's epoch at the commit, until the offset was checked against a later one.
+    /// The partition's leader epoch at commit time, until the offset is checked for truncation.
     log_epoch: i32,
-    /// False if there is nothing but a pending offset.
+    /// False if there is only a pending offset.
     is_committed: bool,
-    /// A transaction that a broker has left open has a later offset. It is not shown, but it keeps
-    /// this entry from expiring, because the tombstone would delete both.
+    /// A broker's open transaction has a later offset. That offset is hidden, but it keeps this
+    /// entry from expiring, because the tombstone would delete both.
     has_pending: bool,
     offset: i64,
     committed_at: WallMs,
@@ -59,7 +59,7 @@ struct Offset {
 
 struct Extra {
     metadata: Box<str>,
-    /// The end of the retention that the commit has asked for.
+    /// The expiry time that the commit requested.
     expires_at: Option<WallMs>,
 }
 
@@ -94,7 +94,7 @@ struct TopicOffsets {
     name: Rc<str>,
     /// Brokers before Kafka 4.1 stored no id.
     id: TopicId,
-    /// They are ordered by partition.
+    /// Sorted by partition.
     offsets: VecDeque<Offset>,
     extra_bytes: usize,
 }
@@ -137,31 +137,28 @@ impl TopicOffsets {
     }
 }
 
-/// The rules for one OffsetCommit.
 #[derive(Copy, Clone)]
 pub(super) struct CommitRules<'a> {
     pub catalogue: &'a Catalogue,
-    /// The error for all partitions, if there is one.
+    /// An error here applies to all partitions.
     pub allowed: Result<(), Code>,
-    /// The memory that the commit may add. Offsets that take no more than before always fit.
+    /// The memory that the commit may add. An offset that does not grow always fits.
     pub room_bytes: usize,
 }
 
-/// Decides which offsets have expired.
 #[derive(Copy, Clone)]
 pub(super) struct Expiry<'a> {
     pub retention_ms: i64,
-    /// The retention of an offset begins at its commit, but not before this time.
+    /// Retention counts from the commit or from this time, whichever is later.
     pub not_before: WallMs,
-    /// Offsets in these topics stay.
+    /// Offsets of these topics do not expire.
     pub subscribed: &'a HashSet<String>,
 }
 
 pub struct Offsets {
     group: Rc<str>,
-    /// They are ordered by name. A partition is in at most one of the topics that share a name.
+    /// Sorted by name. Among topics that share a name, at most one has a given partition.
     topics: Vec<TopicOffsets>,
-    /// The sum of the topics' bytes.
     bytes: usize,
 }
 
@@ -187,7 +184,7 @@ impl Offsets {
         first..first + self.topics[first..].iter().take_while(|topic| *topic.name == *name).count()
     }
 
-    /// The positions of an offset's topic, and of the offset in it.
+    /// Returns the index of the topic and the index of the offset in it.
     fn find(&self, name: &str, partition: i32) -> Option<(usize, usize)> {
         self.named(name).find_map(|at| Some((at, self.topics[at].find(partition).ok()?)))
     }
@@ -229,7 +226,7 @@ impl Offsets {
         self.update(at, index, |topic| topic.insert(offset));
     }
 
-    /// Removes an offset from memory only. False if there was none.
+    /// Removes an offset from memory only. Returns false if there was none.
     pub fn remove(&mut self, name: &str, partition: i32, index: &mut TopicIndex) -> bool {
         let found = self.find(name, partition);
         found.inspect(|(at, _)| self.update(*at, index, |topic| topic.remove(partition))).is_some()
@@ -243,7 +240,7 @@ impl Offsets {
         self.bytes = 0;
     }
 
-    /// Takes an offset that was loaded.
+    /// Applies a loaded offset.
     pub fn replay(
         &mut self,
         key: &OffsetKey,
@@ -259,7 +256,7 @@ impl Offsets {
         );
     }
 
-    /// Takes an offset of a transaction that has not ended.
+    /// Applies a loaded offset of an open transaction.
     pub fn replay_pending(&mut self, key: &OffsetKey, topic_id: TopicId, index: &mut TopicIndex) {
         if let Some((topic, at)) = self.find(&key.topic, key.partition) {
             return self.topics[topic].offsets[at].has_pending = true;
@@ -269,10 +266,9 @@ impl Offsets {
         self.insert(&key.topic, topic_id, offset, index);
     }
 
-    /// Lowers offsets that were committed before a power cut shortened their partition, to the end
-    /// of the epoch of their commit. Otherwise the group would skip the records that got the lost
-    /// offsets. An offset for which `epoch_end` has no answer yet stays for the next call. Returns
-    /// how many were lowered.
+    /// Lowers offsets beyond a crash truncation to the end of their commit's leader epoch.
+    /// Otherwise the group would skip the records that reuse the lost offsets. An offset for which
+    /// `epoch_end` has no answer yet is left for the next call. Returns how many were lowered.
     pub fn follow_truncation(
         &mut self,
         catalogue: &Catalogue,
@@ -309,7 +305,7 @@ impl Offsets {
         let (wall, retention_ms) = (round.wall, request.retention_time_ms);
         let expire_timestamp =
             if retention_ms < 0 { -1 } else { wall.saturating_add(retention_ms) };
-        // If a request names a partition twice, the last offset counts, and only that is stored.
+        // If a request lists a partition twice, only the last offset is stored.
         let mut taken = BTreeMap::new();
         let mut take = |name: &str, topic_id, one: OffsetCommitRequestPartition| {
             let topic = Named::find(rules.catalogue, name, topic_id);
@@ -326,7 +322,7 @@ impl Offsets {
             if stored.metadata.len() > METADATA_BYTES_MAX {
                 return Err(Code::OFFSET_METADATA_TOO_LARGE);
             }
-            // An offset beyond the log's end was not read there, so no truncation concerns it.
+            // An offset beyond the log end was never read, so no truncation affects it.
             let is_in_log = is_open(partition) && stored.offset <= partition.marks.now().staged;
             let log_epoch = is_in_log.then(|| epoch(partition));
             let offset = Offset::new(one.partition_index, &stored, log_epoch);
@@ -353,7 +349,7 @@ impl Offsets {
         response
     }
 
-    /// The bytes that this offset adds.
+    /// The heap bytes that this offset adds.
     fn growth(&self, name: &str, offset: &Offset) -> usize {
         match self.find(name, offset.partition) {
             Some((topic, at)) => {
@@ -363,7 +359,7 @@ impl Offsets {
         }
     }
 
-    /// The offset that a client may see. `current_id` is that of the topic which has the name now.
+    /// The offset visible to clients. `current_id` is the id of the topic that now has this name.
     fn visible(&self, name: &str, current_id: Option<TopicId>, partition: i32) -> Option<&Offset> {
         let (topic, at) = self.find(name, partition)?;
         let (topic, offset) = (&self.topics[topic], &self.topics[topic].offsets[at]);
@@ -399,7 +395,7 @@ impl Offsets {
         Ok(topics)
     }
 
-    /// Topics that the server does not have get no id.
+    /// Unknown topics are returned without an id.
     pub fn fetch_all(
         &self,
         catalogue: &Catalogue,
@@ -425,7 +421,6 @@ impl Offsets {
         Ok(topics)
     }
 
-    /// Deletes an offset on request.
     pub fn delete(
         &mut self,
         name: &str,
@@ -442,7 +437,7 @@ impl Offsets {
         self.delete_if(0..self.topics.len(), |_, _| true, index, round);
     }
 
-    /// Offsets in a later topic of the same name stay: ringlog stores the id with each of them.
+    /// Offsets of a later topic with the same name stay, because each is stored with its topic id.
     pub fn delete_topic(
         &mut self,
         deleted: &DeletedTopic,

@@ -1,6 +1,6 @@
-//! Knows the partition of `__consumer_offsets` that holds each group, and the groups that cannot be
-//! served: those of a partition that is missing or has failed, and those that did not fit into
-//! memory. Such a group is refused. It must never look like a new group without offsets.
+//! Maps each group to its partition of `__consumer_offsets`, and tracks unavailable groups: those
+//! in a missing or failed partition, and those that did not fit into memory. An unavailable group
+//! is rejected; it must never look like a new group without offsets.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hasher};
@@ -13,19 +13,19 @@ use super::table::GroupTable;
 use crate::errors::ErrorCode;
 use crate::shard::internal::InternalError;
 
-/// Kafka's error for a group that cannot be served now. Clients try again.
+/// Kafka's retriable error for an unavailable group.
 pub(super) const COORDINATOR_NOT_AVAILABLE: Code = Code(15);
-/// Kafka's `offsets.topic.num.partitions`: its default, and the greatest that is looked for.
+/// The default of Kafka's `offsets.topic.num.partitions`, and the highest value that is inferred.
 const BROKER_PARTITIONS: usize = 50;
 const BROKER_PARTITIONS_MAX: usize = 1024;
 const FILTER_BITS: usize = 1 << 21;
 
-/// A set of names in 256 KiB, however many there are. It may claim a name that was not inserted.
+/// A 256 KiB Bloom filter of group names, with one hash function.
 #[derive(Default)]
 pub(super) struct NameFilter(Vec<u64>);
 
 impl NameFilter {
-    /// The position of a name's word, and its bit there.
+    /// Returns a name's word index and bit mask.
     fn bit(name: &str) -> (usize, u64) {
         let mut hasher = DefaultHasher::new();
         hasher.write(name.as_bytes());
@@ -50,21 +50,21 @@ impl NameFilter {
         self.0.is_empty()
     }
 
-    /// The number of names, or somewhat less.
+    /// A lower bound of the number of names.
     pub fn len(&self) -> u32 {
         self.0.iter().map(|word| word.count_ones()).sum()
     }
 }
 
 pub(super) struct Placement {
-    /// The partitions of the topic here, and the number among which the groups are spread.
+    /// The topic's local partition count, and the count that group names are hashed over.
     partitions: usize,
     hash_partitions: usize,
-    /// The partitions that are not loaded. `None` stands for one that was not tried yet.
+    /// Partitions that are not loaded, each with its error; `None` before the first attempt.
     unloaded: BTreeMap<usize, Option<InternalError>>,
     /// The last failure that was logged for each partition.
     logged: BTreeMap<usize, String>,
-    /// Groups that have records and did not fit into memory. Those in the table are complete.
+    /// Stored groups that did not fit into memory. A group that is in the table is complete.
     pub oversized: NameFilter,
 }
 
@@ -107,7 +107,7 @@ impl Placement {
         (0..self.partitions).filter(|partition| !self.unloaded.contains_key(partition)).collect()
     }
 
-    /// The partitions that are worth loading: neither more memory nor an end of a stop will come.
+    /// The unloaded partitions, except those for which a retry cannot help.
     pub fn to_load(&self) -> Vec<usize> {
         let is_final = |error: &InternalError| {
             matches!(error.code, ErrorCode::MessageTooLarge | ErrorCode::ShuttingDown)
@@ -133,9 +133,9 @@ impl Placement {
         self.unloaded.insert(partition, Some(error));
     }
 
-    /// A broker's directory may lack the topic's last partitions, and nothing in it says how many
-    /// there are. Then this finds a number that puts every loaded group where it was found. A few
-    /// misplaced groups fit some number by chance, so unusual ones count only beside other gaps.
+    /// A broker's directory may lack the topic's last partitions, and does not record their count.
+    /// This finds a count that hashes every loaded group to its partition. A few misplaced groups
+    /// fit some count by chance, so unusual counts are tried only if other partitions are missing.
     pub fn infer_partitions(&mut self, table: &GroupTable) {
         let explains = |count: &usize| {
             *count >= self.partitions

@@ -1,5 +1,5 @@
-//! Answers the requests that only read: OffsetFetch, DescribeGroups and ListGroups. Their responses
-//! can be far larger than the requests, so each part is charged to a budget before it is built.
+//! The read-only requests: OffsetFetch, DescribeGroups and ListGroups. A response can be far larger
+//! than its request, so each part is charged to a budget before it is built.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -16,7 +16,7 @@ use crate::shard::groups_mailbox::allocated;
 use crate::shard::kafka::cluster::{GROUP_OPERATIONS, operations};
 use crate::shard::kafka::named::{NO_ID, once_each};
 
-/// OffsetFetch names several groups from this version on, and topics by their ids from that one.
+/// The first OffsetFetch versions with multiple groups, and with topic ids.
 const GROUPS_FROM_VERSION: i16 = 8;
 const IDS_FROM_VERSION: i16 = 10;
 
@@ -66,7 +66,7 @@ impl<'a> Query<'a> {
                 all
             }
         };
-        // The oldest version has errors only for partitions.
+        // The oldest version has only per-partition errors.
         if let Err(error_code) = group {
             let partitions = topics.iter_mut().flat_map(|topic| &mut topic.partitions);
             partitions.for_each(|partition| partition.error_code = error_code);
@@ -90,7 +90,7 @@ impl<'a> Query<'a> {
                 Ok(Some(group)) => {
                     DescribedGroup { authorized_operations: allowed, ..group.members.describe() }
                 }
-                // Before version 6, only the state tells that there is no such group.
+                // Before version 6, only the state "Dead" signals an unknown group.
                 Ok(None) => DescribedGroup {
                     error_code: if self.version >= 6 {
                         Code::GROUP_ID_NOT_FOUND
@@ -110,7 +110,7 @@ impl<'a> Query<'a> {
         Ok(DescribeGroupsResponse { throttle_time_ms: 0, groups })
     }
 
-    /// Lists the groups that are served. The table has set the memory for this aside.
+    /// Lists the available groups. The table has reserved the memory for the response.
     pub fn list(
         &self,
         request: &ListGroupsRequest,

@@ -1,8 +1,7 @@
-//! One round of the groups' thread: it writes the records that requests cause, and holds their
-//! responses back until the records are durable.
+//! One group commit of the coordinator: writes the requests' records, and holds the responses back
+//! until the records are durable.
 //!
-//! The records are a broker's. What ringlog needs beyond them is in record headers, which a broker
-//! ignores.
+//! The records have Kafka's format. ringlog's additions are record headers, which brokers ignore.
 
 use std::collections::BTreeMap;
 
@@ -17,9 +16,9 @@ use crate::shard::internal::InternalError;
 use crate::shard::kafka::Caller;
 use crate::types::WallMs;
 
-/// The header with the partition's leader epoch at the time of a commit, as a big-endian `i32`.
+/// The partition's leader epoch at commit time, as a big-endian `i32`.
 pub(super) const LOG_EPOCH_HEADER: &[u8] = b"epoch";
-/// The header with the topic's id, for the version of an offset that has no field for it.
+/// The topic id, for the offset record version that has no such field.
 pub(super) const TOPIC_ID_HEADER: &[u8] = b"topic";
 
 /// Milliseconds on the monotonic clock.
@@ -27,17 +26,16 @@ pub(super) type MonotonicMs = i64;
 
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Clocks {
-    /// Sessions and rebalances use this clock, so that setting the time expels no member.
+    /// For sessions and rebalances, so that a wall-clock jump evicts no member.
     pub now: MonotonicMs,
-    /// Stored timestamps and retention use this one.
+    /// For stored timestamps and retention.
     pub wall: WallMs,
 }
 
 pub(super) struct Reply {
     pub caller: Caller,
-    /// The response frame, or the reason why there is none.
     pub result: Result<Vec<u8>, InternalError>,
-    /// The partition that it depends on. `None` stands for all.
+    /// The partition whose flush the reply depends on; `None` means all.
     partition: Option<usize>,
 }
 
@@ -50,7 +48,7 @@ pub(super) struct Round<'a> {
     pub now: MonotonicMs,
     pub wall: WallMs,
     store: &'a mut StateStore,
-    /// The partition of the group that is being worked on.
+    /// The partition of the current group.
     partition: Option<usize>,
     replies: Vec<Reply>,
     bytes: usize,
@@ -69,7 +67,7 @@ impl<'a> Round<'a> {
         self.bytes >= ROUND_BYTES
     }
 
-    /// The following records and responses belong to this partition, or to no single one.
+    /// Sets the partition of the following records and responses; `None` means several.
     pub fn select(&mut self, partition: Option<usize>) {
         self.partition = partition;
     }
@@ -81,7 +79,7 @@ impl<'a> Round<'a> {
         self.replies.push(Reply { caller, result: Ok(frame), partition: self.partition });
     }
 
-    /// Ends a request without a response: see [`Caller::fail`].
+    /// Fails a request; see [`Caller::fail`].
     pub fn fail(&mut self, caller: Caller, code: ErrorCode, why: String) {
         self.bytes += size_of::<Reply>() + why.len();
         let result = Err(InternalError { code, why });
@@ -102,8 +100,8 @@ impl<'a> Round<'a> {
         self.put(&Stored::Offset(key, None).key(), None, &[]);
     }
 
-    /// `None` deletes the group. One that is too large for a batch is stored without its members,
-    /// who then have to join again after a restart.
+    /// `None` writes a tombstone. A group too large for one batch is stored without its members,
+    /// which must rejoin after a restart.
     pub fn write_group(&mut self, name: &str, group: Option<StoredGroup>) {
         let record = Stored::Group(name.to_owned(), group);
         let (key, mut value) = (record.key(), record.value());
@@ -123,8 +121,8 @@ impl<'a> Round<'a> {
         self.store.put(partition, NewRecord { key, value, headers, timestamp: self.wall });
     }
 
-    /// Waits until the records are durable. A response that depends on a partition where that has
-    /// failed is replaced by the error.
+    /// Waits until the records are durable. A response that depends on a failed partition is
+    /// replaced by the error.
     pub fn finish(self) -> RoundResult {
         let (failures, mut replies) = (self.store.sync(), self.replies);
         for reply in &mut replies {

@@ -1,5 +1,5 @@
-//! All groups in memory, with their heap bytes and with indexes by deadline and by topic. Every
-//! change goes through the `update` methods, which keep these right.
+//! All groups in memory, with heap accounting and indexes by deadline and topic. Every change goes
+//! through an `update` method, which maintains both.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -12,11 +12,11 @@ use super::offsets::{Offsets, TopicIndex};
 use super::round::{MonotonicMs, Round};
 use crate::shard::groups_mailbox::allocated;
 
-/// Heap bytes of a group beside its name, members and offsets: itself and its entries in the maps.
+/// Heap overhead per group, beyond its name, members and offsets.
 const GROUP_BYTES: usize = allocated(size_of::<Group>())
     + btree_entry_bytes(size_of::<(Rc<str>, Box<Group>)>())
     + btree_entry_bytes(size_of::<(MonotonicMs, Rc<str>)>());
-/// Bytes of a group in a response to ListGroups, beside its name and its protocol type.
+/// Overhead per group in a ListGroups response, beyond its name and protocol type.
 const LISTING_BYTES: usize = size_of::<ListedGroup>() + 4 * allocated(1) + 64;
 
 type Deadlines = BTreeSet<(MonotonicMs, Rc<str>)>;
@@ -24,11 +24,11 @@ type Deadlines = BTreeSet<(MonotonicMs, Rc<str>)>;
 pub(super) struct Group {
     pub members: Members,
     pub offsets: Offsets,
-    /// The partition of `__consumer_offsets` that has its records.
+    /// The group's partition of `__consumer_offsets`.
     pub partition: usize,
-    /// The load that is under way has created it.
+    /// The running load created this group.
     pub is_loading: bool,
-    /// Its entry in the table's deadlines, and its part of the table's bytes.
+    /// The deadline and size under which the table has recorded this group.
     deadline: Option<MonotonicMs>,
     bytes: usize,
 }
@@ -44,14 +44,13 @@ impl Group {
         round.write_group(self.members.group(), None);
     }
 
-    /// Drops everything from memory, without a record. The table then removes the group.
+    /// Drops the group's state from memory without writing a tombstone.
     pub fn clear(&mut self, topics: &mut TopicIndex) {
         self.members.clear();
         self.offsets.clear(topics);
     }
 
-    /// Brings the table's deadlines and bytes up to date after a change. False: nothing is left of
-    /// the group, and it has to be removed.
+    /// Updates the table's deadlines and size. Returns false if the group is now unused.
     fn refresh(&mut self, deadlines: &mut Deadlines, table_bytes: &mut usize) -> bool {
         self.members.release_empty_maps();
         let (name, is_used) = (self.members.group(), !self.is_unused());
@@ -68,7 +67,7 @@ impl Group {
         is_used
     }
 
-    /// Memory for the group's entry in ListGroups is included, so that a full table can be listed.
+    /// Includes the group's ListGroups entry, so that a full table can still be listed.
     fn heap_bytes(&self, name: &str) -> usize {
         let listing = LISTING_BYTES + 3 * (name.len() + self.members.protocol_type().len());
         let name = allocated(2 * size_of::<usize>() + name.len());
@@ -101,8 +100,8 @@ impl GroupTable {
         self.deadlines.first()
     }
 
-    /// Works on a group. One that does not exist is an empty one in `partition`, which is kept only
-    /// if the work has left something in it.
+    /// Runs `work` on a group. A missing group is created in `partition`, and kept only if `work`
+    /// leaves state in it.
     pub fn update<R>(
         &mut self,
         name: &str,
@@ -140,7 +139,7 @@ impl GroupTable {
         });
     }
 
-    /// Works on the groups that have offsets in a topic of this name.
+    /// Runs `work` on each group that has offsets for this topic name.
     pub fn update_readers(
         &mut self,
         topic: &str,

@@ -40,7 +40,7 @@ const PARTITIONS: i32 = 500;
 struct MemoryLog {
     catalogue: Catalogue,
     bytes: RefCell<Vec<u8>>,
-    /// The offset and the position behind each batch.
+    /// The end offset and end position of each batch.
     ends: RefCell<Vec<(i64, usize)>>,
 }
 
@@ -115,7 +115,7 @@ impl Fixture {
         Fixture { log: Rc::clone(log), store, groups, clocks }
     }
 
-    /// Gives the response, or the reason why the request was refused without one.
+    /// Returns the response, or the reason why the request failed without one.
     fn ask<R: Ask>(&mut self, version: i16, request: R) -> Result<R::Response, String> {
         let head = Head { api: R::API, version, correlation: 0 };
         let frame = self.frame(head, request)?;
@@ -133,7 +133,7 @@ impl Fixture {
         round.finish().replies.remove(0).result.map_err(|error| error.why)
     }
 
-    /// Lets time pass on each of the clocks.
+    /// Advances both clocks.
     fn pass(&mut self, monotonic_ms: i64, wall_ms: i64) {
         let Clocks { now, wall } = self.clocks.get();
         self.clocks.set(Clocks { now: now + monotonic_ms, wall: wall + wall_ms });
@@ -142,7 +142,7 @@ impl Fixture {
         round.finish();
     }
 
-    /// Commits offset 7 in the first partitions of `t`, and gives the first error.
+    /// Commits offset 7 in the first partitions of `t`, and returns the first error.
     fn commit(&mut self, group: &str, partitions: i32, metadata_bytes: usize) -> Code {
         let partitions = (0..partitions).map(|partition_index| OffsetCommitRequestPartition {
             partition_index,
@@ -167,7 +167,7 @@ impl Fixture {
         Ok(partitions.map(|one| one.committed_offset).collect())
     }
 
-    /// Makes a group with one member, and gives that member's id.
+    /// Creates a group with one member, and returns the member id.
     fn join(&mut self, group: &str, member_id: &str, user_bytes: usize) -> Result<String, Code> {
         let user_data = Some(vec![0; user_bytes]);
         let metadata = Subscription { topics: vec!["t".into()], user_data }.to_bytes();

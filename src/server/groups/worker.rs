@@ -1,5 +1,5 @@
-//! The loop of the groups' thread. It takes requests from the mailbox, runs one round after the
-//! other, and sends the responses. Only this file reads a clock.
+//! The coordinator thread's loop: takes requests from the mailbox, runs rounds, and sends the
+//! responses. Only this file reads a clock.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -21,8 +21,8 @@ use crate::shard::groups_mailbox::{GroupsInbox, QueuedCall};
 use crate::shard::internal::InternalRequest;
 use crate::shard::mailbox::{ControlRequest, InternalTopic, MAILBOX_MESSAGES_MAX, ToShard};
 
-/// The topic has settings of its own, so that the server's defaults do not apply. Segments are
-/// small because the active one is never compacted, and every start reads it.
+/// These settings override the server's defaults. Segments are small because the active one is
+/// never compacted, and every startup reads it.
 pub(super) const TOPIC: InternalTopic = InternalTopic {
     name: OFFSETS_TOPIC,
     settings: &[
@@ -34,7 +34,7 @@ pub(super) const TOPIC: InternalTopic = InternalTopic {
     ],
 };
 const BATCH_BYTES_MAX: usize = 1 << 20;
-/// The thread waits until a shard has taken a longer response, so that they cannot pile up.
+/// For larger responses the thread waits until the shard has taken them, as backpressure.
 const SMALL_RESPONSE_BYTES: usize = 4 << 10;
 
 pub(super) struct Worker {
@@ -45,7 +45,7 @@ pub(super) struct Worker {
     updates: SharedUpdates,
     mailboxes: Mailboxes,
     started: Instant,
-    /// A request that was received and is not served yet.
+    /// A request that was received but not served yet.
     next: Option<QueuedCall>,
 }
 
@@ -57,7 +57,7 @@ impl Worker {
         updates: SharedUpdates,
         mailboxes: Mailboxes,
     ) -> Worker {
-        // Recovery counts on appends that are no larger than a client's frame.
+        // The unflushed window assumes that no append is larger than a client's frame.
         let append_bytes_max = BATCH_BYTES_MAX.min(config.frame_bytes_max - BATCHES_AT);
         let limits = StoreLimits { append_bytes_max, load_bytes_max: budget.load_bytes_max() };
         let (config, started) = (config.kafka.clone(), Instant::now());
@@ -73,7 +73,7 @@ impl Worker {
         Arc::clone(&self.updates.lock().catalogue)
     }
 
-    /// Serves until the server ends. If a client deletes or creates the topic, all begins again.
+    /// Serves until shutdown. Reloads all groups if a client deletes or creates the topic.
     pub fn run(mut self) {
         loop {
             let transport = Rc::new(self.mailboxes.clone());
@@ -95,7 +95,7 @@ impl Worker {
         }
     }
 
-    /// Waits for a request, a wake-up or the next deadline. False: the server has ended.
+    /// Waits for a request, a wake-up or the next deadline. Returns false on shutdown.
     fn wait_for_request(&mut self, groups: &Coordinator) -> bool {
         let has_deletions = !self.updates.lock().deleted.is_empty();
         let wait_ms = if has_deletions { 0 } else { groups.next_deadline() - self.clocks().now };
@@ -109,8 +109,8 @@ impl Worker {
     fn run_round(&mut self, groups: &mut Coordinator, store: &mut StateStore) {
         let mut round = Round::new(self.clocks(), store);
         for _ in 0..MAILBOX_MESSAGES_MAX {
-            // The topics are read after the request was received, so they are at least as new as
-            // anything that its client knows.
+            // Reading the catalogue after the request makes it at least as new as the client's
+            // view.
             self.next = self.next.take().or_else(|| self.inbox.try_recv());
             let (catalogue, deleted) = self.take_updates();
             groups.delete_topics(deleted, &mut round);
@@ -123,7 +123,7 @@ impl Worker {
                 break;
             }
         }
-        // This comes second, so that heartbeats count which have waited for a slow flush.
+        // Expiry comes second, so that heartbeats queued during a slow flush still count.
         groups.expire(&mut round);
         let RoundResult { replies, failures } = round.finish();
         for (partition, failure) in failures {

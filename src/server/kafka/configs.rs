@@ -1,5 +1,5 @@
-//! Kafka's requests about settings. Those of topics can be read and changed. Those of a broker are
-//! the server's, under Kafka's names, and can only be read.
+//! Kafka's config requests. Topic settings can be read and altered. Broker settings are the
+//! server's flags under Kafka's names, and are read-only.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -14,17 +14,17 @@ use crate::server::topic_config::{Kind, Row, broker_name, kind_of};
 use crate::shard::kafka::cluster::Cluster;
 use crate::shard::kafka::named::once_each;
 
-/// Kafka's numbers for the things that have settings.
+/// Kafka's resource types.
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
 
-/// Kafka's numbers for the ways to change a setting.
+/// The operations of IncrementalAlterConfigs.
 const SET: i8 = 0;
 const DELETE: i8 = 1;
 const APPEND: i8 = 2;
 const SUBTRACT: i8 = 3;
 
-/// New values by the names of their settings. `None` removes the topic's own value.
+/// New values by setting name; `None` removes the override.
 type Changes = BTreeMap<String, Option<String>>;
 
 pub(super) fn source_number(source: ConfigSource) -> i8 {
@@ -35,7 +35,7 @@ pub(super) fn source_number(source: ConfigSource) -> i8 {
     }
 }
 
-/// Kafka's number for the type of a setting. Those that only brokers have count as text.
+/// Kafka's `ConfigType` of a setting. Broker-only settings are strings.
 fn type_number(name: &str) -> i8 {
     match kind_of(name) {
         None => 2,
@@ -48,8 +48,7 @@ fn type_number(name: &str) -> i8 {
     }
 }
 
-/// Describes a setting. Its *synonyms* are the value in force and those that it overrides, among
-/// them the one of `server`.
+/// Describes a setting. Its synonyms are the effective value and the values it overrides.
 fn described(name: &str, row: &Row, server: &Row, read_only: bool) -> DescribedConfig {
     let of_broker = broker_name(row.name);
     let layers = [
@@ -110,7 +109,7 @@ impl<I: Io> Control<I> {
         DescribeConfigsResponse { throttle_time_ms: 0, results: results.collect() }
     }
 
-    /// Version 0 asks only for subscriptions to clients' metrics, of which there are none.
+    /// Version 0 lists only client metrics subscriptions, of which there are none.
     pub(super) fn list_resources(
         &self,
         cluster: &Cluster,
@@ -139,7 +138,7 @@ impl<I: Io> Control<I> {
         id: &str,
         server: &[Row],
     ) -> Result<Vec<DescribedConfig>, Fault> {
-        // The empty name asks for the settings that were changed for all brokers while they run.
+        // The empty name asks for cluster-wide dynamic settings.
         if id.is_empty() {
             return Ok(Vec::new());
         }
@@ -167,7 +166,7 @@ impl<I: Io> Control<I> {
         Ok(rows.map(|row| described(broker_name(row.name), row, row, true)).collect())
     }
 
-    /// The older request: settings that it does not name go back to the server's values.
+    /// Handles AlterConfigs, which removes all overrides that the request omits.
     pub(super) fn replace_configs(&mut self, request: AlterConfigsRequest) -> AlterConfigsResponse {
         let asked = counted(&request.resources, |one| (one.resource_type, &one.resource_name));
         let responses = asked.map(|(asked, is_once)| {
@@ -200,7 +199,7 @@ impl<I: Io> Control<I> {
         IncrementalAlterConfigsResponse { throttle_time_ms: 0, responses: responses.collect() }
     }
 
-    /// `changes` gets the settings that are in force.
+    /// `changes` receives the topic's effective settings.
     fn alter_resource(
         &mut self,
         (resource_type, resource_name): (i8, String),

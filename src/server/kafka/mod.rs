@@ -1,5 +1,5 @@
-//! Kafka's requests for the control thread: topics, their settings, producer ids and data
-//! directories. The work itself is that of the own protocol's requests, in `requests.rs`.
+//! Kafka's admin requests: topics, configs, producer ids and log directories. They are translated
+//! to the same operations that the native protocol uses.
 
 mod configs;
 mod topics;
@@ -22,7 +22,7 @@ use crate::types::ShardId;
 
 pub(super) use topics::Job;
 
-/// An error for one item of a request, with a sentence for people.
+/// The error code and message for one item of a request.
 struct Fault(Code, String);
 
 impl From<Refused> for Fault {
@@ -31,12 +31,12 @@ impl From<Refused> for Fault {
     }
 }
 
-/// The fields `error_code` and `error_message` that report a result.
+/// Converts a result to the fields `error_code` and `error_message`.
 fn reported<T>(result: &Result<T, Fault>) -> (Code, Option<String>) {
     result.as_ref().err().map_or((Code::NONE, None), |Fault(code, why)| (*code, Some(why.clone())))
 }
 
-/// Gives each item of a request once, with an error if the request names it several times.
+/// Yields each distinct item of a request, with an error if it is listed more than once.
 fn counted<'r, T, K: Hash + Eq>(
     items: &'r [T],
     key: fn(&'r T) -> K,
@@ -87,7 +87,7 @@ impl<I: Io> Control<I> {
         sent.map_err(|_| "the groups are busy: try again".into())
     }
 
-    /// Without transactions a broker always gives a new id, also to a producer that has one.
+    /// Without transactions, a broker allocates a new id even to a producer that has one.
     fn producer_id(&mut self, request: &InitProducerIdRequest) -> InitProducerIdResponse {
         let given = match request.transactional_id {
             Some(_) => Err(Code::UNSUPPORTED_VERSION),
@@ -101,7 +101,8 @@ impl<I: Io> Control<I> {
         }
     }
 
-    /// Kafka's tools ask every broker and add up the answers, so each tells only of its partitions.
+    /// Kafka's tools add up the responses of all brokers, so each shard reports only its
+    /// partitions.
     fn dirs_of(&self, shard: ShardId, request: &DescribeLogDirsRequest) -> DescribeLogDirsResponse {
         let mut asked: HashMap<&str, HashSet<i32>> = HashMap::new();
         for topic in request.topics.iter().flatten() {

@@ -17,15 +17,15 @@ use crate::shard::kafka::Caller;
 use crate::shard::kafka::cluster::Cluster;
 use crate::shard::kafka::named::{NO_ID, Named, once_each};
 
-/// Topics that one CreateTopics may name. The response has all settings of each.
+/// The topic limit of CreateTopics, whose response lists all settings of each topic.
 const CREATED_MAX: usize = 10_000;
-/// Topics that one Metadata creates. Its client asks again for the others, and until then the
-/// control thread can serve somebody else.
+/// The auto-creation limit of one Metadata request. The client retries for the rest, and the
+/// control thread serves other requests in between.
 const AUTO_CREATED_MAX: usize = 100;
 
 pub struct Job {
     caller: Caller,
-    /// Topics that shards still open or close.
+    /// Topics that the shards are still opening or closing.
     left: usize,
     outcome: Outcome,
 }
@@ -34,7 +34,7 @@ enum Outcome {
     Created(CreateTopicsResponse),
     Grown(CreatePartitionsResponse),
     Deleted(DeleteTopicsResponse),
-    /// The request is answered when its topics exist.
+    /// The response is built once the topics exist.
     Metadata(Arc<Cluster>, MetadataRequest),
 }
 
@@ -100,7 +100,7 @@ impl<I: Io> Control<I> {
                     begun += 1;
                     tracing::info!("created topic {name}, which a Kafka client asked for");
                 }
-                // Metadata has no place for the reason.
+                // A Metadata response has no field for the reason.
                 Err((_, why)) if self.log_not_created.allow(self.io.now()).is_some() => {
                     tracing::warn!(
                         "topic {name}, which a Kafka client asks for, is not created: {why}"
@@ -133,7 +133,7 @@ impl<I: Io> Control<I> {
         self.respond_after(begun, caller, Outcome::Created(response));
     }
 
-    /// Without `awaited`, the topic is only checked.
+    /// Without `awaited`, the request is only validated.
     fn create_one(
         &mut self,
         cluster: &Cluster,
@@ -239,7 +239,7 @@ fn not_internal(name: &str) -> Result<(), Fault> {
     if name == OFFSETS_TOPIC { Err(invalid(why)) } else { Ok(()) }
 }
 
-/// The number of partitions that is asked for; `None` stands for the server's default.
+/// Returns the requested partition count; `None` means the server's default.
 fn partitions_of(cluster: &Cluster, asked: &CreatableTopic) -> Result<Option<u32>, Fault> {
     match (&asked.assignments[..], asked.num_partitions, asked.replication_factor) {
         ([], -1, -1 | 1) => Ok(None),
@@ -267,8 +267,7 @@ fn partitions_of(cluster: &Cluster, asked: &CreatableTopic) -> Result<Option<u32
     }
 }
 
-/// Checks an assignment of partitions to brokers. It is not followed: all brokers are one machine,
-/// and `policy::place` chooses the shard.
+/// Validates a replica assignment, which is then ignored: `policy::place` chooses the shard.
 fn check_replicas<'a>(
     cluster: &Cluster,
     mut brokers: impl Iterator<Item = &'a [i32]>,

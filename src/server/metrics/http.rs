@@ -1,5 +1,4 @@
-//! The HTTP side of the metrics page. Each connection brings one request, and gets the page or a
-//! refusal. Time limits and the number of connections are in `metrics`.
+//! Minimal HTTP/1 for the Prometheus endpoint: one request per connection.
 
 use std::sync::Arc;
 
@@ -7,20 +6,18 @@ use prometheus_client::encoding::prometheus_text::CONTENT_TYPE;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// Longest request line and headers together, in bytes.
+/// Size limit of the request line and headers together.
 const HEAD_BYTES_MAX: usize = 8 << 10;
 const HEADERS_MAX: usize = 64;
-/// Bytes that are read and thrown away after a refused request. Closing a socket with unread bytes
-/// resets the connection, and the client might not see the answer.
+/// Bytes drained after a rejected request. Closing a socket with unread data resets the connection,
+/// and the client might miss the response.
 const LEFT_BYTES_MAX: usize = 64 << 10;
 
-/// The path of the metrics page.
 const PATH: &str = "/metrics";
 
-/// A valid request for the page.
+/// A valid GET or HEAD request for the metrics.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Asked {
-    /// True for a HEAD request, which is answered without the page itself.
     head_only: bool,
 }
 
@@ -32,7 +29,7 @@ pub enum Refusal {
     TooLong,
 }
 
-/// Reads a request. Returns `None` if the client left or its connection broke.
+/// Reads a request. Returns `None` if the connection closes first.
 pub async fn read(socket: &mut TcpStream) -> Option<Result<Asked, Refusal>> {
     let mut head = [0; HEAD_BYTES_MAX];
     let mut len = 0;
@@ -48,7 +45,7 @@ pub async fn read(socket: &mut TcpStream) -> Option<Result<Asked, Refusal>> {
     }
 }
 
-/// Parses a request. Returns `None` if it is not complete yet.
+/// Returns `None` if the request is incomplete.
 fn parse(head: &[u8]) -> Option<Result<Asked, Refusal>> {
     let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
     let mut request = httparse::Request::new(&mut headers);
@@ -72,12 +69,12 @@ pub struct Answer {
     content_type: &'static str,
     body: Arc<str>,
     head_only: bool,
-    /// The request was refused, perhaps before all of it was read.
+    /// The request was rejected, possibly before it was fully read.
     is_refusal: bool,
 }
 
 impl Answer {
-    /// `page` is `None` if the server cannot tell its figures now.
+    /// `page` is `None` if the metrics are unavailable.
     pub fn page(asked: Asked, page: Option<Arc<str>>) -> Answer {
         let head_only = asked.head_only;
         match page {
@@ -109,8 +106,7 @@ impl Answer {
         Answer { status, content_type, body: body.into(), head_only: false, is_refusal: false }
     }
 
-    /// Sends the answer and closes the connection. Errors are ignored, because the client is then
-    /// gone.
+    /// Sends the response and closes the connection. An error only means that the client is gone.
     pub async fn write(&self, socket: &mut TcpStream) {
         let Answer { status, content_type, body, .. } = self;
         let allow = if status.starts_with("405") { "Allow: GET, HEAD\r\n" } else { "" };

@@ -1,6 +1,5 @@
-//! The metrics page for Prometheus (`--metrics`). A thread of its own serves it over HTTP, so that
-//! a slow client never holds up a shard. One connection is in `http`, the text is in `page`, and
-//! the figures come from `server::stats`.
+//! The Prometheus endpoint (`--metrics`). It has its own thread, so a slow scraper never stalls a
+//! shard.
 
 mod http;
 mod page;
@@ -20,23 +19,21 @@ use tokio::time::{sleep, timeout};
 use super::run::RunError;
 use crate::shard::mailbox::FromShard;
 
-/// Connections at once. When one more comes, the oldest one that waits for its client is closed.
+/// At this limit, a new connection evicts the oldest one that is waiting for its client.
 const GUESTS_MAX: usize = 32;
-/// Descriptors that this thread may use: its connections, its listener, and those of the runtime.
+/// File descriptors for the connections, the listener and the tokio runtime.
 pub(super) const DESCRIPTORS_MAX: u64 = GUESTS_MAX as u64 + 8;
-/// Longest time from the first to the last byte of a connection.
 const GUEST_STAYS_MAX: Duration = Duration::from_secs(10);
-/// Longest time that the shards may take to send their figures.
+/// How long the shards may take to send their metrics.
 const FIGURES_WITHIN: Duration = Duration::from_secs(5);
-/// A page that is younger than this is served again, so that frequent requests cost the shards no
-/// more than rare ones.
+/// A page is cached for this long, which bounds the load that scrapers put on the shards.
 const PAGE_FRESH: Duration = Duration::from_millis(100);
-/// Pause before a new connection looks for a place again, if all others wait for the same page.
+/// Retry delay for a new connection while all others are waiting for the page.
 const PAGE_TAKES: Duration = Duration::from_millis(1);
-/// Pause after a failed accept, for example for lack of descriptors.
+/// Retry delay after a failed `accept`, such as `EMFILE`.
 const ACCEPT_AGAIN: Duration = Duration::from_millis(100);
 
-/// The running metrics page. Dropping this ends its thread.
+/// Dropping this stops the endpoint's thread.
 pub(super) struct Metrics {
     address: SocketAddr,
     stop: Option<oneshot::Sender<()>>,
@@ -44,8 +41,6 @@ pub(super) struct Metrics {
 }
 
 impl Metrics {
-    /// Starts to serve the page. An address that cannot be used is an error, and stops the server's
-    /// start.
     pub fn start(at: &str, control: SyncSender<FromShard>) -> Result<Metrics, RunError> {
         let failed = |why| RunError::Metrics { address: at.to_string(), why };
         let listener = std::net::TcpListener::bind(at).map_err(failed)?;
@@ -85,10 +80,9 @@ impl Drop for Metrics {
     }
 }
 
-/// A connection that is being served.
 struct Guest {
     task: AbortHandle,
-    /// The client has sent its request and waits for the answer.
+    /// The request has been read, and the client is waiting for the page.
     is_owed: Arc<AtomicBool>,
 }
 
@@ -110,18 +104,16 @@ async fn welcome(listener: TcpListener, source: Arc<Source>) {
     }
 }
 
-/// Makes room for one more connection.
+/// Waits until fewer than the maximum number of connections are open.
 async fn make_room(guests: &mut Vec<Guest>) {
     loop {
-        // First the other tasks run: a client that has sent its request gets its answer before any
-        // connection is closed.
+        // Let the other tasks read their requests before any connection is evicted.
         yield_now().await;
         guests.retain(|guest| !guest.task.is_finished());
         if guests.len() < GUESTS_MAX {
             return;
         }
-        // The guests are in the order of their arrival, so the first slow one has had the most
-        // time.
+        // Connections are in arrival order, so the first slow one has had the most time.
         match guests.iter().position(|guest| !guest.is_owed.load(Ordering::Relaxed)) {
             Some(slowest) => guests.remove(slowest).task.abort(),
             None => sleep(PAGE_TAKES).await,
@@ -129,7 +121,6 @@ async fn make_room(guests: &mut Vec<Guest>) {
     }
 }
 
-/// Answers one request. A client that leaves early or sends nonsense is no error of the server.
 async fn attend(mut socket: TcpStream, source: &Source, is_owed: &AtomicBool) {
     let Some(asked) = http::read(&mut socket).await else { return };
     let answer = match asked {
@@ -144,14 +135,14 @@ async fn attend(mut socket: TcpStream, source: &Source, is_owed: &AtomicBool) {
     answer.write(&mut socket).await;
 }
 
-/// Makes the pages, one at a time. All clients that wait get the same one.
+/// Renders one page at a time, shared by all waiting clients.
 struct Source {
     control: SyncSender<FromShard>,
     last: Mutex<Option<(Instant, Arc<str>)>>,
 }
 
 impl Source {
-    /// Returns `None` if the server does not answer, for example because it is stopping.
+    /// Returns `None` if the control thread does not answer, for example during shutdown.
     async fn page(&self) -> Option<Arc<str>> {
         let mut last = self.last.lock().await;
         if let Some((begun, page)) = &*last
@@ -161,8 +152,7 @@ impl Source {
         }
         let begun = Instant::now();
         let (to, figures) = oneshot::channel();
-        // This does not wait until a full mailbox has room, because all other connections would
-        // wait, too.
+        // Blocking on a full mailbox would stall all connections.
         self.control.try_send(FromShard::FiguresAsked(to)).ok()?;
         let figures = timeout(FIGURES_WITHIN, figures).await.ok()?.ok()?;
         let page: Arc<str> = page::text(figures).into();

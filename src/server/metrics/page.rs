@@ -1,5 +1,4 @@
-//! Renders the server's figures in the format of Prometheus. The counters and their meanings come
-//! from `shard::histograms`.
+//! Renders metrics in the Prometheus text format. The shard defines the counters.
 
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric, NoLabelSet};
@@ -13,7 +12,6 @@ use crate::shard::catalogue::STATE_NAMES;
 use crate::shard::histograms::{BUCKETS_US, Buckets, COUNTERS, Kind, STAGES};
 use crate::shard::mailbox::Figures;
 
-/// The text of the whole page.
 pub fn text(figures: Figures) -> String {
     let mut registry = Registry::with_prefix("ringlog");
     registry.register_collector(Box::new(Page(figures)));
@@ -64,7 +62,7 @@ impl Page {
         Ok(())
     }
 
-    /// An offline directory is not asked for its free space, because a dead disk may never answer.
+    /// Skips `statvfs` for offline directories, because a dead disk may hang.
     fn dirs(&self, encoder: &mut DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
         let dirs = self.0.dirs.iter().map(|(path, is_online)| {
             let space = is_online.then(|| volume::space(path).ok()).flatten();
@@ -138,8 +136,7 @@ impl Page {
     }
 }
 
-/// Renames a counter of microseconds, because Prometheus counts time in seconds. The second value
-/// is true for such a counter.
+/// Renames a microsecond counter to seconds, Prometheus's base unit. The flag is true if it did.
 fn in_seconds(name: &str) -> (String, bool) {
     let words = name.split('_').map(|word| if word == "us" { "seconds" } else { word });
     let renamed = words.collect::<Vec<_>>().join("_");

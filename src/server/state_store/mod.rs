@@ -1,13 +1,9 @@
-//! A key-value store in a compacted internal topic. Its user keeps the state in memory, logs each
-//! change with [`StateStore::put`], and tells nobody of a change before [`StateStore::sync`] has
-//! returned. After a restart, or after a partition has failed, [`StateStore::load`] replays it.
+//! A key-value store in a compacted internal topic. The caller keeps the state in memory, logs each
+//! change with [`StateStore::put`], and acknowledges it only after [`StateStore::sync`]. After a
+//! restart or a partition failure, [`StateStore::load`] replays the log.
 //!
-//! Partitions succeed and fail independently. The store does not know what its records mean.
-//!
-//! | File           | Its part                                                        |
-//! |----------------|-----------------------------------------------------------------|
-//! | `transport.rs` | sends requests to the shards and the control thread, and waits  |
-//! | `replay.rs`    | reads one partition, and resolves the transactions in it        |
+//! Partitions fail independently, and records are opaque to the store. `transport` reaches the
+//! shards and the control thread; `replay` reads a partition and resolves its transactions.
 
 mod replay;
 #[cfg(test)]
@@ -29,16 +25,14 @@ use crate::types::WallMs;
 pub(crate) use replay::LoadedRecord;
 pub(crate) use transport::{Mailboxes, Transport};
 
-/// Records are appended as soon as this many bytes are buffered, so that a change of any size takes
-/// little memory.
+/// Buffered records are appended at this size, which bounds the memory of a large change.
 pub(crate) const BUFFER_BYTES: usize = 256 << 10;
 
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct StoreLimits {
-    /// The largest batch that is appended.
     pub append_bytes_max: usize,
-    /// While loading, this bounds each of: a batch, its decompressed records, and the records of
-    /// open transactions. Beyond it, the load fails with `MessageTooLarge`.
+    /// Limits each of: a loaded batch, its decompressed records, and the records of open
+    /// transactions. Exceeding it fails the load with `MessageTooLarge`.
     pub load_bytes_max: usize,
 }
 
@@ -55,14 +49,14 @@ pub(crate) struct StateStore {
     transport: Rc<dyn Transport>,
     spec: InternalTopic,
     limits: StoreLimits,
-    /// `None` until the first append, if the server had no such topic.
+    /// `None` until the first append, if the topic did not exist.
     topic: Option<Arc<TopicEntry>>,
     /// The topic exists and has its settings.
     is_prepared: bool,
-    /// The records that are not appended yet, by partition.
+    /// Buffered records by partition.
     batches: BTreeMap<usize, BatchBuilder>,
     buffered_bytes: usize,
-    /// The partitions that have failed since the last sync. They take no records until then.
+    /// Partitions that failed since the last sync. Their records are dropped until the next one.
     failures: BTreeMap<usize, InternalError>,
 }
 
@@ -89,19 +83,19 @@ impl StateStore {
         &*self.transport
     }
 
-    /// A topic that does not exist yet will get one partition, so that all changes share flushes.
+    /// A new topic gets one partition, so that one group commit covers all changes.
     pub fn partitions(&self) -> usize {
         self.topic.as_ref().map_or(1, |topic| topic.partitions.len())
     }
 
-    /// False if a client has created or deleted the topic. The state in memory is then void.
+    /// Returns false if a client created or deleted the topic, which invalidates the state.
     pub fn is_current(&self, catalogue: &Catalogue) -> bool {
         let identity = |topic: &Arc<TopicEntry>| (topic.id, topic.partitions.len());
         catalogue.topic(self.spec.name).map(identity) == self.topic.as_ref().map(identity)
     }
 
-    /// Gives the records of a partition to `apply`, those of one key in their order. Returns the
-    /// number of damaged places that were skipped.
+    /// Replays a partition into `apply`, in log order per key. Returns the number of corrupt ranges
+    /// that were skipped.
     pub fn load(
         &self,
         partition: usize,
@@ -112,12 +106,11 @@ impl StateStore {
         replay::replay(self.transport(), partition, self.limits.load_bytes_max, apply)
     }
 
-    /// True if the record is small enough to be stored.
     pub fn fits(&self, record: NewRecord<'_>) -> bool {
         HEADER_LEN + len_max(record) <= self.limits.append_bytes_max
     }
 
-    /// Adds a record. This may wait for the disk, but only [`StateStore::sync`] tells the result.
+    /// Buffers a record. May block on I/O, but only [`StateStore::sync`] reports errors.
     pub fn put(&mut self, partition: usize, record: NewRecord<'_>) {
         let len = len_max(record);
         let batch_len = self.batches.get(&partition).map_or(0, BatchBuilder::plain_len);
@@ -131,14 +124,14 @@ impl StateStore {
         }
     }
 
-    /// Waits until all records are durable, and returns the partitions where that has failed. Of
-    /// the records that were put into such a partition, the log has some first ones or none.
+    /// Waits until all records are durable, and returns the partitions that failed. A failed
+    /// partition holds a prefix of its records, possibly empty.
     pub fn sync(&mut self) -> BTreeMap<usize, InternalError> {
         self.append_batches();
         std::mem::take(&mut self.failures)
     }
 
-    /// Each partition has at most one batch in flight, so none can overtake one that failed.
+    /// At most one batch per partition is in flight, so none can overtake a failed one.
     fn append_batches(&mut self) {
         let batches = std::mem::take(&mut self.batches);
         self.buffered_bytes = 0;
@@ -160,7 +153,7 @@ impl StateStore {
         let results = self.transport.exchange(requests.collect());
         for (index, result) in indexes.into_iter().zip(results) {
             let Err(error) = result else { continue };
-            // Whatever the shard's reason was, a later append may succeed, unless the server stops.
+            // Except during shutdown, a later append may succeed.
             let is_final = error.code == ErrorCode::ShuttingDown;
             let error = if is_final { error } else { InternalError::storage(error.why) };
             self.failures.insert(index, error);

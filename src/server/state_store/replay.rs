@@ -1,8 +1,8 @@
-//! Reads one partition of a state store from its start to its end.
+//! Replays one partition of a state store.
 //!
-//! A broker writes some records within transactions. Such a record counts when its commit marker is
-//! read, unless a later record of its key counts already: as in compaction, the position in the log
-//! decides, not the order of the markers.
+//! A Kafka broker writes some records in transactions. Such a record is applied at its commit
+//! marker, unless a later record with its key was already applied: as in compaction, log position
+//! decides, not marker order.
 
 use std::collections::HashMap;
 use std::rc::Rc;
@@ -19,7 +19,7 @@ use crate::shard::internal::{InternalError, InternalReply, InternalRequest};
 
 /// The key of the control record that commits a transaction.
 const COMMIT_MARKER: [u8; 4] = [0, 0, 0, 1];
-/// Heap bytes of a pending record beside its key and its value, at most.
+/// Upper bound of a pending record's heap overhead beyond key and value.
 const PENDING_RECORD_BYTES: usize = 512;
 
 pub(crate) struct LoadedRecord<'a> {
@@ -49,7 +49,8 @@ pub(super) fn replay(
             InternalReply::Batches { bytes, end } => {
                 for batch in scan(&bytes) {
                     if !batch.crc_ok() {
-                        // Its offsets cannot be trusted either, so they do not move the next read.
+                        // A corrupt batch's offsets are unreliable, so they do not advance the
+                        // read.
                         replay.damaged += 1;
                     } else if batch.header.base_offset < end {
                         replay.batch(&batch)?;
@@ -135,7 +136,7 @@ struct OpenTransaction {
 /// The records of open transactions.
 #[derive(Default)]
 struct PendingRecords {
-    /// The records of one key are in the order of the log, at most one for each producer.
+    /// Each key's records are in log order, at most one per producer.
     by_key: HashMap<Rc<[u8]>, Vec<PendingRecord>>,
     by_producer: HashMap<i64, OpenTransaction>,
     bytes: usize,
@@ -154,7 +155,7 @@ impl PendingRecords {
         self.bytes += bytes;
     }
 
-    /// Forgets the pending records of a key, because a later one counts.
+    /// Drops a key's pending records, because a later record was applied.
     fn supersede(&mut self, key: &[u8]) {
         if !self.by_key.is_empty() {
             self.by_key.remove(key);

@@ -1,8 +1,8 @@
-//! Carries a state store's requests to the threads that do the work.
+//! Carries a state store's requests to the shards and the control thread.
 //!
-//! The sender waits, for room in a mailbox and for the replies. This cannot deadlock as long as
-//! neither a shard nor the control thread ever waits for the sender. When one of them ends, its
-//! mailbox and the reply channels in it are dropped, which ends the wait.
+//! The sender blocks on full mailboxes and on replies. This cannot deadlock as long as neither a
+//! shard nor the control thread waits for the sender. A thread that exits drops its mailbox and the
+//! reply channels in it, which wakes the sender.
 
 use std::sync::Arc;
 use std::sync::mpsc::{SyncSender, sync_channel};
@@ -15,14 +15,13 @@ use crate::types::ShardId;
 
 /// Tests implement this with a shard on the simulator.
 pub(crate) trait Transport {
-    /// Sends all requests, then waits for their results, which are in the same order.
+    /// Sends all requests, then waits for their results, returned in the same order.
     fn exchange(&self, requests: Vec<(ShardId, InternalRequest)>) -> Vec<InternalResult>;
 
     /// Creates the topic with one partition, or adds the settings that an existing one lacks.
     fn prepare(&self, topic: InternalTopic) -> Result<Arc<TopicEntry>, InternalError>;
 }
 
-/// The mailboxes of a running server.
 #[derive(Clone)]
 pub(crate) struct Mailboxes {
     pub shards: Vec<ShardBox>,
@@ -31,7 +30,7 @@ pub(crate) struct Mailboxes {
 
 impl Mailboxes {
     pub fn tell_control(&self, request: ControlRequest) {
-        // A control thread that has ended takes nothing.
+        // This fails only if the control thread has already exited.
         let _ = self.control.send(FromShard::Internal(ControlCall(request)));
     }
 }

@@ -1,18 +1,16 @@
-//! Refuses settings that contradict each other. The message has both names, both values, and where
-//! each value comes from. Settings that only have no effect are accepted; see `notices`.
+//! Rejects contradictory topic settings. The message gives both names, values and sources.
 
 use super::layers::{Given, Values};
 use super::value::Value;
 use crate::policy::FlushPolicy;
 use crate::types::Micros;
 
-/// The flush policy that promises the same as Kafka's `flush.messages` and `flush.ms`. For Kafka,
-/// the largest number means "never".
+/// Maps Kafka's `flush.messages` and `flush.ms` to a flush policy. `i64::MAX` means "never".
 fn policy_of(messages: i64, ms: i64) -> FlushPolicy {
     let time = Micros((ms as u64).saturating_mul(1000));
     match (messages, ms) {
         (1, _) => FlushPolicy::Each,
-        // With 0 ms, no acked record may be missing on the disk. The default policy promises that.
+        // With 0 ms every acked record must be durable, which the default policy guarantees.
         (_, 0) => FlushPolicy::default(),
         (i64::MAX, i64::MAX) => FlushPolicy::Os,
         (i64::MAX, _) => FlushPolicy::Interval(time),
@@ -21,8 +19,7 @@ fn policy_of(messages: i64, ms: i64) -> FlushPolicy {
     }
 }
 
-/// The flush policy that a layer sets, by any of its names. If it sets more than one, which `agree`
-/// refuses, `flush.policy` holds.
+/// The flush policy that a layer sets. `flush.policy` takes precedence over Kafka's settings.
 pub fn flush_of(given: &Given) -> Option<FlushPolicy> {
     if let Some(Value::Policy(policy)) = given.get("flush.policy") {
         return Some(*policy);
@@ -38,7 +35,7 @@ pub fn flush_of(given: &Given) -> Option<FlushPolicy> {
     Some(policy_of(messages.unwrap_or(i64::MAX), ms.unwrap_or(i64::MAX)))
 }
 
-/// Refuses a layer that says twice when to flush.
+/// Rejects a layer that sets both `flush.policy` and one of Kafka's flush settings.
 fn one_flush(given: &Given) -> Result<(), String> {
     let Some(policy) = given.get("flush.policy") else { return Ok(()) };
     for name in ["flush.messages", "flush.ms"] {
@@ -51,15 +48,12 @@ fn one_flush(given: &Given) -> Result<(), String> {
     Ok(())
 }
 
-/// A setting in the form `name value (source)`.
+/// Formats a setting as `name value (source)`.
 fn shown(values: &Values, name: &str) -> String {
     format!("{name} {} ({})", values.get(name), values.source(name).name())
 }
 
-/// Checks that the settings do not contradict each other.
-///
-/// # Errors
-/// Describes the first contradiction.
+/// Returns the first contradiction as an error.
 pub fn agree(server: &Given, topic: &Given, values: &Values) -> Result<(), String> {
     one_flush(server)?;
     one_flush(topic)?;
@@ -80,8 +74,7 @@ pub fn agree(server: &Given, topic: &Given, values: &Values) -> Result<(), Strin
         [("local.retention.ms", "retention.ms"), ("local.retention.bytes", "retention.bytes")]
     {
         let (kept_here, kept) = (values.int(local), values.int(whole));
-        // For the local limit, -2 means "as much as the whole". For the whole, any negative number
-        // means "no limit".
+        // A local limit of -2 means "same as the total"; a negative total means "unlimited".
         if kept_here != -2 && kept >= 0 && (kept_here < 0 || kept_here > kept) {
             let (local, whole) = (shown(values, local), shown(values, whole));
             return Err(format!("{local} is above {whole}, of which it is a part"));

@@ -1,6 +1,4 @@
-//! Finds the value of each setting: the topic's own, else the server's, else the default. Values
-//! that contradict each other are refused in `checks`, and values without effect are explained in
-//! `notices`.
+//! Resolves each topic setting from three layers: topic override, server default, built-in default.
 
 use std::collections::BTreeMap;
 
@@ -17,10 +15,10 @@ use crate::policy::prealloc::Prealloc;
 use crate::protocol::topics::ConfigSource;
 use crate::shard::mailbox::Settings;
 
-/// The settings that one layer sets, by name.
+/// The settings that one layer defines.
 pub(super) type Given = BTreeMap<&'static str, Value>;
 
-/// The value in force for every setting, and its source.
+/// The effective value and source of every setting.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Values(BTreeMap<&'static str, (Value, ConfigSource)>);
 
@@ -47,9 +45,8 @@ impl Values {
         }
     }
 
-    /// Limits the size of batches to that of a segment, because a batch must fit in one. A topic
-    /// whose own setting is larger gets a notice and no error, because Kafka accepts that setting,
-    /// too.
+    /// Caps `max.message.bytes` at `segment.bytes`. A larger topic override yields a notice and not
+    /// an error, because Kafka accepts it.
     fn fit_batches(&mut self) -> Option<String> {
         let (segment, wanted) = (self.int("segment.bytes"), self.int("max.message.bytes"));
         if wanted <= segment {
@@ -74,7 +71,7 @@ impl Values {
         }
     }
 
-    /// Returns true if `cleanup.policy` has this name in its list.
+    /// Returns true if `cleanup.policy` contains `name`.
     pub fn cleans_by(&self, name: &str) -> bool {
         self.text("cleanup.policy").split(',').any(|one| one == name)
     }
@@ -94,16 +91,15 @@ impl Values {
             "uncompressed" => (Codec::None, None),
             "gzip" => (Codec::Gzip, level("compression.gzip.level").filter(|level| *level > 0)),
             "zstd" => (Codec::Zstd, level("compression.zstd.level")),
-            // Snappy has no levels, and lz4 has only one here.
+            // Snappy has no levels, and ringlog's lz4 has only one.
             other => (Codec::from_name(other).expect("a name of the table"), None),
         };
         Some(Target { codec, level })
     }
 
-    /// The settings that a shard acts on. Everything that topics cannot set is as in `base`.
+    /// Converts to the shard's settings. Fields that topics cannot set come from `base`.
     fn settings(&self, base: &LogConfig) -> Settings {
-        // `preallocate` only asks for reserved blocks. If the server already prepares more for all
-        // logs, that stays.
+        // `preallocate` asks for `fallocate` only, so a stronger server-wide method stays.
         let reserves = matches!(base.prealloc, Prealloc::Auto { .. } | Prealloc::None);
         let prealloc = match self.is_on("preallocate") && reserves {
             true => Prealloc::Fallocate,
@@ -145,7 +141,6 @@ impl Values {
 /// The settings that define the flush policy together.
 const FLUSH: [&str; 3] = ["flush.messages", "flush.ms", "flush.policy"];
 
-/// Takes the value of each setting from the topic, else from the server, else its default.
 fn lay(server: &Given, topic: &Given) -> Values {
     let topics_flush = checks::flush_of(topic);
     let own_flush = topics_flush.is_some();
@@ -153,8 +148,7 @@ fn lay(server: &Given, topic: &Given) -> Values {
     for setting in SETTINGS {
         let name = setting.name;
         let own = topic.get(name).map(|value| (value.clone(), ConfigSource::Topic));
-        // A topic that sets one of the flush settings defines the whole policy, so the server's
-        // flush settings do not hold for it.
+        // A topic that overrides one flush setting replaces the server's whole policy.
         let covered = own_flush && FLUSH.contains(&name);
         let servers = server.get(name).filter(|_| !covered);
         let value = own
@@ -182,12 +176,12 @@ pub struct Row {
     pub default: &'static str,
 }
 
-/// The settings in force for a topic.
+/// The effective settings of a topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Resolved {
     pub settings: Settings,
     pub rows: Vec<Row>,
-    /// Notices for the topic's owner, about values that are invalid or have no effect.
+    /// Notices about values that are invalid or have no effect.
     pub notices: Vec<String>,
 }
 
@@ -204,18 +198,12 @@ impl Resolved {
     }
 }
 
-/// Checks the value of a setting, and returns it in the form in which it is stored.
-///
-/// # Errors
-/// Says what is wrong with the name or the value, and what would be accepted.
+/// Validates a setting and returns its value in stored form.
 pub fn canonical(name: &str, text: &str) -> Result<String, String> {
     parse(name, text).map(|(_, value)| value.to_string())
 }
 
-/// Checks that there is a topic setting with this name.
-///
-/// # Errors
-/// Names the setting that was probably meant.
+/// Checks that a topic setting exists. The error suggests the closest name.
 pub fn known_name(name: &str) -> Result<(), String> {
     find(name).map(|_| ())
 }
@@ -230,19 +218,16 @@ fn parse_all(texts: &BTreeMap<String, String>) -> Result<Given, String> {
     texts.iter().map(|(name, text)| parse(name, text)).collect()
 }
 
-/// The settings for topics that do not set them themselves.
+/// The server's defaults for topic settings.
 #[derive(Clone, Debug)]
 pub struct Defaults {
-    /// The settings of a log that no topic can change.
+    /// Log settings that topics cannot override.
     base: LogConfig,
     given: Given,
 }
 
 impl Defaults {
-    /// Takes the server's settings as defaults for all topics.
-    ///
-    /// # Errors
-    /// Fails for the same reasons as `resolve`.
+    /// Fails for the same reasons as [`Defaults::resolve`].
     pub fn new(base: LogConfig, texts: &BTreeMap<String, String>) -> Result<Defaults, String> {
         let mut given = parse_all(texts)?;
         let values = lay(&given, &Given::new());
@@ -254,20 +239,17 @@ impl Defaults {
         Ok(Defaults { base, given })
     }
 
-    /// The settings of a topic that sets none itself.
+    /// The settings of a topic without overrides.
     pub fn settings(&self) -> Settings {
         lay(&self.given, &Given::new()).settings(&self.base)
     }
 
-    /// Notices for the server's owner, about defaults that have no effect.
+    /// Notices about defaults that have no effect.
     pub fn notices(&self) -> Vec<String> {
         notices::of(&lay(&self.given, &Given::new()), ConfigSource::Server)
     }
 
-    /// The settings in force for a topic with these overrides.
-    ///
-    /// # Errors
-    /// Names a setting that is unknown, has a wrong value, or contradicts another one.
+    /// Applies a topic's overrides. Fails if one is unknown, invalid or contradictory.
     pub fn resolve(&self, overrides: &BTreeMap<String, String>) -> Result<Resolved, String> {
         let topic = parse_all(overrides)?;
         let mut values = lay(&self.given, &topic);
@@ -277,9 +259,8 @@ impl Defaults {
         Ok(Resolved::new(&values, &self.base, notices))
     }
 
-    /// Does the same as `resolve` for a topic that exists, but never fails: invalid values are left
-    /// out, and a notice tells of them. One bad setting, from an edited file or a server with other
-    /// defaults, must not cost the topic its flush policy.
+    /// Like `resolve`, but skips invalid overrides with a notice. One bad setting, from an edited
+    /// file or changed server defaults, must not cost an existing topic its flush policy.
     pub fn what_holds(&self, overrides: &BTreeMap<String, String>) -> Resolved {
         let (mut topic, mut broken) = (Given::new(), Vec::new());
         for (name, text) in overrides {
@@ -315,7 +296,7 @@ mod tests {
         (row.value.clone(), row.source)
     }
 
-    /// The defaults in the table must be those of the types that carry them.
+    /// The table's defaults must match the `Default` implementations.
     #[test]
     fn without_settings_everything_is_as_built_in() {
         let resolved = defaults(&[]).resolve(&texts(&[])).expect("valid");
@@ -341,7 +322,7 @@ mod tests {
         assert_eq!(server.settings().log.segment_bytes, 2 << 20);
     }
 
-    /// Every setting that should have an effect must change what the shards act on.
+    /// Every setting with an effect must change the shard's settings.
     #[test]
     fn every_setting_with_an_effect_has_one() {
         use super::super::table::Effect;
@@ -372,7 +353,7 @@ mod tests {
                 given.clone().into_iter().filter(|(name, _)| name != setting.name).collect();
             let plain = defaults(&[]).resolve(&without).expect("valid");
             let acts = resolved.settings != plain.settings;
-            // lz4 has only one level here, and a notice says so.
+            // lz4 has only one level, and a notice says so.
             let told = resolved.notices.iter().any(|notice| notice.contains(setting.name));
             if given.is_empty() {
                 continue;

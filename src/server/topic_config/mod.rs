@@ -1,5 +1,5 @@
-//! The settings of topics: their names, bounds and defaults, and the value that is in force for
-//! each of them. The topics' own settings are stored in the topic file (`topics`).
+//! Topic settings: names, bounds, defaults, and the effective value of each. The overrides of a
+//! topic are stored in the topic file.
 
 mod checks;
 mod layers;

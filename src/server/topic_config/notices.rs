@@ -1,11 +1,11 @@
-//! Explains settings that have no effect here, or not yet. They are accepted and stored, so that a
-//! topic can move here and back to Kafka with all its settings.
+//! Notices for settings that have no effect in ringlog. They are still accepted and stored, so that
+//! a topic can move from Kafka and back with all its settings.
 
 use super::layers::Values;
 use super::table::{Effect, SETTINGS};
 use crate::protocol::topics::ConfigSource;
 
-/// The notices about values that come from `source`.
+/// Returns the notices for values that come from `source`.
 pub fn of(values: &Values, source: ConfigSource) -> Vec<String> {
     let mut notices = Vec::new();
     for setting in SETTINGS {
@@ -24,8 +24,7 @@ pub fn of(values: &Values, source: ConfigSource) -> Vec<String> {
     notices
 }
 
-/// Explains why a setting that can have an effect has none beside the other settings, or only a
-/// part of it yet.
+/// Returns a notice if other settings disable this one, or if it deletes data.
 fn without_effect(values: &Values, name: &str, value: &str) -> Option<String> {
     let codec = values.text("compression.type");
     match name {

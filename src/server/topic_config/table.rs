@@ -1,18 +1,16 @@
-//! The table of all settings that a topic may have, with their bounds and defaults: those of Kafka
-//! 4.x for its logs, and ringlog's own. It also says which of them have no effect here, and why.
+//! The table of topic settings, with bounds and defaults: those of Kafka 4.x and ringlog's own.
 
 use super::value::{Kind, Unit};
 use crate::text::did_you_mean;
 
-/// The effect of a setting in this server.
+/// The effect of a setting in ringlog.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
     Here,
-    /// The setting is stored and shown, but does nothing, for this reason. A notice says so if its
-    /// value is not the default.
+    /// Stored but ignored, for this reason. A non-default value yields a notice.
     None(&'static str),
-    /// Kafka 4.x no longer has this setting. It is accepted because topics that are moved here may
-    /// still have it. A notice says that it has no effect, even if its value is the default.
+    /// Removed in Kafka 4.0, but accepted because migrated topics may have it. Any value yields a
+    /// notice.
     Gone(&'static str),
 }
 
@@ -37,13 +35,11 @@ const fn number(name: &'static str, low: i64, high: i64, default: &'static str) 
     Setting { name, kind, default, effect: Effect::Here }
 }
 
-/// A setting that is a number of bytes.
 const fn size(name: &'static str, low: i64, high: i64, default: &'static str) -> Setting {
     let kind = Kind::Int { low, high, unit: Unit::Bytes };
     Setting { name, kind, default, effect: Effect::Here }
 }
 
-/// A setting that is a number of milliseconds.
 const fn time(name: &'static str, low: i64, default: &'static str) -> Setting {
     let kind = Kind::Int { low, high: i64::MAX, unit: Unit::Millis };
     Setting { name, kind, default, effect: Effect::Here }
@@ -100,8 +96,7 @@ pub const SETTINGS: &[Setting] = &[
     flag("remote.storage.enable", "false").but(TIERED),
     size("retention.bytes", i64::MIN, i64::MAX, "-1"),
     time("retention.ms", -1, "604800000"),
-    // Kafka's released versions ask for at least 1 MiB. Smaller segments are for tests, and brokers
-    // can read them.
+    // Kafka requires at least 1 MiB, but can read the smaller segments that tests use.
     size("segment.bytes", 1024, I32_MAX, "1073741824"),
     size("segment.index.bytes", 4, I32_MAX, "10485760"),
     time("segment.jitter.ms", 0, "0"),
@@ -109,13 +104,13 @@ pub const SETTINGS: &[Setting] = &[
     flag("unclean.leader.election.enable", "false").but(REPLICAS),
 ];
 
-/// The settings that have an effect here, with their defaults.
+/// The names and defaults of the settings that have an effect.
 pub fn with_effect() -> impl Iterator<Item = (&'static str, &'static str)> {
     let here = SETTINGS.iter().filter(|setting| setting.effect == Effect::Here);
     here.map(|setting| (setting.name, setting.default))
 }
 
-/// Settings that Kafka had until 3.x, each with what replaces it.
+/// Settings removed in Kafka 4.0, each with its replacement.
 const REMOVED: &[(&str, &str)] = &[
     ("log.message.format.version", FORMAT),
     ("log.message.timestamp.difference.max.ms", DIFFERENCE),
@@ -126,7 +121,7 @@ const REMOVED: &[(&str, &str)] = &[
 const FORMAT: &str = "batches are always stored in the current format";
 const DIFFERENCE: &str = "set message.timestamp.before.max.ms and message.timestamp.after.max.ms";
 
-/// Names that defaults have in a broker's settings, each with the topic's name for it.
+/// Pairs of a broker setting and the topic setting for which it is the default.
 const SYNONYMS: &[(&str, &str)] = &[
     ("log.cleaner.delete.retention.ms", "delete.retention.ms"),
     ("log.cleaner.max.compaction.lag.ms", "max.compaction.lag.ms"),
@@ -157,7 +152,7 @@ const SYNONYMS: &[(&str, &str)] = &[
     ("message.max.bytes", "max.message.bytes"),
 ];
 
-/// The name under which a broker has the default for this setting, in the same unit.
+/// The broker setting that holds the default for a topic setting, in the same unit.
 pub fn broker_name(name: &'static str) -> &'static str {
     let has_same_unit = |brokers: &str| brokers.ends_with(".ms") == name.ends_with(".ms");
     let found = SYNONYMS.iter().find(|(brokers, topics)| *topics == name && has_same_unit(brokers));
@@ -168,10 +163,7 @@ pub fn kind_of(name: &str) -> Option<Kind> {
     SETTINGS.iter().find(|setting| setting.name == name).map(|setting| setting.kind)
 }
 
-/// Finds a setting by its name.
-///
-/// # Errors
-/// Names the setting that was probably meant, or says why there is none any more.
+/// Finds a setting. The error suggests the closest name or the replacement.
 pub fn find(name: &str) -> Result<&'static Setting, String> {
     if let Some(setting) = SETTINGS.iter().find(|setting| setting.name == name) {
         return Ok(setting);

@@ -1,12 +1,11 @@
-//! Parses the values of topic settings, and shows them as Kafka does. The kind of value that each
-//! setting takes is in `table`.
+//! Parses the values of topic settings, and formats them as Kafka does.
 
 use std::fmt;
 
 use crate::policy::FlushPolicy;
 use crate::policy::units::{parse_size, parse_time};
 
-/// The unit of a whole number. If there is one, the value may be written like `64KiB` or `10s`.
+/// The unit of an integer. A value with a unit may be written like `64KiB` or `10s`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Unit {
     None,
@@ -14,7 +13,6 @@ pub enum Unit {
     Millis,
 }
 
-/// The kind of value that a setting takes.
 #[derive(Copy, Clone, Debug, PartialEq)]
 pub enum Kind {
     Int {
@@ -28,14 +26,14 @@ pub enum Kind {
     Ratio,
     Flag,
     OneOf(&'static [&'static str]),
-    /// A list of these names, which may be empty.
+    /// A possibly empty list of these names.
     List(&'static [&'static str]),
-    /// A list of `partition:broker` pairs, or `*`, or nothing.
+    /// A possibly empty list of `partition:broker` pairs, or `*`.
     Replicas,
     Policy,
 }
 
-/// A value that was checked against its kind.
+/// A validated value.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Value {
     Int(i64),
@@ -49,7 +47,7 @@ impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Value::Int(number) => number.fmt(f),
-            // Kafka prints a double here, so 1 is shown as 1.0.
+            // Kafka prints a double: 1.0, not 1.
             Value::Ratio(ratio) => write!(f, "{ratio:?}"),
             Value::Flag(flag) => flag.fmt(f),
             Value::Text(text) => f.write_str(text),
@@ -59,10 +57,7 @@ impl fmt::Display for Value {
 }
 
 impl Kind {
-    /// Parses a value of this kind.
-    ///
-    /// # Errors
-    /// Says what is wrong with the text, and what would be accepted.
+    /// Parses a value. The error says what is accepted.
     pub fn parse(self, text: &str) -> Result<Value, String> {
         let text = text.trim();
         match self {
@@ -92,8 +87,7 @@ impl Kind {
     }
 }
 
-/// Parses a whole number. As in Kafka, a plain number counts bytes or milliseconds. A number with a
-/// unit is converted.
+/// As in Kafka, a plain integer counts bytes or milliseconds.
 fn int(text: &str, unit: Unit, low: i64, high: i64) -> Result<i64, String> {
     let with_unit = || match unit {
         Unit::None => None,
