@@ -1,8 +1,7 @@
-//! The list of all topics, which every shard has. Such a list never changes: each change of a topic
-//! makes a new list, and all shards get that.
+//! The immutable list of all topics. Each topic change builds a new list for all shards.
 //!
-//! Only the [`Marks`] in it change. Each partition has some: its shard publishes the partition's
-//! offsets there, and any thread may read them.
+//! Only the [`Marks`] in it change: a partition's shard publishes its offsets there, for any thread
+//! to read.
 
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
@@ -26,12 +25,12 @@ pub fn handle_index(handle: Handle) -> usize {
 
 macro_rules! marks {
     ($($(#[doc = $doc:literal])* $name:ident),+ $(,)?) => {
-        /// A partition's offsets as its owner last published them, read by any thread. Each of them
-        /// is at most one turn old. They may be from different turns.
+        /// A partition's offsets and gauges as its shard last published them. Each is at most one
+        /// event-loop iteration old; they are not read atomically together.
         #[derive(Debug, Default)]
         pub struct Marks { $($(#[doc = $doc])* pub $name: AtomicI64,)+ }
 
-        /// A copy of [`Marks`].
+        /// A snapshot of [`Marks`].
         #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
         pub struct MarksNow { $($(#[doc = $doc])* pub $name: i64,)+ }
 
@@ -48,30 +47,29 @@ macro_rules! marks {
 }
 
 marks! {
-    /// First offset a reader may ask for.
+    /// Log start offset.
     start,
     /// Base offset of the first segment.
     first_base,
-    /// End of the records that a consumer may read.
+    /// High watermark: the end of the records that a consumer may read.
     high_watermark,
     /// End of the records that have offsets.
     staged,
     /// End of the records that were written to the file.
     written,
-    /// End of the records that were flushed to the disk.
+    /// End of the durable records.
     durable,
     /// Leader epoch of new batches.
     epoch,
     /// Bytes of all `.log` files.
     bytes,
     segments,
-    /// A scan after a crash starts here: everything below is flushed and complete.
+    /// Crash recovery scans from here: everything below is durable and complete.
     recovery_point,
     /// Number of ranges known to be damaged on the disk, and the first offset in the first one.
     damaged,
     damaged_from,
-    /// Bytes of record batches that came in and went out since the server's start, and how busy
-    /// that makes the partition: see `traffic`.
+    /// Bytes appended and fetched since the server's start, and their decayed sum: see `traffic`.
     bytes_in,
     bytes_out,
     heat,
@@ -80,9 +78,9 @@ marks! {
     state,
 }
 
-/// [`Marks`]'s `state` of a partition whose write or flush failed.
+/// The `state` in the [`Marks`] of a partition whose write or flush failed.
 pub const STATE_POISONED: i64 = 3;
-/// [`Marks`]'s `state` of a partition that no shard has open.
+/// The `state` in the [`Marks`] of a partition that no shard has open.
 pub const STATE_NOT_OPEN: i64 = 5;
 
 pub use crate::protocol::topics::STATE_NAMES;
@@ -99,14 +97,14 @@ pub struct PartitionEntry {
 pub struct TopicEntry {
     pub name: String,
     pub id: [u8; 16],
-    /// Overrides as given, name then value.
+    /// The topic's config overrides, as name and value.
     pub configs: Vec<(String, String)>,
     pub partitions: Vec<PartitionEntry>,
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Owner {
-    /// No such partition, or not any more.
+    /// The partition does not exist, or no longer does.
     Stale,
     Shard(ShardId),
 }
@@ -119,7 +117,7 @@ pub struct Catalogue {
     /// Positions in `topics`.
     by_name: HashTable<u32>,
     by_id: HashTable<u32>,
-    /// By handle index.
+    /// Indexed by [`handle_index`].
     owners: Vec<Option<(Handle, ShardId)>>,
     partitions: usize,
 }
@@ -131,7 +129,7 @@ impl Catalogue {
         catalogue
     }
 
-    /// A copy with a new topic, or with one that has more partitions than before.
+    /// Returns a copy with this topic added or replaced.
     pub(crate) fn with(&self, topic: Arc<TopicEntry>) -> Catalogue {
         let mut catalogue = self.clone();
         catalogue.insert(topic);

@@ -1,4 +1,4 @@
-//! The settings that a shard is given at its start.
+//! A shard's settings and memory limits.
 
 use std::path::PathBuf;
 
@@ -6,25 +6,25 @@ use crate::format::validate::Depth;
 use crate::io::sending::{Rates, SendPath};
 use crate::types::{AckLevel, Micros, ShardId};
 
-/// The setting `--cold-reads`: the fate of pages that a fetch brought into the page cache.
+/// `--cold-reads`: the treatment of pages that a fetch reads from the disk.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub enum ColdReads {
-    /// They stay, and what follows them is read ahead.
+    /// The pages stay in the page cache, and the following ones are read ahead.
     #[default]
     Cached,
-    /// They leave it again, so that they push out nothing that others read.
+    /// The pages are dropped after the read, so that they evict no hot data.
     Dontcache,
 }
 
 /// Settings of fetches.
 #[derive(Clone, Debug, Default)]
 pub struct FetchConfig {
-    /// One way for all replies, if the user wants that. Else each gets the best one.
+    /// The send path for all responses (`--fetch-path`). `None` chooses one for each response.
     pub forced_path: Option<SendPath>,
     pub cold_reads: ColdReads,
-    /// Cost of each way to send on this machine, if it was measured.
+    /// The calibrated throughput of each send path, if it was measured.
     pub rates: Option<Rates>,
-    /// The engine can send by reference.
+    /// The engine supports zero-copy sends (`IORING_OP_SEND_ZC`).
     pub has_send_zc: bool,
 }
 
@@ -39,15 +39,15 @@ pub struct ShardConfig {
     pub frame_bytes_max: u32,
     pub fetch_bytes_max: usize,
     pub in_flight_max: usize,
-    /// Most connections at the same time. Any more are accepted and closed at once.
+    /// Connections beyond this number are accepted and closed at once.
     pub connections_max: usize,
     pub stop_timeout: Micros,
     /// Kafka's `log.retention.check.interval.ms`.
     pub retention_interval: Micros,
-    /// A file on the one file system that holds all logs, where its syncfs(2) may flush many at
-    /// once; `None` where each log is to be flushed by itself.
+    /// A file on the file system that holds all logs, for syncfs(2). With `None`, each log is
+    /// flushed by its own fdatasync(2).
     pub syncfs_by: Option<PathBuf>,
-    /// Descriptors that the files of this shard's logs may take.
+    /// File descriptors that this shard's logs may use.
     pub files_max: usize,
     pub hello: Hello,
 }
@@ -55,16 +55,13 @@ pub struct ShardConfig {
 /// The bounds on a shard's memory outside its buffer pool, and on Kafka's requests.
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct ShardLimits {
-    /// Largest Kafka request. A large Produce request is taken batch by batch, so this needs no
-    /// memory.
+    /// Largest Kafka request. A large Produce request is streamed, so this reserves no memory.
     pub kafka_request_bytes_max: usize,
-    /// Largest batch of such a request, and largest Kafka request of any other kind. These are
-    /// buffered whole.
+    /// Largest batch of a streamed request, and largest request of any other kind.
     pub kafka_buffered_bytes_max: usize,
     /// Most items in all lists of one Kafka request together.
     pub kafka_items_max: usize,
-    /// Memory for decoded requests that wait for their response. Reads and writes each have this
-    /// much.
+    /// Memory for decoded requests that await their response, for reads and for writes each.
     pub decoded_bytes_max: usize,
     /// Kernel memory for socket buffers above the smallest size. `None` leaves their size to TCP's
     /// autotuning.
@@ -90,7 +87,6 @@ impl ShardLimits {
         (bytes > Self::SOCKET_BUFFER_BYTES_MIN).then_some(bytes)
     }
 
-    /// The limits of a shard that has no memory budget.
     pub fn unbounded(frame_bytes_max: u32) -> ShardLimits {
         ShardLimits {
             kafka_request_bytes_max: frame_bytes_max as usize,
@@ -104,7 +100,7 @@ impl ShardLimits {
     }
 }
 
-/// The answer to hello, which is the same for every shard.
+/// The contents of the hello response, the same for every shard.
 #[derive(Clone, Debug)]
 pub struct Hello {
     pub server: String,

@@ -1,9 +1,7 @@
-//! The engine of a shard and its clock: operations go in with a label, and come out when they have
-//! ended.
+//! A shard's I/O engine and clock: submits labelled operations and reaps their completions.
 //!
-//! The clock is read when completions are fetched, once for all that happens in a turn. Whoever
-//! leaves work behind that no completion will bring back asks for another turn at once, with
-//! [`EventLoop::turn_again`]; else the shard sleeps in the kernel.
+//! The clock is read once per event-loop iteration. The shard sleeps in the kernel between
+//! iterations, unless a part has called [`EventLoop::turn_again`].
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -18,15 +16,14 @@ use crate::types::{Micros, WallMs};
 
 pub struct EventLoop<I: Io> {
     io: I,
-    /// Operations that the engine had no room for, in order.
+    /// Operations that did not fit the submission queue, in order.
     backlog: VecDeque<(Op, Tag)>,
-    /// Completions that were fetched and not handled yet. The vector is used again in each turn.
+    /// Completions that are reaped and not yet dispatched. The allocation is reused.
     done: Vec<Done>,
     now: Micros,
     wall: WallMs,
-    /// Something is left that needs another turn at once.
     needs_turn: bool,
-    /// Somebody was refused buffer memory in this turn.
+    /// A buffer allocation failed in this iteration.
     memory_refused: bool,
 }
 
@@ -43,30 +40,29 @@ impl<I: Io> EventLoop<I> {
         }
     }
 
-    /// The time at which this turn began, by the monotonic clock.
+    /// The monotonic time at which this iteration began.
     #[inline]
     pub fn now(&self) -> Micros {
         self.now
     }
 
-    /// The same by the wall clock.
+    /// The wall-clock time at which this iteration began.
     #[inline]
     pub fn wall(&self) -> WallMs {
         self.wall
     }
 
-    /// Reads the clock. Only for what is measured within a turn.
+    /// Reads the clock, to time something within an iteration.
     pub fn read_clock(&self) -> Micros {
         self.io.now()
     }
 
-    /// Processor time that this thread has taken.
+    /// CPU time of this thread.
     pub fn thread_time(&self) -> Micros {
         self.io.thread_time()
     }
 
-    /// Hands an operation to the engine. One that the engine has no room for is kept, in order, for
-    /// the next turn.
+    /// Submits an operation, or keeps it for the next iteration if the submission queue is full.
     pub fn submit(&mut self, op: Op, label: Label) {
         let tag = label.to_tag();
         if !self.backlog.is_empty() {
@@ -87,13 +83,13 @@ impl<I: Io> EventLoop<I> {
         }
     }
 
-    /// Begins a turn: submits what is queued, sleeps until something has ended or `wait` is over,
-    /// and reads the clock. Gives the time asleep.
+    /// Begins an iteration: submits what is queued, waits for a completion or the end of `wait`,
+    /// and reads the clock. Returns the time asleep.
     pub fn reap(&mut self, wait: Wait) -> Result<Micros, Errno> {
         self.submit_backlog();
         self.io.do_postponed()?;
         self.needs_turn = false;
-        // A busy turn reads the clock once; one that sleeps can afford to read it twice.
+        // A busy iteration reads the clock once; one that sleeps can afford a second read.
         let asleep_since = (!matches!(wait, Wait::No)).then(|| self.io.now());
         self.io.reap(wait, &mut self.done)?;
         self.now = self.io.now();
@@ -101,7 +97,7 @@ impl<I: Io> EventLoop<I> {
         Ok(asleep_since.map_or(Micros(0), |since| self.now.since(since)))
     }
 
-    /// The operations that have ended. Give the vector back with [`EventLoop::reuse`].
+    /// Takes the reaped completions. Return the vector with [`EventLoop::reuse`].
     pub fn take_done(&mut self) -> Vec<Done> {
         std::mem::take(&mut self.done)
     }
@@ -111,7 +107,7 @@ impl<I: Io> EventLoop<I> {
         self.done = done;
     }
 
-    /// Something is left to do: the next turn doesn't sleep.
+    /// Keeps the next iteration from sleeping, for work that no completion will trigger.
     pub fn turn_again(&mut self) {
         self.needs_turn = true;
     }
@@ -120,42 +116,40 @@ impl<I: Io> EventLoop<I> {
         self.needs_turn
     }
 
-    /// Somebody got no buffer memory and has to try again.
     pub fn memory_was_refused(&mut self) {
         self.memory_refused = true;
     }
 
-    /// True if somebody got no buffer memory since this was asked last.
+    /// Returns true if a buffer allocation has failed since the last call.
     pub fn take_memory_refused(&mut self) -> bool {
         std::mem::take(&mut self.memory_refused)
     }
 
-    /// Nothing waits for room in the engine.
     pub fn has_no_backlog(&self) -> bool {
         self.backlog.is_empty()
     }
 
-    /// Operations are under way.
+    /// Returns true while operations are in flight.
     pub fn is_busy(&self) -> bool {
         self.io.in_flight() > 0
     }
 
-    /// True if the page cache has all of a range of a file. Doesn't wait to find out.
+    /// Returns true if the whole range is in the page cache. Never blocks.
     pub fn is_resident(&mut self, file: FileId, pos: u64, len: u32) -> bool {
         self.io.is_resident(file, pos, len)
     }
 
-    /// Reads from a file at once if the page cache has all that is asked for; else reads nothing.
+    /// Reads the range synchronously if all of it is in the page cache; else reads nothing.
     pub fn read_cached(&mut self, file: FileId, pos: u64, max: u32, into: &mut Window) -> bool {
         self.io.read_cached(file, pos, max, into)
     }
 
-    /// Bytes that may still be written on the file system of `dir`, if that can be told.
+    /// Free bytes on the file system of `dir`, if known.
     pub fn usable_bytes(&self, dir: &Path) -> Option<u64> {
         self.io.usable_bytes(dir)
     }
 
-    /// The address that a socket's peer has connected to.
+    /// The local address of a socket.
     pub fn own_address(&self, socket: FileId) -> Option<SocketAddr> {
         self.io.own_address(socket)
     }
@@ -164,7 +158,6 @@ impl<I: Io> EventLoop<I> {
         self.io.enlarge_socket_buffers(socket, bytes);
     }
 
-    /// Number of times that this thread went to sleep.
     pub fn sleeps(&self) -> u64 {
         self.io.sleeps()
     }
@@ -173,9 +166,8 @@ impl<I: Io> EventLoop<I> {
         self.io.counters()
     }
 
-    /// Does work that waits for its files, such as opening a log. What ends meanwhile and belongs
-    /// to others is handled in the next turn, which comes at once: the wait may also have taken the
-    /// wake-up of a message.
+    /// Runs blocking file work, such as opening a log. The next iteration does not sleep: the wait
+    /// may have reaped other completions, or consumed the wake-up of a message.
     pub fn wait_for<R>(&mut self, pool: &Pool, work: impl FnOnce(&mut Blocking<'_, I>) -> R) -> R {
         let mut blocking = Blocking::new(&mut self.io, pool.clone());
         let result = work(&mut blocking);

@@ -1,5 +1,4 @@
-//! The counters and latencies of a shard. Every part adds to them; they are read only when the
-//! control thread asks.
+//! A shard's counters and latency histograms. The control thread asks for snapshots of them.
 
 use super::histograms::{Counters, Stage, Stages};
 use crate::types::Micros;
@@ -11,7 +10,7 @@ pub struct Figures {
 }
 
 impl Figures {
-    /// Adds to the counters: `figures.count(|sum| sum.requests += 1)`.
+    /// Updates the counters: `figures.count(|sum| sum.requests += 1)`.
     #[inline]
     pub fn count(&mut self, add: impl FnOnce(&mut Counters)) {
         add(&mut self.counters);
@@ -23,12 +22,12 @@ impl Figures {
         self.stages.record(stage, took);
     }
 
-    /// The same for several requests that took equally long.
+    /// Records the same latency for several requests.
     pub fn time_each(&mut self, stage: Stage, took: Micros, requests: u64) {
         self.stages.record_n(stage, took, requests);
     }
 
-    /// Bytes of record batches that came in and went out.
+    /// Bytes of record batches appended and fetched.
     pub fn bytes_moved(&self) -> u64 {
         self.counters.bytes_in + self.counters.fetch_bytes
     }
@@ -37,8 +36,7 @@ impl Figures {
         self.counters
     }
 
-    /// Gives the histograms away and goes on with `empty` ones: they are more than a megabyte, and
-    /// to copy them would hold up clients.
+    /// Swaps the histograms for `empty` ones. Copying their megabyte would stall clients.
     pub fn swap_stages(&mut self, empty: Stages) -> Stages {
         std::mem::replace(&mut self.stages, empty)
     }

@@ -1,4 +1,4 @@
-//! The mailbox of the groups' thread. It is bounded by the number of requests and by their heap
+//! The mailbox of the group coordinator's thread. It bounds the number of requests and their heap
 //! bytes, because a decoded request may take fifty times the bytes of its frame.
 
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use ringlog_kafka::messages::OffsetFetchRequestTopic;
 use super::kafka::Call;
 use super::mailbox::MAILBOX_MESSAGES_MAX;
 
-/// The sending end. The groups' thread ends when all clones are gone.
+/// The sending end. The coordinator's thread ends when all clones are dropped.
 #[derive(Clone, Debug)]
 pub struct GroupsMailbox {
     /// `None` only wakes the thread.
@@ -55,7 +55,8 @@ impl GroupsMailbox {
         (GroupsMailbox { sender, queued_bytes: Arc::default(), bytes_max }, GroupsInbox(receiver))
     }
 
-    /// Never waits. An empty mailbox takes a request of any size, so that the thread can refuse it.
+    /// Never blocks. An empty mailbox takes a request of any size, so that the thread can refuse
+    /// it.
     pub(crate) fn try_send(&self, call: Box<Call>) -> Result<(), TrySendError<()>> {
         let bytes = call_bytes(&call);
         let before = self.queued_bytes.fetch_add(bytes, Relaxed);

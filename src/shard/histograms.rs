@@ -1,7 +1,6 @@
-//! The latency histograms of a shard, one for each stage that a request passes, and its counters.
+//! The latency histograms of a shard, one for each stage of a request, and its counters.
 //!
-//! Each shard has a set of its own, so recording takes no lock. The control thread asks for the
-//! sets and merges them.
+//! Each shard has its own set, so recording takes no lock. The control thread merges the sets.
 
 use std::borrow::Cow;
 
@@ -11,7 +10,7 @@ use hdrhistogram::serialization::{Serializer, V2DeflateSerializer};
 use crate::io::sending::SendPath;
 use crate::types::Micros;
 
-/// Longest latency that is told apart, in microseconds. Longer ones count as this.
+/// Highest trackable latency, in microseconds. Higher ones are clamped to it.
 pub const LATENCY_US_MAX: u64 = 60_000_000;
 const SIGNIFICANT_DIGITS: u8 = 3;
 
@@ -19,25 +18,26 @@ const SIGNIFICANT_DIGITS: u8 = 3;
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[repr(usize)]
 pub enum Stage {
-    /// Bytes reaped until the batches are checked and staged.
+    /// From the completion of the receive until the batches are validated and staged.
     Parse,
-    /// Staged until the write that carries it is submitted.
+    /// From staging until the write is submitted.
     Queue,
-    /// Write submitted until it completed.
+    /// From the submission of the write until its completion.
     Write,
-    /// Write completed until the ack level is met (no flush: about zero).
+    /// From the completion of the write until the ack level is met; about zero without a flush.
     Flush,
-    /// Ack level met until the response left to the kernel.
+    /// From meeting the ack level until the kernel has the response.
     Ack,
-    /// Bytes reaped until the response left: the whole produce request.
+    /// The whole produce request, from the receive until the kernel has the response.
     Produce,
-    /// Fetch begun until its ranges are known (time parked excluded).
+    /// From the start of a fetch until its file ranges are known, without long polling.
     Lookup,
-    /// Ranges known until the bytes are in the reply (`sendfile`: zero).
+    /// From then until the bytes are in the response; zero with `sendfile`.
     Read,
-    /// Reply ready until it left to the kernel.
+    /// From the finished response until the kernel has it.
     Send,
-    /// Fetch begun, or woken from its park, until the reply left.
+    /// The whole fetch, from its start or the end of its long poll until the kernel has the
+    /// response.
     Fetch,
 }
 
@@ -54,14 +54,13 @@ pub const STAGES: [(Stage, &str); 10] = [
     (Stage::Fetch, "fetch.total"),
 ];
 
-/// Upper bounds of the buckets that sum a histogram up, in microseconds. They reach from an append
-/// that waits for no disk to a disk that hardly moves.
+/// Upper bounds of the buckets that summarize a histogram, in microseconds.
 pub const BUCKETS_US: [u64; 19] = [
     10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 25_000, 50_000, 100_000, 250_000,
     500_000, 1_000_000, 2_500_000, 5_000_000, 10_000_000,
 ];
 
-/// A stage's histogram in a few numbers.
+/// A summary of one stage's histogram.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub struct Buckets {
     pub count: u64,
@@ -76,8 +75,8 @@ impl Buckets {
         let mut buckets = Buckets { count: histogram.len(), ..Buckets::default() };
         for step in histogram.iter_recorded() {
             let (us, count) = (step.value_iterated_to(), step.count_at_value());
-            // The histogram doesn't tell some neighbouring values apart. The lowest of them counts,
-            // so that a latency equal to a bound is in the bucket of that bound.
+            // The histogram merges neighbouring values. Using the lowest of them keeps a latency
+            // that equals a bound in that bound's bucket.
             let us = histogram.lowest_equivalent(us);
             buckets.sum_us = buckets.sum_us.saturating_add(us.saturating_mul(count));
             if let Some(at) = BUCKETS_US.iter().position(|bound| us <= *bound) {
@@ -88,8 +87,8 @@ impl Buckets {
     }
 }
 
-/// The latencies of one stage. Requests of one turn mostly take equally long, so the last value is
-/// only counted, and recorded when another one comes.
+/// The latencies of one stage. The requests of one iteration mostly take equally long, so repeats
+/// of the last value are only counted, and recorded when the value changes.
 #[derive(Clone, Debug)]
 struct Timed {
     histogram: Histogram<u64>,
@@ -125,7 +124,7 @@ impl Timed {
         self.settle();
     }
 
-    /// The histogram with the values that are only counted yet.
+    /// The histogram including the repeats that are not recorded yet.
     fn whole(&self) -> Cow<'_, Histogram<u64>> {
         if self.repeats == 0 {
             return Cow::Borrowed(&self.histogram);
@@ -136,7 +135,7 @@ impl Timed {
     }
 }
 
-/// One histogram a stage, in microseconds.
+/// One histogram for each stage, in microseconds.
 #[derive(Clone, Debug)]
 pub struct Stages(Vec<Timed>);
 
@@ -159,7 +158,7 @@ impl Stages {
         self.0.iter_mut().zip(&other.0).for_each(|(mine, theirs)| mine.merge(theirs));
     }
 
-    /// Forgets all times and keeps the memory.
+    /// Resets the histograms and keeps their memory.
     pub fn clear(&mut self) {
         for timed in &mut self.0 {
             timed.histogram.reset();
@@ -167,7 +166,7 @@ impl Stages {
         }
     }
 
-    /// In the order of [`STAGES`].
+    /// Summarizes each stage, in the order of [`STAGES`].
     pub fn buckets(&self) -> Vec<Buckets> {
         self.0.iter().map(|timed| Buckets::of(&timed.whole())).collect()
     }
@@ -189,22 +188,22 @@ impl Stages {
     }
 }
 
-/// The two kinds of counters.
+/// The metric type of a field of [`Counters`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// A sum that grows from the server's start on.
+    /// A counter: it grows from the server's start on.
     Total,
-    /// A number that rises and falls.
+    /// A gauge: it rises and falls.
     Now,
 }
 
 macro_rules! counters {
     ($($(#[doc = $doc:literal])+ $name:ident: $kind:ident),+ $(,)?) => {
-        /// Plain counts of a shard.
+        /// The counters and gauges of a shard.
         #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
         pub struct Counters { $($(#[doc = $doc])* pub $name: u64,)+ }
 
-        /// Name, kind and meaning of each of [`Counters::named`], in their order.
+        /// Name, type and help text of each of [`Counters::named`], in their order.
         pub const COUNTERS: &[(&str, Kind, &str)] =
             &[$((stringify!($name), Kind::$kind, concat!($($doc),+)),)+];
 
@@ -225,7 +224,7 @@ macro_rules! counters {
     };
 }
 
-/// Why a produce request was refused: each has a counter beside that of all refusals.
+/// The reason for which a produce request was refused. Each has its own counter.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum RefusedFor {
     NoSpace,
@@ -256,20 +255,20 @@ impl Counters {
 
 // The comment above each counter is also its HELP text on the metrics page.
 counters! {
-    /// Turns of the shard's loop.
+    /// Iterations of the shard's event loop.
     ticks: Total,
-    // The system's own figure would mislead: kernels before 6.15 call this time iowait.
+    // The kernel's own accounting misleads: before 6.15 it reports this time as iowait.
     /// Time asleep in the kernel with nothing to do.
     idle_us: Total,
     /// Connections accepted.
     connections_accepted: Total,
     /// Connections closed at once, because there were too many.
     connections_refused: Total,
-    /// Connections closed for standing still while others needed their memory.
+    /// Stalled or silent connections closed to free memory or connection slots.
     stalled_closed: Total,
     /// Connections open now.
     connections_open: Now,
-    /// Frames that were no request of this protocol; each closed its connection.
+    /// Malformed or foreign frames; each closed its connection.
     frames_refused: Total,
     /// Requests of all kinds.
     requests: Total,
@@ -291,7 +290,7 @@ counters! {
     produce_refused_unready: Total,
     /// Produce requests refused because the partition is on another shard, or was deleted.
     produce_refused_elsewhere: Total,
-    /// Produce requests refused for what they hold: a batch, its size or its sequence.
+    /// Produce requests refused for an invalid batch, size or sequence number.
     produce_refused_invalid: Total,
     /// Batches appended.
     batches: Total,
@@ -306,7 +305,7 @@ counters! {
     records_past_retention: Total,
     /// Fetch requests.
     fetch_requests: Total,
-    /// Fetches that waited for new records.
+    /// Fetches that waited for new records (long polling).
     fetches_parked: Total,
     /// Times that a fetch examined a partition.
     fetch_lookups: Total,
@@ -314,39 +313,39 @@ counters! {
     fetch_sessions: Now,
     /// Memory that the fetch sessions take, as an upper estimate.
     fetch_session_bytes: Now,
-    /// Idle fetch sessions evicted to make room for others.
+    /// Idle fetch sessions evicted from a full cache.
     fetch_sessions_evicted: Total,
     /// Fetches that got no session, or lost theirs, because the cache was full.
     fetch_sessions_refused: Total,
     /// Bytes of batches fetched.
     fetch_bytes: Total,
-    /// Bytes of batches fetched that were not in memory.
+    /// Bytes of batches fetched from the disk.
     fetch_bytes_cold: Total,
-    /// Fetched bytes that left by send (--fetch-path).
+    /// Fetched bytes sent by send (--fetch-path).
     fetch_bytes_send: Total,
-    /// Fetched bytes that left by send-zc.
+    /// Fetched bytes sent by send-zc.
     fetch_bytes_send_zc: Total,
-    /// Fetched bytes that left by sendfile.
+    /// Fetched bytes sent by sendfile.
     fetch_bytes_sendfile: Total,
-    /// Fetched bytes that left by splice.
+    /// Fetched bytes sent by splice.
     fetch_bytes_splice: Total,
     /// Bytes of the trials of send (--fetch-path auto).
     trial_bytes_send: Total,
-    /// Thread time of the trials of send.
+    /// CPU time of the trials of send.
     trial_us_send: Total,
     /// Bytes of the trials of send-zc.
     trial_bytes_send_zc: Total,
-    /// Thread time of the trials of send-zc.
+    /// CPU time of the trials of send-zc.
     trial_us_send_zc: Total,
     /// Bytes of the trials of sendfile.
     trial_bytes_sendfile: Total,
-    /// Thread time of the trials of sendfile.
+    /// CPU time of the trials of sendfile.
     trial_us_sendfile: Total,
     /// Bytes of the trials of splice.
     trial_bytes_splice: Total,
-    /// Thread time of the trials of splice.
+    /// CPU time of the trials of splice.
     trial_us_splice: Total,
-    /// Requests that had to wait because a bound was reached.
+    /// Times that a request had to wait for memory or for a flush (backpressure).
     backpressure: Total,
     /// Writes of record batches.
     writes: Total,
@@ -356,7 +355,7 @@ counters! {
     flushes_together: Total,
     /// Durable writes to the journal.
     journal_commits: Total,
-    /// Entries in those commits; each stands in for the fdatasync of one log.
+    /// Entries in journal commits; each replaces the fdatasync of one log.
     journal_entries: Total,
     /// Bytes written to the journal, with padding.
     journal_bytes: Total,
@@ -377,19 +376,19 @@ counters! {
     records_unwritten: Now,
     /// Records written and not yet flushed, now.
     records_unflushed: Now,
-    /// Acks that waited for a flush; over flushes it is waiters a flush.
+    /// Acks that waited for a flush; divided by flushes, the size of a group commit.
     flush_waiters: Total,
-    /// Segments begun because the one before was full or old.
+    /// Segments rolled because of their size or age.
     segments_rolled: Total,
-    /// Segments that found their file ready.
+    /// Segments whose file was created ahead of the roll.
     segments_ready: Total,
-    /// Segments that began in a file that retention had taken away.
+    /// Segments that reused the file of a deleted one.
     segments_recycled: Total,
     /// Segments deleted by retention and deleted records.
     segments_deleted: Total,
     /// Bytes of deleted segments.
     bytes_deleted: Total,
-    /// Segments whose age is their file's, because a timestamp lies in the future.
+    /// Segments aged by their file's mtime, because a timestamp lies in the future.
     segments_from_the_future: Total,
     /// Passes in which a log was compacted.
     compactions: Total,
@@ -403,9 +402,9 @@ counters! {
     files_open: Now,
     /// Bytes of batches that recovery read.
     recovery_read_bytes: Total,
-    /// Places where recovery cut a log.
+    /// Places where recovery truncated a log.
     recovery_cuts: Total,
-    /// Bytes that recovery cut and keeps aside.
+    /// Bytes that recovery truncated and saved in side files.
     recovery_cut_bytes: Total,
     /// Ranges known to be damaged on the disk, now.
     damaged_ranges: Now,
@@ -415,11 +414,11 @@ counters! {
     out_of_order: Total,
     /// Idempotent producers that partitions remember now.
     producers_known: Now,
-    /// Idempotent producers forgotten because they were silent.
+    /// Idempotent producers whose state expired.
     producers_expired: Total,
-    /// Times that the shard's thread went to sleep until something happened.
+    /// Times that the shard's thread slept in the kernel.
     sleeps: Total,
-    /// Operations handed to the engine.
+    /// Operations submitted to the I/O engine.
     io_submitted: Total,
     /// System calls that submit operations or wait for them.
     io_enters: Total,
@@ -427,11 +426,11 @@ counters! {
     io_calls: Total,
     /// Operations handed to a worker thread on purpose.
     io_punted: Total,
-    /// Sends by reference.
+    /// Zero-copy sends.
     io_by_reference: Total,
-    /// Times that completions overflowed their queue.
+    /// Overflows of the completion queue.
     io_cq_overflows: Total,
-    /// Operations that the engine had no room for at first.
+    /// Operations delayed by a full submission queue.
     io_refused: Total,
 }
 
@@ -445,7 +444,7 @@ impl Counters {
         } += bytes;
     }
 
-    /// Adds the result of a trial of one way to send.
+    /// Adds the result of a trial run of one send path.
     pub fn charge(&mut self, way: SendPath, bytes: u64, took: Micros) {
         let (all, us) = match way {
             SendPath::Send => (&mut self.trial_bytes_send, &mut self.trial_us_send),

@@ -1,9 +1,8 @@
-//! Appends and reads that other threads of the server request by mail, for internal topics such as
-//! `__consumer_offsets`. They need no connection, so limits on connections do not apply to them.
+//! Appends and reads that other threads of the server request through a shard's mailbox, for
+//! internal topics such as `__consumer_offsets`. Limits on connections do not apply to them.
 //!
-//! An internal append is checked and staged like a client's, and is always acked as durable. Each
-//! request brings a channel with room for its one reply, so the shard never waits. A sender waits
-//! for its replies before it sends more, which bounds the queues here.
+//! Each request brings a channel for its one reply, so the shard never blocks. A sender waits for
+//! its replies before it sends more, which bounds the shard's queues.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
@@ -19,7 +18,7 @@ use crate::io::{Errno, Io, Op, Outcome};
 use crate::log::{Ack, FileRange, Located, OffsetLookup, Partition, PartitionState, Step, Waiter};
 use crate::types::{AckLevel, Handle, Offset};
 
-/// Internal appends wait under this name plus a number. No connection has all these bits set.
+/// Internal appends use the waiters from this one on. No connection has all these bits set.
 const FIRST_WAITER: u64 = (u32::MAX as u64) << 32;
 /// A read returns this much, unless its first batch is larger.
 const READ_BYTES: u32 = 240 << 10;
@@ -33,7 +32,7 @@ pub(crate) enum InternalRequest {
     Read { handle: Handle, offset: i64, batch_bytes_max: usize },
     /// Asks for the offsets at which these leader epochs end.
     EpochEnds(Vec<PartitionEpoch>),
-    /// Passes a large response to a client. The reply tells that the shard has taken it over.
+    /// Passes a large response to a client. The reply confirms that the shard has taken it.
     Respond { to: mailbox::Waiter, frame: Vec<u8> },
 }
 
@@ -110,7 +109,6 @@ impl ReplySender {
     }
 }
 
-/// True if no client waits under this name.
 pub(super) fn is_internal(waiter: Waiter) -> bool {
     waiter.0 >= FIRST_WAITER
 }
@@ -127,7 +125,7 @@ pub(super) struct Completion {
     pub result: Result<Outcome, Errno>,
 }
 
-/// The internal requests that are under way in one shard.
+/// The internal requests in progress in one shard.
 #[derive(Default)]
 pub(super) struct InternalRequests {
     /// Appends that are not staged yet, because their partition has too much unflushed data.
@@ -139,7 +137,8 @@ pub(super) struct InternalRequests {
 }
 
 impl InternalRequests {
-    /// The copy may exceed the pool's limit: producers that fill the pool must not stop commits.
+    /// Queues an append. Its copy may exceed the pool's limit: producers that fill the pool must
+    /// not block offset commits.
     pub fn append<I: Io>(
         &mut self,
         lent: &Lent<'_, I>,
@@ -200,7 +199,7 @@ impl InternalRequests {
         }
     }
 
-    /// Continues the first read, and starts the next one when that has ended.
+    /// Continues the first read, and starts the next one when that has finished.
     pub fn advance_reads<I: Io>(&mut self, lent: &mut Lent<'_, I>, mut done: Option<Completion>) {
         while let Some((read, _)) = self.reads.front_mut() {
             let Some(result) = read.advance(lent, done.take()).transpose() else { return };
@@ -228,7 +227,7 @@ pub(super) fn epoch_ends<I: Io>(
     InternalReply::EpochEnds(ends.collect())
 }
 
-/// One read: first a lookup in the log, then the read of the range that it found.
+/// One read: a lookup in the log, then the read of the range that it found.
 pub(super) struct InternalRead {
     handle: Handle,
     offset: i64,
@@ -342,7 +341,7 @@ impl InternalRead {
         if let Some(bytes) = into.bytes().get(skipped..skipped + range.len as usize) {
             return Ok(Some(InternalReply::Batches { bytes: bytes.to_vec(), end: self.end }));
         }
-        // With O_DIRECT, only the end of the file cuts a block.
+        // With O_DIRECT, only the end of the file yields a partial block.
         let is_cut = range.file.is_direct() && !into.len().is_multiple_of(DIRECT_BLOCK);
         match done.result {
             Ok(Outcome::Bytes(1..)) if !is_cut => {}

@@ -1,5 +1,5 @@
-//! The label of an operation says who waits for it. It travels with the operation as its tag, so
-//! that the result finds its way back.
+//! The label of an operation names the part that awaits it. It is packed into the operation's tag
+//! (io_uring's `user_data`), and routes the completion.
 
 use super::connections::Dialect;
 use super::connections::connection::ConnId;
@@ -8,10 +8,10 @@ use crate::log::LocalTag;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Label {
-    /// Nobody waits for it.
+    /// The completion is dropped.
     Ignore,
     Accept(Dialect),
-    /// A pause after a failed accept is over.
+    /// The timeout after a failed accept.
     AcceptAgain(Dialect),
     Receive(ConnId),
     Send(ConnId),
@@ -20,19 +20,18 @@ pub enum Label {
         slot: u32,
         local: LocalTag,
     },
-    /// A step of a fetch or of a time lookup.
+    /// A read or open of a fetch or a search.
     Fetch(u32),
-    /// The same for a read that has a share of the disks.
+    /// A cold read of a fetch, charged to the cold-read budget.
     DiskRead(u32),
-    /// Reads ahead of a reader of old records, with a share of the disks.
+    /// A read-ahead, charged to the cold-read budget.
     ReadAhead,
-    /// One flush for many logs.
     SyncFs,
-    /// A step of a read for another thread of the server.
+    /// A read or open for an internal request.
     InternalRead,
     /// A commit of the journal with this index.
     JournalCommit(u16),
-    /// A step that creates, retires or removes one of its files.
+    /// An operation on the files of the journal with this index.
     JournalFile(u16),
 }
 

@@ -1,6 +1,5 @@
-//! Messages from the control thread: partitions to open, close or alter, answers to requests that
-//! it took, and the question for the shard's figures. The groups' thread sends responses and
-//! internal requests to the same mailbox.
+//! Handles the messages in a shard's mailbox: partitions to open, close or alter, responses to
+//! forwarded requests, internal requests, and requests for metrics.
 
 use super::answer::Answer;
 use super::connections::connection::ConnId;
@@ -15,21 +14,20 @@ use crate::io::Io;
 use crate::protocol::api::{ResponseHeader, VERSION};
 use crate::protocol::error::Detail;
 
-/// Messages read in one turn.
 const MAIL_PER_TURN: usize = 64;
-/// Longer responses of the groups are refused while the buffer pool is beyond its limit.
+/// Longer responses of the group coordinator are refused while the buffer pool is over its limit.
 const RESPONSE_BYTES_ASSURED: usize = 64 << 10;
 
 impl<I: Io> Shard<I> {
     pub(super) fn read_mail(&mut self) {
-        // At the start: what was opened is sealed and closed before more is opened.
+        // During start-up, open logs must seal and close their files before more are opened.
         let has_too_many_files = self.partitions.has_too_many_files(self.config.files_max);
         if matches!(self.life, Life::Opening) && has_too_many_files && self.events.is_busy() {
             return;
         }
         let mut counted = 0;
-        // Alterations do not count: a client that was told of one may already have sent a request,
-        // which the new settings must govern.
+        // Config changes do not count: a client that was told of one may already have sent a
+        // request, which the new settings must govern.
         for _ in 0..=MAILBOX_MESSAGES_MAX {
             if counted == MAIL_PER_TURN {
                 break;
@@ -45,8 +43,8 @@ impl<I: Io> Shard<I> {
             counted += usize::from(!matches!(message, ToShard::Alter(..)));
             let opens = matches!(message, ToShard::Open(_));
             self.mail(message);
-            // Opening waits for its files: one a turn while others are served, or while files have
-            // to be closed first.
+            // Opening blocks, so only one partition is opened per iteration while clients are
+            // served or while too many files are open.
             let has_too_many_files = self.partitions.has_too_many_files(self.config.files_max);
             if opens && (matches!(self.life, Life::Serving) || has_too_many_files) {
                 break;
@@ -55,7 +53,7 @@ impl<I: Io> Shard<I> {
         self.events.turn_again();
     }
 
-    /// Tries again to send what the control thread's mailbox had no room for.
+    /// Retries the messages that did not fit the control thread's mailbox.
     pub(super) fn send_held_mail(&mut self) {
         if !self.control.push_held() {
             self.events.turn_again();
@@ -118,7 +116,7 @@ impl<I: Io> Shard<I> {
         }
     }
 
-    /// Clients that ask for large responses and do not read them must not fill the memory.
+    /// Bounds the memory of large responses that clients request and do not read.
     fn large_response(&mut self, to: Waiter, frame: Vec<u8>) {
         if frame.len() > RESPONSE_BYTES_ASSURED && self.pool.in_use() > self.pool.bytes_max() {
             let why = format!("no memory for a response of {} bytes now: try again", frame.len());
@@ -127,8 +125,7 @@ impl<I: Io> Shard<I> {
         self.control_replied(to, ErrorCode::None, frame);
     }
 
-    /// The answer of another thread: a response body, or a message when it is an error. For a Kafka
-    /// client the body is the whole frame.
+    /// Takes another thread's reply to a forwarded request. With an error, `body` is its message.
     fn control_replied(&mut self, to: Waiter, error: ErrorCode, body: Vec<u8>) {
         let (id, sequence) = ConnId::of(to);
         let Some(request) = self.connections.pending(id, sequence) else { return };
@@ -154,7 +151,7 @@ impl<I: Io> Shard<I> {
         self.connections.answer(id, sequence, answer);
     }
 
-    /// Gives away what was timed, and a copy of what was counted.
+    /// Sends the histograms and a copy of the counters to the control thread.
     fn snapshot(&mut self, empty: Stages) {
         let mut counters = self.figures.counters();
         counters.add(&self.partitions.counted());
@@ -179,7 +176,7 @@ impl<I: Io> Shard<I> {
         });
     }
 
-    /// Goes on with what was measured since the start.
+    /// Applies a calibration that finished after the start.
     fn learn(&mut self, learnt: Learnt) {
         let Learnt { rates, server, .. } = learnt;
         let fetch = &mut self.config.fetch;

@@ -1,8 +1,8 @@
 //! Messages between the control thread and the shards, and the data that they carry.
 //!
-//! Mailboxes are bounded: the control thread waits when one is full, a shard keeps its message and
-//! tries again in its next turn. Clients' appends and fetches never come this way: a client that
-//! asks the wrong shard is told which one is right. Those for internal topics do: see `internal`.
+//! Mailboxes are bounded. When one is full, the control thread blocks; a shard keeps its message
+//! and retries in its next iteration. Clients' appends and fetches never cross shards: a client
+//! that asks the wrong shard is redirected. Only those for internal topics do: see `internal`.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -27,15 +27,14 @@ use crate::shard::internal::{InternalCall, InternalError};
 use crate::shard::kafka::Call;
 use crate::types::{Handle, Offset, ShardId};
 
-/// Number of messages that a mailbox holds.
+/// The capacity of a mailbox, in messages.
 pub const MAILBOX_MESSAGES_MAX: usize = 1024;
 
 /// Identifies a request: the connection in its shard, and the number of the request there.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Waiter(pub u64);
 
-/// The settings of a topic that are in force: those of its logs, and what batches are checked
-/// against.
+/// A topic's effective settings: those of its logs, and the limits for validating batches.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
     pub log: LogConfig,
@@ -43,8 +42,7 @@ pub struct Settings {
     pub timestamp_after_max_ms: i64,
     /// `message.timestamp.type` is LogAppendTime.
     pub log_append_time: bool,
-    /// The codec in which batches are stored (`compression.type`). `None`: as their producer sent
-    /// them.
+    /// The codec for stored batches (`compression.type`). `None` keeps the producer's.
     pub compression: Option<Target>,
     pub compaction: CompactionConfig,
 }
@@ -70,10 +68,10 @@ pub struct PartitionSpec {
     pub topic: String,
     pub index: u32,
     pub settings: Settings,
-    /// The last stop of this directory was clean.
+    /// The last shutdown of this data directory was clean.
     pub clean: bool,
-    /// The most bytes that were written and not flushed since the last recovery. Recovery uses it
-    /// to tell a torn end of the log from damage.
+    /// The bound on unflushed bytes since the last recovery. Recovery uses it to tell a torn tail
+    /// from corruption.
     pub unflushed_max: Option<u64>,
     /// Tells recovery whether readers may have seen records that were not flushed.
     pub shown: Shown,
@@ -85,38 +83,37 @@ pub struct PartitionSpec {
 #[derive(Debug)]
 pub enum ToShard {
     Open(Box<PartitionSpec>),
-    /// Every partition of the start has been sent. The shard answers when all are open.
+    /// All partitions of the start-up have been sent. The shard replies when they are open.
     OpenedAll,
-    /// The shard may take connections.
+    /// The shard may accept connections.
     Serve,
     Drop(Handle),
-    /// The partition can't be served, whether it is open or not. Its requests are answered with
-    /// `why`.
+    /// The partition cannot be served, whether it is open or not. Its requests fail with `why`.
     Offline {
         handle: Handle,
         why: Arc<str>,
     },
     Alter(Handle, Box<Settings>),
     Learnt(Box<Learnt>),
-    /// The start of the partition's log was written to the disk; `None`: that failed.
+    /// The partition's log start offset was checkpointed; `None` if that failed.
     StartSaved(Handle, Option<Offset>),
     Compact(Handle, Box<CompactionOrder>),
     /// A disk is full: files of deleted segments are removed at once, not after their delay.
     RemoveNow,
     Catalogue(Arc<Catalogue>),
-    /// The thread of the groups has started, with this mailbox.
+    /// The group coordinator's thread has started, with this mailbox.
     Groups(GroupsMailbox),
-    /// The answer to a forwarded request.
+    /// The response to a forwarded request.
     Reply {
         to: Waiter,
         error: ErrorCode,
         body: Vec<u8>,
     },
-    /// The shard sends its histograms and counters, and goes on with these empty histograms.
+    /// The shard sends its histograms and counters, and continues with these empty histograms.
     Snapshot(Stages),
-    /// The shard closes every partition, sends the last answers, reports and ends.
+    /// The shard closes every partition, sends the last responses, reports and exits.
     Stop,
-    /// A request of the thread that keeps an internal topic.
+    /// A request from the thread that owns an internal topic.
     Internal(Box<InternalCall>),
 }
 
@@ -129,7 +126,7 @@ pub(crate) struct InternalTopic {
 
 pub(crate) type PreparedTopic = Result<Arc<TopicEntry>, InternalError>;
 
-/// A request to the control thread from the thread that keeps an internal topic.
+/// A request to the control thread from the thread that owns an internal topic.
 #[derive(Debug)]
 pub struct ControlCall(pub(crate) ControlRequest);
 
@@ -141,7 +138,7 @@ pub(crate) enum ControlRequest {
     OffsetsDeleted(Vec<[u8; 16]>),
 }
 
-/// An order of the thread that compacts logs. Answers go to it directly.
+/// A request from the log cleaner. The shard replies on the channel in it.
 #[derive(Debug)]
 pub enum CompactionOrder {
     Look {
@@ -153,17 +150,17 @@ pub enum CompactionOrder {
         old: Vec<OldSegment>,
         to: SyncSender<bool>,
     },
-    /// The log goes on with new segments in the place of old ones.
+    /// Replaces the old segments by the new ones.
     Exchange {
         old: Vec<OldSegment>,
         new: Vec<NewSegment>,
         to: SyncSender<bool>,
     },
-    /// `are_named`: the new segments have their names on the disk.
+    /// Ends a hold. `are_named` says that the new segments' file names are durable.
     Release {
         are_named: bool,
     },
-    /// A pass has ended.
+    /// Adds a finished pass to the metrics.
     Count(Box<Done>),
 }
 
@@ -184,30 +181,30 @@ pub struct ToCompact {
     pub name: String,
     pub dir: PathBuf,
     pub settings: Settings,
-    /// Everything before this offset was compacted, as far as is known.
+    /// The log is known to be compacted up to this offset.
     pub clean_to: Option<i64>,
 }
 
-/// Results of measurements that ended while the shard was serving already.
+/// The results of a calibration that finished while the shard was already serving.
 #[derive(Clone, Debug)]
 pub struct Learnt {
     pub rates: Option<Rates>,
-    /// The description of the server in answers to hello.
+    /// The description of the server in hello responses.
     pub server: String,
     /// This has no effect. Version 0.2.0 had it.
     #[doc(hidden)]
     pub storage: (Prealloc, FlushMethod),
 }
 
-/// A partition that was closed for a stop.
+/// A partition that was closed for a shutdown.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Closed {
     pub handle: Handle,
-    /// Flushed, trimmed and synced whole: the clean marker may be written.
+    /// The log is flushed and trimmed, so the clean-shutdown marker may be written.
     pub clean: bool,
 }
 
-/// Sums over all partitions that were recovered.
+/// Totals over all recovered partitions.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub struct Recovered {
     pub partitions: u64,
@@ -237,7 +234,7 @@ impl Recovered {
             "opened {partitions} partitions in {took:?}: read {scanned_bytes} of {log_bytes} \
              bytes, cut {cut_bytes} in {cuts} places, damaged ranges: {damaged}"
         );
-        // After a clean stop nothing is read, and there is nothing to know.
+        // After a clean shutdown nothing is scanned, and there is nothing to report.
         match scanned_bytes + cut_bytes + damaged > 0 {
             true => tracing::info!("{line}"),
             false => tracing::debug!("{line}"),
@@ -250,7 +247,7 @@ pub enum FromShard {
     Opened {
         shard: ShardId,
         handle: Handle,
-        /// The greatest producer id found in it (-1: none), or why it is offline.
+        /// The greatest producer id in the log (-1 for none), or why the partition is offline.
         result: Result<i64, String>,
     },
     OpenedAll {
@@ -261,7 +258,7 @@ pub enum FromShard {
         shard: ShardId,
         handle: Handle,
     },
-    /// Asks for the log start in the partition's marks to be written to the disk. The answer is
+    /// Asks for a checkpoint of the log start offset in the partition's marks. The reply is
     /// [`ToShard::StartSaved`].
     SaveStart {
         shard: ShardId,
@@ -273,17 +270,17 @@ pub enum FromShard {
         api: u8,
         body: Vec<u8>,
     },
-    /// A request of the Kafka protocol that the shard cannot answer by itself.
+    /// A Kafka request that the shard forwards.
     Kafka(Box<Call>),
     /// A write or flush of this partition failed: its directory may have failed, too.
     Poisoned {
         handle: Handle,
     },
-    /// Appends find no space on their disk. This is repeated every second.
+    /// Appends fail because their disk is full. This is repeated every second.
     LacksSpace,
     Snapshot {
         shard: ShardId,
-        /// Times since the last snapshot.
+        /// Latencies since the last snapshot.
         stages: Stages,
         counters: Box<Counters>,
     },
@@ -291,29 +288,29 @@ pub enum FromShard {
         shard: ShardId,
         closed: Vec<Closed>,
     },
-    /// The shard's thread ended without having been told to.
+    /// The shard's thread exited unexpectedly.
     Failed {
         shard: ShardId,
         why: String,
     },
-    /// The thread that compacts asks for the partitions that it may have to look after.
+    /// The log cleaner asks for the compacted partitions.
     CompactionAsked(SyncSender<Vec<ToCompact>>),
     /// A log was compacted up to this offset.
     Compacted {
         handle: Handle,
         clean_to: i64,
     },
-    /// Results of measurements. They come from the thread that measures, not from a shard.
+    /// Results from the calibration thread.
     Measured(Box<crate::io::probe::Figures>),
-    /// A signal asked for a stop. This comes from the signal thread, not from a shard.
+    /// The signal thread asks for a shutdown.
     StopAsked,
-    /// The metrics page wants its figures. This comes from the thread that serves the page.
+    /// The metrics thread asks for a snapshot.
     FiguresAsked(oneshot::Sender<Figures>),
-    /// This comes from the thread that keeps an internal topic.
+    /// A request from the thread that owns an internal topic.
     Internal(ControlCall),
 }
 
-/// The counters and latencies of all shards, short enough to be copied.
+/// The counters and latency summaries of all shards.
 #[derive(Clone, Debug, Default)]
 pub struct Figures {
     pub uptime: std::time::Duration,
@@ -326,7 +323,7 @@ pub struct Figures {
     pub shards: Vec<(Counters, Vec<Buckets>)>,
 }
 
-/// The control thread's end towards one shard.
+/// The sending end of a shard's mailbox.
 #[derive(Clone, Debug)]
 pub struct ShardBox {
     sender: SyncSender<ToShard>,
@@ -339,7 +336,7 @@ impl ShardBox {
         (ShardBox { sender, waker }, receiver)
     }
 
-    /// Waits while the mailbox is full; a shard that is gone takes nothing.
+    /// Blocks while the mailbox is full. Drops the message if the shard has exited.
     pub fn send(&self, message: ToShard) {
         let mut message = message;
         loop {
@@ -356,11 +353,11 @@ impl ShardBox {
     }
 }
 
-/// A shard's end towards the control thread: never waits.
+/// A shard's sending end of the control thread's mailbox. It never blocks.
 #[derive(Debug)]
 pub struct ControlBox {
     sender: SyncSender<FromShard>,
-    /// Messages that the control thread's mailbox had no room for, in order.
+    /// Messages that did not fit the mailbox, in order.
     held: std::collections::VecDeque<FromShard>,
 }
 
@@ -369,8 +366,8 @@ impl ControlBox {
         ControlBox { sender, held: std::collections::VecDeque::new() }
     }
 
-    /// True if a client's request may be sent. Without room it is refused as overloaded, so that
-    /// `held` grows only by answers to the control thread and by one message a partition.
+    /// Returns true if a client's request may be forwarded. Otherwise it is refused as overloaded,
+    /// so that `held` grows only by replies and by one message per partition.
     pub fn has_room(&self) -> bool {
         self.held.is_empty()
     }
@@ -380,7 +377,7 @@ impl ControlBox {
         self.push_held();
     }
 
-    /// Sends the messages that had no room. True: none is left.
+    /// Retries the held messages. Returns true if none is left.
     pub fn push_held(&mut self) -> bool {
         while let Some(message) = self.held.pop_front() {
             if let Err(TrySendError::Full(back)) = self.sender.try_send(message) {

@@ -76,23 +76,22 @@ pub(crate) use config::ShardLimits;
 pub use config::{ColdReads, FetchConfig, Hello, ShardConfig};
 pub use partitions::{JournalConfig, traffic};
 
-/// Receives of idle connections may hold at most one part in this many of a shard's memory.
+/// Receive buffers of idle connections may hold at most one part in this many of the buffer pool.
 const IDLE_PART: usize = 4;
 
-/// The stages in the life of a shard.
 #[derive(Debug)]
 enum Life {
-    /// Partitions are being opened; no connections yet.
+    /// Partitions are being recovered; no connections are accepted yet.
     Opening,
     Serving,
-    /// No new requests; partitions close, answers leave.
+    /// No requests are read; partitions close and the last responses are sent.
     Stopping {
         deadline: Micros,
     },
     Ended,
 }
 
-/// A shard. Make it on the thread that turns it: its engine belongs to that thread.
+/// A shard. Create it on the thread that runs it: its engine belongs to that thread.
 pub struct Shard<I: Io> {
     events: EventLoop<I>,
     figures: Figures,
@@ -102,12 +101,10 @@ pub struct Shard<I: Io> {
     fetches: Fetches,
     forwarder: Forwarder,
     internal: InternalRequests,
-    /// News of the logs, until they are passed on.
     heard: Heard,
     config: ShardConfig,
-    /// All buffer memory of the shard.
     pool: Pool,
-    /// When unused buffer memory is given back to the system next.
+    /// The time at which unused buffer memory is next returned to the system.
     trim_at: Micros,
     catalogue: Arc<Catalogue>,
     inbox: Receiver<ToShard>,
@@ -139,12 +136,12 @@ impl<I: Io> Shard<I> {
             let opened = Blocking::new(&mut io, pool.clone()).open(path, OpenHow::default());
             opened.inspect_err(|errno| tracing::warn!("{}: {errno}", path.display())).ok()
         });
-        // Peers that stay silent must fill neither the engine nor the memory: then nobody could be
-        // answered any more, not even an order to stop.
+        // Idle connections must exhaust neither the engine nor the memory, or the shard could not
+        // respond or even shut down.
         let by_memory = (pool.bytes_max() / IDLE_PART / CHUNK_BYTES_MIN).max(1);
         config.connections_max = config.connections_max.min(io.sockets_max()).min(by_memory);
         let mut events = EventLoop::new(io);
-        // Mail may have come while the file above was opened, and its wake-up with it.
+        // The blocking open above may have consumed the wake-up of a message.
         events.turn_again();
         Shard {
             events,
@@ -197,7 +194,7 @@ impl<I: Io> Shard<I> {
         self.partitions.recover_in_parallel(self.pool.bytes_max(), self.config.files_max);
     }
 
-    /// All parts at once, each borrowed by itself.
+    /// Borrows all parts separately.
     fn split(&mut self) -> (Lent<'_, I>, Parts<'_>) {
         let cx = Context {
             events: &mut self.events,
@@ -219,8 +216,8 @@ impl<I: Io> Shard<I> {
         (lent, parts)
     }
 
-    /// Connections that this shard takes: what it was told, or fewer if its engine or its memory
-    /// has no room for them.
+    /// The effective connection limit: the configured one, lowered to fit the engine and the
+    /// memory.
     pub fn connections_max(&self) -> usize {
         self.config.connections_max
     }

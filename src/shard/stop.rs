@@ -1,11 +1,12 @@
-//! The end of a shard: no new requests, every partition flushes and closes, the last answers leave.
+//! Graceful shutdown: no new requests, every partition flushes and closes, the last responses are
+//! sent.
 
 use super::mailbox::FromShard;
 use super::{Life, Shard};
 use crate::io::Io;
 use crate::types::Micros;
 
-/// The kernel may take this long to let go of connections that were closed.
+/// The kernel may take this long to complete the operations of closed connections.
 const LET_GO_TIMEOUT: Micros = Micros(1_000_000);
 
 impl<I: Io> Shard<I> {
@@ -20,7 +21,7 @@ impl<I: Io> Shard<I> {
         self.partitions.stop(self.config.files_max, now);
     }
 
-    /// Ends the shard once every partition is closed and every answer has left, or the time is up.
+    /// Ends the shard once every partition is closed and every response is sent, or on timeout.
     pub(super) fn step_stop(&mut self) {
         let Life::Stopping { deadline } = self.life else { return };
         let now = self.events.now();

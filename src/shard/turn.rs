@@ -1,7 +1,6 @@
-//! One turn of a shard. Its thread does nothing else than one turn after the other. In a turn, each
-//! completed operation goes to the part that asked for it, new requests are taken, the logs say
-//! what they want to write and flush, and answers leave. The next turn submits these operations to
-//! the kernel.
+//! One iteration of a shard's event loop: dispatch the completions, handle new requests, let the
+//! logs plan their writes and flushes, and send the responses. The next iteration submits the
+//! resulting operations to the kernel in one batch.
 
 use super::connections::connection::ConnId;
 use super::context::Lent;
@@ -14,18 +13,18 @@ use crate::io::{Done, Errno, Io, Op, Wait};
 use crate::log::Ack;
 use crate::types::{Micros, Offset};
 
-/// A request that waits for room is tried again this soon, even if nothing has ended.
+/// A request under backpressure is retried this soon, even without a completion.
 const TRY_AGAIN_AFTER: Micros = Micros(200);
-/// Buffer memory that nobody needs goes back to the system this often.
+/// Unused buffer memory is returned to the system this often.
 const TRIM_EVERY: Micros = Micros(5_000_000);
-/// Most fetches of one connection that are answered before other connections have their turn.
+/// Most pipelined fetches of one connection that share a send.
 const FETCHES_A_SEND_MAX: usize = 16;
 
 impl<I: Io> Shard<I> {
-    /// One turn. Sleeps in the kernel when there is nothing to do.
+    /// Runs one iteration of the event loop. Sleeps in the kernel when there is nothing to do.
     ///
     /// # Errors
-    /// When the engine itself is broken; the shard must end.
+    /// Fails if the I/O engine is broken; the shard must then exit.
     pub fn tick(&mut self) -> Result<(), Errno> {
         self.reap()?;
         self.hand_out();
@@ -43,7 +42,7 @@ impl<I: Io> Shard<I> {
         Ok(())
     }
 
-    /// Submits what was left by the last turn, and sleeps if there is nothing else to do.
+    /// Submits the last iteration's operations, and sleeps if there is nothing else to do.
     fn reap(&mut self) -> Result<(), Errno> {
         let is_busy =
             self.events.needs_turn() || self.connections.has_work() || self.partitions.has_work();
@@ -75,7 +74,6 @@ impl<I: Io> Shard<I> {
             .min(self.trim_at)
     }
 
-    /// Gives everything that has ended to the part that asked for it.
     fn hand_out(&mut self) {
         let mut done = self.events.take_done();
         for one in done.drain(..) {
@@ -122,7 +120,7 @@ impl<I: Io> Shard<I> {
         }
     }
 
-    /// Fetches and logs whose deadline has come go on.
+    /// Resumes the fetches and schedules the logs whose deadline has passed.
     fn wake_due(&mut self) {
         let (lent, parts) = &mut self.split();
         while let Some(fetch) = parts.fetches.next_due(lent.cx.events.now()) {
@@ -131,7 +129,7 @@ impl<I: Io> Shard<I> {
         self.partitions.list_due(self.events.now());
     }
 
-    /// These come before the requests of clients, so that producers cannot crowd them out.
+    /// Internal appends precede the clients' requests, so that producers cannot starve them.
     fn stage_internal_appends(&mut self) {
         if self.internal.has_queued_appends() {
             let (lent, parts) = &mut self.split();
@@ -139,7 +137,7 @@ impl<I: Io> Shard<I> {
         }
     }
 
-    /// Has the logs write and flush, then tells the others what came of it.
+    /// Submits each log's writes and flushes, then passes on acks and wakes waiting fetches.
     fn plan_logs(&mut self) {
         let (lent, Parts { fetches, internal, heard, .. }) = &mut self.split();
         lent.partitions.plan(&mut lent.cx, heard);
@@ -150,8 +148,7 @@ impl<I: Io> Shard<I> {
                 acked(lent, &ack, log_start);
             }
         }
-        // Lookups in a log that was replaced end before the woken fetches look again: those may
-        // find the new log.
+        // Lookups in a replaced log fail first, because the woken fetches may find the new log.
         for (handle, why) in heard.replaced.drain(..) {
             fetches.end_lookups(lent.connections, handle, &why);
             internal.log_replaced(handle, &why);
@@ -159,13 +156,13 @@ impl<I: Io> Shard<I> {
         fetches.notify(lent, &mut heard.woken);
     }
 
-    /// Sends the answers that are ready. Sending may ready more: those take the next turn, which
-    /// comes at once.
+    /// Sends the responses that are ready. Any that become ready meanwhile wait for the next
+    /// iteration.
     fn send_answers(&mut self) {
         for _ in 0..self.connections.to_answer() {
             let Some(id) = self.connections.next_to_answer() else { break };
             let (lent, parts) = &mut self.split();
-            // A send costs more than a small fetch, so fetches that are in line share one.
+            // A send costs more than a small fetch, so pipelined fetches share one.
             for _ in 1..FETCHES_A_SEND_MAX {
                 if !lent.connections.has_fetch_behind_answer(id) {
                     break;
@@ -177,7 +174,7 @@ impl<I: Io> Shard<I> {
                 parts.fetches.start_next(lent, id);
             }
             lent.connections.send(&mut lent.cx, id);
-            // The next request in line may be a fetch that was waiting for its turn.
+            // A queued fetch may now be at the front.
             parts.fetches.start_next(lent, id);
         }
     }
@@ -194,8 +191,8 @@ impl<I: Io> Shard<I> {
         }
     }
 
-    /// Gives unused buffer memory back to the system. An idle shard wakes up for this only while it
-    /// has some.
+    /// Returns unused buffer memory to the system. An idle shard wakes for this only if it has
+    /// some.
     fn trim_memory(&mut self) {
         let now = self.events.now();
         if now >= self.trim_at {

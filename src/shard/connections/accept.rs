@@ -1,4 +1,4 @@
-//! New connections: accepted while the shard serves, and closed at once when it has too many.
+//! Accepts connections while the shard serves, and closes those beyond its limit.
 
 use std::sync::Arc;
 
@@ -11,13 +11,12 @@ use crate::shard::kafka::cluster::Cluster;
 use crate::shard::label::Label;
 use crate::types::Micros;
 
-/// A connection that has sent nothing for this long after it was made gives way to others.
+/// A connection that has sent nothing this long after its accept may be evicted.
 const SILENT_FOR: Micros = Micros(5_000_000);
-/// One slot in this many is kept free, by closing silent connections.
+/// One slot in this many is kept free by evicting silent connections.
 const SPARE_PART: usize = 16;
-/// A search looks at every connection, so a flood of new ones must not cause one each.
+/// An eviction scans all connections, so it is rate-limited.
 const SEARCH_EVERY: Micros = Micros(100_000);
-/// Pause after an accept that failed.
 const ACCEPT_AGAIN_AFTER: Micros = Micros(100_000);
 
 impl Connections {
@@ -25,14 +24,14 @@ impl Connections {
         self.kafka = Some((listener, Arc::new(cluster)));
     }
 
-    /// The partitions are open: connections are taken from now on.
+    /// Starts accepting, once the partitions are open.
     pub fn serve<I: Io>(&mut self, cx: &mut Context<'_, I>) {
         if !std::mem::replace(&mut self.is_serving, true) {
             Dialect::ALL.into_iter().for_each(|dialect| self.accept(cx, dialect));
         }
     }
 
-    /// Waits for the next connection of a listener. Each listener has one accept under way.
+    /// Submits an accept. Each listener has one in flight.
     pub fn accept<I: Io>(&mut self, cx: &mut Context<'_, I>, dialect: Dialect) {
         let listener = match dialect {
             Dialect::Own => Some(self.listener),
@@ -58,7 +57,7 @@ impl Connections {
             Ok(other) => unreachable!("accept gave {other:?}"),
             Err(Errno::ECANCELED) => return,
             Err(errno) => {
-                // Out of descriptors or memory: others go on, this one waits in the kernel's queue.
+                // Out of descriptors or memory: the connection waits in the listen backlog.
                 if let Some(unsaid) = self.log_failed_accept.allow(now) {
                     let times = unsaid + 1;
                     tracing::warn!(shard = %cx.config.id, times, "accept failed: {errno}");
@@ -124,8 +123,8 @@ impl Connections {
         Some(id)
     }
 
-    /// Finds the connections to close when nearly all slots are taken: those that never sent a
-    /// byte, the oldest first, and only as many as needed to have some slots free again.
+    /// Picks connections to evict when nearly all slots are taken: those that never sent a byte,
+    /// oldest first, and only enough to restore the spare slots.
     fn in_the_way(&mut self, now: Micros) -> Vec<ConnId> {
         let spare = self.slots_max.div_ceil(SPARE_PART);
         let needed = (self.open() + spare).saturating_sub(self.slots_max);

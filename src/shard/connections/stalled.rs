@@ -1,5 +1,5 @@
-//! Buffer memory has run out and doesn't come back: connections that hold some and stand still are
-//! closed. Else half frames and replies that nobody reads could keep everybody else out for ever.
+//! Closes stalled connections that hold buffers while the pool is exhausted. Otherwise partial
+//! frames and unread responses could lock out all other clients for ever.
 
 use super::Connections;
 use super::connection::Connection;
@@ -7,20 +7,20 @@ use crate::io::Io;
 use crate::shard::context::Context;
 use crate::types::Micros;
 
-/// A connection that moves no byte for this long gives up its memory when others need it.
+/// A connection that transfers no byte for this long is stalled.
 const STALLED_AFTER: Micros = Micros(5_000_000);
-/// Memory must have been short for this long before one is closed, and again before the next one.
+/// A shortage must last this long before a connection is closed, and again before the next one.
 const CLOSE_EVERY: Micros = Micros(250_000);
-/// When nobody was refused memory for this long, it has come back.
+/// A shortage has ended when no allocation has failed for this long.
 const PASSED_AFTER: Micros = Micros(10_000);
 
-/// When somebody was refused buffer memory.
+/// The times of failed buffer allocations.
 #[derive(Debug)]
 pub struct Shortage {
     last: Micros,
-    /// When the refusals began that have followed each other without a longer pause.
+    /// The start of the current shortage.
     since: Micros,
-    /// When a frame that went past the pool's bound was complete last.
+    /// The last time that a frame beyond the pool's limit was completed.
     pub(super) frame_completed: Micros,
 }
 
@@ -31,11 +31,11 @@ impl Default for Shortage {
 }
 
 impl Connections {
-    /// Called once a turn.
+    /// Runs once per iteration.
     pub fn close_stalled<I: Io>(&mut self, cx: &mut Context<'_, I>) {
         let now = cx.events.now();
         let shortage = &mut self.shortage;
-        // A refused fetch asks again now and then: turns without it in between are no relief.
+        // A blocked fetch retries on a timer, so one iteration without a failure proves nothing.
         if !cx.events.take_memory_refused() {
             if now.since(shortage.last) > PASSED_AFTER {
                 shortage.since = Micros::NEVER;
@@ -62,7 +62,8 @@ impl Connections {
         let is_stalled = |one: &&Connection| {
             !one.closing && one.moved_at < before && one.waits_for_peer(is_stuck)
         };
-        // One that waits for memory may be held up by one that waits for its peer, so it goes last.
+        // A connection that waits for memory may be blocked by one that waits for its peer, so it
+        // is closed last.
         let stalled = self.slots.iter().flatten().filter(is_stalled);
         stalled.min_by_key(|one| (!one.waits_for_peer(false), one.moved_at))
     }

@@ -1,5 +1,5 @@
-//! Takes a large Kafka Produce request batch by batch while its bytes arrive. Stock clients put the
-//! batches of all partitions into one request of up to 100 MiB, and only one batch is buffered.
+//! Streams a large Kafka Produce request batch by batch as its bytes arrive. Stock clients put the
+//! batches of all partitions into one request of up to 100 MiB; only one batch is buffered.
 
 use ringlog_kafka::{ApiKey, ProduceStep, ProduceStream, Unserved};
 
@@ -14,7 +14,6 @@ const WHOLE_BYTES_MAX: usize = CLASS_BYTES[4];
 /// The fields between two batches are shorter than this, unless a client id is very long.
 const FIELDS_BYTES: usize = 512;
 
-/// A request that is being taken batch by batch.
 #[derive(Debug)]
 pub struct StreamedRequest {
     stream: ProduceStream,
@@ -45,7 +44,8 @@ impl StreamedRequest {
         })
     }
 
-    /// Consumes the bytes of `window` that precede the next batch.
+    /// Consumes the bytes of `window` that precede the next batch. A batch above the limit is
+    /// discarded, and yields an empty frame.
     pub fn advance(
         &mut self,
         window: &mut Window,
@@ -76,7 +76,7 @@ impl StreamedRequest {
         })
     }
 
-    /// Takes the step of the part that is complete.
+    /// Takes the fields of the batch that is complete.
     pub fn take_step(&mut self) -> Option<ProduceStep> {
         self.step.take()
     }

@@ -1,20 +1,18 @@
-//! Limits how many bytes a shard reads from its disks at once. A read of records that are not in
-//! memory takes a share of this budget first, or waits in line for one. Without a limit, many
-//! readers of old records would fill the disk's queue in front of writes and flushes.
+//! The cold-read budget: bounds the bytes that a shard reads from its disks at once. Without it,
+//! lagging consumers would fill the device queue ahead of writes and flushes.
 
 use std::collections::VecDeque;
 
-/// Bytes of cold ranges that may be on their way from the disks at once: enough to keep a fast
-/// device busy, little enough that writes and flushes do not queue behind them for long.
+/// Enough bytes in flight to saturate a fast device, few enough not to delay flushes for long.
 const BYTES_MAX: u64 = 8 << 20;
 
-/// The longest single read of a cold range: whoever waits gets the next share.
+/// The largest single cold read, so that fetches share the budget fairly.
 pub const STEP_BYTES: u32 = 1 << 20;
 
 #[derive(Debug, Default)]
 pub struct DiskReadBudget {
     in_flight: u64,
-    /// Fetches in line, and the bytes that each asks for; one a connection at most.
+    /// The queued fetches and the bytes that each needs; at most one per connection.
     waiting: VecDeque<(u32, u32)>,
 }
 
@@ -23,7 +21,7 @@ impl DiskReadBudget {
         self.in_flight == 0 || self.in_flight + u64::from(bytes) <= BYTES_MAX
     }
 
-    /// Takes a share, or puts the fetch in line for one.
+    /// Takes `bytes` from the budget. If they do not fit, queues the fetch and returns false.
     pub fn take(&mut self, fetch: u32, bytes: u32) -> bool {
         let has = self.has_room(bytes);
         match has {
@@ -33,7 +31,7 @@ impl DiskReadBudget {
         has
     }
 
-    /// Takes a share that nobody waits for, if it is free.
+    /// Takes `bytes` from the budget if they fit and no fetch is queued.
     pub fn take_spare(&mut self, bytes: u32) -> bool {
         let has = self.waiting.is_empty() && self.has_room(bytes);
         self.in_flight += if has { u64::from(bytes) } else { 0 };
@@ -45,7 +43,7 @@ impl DiskReadBudget {
         self.in_flight -= u64::from(bytes);
     }
 
-    /// The next in line whose share is free.
+    /// Dequeues the next fetch if its read fits the budget.
     pub fn next(&mut self) -> Option<u32> {
         let (_, bytes) = *self.waiting.front()?;
         if !self.has_room(bytes) {

@@ -1,42 +1,36 @@
-//! Read-ahead for readers of old records: what a reader will probably ask for next is brought into
-//! the page cache while its last reply is on the way.
-//!
-//! The kernel's own read-ahead sees the reads of one descriptor, which many readers share.
+//! Read-ahead for lagging consumers: loads the next range into the page cache while the last
+//! response is being sent. The kernel's read-ahead works per descriptor, which consumers share.
 
 use crate::io::FileId;
 
-/// Most bytes that are read ahead of a reader. At first it is as much as the reader asked for, then
-/// twice as much each time. This many keep a device busy while a reply is on its way.
+/// The largest read-ahead window. A window starts at the size of the response and doubles.
 const BYTES_MAX: u64 = 8 << 20;
-/// More is read ahead as soon as the reader has taken this many bytes, or half of what was read
-/// ahead if that is less. To wait for half of it each time would leave a device idle for a third of
-/// the time.
+/// The window is refilled once this many bytes, or half of it, are consumed. Always waiting for
+/// half would leave the device idle a third of the time.
 const STEP_BYTES: u64 = 1 << 20;
-/// Most places that are remembered for a connection: one for each partition that it reads.
+/// Most streams per connection: one for each partition that it reads.
 const STREAMS_MAX: usize = 16;
 
 #[derive(Copy, Clone, Debug)]
 struct Stream {
     file: FileId,
-    /// Position in the file where the reader goes on.
+    /// The file position at which the next sequential read starts.
     next: u64,
-    /// End of what was read ahead.
+    /// The end of the range that was read ahead.
     until: u64,
-    /// Bytes to be ahead of the reader.
     window: u64,
 }
 
-/// Notes of fetches about the reader behind a connection.
+/// The read-ahead state of one connection.
 #[derive(Debug, Default)]
 pub struct Reader {
-    /// The places where it once needed the disk, the last used one at the end.
+    /// The streams that have needed the disk, most recently used last.
     streams: Vec<Stream>,
-    /// Its last reply came from the disk.
+    /// The last response was read from the disk.
     is_behind: bool,
 }
 
 impl Reader {
-    /// True if its last reply came from the disk.
     pub fn is_behind(&self) -> bool {
         self.is_behind
     }
@@ -45,8 +39,8 @@ impl Reader {
         self.is_behind = disk;
     }
 
-    /// A reply takes `pos..end` of a file, from the disk or not. Gives the position and length of
-    /// what should be read ahead now.
+    /// Records that a response covers `range` of a file. Returns the position and length to read
+    /// ahead now.
     pub fn advance(
         &mut self,
         file: FileId,
@@ -76,7 +70,7 @@ impl Reader {
         (len > 0).then_some((from, len))
     }
 
-    /// The disks had no share for the last read-ahead: it starts at `from` again next time.
+    /// Undoes the last read-ahead, which did not fit the cold-read budget.
     pub fn refused(&mut self, from: u64) {
         if let Some(stream) = self.streams.last_mut() {
             stream.until = from;

@@ -1,12 +1,12 @@
-//! The reply to a fetch, put together: heads, and record bytes from wherever they are.
+//! Assembles the response to a fetch from its headers and its records.
 //!
-//! | The records are in   | and reach the reply                                     |
-//! |----------------------|---------------------------------------------------------|
-//! | memory of the log    | as they are                                             |
-//! | the page cache       | by a read, or with sendfile and splice as file pages    |
-//! | a disk               | by reads in steps, each with a share of the disks       |
+//! | The records are in | and reach the response                                  |
+//! |--------------------|---------------------------------------------------------|
+//! | the log's memory   | by reference                                            |
+//! | the page cache     | by a read, or zero-copy with sendfile(2) or splice(2)   |
+//! | a disk             | by asynchronous reads, within the cold-read budget      |
 //!
-//! The shard's thread never waits for a disk. The finished pieces leave in `connections/send.rs`.
+//! The shard's thread never blocks on a disk. `connections/send.rs` sends the finished pieces.
 
 use super::disk_reads::STEP_BYTES;
 use super::request::{Fetch, Phase};
@@ -24,8 +24,7 @@ use crate::shard::histograms::Stage;
 use crate::shard::label::Label;
 use crate::types::{Handle, Micros};
 
-/// Records this close to the end of a log were written a moment ago: they are taken for cached
-/// without asking.
+/// A range this short at the end of a log was just written, and is assumed to be cached.
 const TAIL_BYTES: u64 = 64 << 10;
 
 fn is_tail(range: &FileRange) -> bool {
@@ -73,8 +72,7 @@ impl Draft {
 }
 
 impl Fetches {
-    /// All that was asked for is found: the reply begins. `None`: it waits for a read, or for
-    /// buffer memory.
+    /// Begins the response, once all parts are located.
     pub(super) fn reply<I: Io>(
         &mut self,
         lent: &mut Lent<'_, I>,
@@ -101,13 +99,13 @@ impl Fetches {
         let room = fetch.heads_len() + behind_heads;
         let pool = lent.cx.pool;
         let window = match behind_heads + blocks {
-            // Heads alone may leave even at the bound.
+            // A response without records may exceed the pool's limit.
             0 => Some(pool.window_past_bound(room)),
             _ if blocks > 0 && pool.in_use() + room + blocks > pool.bytes_max() => None,
             _ => pool.window(room),
         };
         let Some(mut window) = window else {
-            // No memory now: replies on their way out will bring some back.
+            // The pool is exhausted. Responses in flight will free memory.
             lent.cx.figures.count(|sum| sum.backpressure += 1);
             lent.cx.events.memory_was_refused();
             fetch.phase = Phase::WaitsForMemory;
@@ -135,9 +133,8 @@ impl Fetches {
                 .map(|log| fetch.split_unwritten(at, log));
             lent.cx.figures.count(|sum| sum.count_sent(SendPath::Send, unwritten.unwrap_or(0)));
             let (range, _) = fetch.records(at).expect("it was looked at above");
-            // The last part can be read without asking first whether it is cached. But if it is
-            // not, this read makes the kernel fetch it from the disk. So it is not tried for
-            // readers of old records, nor if fetches must leave nothing in the page cache.
+            // The last part can be read without a residency check. But a miss makes the kernel load
+            // the pages, so this is not tried for lagging consumers, nor with `dontcache`.
             let tries = !reads_cold && lent.cx.config.fetch.cold_reads == ColdReads::Cached;
             let may_try = at + 1 == fetch.parts_found() && (tries || is_tail(range));
             let source = source_of(lent, way, handle, range, may_try);
@@ -172,7 +169,7 @@ impl Fetches {
         fetch.set_source(at, source);
     }
 
-    /// Puts heads into the window until a part has bytes to read; ends with the reply.
+    /// Appends the parts from number `from` on, until one needs a read or the response is complete.
     fn write_on<I: Io>(
         &mut self,
         lent: &mut Lent<'_, I>,
@@ -229,9 +226,8 @@ impl Fetches {
         Some(Answer::Pieces { pieces: draft.pieces, began: fetch.began, by_reference })
     }
 
-    /// Reads a part's bytes at once if the page cache has all of them. If that fails, they may
-    /// still be cached, because some file systems cannot read without waiting. So the page cache is
-    /// asked then.
+    /// Reads a part synchronously if all of it is cached. A failure needs a residency check,
+    /// because some file systems do not support `RWF_NOWAIT`.
     fn read_unasked<I: Io>(
         &mut self,
         lent: &mut Lent<'_, I>,
@@ -253,8 +249,8 @@ impl Fetches {
         self.read_part(lent, id, fetch, at, 0)
     }
 
-    /// Reads the rest of a part, of which `have` bytes are there already. Bytes on a disk are read
-    /// in steps, and each step waits until the shard's budget for disk reads has room.
+    /// Submits a read for the rest of a part, of which `have` bytes are read. Cold reads proceed in
+    /// steps, each within the cold-read budget.
     pub(super) fn read_part<I: Io>(
         &mut self,
         lent: &mut Lent<'_, I>,
@@ -279,7 +275,7 @@ impl Fetches {
         fetch.phase = Phase::Reading { at, have };
         let pos = from + u64::from(have);
         let into = match in_blocks {
-            // There was room for it when the reply began.
+            // The pool had capacity for this when the response began.
             true => {
                 let blocks = fetch.draft.blocks.take();
                 blocks.unwrap_or_else(|| lent.cx.pool.window_past_bound(len as usize))
@@ -296,7 +292,7 @@ impl Fetches {
         None
     }
 
-    /// A read of the reply's bytes came back.
+    /// Handles the completion of a read of records.
     pub(super) fn fill<I: Io>(
         &mut self,
         lent: &mut Lent<'_, I>,
@@ -330,7 +326,7 @@ impl Fetches {
         self.write_on(lent, id, fetch, into, at + 1)
     }
 
-    /// Blocks that were read; the part is cut out of them when it is whole.
+    /// Handles an `O_DIRECT` read, and cuts the part out of the blocks once they are complete.
     fn fill_blocks<I: Io>(
         &mut self,
         lent: &mut Lent<'_, I>,
@@ -345,7 +341,7 @@ impl Fetches {
         let end = from + u64::from(have);
         if end < pos + len {
             if !(have as usize).is_multiple_of(DIRECT_BLOCK) {
-                // Only the end of a file cuts a block.
+                // Only the end of a file yields a partial block.
                 return Some(file_ended(lent, fetch, at, end));
             }
             fetch.draft.blocks = Some(blocks);
@@ -359,8 +355,7 @@ impl Fetches {
         self.write_on(lent, id, fetch, window, at + 1)
     }
 
-    /// Reads ahead of a reader that gets its records from the disk, while they are on the way. With
-    /// `dontcache` the page cache is left alone.
+    /// Reads ahead of a lagging consumer, except with `dontcache`.
     fn read_ahead<I: Io>(
         &mut self,
         lent: &mut Lent<'_, I>,
@@ -386,8 +381,7 @@ impl Fetches {
     }
 }
 
-/// Finds where the bytes of a part come from when they leave by this way. `may_try`: the page cache
-/// may simply be read, without being asked first.
+/// Chooses the source of a part's records. `may_try` allows a read without a residency check.
 fn source_of<I: Io>(
     lent: &mut Lent<'_, I>,
     way: SendPath,
@@ -405,7 +399,8 @@ fn source_of<I: Io>(
     if range.file.is_direct() {
         return Source::Blocks;
     }
-    // A batch that was stored under larger limits may never fit the pool, so it leaves by sendfile.
+    // A batch that was stored under larger limits may never fit the pool, so it is sent by
+    // sendfile.
     if range.len as usize > lent.cx.config.fetch_bytes_max.max(lent.cx.pool.bytes_max() / 4) {
         return Source::Pages;
     }
@@ -424,7 +419,7 @@ fn cache_or_disk<I: Io>(lent: &mut Lent<'_, I>, range: &FileRange) -> Source {
     if is_cached { Source::Cache } else { Source::Disk }
 }
 
-/// Somebody cut the file under the server: the partition learns it, the reader is told.
+/// Reports a segment that was truncated from outside, to its log and to the client.
 fn file_ended<I: Io>(lent: &mut Lent<'_, I>, fetch: &Fetch, at: usize, pos: u64) -> Answer {
     let handle = fetch.ask.parts[at].handle;
     let base = fetch.records(at).map(|(range, _)| range.segment);
@@ -434,7 +429,7 @@ fn file_ended<I: Io>(lent: &mut Lent<'_, I>, fetch: &Fetch, at: usize, pos: u64)
     read_failed(fetch, at, pos, &why.unwrap_or_else(|| "the file ends here".to_owned()))
 }
 
-/// Nothing of the reply has left yet: the whole request gets the error.
+/// Fails the whole request. No byte of the response has been sent yet.
 fn read_failed(fetch: &Fetch, at: usize, pos: u64, why: &str) -> Answer {
     let handle = fetch.ask.parts[at].handle;
     let offset = fetch.ask.parts[at].offset;

@@ -1,6 +1,6 @@
-//! The fetches and searches that are under way, and when each wants to go on.
+//! The table of running fetches and searches, with their deadlines.
 //!
-//! An id holds the generation of its slot: what ends late for a fetch that is over finds nothing.
+//! An id includes the generation of its slot, so a late completion for a finished task is ignored.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -13,7 +13,7 @@ use crate::shard::connections::connection::ConnId;
 use crate::types::{Handle, Micros};
 
 const SLOT_BITS: u32 = 20;
-/// Deadlines of fetches that have ended may be this many before they are swept out.
+/// Deadlines of finished tasks are swept out once there are more than this many.
 const DEAD_DEADLINES_MAX: usize = 1024;
 
 #[derive(Debug)]
@@ -48,7 +48,7 @@ impl Task {
 
 #[derive(Debug, Default)]
 pub struct Running {
-    /// The generation of each slot, and its task. A task is taken out while it is worked on.
+    /// The generation and the task of each slot. A task is taken out while it is polled.
     slots: Vec<(u32, Option<Task>)>,
     free: Vec<u32>,
     deadlines: BinaryHeap<Reverse<(Micros, u32)>>,
@@ -79,7 +79,7 @@ impl Running {
         self.entry(id)?.1.as_mut()
     }
 
-    /// Every task that looks into this partition now: not the fetches that wait for records.
+    /// The tasks that hold a position in this partition's log. Long-polling fetches hold none.
     pub fn under_way_on(&self, handle: Handle) -> Vec<u32> {
         self.ids(|task| match task {
             Task::Fetch(fetch) => match fetch.phase {
@@ -92,7 +92,7 @@ impl Running {
         })
     }
 
-    /// The fetches that wait for records.
+    /// The long-polling fetches.
     pub fn waiting(&self) -> Vec<u32> {
         self.ids(|task| {
             let Task::Fetch(fetch) = task else { return false };
@@ -107,7 +107,7 @@ impl Running {
         ids.collect()
     }
 
-    /// Takes a task out to work on it; [`Running::put_back`] ends that.
+    /// Takes a task out to poll it, until [`Running::put_back`].
     pub fn take(&mut self, id: u32) -> Option<Task> {
         self.entry(id)?.1.take()
     }
@@ -126,14 +126,12 @@ impl Running {
         task
     }
 
-    /// The task has not ended.
     pub fn is_live(&self, id: u32) -> bool {
         let slot = self.slots.get((id & ((1 << SLOT_BITS) - 1)) as usize);
         slot.is_some_and(|(generation, _)| *generation == id >> SLOT_BITS)
     }
 
-    /// Has a task woken at `at`. Deadlines of tasks that ended early are forgotten before they
-    /// outnumber those that run.
+    /// Schedules a wake-up of a task.
     pub fn wake_at(&mut self, at: Micros, id: u32) {
         if self.deadlines.len() > 2 * self.slots.len() + DEAD_DEADLINES_MAX {
             let mut deadlines = std::mem::take(&mut self.deadlines);
@@ -147,7 +145,6 @@ impl Running {
         self.deadlines.peek().map_or(Micros::NEVER, |Reverse((at, _))| *at)
     }
 
-    /// The next task whose deadline has come.
     pub fn pop_due(&mut self, now: Micros) -> Option<u32> {
         let Reverse((at, id)) = *self.deadlines.peek()?;
         if at > now {

@@ -1,20 +1,17 @@
-//! Chooses the way by which a reply reaches the socket. This is decided here and nowhere else:
+//! Chooses the send path of a fetch response: send, zero-copy send, sendfile(2) or splice(2).
 //!
-//! 1. `--fetch-path` may force a way.
-//! 2. Small replies are copied: nothing is left to gain.
-//! 3. Else the way is chosen by the size of the reply and by where its peer is. The first choice is
-//!    what was measured on this machine, or a plain send while it is not measured.
-//! 4. Traffic corrects the choice: now and then some replies leave by the best way known and as
-//!    many by another, and both are charged the shard's own thread time.
+//! 1. `--fetch-path` may force a path.
+//! 2. Small responses are copied.
+//! 3. Otherwise the response's size and the peer's locality select a path: initially the best one
+//!    in the calibration, or a plain send without a calibration.
+//! 4. Trials on live traffic correct that choice, by comparing the shard's CPU time per byte.
 //!
 //! ```text
-//! trial: a pause -> a run by the best way -> a run by a rival
-//!        -> better twice in a row: the rival is the best way from now on
-//!        -> else: the next rival has its turn, after a longer pause
+//! trial: a pause -> a run on the best path -> a run on a rival
+//!        -> the rival wins twice in a row: it becomes the best path
+//!        -> else: the next rival is tried, after a longer pause
 //! ```
-//! A run in which the shard did much else says nothing and is dropped.
-//!
-//! The log says what is chosen and why, at the start and when it changes.
+//! A run during which the shard did much other work is discarded.
 
 use crate::io::Io;
 use crate::io::sending::{Rates, SIZES, SendPath, size_class};
@@ -22,45 +19,44 @@ use crate::shard::FetchConfig;
 use crate::shard::context::Context;
 use crate::types::{Micros, ShardId};
 
-/// Replies with fewer bytes of records leave by one plain send, unless a way is forced. Another way
-/// could not save anything there.
+/// Responses with fewer bytes of records use a plain send, unless a path is forced.
 const SMALL: u64 = 8 << 10;
-/// With `--autotune off`, replies of this many bytes or more leave by sendfile(2).
+/// With `--autotune off`, responses of at least this many bytes use sendfile(2).
 const FIXED_SENDFILE_BYTES: u64 = 64 << 10;
-/// Number of replies of one kind between two trials: the first pause and the longest one. Each
-/// trial that changes nothing doubles the pause, because the costs on one machine seldom change.
+/// The first and the longest pause between trials, in responses of one class. Each trial that
+/// changes nothing doubles the pause.
 const REPLIES_BETWEEN: std::ops::RangeInclusive<u32> = 4096..=262_144;
-/// The first replies of a run don't count, because the socket still holds replies that left by the
-/// way before. After them, a run has at least this many replies and bytes.
+/// The first responses of a run are a warm-up, because the socket still holds those of the previous
+/// path. After them, a run has at least this many responses and bytes.
 const SETTLING_REPLIES: u32 = 64;
 const RUN_REPLIES: u32 = 64;
 const RUN_BYTES: u64 = 4 << 20;
-/// A run that takes longer says more about the peer's pauses than about the way.
+/// A longer run measures the peer's pauses rather than the path.
 const RUN_TIME_MAX: Micros = Micros(1_000_000);
-/// Share of the bytes moved during a run that must belong to the run, in percent.
+/// The share of the shard's traffic that must belong to the run, in percent.
 const RUN_SHARE: u64 = 80;
 /// Lead that a rival needs, in percent, and the number of trials in a row that it has to win.
 const LEAD: u64 = 10;
 const WINS: u8 = 2;
 
-/// The place of a peer, which decides what sending to it costs.
+/// The locality of a peer, which determines the cost of sending.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Peer {
-    /// On this machine: what is sent is copied, whatever the way.
+    /// On this machine, where every path copies.
     Near,
     Far,
 }
 
-/// State of the shard at the beginning or end of a run.
+/// The shard's clocks and traffic at the start or end of a run.
 #[derive(Copy, Clone, Debug, Default)]
 struct Mark {
     pub now: Micros,
     pub thread_time: Micros,
-    /// Bytes that came in and went out, of all requests.
+    /// Bytes appended and fetched by all requests.
     pub moved: u64,
 }
 
-/// A run that counts: so many bytes by this way in so much thread time.
+/// The result of a valid run: the bytes sent and the CPU time.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 struct Charged {
     pub way: SendPath,
@@ -75,7 +71,7 @@ impl Charged {
     }
 }
 
-/// The choice for one size of replies and one kind of peer.
+/// The choice for one size class and one locality.
 #[derive(Copy, Clone, Debug)]
 struct SizeChoice {
     best: SendPath,
@@ -86,7 +82,7 @@ struct SizeChoice {
     pause: u32,
 }
 
-/// Replies in a row that leave by one way, to learn what it costs.
+/// Consecutive responses on one path, which measure its cost.
 #[derive(Debug)]
 struct TrialRun {
     choice: usize,
@@ -94,7 +90,7 @@ struct TrialRun {
     replies: u32,
     bytes: u64,
     begun: Option<Mark>,
-    /// Result of the best way just before, if this is the rival's run.
+    /// The best path's result, if this is the rival's run.
     before: Option<Charged>,
 }
 
@@ -113,9 +109,9 @@ fn choice_for(peer: Peer, bytes: u64) -> usize {
 }
 
 impl SendPathChooser {
-    /// Chooses by the settings and by what was measured, and logs that.
+    /// Makes the initial choice from the settings and the calibration, and logs it.
     pub fn new(config: &FetchConfig, shard: ShardId) -> SendPathChooser {
-        // All shards choose alike at first: one of them says so.
+        // All shards start with the same choice, so only one logs it.
         if shard == ShardId(0) {
             match (config.forced_path, &config.rates) {
                 (Some(way), _) => {
@@ -145,7 +141,7 @@ impl SendPathChooser {
         self.is_fixed = true;
     }
 
-    /// The way for a reply of so many record bytes.
+    /// The path for a response with this many bytes of records.
     pub fn choose_for<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
@@ -193,7 +189,7 @@ impl SendPathChooser {
         choice.best
     }
 
-    /// A run begins or may end: [`SendPathChooser::mark`] wants to know how things stand.
+    /// Returns true if a run begins or ends now, and so needs [`SendPathChooser::mark`].
     fn wants_mark(&self) -> bool {
         self.run.as_ref().is_some_and(|run| match run.begun {
             None => run.replies >= SETTLING_REPLIES,
@@ -201,7 +197,7 @@ impl SendPathChooser {
         })
     }
 
-    /// Gives the run that this ended, if it counts.
+    /// Begins or ends the measurement of a run. Returns the result of a valid run.
     fn mark(&mut self, mark: Mark) -> Option<Charged> {
         let run = self.run.as_mut()?;
         let Some(begun) = run.begun else {
@@ -248,7 +244,7 @@ impl SendPathChooser {
             std::mem::swap(&mut choice.best, &mut choice.rival);
         }
         choice.wins = 0;
-        // The next in turn that can run here and is not the best already.
+        // The next rival is chosen round-robin among the available paths.
         let by_reference = is_far && self.has_send_zc;
         let turn = [SendPath::Send, SendPath::Sendfile, SendPath::SendZc, SendPath::Splice];
         let from = turn.iter().position(|way| *way == choice.rival).unwrap_or(0);
@@ -276,7 +272,7 @@ mod tests {
 
     const SETTLED: usize = 40_000;
 
-    /// Serves replies whose cost a byte is given by way; gives what was used most.
+    /// Serves responses with the given cost for each path. Returns the path that was used most.
     fn serve(
         paths: &mut SendPathChooser,
         peer: Peer,
@@ -325,7 +321,7 @@ mod tests {
         };
         serve(&mut paths, Peer::Near, 20_000, cost);
         assert_eq!(serve(&mut paths, Peer::Near, SETTLED, cost), SendPath::Send);
-        // Only a peer that is elsewhere is ever sent to by reference.
+        // Zero-copy sends are tried only for remote peers.
         assert_eq!(paths.choose(Peer::Far, 1 << 20), SendPath::Sendfile);
         serve(&mut paths, Peer::Far, 80_000, cost);
         assert_eq!(serve(&mut paths, Peer::Far, SETTLED, cost), SendPath::SendZc);

@@ -38,8 +38,7 @@ impl Wait {
 }
 
 impl Fetches {
-    /// Takes the watchers of partitions that have changed. Each waiting fetch continues once, after
-    /// it has heard of all these changes.
+    /// Handles the watchers that have fired. Each waiting fetch is polled once, after all of them.
     pub fn notify<I: Io>(&mut self, lent: &mut Lent<'_, I>, watchers: &mut Vec<Watcher>) {
         for watcher in watchers.drain(..) {
             let (id, slot) = match watcher {
@@ -102,8 +101,7 @@ impl Fetches {
         lent.partitions.watch(Watch { handle, offsets, watcher }, is_running)
     }
 
-    /// Probes the partitions that have changed. Returns true if the reply is due; otherwise the
-    /// fetch waits, for records or for a read.
+    /// Probes the partitions that have changed. Is ready when the response is due.
     pub(super) fn probe<I: Io>(
         &mut self,
         lent: &mut Lent<'_, I>,

@@ -1,5 +1,5 @@
-//! Shows the server as a Kafka cluster in which each shard is a broker. Clients then send every
-//! append and fetch to the shard that has its partition.
+//! Presents the server as a Kafka cluster in which each shard is a broker, so that clients send
+//! every append and fetch to the shard that owns its partition.
 
 use std::collections::BTreeSet;
 
@@ -16,11 +16,10 @@ use crate::types::ShardId;
 const NO_TRANSACTIONS: &str =
     "ringlog has no transactions: remove transactional.id; enable.idempotence works";
 
-/// Partitions in one response to DescribeTopicPartitions at most, as in a broker.
+/// Most partitions in one DescribeTopicPartitions response, as in a Kafka broker.
 const PAGE_PARTITIONS: i32 = 2000;
 
-/// The operations that a client may do, one bit for each. ringlog has no access control, so these
-/// are all that a topic, a group and a cluster have.
+/// The authorized operations, one bit each. ringlog has no ACLs, so all are allowed.
 const TOPIC_OPERATIONS: i32 = 0b1101_1111_1000;
 pub const GROUP_OPERATIONS: i32 = 0b1101_0100_1000;
 const CLUSTER_OPERATIONS: i32 = 0b1_1111_1010_0000;
@@ -34,11 +33,11 @@ pub struct Cluster {
     pub id: String,
     /// The node id of the first shard. The others count up from it.
     pub first_node: i32,
-    /// The host that clients are told. Empty: each client is told the address that it has dialled.
+    /// The advertised host. If empty, each client is told the address that it connected to.
     pub host: String,
-    /// The port that clients are told, by shard.
+    /// The advertised port of each shard.
     pub ports: Vec<u16>,
-    /// A topic is created when a client asks for its metadata and allows that.
+    /// Kafka's `auto.create.topics.enable`.
     pub creates_topics: bool,
 }
 
@@ -56,7 +55,7 @@ impl Cluster {
         NodeEndpoint { node_id: self.node_id(shard), host: self.host.clone(), port, rack: None }
     }
 
-    /// The shard that clients are told to use for a group. Any other would serve it as well.
+    /// The advertised coordinator of a group. Any other shard would serve it as well.
     pub fn coordinator(&self, group: &str) -> ShardId {
         shard_of(group, 0, self.ports.len() as u16)
     }
@@ -79,7 +78,7 @@ impl Cluster {
         LeaderIdAndEpoch { leader_id, leader_epoch: epoch(partition) }
     }
 
-    /// Answers a request that needs nothing but the list of topics.
+    /// Responds to a request that needs only the catalogue.
     pub(super) fn answer(
         &self,
         catalogue: &Catalogue,
@@ -99,7 +98,7 @@ impl Cluster {
             Request::ListPartitionReassignments(_) => {
                 ListPartitionReassignmentsResponse::default().into()
             }
-            // Without this response, the Java client tries again until its time is up.
+            // Without this response, the Java client retries until it times out.
             Request::SaslHandshake(_) => {
                 let error_code = Code::UNSUPPORTED_SASL_MECHANISM;
                 SaslHandshakeResponse { error_code, mechanisms: Vec::new() }.into()

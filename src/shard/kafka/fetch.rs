@@ -1,6 +1,6 @@
-//! Kafka's Fetch. It runs as every fetch does, in `shard/fetch/`, and its records leave by the same
-//! paths. [`Envelope`] adds what differs: it turns the partitions of a request or of a fetch
-//! session into parts to look up, and encodes the bytes around their records.
+//! The Kafka side of a fetch. It runs in `shard/fetch/` like a native one, with the same send
+//! paths. [`Envelope`] turns the partitions of a request or of a fetch session into parts to look
+//! up, and encodes the bytes around their records.
 
 use std::sync::Arc;
 
@@ -78,7 +78,7 @@ struct Row {
     leader: LeaderIdAndEpoch,
 }
 
-/// The place of a part in its session.
+/// A part's slot in its session.
 #[derive(Copy, Clone, Debug)]
 struct SessionPart {
     slot: u32,
@@ -92,7 +92,7 @@ pub struct Envelope {
     head: Head,
     view: View,
     cluster: Arc<Cluster>,
-    /// The request, until its turn comes: a session must see requests in order.
+    /// The request, until it reaches the front of its queue: a session must see requests in order.
     request: Option<FetchRequest>,
     session_id: Option<i32>,
     /// The rank of the session's partition that was added last.
@@ -158,8 +158,8 @@ pub(crate) fn session_part<I: Io>(
 }
 
 impl Envelope {
-    /// Takes up the request as the fetch with this id, and returns its parts. Those of a session
-    /// follow later, from [`Envelope::next_session_part`]. An error concerns the whole request.
+    /// Starts the request as the fetch with this id, and returns its parts. A session supplies its
+    /// parts later, by [`Envelope::next_session_part`]. An error fails the whole request.
     pub fn begin<I: Io>(
         &mut self,
         lent: &mut Lent<'_, I>,
@@ -257,7 +257,8 @@ impl Envelope {
         }
     }
 
-    /// Leaves the session to the next request. `has_failed`: the answer is [`Envelope::failed`].
+    /// Releases the session for its next request. `has_failed` means that the response is
+    /// [`Envelope::failed`].
     pub fn end(&self, sessions: &mut SessionCache, fetch: u32, now: Micros, has_failed: bool) {
         let session = self.session_id.and_then(|id| sessions.end_fetch(id, fetch, now));
         if let Some(session) = session.filter(|_| has_failed) {
@@ -349,9 +350,8 @@ impl Envelope {
         &self.bytes[self.cuts[self.cuts.len() - 1]..]
     }
 
-    /// A whole response without records, in which these parts have a storage error. Clients ask
-    /// again after it. Parts that were not looked up have that error, too, unless a session can
-    /// report them later.
+    /// A complete response without records, in which the failed parts have a retriable storage
+    /// error. So do the parts that were not looked up, unless a session can report them later.
     pub fn failed(&self, found: &[Found], has_failed: impl Fn(usize) -> bool) -> Vec<u8> {
         let response = self.response(|part, partition| {
             if let Some(found) = found.get(part) {
@@ -391,8 +391,7 @@ fn fill_in(one: &mut FetchedPartition, part: usize, found: &Found) {
         Found::Range { ref range, .. } => {
             one.records = Records { at: part, len: range.len as usize }
         }
-        // In Kafka, the errors about epochs speak of the leader. That the reader has seen other
-        // records than the log has is told in these two ways.
+        // Kafka's epoch errors refer to the leader. Log divergence is reported in these two forms.
         Found::Error { code: ErrorCode::UnknownLeaderEpoch, .. } => {
             one.error_code = Code::OFFSET_OUT_OF_RANGE;
         }

@@ -1,5 +1,5 @@
-//! Passes requests on: those about groups to the thread of the groups, the others to the control
-//! thread. Their responses come back as mail.
+//! Forwards requests about groups to the group coordinator's thread, and others to the control
+//! thread. Their responses return through the shard's mailbox.
 
 use std::sync::Arc;
 use std::sync::mpsc::TrySendError;
@@ -25,7 +25,7 @@ const HEAVY_CALLS_MAX: usize = 4;
 /// A request with more bytes than this waits until no other large one is in a mailbox.
 const SHARED_BYTES_MAX: usize = 32 << 10;
 
-/// A request on its way to another thread.
+/// A Kafka request that a shard forwards to another thread.
 #[derive(Debug)]
 pub struct Call {
     pub caller: Caller,
@@ -33,13 +33,13 @@ pub struct Call {
     pub client_id: String,
     /// The client's address and port.
     pub peer: String,
-    /// The brokers as this client sees them. `None`: the request came within the own protocol.
+    /// The brokers as this client sees them. `None` if the request was wrapped in a native one.
     pub cluster: Option<Arc<Cluster>>,
-    /// A large request holds this as long as it exists, so that its shard can count them.
+    /// A large request holds a clone of this, so that its shard can count them.
     pub counted: Option<Arc<()>>,
 }
 
-/// The way back to the client of a [`Call`].
+/// The return address of a [`Call`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Caller {
     pub shard: ShardId,
@@ -52,8 +52,8 @@ impl Caller {
         self.send(shards, ErrorCode::None, self.head.respond(response).bytes);
     }
 
-    /// Ends the request without a response. A Kafka client loses its connection, and so tries
-    /// again; a client of the own protocol gets the error.
+    /// Fails the request. A native client gets the error; a Kafka client is disconnected, and
+    /// retries.
     pub fn fail(self, shards: &[ShardBox], error: ErrorCode, why: &str) {
         self.send(shards, error, why.into());
     }
@@ -65,8 +65,8 @@ impl Caller {
 
 #[derive(Default)]
 pub struct Forwarder {
-    /// The mailbox of the thread of the groups. The control thread starts that thread when it gets
-    /// the first request about a group.
+    /// The group coordinator's mailbox. The control thread starts that thread on the first request
+    /// about a group.
     groups: Option<GroupsMailbox>,
     heavy_calls: Arc<()>,
 }
@@ -76,8 +76,8 @@ impl Forwarder {
         self.groups = Some(mailbox);
     }
 
-    /// Takes a request "groups" of the own protocol, whose body is a Kafka request. False: nothing
-    /// more is read from the connection for now.
+    /// Handles a native "groups" request, whose body is a Kafka request. Returns false under
+    /// backpressure.
     pub fn take_wrapped<I: Io>(
         &mut self,
         lent: &mut Lent<'_, I>,
@@ -99,7 +99,7 @@ impl Forwarder {
         true
     }
 
-    /// False: the mailbox is full, and `frame` is tried again soon.
+    /// Returns false if the mailbox is full; `frame` is then retried soon.
     pub(super) fn forward<I: Io>(
         &mut self,
         lent: &mut Lent<'_, I>,
@@ -125,8 +125,8 @@ impl Forwarder {
             return false;
         }
         lent.connections.expect(conn, header, lent.cx.events.now(), State::Control);
-        // Clients count on a request having had its effect before their next one begins. Commits
-        // keep their order in the groups' mailbox, so several of them may share a flush.
+        // Clients rely on a request taking effect before their next one starts. Offset commits keep
+        // their order in the coordinator's mailbox, so several of them may share a flush.
         if is_heavy || head.api != ApiKey::OffsetCommit || self.groups.is_none() {
             lent.connections.pause_until_answered(conn);
         }

@@ -1,4 +1,4 @@
-//! Finds the topics and partitions that Kafka's requests name, and gives Kafka's errors for them.
+//! Resolves the topics and partitions that Kafka requests name, with Kafka's error codes.
 
 use std::cmp::Ordering;
 use std::collections::HashSet;
@@ -11,9 +11,9 @@ use crate::errors::ErrorCode;
 use crate::shard::catalogue::{Catalogue, PartitionEntry, STATE_NOT_OPEN, TopicEntry};
 use crate::types::{Handle, ShardId};
 
-/// Stands for the id in requests that name a topic by its name.
+/// The topic id in requests that name a topic by its name.
 pub const NO_ID: TopicId = [0; 16];
-/// Stands for the leader epoch in requests that name none.
+/// The leader epoch in requests that name none.
 pub const ANY_EPOCH: i32 = -1;
 
 /// A topic that a request names, or the error for all its partitions.
@@ -21,7 +21,7 @@ pub const ANY_EPOCH: i32 = -1;
 pub struct Named<'c>(pub Result<&'c TopicEntry, Code>);
 
 impl<'c> Named<'c> {
-    /// Newer versions of a request have the id, older ones the name.
+    /// Finds a topic by id (newer request versions) or by name (older ones).
     pub fn find(catalogue: &'c Catalogue, name: &str, id: TopicId) -> Named<'c> {
         let found = match id {
             NO_ID => catalogue.topic(name).ok_or(Code::UNKNOWN_TOPIC_OR_PARTITION),
@@ -36,8 +36,8 @@ impl<'c> Named<'c> {
         found.ok_or(Code::UNKNOWN_TOPIC_OR_PARTITION)
     }
 
-    /// The handle of a partition that this shard serves, if the client knows its leader epoch. A
-    /// client with an old epoch must be refused: only then does it ask whether the log was cut.
+    /// The handle of a partition that this shard leads. A client with an old leader epoch is
+    /// fenced: only then does it check whether the log was truncated.
     pub fn led_by(self, shard: ShardId, index: i32, known_epoch: i32) -> Result<Handle, Code> {
         let partition = self.partition(index)?;
         if partition.shard != shard || !is_open(partition) {
@@ -61,8 +61,7 @@ pub fn is_open(partition: &PartitionEntry) -> bool {
     marks.segments.load(Relaxed) > 0 && marks.state.load(Relaxed) != STATE_NOT_OPEN
 }
 
-/// Kafka's number for an error. ringlog's own numbers are unknown to Kafka's clients, so they
-/// become errors after which a client tries again.
+/// Kafka's code for an error. ringlog's own codes map to retriable Kafka errors.
 pub fn code(error: ErrorCode) -> Code {
     match error {
         ErrorCode::NotOwner => Code::NOT_LEADER_OR_FOLLOWER,
@@ -72,8 +71,7 @@ pub fn code(error: ErrorCode) -> Code {
     }
 }
 
-/// Leaves out items whose key came before. A request that names one large thing many times must not
-/// get a response of that many times its size.
+/// Drops items with a repeated key, so that repeating a name cannot inflate a response.
 pub fn once_each<T, K: Hash + Eq>(
     items: impl IntoIterator<Item = T>,
     key: impl Fn(&T) -> K,

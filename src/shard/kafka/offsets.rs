@@ -27,8 +27,8 @@ pub(super) fn isolation(level: i8) -> Isolation {
     if level == 0 { Isolation::ReadUncommitted } else { Isolation::ReadCommitted }
 }
 
-/// Refuses a partition that the same request has named before, so that the work and the response
-/// of a request are bounded by the partitions that there are.
+/// Refuses a partition that the request has named before, which bounds the work and the response by
+/// the number of existing partitions.
 fn only_once(found: Result<Handle, Code>, seen: &mut HashSet<Handle>) -> Result<Handle, Code> {
     if seen.insert(found?) { found } else { Err(Code::INVALID_REQUEST) }
 }

@@ -1,5 +1,5 @@
-//! Kafka's Produce: the frame is cut into the batches of its partitions, without a copy, and each
-//! is appended by itself. A refusal concerns only its partition.
+//! Kafka's Produce: splits the frame into the batches of its partitions, without a copy, and
+//! appends each separately. An error affects only its partition.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -24,18 +24,18 @@ use crate::shard::histograms::RefusedFor;
 use crate::shard::produce::{Append, Produce, Taken, count_refused};
 use crate::types::{AckLevel, Handle};
 
-/// The batches of a request that are not staged yet. If a partition has no room, the request goes
-/// on from there later: a batch that was staged twice would be in its log twice.
+/// The batches of a request that are not staged yet. After backpressure the request resumes here,
+/// because starting over would duplicate batches.
 #[derive(Debug)]
 pub struct Staging {
     level: AckLevel,
-    /// The batch that waits for room is `None` here, because its connection holds it.
+    /// The blocked batch is `None` here, because its connection holds it.
     left: VecDeque<(Handle, Option<Slice>)>,
     is_heavy: bool,
 }
 
 impl Staging {
-    /// Finds the partitions, and puts the unfinished response into the connection's line.
+    /// Resolves the partitions, and queues the unfinished response on the connection.
     pub(super) fn new<I: Io>(
         lent: &mut Lent<'_, I>,
         asking: Asking<'_>,
@@ -45,7 +45,7 @@ impl Staging {
         Staging::of(lent, asking, request, frame, true)
     }
 
-    /// Like [`Staging::new`], for one part of a large request. The response leaves after the last.
+    /// Like [`Staging::new`], for one batch of a streamed request. The response follows the last.
     pub(super) fn of_part<I: Io>(
         lent: &mut Lent<'_, I>,
         conn: ConnId,
@@ -114,7 +114,7 @@ impl Staging {
         Staging { level, left, is_heavy: other_bytes > LIGHT_BYTES_MAX }
     }
 
-    /// Goes on with the batch that has waited for room.
+    /// Continues with the batch that was blocked.
     pub(super) fn resume<I: Io>(
         mut self,
         lent: &mut Lent<'_, I>,
@@ -126,7 +126,7 @@ impl Staging {
         self.go_on(lent, produce, conn)
     }
 
-    /// Stages one batch after the other. False: one of them has to wait for room.
+    /// Stages the batches in order. Returns false under backpressure.
     pub(super) fn go_on<I: Io>(
         mut self,
         lent: &mut Lent<'_, I>,

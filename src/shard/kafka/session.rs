@@ -186,7 +186,7 @@ impl Session {
         }
     }
 
-    /// Takes back the watcher of a partition whose log has changed.
+    /// Records that the watcher of a partition has fired.
     pub(super) fn notify(&mut self, slot: u32) {
         if let Some(cached) = self.partition_mut(slot) {
             cached.watched = None;
@@ -194,7 +194,7 @@ impl Session {
         self.mark_changed(slot);
     }
 
-    /// The client is sent an error for this partition, so it must also learn when that is over.
+    /// Forces a partition into the next response: the client must learn when its error is over.
     pub(super) fn invalidate(&mut self, slot: u32) {
         if let Some(cached) = self.partition_mut(slot) {
             cached.sent = LogOffsets::UNKNOWN;
@@ -238,7 +238,7 @@ impl Session {
             cached.rank = self.last_rank;
         }
         // An offset above the high watermark goes out of range without a notification if a failed
-        // write is taken back.
+        // write is rolled back.
         let offset = cached.request.fetch_offset;
         if !is_watched || offsets == LogOffsets::UNKNOWN || offset > offsets.high_watermark {
             self.mark_changed(slot);

@@ -49,7 +49,7 @@ enum State {
     },
 }
 
-/// A request whose turn on its connection has come.
+/// A fetch request that has reached the front of its connection's queue.
 pub(super) struct Arrival {
     pub request: FetchRequest,
     /// The id of the fetch that answers it.
@@ -194,7 +194,7 @@ impl SessionCache {
         &mut self.entries.get_mut(&id).expect("a fetch ends before its session").session
     }
 
-    /// Takes back a watcher. Returns the session's running fetch, which has to learn of the change.
+    /// Records that a watcher has fired. Returns the session's running fetch, to be notified.
     pub(crate) fn notify(&mut self, id: i32, slot: u32) -> Option<u32> {
         let entry = self.entries.get_mut(&id)?;
         entry.session.notify(slot);

@@ -1,8 +1,6 @@
-//! Closing partitions: one whose topic was deleted, one whose data directory failed, and all of
-//! them when the server stops.
+//! Closes partitions: for a deleted topic, a failed data directory, or a shutdown.
 //!
-//! A log closes over several turns: it flushes, writes its indexes and closes its files. What
-//! follows then depends on why it was closed.
+//! A log closes over several iterations: it flushes, writes its indexes and closes its files.
 
 use std::sync::Arc;
 
@@ -14,10 +12,10 @@ use crate::shard::context::Context;
 use crate::shard::mailbox::{Closed, FromShard};
 use crate::types::{Handle, Micros};
 
-/// Number of partitions that a stop closes at the same time, if there are enough file descriptors.
+/// Most partitions that a shutdown closes concurrently, file descriptors permitting.
 const CLOSED_AT_ONCE: usize = 64;
 
-/// Progress of a stop.
+/// The progress of a shutdown.
 #[derive(Debug, Default)]
 pub struct Stopping {
     /// Slots of partitions that are still to be closed.
@@ -27,7 +25,7 @@ pub struct Stopping {
 }
 
 impl Partitions {
-    /// The topic was deleted: requests no longer find this partition, and its log is closed.
+    /// Closes the partition of a deleted topic. Requests no longer find it.
     pub fn delete<I: Io>(&mut self, cx: &mut Context<'_, I>, handle: Handle, heard: &mut Heard) {
         self.offline.remove(&handle);
         let Some(slot) = self.find(handle) else {
@@ -42,8 +40,8 @@ impl Partitions {
         self.list(slot);
     }
 
-    /// The partition's data directory failed: nothing more is written there, and who waits is
-    /// refused. Requests hear `why` from now on.
+    /// Closes a partition whose data directory failed, without further writes. Its pending and
+    /// future requests fail with `why`.
     pub fn take_offline(&mut self, handle: Handle, why: Arc<str>, now: Micros) {
         self.offline.insert(handle, why);
         let Some(slot) = self.find(handle) else { return };
@@ -67,7 +65,7 @@ impl Partitions {
         self.close_more(files_max, now);
     }
 
-    /// A few at a time, since closing a log opens files.
+    /// Closes a few logs at a time, because closing opens files.
     fn close_more(&mut self, files_max: usize, now: Micros) {
         let at_once = CLOSED_AT_ONCE.min(files_max / 2).max(1);
         while self.stopping.under_way < at_once
@@ -82,8 +80,7 @@ impl Partitions {
         }
     }
 
-    /// Goes on with a partition that is being closed, once its log is closed and nothing of it is
-    /// under way.
+    /// Finishes the closing of a partition, once its log is closed and has no I/O in flight.
     pub(super) fn step_closing<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
@@ -114,7 +111,6 @@ impl Partitions {
         }
     }
 
-    /// The log is closed as far as a failed directory lets it.
     fn gone_offline(&mut self, slot: u32, handle: Handle, heard: &mut Heard) {
         let Some(partition) = self.get(slot) else { return };
         let marks = &partition.marks;
@@ -140,7 +136,7 @@ impl Partitions {
         self.slots.iter().all(Option::is_none) && self.journals.is_idle()
     }
 
-    /// The partitions that a stop has closed, and whether each log is whole on the disk.
+    /// The partitions that the shutdown has closed, and whether each closed cleanly.
     pub fn take_closed(&mut self) -> Vec<Closed> {
         std::mem::take(&mut self.closed)
     }

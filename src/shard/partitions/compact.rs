@@ -1,10 +1,9 @@
-//! The shard's part in compaction. A thread of its own reads and writes the files (`server`); here
-//! it learns what a log has, and the log takes over the new segments.
+//! The shard's side of compaction: it describes a log to the cleaner's thread (in `server`), and
+//! swaps in the segments that the cleaner has written.
 //!
-//! The cleaner works with a copy of the topic's settings. The shard gets changes of settings and
-//! the cleaner's orders through one mailbox, so it decides whether that copy still counts: after a
-//! change it holds and exchanges no segments, and leaves the next `Look` unanswered. That makes the
-//! cleaner fetch the settings again.
+//! The cleaner works with a copy of the topic's settings. Config changes and the cleaner's requests
+//! share one mailbox, so the shard knows when that copy is stale: it then holds and exchanges no
+//! segments, and drops the next `Look`, which makes the cleaner fetch the settings again.
 
 use std::sync::mpsc::SyncSender;
 
@@ -20,8 +19,8 @@ use crate::shard::mailbox::{CompactionOrder, LogToCompact};
 use crate::types::Handle;
 
 impl Partitions {
-    /// Carries out an order of the thread that compacts. If the partition is not open here, the
-    /// order is dropped with the sender in it, and that thread learns it.
+    /// Handles a request from the cleaner. If the partition is not open here, the reply channel is
+    /// dropped, which the cleaner notices.
     pub fn compact<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
@@ -53,7 +52,7 @@ impl Partitions {
                     (!partition.log.has_new_settings()).then(|| partition.spec.dir.clone())
                 });
                 let Some(dir) = dir.flatten() else { return };
-                // These names were given a moment ago, so opening them does not wait for the disk.
+                // These files were just renamed, so opening them does not wait for the disk.
                 let opened = cx.events.wait_for(cx.pool, |b| open_all(b, &dir, new));
                 let exchanged = match opened {
                     Ok(new) => self.with(handle, |partition| partition.log.exchange(&old, new)),
@@ -65,7 +64,7 @@ impl Partitions {
                 answer(&to, exchanged);
             }
             CompactionOrder::Release { are_named } => {
-                // Also if the topic was deleted meanwhile: its log waits for this to close.
+                // The log of a deleted topic needs the release too, or it cannot close.
                 if let Some(slot) = self.find_any(handle)
                     && let Some(partition) = self.get(slot)
                 {
@@ -82,7 +81,7 @@ impl Partitions {
         }
     }
 
-    /// The base offset from which on a replay would write to the partition's segments.
+    /// The base offset of the first segment that a journal replay would write to.
     fn first_journaled_segment(&self, handle: Handle) -> i64 {
         let partition = self.find(handle).and_then(|slot| self.slots[slot as usize].as_ref());
         let named = partition.and_then(|partition| self.journals.first_named_segment(partition));
@@ -90,14 +89,14 @@ impl Partitions {
     }
 }
 
-/// Hides the segments from `base` on from the cleaner, as if they were still growing.
+/// Hides the segments from `base` on from the cleaner, as if they were still active.
 fn before(mut closed: ClosedSegments, base: i64) -> ClosedSegments {
     closed.segments.retain(|segment| segment.base < base);
     closed.ends.growing = closed.ends.growing.min(base);
     closed
 }
 
-/// Whoever does not wait any more needs no answer.
+/// Sends a reply, if there is one and the cleaner still waits for it.
 fn answer<T>(to: &SyncSender<T>, told: Option<T>) {
     if let Some(told) = told {
         let _ = to.try_send(told);

@@ -1,5 +1,5 @@
-//! Flushes that wait to be submitted. The clients take turns, so a producer with thousands of
-//! partitions does not hold up one that has a single partition.
+//! The queue of flushes that are not submitted yet. It serves clients round-robin, so a producer
+//! with thousands of partitions does not starve one with a single partition.
 
 use std::collections::VecDeque;
 
@@ -10,10 +10,10 @@ use crate::shard::internal::is_internal;
 use crate::shard::label::Label;
 use crate::shard::mailbox::Waiter;
 
-/// A flush, and the log that wants it.
+/// An fdatasync, and the label of its log.
 pub(super) type Asked = (Op, Label);
 
-/// The client that waits for a flush. Flushes that no client waits for share one place in line.
+/// The client that waits for a flush. Flushes without a client share one queue.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) struct Client(usize);
 
@@ -26,9 +26,9 @@ impl Client {
 
 #[derive(Debug, Default)]
 pub(super) struct FlushQueue {
-    /// For each client its flushes, in the order in which they were asked for.
+    /// The flushes of each client, oldest first.
     of_clients: Vec<VecDeque<Asked>>,
-    /// The clients that have any here, in the order of their turns.
+    /// The clients with queued flushes, in round-robin order.
     turns: VecDeque<usize>,
     len: usize,
 }
@@ -55,13 +55,11 @@ impl FlushQueue {
         self.len += 1;
     }
 
-    /// The next flush of the client whose turn it is.
     pub fn pop(&mut self) -> Option<Asked> {
         self.pop_at(0)
     }
 
-    /// The next flush of a client that has at most `few` here. Looks at the next `few` clients
-    /// only.
+    /// The next flush of a client with at most `few` queued, among the next `few` clients.
     pub fn pop_of_few(&mut self, few: usize) -> Option<Asked> {
         let mut next = self.turns.iter().take(few);
         let at = next.position(|client| self.of_clients[*client].len() <= few)?;

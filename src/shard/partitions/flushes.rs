@@ -1,28 +1,24 @@
-//! Flushes of many logs at a time: each log by its own fdatasync(2), or all of them by one
-//! syncfs(2). The flush policy has decided before that a log is to be flushed.
+//! Schedules the flushes of many logs: one fdatasync(2) each, or one syncfs(2) for all.
 //!
-//! The kernel gets only a few at once. Its threads carry them out in the order in which they come,
-//! so a flush of a small producer would wait there behind all others.
+//! Only a few are in flight at once. The kernel's workers run them in order, so a small producer's
+//! flush would otherwise wait behind all others.
 //!
 //! ```text
-//! few                 -> fdatasync each
-//! many                -> fdatasync each, and the time that one takes is measured
-//! many, and measured  -> new flushes wait until those under way have ended, then one syncfs does
-//!                        them all; flushes asked for meanwhile are in the next one
-//! syncfs took longer than each by itself would -> fdatasync each for a while, twice as long each
-//!                        time
+//! few flushes         -> fdatasync each
+//! many                -> fdatasync each, and measure the time per flush
+//! many, and measured  -> drain those in flight, then one syncfs for all that are queued
+//! syncfs was slower   -> fdatasync each, with exponential backoff before the next syncfs
 //! ```
 //!
-//! A syncfs(2) that succeeds does not always prove that every log is safe. Linux reports an error
-//! of write-back once to each open file (`errseq_t`; for a whole file system since 5.8), and never
-//! to a file that is opened after another one had the report. So two rules hold:
+//! A successful syncfs(2) does not always prove that every log is durable. Linux reports a
+//! write-back error once to each open file (`errseq_t`; for a whole file system since 5.8), and
+//! never to a file that is opened after another one had the report. So two rules hold:
 //!
-//! - Every syncfs goes through one file that this shard opened before its logs and uses for nothing
-//!   else. So this file gets a report of every error since then.
-//! - After a syncfs failed, any file may have lost bytes, even one that nobody has asked to flush
-//!   yet. The next syncfs that succeeds says nothing about them. So each log file is first flushed
-//!   by an fdatasync(2) of its own, which reports the errors of that file. Only then does a syncfs
-//!   count for it again.
+//! - Every syncfs uses one file that this shard opened before its logs and uses for nothing else,
+//!   so that file is told of every error since then.
+//! - After a failed syncfs, any file may have lost bytes, even one without a pending flush, and a
+//!   later syncfs would not report it. So each log file needs one fdatasync(2), which reports that
+//!   file's errors, before a syncfs counts for it again.
 
 use super::flush_queue::{Asked, Client, FlushQueue};
 use crate::io::{Errno, FileId, Io, Op, Outcome};
@@ -31,67 +27,61 @@ use crate::shard::figures::Figures;
 use crate::shard::label::Label;
 use crate::types::Micros;
 
-/// From this number of flushes at once on, a syncfs may be worth it: the kernel has work for all
-/// its threads, and a journal commit serves fewer and fewer of them.
+/// From this many concurrent flushes on, a syncfs may pay off: all kernel workers are busy, and
+/// each commit of the file system's journal serves fewer of them.
 const MANY: usize = 64;
-/// Number of flushes over which the time of one is measured.
+/// The number of flushes over which their mean time is measured.
 const MEASURED: u32 = 64;
-/// Single flushes that the kernel has at once. Its threads do eight at a time, and a few more wait
-/// there, so that no thread is idle until the shard's next turn.
+/// Most fdatasync calls in flight. The kernel's workers run eight at a time; the rest keeps them
+/// busy until the shard's next iteration.
 const AT_ONCE: usize = 12;
-/// Flushes that may go by themselves while a syncfs is under way, so that a few need not wait for
-/// it. More would take the disk and the processor from it.
+/// Most fdatasync calls beside a syncfs, for clients with few flushes. More would slow it down.
 const BESIDE_SYNCFS: usize = 4;
-/// After this many syncfs the time of single flushes is measured again, for a moment.
+/// After this many syncfs calls, the time of an fdatasync is measured again.
 const TRUSTED: u32 = 1024;
-/// Most time gained earlier that may make up for later losses.
+/// The cap on saved time that may offset later losses.
 const GAIN_US_MAX: i64 = 50_000;
-/// After a syncfs that took longer than single flushes, each log is flushed by itself for this
-/// long: the first and the longest pause.
+/// The first and the longest backoff after a syncfs that was slower than separate flushes.
 const SYNCFS_BACKOFF: [Micros; 2] = [Micros(50_000), Micros(10_000_000)];
 
-/// The way in which the flushes that are asked for now are done.
+/// The method for the flushes that are queued now.
 enum Way {
-    /// Each by its own fdatasync.
     Apart,
-    /// All by one syncfs.
     Together,
-    /// All wait, but for those of clients that have only a few.
+    /// Only the flushes of clients with few of them are submitted.
     Wait,
 }
 
 #[derive(Debug, Default)]
 pub struct Flushes {
-    /// The open file through which syncfs(2) is called; without one each log goes by itself.
+    /// The file for syncfs(2). Without one, only fdatasync(2) is used.
     syncfs_file: Option<FileId>,
-    /// Flushes that were asked for and are not submitted yet.
     asked: FlushQueue,
-    /// Flushes that the syncfs under way stands for, and when it was submitted.
+    /// The flushes that the syncfs in flight covers, and the time of its submission.
     in_syncfs: Vec<Asked>,
     syncfs_since: Micros,
     suspects: Suspects,
-    /// Number of flushes under way by themselves.
+    /// The number of fdatasync calls in flight.
     alone: usize,
-    /// Since when many have been wanted at once, and how many have ended since.
+    /// The start of the current measurement, and the flushes completed since.
     busy: Option<(Micros, u32)>,
-    /// Time that one flush took then; 0 while it is not known.
+    /// The measured time per flush; 0 while unknown.
     each_ns: u64,
-    /// Until then each log is flushed by itself. `backoff` is the length of the next such pause.
+    /// No syncfs is used before this time. `backoff` is the length of the next such pause.
     apart_until: Micros,
     backoff: Micros,
-    /// Number of syncfs that were worth it.
+    /// The number of syncfs calls that paid off.
     won: u32,
-    /// Time that all syncfs have spared, together: one with few logs may take long because of what
-    /// the others have written meanwhile, and the next one is short then.
+    /// The time saved by all syncfs calls. It is cumulative because one call may pay for the writes
+    /// of logs that only the next one covers.
     gained_us: i64,
 }
 
-/// The files that may have lost bytes when a syncfs(2) failed: all that were not flushed by
-/// themselves since.
+/// The files that may have lost bytes in a failed syncfs(2): all without an fdatasync since.
 #[derive(Debug, Default)]
 struct Suspects {
     has_failed: bool,
-    /// By slot: the generation of the file that was flushed by itself since the last failure.
+    /// By slot, the generation of the file that has had an fdatasync since the last failure.
     cleared: Vec<Option<u32>>,
 }
 
@@ -106,7 +96,7 @@ impl Suspects {
         self.has_failed && cleared != Some(file.generation)
     }
 
-    /// The file's own flush is submitted. If that fails its log is poisoned and flushes no more.
+    /// Records that the file's fdatasync is submitted. If that fails, its log is poisoned.
     fn clear(&mut self, file: FileId) {
         if !self.has_failed {
             return;
@@ -124,7 +114,7 @@ impl Flushes {
         Flushes { syncfs_file, ..Flushes::default() }
     }
 
-    /// A flush that went by itself has ended.
+    /// Counts a completed fdatasync.
     fn ended(&mut self, now: Micros) {
         self.alone -= 1;
         let wanted = self.wanted();
@@ -138,7 +128,7 @@ impl Flushes {
         }
     }
 
-    /// Number of single flushes that are under way or wait.
+    /// The number of flushes that are queued or in flight as an fdatasync.
     fn wanted(&self) -> usize {
         self.alone + self.asked.len()
     }
@@ -155,7 +145,7 @@ impl Flushes {
         }
     }
 
-    /// Learns from the last syncfs, which stood for `count` flushes, whether it was worth it.
+    /// Decides whether the last syncfs, which covered `count` flushes, paid off.
     fn compare_with_single_flushes(&mut self, count: usize, took: Micros, now: Micros) {
         self.gained_us += (self.each_ns * count as u64 / 1000) as i64 - took.0 as i64;
         self.gained_us = self.gained_us.min(GAIN_US_MAX);
@@ -179,8 +169,7 @@ impl Flushes {
 }
 
 impl Flushes {
-    /// Submits an operation of a log. Flushes wait for the end of the plan, when all have asked;
-    /// `client` waits for this one.
+    /// Submits an operation of a log. A flush is queued for `client` until all logs are planned.
     pub fn submit<I: Io>(
         &mut self,
         events: &mut EventLoop<I>,
@@ -196,14 +185,13 @@ impl Flushes {
         }
     }
 
-    /// An operation of a log has ended.
     pub fn count_ended(&mut self, op: &Op, now: Micros) {
         if matches!(op, Op::Fdatasync { .. }) {
             self.ended(now);
         }
     }
 
-    /// Submits flushes that the logs have asked for, as far as the kernel should have them now.
+    /// Submits queued flushes, up to the limit in flight.
     pub fn submit_asked<I: Io>(&mut self, events: &mut EventLoop<I>, figures: &mut Figures) {
         if self.asked.is_empty() {
             return;
@@ -240,8 +228,8 @@ impl Flushes {
         events.submit(Op::SyncFs { file }, Label::SyncFs);
     }
 
-    /// The syncfs has ended. Gives the flushes that it stood for, if it succeeded; give the vector
-    /// back with [`Flushes::reuse`]. Those who asked meanwhile are next, when this turn plans.
+    /// Handles the completion of a syncfs. Returns the flushes that it has completed; pass the
+    /// vector to [`Flushes::reuse`] afterwards.
     pub fn synced<I: Io>(
         &mut self,
         events: &mut EventLoop<I>,
@@ -275,7 +263,6 @@ impl Flushes {
         stood_for
     }
 
-    /// Takes back the vector that [`Flushes::synced`] gave.
     pub fn reuse(&mut self, flushed: Vec<Asked>) {
         assert!(flushed.is_empty() && self.in_syncfs.is_empty(), "a flush would be lost");
         self.in_syncfs = flushed;

@@ -10,7 +10,7 @@ use crate::shard::ShardLimits;
 use crate::shard::answer::Refused;
 use crate::types::{Handle, Micros, WallMs};
 
-/// The sums are checked as often as indexes that grow this fast would reach their bound.
+/// The totals are checked as often as indexes that grow this fast would reach their bound.
 const INDEX_BYTES_PER_US: usize = 400;
 const CHECK_INTERVAL_MAX: Micros = Micros(1_000_000);
 
@@ -24,7 +24,6 @@ const SWEEP_INTERVAL: Micros = Micros(10_000_000);
 pub struct LogMemory {
     index_bytes_max: usize,
     producers_max: usize,
-    /// No further producer is accepted.
     is_full_of_producers: bool,
     check_at: Micros,
     sweep_at: Micros,
@@ -49,7 +48,7 @@ impl Partitions {
         self.memory.check_at = Micros(0);
     }
 
-    /// Refuses batches of a producer that the partition does not know, while no more fit.
+    /// Refuses the batches of unknown producers while the producer table is full.
     #[inline]
     pub fn admit_producers(&mut self, handle: Handle, batches: &[u8]) -> Result<(), Refused> {
         if !self.memory.is_full_of_producers {
@@ -72,7 +71,7 @@ impl Partitions {
         Err((ErrorCode::PolicyViolation, why, Detail::None))
     }
 
-    /// Checks the sums now and then, and frees memory if one is over its bound.
+    /// Checks the totals periodically, and frees memory if one is over its bound.
     pub(super) fn bound_log_memory(&mut self, now: Micros, wall: WallMs) {
         if now < self.memory.check_at {
             return;

@@ -1,9 +1,7 @@
-//! The partitions that a shard has open: finding them, planning their logs, opening and closing
-//! them.
+//! The partitions that a shard has open: finds them, plans their logs, opens and closes them.
 //!
-//! Other parts reach a partition through [`Partitions::with`], which has its log planned if
-//! anything is left to do. What others must know after a plan comes back in [`Heard`]: this part
-//! calls nobody.
+//! Other parts reach a partition through [`Partitions::with`], which schedules its log if that has
+//! work afterwards. This part calls no other: it reports through [`Heard`].
 
 pub mod traffic;
 pub(crate) mod watchers;
@@ -47,16 +45,15 @@ use sums::Sums;
 pub use journal::JournalConfig;
 pub use open_partition::OpenPartition;
 
-/// The waiter of a flush that no request asked for: its ack finds nobody.
+/// The waiter of a flush that no request asked for. Its ack is dropped.
 const NOBODY: Waiter = Waiter(u64::MAX);
 
-/// News of the logs that concern others, after a plan. The vectors are used again in each turn.
+/// The events that planning the logs produces for other parts. The allocations are reused.
 #[derive(Default)]
 pub struct Heard {
-    /// Answers to those who wait for a log, each with the start of the log.
+    /// Each ack, with the log start offset of its partition.
     pub acks: Vec<(Ack, Offset)>,
-    /// Partitions whose log was replaced or is gone, and why: lookups under way there know places
-    /// of the old log only.
+    /// Partitions whose log was replaced or closed, and why. Running lookups in them must fail.
     pub replaced: Vec<(Handle, Arc<str>)>,
     /// The watchers of partitions that have changed.
     pub woken: Vec<watchers::Watcher>,
@@ -65,10 +62,9 @@ pub struct Heard {
 pub struct Partitions {
     slots: Vec<Option<OpenPartition>>,
     free: Vec<u32>,
-    /// For the index in each handle: the slot of its partition + 1, or 0 if the partition is not
-    /// open here.
+    /// By handle index, the partition's slot + 1, or 0 if it is not open here.
     by_index: Vec<u32>,
-    /// Slots that are planned next, each once.
+    /// The slots to plan next, without duplicates.
     listed: Vec<u32>,
     deadlines: BinaryHeap<Reverse<(Micros, u32)>>,
     /// Partitions that cannot be served here, and why.
@@ -76,26 +72,24 @@ pub struct Partitions {
     flushes: Flushes,
     journals: Journals,
     open_files: OpenFiles,
-    /// The slot whose memory for readers is looked at next.
+    /// The clock hand of `bound_kept_bytes`.
     next_kept_bytes: u32,
     sums: Sums,
     memory: LogMemory,
-    /// Operations and acks of the log that is being planned. The memory is used again for each.
+    /// Scratch space for the operations and acks of the log that is being planned.
     ops: OpSink,
     acks: Vec<Ack>,
-    /// Sums over the partitions that were opened.
     recovered: Recovered,
     recovery: ParallelRecovery,
     stopping: Stopping,
-    /// Partitions that a stop has closed.
+    /// The partitions that the shutdown has closed.
     closed: Vec<Closed>,
-    /// When the control thread may be told again that appends find no space.
+    /// The earliest time for the next [`FromShard::LacksSpace`](super::mailbox::FromShard).
     lack_told_again: Micros,
 }
 
 impl Partitions {
-    /// `syncfs_file` is open for nothing but syncfs(2), which may flush many logs at once; without
-    /// one each log is flushed by itself.
+    /// `syncfs_file` must be used only for syncfs(2). Without it, each log uses fdatasync(2).
     pub fn new(syncfs_file: Option<FileId>) -> Partitions {
         Partitions {
             slots: Vec::new(),
@@ -126,7 +120,7 @@ impl Partitions {
         (partition.closing != Closing::Deleted).then_some(slot)
     }
 
-    /// Finds also a partition whose topic was deleted, while its log is being closed.
+    /// Like `find`, but includes the closing partition of a deleted topic.
     fn find_any(&self, handle: Handle) -> Option<u32> {
         let slot = self.by_index.get(handle_index(handle))?.checked_sub(1)?;
         let partition = self.slots[slot as usize].as_ref()?;
@@ -141,8 +135,8 @@ impl Partitions {
         (0..self.slots.len() as u32).filter(|&at| self.slots[at as usize].is_some()).collect()
     }
 
-    /// Works with a partition. Whatever that leaves its log to do is planned in this turn, or at
-    /// once in the next one. `None`: it is not open here, and [`Partitions::not_here`] says why.
+    /// Runs `work` on a partition, then schedules its log if that has work. Returns `None` if the
+    /// partition is not open here; [`Partitions::not_here`] says why.
     pub fn with<R>(
         &mut self,
         handle: Handle,
@@ -156,7 +150,6 @@ impl Partitions {
         Some(result)
     }
 
-    /// A partition's log, also while it is closed for a deletion.
     pub fn log_even_if_deleted(&self, handle: Handle) -> Option<&Partition> {
         Some(&self.slots[self.find_any(handle)? as usize].as_ref()?.log)
     }
@@ -183,7 +176,7 @@ impl Partitions {
         }
     }
 
-    /// Has the partition planned in this turn.
+    /// Schedules a partition for the next [`Partitions::plan`].
     fn list(&mut self, slot: u32) {
         self.note_change(slot);
         let Some(partition) = self.get(slot) else { return };
@@ -192,8 +185,7 @@ impl Partitions {
         }
     }
 
-    /// Lists a partition to be planned if its log has something to do. In any case, its counters
-    /// are noted as changed.
+    /// Updates a partition's accounting, and schedules it if its log has work.
     fn list_if_work(&mut self, slot: u32) {
         self.count_files(slot);
         self.note_change(slot);
@@ -202,11 +194,11 @@ impl Partitions {
         }
     }
 
-    /// New settings of a topic.
+    /// Applies a topic's new settings.
     pub fn alter(&mut self, handle: Handle, settings: Settings, now: Micros) {
         self.with(handle, |partition| {
             partition.log.set_config(settings.log.clone());
-            // The log is flushed before the new policy holds alone; nobody waits for that flush.
+            // A change of the policy flushes the log. No request waits for that flush.
             partition.log.set_policy(settings.log.flush, NOBODY, now);
             partition.settings = settings;
         });
@@ -217,8 +209,7 @@ impl Partitions {
         self.journals.enable(config);
     }
 
-    /// The control thread wrote down the start of a log, up to which a restart knows of deleted
-    /// records; `None`: it could not.
+    /// Reports the checkpoint of a log start offset to its log; `None` if it failed.
     pub fn start_saved(&mut self, handle: Handle, saved: Option<Offset>, now: Micros) {
         self.with(handle, |partition| {
             if *partition.log.state() != PartitionState::ReadOnly {
@@ -227,7 +218,7 @@ impl Partitions {
         });
     }
 
-    /// While a disk is full, files of deleted segments go at once.
+    /// Unlinks the files of deleted segments without the usual delay, because a disk is full.
     pub fn remove_now(&mut self) {
         for slot in self.slots_in_use() {
             if self.get(slot).is_some_and(|partition| partition.log.remove_now()) {
@@ -236,8 +227,8 @@ impl Partitions {
         }
     }
 
-    /// A file ended while it was being sent, at `pos`: somebody cut it under the server. The log
-    /// that has it open learns it and says what was lost.
+    /// Reports that a file being sent was truncated at `pos` from outside. Returns its log's
+    /// description of the loss.
     pub fn file_ended(&mut self, file: FileId, pos: u64) -> Option<String> {
         let mut why = None;
         for slot in self.slots_in_use() {
@@ -250,7 +241,6 @@ impl Partitions {
         why
     }
 
-    /// Sums over the partitions that were opened.
     pub fn recovered(&self) -> Recovered {
         self.recovered
     }

@@ -1,7 +1,7 @@
-//! Opening a partition: its log is recovered, and it gets a place among the others.
+//! Opens a partition: recovers its log and gives it a slot.
 //!
-//! Opening waits for the files, and the shard with it. At the start nobody is served yet. Later,
-//! only new and empty partitions are opened, and read-only ones again: see `reopen`.
+//! Opening blocks the shard. At start-up no client is served yet; later, only new, empty partitions
+//! are opened, and read-only ones are reopened: see `reopen`.
 
 use super::open_partition::OpenPartition;
 use super::parallel_recovery::ParallelRecovery;
@@ -14,7 +14,7 @@ use crate::shard::context::Context;
 use crate::shard::mailbox::{FromShard, PartitionSpec, Recovered};
 use crate::types::{Handle, Micros};
 
-/// Kafka's `log.initial.task.delay.ms`: a start has other work first.
+/// Kafka's `log.initial.task.delay.ms`.
 const FIRST_PASS_AFTER: Micros = Micros(30_000_000);
 
 impl Partitions {
@@ -23,7 +23,7 @@ impl Partitions {
         self.recovery = ParallelRecovery::within(memory_bytes, files_max);
     }
 
-    /// Like [`Self::open`] for a partition of the start, which may wait for [`Self::open_queued`].
+    /// Like [`Self::open`] during start-up, where the partition may wait for [`Self::open_queued`].
     pub fn open_at_start<I: Io>(&mut self, cx: &mut Context<'_, I>, spec: Box<PartitionSpec>) {
         if !self.recovery.is_on() {
             self.open(cx, spec);
@@ -51,7 +51,7 @@ impl Partitions {
         }
     }
 
-    /// Opens a partition and tells the control thread how it went.
+    /// Opens a partition and reports the result to the control thread.
     pub fn open<I: Io>(&mut self, cx: &mut Context<'_, I>, spec: Box<PartitionSpec>) {
         let log = self.open_log(cx, &spec);
         self.opened(cx, spec, log);
@@ -151,11 +151,11 @@ pub(super) fn open_params(spec: &PartitionSpec) -> OpenParams {
     }
 }
 
-/// When the first retention pass of a partition is due: after the delay, at a place of its own in
-/// the interval, so that the passes of thousands of partitions don't come at once.
+/// The time of a partition's first retention pass: the initial delay plus a jitter within the
+/// interval, so that the passes of thousands of partitions do not coincide.
 fn first_retention_pass(handle: Handle, now: Micros, interval: Micros) -> Micros {
     let every = interval.0.max(1);
-    // Neighbouring handles lie far apart.
+    // Fibonacci hashing spreads neighbouring handles.
     let spread = u64::from(handle.0).wrapping_mul(0x9e37_79b9_7f4a_7c15) % every;
     now.plus(Micros(FIRST_PASS_AFTER.0.min(every))).plus(Micros(spread))
 }

@@ -1,14 +1,11 @@
-//! The shard's share of the process's file descriptors: when its logs have more files open than
-//! that, the files of partitions that were not used for longest are closed.
-//!
-//! Partitions are looked at in turn. One that was used since the last look is passed over once.
+//! Keeps the logs within the shard's share of file descriptors, by closing the files of the least
+//! recently used partitions (the clock, or second-chance, algorithm).
 
 use super::Partitions;
 
-/// Partitions looked at in one turn.
 const LOOKS_PER_TURN: usize = 1024;
 
-/// Files that all logs have open, and the slot that is looked at next.
+/// The number of files that all logs have open, and the clock hand.
 #[derive(Debug, Default)]
 pub struct OpenFiles {
     total: usize,
@@ -16,7 +13,7 @@ pub struct OpenFiles {
 }
 
 impl OpenFiles {
-    /// A partition had `before` files open and has `now`.
+    /// Records that a partition's open files went from `before` to `now`.
     pub fn change(&mut self, before: usize, now: usize) {
         assert!(self.total >= before, "more files closed than were open");
         self.total = self.total - before + now;
@@ -24,7 +21,6 @@ impl OpenFiles {
 }
 
 impl Partitions {
-    /// Takes note of how many files a partition has open.
     pub(super) fn count_files(&mut self, slot: u32) {
         let Some(partition) = self.get(slot) else { return };
         let (before, now) = (partition.files_counted, partition.log.files_in_use());
@@ -36,7 +32,6 @@ impl Partitions {
         self.open_files.total + self.journals.open_files() > files_max
     }
 
-    /// Closes files of partitions that nobody used for a while, down to the shard's share.
     pub(super) fn bound_open_files(&mut self, files_max: usize) {
         let slots = self.slots.len();
         let mut looks = LOOKS_PER_TURN.min(2 * slots);

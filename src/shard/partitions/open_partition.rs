@@ -1,7 +1,4 @@
-//! One open partition: its log, its settings, and what the shard keeps beside them.
-//!
-//! Whoever is lent one by [`Partitions`](super::Partitions) works with its log and its settings.
-//! The rest changes only through the methods here.
+//! One open partition: its log, its settings, and the shard's bookkeeping for it.
 
 use std::sync::Arc;
 
@@ -15,18 +12,16 @@ use crate::shard::catalogue::{Marks, MarksNow, STATE_POISONED};
 use crate::shard::mailbox::{PartitionSpec, Settings};
 use crate::types::{Handle, Micros};
 
-/// The server warns of records older than the retention once in this time for each partition.
+/// Each partition warns at most this often of records older than `retention.ms`.
 const OLD_RECORDS_WARNED_EVERY: Micros = Micros(60_000_000);
 
-/// Why a partition is being closed.
+/// The reason for which a partition is being closed.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Closing {
     No,
-    /// The topic was deleted.
     Deleted,
-    /// The server stops.
     Stop,
-    /// Its disk was full when it was opened: it is opened again.
+    /// The disk was full during recovery, and the partition will be reopened.
     Reopen,
     /// Its data directory failed.
     Offline,
@@ -38,34 +33,32 @@ pub struct OpenPartition {
     /// `None` if the flush method is not the journal.
     pub(super) link: Option<JournalLink>,
     pub(super) settings: Settings,
-    /// The order by which it was opened. A partition that is opened again needs it.
+    /// Kept for reopening.
     pub(super) spec: Box<PartitionSpec>,
     pub(super) marks: Arc<Marks>,
     traffic: Traffic,
-    /// Its part of the shard's sums. It is out of date while `is_changed`.
+    /// The partition's share of the shard's totals, which is stale while `is_changed`.
     pub(super) share: Share,
     pub(super) is_changed: bool,
     pub(super) watchers: Watchers,
-    /// When a read-only partition is opened again, if there is space.
     pub(super) reopen: Reopen,
-    /// Files it had open when they were counted last.
+    /// The number of open files at the last count.
     pub(super) files_counted: usize,
-    /// A request came for it since its files were last looked at.
+    /// The reference bit of the clock algorithm in `open_files`.
     pub(super) used: bool,
-    /// When its next retention pass is due.
+    /// The time of the next retention pass.
     pub(super) retain_at: Micros,
-    /// When the server may warn again of records older than the retention.
+    /// The earliest time for the next warning of records older than `retention.ms`.
     old_records_warned: Micros,
-    /// It stands in the list of partitions that are planned next.
     pub(super) is_listed: bool,
     pub(super) closing: Closing,
-    /// The earliest of its deadlines that stands in the heap.
+    /// The earliest of the partition's deadlines in the heap.
     pub(super) deadline_queued: Micros,
-    /// The retention pass that stands in the heap.
+    /// The time of the retention pass in the heap.
     pub(super) retain_queued: Micros,
     /// The control thread knows that a write or flush failed.
     pub(super) poison_told: bool,
-    /// Operations of its log that have not ended.
+    /// The number of the log's operations in flight.
     pub(super) in_flight: u32,
 }
 
@@ -115,19 +108,16 @@ impl OpenPartition {
         format!("{}-{}", self.spec.topic, self.spec.index)
     }
 
-    /// Counts bytes that were appended.
     pub fn count_appended(&mut self, bytes: u64, now: Micros) {
         self.traffic.came(bytes, now);
     }
 
-    /// Counts bytes that are fetched. They are published at once, since a fetch changes nothing
-    /// else that would need a plan.
+    /// Counts fetched bytes. They are published at once, because a fetch schedules no plan.
     pub fn count_fetched(&mut self, bytes: u64, now: Micros) {
         self.traffic.left(bytes, now);
         self.traffic.publish(&self.marks);
     }
 
-    /// True once in a while: the server may warn again of records older than the retention.
     pub fn may_warn_of_old_records(&mut self, now: Micros) -> bool {
         let may = now >= self.old_records_warned;
         if may {
@@ -136,7 +126,6 @@ impl OpenPartition {
         may
     }
 
-    /// Begins a retention pass if one is due.
     pub(super) fn retain_if_due(&mut self, now: Micros, wall: i64, interval: Micros) {
         if now >= self.retain_at {
             self.retain_at = now.plus(interval);
@@ -144,7 +133,7 @@ impl OpenPartition {
         }
     }
 
-    /// Copies offsets and figures out for other threads.
+    /// Publishes the offsets and gauges for other threads.
     pub(super) fn publish(&self) {
         let log = &self.log;
         let (damaged, damaged_from) = log.damage();
@@ -170,7 +159,7 @@ impl OpenPartition {
     }
 }
 
-/// The state as [`STATE_NAMES`](crate::shard::catalogue::STATE_NAMES) counts it.
+/// The index of a state in [`STATE_NAMES`](crate::shard::catalogue::STATE_NAMES).
 fn state_mark(state: &PartitionState) -> i64 {
     match state {
         PartitionState::Open => 0,

@@ -1,9 +1,8 @@
-//! Recovers the partitions of a start on several threads.
+//! Recovers partitions on several threads at start-up.
 //!
-//! The recovery of a small log is a few `fdatasync` calls and a read, one after the other. Side by
-//! side these waits overlap, and the device merges the flushes. The threads make plain system
-//! calls, so no operation waits for a worker of the ring. They inherit the shard's core, and end
-//! before it serves.
+//! Recovering a small log takes a few sequential `fdatasync` calls and a read. In parallel these
+//! waits overlap, and the device merges the flushes. The threads make plain system calls, so none
+//! waits for an io_uring worker. They inherit the shard's core, and exit before it serves.
 //!
 //! Partitions are recovered in batches. The shard seals the segments of one batch before it begins
 //! the next, because sealing opens files.
@@ -29,7 +28,7 @@ pub(super) type Outcome = Result<(DetachedLog, OpenReport), OpenError>;
 /// The partitions that wait for their recovery.
 #[derive(Default)]
 pub(super) struct ParallelRecovery {
-    /// It is 0 on the simulated machine, whose files no other engine reaches.
+    /// Zero in the simulator, whose files no other engine can reach.
     threads: usize,
     batch_max: usize,
     queued: Vec<PartitionSpec>,

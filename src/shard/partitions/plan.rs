@@ -1,4 +1,5 @@
-//! The logs' share of a turn: each says which operations it wants, and who is answered.
+//! Drives the logs: submits the operations that each plans, delivers their completions, and
+//! collects the acks.
 
 use std::cmp::Reverse;
 
@@ -12,11 +13,11 @@ use crate::shard::mailbox::FromShard;
 use crate::shard::partitions::open_partition::Closing;
 use crate::types::Micros;
 
-/// Pause between two messages to the control thread that appends find no space.
+/// The control thread is told of a full disk at most this often.
 const TELL_LACK_EVERY: Micros = Micros(1_000_000);
 
 impl Partitions {
-    /// An operation of a log has ended.
+    /// Handles the completion of a log's operation.
     pub fn done(
         &mut self,
         (slot, local): (u32, LocalTag),
@@ -28,7 +29,7 @@ impl Partitions {
         self.hand_over(slot, local, op, result, now);
     }
 
-    /// A syncfs(2) has ended, which stood for the flushes of many logs.
+    /// Handles the completion of a syncfs(2), which completes the flushes of many logs.
     pub fn synced<I: Io>(&mut self, cx: &mut Context<'_, I>, result: Result<Outcome, Errno>) {
         let mut flushed = self.flushes.synced(cx.events, result);
         for (op, label) in flushed.drain(..) {
@@ -40,7 +41,7 @@ impl Partitions {
         self.flushes.reuse(flushed);
     }
 
-    /// A commit of a journal has ended.
+    /// Handles the completion of a journal commit.
     pub fn committed<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
@@ -51,7 +52,7 @@ impl Partitions {
         self.list_journaled();
     }
 
-    /// An operation on a journal's files has ended.
+    /// Handles the completion of an operation on a journal's files.
     pub fn journal_file_done<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
@@ -61,7 +62,7 @@ impl Partitions {
         self.journals.file_done(cx, journal, completion);
     }
 
-    /// Lists the partitions that the journals have given something to do.
+    /// Schedules the partitions that the journals have given work.
     fn list_journaled(&mut self) {
         while let Some(slot) = self.journals.next_changed() {
             self.list(slot);
@@ -82,18 +83,17 @@ impl Partitions {
         self.list(slot);
     }
 
-    /// A partition is listed to be planned: the shard must not sleep.
     pub fn has_work(&self) -> bool {
         !self.listed.is_empty()
     }
 
-    /// When a log wants to be planned although nothing has happened.
+    /// The earliest deadline of any log or journal.
     pub fn next_deadline(&self) -> Micros {
         let logs = self.deadlines.peek().map_or(Micros::NEVER, |Reverse((at, _))| *at);
         logs.min(self.journals.next_deadline())
     }
 
-    /// Lists the partitions whose deadline has come.
+    /// Schedules the partitions whose deadline has passed.
     pub fn list_due(&mut self, now: Micros) {
         while let Some(Reverse((at, slot))) = self.deadlines.peek().copied()
             && at <= now
@@ -108,7 +108,7 @@ impl Partitions {
         }
     }
 
-    /// Plans every listed partition, and submits what the logs want to have done.
+    /// Plans every scheduled partition, and submits the resulting operations.
     pub fn plan<I: Io>(&mut self, cx: &mut Context<'_, I>, heard: &mut Heard) {
         self.bound_open_files(cx.config.files_max);
         self.bound_kept_bytes(cx.pool);
@@ -121,7 +121,8 @@ impl Partitions {
         self.journals.plan(cx, &mut self.slots, lacks_descriptors);
         self.list_journaled();
         self.flushes.submit_asked(cx.events, cx.figures);
-        // A plan may have left more to do: that is for the next turn, which comes at once.
+        // Partitions that were scheduled meanwhile wait for the next iteration, which does not
+        // sleep.
         listed.append(&mut self.listed);
         self.listed = listed;
     }
@@ -150,7 +151,7 @@ impl Partitions {
             let client = || Client::of(partition.log.waits_for_flush());
             self.flushes.submit(cx.events, (op, Label::Log { slot, local }), client);
         }
-        // A plan may have left itself more to do without an operation whose end would say so.
+        // A plan may leave work that no completion will trigger.
         self.list_if_work(slot);
         self.tell(cx, slot, heard);
         self.queue_deadline(slot);
@@ -158,8 +159,8 @@ impl Partitions {
         self.step_closing(cx, slot, heard);
     }
 
-    /// Notes when the partition wants to be planned next. That comes after [`Partitions::tell`],
-    /// which may give the log another deadline.
+    /// Queues the partition's next deadline. It must follow [`Partitions::tell`], which may move
+    /// it.
     fn queue_deadline(&mut self, slot: u32) {
         let Some(partition) = self.slots[slot as usize].as_mut() else { return };
         // The retention pass has an entry of its own. Otherwise it would be queued again after
@@ -176,20 +177,18 @@ impl Partitions {
         }
     }
 
-    /// Publishes the offsets, wakes fetches when there is more to read, and tells the control
-    /// thread what it has to know.
+    /// Publishes the offsets, fires the watchers, and reports problems to the control thread.
     pub(super) fn tell<I: Io>(&mut self, cx: &mut Context<'_, I>, slot: u32, heard: &mut Heard) {
         let Some(partition) = self.get(slot) else { return };
         partition.publish();
         partition.watchers.notify_if_changed(&partition.log, &mut heard.woken);
         let handle = partition.handle;
         let is_poisoned = matches!(partition.log.state(), PartitionState::Poisoned { .. });
-        // Once for each partition; not for one that is on its way out.
         if is_poisoned && !partition.poison_told && partition.closing == Closing::No {
             partition.poison_told = true;
             cx.control.send(FromShard::Poisoned { handle });
         }
-        // The control thread reads the start from the marks, which were published above.
+        // The control thread reads the log start offset from the marks, which were published above.
         if partition.log.start_to_save(cx.events.now()).is_some() {
             cx.control.send(FromShard::SaveStart { shard: cx.config.id, handle });
         }
@@ -198,7 +197,7 @@ impl Partitions {
         }
     }
 
-    /// Has the control thread make room on the disk, and others give up what they keep for a while.
+    /// Asks the control thread to free disk space.
     pub(super) fn tell_lack_of_space<I: Io>(&mut self, cx: &mut Context<'_, I>) {
         let now = cx.events.now();
         if now >= self.lack_told_again {

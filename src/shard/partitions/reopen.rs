@@ -1,5 +1,5 @@
-//! A partition whose disk was full at its recovery is served read-only. It is closed and opened
-//! again now and then, until there is space for appends.
+//! A partition whose disk was full during recovery is served read-only. It is reopened
+//! periodically, until there is space for appends.
 
 use super::open_partition::{Closing, OpenPartition};
 use super::{Heard, Partitions};
@@ -8,18 +8,18 @@ use crate::log::PartitionState;
 use crate::shard::context::Context;
 use crate::types::Micros;
 
-/// A read-only partition looks for space this often.
+/// A read-only partition checks the free space this often.
 const LOOK_EVERY: Micros = Micros(2_000_000);
-/// Space for the indexes and torn tails of any partition.
+/// Enough space for the indexes and torn tails of any partition.
 const PLENTY_BYTES: u64 = 16 << 20;
-/// Opening reads the whole last segment, on the shard's thread: when it was in vain the next pause
-/// is twice as long, up to this. After it the partition is opened whatever space there seems to be.
+/// Reopening scans the last segment on the shard's thread, so each failure doubles the pause, up to
+/// this. After this long, the partition is reopened regardless of the free space.
 const PAUSE_MAX: Micros = Micros(300_000_000);
 
-/// When a read-only partition is opened again.
+/// The schedule for reopening a read-only partition.
 #[derive(Copy, Clone, Debug)]
 pub struct Reopen {
-    /// Time when it was opened last, and the free space of the disk then, if that could be told.
+    /// The time of the last open, and the free space then, if known.
     opened_at: Micros,
     usable_then: Option<u64>,
     look_at: Micros,
@@ -32,13 +32,13 @@ impl Reopen {
         Reopen { opened_at: now, usable_then: usable, look_at, pause: LOOK_EVERY }
     }
 
-    /// It was opened again, and is read-only still.
+    /// The schedule after a reopen that left the partition read-only.
     fn was_in_vain(self, now: Micros, usable: Option<u64>) -> Reopen {
         let pause = Micros((2 * self.pause.0).min(PAUSE_MAX.0));
         Reopen { pause, ..Reopen::new(now, usable) }
     }
 
-    /// Looks at the space that there is now, and says whether to open.
+    /// Returns true if the free space justifies a reopen.
     fn looks_promising(&mut self, now: Micros, usable: Option<u64>) -> bool {
         self.look_at = now.plus(LOOK_EVERY);
         let closed_for = now.since(self.opened_at);
@@ -55,14 +55,13 @@ impl OpenPartition {
         self.closing == Closing::No && *self.log.state() == PartitionState::ReadOnly
     }
 
-    /// When to look at a read-only partition again.
     pub(super) fn reopen_deadline(&self) -> Micros {
         if self.waits_for_space() { self.reopen.look_at } else { Micros::NEVER }
     }
 }
 
 impl Partitions {
-    /// Closes a read-only partition whose time has come; it is opened again when it is closed.
+    /// Closes a read-only partition that is due to be reopened.
     pub(super) fn begin_reopen<I: Io>(&mut self, cx: &mut Context<'_, I>, slot: u32) {
         let now = cx.events.now();
         let Some(partition) = self.get(slot) else { return };
@@ -79,8 +78,8 @@ impl Partitions {
         }
     }
 
-    /// Reads the closed partition anew, under the same handle. Fetches that wait for records start
-    /// over; lookups under way know places of the old log only and have to end.
+    /// Recovers the closed partition under the same handle. Waiting fetches start over; running
+    /// lookups hold positions in the old log, and fail.
     pub(super) fn reopen<I: Io>(&mut self, cx: &mut Context<'_, I>, slot: u32, heard: &mut Heard) {
         let now = cx.events.now();
         let Some(partition) = self.get(slot) else { return };

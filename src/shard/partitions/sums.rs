@@ -1,21 +1,18 @@
-//! The counters of all logs of a shard, summed as they change. So the cost of asking for them
-//! depends on how many partitions have changed since the last time, not on how many there are.
-//!
-//! The sum keeps what a deleted partition did (batches, flushes), and forgets what it had (open
-//! files).
+//! The totals of all logs' counters, maintained incrementally: a snapshot costs time in proportion
+//! to the partitions that have changed. A deleted partition keeps its counters in the totals, but
+//! not its gauges.
 
 use super::Partitions;
 use crate::log::{LogCounters, Partition};
 use crate::shard::histograms::Counters;
 
-/// The part of the sums that comes from one partition.
+/// One partition's contribution to the totals.
 #[derive(Copy, Clone, Debug, Default)]
 pub struct Share {
     log: LogCounters,
     now: Now,
 }
 
-/// Figures of a partition that rise and fall.
 #[derive(Copy, Clone, Debug, Default)]
 struct Now {
     unflushed_bytes: u64,
@@ -31,7 +28,7 @@ struct Now {
 pub struct Sums {
     sums: Counters,
     index_bytes: usize,
-    /// Slots whose share is out of date, each once.
+    /// The slots whose share is stale, without duplicates.
     changed: Vec<u32>,
 }
 
@@ -78,12 +75,11 @@ impl Share {
 }
 
 impl Sums {
-    /// Makes room for that many slots at once, so that noting a change allocates nothing.
+    /// Reserves capacity for this many slots, so that marking one as changed never allocates.
     pub fn make_room(&mut self, slots: usize) {
         self.changed.reserve(slots.saturating_sub(self.changed.len()));
     }
 
-    /// This slot's share is out of date, and was not before.
     pub fn note(&mut self, slot: u32) {
         self.changed.push(slot);
     }
@@ -100,7 +96,7 @@ impl Sums {
 }
 
 impl Partitions {
-    /// Something may have changed that is counted.
+    /// Marks a partition's share as stale.
     pub(super) fn note_change(&mut self, slot: u32) {
         if let Some(partition) = self.get(slot)
             && !std::mem::replace(&mut partition.is_changed, true)
@@ -109,7 +105,7 @@ impl Partitions {
         }
     }
 
-    /// The sums as they are now.
+    /// Updates the stale shares, and returns the totals.
     pub fn counted(&mut self) -> Counters {
         let mut changed = std::mem::take(&mut self.sums.changed);
         for slot in changed.drain(..) {
@@ -125,7 +121,7 @@ impl Partitions {
         counters
     }
 
-    /// The partition in this slot goes: what it did stays counted, what it has does not.
+    /// Removes a closing partition's gauges from the totals, and keeps its counters.
     pub(super) fn retire_counts(&mut self, slot: u32) {
         let Some(partition) = self.get(slot) else { return };
         partition.is_changed = false;

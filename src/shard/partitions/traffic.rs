@@ -1,8 +1,5 @@
-//! The traffic of a partition: the bytes that came in and went out, and a heat that halves every
-//! few seconds.
-//!
-//! The heat tells the busiest partitions of the last seconds, and whoever asks for them needs no
-//! memory of an earlier answer.
+//! A partition's traffic: bytes appended and fetched, and their exponentially decaying sum, the
+//! *heat*. It ranks the busiest partitions of the last seconds without an earlier sample.
 
 use std::sync::atomic::Ordering;
 
@@ -37,7 +34,7 @@ impl Traffic {
         self.heated_at = now;
     }
 
-    /// Publishes these figures alone: for a partition of which nothing else has changed.
+    /// Publishes only the traffic, for a partition in which nothing else has changed.
     pub fn publish(&self, marks: &Marks) {
         marks.bytes_in.store(self.bytes_in as i64, Ordering::Relaxed);
         marks.bytes_out.store(self.bytes_out as i64, Ordering::Relaxed);
@@ -46,7 +43,7 @@ impl Traffic {
     }
 }
 
-/// The heat that is left at `now`, when it was `heat` at `then`.
+/// Decays `heat` from the time `then` to `now`.
 pub fn cooled(heat: u64, then: Micros, now: Micros) -> u64 {
     let halvings = (now.0 >> HALF_LIFE_BITS).saturating_sub(then.0 >> HALF_LIFE_BITS);
     heat >> halvings.min(63)

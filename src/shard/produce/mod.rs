@@ -1,8 +1,8 @@
-//! Appends: a produce request is checked, and its batches are staged in the log of their partition.
-//! The log answers later, once it has written or flushed them: see [`acked`].
+//! Appends: validates the batches of a produce request and stages them in their partition's log.
+//! The log acks them later, once they are written or durable: see [`acked`].
 //!
-//! The batches stay in the buffer that they were received into. Only their offsets and epochs are
-//! written, unless the topic stores them in another codec: see [`reencode`].
+//! The batches stay in their receive buffer, where only their offsets and epochs are patched,
+//! unless the topic stores another codec: see [`reencode`].
 
 pub mod acked;
 
@@ -47,14 +47,14 @@ pub enum Taken {
     NoRoom(Slice),
 }
 
-/// The order to append the batches in some bytes.
+/// The parameters of an append.
 #[derive(Copy, Clone)]
 pub struct Append {
     pub handle: Handle,
     pub level: AckLevel,
-    /// The name that the log's ack will have.
+    /// The waiter that the log's ack will carry.
     pub waiter: Waiter,
-    /// The batches reach from this position to the end of the bytes.
+    /// The position of the first batch in the frame.
     pub batches_at: usize,
 }
 
@@ -68,10 +68,10 @@ enum Stop {
 }
 
 pub struct Produce {
-    /// Memory in which batches are decompressed to be checked.
+    /// The buffer into which batches are decompressed for validation.
     scratch: Scratch,
     reencoding: Reencoding,
-    /// Requests staged in this turn.
+    /// The number of requests staged in this iteration.
     staged: u64,
 }
 
@@ -80,7 +80,7 @@ impl Produce {
         Produce { scratch: Scratch::new(), reencoding: Reencoding::default(), staged: 0 }
     }
 
-    /// Takes a whole produce frame. The log's ack will name `waiter`.
+    /// Handles a native produce frame. The log's ack will carry `waiter`.
     pub fn take<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
@@ -130,7 +130,7 @@ impl Produce {
         }
     }
 
-    /// Checks the batches and gives them to the log.
+    /// Validates the batches and stages them in the log.
     fn stage<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
@@ -163,7 +163,7 @@ impl Produce {
             .log()
             .append(Batches::new(frame, checked), level, waiter, now, wall)
             .map_err(Stop::ByLog)?;
-        // A repeat was stamped when its original came.
+        // A duplicate reports the append time of its original.
         let append_time = staged.repeats.filter(|_| append_time >= 0).unwrap_or(append_time);
         let (records, bytes) = if staged.repeats.is_none() { (records, bytes) } else { (0, 0) };
         partition.count_appended(bytes, now);
@@ -189,8 +189,7 @@ impl Produce {
         Ok(Taken::Answered(Answer::Produce { response, settled: now }))
     }
 
-    /// Records how long the requests of this turn took to be staged. That is one clock read a turn:
-    /// they share the time.
+    /// Records the parse latency of this iteration's requests, which share one clock read.
     pub fn time_staged<I: Io>(&mut self, cx: &mut Context<'_, I>) {
         let staged = std::mem::take(&mut self.staged);
         if staged > 0 {
@@ -248,7 +247,7 @@ fn summary_of(
         .ok_or_else(|| refused(ErrorCode::InvalidRecord, "impossible counts".to_string()))
 }
 
-/// Checks every batch of a request in place. `bytes` has nothing else.
+/// Validates in place all batches in `bytes`.
 fn check_all(bytes: &mut [u8], limits: &Limits, scratch: &mut Scratch) -> Result<Summaries, Stop> {
     let mut summaries = Summaries::default();
     let mut rest = bytes;
@@ -262,20 +261,19 @@ fn check_all(bytes: &mut [u8], limits: &Limits, scratch: &mut Scratch) -> Result
     }
 }
 
-/// Number of records in batches that retention by time would take already.
+/// The number of records in batches that are already older than `retention.ms`.
 fn older_than_retention(settings: &Settings, batches: &Summaries, wall: WallMs) -> u64 {
     let log = &settings.log;
     if !log.deletes || log.retention_ms < 0 {
         return 0;
     }
-    // Records without a time age from the file's last change.
+    // Records without a timestamp age from the file's mtime.
     let old = 0..wall.saturating_sub(log.retention_ms);
     let old = batches.iter().filter(|batch| old.contains(&batch.max_timestamp));
     old.map(|batch| u64::from(batch.records)).sum()
 }
 
-/// Such records are taken, as Kafka takes them. Without a warning nobody would know where they
-/// went.
+/// Kafka accepts such records too. Without a warning they would vanish unexplained.
 fn warn_of_old_records(partition: &OpenPartition, records: u64) {
     tracing::warn!(
         "{}: took {records} records stamped longer ago than retention.ms ({}): the next pass of \

@@ -1,8 +1,4 @@
-//! Batches in another codec than the topic stores: they are compressed anew before they are
-//! appended.
-//!
-//! This runs only for topics that set `compression.type`, and only for batches that don't come in
-//! that codec.
+//! Recompresses batches whose codec differs from the topic's `compression.type`.
 
 use super::{Stop, batch_len, summary_of};
 use crate::errors::ErrorCode;
@@ -16,28 +12,26 @@ use crate::protocol::error::Detail;
 use crate::shard::context::Context;
 use crate::shard::partitions::OpenPartition;
 
-/// A batch is held expanded, and expanded again as it is to be stored. It may take a quarter of the
-/// shard's memory at most: else few bytes that expand to many would take all of it.
+/// A decompressed batch may take one part in this many of the buffer pool, which bounds
+/// decompression bombs. It is held twice: as received and as stored.
 const EXPANDED_SHARE: u64 = 4;
 
 /// zstd's encoder takes 4 MiB at its default level 3, but 90 MiB at level 19. A shard with a
 /// smaller pool than this uses no higher level than the default.
 const ALL_LEVELS_POOL_BYTES: usize = 128 << 20;
 
-/// A buffer that grew beyond this is given back after its request.
+/// A buffer that grew beyond this is freed after its request.
 const KEPT_BYTES_MAX: usize = 1 << 20;
 
 #[derive(Default)]
 pub struct Reencoding {
     reencoder: Reencoder,
-    /// The batches of one request as they are to be stored, until they have a slice of their own.
-    /// The memory is used again.
+    /// The recompressed batches of one request. The allocation is reused.
     stored: Vec<u8>,
 }
 
 impl Reencoding {
-    /// Checks the batches of a produce frame and gives them as the topic stores them. A frame that
-    /// has to wait comes back untouched.
+    /// Validates and recompresses `batches`. Returns `None` under backpressure.
     pub(super) fn run<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
@@ -47,8 +41,8 @@ impl Reencoding {
         limits: &Limits,
         scratch: &mut Scratch,
     ) -> Result<(Slice, Summaries), Stop> {
-        // Past the pool's bound by one frame at most, as the frame that could not wait for memory:
-        // what is stored takes the place of what was received, and is gone once written.
+        // The pool's limit is exceeded by one frame at most: the stored bytes replace the received
+        // ones, and are freed once written.
         let pool = cx.pool;
         if pool.in_use() > pool.bytes_max() + cx.config.frame_bytes_max as usize {
             return Err(Stop::NoRoom(frame));

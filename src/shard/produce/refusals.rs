@@ -1,5 +1,4 @@
-//! Why an append was refused: Kafka's error for the client, and the reason as the server's counters
-//! tell it apart.
+//! Maps the failures of an append to an error for the client and to a reason for the metrics.
 
 use crate::errors::ErrorCode;
 use crate::format::batch::parse_header;
@@ -10,14 +9,13 @@ use crate::protocol::error::Detail;
 use crate::shard::answer::Refused;
 use crate::shard::histograms::RefusedFor;
 
-/// Records that one refusal names at most.
+/// Most records that one error lists.
 const KEYLESS_MAX: usize = 1000;
 
-/// The places of the records without a key in a batch. Kafka's producers tell their programs which
-/// records were at fault.
+/// The indexes of the records without a key in a batch, which Kafka's producers report.
 #[cold]
 pub fn keyless(batch: &[u8], limits: &Limits) -> Option<Vec<i32>> {
-    // Records are held whole here, so this stops long before the check of the batch would.
+    // Records are buffered whole here, so the limit is far below that of validation.
     let mut unpacker = Unpacker::new(limits.decompressed_bytes_max / 16);
     let mut records = unpacker.open_bytes(batch, &parse_header(batch).ok()?).ok()?;
     let has_key = std::iter::from_fn(|| Some(records.next()?.ok()?.record.key.is_some()));
@@ -25,7 +23,7 @@ pub fn keyless(batch: &[u8], limits: &Limits) -> Option<Vec<i32>> {
     Some(places.take(KEYLESS_MAX).collect())
 }
 
-/// The answer to a client whose batches the log doesn't take.
+/// The error for an append that the log refuses.
 pub fn answer(refusal: &Refusal) -> Refused {
     let code = match refusal {
         Refusal::Poisoned
@@ -52,7 +50,7 @@ pub fn answer(refusal: &Refusal) -> Refused {
     (code, refusal.to_string(), detail)
 }
 
-/// The counted reason when the log doesn't take an append.
+/// The counted reason for an append that the log refuses.
 pub fn reason(refusal: &Refusal) -> RefusedFor {
     match refusal {
         Refusal::NoSpace => RefusedFor::NoSpace,
@@ -64,7 +62,7 @@ pub fn reason(refusal: &Refusal) -> RefusedFor {
     }
 }
 
-/// The counted reason when a request never reached a log.
+/// The counted reason for a request that never reached a log.
 pub fn reason_of_code(code: ErrorCode) -> RefusedFor {
     match code {
         ErrorCode::KafkaStorageError => RefusedFor::Offline,
@@ -74,7 +72,7 @@ pub fn reason_of_code(code: ErrorCode) -> RefusedFor {
     }
 }
 
-/// The counted reason when an append was taken and then not acked.
+/// The counted reason for an append that was staged and then failed.
 pub fn reason_of_failure(error: AckError) -> RefusedFor {
     match error {
         AckError::NoSpace => RefusedFor::NoSpace,
@@ -84,7 +82,7 @@ pub fn reason_of_failure(error: AckError) -> RefusedFor {
     }
 }
 
-/// The error for a client that has waited for a log in vain.
+/// The error code for a failed ack.
 pub fn code_of_failure(error: AckError) -> ErrorCode {
     match error {
         AckError::Poisoned

@@ -1,8 +1,8 @@
 //! Paces the flushes that free the journal's files.
 //!
-//! Logs with unflushed entries take turns, so that each is flushed once in an interval. The clock
-//! for that advances with time and with the journal's bytes: half of its capacity counts as one
-//! interval. Flushes spread evenly delay few commits, where a burst would delay all of them.
+//! Logs with unflushed entries are flushed round-robin, each once per interval. The clock advances
+//! with time and with the journal's bytes: half of its capacity counts as one interval. Evenly
+//! spread flushes delay few commits, where a burst would delay all of them.
 
 use std::collections::VecDeque;
 

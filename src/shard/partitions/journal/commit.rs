@@ -187,7 +187,7 @@ impl Committer {
         appends
     }
 
-    /// Takes the completion of a commit and tells its logs, whose slots are added to `changed`.
+    /// Handles the completion of a commit and tells its logs, whose slots are added to `changed`.
     /// Returns the write if it was interrupted and has to be submitted again.
     pub fn done(
         &mut self,

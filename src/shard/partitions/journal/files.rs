@@ -37,7 +37,7 @@ struct File {
 #[derive(Debug)]
 struct LiveFile {
     file: File,
-    /// Counts the files that were made current before it.
+    /// The number of files that were made current before this one.
     generation: u64,
     /// The position of the next commit.
     pos: u64,
@@ -254,7 +254,8 @@ impl JournalFiles {
         (demand.wants_spare && lacks_spare && now >= self.create_at).then(|| self.create())
     }
 
-    /// The guard is durable before the first file is, so no other program ever ignores a commit.
+    /// Starts the creation of a file. The guard is durable first, so that no other program ever
+    /// ignores a commit.
     fn create(&mut self) -> Job {
         let how = OpenHow { write: true, create: true, ..OpenHow::default() };
         if !self.has_guard {

@@ -1,4 +1,4 @@
-//! A partition's state in its journal: the queues that it stands in, and the files that name it.
+//! A partition's state in its journal: the queues that it is in, and the files with its entries.
 
 use std::collections::VecDeque;
 

@@ -1,7 +1,7 @@
 //! The shard's write-ahead journals, one for each data directory. A commit stands in for the
 //! `fdatasync` of many logs, so durable throughput does not depend on the number of partitions.
 //!
-//! | File            | Its part                                                  |
+//! | File            | Purpose                                                   |
 //! |-----------------|-----------------------------------------------------------|
 //! | `commit.rs`     | gathers the logs' entries into one durable write          |
 //! | `files.rs`      | creates, retires and reuses the journal's files           |
@@ -118,7 +118,7 @@ pub(super) struct Journals {
     journals: Vec<Journal>,
     /// The number of partitions that were ever linked.
     links: usize,
-    /// The slots whose logs have something new to plan.
+    /// The slots whose logs need to be planned again.
     changed: Vec<u32>,
 }
 
@@ -214,7 +214,7 @@ impl Journals {
         }
     }
 
-    /// Lets go of a partition whose topic was deleted. A replay drops its entries.
+    /// Releases the pins of a partition whose topic was deleted. A replay drops its entries.
     pub fn forget(&mut self, partition: &mut OpenPartition) {
         if let Some(link) = &mut partition.link {
             link.unpin(&mut self.journals[link.journal].files, partition.log.staged_end());
@@ -273,7 +273,7 @@ impl Journals {
         self.journals.iter().map(Journal::next_deadline).min().unwrap_or(Micros::NEVER)
     }
 
-    /// Ends the commits for a stop. Each file is unlinked once its logs have closed.
+    /// Ends the commits for a shutdown. Each file is unlinked once its logs have closed.
     pub fn stop(&mut self) {
         self.journals.iter_mut().for_each(|journal| journal.files.drain());
     }
