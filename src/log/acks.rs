@@ -1,8 +1,8 @@
-//! Keeps everybody who waits for an append until it is written, or until it is on the disk.
+//! Queues appends and flush requests until they reach their ack level.
 //!
-//! A waiter is `pending` until its write has completed. Then it is answered, or it waits for a
-//! flush (`durable`), or until the flush policy's bound on records ahead of the disk has room
-//! (`bounded`). Nothing here writes or flushes: the log says how far it has come.
+//! A waiter is `pending` until its write completes. Then it is acked, or waits for a flush
+//! (`durable`), or waits until the flush policy's limit on acked but unflushed data allows its ack
+//! (`bounded`). This module does no I/O: the partition reports its progress.
 
 use std::collections::VecDeque;
 
@@ -10,46 +10,46 @@ use crate::policy::FlushPolicy;
 use crate::policy::ack::{Answer, Exposure, within_bound};
 use crate::types::{AckLevel, Micros, Offset};
 
-/// Names who waits, in the words of the shard; it comes back in [`Ack`] unread.
+/// An opaque token for a request. The log returns it unchanged in [`Ack`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Waiter(pub u64);
 
-/// The times when an append passed each station.
+/// The time at which an append reached each stage.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Default)]
 pub struct Stamps {
     pub staged: Micros,
-    /// Its write was submitted.
+    /// The write was submitted.
     pub submitted: Micros,
     pub written: Micros,
-    /// Its ack was released.
+    /// The ack was released.
     pub settled: Micros,
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AckError {
-    /// A write or a flush failed: nothing more is accepted until a restart.
+    /// A write or a flush failed. The partition rejects appends until a restart.
     #[error("the partition is poisoned by a failed write or flush")]
     Poisoned,
-    /// The records were not written, and their offsets will be given to others.
+    /// The records were not written, and their offsets will be reused.
     #[error("no space left: the disk, a quota or the size of files (ulimit -f) is at its limit")]
     NoSpace,
-    /// The process has too many files open. The next append need not fail.
+    /// The process has too many open files. A retry may succeed.
     #[error("too many open files: raise the limit (ulimit -n)")]
     NoDescriptors,
     #[error("the kernel has no memory for it: try again")]
     NoMemory,
     #[error("the partition was closed")]
     Closed,
-    /// Records were deleted, but a restart may not know of that yet.
+    /// Records were deleted, but the new log start offset is not checkpointed yet.
     #[error("the new log start could not be written down: delete once more")]
     StartNotSaved,
 }
 
-/// The answer to somebody who waited. Acks of one level leave in offset order.
+/// The result of a request that waited. Acks of one level are released in offset order.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Ack {
     pub waiter: Waiter,
-    /// The first offset of the append; for a flush request, the offset that it covers.
+    /// The first offset of the append, or the end offset that a flush request covers.
     pub base_offset: Offset,
     /// The level that was reached: written or durable.
     pub level: AckLevel,
@@ -57,11 +57,11 @@ pub struct Ack {
     pub stamps: Stamps,
 }
 
-/// A point between two batches of the log.
+/// A batch boundary in the log.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) struct LogPoint {
     pub end: Offset,
-    /// Bytes before it, counted since the log was opened.
+    /// The byte position across all segments. It is only meaningful while the log is open.
     pub bytes: u64,
 }
 
@@ -69,7 +69,7 @@ pub(super) struct LogPoint {
 pub(super) struct Waiting {
     pub waiter: Waiter,
     pub base: Offset,
-    /// Everything before this point has to be written, or on the disk.
+    /// The log must be written, or durable, up to this point.
     pub until: LogPoint,
     pub answer: Answer,
     pub stamps: Stamps,
@@ -82,29 +82,27 @@ impl Waiting {
     }
 }
 
-/// Everybody who waits, in the order of the log.
+/// The queues of waiters, each in offset order.
 #[derive(Debug)]
 pub(super) struct Acks {
     pending: VecDeque<Waiting>,
-    /// This many of `pending`, from the front, have had their write submitted.
+    /// The number of leading entries of `pending` whose write was submitted.
     submitted: usize,
     bounded: VecDeque<Waiting>,
     durable: VecDeque<Waiting>,
-    /// The furthest point that was acked before it was on the disk.
+    /// The furthest point that was acked before it was durable.
     acked: LogPoint,
-    /// Everything before this point is on the disk.
     settled: LogPoint,
-    /// Ends and times of acks that left before their records were on the disk. Kept while the flush
-    /// policy bounds that time.
+    /// End offsets and times of acks whose records are not durable yet. Only kept if the flush
+    /// policy has a time limit.
     ahead: VecDeque<(Offset, Micros)>,
     ready: Vec<Ack>,
     released: u64,
-    /// Durable acks since [`Acks::take_durable_acks`].
     durable_acks: u64,
 }
 
 impl Acks {
-    /// For a log whose records before `end` are all on the disk.
+    /// Creates empty queues for a log that is durable up to `end`.
     pub fn new(end: LogPoint) -> Acks {
         Acks {
             pending: VecDeque::new(),
@@ -120,30 +118,29 @@ impl Acks {
         }
     }
 
-    /// Adds a waiter for everything staged so far.
+    /// Queues a waiter for the newest staged append.
     pub fn wait(&mut self, waiting: Waiting) {
         self.pending.push_back(waiting);
     }
 
-    /// Adds a waiter for something that was staged earlier: it takes its place among the others.
+    /// Queues a waiter for an append that was staged earlier, in offset order.
     pub fn wait_among(&mut self, waiting: Waiting) {
         let at = insert(&mut self.pending, waiting);
         self.submitted += usize::from(at < self.submitted);
     }
 
-    /// The offset up to which somebody waits for a flush. Appends whose write has not completed do
-    /// not count yet.
+    /// The offset up to which a flush is awaited. Appends that are not written yet don't count.
     pub fn wanted(&self) -> Option<Offset> {
         let durable = self.durable.back().map(|w| w.until.end);
         durable.max(self.bounded.back().map(|w| w.until.end))
     }
 
-    /// The first who waits for a flush of what is written.
+    /// The first waiter whose records are written and await a flush.
     pub fn waits_for_flush(&self) -> Option<Waiter> {
         self.durable.front().or(self.bounded.front()).map(|first| first.waiter)
     }
 
-    /// Writes up to `end` were submitted.
+    /// Records the submission time of the writes up to `end`.
     pub fn submitted(&mut self, end: Offset, now: Micros) {
         while let Some(waiting) = self.pending.get_mut(self.submitted) {
             if waiting.until.end > end {
@@ -154,8 +151,7 @@ impl Acks {
         }
     }
 
-    /// Answers those for whom the log has come far enough: all before `written` is written, and all
-    /// before `settled` is on the disk.
+    /// Releases the acks that are due, given how far the log is written and durable.
     pub fn release(
         &mut self,
         written: Offset,
@@ -197,7 +193,7 @@ impl Acks {
         }
     }
 
-    /// Answers as many as the policy lets be ahead of the disk.
+    /// Releases acks ahead of the flush, as far as the policy's limits allow.
     fn release_bounded(&mut self, policy: FlushPolicy, now: Micros) {
         while let Some(first) = self.bounded.front() {
             let exposure = Exposure {
@@ -222,14 +218,14 @@ impl Acks {
 
     fn note_ahead(&mut self, end: Offset, now: Micros) {
         match self.ahead.back_mut() {
-            // This end was acked before, so this ack is no further ahead.
+            // This offset was acked before, and the earlier time counts.
             Some((last, _)) if *last >= end => {}
             Some((last, at)) if *at == now => *last = end,
             _ => self.ahead.push_back((end, now)),
         }
     }
 
-    /// Refuses everybody who waits for records behind `end`, where the log ends now.
+    /// Fails the waiters for records after `end`, the log end offset after a rollback.
     pub fn refuse_behind(&mut self, end: Offset, error: AckError, now: Micros) {
         let kept = self.pending.partition_point(|waiting| waiting.until.end <= end);
         self.submitted = self.submitted.min(kept);
@@ -239,7 +235,6 @@ impl Acks {
         }
     }
 
-    /// Everybody who waits gets this error.
     pub fn refuse_all(&mut self, error: AckError, now: Micros) {
         for waiting in
             self.durable.drain(..).chain(self.bounded.drain(..)).chain(self.pending.drain(..))
@@ -250,12 +245,11 @@ impl Acks {
         self.submitted = 0;
     }
 
-    /// Adds an answer to something else than an append or a flush.
+    /// Queues the ack of a request that is neither an append nor a flush.
     pub fn answer(&mut self, ack: Ack) {
         self.ready.push(ack);
     }
 
-    /// Moves the answers into `out`.
     pub fn drain(&mut self, out: &mut Vec<Ack>) {
         out.append(&mut self.ready);
     }
@@ -264,7 +258,7 @@ impl Acks {
         !self.ready.is_empty()
     }
 
-    /// The number of appends and flush requests that were answered without an error.
+    /// The number of successful acks of appends and flush requests.
     pub fn released(&self) -> u64 {
         self.released
     }
@@ -274,13 +268,13 @@ impl Acks {
         std::mem::take(&mut self.durable_acks)
     }
 
-    /// The bytes before the first ack that the policy holds back; `None` when it holds none back.
+    /// The byte position up to which acks were released, if the policy is holding any back.
     pub fn held_back(&self) -> Option<u64> {
         (!self.bounded.is_empty()).then(|| self.acked.bytes.max(self.settled.bytes))
     }
 }
 
-/// Puts a waiter where its offset belongs, which is nearly always last, and says where that is.
+/// Inserts a waiter in offset order, nearly always at the back, and returns its index.
 fn insert(queue: &mut VecDeque<Waiting>, waiting: Waiting) -> usize {
     if queue.back().is_none_or(|last| last.until.end <= waiting.until.end) {
         queue.push_back(waiting);

@@ -1,21 +1,20 @@
-//! The batches of one append: their bytes, which were validated before, and a short summary of
-//! each.
+//! The validated record batches of one append, with a summary of each header.
 
 use crate::format::batch::{self, BatchError, BatchHeader, Stop};
 use crate::io::buffers::Slice;
 use crate::types::WallMs;
 
-/// Summaries kept without an allocation; a request seldom has more batches for one partition.
+/// Summaries stored without allocating. A request seldom has more batches for one partition.
 const INLINE: usize = 2;
 
-/// Facts that the log needs to know about a batch, from its checked header.
+/// The fields of a validated batch header that the log needs.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Default)]
 pub struct BatchSummary {
     pub len: u32,
     pub records: u32,
     pub last_offset_delta: u32,
     pub max_timestamp: WallMs,
-    /// -1 stands for no producer.
+    /// -1 if the producer is not idempotent.
     pub producer_id: i64,
     pub producer_epoch: i16,
     pub base_sequence: i32,
@@ -23,7 +22,7 @@ pub struct BatchSummary {
 }
 
 impl BatchSummary {
-    /// `None` for counts that no sound header has.
+    /// Returns `None` if the header has a negative or oversized length or count.
     pub fn of(header: &BatchHeader) -> Option<BatchSummary> {
         Some(BatchSummary {
             len: u32::try_from(header.total_len()).ok()?,
@@ -38,12 +37,12 @@ impl BatchSummary {
     }
 }
 
-/// The summaries of adjacent batches: a few in place, more on the heap.
+/// The summaries of consecutive batches: inline if they are few, otherwise on the heap.
 #[derive(Clone, Debug, Default)]
 pub struct Summaries {
     inline: [BatchSummary; INLINE],
     inline_len: usize,
-    /// All summaries, once they are more than fit in place.
+    /// All summaries, once they no longer fit inline.
     spilled: Vec<BatchSummary>,
 }
 
@@ -76,7 +75,7 @@ impl Summaries {
     }
 }
 
-/// One or more whole, validated v2 batches, adjacent: appended together or not at all.
+/// One or more complete, validated v2 batches that are appended atomically.
 #[derive(Debug)]
 pub struct Batches {
     pub(super) bytes: Slice,
@@ -85,7 +84,7 @@ pub struct Batches {
 
 impl Batches {
     /// # Panics
-    /// When the summaries are not exactly of these bytes.
+    /// If there is no summary, or the summaries' lengths don't add up to that of `bytes`.
     pub fn new(bytes: Slice, checked: Summaries) -> Batches {
         let sum: usize = checked.iter().map(|summary| summary.len as usize).sum();
         assert!(!checked.is_empty(), "an append has at least one batch");
@@ -93,10 +92,10 @@ impl Batches {
         Batches { bytes, checked }
     }
 
-    /// Summarises batches that were validated before, from their headers.
+    /// Summarises already validated batches from their headers.
     ///
     /// # Errors
-    /// When the bytes are not whole v2 batches with possible counts.
+    /// If the bytes are not complete v2 batches with plausible counts.
     pub fn from_headers(bytes: Slice) -> Result<Batches, BatchError> {
         let mut checked = Summaries::default();
         let mut scan = batch::scan(&bytes);
@@ -134,7 +133,7 @@ impl Batches {
         self.checked.iter().map(|summary| summary.max_timestamp).max().unwrap_or(-1)
     }
 
-    /// The number of offsets that the append takes.
+    /// The number of offsets that the append uses.
     pub(super) fn offsets(&self) -> i64 {
         self.checked.iter().map(|summary| i64::from(summary.last_offset_delta) + 1).sum()
     }

@@ -1,4 +1,4 @@
-//! The settings of one log, with their defaults: those of Kafka, if Kafka has the setting.
+//! The settings of one log. Settings that Kafka also has use Kafka's defaults.
 
 use crate::format::index::IndexLimits;
 use crate::policy::FlushPolicy;
@@ -7,8 +7,7 @@ use crate::policy::group::{GroupLimits, SLICES_MAX};
 use crate::policy::prealloc::Prealloc;
 use crate::policy::roll::RollLimits;
 
-/// The settings are resolved once for each topic. Their bounds were checked where somebody typed
-/// them in.
+/// The resolved settings of a topic. Their ranges were validated when they were parsed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogConfig {
     pub segment_bytes: u64,
@@ -18,52 +17,51 @@ pub struct LogConfig {
     pub segment_jitter_ms: i64,
     pub max_message_bytes: usize,
     pub flush: FlushPolicy,
-    /// The way in which that policy makes writes durable.
+    /// The system call that makes writes durable under that policy.
     pub flush_method: FlushMethod,
-    /// This has no effect. Version 0.2.0 had it.
+    /// Has no effect. Kept for compatibility with version 0.2.0.
     #[doc(hidden)]
     pub may_change_flush_method: bool,
-    /// Appends go past the page cache (O_DIRECT).
+    /// Appends use `O_DIRECT`.
     pub direct: bool,
-    /// The method that prepares space behind the records of the active segment.
+    /// The method that preallocates space after the records of the active segment.
     pub prealloc: Prealloc,
-    /// A durable direct write may make the file longer. It may not with ext4 before Linux 6.7,
-    /// which could leave the new length behind.
+    /// A durable `O_DIRECT` write may extend the file. False for ext4 before Linux 6.7, which could
+    /// fail to sync the new size.
     pub grows_durably: bool,
-    /// Under direct I/O, this many of the newest bytes are kept in memory for readers.
+    /// With `O_DIRECT`, this many of the newest bytes are cached in memory for readers.
     pub tail_bytes_max: usize,
-    /// `cleanup.policy` has `compact`: segments may end before the next one's base offset.
+    /// `cleanup.policy` includes `compact`: a segment may end before the next one's base offset.
     pub compacted: bool,
-    /// `cleanup.policy` has `delete`: retention by time and size may remove segments.
+    /// `cleanup.policy` includes `delete`: retention by time and size may remove segments.
     pub deletes: bool,
-    /// Records are kept this long. Below 0, there is no limit.
+    /// The retention time. Negative means unlimited.
     pub retention_ms: i64,
-    /// The log may grow to this size. Below 0, there is no limit.
+    /// The size to which retention trims the log. Negative means unlimited.
     pub retention_bytes: i64,
-    /// The renamed files of a removed segment stay this long.
+    /// The delay between renaming a deleted segment's files and unlinking them.
     pub file_delete_delay_ms: i64,
-    /// Bounds `segment_ms` of compacted topics.
+    /// Caps `segment_ms` for compacted topics.
     pub max_compaction_lag_ms: i64,
     /// `producer.id.expiration.ms` of the server.
     pub producer_expiration_ms: i64,
     /// `producer.id.expiration.check.interval.ms` of the server.
     pub producer_check_interval_ms: u64,
-    /// One write takes at most this many bytes, or one append.
+    /// The maximum size of one write, unless a single append is larger.
     pub group_bytes_max: usize,
-    /// This many writes of the partition may be in flight at once.
+    /// The maximum number of concurrent writes for the partition.
     pub writes_in_flight_max: usize,
-    /// Bytes that may be staged and not yet settled as the policy demands. Beyond that appends are
-    /// refused until more is settled.
+    /// The backpressure limit on bytes that are staged but not yet written, or not yet durable if
+    /// the flush policy promises durability.
     pub unsettled_bytes_max: u64,
-    /// The positions of this many newest batches are kept in memory, so that a fetch at the end of
-    /// the log reads nothing to find them.
+    /// The number of recent batches whose positions are cached, so that a tail fetch needs no read.
     pub tail_batches_max: usize,
-    /// This many files of sealed segments are kept open. Readers open others when they need them.
+    /// The maximum number of open files of sealed segments. Others are opened on demand.
     pub sealed_files_max: usize,
-    /// Recovery may keep this many cut bytes aside in the partition's directory. Beyond that it
-    /// cuts nothing, and the partition is read-only until there is room.
+    /// The limit on bytes that recovery saves in side files. If a truncation would exceed it,
+    /// recovery truncates nothing and the partition is read-only until side files are removed.
     pub cut_bytes_max: u64,
-    /// Bytes of sealed indexes kept in memory.
+    /// The memory limit for the cached indexes of sealed segments.
     pub index_cache_bytes_max: usize,
 }
 
@@ -119,7 +117,7 @@ impl LogConfig {
         RollLimits { segment_bytes, segment_ms: self.segment_ms_bound(), jitter_ms }
     }
 
-    /// The segments of a compacted topic end in time to be compacted.
+    /// A compacted topic rolls early enough to meet `max.compaction.lag.ms`.
     pub(super) fn segment_ms_bound(&self) -> i64 {
         match self.compacted {
             true => self.segment_ms.min(self.max_compaction_lag_ms),

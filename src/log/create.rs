@@ -1,7 +1,7 @@
-//! Creates new logs on the disk: the directory, its identity, the epochs and the first segment.
-//! When it returns, every name is synced.
+//! Creates new logs durably: directory, `partition.metadata`, leader epochs and first segment.
 //!
-//! There is never a log without its identity, and whatever a crash leaves can be created again.
+//! The metadata is durable before the segment is created, so no log exists without its topic id.
+//! Creation is idempotent: after a crash it can be repeated.
 
 use std::path::{Path, PathBuf};
 
@@ -17,8 +17,7 @@ use crate::io::{Errno, FileId, Io};
 
 pub const METADATA_NAME: &str = "partition.metadata";
 
-/// The files of an empty log, as a clean stop leaves one. So the first opening need not recover
-/// anything.
+/// The files of an empty log after a clean shutdown, so that the first open needs no recovery.
 const FILES: [FileKind; 3] = [FileKind::OffsetIndex, FileKind::TimeIndex, FileKind::Log];
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -34,8 +33,8 @@ fn io(what: &'static str, path: &Path) -> impl FnOnce(Errno) -> CreateError {
     move |errno| CreateError::Io { what, path, errno }
 }
 
-/// Makes the partition directory `dir` and an empty log in it. When this returns, a power cut no
-/// longer takes it away. What an interrupted creation left is completed.
+/// Creates the partition directory `dir` with an empty log, or completes an interrupted creation.
+/// The files, the directory and its parent are synced before this returns.
 pub fn create<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
@@ -49,9 +48,8 @@ pub fn create<I: Io>(
     b.sync_dir(parent).map_err(io("syncing", parent))
 }
 
-/// Does the same as [`create`] for many logs of one topic on one file system: two calls of
-/// syncfs(2) settle them all. If one of these fails, that may be because of any file there, so each
-/// log is made and flushed by itself.
+/// Like [`create`], for many logs of one topic on one file system: two `syncfs` calls make them all
+/// durable. An unrelated file can make `syncfs` fail, so a failure falls back to [`create`].
 pub fn create_many<I: Io>(
     b: &mut Blocking<'_, I>,
     dirs: &[PathBuf],
@@ -60,8 +58,7 @@ pub fn create_many<I: Io>(
 ) -> Result<(), CreateError> {
     let Some((first, others)) = dirs.split_first() else { return Ok(()) };
     create_identity(b, first, topic_id, leader_epoch)?;
-    // The kernel tells errors to files that were open when they happened. This file is told of
-    // errors of the others.
+    // `syncfs` only reports write-back errors that occur after its descriptor was opened.
     let path = first.join(METADATA_NAME);
     let witness = b.open(&path, OpenHow::default()).map_err(io("opening", &path))?;
     let made = create_together(b, (first, others), witness, (topic_id, leader_epoch));
@@ -75,7 +72,7 @@ pub fn create_many<I: Io>(
     }
 }
 
-/// The inner error is a syncfs(2) that failed: what was made may be lost.
+/// The inner error is that of `syncfs`: the new files may not be durable.
 fn create_together<I: Io>(
     b: &mut Blocking<'_, I>,
     (first, others): (&PathBuf, &[PathBuf]),
@@ -94,7 +91,7 @@ fn create_together<I: Io>(
     Ok(b.sync_fs(witness))
 }
 
-/// Makes a log's directory with everything in it but the log.
+/// Creates a partition directory with its leader epochs and `partition.metadata`, but no segment.
 fn create_identity<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
@@ -126,8 +123,7 @@ fn create_files<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<(), Create
     Ok(())
 }
 
-/// Says whether a directory holds nothing but the files that an interrupted [`create`] leaves
-/// before there is a log. Everything else in it belongs to somebody.
+/// Returns true if `dir` holds only files that [`create`] writes before the first segment.
 pub fn is_only_begun<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<bool, Errno> {
     let is_begun = |name: &str| [epochs::FILE_NAME, METADATA_NAME].contains(&name);
     let entries = b.list(dir)?;
@@ -137,7 +133,7 @@ pub fn is_only_begun<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<bool,
     }))
 }
 
-/// Only files that `create` itself leaves behind may be there.
+/// Fails unless `dir` holds only files that an interrupted [`create`] leaves.
 fn must_be_empty<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<(), CreateError> {
     let files = FILES.map(|kind| file_name(0, kind));
     let entries = b.list(dir).map_err(io("listing", dir))?;

@@ -1,7 +1,5 @@
-//! A data directory: its logs, its owner, its checkpoints, and the marker that says whether the
-//! last stop was clean.
-//!
-//! Opening the logs, and locking the directory, is for the server.
+//! A data directory: its partition directories, `meta.properties`, checkpoints and clean-shutdown
+//! marker. The server locks the directory and opens the logs.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -22,9 +20,9 @@ use crate::types::Offset;
 
 const MARKER: &str = ".kafka_cleanshutdown";
 pub const META: &str = "meta.properties";
-/// A broker's directory that holds no log.
+/// A directory of Kafka's tiered storage. It holds no log.
 const NO_LOG: &str = "remote-log-index-cache";
-/// A broker's own topic: only a broker may use its directories.
+/// Kafka's KRaft metadata topic, whose directories ringlog leaves alone.
 const METADATA_TOPIC: &str = "__cluster_metadata";
 const TEXT_BYTES_MAX: usize = 64 << 20;
 
@@ -50,15 +48,15 @@ pub enum DataDirError {
 }
 
 impl DataDirError {
-    /// The storage failed, or its contents are garbled: this directory cannot be used, but others
-    /// can. All other errors are a state of affairs that nobody may guess about.
+    /// Returns true for an I/O error or a corrupt file: this data directory is unusable, but others
+    /// still work. The remaining errors are temporary or need an operator's decision.
     pub fn is_of_storage(&self) -> bool {
         matches!(self, DataDirError::Io { .. } | DataDirError::Text { .. })
             && !self.is_no_space()
             && !self.is_of_process()
     }
 
-    /// The error is a bound of this process, and says nothing about the directory.
+    /// Returns true if the process ran out of descriptors or memory. The directory may be fine.
     pub fn is_of_process(&self) -> bool {
         self.errno().is_some_and(Errno::is_of_process)
     }
@@ -70,7 +68,7 @@ impl DataDirError {
         }
     }
 
-    /// The disk is full. That passes.
+    /// Returns true if the disk is full, which is temporary.
     pub fn is_no_space(&self) -> bool {
         self.errno().is_some_and(Errno::is_no_space)
     }
@@ -85,15 +83,14 @@ impl From<CreateError> for DataDirError {
     }
 }
 
-/// The checkpoints of offsets by partition.
+/// Kafka's checkpoint files, each of which holds one offset per partition.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Checkpoint {
     RecoveryPoint,
     LogStart,
     /// High watermarks.
     Replication,
-    /// The first offsets that compaction has not seen. They belong to a broker, and are kept for
-    /// it.
+    /// The first offsets that are not compacted yet.
     Cleaner,
 }
 
@@ -114,9 +111,8 @@ impl Checkpoint {
         }
     }
 
-    /// Says whether the logs themselves tell everything that this checkpoint does: then a garbled
-    /// one is made anew. After an unclean stop nothing else tells how much was flushed, and no log
-    /// tells where a request has moved its start.
+    /// Returns true if a corrupt checkpoint can be rebuilt from the logs. They don't record how
+    /// much was flushed before a crash, nor where DeleteRecords has moved the log start offset.
     pub fn is_derived(self, was_clean: bool) -> bool {
         match self {
             Checkpoint::RecoveryPoint => was_clean,
@@ -125,7 +121,7 @@ impl Checkpoint {
         }
     }
 
-    /// Says what to do about a garbled checkpoint, and what that costs.
+    /// Tells the operator how to fix a corrupt checkpoint, and the consequences.
     const fn remedy(self) -> &'static str {
         match self {
             Checkpoint::RecoveryPoint => {
@@ -149,13 +145,13 @@ impl Checkpoint {
 /// Offsets by topic and partition.
 pub type Offsets = BTreeMap<(String, i32), Offset>;
 
-/// A directory that holds, or held, a log.
+/// A partition directory found in a data directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogDir {
     pub topic: String,
     pub partition: i32,
     pub path: PathBuf,
-    /// Only current logs are served.
+    /// Only directories in the state `Current` are served.
     pub state: DirState,
 }
 
@@ -177,21 +173,20 @@ impl DataDir {
         self.path.join(crate::format::name::dir_name(topic, partition))
     }
 
-    /// Finds every log of the directory. A log under a name that is no partition's stops the start:
-    /// nobody knows whose records those are.
+    /// Lists the partition directories. A log in a directory with an invalid name is an error,
+    /// because its partition is unknown.
     pub fn scan<I: Io>(&self, b: &mut Blocking<'_, I>) -> Result<Vec<LogDir>, DataDirError> {
         self.scan_all(b).map(|(logs, _)| logs)
     }
 
-    /// Does the same as [`DataDir::scan`], and gives also the directories that are neither a log
-    /// nor belong to a known tool.
+    /// Like [`DataDir::scan`], and also returns the unrecognised directories.
     pub fn scan_all<I: Io>(
         &self,
         b: &mut Blocking<'_, I>,
     ) -> Result<(Vec<LogDir>, Vec<PathBuf>), DataDirError> {
         let entries = b.list(&self.path).map_err(io("listing", &self.path))?;
         let (mut found, mut others): (Vec<LogDir>, Vec<PathBuf>) = (Vec::new(), Vec::new());
-        // Finds two directories for one partition: `t-1` and `t-01` are the same.
+        // Detects two directories for one partition, such as `t-1` and `t-01`.
         let mut current: BTreeMap<(String, i32), usize> = BTreeMap::new();
         for entry in entries {
             if !entry.is_dir || entry.name == NO_LOG || entry.name == journal::DIR_NAME {
@@ -223,8 +218,8 @@ impl DataDir {
         Ok((found, others))
     }
 
-    /// Renames a log to be deleted, under an id of its own, as Kafka does. The new name lasts once
-    /// the directory is synced ([`DataDir::sync`]).
+    /// Renames a partition directory to a unique `-delete` name, as Kafka does. The rename is
+    /// durable after [`DataDir::sync`].
     pub fn set_aside<I: Io>(
         &self,
         b: &mut Blocking<'_, I>,
@@ -238,19 +233,18 @@ impl DataDir {
         Ok(to)
     }
 
-    /// Syncs the directory, so that the names in it last.
+    /// Calls `fsync` on the directory, which makes its entries durable.
     pub fn sync<I: Io>(&self, b: &mut Blocking<'_, I>) -> Result<(), DataDirError> {
         b.sync_dir(&self.path).map_err(io("syncing", &self.path))
     }
 
-    /// Says whether there is a marker of a clean stop. It stays.
+    /// Returns true if the clean-shutdown marker exists.
     pub fn has_clean_marker<I: Io>(&self, b: &mut Blocking<'_, I>) -> bool {
         b.stat(&self.path.join(MARKER)).is_ok()
     }
 
-    /// Takes the marker away, and says whether the last stop was clean. The marker is gone durably
-    /// when this returns. Nothing may be appended before that: else a crash would look like a clean
-    /// stop.
+    /// Durably removes the clean-shutdown marker, and returns whether it existed. This must precede
+    /// every append, or a crash would look like a clean shutdown.
     pub fn take_clean_marker<I: Io>(&self, b: &mut Blocking<'_, I>) -> Result<bool, DataDirError> {
         let path = self.path.join(MARKER);
         match b.unlink(&path) {
@@ -261,8 +255,8 @@ impl DataDir {
         Ok(true)
     }
 
-    /// Writes the marker. That is the last step of a stop, and only allowed if every log of the
-    /// directory was closed clean.
+    /// Durably writes the clean-shutdown marker. This is the last step of a shutdown, and only
+    /// allowed if every log in the directory closed cleanly.
     pub fn write_clean_marker<I: Io>(&self, b: &mut Blocking<'_, I>) -> Result<(), DataDirError> {
         let path = self.path.join(MARKER);
         let how = OpenHow { write: true, create: true, truncate: true, ..OpenHow::default() };
@@ -275,9 +269,8 @@ impl DataDir {
         self.sync(b)
     }
 
-    /// Reads a checkpoint. One that is missing is empty. One that is garbled is an error, because a
-    /// crash never leaves such a one: the file is replaced whole. [`Checkpoint::is_derived`] says
-    /// whether the server can do without it.
+    /// Reads a checkpoint; a missing file counts as empty. A corrupt file is an error, because it
+    /// is replaced atomically and no crash can tear it. See also [`Checkpoint::is_derived`].
     pub fn read_checkpoint<I: Io>(
         &self,
         b: &mut Blocking<'_, I>,
@@ -291,7 +284,7 @@ impl DataDir {
         Ok(rows.into_iter().filter_map(row).collect())
     }
 
-    /// Creates the checkpoints that are missing, empty, as a broker does at its start.
+    /// Creates missing checkpoints as empty files, as Kafka does at startup.
     pub fn make_checkpoints<I: Io>(&self, b: &mut Blocking<'_, I>) -> Result<(), DataDirError> {
         for which in Checkpoint::ALL {
             let path = self.path.join(which.file_name());
@@ -327,7 +320,7 @@ impl DataDir {
         b.replace_file(&path, render_offsets(&rows).as_bytes()).map_err(io("writing", &path))
     }
 
-    /// Reads the owner of this directory; `None` for a new one.
+    /// Reads `meta.properties`. Returns `None` for a new directory.
     pub fn read_meta<I: Io>(
         &self,
         b: &mut Blocking<'_, I>,
@@ -351,15 +344,14 @@ impl DataDir {
     }
 }
 
-/// Says whether a directory holds files that only a partition has. One that cannot be read, such as
-/// a tool's or another user's, shows none.
+/// Returns true if `dir` holds a partition's files, and false also if it cannot be listed.
 pub fn holds_log<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> bool {
     let of_log = |name: &str| name == METADATA_NAME || SegmentFile::parse(name).is_some();
     b.list(dir)
         .is_ok_and(|entries| entries.iter().any(|entry| !entry.is_dir && of_log(&entry.name)))
 }
 
-/// Adds to an errno where it happened.
+/// Returns a function that adds the action and the path to an errno.
 pub fn io(what: &'static str, path: &Path) -> impl FnOnce(Errno) -> DataDirError {
     let path = path.to_path_buf();
     move |errno| DataDirError::Io { what, path, errno }

@@ -1,9 +1,8 @@
-//! Decides whether a log takes appends, and lets them in again after a shortage.
+//! Tracks whether a log accepts appends, and resumes them after a resource shortage.
 //!
-//! When a write or a new file finds no space, descriptor or memory, everything under way ends
-//! first. Then what was staged and never written is taken back: files go back to what is written,
-//! step by step. Appends are refused meanwhile, and tried again without anybody's help. Errors of
-//! the disk itself are another matter: after those appends are refused until a restart.
+//! When a write or an open fails for lack of space, descriptors or memory, the log waits for its
+//! operations in flight, rolls the unwritten appends back and rejects new ones until a retry is
+//! due. Any other I/O error poisons the log: it rejects appends until a restart.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -16,20 +15,20 @@ use crate::io::{Errno, Op, Outcome};
 use crate::throttle::log_seldom;
 use crate::types::Micros;
 
-/// After a disk was full, appends are tried again this much later.
+/// The delay before appends are retried on a full disk.
 const RETRY_US: u64 = 1_000_000;
-/// After a lack of file descriptors or memory, the operation is tried again this much later.
+/// The delay before an operation is retried that found no descriptor or memory.
 pub(super) const SHORTAGE_RETRY_US: u64 = 500_000;
 
-/// The state of a partition, which says what it can do now.
+/// The state of a partition, which determines whether it accepts appends.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PartitionState {
     Open,
-    /// Recovery could not finish: the log can only be read.
+    /// Recovery could not finish its repairs, so the log only serves reads.
     ReadOnly,
-    /// The disk is full: appends are refused, and taken again when there is space.
+    /// The disk is full. Appends are rejected until there is space again.
     NoSpace,
-    /// This write or flush failed; appends are refused until a restart.
+    /// A write or flush failed at this position. Appends are rejected until a restart.
     Poisoned {
         path: PathBuf,
         pos: u64,
@@ -37,19 +36,17 @@ pub enum PartitionState {
     },
 }
 
-/// The thing that a write or an open did not get. It comes back, and then appends go on.
+/// A resource that a write or an open lacked. Shortages are temporary.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum Shortage {
-    /// The disk, a quota or the largest size of files is at its limit.
+    /// The disk, a quota or the file size limit is exhausted.
     Space,
-    /// The process has too many files open.
     Descriptors,
-    /// The kernel has no memory for the request.
     Memory,
 }
 
 impl Shortage {
-    /// `None` for an error of the storage itself: then nobody knows what is on the disk.
+    /// Returns `None` for other errors, after which the file's contents are unknown.
     pub fn of(errno: Errno) -> Option<Shortage> {
         match errno {
             _ if errno.is_no_space() || errno == Errno::EFBIG => Some(Shortage::Space),
@@ -76,41 +73,39 @@ impl Shortage {
     }
 }
 
-/// The way of a log back from a shortage.
+/// The progress of a log's recovery from a shortage.
 #[derive(Debug)]
 enum Recovery {
-    /// Nothing is short.
     Fine,
-    /// Operations are still under way, and nothing new is submitted.
+    /// Waits for the operations in flight, and submits no new ones.
     Draining,
-    /// Files go back to what is written, one operation at a time.
+    /// Runs the rollback's operations, one at a time.
     Undoing {
         steps: VecDeque<Op>,
         in_flight: bool,
-        /// The next step found no descriptor or memory, and waits until this time.
+        /// The retry time of a step that found no descriptor or memory.
         not_before: Micros,
     },
-    /// Appends are refused until this time; the first one after it is a trial.
+    /// Rejects appends until this time.
     Cooling { until: Micros },
-    /// Appends are taken again; the first write that finishes proves that there is space.
+    /// Accepts appends again. The first write that completes proves that there is space.
     Trying,
 }
 
-/// The result of a step that takes something back.
+/// The state of a rollback after one of its steps.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum Undone {
     No,
-    /// All steps are done: the active file is what is written, and on the disk.
+    /// The active segment's file is truncated to its written records, and synced.
     Yes,
     Failed(Errno),
 }
 
-/// Says whether appends are taken.
 #[derive(Debug)]
 pub(super) struct Health {
     state: PartitionState,
     recovery: Recovery,
-    /// The last shortage.
+    /// The most recent shortage.
     shortage: Shortage,
 }
 
@@ -131,7 +126,7 @@ impl Health {
         self.state == PartitionState::Open
     }
 
-    /// The log takes appends, and is not recovering from a shortage.
+    /// Returns true if the log is open and not recovering from a shortage.
     #[inline]
     pub fn is_fine(&self) -> bool {
         matches!((&self.state, &self.recovery), (PartitionState::Open, Recovery::Fine))
@@ -145,17 +140,16 @@ impl Health {
         matches!(self.state, PartitionState::Poisoned { .. })
     }
 
-    /// The log may change its files: it is neither read-only nor poisoned.
+    /// Returns true if the log may change its files: it is neither read-only nor poisoned.
     pub fn is_writable(&self) -> bool {
         matches!(self.state, PartitionState::Open | PartitionState::NoSpace)
     }
 
-    /// Ordinary operations may be planned: nothing is being taken back.
+    /// Returns true if writes and flushes may be submitted: no rollback or backoff is in progress.
     pub fn lets_work(&self) -> bool {
         matches!(self.recovery, Recovery::Fine | Recovery::Trying)
     }
 
-    /// Refuses appends while the log cannot take them.
     pub fn admits(&self) -> Result<(), Refusal> {
         match self.state {
             PartitionState::Poisoned { .. } => Err(Refusal::Poisoned),
@@ -165,13 +159,12 @@ impl Health {
         }
     }
 
-    /// A write or flush failed, and nobody knows what of it is on the disk.
+    /// Rejects appends until a restart, because the file's contents are unknown.
     pub fn poisoned(&mut self, path: PathBuf, pos: u64, errno: Errno) {
         self.state = PartitionState::Poisoned { path, pos, errno };
     }
 
-    /// A write or a creation did not get what it needs: nothing new begins, and when all that is
-    /// under way has ended, [`Health::undo`] follows.
+    /// Stops new I/O after a shortage. [`Health::undo`] follows when nothing is in flight.
     pub fn begin_shortage(&mut self, shortage: Shortage, dir: &Path) {
         if self.is_poisoned() || self.is_draining() {
             return;
@@ -190,17 +183,16 @@ impl Health {
         self.recovery = Recovery::Draining;
     }
 
-    /// After a shortage, operations that were under way are awaited.
     pub fn is_draining(&self) -> bool {
         matches!(self.recovery, Recovery::Draining)
     }
 
-    /// The error for everybody whose append was never written.
+    /// The error for the appends that are rolled back.
     pub fn ack_error(&self) -> AckError {
         self.shortage.ack_error()
     }
 
-    /// Carries out these steps, which take back what a shortage left half done.
+    /// Starts a rollback that consists of these operations.
     pub fn undo(&mut self, steps: VecDeque<Op>, now: Micros) {
         self.recovery = match steps.is_empty() {
             true => self.after_undo(now),
@@ -208,7 +200,7 @@ impl Health {
         };
     }
 
-    /// Space takes its time to come back; descriptors are closed all the time, memory is freed.
+    /// Only a full disk needs a backoff: descriptors and memory are freed all the time.
     fn after_undo(&self, now: Micros) -> Recovery {
         match (self.shortage, &self.state) {
             (Shortage::Space, _) => Recovery::Cooling { until: now.plus(Micros(RETRY_US)) },
@@ -217,7 +209,7 @@ impl Health {
         }
     }
 
-    /// Submits the next step, or lets appends in again when their time has come.
+    /// Submits the next rollback step, or ends the backoff when it is due.
     pub fn plan(&mut self, turn: &mut Turn<'_>) {
         match &mut self.recovery {
             Recovery::Undoing { in_flight: false, not_before, .. } if turn.now < *not_before => {
@@ -235,7 +227,7 @@ impl Health {
         }
     }
 
-    /// Takes the completion of a step.
+    /// Handles the completion of a rollback step. A failed `fdatasync` is never retried.
     pub fn done(&mut self, op: Op, result: Result<Outcome, Errno>, now: Micros) -> Undone {
         let Recovery::Undoing { steps, in_flight, not_before } = &mut self.recovery else {
             unreachable!("a completion belongs to a step")
@@ -248,7 +240,7 @@ impl Health {
                 *not_before = now.plus(Micros(SHORTAGE_RETRY_US));
                 Undone::No
             }
-            // Only an unlink gives ENOENT, and then there is nothing to take away.
+            // Only an unlink returns ENOENT, and then there is nothing to remove.
             Err(errno) if errno != Errno::ENOENT => Undone::Failed(errno),
             _ if !steps.is_empty() => Undone::No,
             _ => {
@@ -258,21 +250,21 @@ impl Health {
         }
     }
 
-    /// Delays the next write, which would otherwise follow at once without any client.
+    /// Backs off, so that the log does not retry its journaled appends in a busy loop.
     pub fn pause(&mut self, now: Micros) {
         if self.lets_work() {
             self.recovery = Recovery::Cooling { until: now.plus(Micros(SHORTAGE_RETRY_US)) };
         }
     }
 
-    /// A log that is being closed does not wait for its next trial.
+    /// Ends the backoff early, for a log that is closing.
     pub fn try_now(&mut self) {
         if let Recovery::Cooling { .. } = self.recovery {
             self.recovery = Recovery::Trying;
         }
     }
 
-    /// A write has landed: if appends were being tried, there is space again.
+    /// Notes a completed write, which ends a shortage if it was the probe.
     pub fn write_landed(&mut self, dir: &Path) {
         if matches!(self.recovery, Recovery::Trying) {
             self.recovery = Recovery::Fine;

@@ -1,11 +1,11 @@
-//! The appends of a log that become durable through the shard's journal.
+//! Buffers the appends that become durable through the shard's journal.
 //!
-//! An append stays here until it is both in the journal and in its segment. Either may come first.
-//! With *write-through* the segment does, so a full disk refuses the append before the journal has
-//! it. With *write-behind* the journal does, and the segment gets many appends in one write;
-//! readers are served from here meanwhile.
+//! An append stays here until it is both in the journal and in its segment. With *write-through*
+//! the segment is written first, so a full disk rejects the append before the journal has it. With
+//! *write-behind* the journal is first, and the segment gets many appends in one write; readers are
+//! served from this buffer meanwhile.
 //!
-//! All other appends are *flushed in place*, by an `fdatasync` of the segment. An entry must
+//! All other appends are *flushed in place*, by an `fdatasync` of the segment. A journal entry must
 //! continue durable bytes, so none is offered while such a flush is outstanding.
 
 use std::collections::VecDeque;
@@ -15,19 +15,19 @@ use super::write::{StagedAppend, Writer};
 use crate::io::buffers::Shared;
 use crate::types::{Micros, Offset};
 
-/// Write-behind ends at about this many bytes or appends: larger writes save nothing more.
+/// Write-behind gathers about this many bytes or appends. Larger writes save nothing more.
 const GATHERED_BYTES: u64 = 64 << 10;
 const GATHERED_APPENDS: u64 = 64;
-/// The journal may be this far ahead of a segment whose writes are slow.
+/// The journal may run this far ahead of the segment's writes.
 const UNWRITTEN_BYTES_MAX: u64 = 512 << 10;
 
-/// The shard's offer of its journal to a log.
+/// The parameters with which a log may use the shard's journal.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct JournalMode {
-    /// A log whose flushes average this many bytes flushes in place, to write them only once.
+    /// A log whose flushes average this many bytes flushes in place, to avoid writing them twice.
     pub in_place_bytes: u64,
     pub write_behind: bool,
-    /// This differs from log to log: see [`JournalMode::staggered`].
+    /// A value that differs between logs: see [`JournalMode::staggered`].
     pub stagger: u8,
 }
 
@@ -38,13 +38,13 @@ impl JournalMode {
         mean * (128 + u64::from(self.stagger)) / 256
     }
 
-    /// No entry has more bytes.
+    /// The maximum size of a journal entry.
     pub fn entry_bytes_max(self) -> u64 {
         4 * self.in_place_bytes
     }
 }
 
-/// Adjacent appends that are ready for the journal.
+/// Consecutive appends that are ready to become one journal entry.
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct JournalOffer {
     pub segment: Offset,
@@ -57,15 +57,15 @@ pub(crate) struct JournalOffer {
 #[derive(Debug)]
 pub(super) struct JournalTail {
     appends: VecDeque<StagedAppend>,
-    /// This many of `appends`, from the front, were given to the journal.
+    /// The number of leading `appends` that were handed to the journal.
     journaled: usize,
-    /// This many, from the front, were given to the writer.
+    /// The number of leading `appends` that were handed to the writer.
     released: usize,
-    /// The time when the oldest append was staged that the journal does not have.
+    /// The staging time of the oldest append that is not in the journal.
     waiting_since: Micros,
     /// The segment and the end of the entry whose commit is in flight.
     in_flight: Option<(u32, Mark)>,
-    /// Records before this offset are in their segment's file.
+    /// Records before this offset are written to their segment.
     written: Offset,
 }
 
@@ -120,21 +120,20 @@ impl JournalTail {
         ends.map_or(0, |(first, last)| last.end.pos - first.pos)
     }
 
-    /// Gives the writer all appends that it does not have yet.
+    /// Hands the deferred appends to the writer.
     pub fn release(&mut self, writer: &mut Writer) {
         self.appends.range(self.released..).for_each(|append| writer.stage(append.clone()));
         self.released = self.appends.len();
     }
 
-    /// Like [`JournalTail::release`], but the appends that wait will never go to the journal.
+    /// Like [`JournalTail::release`], but the waiting appends will never go to the journal.
     pub fn bypass(&mut self, writer: &mut Writer) {
         self.release(writer);
         self.appends.truncate(self.journaled);
         self.released = self.journaled;
     }
 
-    /// The next entry of the active segment, which begins at `segment` and is written up to
-    /// `written_pos`.
+    /// The next entry for the active segment, which has the base offset `segment`.
     pub fn offer(
         &self,
         segment: Offset,
@@ -183,15 +182,15 @@ impl JournalTail {
         }
     }
 
-    /// Forgets the appends that the journal does not have. The writer has dropped all of its own,
-    /// and gets the others again with the next release.
+    /// Drops the appends that are not in the journal. The writer has dropped its copies, and gets
+    /// the remaining appends again with the next release.
     pub fn take_back(&mut self) {
         self.trim(Offset::ZERO);
         self.appends.truncate(self.journaled);
         self.released = 0;
     }
 
-    /// The bytes of a segment in `range`, which begins behind all that is written.
+    /// Returns a segment's bytes in `range`, which must not start before the written position.
     pub fn read(&self, segment: u32, range: std::ops::Range<u64>) -> impl Iterator<Item = Shared> {
         let (start, end) = (range.start, range.end);
         let first =

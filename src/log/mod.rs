@@ -1,32 +1,32 @@
-//! One partition's log: Kafka's segments on the disk, from an append to its ack and on to readers.
+//! One partition's log, in Kafka's segment format: appends, flushes, acks, lookups and recovery.
 //!
-//! A log does no I/O. Batches and completions come in, and it gives the operations that it wants
-//! next; the shard that owns it carries them out. So a simulator can stand in for the disk. Only
-//! creating and opening a log (`create`, `recovery`, `datadir`) wait for each operation.
+//! An open log is sans-IO: it takes batches and completions, and returns the operations that it
+//! needs next. The shard submits them, to the kernel or to a simulator. Only `create`, `recovery`
+//! and `datadir` use blocking I/O.
 //!
-//! [`Partition`] holds the parts and the order in which they act. An append passes four of them:
+//! [`Partition`] owns the parts and calls them in order. An append passes through four of them:
 //!
 //! ```text
 //! partition/append -> producers -> write -> durable -> acks
-//!                     repeated?    written  flushed    answered
+//!                     duplicate?   written  flushed    acked
 //! ```
 //!
 //! | To change | go to |
 //! |---|---|
-//! | when an append is flushed, what a flush settles | `durable/`; policies: `policy::flush` |
-//! | which appends leave in one write, buffered or direct | `write/` |
-//! | which batches are refused as repeated or out of order | `producers/` |
-//! | when a segment ends, and how the next one gets its file | `policy::roll`; `files/` |
+//! | group commit, the durable offset, the high watermark | `durable/`; `policy::flush` |
+//! | how appends are coalesced into buffered or `O_DIRECT` writes | `write/` |
+//! | idempotence: duplicates and sequence gaps | `producers/` |
+//! | when a segment rolls, and how its file is created | `policy::roll`; `files/` |
 //! | which appends go through the journal | `partition/journaled.rs`, `journal_tail.rs` |
-//! | space prepared behind the records | `prealloc/`; methods: `policy::prealloc` |
-//! | which segments are deleted, and when | `retention/`; rules: `policy::retention` |
-//! | index files and snapshots of full segments | `seal/` |
+//! | preallocation | `prealloc/`; `policy::prealloc` |
+//! | which segments are deleted, and when | `retention/`; `policy::retention` |
+//! | index files and producer snapshots of rolled segments | `seal/` |
 //! | how a fetch finds its bytes | `lookup/` |
-//! | what happens when the disk is full or a write fails | `health.rs`, `partition/take_back.rs` |
-//! | what a start makes of the files that it finds | `recovery/` |
+//! | the response to a full disk or a failed write | `health.rs`, `partition/take_back.rs` |
+//! | crash recovery | `recovery/` |
 //!
-//! All parts are lent the list of segments and may read it. Each can change only what is its own:
-//! its fields are private, and `tests/tidy.rs` keeps them so.
+//! Every part may read the list of segments, but changes only its own state: the fields are
+//! private, and `tests/tidy.rs` keeps them so.
 
 mod acks;
 mod batches;

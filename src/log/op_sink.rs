@@ -1,16 +1,15 @@
-//! The list of operations that a log wants done. Each has a tag, by which its completion finds the
-//! part that asked for it.
+//! The operations that a log wants submitted. A tag routes each completion back to its part.
 
 use crate::io::Op;
 
 const KIND_SHIFT: u32 = 28;
 const ID_MASK: u32 = (1 << KIND_SHIFT) - 1;
 
-/// A partition's own name for an operation under way.
+/// Identifies an operation in flight within its partition.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct LocalTag(pub u32);
 
-/// The purpose of an operation. The number is that of a write or of a segment, modulo 2^28.
+/// The purpose of an operation. The payload is a write or segment number, modulo 2^28.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum Task {
     Write(u32),
@@ -20,24 +19,22 @@ pub(super) enum Task {
     Seal,
     TakeBack,
     Close,
-    /// Asks for the age of a segment's file.
+    /// Reads a segment's modification time.
     Age,
     Remove,
-    /// Writes the file of leader epochs.
+    /// Writes the leader-epoch checkpoint.
     Epochs,
-    /// Writes the list of damage.
     DamageList,
-    /// Prepares space behind a segment's records.
+    /// Preallocates space in a segment.
     Room(u32),
-    /// Cuts a segment's file to its records.
+    /// Truncates a segment's file to its records.
     Cut(u32),
-    /// Reads the block of a segment in which the next direct write begins.
+    /// Reads the partial block in which the next `O_DIRECT` write starts.
     FirstBlock(u32),
-    /// Prepares the next segment's file.
+    /// Preallocates the next segment's file.
     NextFile,
-    /// Makes a false index anew.
     Reindex,
-    /// Starts the write-back of a range. It is only a hint, so its result does not matter.
+    /// Starts write-back with `sync_file_range`. This is only a hint, so the result is ignored.
     WriteBack,
 }
 
@@ -66,7 +63,7 @@ impl Task {
     }
 
     /// # Panics
-    /// For a tag that no partition gave out.
+    /// If no partition has issued the tag.
     pub(super) fn of(tag: LocalTag) -> Task {
         let id = tag.0 & ID_MASK;
         match tag.0 >> KIND_SHIFT {
@@ -91,13 +88,13 @@ impl Task {
         }
     }
 
-    /// Says whether `id` stands for `number`, which is counted without a bound.
+    /// Returns true if `id` is `number` truncated to the width of a tag.
     pub(super) fn is(id: u32, number: u32) -> bool {
         number & ID_MASK == id
     }
 }
 
-/// The operations of one turn, in the order in which they were wanted.
+/// The operations of one event-loop iteration, in submission order.
 #[derive(Debug, Default)]
 pub struct OpSink {
     ops: Vec<(LocalTag, Op)>,

@@ -1,5 +1,4 @@
-//! Everything that a part of a log is given when it is asked for its next operations, and the
-//! trouble that it may report when one of them failed.
+//! The context in which the parts of a log plan their next operations.
 
 use std::path::Path;
 
@@ -13,7 +12,7 @@ use crate::policy::FlushPolicy;
 use crate::policy::prealloc::Prealloc;
 use crate::types::Micros;
 
-/// The time when a log wants to be asked for operations again.
+/// The time at which a log needs its next call of `Partition::plan`.
 #[derive(Debug)]
 pub(super) struct Wake {
     is_soon: bool,
@@ -21,22 +20,22 @@ pub(super) struct Wake {
 }
 
 impl Wake {
-    /// A log that was just opened wants its first turn at once.
+    /// A newly opened log needs a plan at once.
     pub fn new() -> Wake {
         Wake { is_soon: true, deadline: Micros::NEVER }
     }
 
-    /// Asks for another turn as soon as possible.
+    /// Requests a plan in the next event-loop iteration.
     pub fn soon(&mut self) {
         self.is_soon = true;
     }
 
-    /// Asks for another turn at this time, if none comes earlier.
+    /// Requests a plan at `time`, or earlier.
     pub fn at(&mut self, time: Micros) {
         self.deadline = self.deadline.min(time);
     }
 
-    /// A turn begins: whoever wants another one has to ask again.
+    /// Clears all requests at the start of a plan. Parts that need another one must ask again.
     pub fn begin_turn(&mut self) {
         *self = Wake { is_soon: false, deadline: Micros::NEVER };
     }
@@ -50,17 +49,17 @@ impl Wake {
     }
 }
 
-/// One turn of a log: its parts put the operations that they want next into `out`.
+/// The arguments of one plan. The parts push their operations to `out`.
 pub(super) struct Turn<'a> {
     pub now: Micros,
     pub dir: &'a Path,
     pub config: &'a LogConfig,
-    /// The flush policy in force: while one is replaced, the one that promises more.
+    /// The flush policy in force. During a change of policy, this is the stricter one.
     pub policy: FlushPolicy,
-    /// The preallocation method in force; never `Auto`.
+    /// The preallocation method in force, never `Auto`.
     pub prealloc: Prealloc,
     pub closing: Closing,
-    /// No append is staged, and no write is under way.
+    /// No append is waiting to be written, and no write is in flight.
     pub is_idle: bool,
     pub pool: &'a Pool,
     pub out: &'a mut OpSink,
@@ -68,30 +67,29 @@ pub(super) struct Turn<'a> {
 }
 
 impl Turn<'_> {
-    /// The log is being closed: only what is under way is brought to its end.
+    /// Returns true if the log is closing, so that no new background work may start.
     pub fn is_closing(&self) -> bool {
         self.closing != Closing::No
     }
 
-    /// The log is being closed, and all its records are written: the active segment ends here.
+    /// Returns true if the log is closing and fully written: the active segment is final.
     pub fn is_ending(&self) -> bool {
         self.closing == Closing::Flushing && self.is_idle
     }
 }
 
-/// An operation failed. The part says what that means; `Partition` does what follows from it.
+/// A failed operation, classified by the part that issued it. `Partition` handles it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum Trouble {
-    /// There was no space, descriptor or memory for it: staged appends are taken back, and later
-    /// ones are taken again.
+    /// Unwritten appends are rolled back, and the log resumes later.
     Shortage(Shortage),
-    /// Nobody knows what of it is on the disk: no more appends until a restart.
+    /// The file's contents are unknown, so the log is poisoned.
     Lost { segment: u32, pos: u64, errno: Errno },
 }
 
 impl Trouble {
-    /// For a write, or for the creation of a file. A flush that fails is always `Lost`, also when
-    /// the disk is full: the kernel may have marked the pages clean that it could not write.
+    /// Classifies a failed write or open. Not for `fdatasync`, whose failure is fatal even with
+    /// ENOSPC: the kernel may have marked the unwritten pages clean.
     pub fn of(errno: Errno, segment: u32, pos: u64) -> Trouble {
         match Shortage::of(errno) {
             Some(shortage) => Trouble::Shortage(shortage),

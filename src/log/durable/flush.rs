@@ -1,4 +1,4 @@
-//! Submits flushes, at most one at a time for each file, and takes their completions.
+//! Group commit: submits `fdatasync`, at most one at a time per file, and handles its completion.
 
 use std::path::Path;
 
@@ -14,13 +14,12 @@ use crate::policy::flush::{FlushDecision, FlushState, decide};
 use crate::throttle::log_seldom;
 use crate::types::{Micros, Offset};
 
-/// Larger flushes begin at once. Their time goes by their bytes, so sharing one saves little, and
-/// the device would idle during the wait.
+/// Larger flushes are never delayed. Their duration depends on their size, so sharing one saves
+/// little, and the device would idle during the delay.
 const DELAYED_BYTES_MAX: u64 = 512 << 10;
 
 impl Durable {
-    /// Submits the flushes that are due. `wanted`: somebody waits until everything before this
-    /// offset is on the disk.
+    /// Submits the flushes that are due. `wanted` is the offset up to which acks await a flush.
     pub fn plan(
         &mut self,
         segments: &mut Segments,
@@ -35,7 +34,7 @@ impl Durable {
         let is_in_place = is_asked || self.awaits_flush_in_place();
         for (number, segment) in segments.live_mut() {
             let Some(file) = segment.open_file() else { continue };
-            // The file is cut first: one flush settles its records and its length.
+            // Truncate first, so that one `fdatasync` covers both the records and the size.
             if segment.is_to_be_cut(turn.is_ending()) {
                 continue;
             }
@@ -75,7 +74,7 @@ impl Durable {
         }
     }
 
-    /// Starts the write-back of the active segment's journaled bytes, once they are `bytes_min`.
+    /// Starts write-back of the active segment's journaled bytes, once there are `bytes_min`.
     pub fn plan_write_back(&self, segments: &mut Segments, bytes_min: u64, turn: &mut Turn<'_>) {
         let segment = segments.active_mut();
         let is_journaled = self.flushed < self.journaled && !self.awaits_flush_in_place();
@@ -86,8 +85,8 @@ impl Durable {
         }
     }
 
-    /// Takes the completion of a flush. One that failed is never tried again: the kernel may have
-    /// marked the pages clean that it could not write, and a second flush would find nothing to do.
+    /// Handles the completion of an `fdatasync`. A failed one is never retried: the kernel may have
+    /// marked the unwritten pages clean, so a second call would succeed without writing them.
     pub fn on_flushed(
         &mut self,
         segments: &mut Segments,
@@ -102,7 +101,7 @@ impl Durable {
         let until = segment.progress_mut().end_flush();
         match result {
             Ok(_) => segment.progress_mut().settle(until),
-            // Readers see nothing of this segment any more: nothing is taken from anybody.
+            // All of the segment's records are before the log start offset, so nothing is lost.
             Err(errno) if is_deleted => {
                 log_seldom!(warn, dir = %dir.display(), %errno, "flushing deleted records");
                 segment.progress_mut().give_up(until);
@@ -121,7 +120,7 @@ fn flush_state(
 ) -> FlushState {
     let progress = segment.progress();
     let (staged, written, flushed) = (progress.staged(), progress.written(), progress.flushed());
-    // A file that was cut has its length to settle, and waits for no company.
+    // A truncated file needs an immediate flush for its size, even without unflushed records.
     let is_cut = progress.is_length_unsettled();
     let is_written_out = segment.phase() != Phase::Active && written == staged;
     let none_written = if is_cut { Micros(0) } else { now };

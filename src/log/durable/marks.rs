@@ -1,13 +1,11 @@
-//! The marks of a log: everything before them is staged, written, on the disk, or visible to
-//! readers.
+//! The watermarks of a log: staged >= written >= durable, and the high watermark <= written.
 //!
-//! Always staged >= written >= durable, and readers never see more than is written. Here a record
-//! also counts as written if only the journal has it. A mark that would move back or overtake
-//! another one stops the process: only a mistake of ours can cause that.
+//! A record that only the journal has also counts as written here. A watermark that moves back or
+//! overtakes another one is a bug, and panics.
 
 use crate::types::Offset;
 
-/// A point in one segment: everything before the offset `end` lies before the byte `pos`.
+/// A batch boundary in a segment, as an offset and a file position.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::log) struct Mark {
     pub end: Offset,
@@ -23,7 +21,6 @@ pub(super) struct Marks {
 }
 
 impl Marks {
-    /// For a log whose records up to `end` are all on the disk.
     pub fn all_at(end: Offset) -> Marks {
         Marks { staged: end, written: end, durable: end, high: end }
     }
@@ -53,7 +50,7 @@ impl Marks {
         self.staged = to;
     }
 
-    /// Forgets the offsets that are not written and lie behind `kept`.
+    /// Moves the staged offset back to the written one, but not below `kept`.
     pub fn take_back(&mut self, kept: Offset) {
         self.staged = self.written.max(kept);
     }
@@ -69,8 +66,7 @@ impl Marks {
         self.durable = to;
     }
 
-    /// Moves the high watermark up to what the policy shows. It never falls, whatever policy is
-    /// set.
+    /// Advances the high watermark. It never moves back, even if the flush policy changes.
     pub fn show(&mut self, durable_only: bool) {
         let to = if durable_only { self.durable } else { self.written };
         self.high = self.high.max(to);

@@ -1,9 +1,8 @@
-//! Makes appends durable: this part says when a file is flushed, what a flush settles, and how far
-//! readers may see.
+//! Makes appends durable, and tracks the durable offset and the high watermark.
 //!
-//! A new way to decide when to flush goes into `policy::flush`; `flush.rs` here asks it and submits
-//! the flush. An append is durable when its segment is flushed beyond it or the journal has
-//! committed it, the segment's name is on the disk, and all older segments are complete.
+//! An append is durable when three things hold: an `fdatasync` submitted after its write, an
+//! `RWF_DSYNC` write or a journal commit covers it; its segment's directory entry is synced; and
+//! all older segments are complete. `policy::flush` decides when to flush, and `flush.rs` submits.
 
 mod flush;
 pub(super) mod marks;
@@ -17,8 +16,8 @@ use crate::policy::company::Company;
 use crate::types::{Micros, Offset};
 use marks::{Mark, Marks};
 
-/// A flush policy that is being replaced. The stricter of the two holds until everything staged
-/// under the old one is on the disk.
+/// A flush policy that is being replaced. The stricter of the two applies until everything staged
+/// under the old one is durable.
 #[derive(Copy, Clone, Debug)]
 struct OldPolicy {
     policy: FlushPolicy,
@@ -28,25 +27,25 @@ struct OldPolicy {
 #[derive(Debug)]
 pub(super) struct Durable {
     marks: Marks,
-    /// Everything before it is on the disk.
+    /// The durable offset, with its byte position.
     settled: LogPoint,
     /// Records before this offset are flushed in their segments.
     flushed: Offset,
-    /// Records before this offset were given to the journal, or flushed before any were.
+    /// Records before this offset were handed to the journal, or flushed before any were.
     journaled: Offset,
     /// Records before this offset do not wait for the journal: the flush policy applies to them.
     in_place_until: Offset,
     /// The journal waits until the records before this offset are flushed.
     checkpoint_until: Offset,
     old_policy: Option<OldPolicy>,
-    /// Flushes submitted since the log was opened.
+    /// The number of flushes submitted since the log was opened.
     flushes: u64,
-    /// Says whether a shared flush waits for producers that were just answered.
+    /// Delays a group commit for the producers that the previous one has acked.
     company: Company,
 }
 
 impl Durable {
-    /// For a log whose records before `end` are all on the disk.
+    /// Creates the state of a log that is durable up to `end`.
     pub fn new(end: LogPoint) -> Durable {
         Durable {
             marks: Marks::all_at(end.end),
@@ -76,13 +75,11 @@ impl Durable {
         self.marks.durable()
     }
 
-    /// Readers see everything before it.
     #[inline]
     pub fn high(&self) -> Offset {
         self.marks.high()
     }
 
-    /// Everything before this point is on the disk.
     #[inline]
     pub fn settled(&self) -> LogPoint {
         self.settled
@@ -115,7 +112,7 @@ impl Durable {
         self.old_policy.is_some()
     }
 
-    /// The journal has taken the appends up to `last`, which are in the active segment.
+    /// Notes that the journal has taken the active segment's appends up to `last`.
     pub fn begin_commit(&mut self, segments: &mut Segments, last: &StagedAppend) {
         let segment = segments.active_mut();
         if last.end > segment.progress().kept() {
@@ -125,7 +122,7 @@ impl Durable {
         self.journaled = last.end.end;
     }
 
-    /// The journal's entry that ends at `end` is durable. A flush may have overtaken it, and
+    /// Notes that the journal entry up to `end` is durable. A flush may have overtaken it, and
     /// retention may then have removed its segment.
     pub fn committed(&mut self, segments: &mut Segments, number: u32, end: Mark) {
         if let Some(segment) = segments.get_mut(number) {
@@ -141,8 +138,7 @@ impl Durable {
         self.flushes
     }
 
-    /// The policy in force, where `configured` is the one that was set last: while an older one is
-    /// being replaced, the one that promises more.
+    /// The policy in force: `configured`, unless it is replacing one that promises durability.
     pub fn policy(&self, configured: FlushPolicy) -> FlushPolicy {
         match self.old_policy {
             Some(old) if old.policy.promises_durable() => old.policy,
@@ -150,12 +146,12 @@ impl Durable {
         }
     }
 
-    /// Another policy was set in place of `old`, whose promise holds for all that is staged now.
+    /// Starts a change of policy. The promise of `old` holds for everything staged so far.
     pub fn replace_policy(&mut self, old: FlushPolicy) {
         self.old_policy = Some(OldPolicy { policy: old, until: self.marks.staged() });
     }
 
-    /// An append was staged in the active segment, up to `end`.
+    /// Notes that the active segment is staged up to `end`.
     #[inline]
     pub fn stage(&mut self, segments: &mut Segments, end: Mark) {
         segments.active_mut().progress_mut().stage(end);
@@ -163,12 +159,11 @@ impl Durable {
         self.company.appended();
     }
 
-    /// A flush has ended, and this many producers get their acks now.
+    /// Notes that a flush has released this many acks.
     pub fn answered(&mut self, acks: u64, now: Micros) {
         self.company.answered(acks, now);
     }
 
-    /// Appends are written.
     pub fn write(&mut self, segments: &mut Segments, finished: Finished, now: Micros) {
         let Finished { segment, end, index, durable } = finished;
         let segment = segments.get_mut(segment).expect("in flight, so live");
@@ -179,8 +174,8 @@ impl Durable {
         self.marks.advance_written(end.end);
     }
 
-    /// Moves the log's end on the disk to what writes and flushes have settled, and lets readers
-    /// see what the policies allow. Gives the point before which all is on the disk.
+    /// Advances the durable offset over the segments, in order, and then the high watermark as far
+    /// as the policies allow. Returns the durable point.
     pub fn settle(&mut self, segments: &mut Segments, configured: FlushPolicy) -> LogPoint {
         for segment in segments.live().take_while(|segment| segment.file().is_named()) {
             let progress = segment.progress();
@@ -194,11 +189,11 @@ impl Durable {
         }
         self.marks.advance_written(self.settled.end);
         self.marks.advance_durable(self.settled.end);
-        // The old policy goes first. Else readers of an idle log would wait for the next append.
+        // End the old policy first, or readers of an idle log would wait for the next append.
         if self.old_policy.is_some_and(|old| self.marks.durable() >= old.until) {
             self.old_policy = None;
         }
-        // Nothing readable may vanish under the policy's own promise.
+        // If a policy promises durability, readers must not see records that a crash could lose.
         let durable_only =
             configured.promises_durable() || self.policy(configured).promises_durable();
         show(segments, durable_only);
@@ -206,25 +201,25 @@ impl Durable {
         self.settled
     }
 
-    /// Forgets what is neither written nor in the journal. Returns the log's new end.
+    /// Rolls back the offsets that are neither written nor journaled. Returns the new end offset.
     pub fn take_back(&mut self) -> Offset {
         self.marks.take_back(self.journaled);
         self.flush_in_place();
         self.marks.staged()
     }
 
-    /// As [`Durable::take_back`], for the segment that is active again.
+    /// Like [`Durable::take_back`], for the segment that is active again.
     pub fn take_back_active(&mut self, segments: &mut Segments) {
         segments.active_mut().progress_mut().take_back();
     }
 
-    /// After everything was taken back, the active segment's file was cut and flushed.
+    /// Notes that a rollback has truncated and synced the active segment's file.
     pub fn taken_back(&mut self, segments: &mut Segments) {
         segments.active_mut().progress_mut().taken_back();
     }
 }
 
-/// Lets readers see what is on the disk, in order, or what is written; never less than before.
+/// Advances each segment's visible position to its durable or its written end.
 fn show(segments: &mut Segments, durable_only: bool) {
     let mut is_settled = true;
     for (_, segment) in segments.live_mut() {

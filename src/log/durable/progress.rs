@@ -1,5 +1,4 @@
-//! The marks of one segment: everything before them is staged, written, on the disk, or visible.
-//! Each segment has one [`Progress`].
+//! The watermarks of one segment: staged, written, flushed, journaled and visible.
 
 use std::ops::Range;
 
@@ -8,11 +7,11 @@ use crate::types::Micros;
 
 const PAGE_BYTES: u64 = 4096;
 
-/// A flush under way. It settles only what was written when it was submitted.
+/// An `fdatasync` in flight. It only covers the writes that had completed at its submission.
 #[derive(Copy, Clone, Debug)]
 struct Flush {
     until: Mark,
-    /// The file had been cut before, so this flush settles its length, too.
+    /// The file was truncated before the submission, so the flush also covers its size.
     settles_length: bool,
 }
 
@@ -21,24 +20,24 @@ pub(in crate::log) struct Progress {
     staged: Mark,
     written: Mark,
     flushed: Mark,
-    /// The end of what was given to the journal, and of what is durable there. Both may be ahead of
-    /// `written`.
+    /// The end of the bytes that were handed to the journal, and of those that are durable there.
+    /// Both may be ahead of `written`.
     journaled: Mark,
     committed: Mark,
     /// Write-back was started for the bytes before this position.
     written_back: u64,
     visible: Mark,
     flush: Option<Flush>,
-    /// All writes behind this position were durable by themselves.
+    /// All writes after this position used `RWF_DSYNC`.
     plain_until: u64,
-    /// When the oldest write had completed that no submitted flush covers.
+    /// The completion time of the oldest write that no submitted flush covers.
     oldest_unflushed: Option<Micros>,
-    /// The file was cut to its records, and no flush has settled its new length yet.
+    /// The file was truncated, and no flush has covered its new size yet.
     is_length_unsettled: bool,
 }
 
 impl Progress {
-    /// For a segment whose records up to `end` are all on the disk.
+    /// Creates the state of a segment that is flushed up to `end`.
     pub fn on_disk(end: Mark) -> Progress {
         Progress {
             staged: end,
@@ -70,25 +69,25 @@ impl Progress {
         self.flushed
     }
 
-    /// Everything before it survives a power cut, in the segment or in the journal.
+    /// The end of the bytes that survive a power failure, in the segment or in the journal.
     #[inline]
     pub fn durable(&self) -> Mark {
         self.flushed.max(self.committed)
     }
 
-    /// Nothing before it can be taken back.
+    /// The end of the bytes that cannot be rolled back.
     #[inline]
     pub fn kept(&self) -> Mark {
         self.written.max(self.journaled)
     }
 
-    /// Readers see everything before it.
+    /// The end of the bytes that readers may see.
     #[inline]
     pub fn visible(&self) -> Mark {
         self.visible
     }
 
-    /// No flush is under way.
+    /// Returns true if no flush is in flight.
     pub fn is_idle(&self) -> bool {
         let Progress {
             flush,
@@ -106,13 +105,12 @@ impl Progress {
         flush.is_none()
     }
 
-    /// Everything staged is on the disk, and so is the file's length.
+    /// Returns true if all staged bytes and the file's size are flushed.
     pub fn is_on_disk(&self) -> bool {
         self.flushed == self.staged && !self.is_length_unsettled
     }
 
-    /// The file was cut to its records: one more flush has to settle that. A flush that is under
-    /// way began before the cut, and does not.
+    /// Notes a truncation, which needs another flush. One that is already in flight does not count.
     pub fn length_changed(&mut self) {
         self.is_length_unsettled = true;
         if let Some(flush) = &mut self.flush {
@@ -133,7 +131,7 @@ impl Progress {
         self.staged = end;
     }
 
-    /// Writes up to `to` have landed. `is_durable`: no flush is needed for them.
+    /// Notes that the writes up to `to` have completed, with `RWF_DSYNC` if `is_durable`.
     pub(super) fn write(&mut self, to: Mark, is_durable: bool, now: Micros) {
         assert!(to.pos >= self.written.pos, "a segment's written bytes moved back");
         assert!(to.pos <= self.staged.pos, "a segment is written past what was staged");
@@ -156,7 +154,7 @@ impl Progress {
         self.committed = end;
     }
 
-    /// Returns the whole pages whose write-back should start now, once they are `bytes_min`.
+    /// Returns the whole pages whose write-back should start now, once there are `bytes_min`.
     pub(super) fn begin_write_back(&mut self, bytes_min: u64) -> Option<Range<u64>> {
         let range = self.written_back..self.written.pos / PAGE_BYTES * PAGE_BYTES;
         (range.end >= range.start + bytes_min).then(|| {
@@ -172,15 +170,14 @@ impl Progress {
         self.oldest_unflushed = None;
     }
 
-    /// The flush under way has ended, well or not. Gives the mark up to which it was to settle.
+    /// Ends the flush in flight, successful or not, and returns the mark that it was to cover.
     pub(super) fn end_flush(&mut self) -> Mark {
         let flush = self.flush.take().expect("a completion belongs to a flush");
         self.is_length_unsettled &= !flush.settles_length;
         flush.until
     }
 
-    /// Everything before `until` is on the disk. Durable writes may have gone further meanwhile: if
-    /// nothing else lies behind `until`, no other flush is needed.
+    /// Notes a successful flush up to `until`. If only `RWF_DSYNC` writes follow, it covers all.
     pub(super) fn settle(&mut self, until: Mark) {
         if until.pos > self.flushed.pos {
             self.flushed = until;
@@ -191,26 +188,26 @@ impl Progress {
         }
     }
 
-    /// A flush of deleted records failed: nobody reads them any more, so nothing waits for them.
+    /// Skips deleted records whose flush has failed, so that nothing waits for them.
     pub(super) fn give_up(&mut self, until: Mark) {
         self.flushed = until;
     }
 
-    /// Lets readers see everything before `to`; never less than before.
     pub(super) fn show(&mut self, to: Mark) {
         if to.pos > self.visible.pos {
             self.visible = to;
         }
     }
 
-    /// Forgets what is neither written nor in the journal. The file is cut and flushed afterwards.
+    /// Rolls back the bytes that are neither written nor journaled. The caller then truncates and
+    /// syncs the file.
     pub(super) fn take_back(&mut self) {
         assert!(self.flush.is_none(), "nothing is taken back while a flush is under way");
         self.staged = self.kept();
         self.is_length_unsettled = false;
     }
 
-    /// The file is what is written, and on the disk.
+    /// Notes that the rollback has truncated and synced the file.
     pub(super) fn taken_back(&mut self) {
         self.flushed = self.written;
         self.oldest_unflushed = None;

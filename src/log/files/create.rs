@@ -1,4 +1,4 @@
-//! Creates the file of a new segment, while appends to it already wait.
+//! Creates or reopens the file of a segment whose appends are already staged.
 
 use super::held::HeldFile;
 use super::{Files, Stage};
@@ -15,8 +15,8 @@ use crate::log::turn::{Trouble, Turn, Wake};
 use crate::types::Micros;
 
 impl Files {
-    /// Creates and opens the files that appends wait for, and syncs the directory for new names: no
-    /// durable ack may depend on a name that is not on the disk.
+    /// Creates and opens the files that appends wait for, then calls `fsync` on the directory: no
+    /// durable ack may depend on a directory entry that a crash could lose.
     pub fn plan(
         &mut self,
         segments: &mut Segments,
@@ -59,7 +59,7 @@ impl Files {
         }
     }
 
-    /// Takes the completion of an operation that creates or opens a file, or clears its way.
+    /// Handles the completion of an open, or of a rename that precedes it.
     pub fn created(
         &mut self,
         segments: &mut Segments,
@@ -75,10 +75,10 @@ impl Files {
                 self.attach(segments, number, opened, (config, wake));
             }
             Ok(Outcome::Nothing) if file.stage == Stage::Naming => file.stage = Stage::Closed,
-            // The file that stood in the way has another name now. The next start removes it.
+            // The stray file is renamed to `.deleted`. The next recovery removes it.
             Ok(Outcome::Nothing) => file.stage = Stage::Wanted,
             Ok(other) => unreachable!("open gave {other:?}"),
-            // The file was there before, and was closed while the log was idle.
+            // The file exists, and was closed while the log was idle.
             Err(errno) if file.is_named => {
                 file.stage = Stage::Closed;
                 if !errno.is_transient() {
@@ -97,7 +97,7 @@ impl Files {
         Ok(())
     }
 
-    /// The directory was synced for the name of a segment's file.
+    /// Handles the completion of the directory's `fsync` for a new segment.
     pub fn named(
         &mut self,
         segments: &mut Segments,
@@ -110,7 +110,7 @@ impl Files {
         file.is_syncing_name = false;
         match result {
             Ok(_) => file.is_named = true,
-            // The directory could not be opened: nothing is lost, and durable acks wait.
+            // The directory could not be opened. Nothing is lost, and durable acks keep waiting.
             Err(errno) if errno.is_of_process() => {
                 self.name_at = now.plus(Micros(SHORTAGE_RETRY_US));
             }
@@ -120,7 +120,7 @@ impl Files {
     }
 }
 
-/// The file that was prepared gets the segment's name; without one, a file is created.
+/// Renames the preallocated file to the segment's name, or creates a file with `O_EXCL`.
 fn create(segment: &mut Segment, prealloc: &mut Preallocation, turn: &Turn<'_>) -> Op {
     let path = turn.dir.join(file_name(segment.base().get(), FileKind::Log));
     if let Some(from) = prealloc.give_next(segment) {
@@ -133,7 +133,7 @@ fn create(segment: &mut Segment, prealloc: &mut Preallocation, turn: &Turn<'_>) 
     Op::Open { path, how }
 }
 
-/// Says whether a closed file has to be opened for something else than a lookup.
+/// Returns true if a closed file must be opened for a write, a truncation or a directory sync.
 fn is_needed(segment: &Segment, is_ending: bool) -> bool {
     let progress = segment.progress();
     !segment.file().is_named

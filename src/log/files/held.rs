@@ -1,11 +1,11 @@
-//! An open file that several may hold: it is closed when the last of them has let go.
+//! A reference-counted open file, which the log closes after its last user has dropped it.
 
 use std::sync::Arc;
 
 use crate::io::FileId;
 
-/// A clone is a hold. Whoever reads the file by its id keeps a clone until the read has been
-/// submitted. After that the engine keeps the file open.
+/// A handle that keeps a file open. A reader keeps a clone until its read is submitted; from then
+/// on the engine keeps the file open.
 #[derive(Clone, Debug)]
 pub struct HeldFile {
     id: FileId,
@@ -18,7 +18,7 @@ impl HeldFile {
         HeldFile { id, is_direct: false, holds: Arc::new(()) }
     }
 
-    /// A file that was opened with O_DIRECT, or without.
+    /// Wraps a file that was opened with `O_DIRECT` if `is_direct`.
     pub fn opened(id: FileId, is_direct: bool) -> HeldFile {
         HeldFile { is_direct, ..HeldFile::new(id) }
     }
@@ -31,7 +31,6 @@ impl HeldFile {
         self.id
     }
 
-    /// Somebody else holds it, too.
     pub(in crate::log) fn is_shared(&self) -> bool {
         Arc::strong_count(&self.holds) > 1
     }

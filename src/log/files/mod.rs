@@ -1,8 +1,7 @@
-//! The files of a log's segments: created, named, opened, closed and removed here.
+//! Creates, opens, closes and deletes the files of a log's segments.
 //!
-//! Files are opened when an append or a lookup needs them. Sealed ones beyond a bound are closed
-//! again, the least recently used ones first, and none while a reader holds it. The shard limits
-//! how many files all of its logs have open together.
+//! Files are opened on demand. Those of sealed segments form an LRU cache, and an evicted file
+//! stays open until its last reader is done. The shard also limits the open files of all its logs.
 
 mod create;
 pub(super) mod held;
@@ -23,39 +22,38 @@ use crate::types::{Micros, Offset};
 use held::HeldFile;
 use remove::Removal;
 
-/// A file that a reader still holds is looked at again this much later.
+/// The interval at which retired files are polled for their last reader.
 const LOOK_AGAIN_US: u64 = 20_000;
 
-/// The state of a segment's file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Stage {
-    /// To be created in the next turn.
+    /// The next plan creates the file.
     Wanted,
-    /// A file of that name is in the way, and belongs to no segment.
+    /// A stray file has the segment's name, and must be renamed first.
     Leftover,
-    /// The operation that creates or opens it, or clears its way, is under way.
+    /// The open, or the rename of a stray file, is in flight.
     Creating,
-    /// A file that was prepared gets the segment's name.
+    /// The rename of a preallocated file is in flight.
     Naming,
     Open(HeldFile),
-    /// On the disk and closed: opened when a lookup or an append needs it.
+    /// The file exists, and is opened on demand.
     Closed,
 }
 
-/// The `.log` file of a segment. Each segment has one.
+/// The `.log` file of a segment.
 #[derive(Debug)]
 pub(super) struct LogFile {
     stage: Stage,
-    /// Its name is on the disk, too: the directory was synced.
+    /// The directory entry is durable: the directory was synced after the file got its name.
     is_named: bool,
-    /// The directory is being synced for it.
+    /// The directory's `fsync` is in flight.
     is_syncing_name: bool,
-    /// When a lookup last used it, counted in lookups.
+    /// The LRU clock at the last lookup.
     last_use: u64,
 }
 
 impl LogFile {
-    /// A file as recovery left it: open, closed, or still to be created.
+    /// Creates the state of a file that is open, closed, or still to be created.
     pub fn found(file: Option<FileId>, is_missing: bool) -> LogFile {
         let stage = match file {
             Some(file) => Stage::Open(HeldFile::new(file)),
@@ -78,7 +76,6 @@ impl LogFile {
         self.held().map(HeldFile::id)
     }
 
-    /// It is open for direct I/O.
     pub fn is_direct(&self) -> bool {
         self.held().is_some_and(HeldFile::is_direct)
     }
@@ -88,12 +85,12 @@ impl LogFile {
         self.is_named
     }
 
-    /// The file that was prepared for it still has its old name.
+    /// Returns true while the preallocated file may still have its old name.
     pub fn is_being_renamed(&self) -> bool {
         self.stage == Stage::Naming
     }
 
-    /// No operation is under way that creates or names it.
+    /// Returns true if no open, rename or directory sync is in flight for the file.
     pub fn is_idle(&self) -> bool {
         let LogFile { stage, is_syncing_name, is_named: _, last_use: _ } = self;
         !is_syncing_name && !matches!(stage, Stage::Creating | Stage::Naming)
@@ -102,13 +99,13 @@ impl LogFile {
 
 #[derive(Debug)]
 pub(super) struct Files {
-    /// Open files of segments.
+    /// The number of segments with an open file.
     open: usize,
-    /// Open files that belong to no segment any more: closed once nobody holds them.
+    /// Open files that no segment owns. Each is closed after its last reader.
     retired: Vec<HeldFile>,
-    /// Lookups that used a file.
+    /// The LRU clock, which counts lookups.
     uses: u64,
-    /// After the directory could not be opened to be synced, it is tried again at this time.
+    /// The retry time of a directory sync that found no descriptor or memory.
     name_at: Micros,
     removal: Removal,
 }
@@ -124,17 +121,15 @@ impl Files {
         }
     }
 
-    /// Open files of segments.
     pub fn open(&self) -> usize {
         self.open
     }
 
-    /// Open files that wait for their last reader.
     pub fn retired(&self) -> usize {
         self.retired.len()
     }
 
-    /// Gives a segment the file that was opened for it.
+    /// Gives a segment its newly opened file.
     pub fn attach(
         &mut self,
         segments: &mut Segments,
@@ -154,20 +149,19 @@ impl Files {
         self.bound_sealed(segments, number, config, wake);
     }
 
-    /// Keeps an open file that only its holders need: it is closed when they have let go.
+    /// Wraps a temporary file, which is closed once the returned handle is dropped.
     pub fn lend(&mut self, file: FileId, wake: &mut Wake) -> HeldFile {
         let held = HeldFile::new(file);
         self.retire(held.clone(), wake);
         held
     }
 
-    /// Closes a file as soon as nobody holds it.
+    /// Closes a file after its last reader.
     pub fn retire(&mut self, file: HeldFile, wake: &mut Wake) {
         self.retired.push(file);
         wake.soon();
     }
 
-    /// A lookup uses the file of this segment.
     pub fn note_use(&mut self, segments: &mut Segments, number: u32) {
         self.uses += 1;
         if let Some(segment) = segments.get_mut(number) {
@@ -175,7 +169,7 @@ impl Files {
         }
     }
 
-    /// Closes a segment's file. A later lookup or append opens it again.
+    /// Retires a segment's file. A later lookup or append reopens it.
     pub fn detach(&mut self, segments: &mut Segments, number: u32, wake: &mut Wake) {
         let Some(segment) = segments.get_mut(number) else { return };
         let stage = &mut segment.file_mut().stage;
@@ -187,7 +181,7 @@ impl Files {
         }
     }
 
-    /// Closes sealed files beyond the bound, but not that of `spared`.
+    /// Enforces `sealed_files_max`, but keeps the file of `spared` open.
     pub fn bound_sealed(
         &mut self,
         segments: &mut Segments,
@@ -201,7 +195,7 @@ impl Files {
         }
     }
 
-    /// Closes sealed files but the `keep` last used ones, and not that of `spared`.
+    /// Closes the files of sealed segments, except `spared` and the `keep` most recently used ones.
     pub fn close_least_used(
         &mut self,
         segments: &mut Segments,
@@ -224,7 +218,7 @@ impl Files {
         }
     }
 
-    /// Closes the files of all segments whose names are on the disk.
+    /// Closes the files of all segments whose directory entries are durable.
     pub fn close_named(&mut self, segments: &mut Segments, wake: &mut Wake) {
         for number in segments.numbers() {
             if segments.get(number).is_some_and(|segment| segment.file().is_named) {
@@ -233,9 +227,8 @@ impl Files {
         }
     }
 
-    /// Compaction has taken these segments out of the log, and given it others, from number `from`
-    /// on. The files of the old ones are closed when nobody reads them any more. Those of the new
-    /// ones stay open until they have their names.
+    /// Retires the files of segments that compaction has replaced. Those of the `new` segments stay
+    /// open until they have their final names.
     pub fn exchanged(
         &mut self,
         old: Vec<Segment>,
@@ -258,7 +251,7 @@ impl Files {
         }
     }
 
-    /// The files of all sealed segments have their names now.
+    /// Notes that the files of all sealed segments durably have their final names.
     pub fn all_named(&mut self, segments: &mut Segments) {
         for segment in segments.iter_mut().filter(|one| one.phase() == Phase::Sealed) {
             segment.file_mut().is_named = true;
@@ -266,7 +259,7 @@ impl Files {
         }
     }
 
-    /// Closes files that belong to no segment, and that nobody holds any more.
+    /// Closes the retired files that have no readers left.
     pub fn close_retired(&mut self, turn: &mut Turn<'_>) {
         if self.retired.is_empty() {
             return;
@@ -282,8 +275,8 @@ impl Files {
         }
     }
 
-    /// At the end of a log: closes everything, except files whose bytes are not all flushed.
-    /// Closing such a file could lose the error that the next flush of it would report.
+    /// Closes all files at shutdown, except those with unflushed bytes: closing one could lose the
+    /// write-back error that its next `fdatasync` would report.
     pub fn close_all(&mut self, segments: &mut Segments, out: &mut OpSink) {
         for segment in segments.iter_mut() {
             let progress = segment.progress();
@@ -299,19 +292,19 @@ impl Files {
         }
     }
 
-    /// Adds the steps that remove the file of a segment to which nothing was ever written.
+    /// Adds the rollback steps that remove the file of a segment without written records.
     pub fn take_back(&mut self, segment: &Segment, dir: &Path, steps: &mut VecDeque<Op>) {
         if let Some(file) = segment.open_file() {
-            // It was never flushed and is about to be unlinked: there is no error left to lose.
+            // The file is about to be unlinked, so no write-back error matters.
             self.open -= 1;
             steps.push_back(Op::Close { file });
         }
-        // Also where its creation failed: a file that is no segment's must not stay.
+        // Unlink even if the creation failed, so that no stray file remains.
         let path = dir.join(file_name(segment.base().get(), FileKind::Log));
         steps.push_back(Op::Unlink { path });
     }
 
-    /// The oldest segment leaves the log, and its files are removed.
+    /// Removes the oldest segment from the log, and queues its files for deletion.
     pub fn remove_first(&mut self, segments: &mut Segments, wake: &mut Wake) -> Segment {
         self.detach(segments, segments.first_number(), wake);
         let segment = segments.remove_first();
@@ -319,7 +312,7 @@ impl Files {
         segment
     }
 
-    /// Renames and unlinks files of removed segments.
+    /// Renames and unlinks the files of deleted segments.
     pub fn plan_removal(&mut self, turn: &mut Turn<'_>) {
         let later = self.removal.plan(turn.dir, turn.now, turn.out);
         turn.wake.at(later);
@@ -336,13 +329,13 @@ impl Files {
         self.removal.on_done(op, result, now, Micros::from_ms(delay));
     }
 
-    /// Removed files are unlinked without a further delay. Says whether there were any.
+    /// Skips the delay before deleted files are unlinked. Returns true if there are any.
     pub fn remove_now(&mut self) -> bool {
         self.removal.hurry()
     }
 
-    /// Gives away the next `.log` that would be unlinked, by its base offset: it is somebody else's
-    /// from now on. None while anybody may still read a file that was taken from the log.
+    /// Hands over the next deleted `.log` for reuse instead of unlinking it, by its base offset.
+    /// Returns `None` while any retired file may still have a reader.
     pub fn take_removed(&mut self, now: Micros) -> Option<Offset> {
         if !self.retired.is_empty() {
             return None;
@@ -350,7 +343,7 @@ impl Files {
         self.removal.take_log(now)
     }
 
-    /// Base offset of the first removed segment whose `.log` may still have its name on the disk.
+    /// The base offset of the first deleted segment whose `.log` may not be renamed yet.
     pub fn first_removed(&self) -> Option<Offset> {
         self.removal.first_base()
     }

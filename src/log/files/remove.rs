@@ -1,8 +1,8 @@
-//! Removes the files of deleted segments: they are renamed at once and unlinked later, one
-//! operation at a time, so that appends never wait for a mass deletion.
+//! Deletes segment files: renames them to `.deleted` at once and unlinks them later, one operation
+//! at a time, so that appends never wait for a mass deletion.
 //!
-//! The rename of one `.log` is on the disk before the next `.log` is renamed. So a power cut never
-//! leaves a hole in the log. The other files mean nothing without their log.
+//! The directory is synced after the rename of each `.log`, before the next one is renamed, so a
+//! power failure never leaves a hole in the log. The other files are meaningless without their log.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -16,18 +16,18 @@ use crate::types::{Micros, Offset};
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 enum Flight {
     Rename,
-    /// The directory is synced after the rename of a `.log`.
+    /// The directory's `fsync` after the rename of a `.log`.
     Sync,
     Unlink,
 }
 
-/// The files of one segment, and how far their removal is.
+/// The progress of one segment's deletion.
 #[derive(Debug)]
 struct Gone {
     base: Offset,
-    /// The kind of file that is next; the number of kinds when all are done.
+    /// The index of the next file in `FileKind::ALL`.
     next: usize,
-    /// The kinds of files that were there to be renamed.
+    /// The kinds of files that existed and were renamed.
     renamed: [bool; FileKind::ALL.len()],
     unlink_at: Micros,
 }
@@ -39,14 +39,14 @@ pub(in crate::log) struct Removal {
     in_flight: Option<Flight>,
     /// A `.log` was renamed, and the directory is not synced yet.
     unsynced: bool,
-    /// A `.log` could not be renamed. Those behind it must stay, too, until a restart.
+    /// The rename or sync for a `.log` failed, so later segments must stay until a restart.
     halted: bool,
-    /// The last step found no descriptor or memory, and is tried again at this time.
+    /// The retry time of a step that found no descriptor or memory.
     not_before: Micros,
 }
 
 impl Removal {
-    /// Base offset of the first segment whose `.log` may still have its name on the disk.
+    /// The base offset of the first segment whose `.log` may not be renamed yet.
     pub fn first_base(&self) -> Option<Offset> {
         self.renaming.front().map(|gone| gone.base)
     }
@@ -56,8 +56,7 @@ impl Removal {
         self.renaming.push_back(Gone { base, next: 0, renamed, unlink_at: Micros::NEVER });
     }
 
-    /// Gives away the next file to be unlinked, if it is a `.log`: it is somebody else's from now
-    /// on.
+    /// Hands over the next file that is due for unlinking, if it is a `.log`.
     pub fn take_log(&mut self, now: Micros) -> Option<Offset> {
         let gone = self.unlinking.front_mut().filter(|gone| now >= gone.unlink_at)?;
         if self.in_flight.is_some() || self.unsynced || FileKind::ALL[gone.next] != FileKind::Log {
@@ -69,13 +68,13 @@ impl Removal {
         Some(base)
     }
 
-    /// Unlinks all files without a further delay. Says whether there were any.
+    /// Makes all unlinks due now. Returns true if there are any.
     pub fn hurry(&mut self) -> bool {
         self.unlinking.iter_mut().for_each(|gone| gone.unlink_at = Micros(0));
         !self.unlinking.is_empty()
     }
 
-    /// Submits the next operation, or says when there will be one.
+    /// Submits the next operation, or returns the time at which one is due.
     pub fn plan(&mut self, dir: &Path, now: Micros, out: &mut OpSink) -> Micros {
         if self.in_flight.is_some() {
             return Micros::NEVER;
@@ -100,7 +99,7 @@ impl Removal {
         Micros::NEVER
     }
 
-    /// Takes a completion. `delay` is how long a renamed file stays.
+    /// Handles a completion. `delay` is the time between a file's rename and its unlink.
     pub fn on_done(
         &mut self,
         op: &Op,

@@ -1,6 +1,5 @@
-//! Replaces a small file that can be made again from the log: the new one is written beside it,
-//! made durable and renamed, one operation at a time. A crash leaves the old file or the new one,
-//! whole; the caller syncs the directory.
+//! Atomically replaces a small derived file: write a temporary file, `fdatasync`, close, rename. A
+//! crash leaves either the old or the new file. The caller syncs the directory.
 
 use std::path::PathBuf;
 
@@ -10,9 +9,9 @@ use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Op, Outcome, WriteHow};
 use crate::log::op_sink::{OpSink, Task};
 
-/// Bytes a write takes from the pool at once.
+/// The maximum size of one write.
 const STEP_BYTES: usize = 128 << 10;
-/// After the buffer pool had nothing to give, a file is continued this much later.
+/// The retry delay when the buffer pool is exhausted.
 pub(in crate::log) const STARVED_US: u64 = 1_000;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -25,23 +24,20 @@ enum Step {
     Done,
 }
 
-/// The state of a replacement after it was asked for its next step.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(in crate::log) enum Planned {
-    /// An operation was submitted, or one is under way.
+    /// An operation is in flight.
     Busy,
-    /// The buffer pool had nothing to give: try again after [`STARVED_US`].
+    /// The buffer pool is exhausted, and a retry is scheduled.
     Starved,
     Done,
-    /// It could not be written; it has been closed if it was open.
+    /// The file was not replaced, and the temporary file is closed.
     Failed(Errno),
 }
 
-/// One file that is being replaced.
 #[derive(Debug)]
 pub(in crate::log) struct FileReplacement {
     path: PathBuf,
-    /// The new file is written here.
     beside: PathBuf,
     bytes: Vec<u8>,
     written: usize,
@@ -51,13 +47,12 @@ pub(in crate::log) struct FileReplacement {
 }
 
 impl FileReplacement {
-    /// For a file of a segment. The name beside it is one that every start, a broker's too,
-    /// removes.
+    /// Replaces a segment's file. Recovery, Kafka's too, removes a leftover `.cleaned` file.
     pub fn new(path: PathBuf, bytes: Vec<u8>) -> FileReplacement {
         FileReplacement::beside(path, FileState::Cleaned.suffix(), bytes)
     }
 
-    /// For a checkpoint, with the name beside it that brokers use for checkpoints.
+    /// Replaces a checkpoint, with Kafka's temporary name for checkpoints.
     pub fn checkpoint(path: PathBuf, bytes: Vec<u8>) -> FileReplacement {
         FileReplacement::beside(path, ".tmp", bytes)
     }
@@ -77,7 +72,7 @@ impl FileReplacement {
         }
     }
 
-    /// Submits the next step, if none is under way.
+    /// Submits the next step, unless one is in flight.
     pub fn plan(&mut self, task: Task, pool: &Pool, out: &mut OpSink) -> Planned {
         if self.in_flight {
             return Planned::Busy;
@@ -132,7 +127,7 @@ impl FileReplacement {
         if self.written < self.bytes.len() { Step::Write(file) } else { Step::Sync(file) }
     }
 
-    /// The file may be closed before it is flushed: it holds nothing that cannot be made again.
+    /// Closing the file without a flush is safe, because its contents can be rebuilt.
     fn fail(&mut self, errno: Errno) -> Step {
         self.failed = Some(errno);
         match self.step {

@@ -1,9 +1,8 @@
-//! Finds aborted transactions in the `.txnindex` files, one segment after the other.
+//! Finds aborted transactions in the `.txnindex` files, segment by segment.
 //!
-//! These files do not change while a log is open, because ringlog has no transactions of its own:
-//! only compaction replaces them, together with their segments. So a file that is shorter than it
-//! was, or says something else, was damaged meanwhile. The lookup then gives no list, because
-//! readers would take aborted records for committed ones.
+//! ringlog has no transactions, so only compaction changes these files, together with their
+//! segments. A file that is shorter than it was, or inconsistent, is therefore damaged. The lookup
+//! then fails, because readers would take aborted records for committed ones.
 
 use std::path::PathBuf;
 
@@ -19,40 +18,39 @@ use crate::log::partition::Partition;
 use crate::log::segments::segment::Segment;
 use crate::types::Offset;
 
-/// The most transactions that one lookup gives.
+/// The maximum number of transactions that one lookup returns.
 const FOUND_MAX: usize = 1024;
-/// Entries that are read at once: 8 KiB of them.
+/// The number of entries in one read of 8 KiB.
 const READ_ENTRIES: u64 = (8 << 10) / TXN_ENTRY_LEN as u64;
 
-/// Aborted transactions, in the order of their ends.
+/// Aborted transactions, ordered by their last offsets.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AbortedList {
     pub transactions: Vec<AbortedTxn>,
-    /// A lookup from here on gives the transactions that follow.
+    /// The offset at which a lookup for further transactions starts.
     pub next: Offset,
     /// The list is complete for records before this offset.
     pub known_to: Offset,
 }
 
-/// The index file that should have told is gone or damaged.
+/// A `.txnindex` file is missing or damaged.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LostIndex {
     pub path: PathBuf,
 }
 
-/// Finds the transactions that were aborted at an offset or behind it; driven by whoever can read
-/// and open files.
+/// Finds the transactions that were aborted at or after an offset. The caller performs the I/O.
 #[derive(Debug)]
 pub struct AbortedLookup {
     from: Offset,
     found: Vec<AbortedTxn>,
-    /// The segment whose index is being read, and the edition in which that number means it.
+    /// The segment whose index is being read. The number is valid in `edition`.
     segment: Option<u32>,
     edition: u32,
     opened: Option<Result<HeldFile, Errno>>,
-    /// The next entry to be read. All before it are passed.
+    /// The next entry to read.
     at: u64,
-    /// The first entry that ends at `from` or behind it is this one at the latest.
+    /// The upper bound of the binary search for the first entry that ends at or after `from`.
     latest: u64,
 }
 
@@ -62,13 +60,13 @@ impl AbortedLookup {
         AbortedLookup { from, found, segment, edition: 0, opened, at: 0, latest: 0 }
     }
 
-    /// Takes the result of the open that the last step asked for.
+    /// Passes in the result of the open that the last step requested.
     pub fn opened(&mut self, partition: &mut Partition, result: Result<FileId, Errno>) {
         let log = partition.readable();
         self.opened = Some(result.map(|file| log.files.lend(file, log.wake)));
     }
 
-    /// Goes on with the lookup; `bytes` are the result of the last step's read.
+    /// Advances the lookup. `bytes` is the result of the read that the last step requested.
     pub fn step(
         &mut self,
         partition: &mut Partition,
@@ -76,14 +74,14 @@ impl AbortedLookup {
     ) -> Step<Result<AbortedList, LostIndex>> {
         let (log, mut bytes) = (partition.readable(), bytes);
         if self.edition != log.segments.edition() {
-            // Compaction has replaced segments. Their lists may tell less than before.
+            // Compaction has replaced segments, and may have dropped entries.
             (*self, bytes) = (AbortedLookup::new(self.from), None);
             self.edition = log.segments.edition();
         }
         loop {
             let number = self.next_index(&log);
             if number != self.segment {
-                // Retention may have removed the segment that was read: its bytes say nothing now.
+                // Retention may have deleted the segment that was read, so discard its bytes.
                 self.begin(&log, number);
                 bytes = None;
             }
@@ -124,8 +122,7 @@ impl AbortedLookup {
         }
     }
 
-    /// The segment whose index is to be read now: the one under way, or the next one that has any
-    /// entries.
+    /// The current segment if it has unread entries, or else the next one that has any.
     fn next_index(&self, log: &Readable<'_>) -> Option<u32> {
         let has_more = |number: &u32| {
             let passed = if Some(*number) == self.segment { self.at } else { 0 };
@@ -143,8 +140,7 @@ impl AbortedLookup {
         (self.at, self.latest) = (0, holds_from.map_or(0, Segment::aborted));
     }
 
-    /// The entry to be read next, and how many with it. While the first one that counts may be any
-    /// of many, the one in their middle is read alone.
+    /// The first entry and the number of entries to read next: one during the binary search.
     fn next_read(&self, segment: &Segment) -> (u64, u64) {
         let room = (FOUND_MAX - self.found.len()) as u64;
         match self.middle() {
@@ -158,8 +154,7 @@ impl AbortedLookup {
         (unsure > READ_ENTRIES).then(|| self.at + unsure / 2)
     }
 
-    /// Takes the entries that were read. `None` if they cannot be what was there when the log was
-    /// opened.
+    /// Consumes the entries that were read. Returns `None` if they are inconsistent.
     fn take(&mut self, bytes: &[u8], segment: &Segment) -> Option<()> {
         let mut entries = txn_index::entries(bytes).peekable();
         entries.peek()?;
@@ -185,8 +180,8 @@ impl AbortedLookup {
         Some(())
     }
 
-    /// There are more transactions than one lookup gives. Those that follow began when the last one
-    /// in the list had ended, or were open then.
+    /// Returns a full, partial list. The omitted transactions start at or after the last stable
+    /// offset of its last entry.
     fn first_part(&mut self, log: &Readable<'_>) -> AbortedList {
         let last = self.found.last().expect("the list is full");
         let next = Offset::new(last.last_offset).map_or(self.from, Offset::next);
@@ -195,7 +190,7 @@ impl AbortedLookup {
         AbortedList { transactions: std::mem::take(&mut self.found), next, known_to }
     }
 
-    /// No segment has any more.
+    /// Returns the complete list.
     fn all(&mut self, log: &Readable<'_>) -> AbortedList {
         let known_to = log.end_for(View::Committed);
         let next = known_to.max(self.from);

@@ -1,7 +1,7 @@
-//! Finds the bytes at an offset: the segment, the position, and how many bytes the reader may have.
+//! Resolves a fetch offset to a byte range in a segment's file.
 //!
-//! The newest batches are found in memory. For others, the sparse index gives a position at or
-//! before the batch, and a few headers are read from there on.
+//! The positions of the newest batches are cached. For older ones, the sparse index yields a
+//! position at or before the batch, and a few headers are scanned from there.
 
 use std::path::PathBuf;
 
@@ -17,36 +17,35 @@ use crate::log::lookup::view::View;
 use crate::log::partition::Partition;
 use crate::types::Offset;
 
-/// Bytes that a scan reads at once: an index interval and its headers.
+/// The size of one read of a header scan, which covers an index interval.
 pub(super) const SCAN_BYTES: u32 = 8 << 10;
 
-/// Batches that follow each other in a file. The last one may be incomplete, the first one never
-/// is.
+/// Consecutive batches in a file. The first is complete, and the last may be partial.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FileRange {
-    /// Stays open while this range is kept. One opened with O_DIRECT is read in whole blocks.
+    /// Keeps the file open. If it uses `O_DIRECT`, it must be read in whole blocks.
     pub file: HeldFile,
     pub pos: u64,
     pub len: u64,
     pub first_batch_len: u32,
-    /// The range ends at the high watermark: waiting could bring more, asking again now could not.
+    /// The range ends at the reader's limit, so an immediate second fetch would find nothing.
     pub at_end: bool,
-    /// Base offset of the segment.
+    /// The base offset of the segment.
     pub segment: Offset,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Located {
     Range(FileRange),
-    /// There is nothing yet: the offset lies between the high watermark and the end of the log.
+    /// There is nothing to read yet: the offset is between the reader's limit and the log end.
     AtEnd,
-    /// The first batch is longer than allowed, and the reader did not ask to get it in any case.
+    /// The first batch exceeds `bytes_max`, and `min_one` is not set.
     NoRoom,
     OutOfRange {
         start: Offset,
         end: Offset,
     },
-    /// These offsets are damaged on the disk; what lies behind them can be read.
+    /// The offsets `first..next` are damaged on disk. Later ones can be read.
     Corrupt {
         path: PathBuf,
         pos: u64,
@@ -55,18 +54,16 @@ pub enum Located {
     },
 }
 
-/// The result of a scan of batch headers.
 #[derive(Debug)]
 pub(super) enum Scanned {
-    /// The batch that holds the offset, or follows it.
+    /// The position and header of the wanted batch.
     Found(u64, BatchHeader),
-    /// The scan goes on from here.
+    /// The scan continues at this position.
     More(u64),
     Bad(u64),
 }
 
-/// Walks the headers in `bytes`, which lie at `pos`, to the first one that `wanted` accepts. It
-/// goes no further than `bounds`.
+/// Scans the headers in `bytes`, read at `pos`, for the first one that `wanted` accepts.
 pub(super) fn scan_headers(
     bytes: &[u8],
     pos: u64,
@@ -92,8 +89,8 @@ pub(super) fn scan_headers(
     Scanned::More(at)
 }
 
-/// A scan needs at least this many bytes, where `left` lie before the end. The messages of old
-/// formats may be shorter than a batch's header.
+/// The minimum number of bytes that a scan needs, if `left` remain in the segment. A legacy message
+/// may be shorter than a batch header.
 pub(super) fn short_of(left: u64) -> usize {
     usize::try_from(left).unwrap_or(usize::MAX).min(HEADER_LEN)
 }
@@ -102,31 +99,30 @@ pub(super) fn short_of(left: u64) -> usize {
 enum State {
     Start,
     Segment(u32),
-    /// The read at this position was asked for.
+    /// The header scan is at this position.
     Scan(u32, FileId, u64),
 }
 
-/// Finds the bytes at an offset; driven by whoever can read and open files.
+/// Finds the bytes at an offset. The caller performs the I/O.
 #[derive(Debug)]
 pub struct OffsetLookup {
-    /// The offset that the reader asked for.
+    /// The fetch offset.
     wanted: Offset,
-    /// The offset that is looked for now: `wanted`, or before that the one where this reader's view
-    /// ends.
+    /// The offset being searched: first the last stable offset if that is needed, then `wanted`.
     offset: Offset,
     view: View,
     bytes_max: u32,
     min_one: bool,
     state: State,
-    /// The edition of the segments that `state` speaks of.
+    /// The generation in which the segment number in `state` is valid.
     edition: u32,
     reader: Reader,
     walk: BatchWalk,
 }
 
 impl OffsetLookup {
-    /// At most `bytes_max` bytes from the batch that holds `offset` on; with `min_one` that first
-    /// batch is given whole even if it is longer.
+    /// Looks up at most `bytes_max` bytes, starting with the batch that holds `offset`. With
+    /// `min_one`, that batch is returned even if it is larger.
     pub fn new(offset: Offset, bytes_max: u32, min_one: bool) -> OffsetLookup {
         OffsetLookup {
             wanted: offset,
@@ -141,19 +137,19 @@ impl OffsetLookup {
         }
     }
 
-    /// Sets the view of a reader that may not see everything.
+    /// Sets the reader's isolation level.
     #[must_use]
     pub fn with_view(self, view: View) -> OffsetLookup {
         OffsetLookup { view, ..self }
     }
 
-    /// Takes the result of the open that the last step asked for.
+    /// Passes in the result of the open that the last step requested.
     pub fn opened(&mut self, partition: &mut Partition, result: Result<FileId, Errno>) {
         let State::Segment(number) = self.state else { unreachable!("no open was asked for") };
         self.reader.opened(&mut partition.readable(), (number, self.edition), result);
     }
 
-    /// Goes on with the lookup; `bytes` are the result of the last step's read.
+    /// Advances the lookup. `bytes` is the result of the read that the last step requested.
     pub fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> Step<Located> {
         let bytes = self.reader.cut(bytes);
         let log = &mut partition.readable();
@@ -211,7 +207,7 @@ impl OffsetLookup {
         }
     }
 
-    /// The newest batches are found without a read.
+    /// Finds one of the newest batches without a read.
     fn in_tail(&self, log: &Readable<'_>) -> Option<Step<Located>> {
         let found = log.lookup.recent.find(self.offset).filter(|_| self.offset == self.wanted)?;
         let segment = log.segments.get(found.segment)?;
@@ -219,7 +215,7 @@ impl OffsetLookup {
         Some(self.range(log, found.segment, file, found.pos, found.len))
     }
 
-    /// Looks through one window of headers. `None` when the state moved on.
+    /// Scans one window of headers. Returns `None` if only the state has changed.
     fn scan(
         &mut self,
         log: &mut Readable<'_>,
@@ -275,8 +271,7 @@ impl OffsetLookup {
         }
     }
 
-    /// No batch begins at `pos`: the scan goes on at the next one that the index knows, to say what
-    /// is lost.
+    /// Handles an invalid header at `pos`: resumes at an indexed batch to delimit the damage.
     fn lose_way(
         &mut self,
         log: &mut Readable<'_>,
@@ -306,7 +301,7 @@ impl OffsetLookup {
         }
     }
 
-    /// There is damage in the way. Gives the answer, if the wanted offset was in it.
+    /// Skips a damaged range, or reports it if it holds the wanted offset.
     fn pass_damage(
         &mut self,
         log: &mut Readable<'_>,
@@ -326,7 +321,7 @@ impl OffsetLookup {
         Some(self.corrupt(log, segment.base(), &damage))
     }
 
-    /// The end of the view is known now, and the lookup goes on to the wanted offset.
+    /// Caches the position of the last stable offset, and restarts for the wanted offset.
     fn found_bound<T>(&mut self, log: &mut Readable<'_>, number: u32, pos: u64) -> Option<T> {
         log.bound_found(self.offset, number, pos);
         self.state = State::Start;
@@ -378,7 +373,7 @@ impl OffsetLookup {
 }
 
 impl Readable<'_> {
-    /// Answers that need no bytes.
+    /// Returns the result for an offset that is out of range or not readable yet.
     fn range_check(&self, offset: Offset, view: View) -> Option<Located> {
         let (start, end) = (self.ends.start, self.ends.staged);
         if offset < start || offset > end {
@@ -387,7 +382,7 @@ impl Readable<'_> {
         (offset >= self.end_for(view)).then_some(Located::AtEnd)
     }
 
-    /// Answers for an offset that was in a file that is gone.
+    /// Returns the result for an offset in a segment whose file is missing.
     fn in_lost_segment(&self, offset: Offset) -> Option<Located> {
         let before = self.segments.get(self.segments.floor(offset))?;
         let lost = before.damage().lost_behind();

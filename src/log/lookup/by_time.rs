@@ -1,12 +1,10 @@
-//! Finds a record by time: the first one, in the order of offsets, that is not older than a
-//! timestamp.
+//! Finds the first record, in offset order, whose timestamp is at or after a target.
 //!
-//! The greatest timestamp of each segment leads to a segment, and the time index to a position.
-//! From there on headers are read, and at last the records of one batch. Damaged bytes never
-//! answer, and a batch is unpacked only up to a bound.
+//! The segments' maximum timestamps select a segment, and its time index a position. From there the
+//! lookup scans headers, and finally decodes one batch, up to a size limit. It skips damage.
 //!
-//! The newest record of a segment may be deleted while others of it are not. Then nothing in memory
-//! says which of those is the newest, and the headers of the rest of the segment are read first.
+//! If the first segment's newest record is before the log start offset, nothing in memory tells
+//! which remaining record is the newest. A search for the maximum then scans that segment first.
 
 use super::Readable;
 use super::walk::{BatchWalk, Lost, SegmentBounds};
@@ -23,41 +21,39 @@ use crate::log::partition::Partition;
 use crate::log::segments::segment::Segment;
 use crate::types::{Offset, WallMs};
 
-/// A batch may expand to this many bytes while a record of it is looked for. Only a window of them
-/// is held.
+/// The limit on a batch's decompressed size. Only a window of it is in memory at a time.
 const DECODED_BYTES_MAX: u64 = 64 << 20;
 
-/// The question of a lookup by time.
+/// The target of a lookup by time.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum When {
     /// The first record with this timestamp or a later one.
     AtOrAfter(WallMs),
-    /// The first of the records with the greatest timestamp.
+    /// The first record with the maximum timestamp.
     Max,
 }
 
-/// A record found by its time.
+/// The record that a lookup by time has found.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Timed {
     pub offset: Offset,
     pub timestamp: WallMs,
-    /// Leader epoch of its batch; -1 if the batch has none.
+    /// The leader epoch of its batch, or -1.
     pub leader_epoch: i32,
 }
 
-/// Tells whether readers may see something of a segment. Right after a roll they may not, and the
-/// segment may not even have a file yet.
+/// Right after a roll, a segment has no visible records and may not even have a file.
 fn has_visible_records(segment: &Segment) -> bool {
     segment.progress().visible().pos > 0
 }
 
-/// Knowledge about the newest record of the first segment.
+/// The source of the first segment's maximum timestamp.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 enum Newest {
-    /// The segment itself says which record is its newest.
+    /// The time index.
     Listed,
-    /// The segment's records from the log's start on are being read: their greatest timestamp so
-    /// far, and whether the first batch that holds one is still to come.
+    /// A scan from the log start offset, with the maximum so far. `is_first` is true until the scan
+    /// reaches the batch that holds that offset.
     Reading {
         so_far: WallMs,
         is_first: bool,
@@ -70,26 +66,25 @@ enum State {
     Start,
     Segment(u32),
     Scan(u32, FileId, u64),
-    /// A batch is being collected.
+    /// The batch with this position and length is being read.
     Batch(u32, FileId, u64, usize),
 }
 
-/// Finds a record by time; driven by whoever can read and open files.
+/// Finds a record by time. The caller performs the I/O.
 #[derive(Debug)]
 pub struct TimeLookup {
     when: When,
     view: View,
     target: WallMs,
-    /// Records before this offset are deleted.
+    /// The log start offset.
     start: Offset,
     newest: Newest,
     state: State,
-    /// The edition of the segments that `state` speaks of.
+    /// The generation in which the segment number in `state` is valid.
     edition: u32,
     reader: Reader,
     walk: BatchWalk,
-    /// The time index says that the batch with this offset has this time. `None` once that batch
-    /// was met.
+    /// The time-index entry at which the scan started, until its batch has confirmed it.
     listed: Option<(WallMs, Offset)>,
     is_misled: bool,
     batch: Vec<u8>,
@@ -97,7 +92,7 @@ pub struct TimeLookup {
 }
 
 impl TimeLookup {
-    /// Finds nothing beyond what a reader with this view may see.
+    /// Creates a lookup among the records that are visible at this isolation level.
     pub fn new(when: When, view: View) -> TimeLookup {
         TimeLookup {
             when,
@@ -116,13 +111,13 @@ impl TimeLookup {
         }
     }
 
-    /// Takes the result of the open that the last step asked for.
+    /// Passes in the result of the open that the last step requested.
     pub fn opened(&mut self, partition: &mut Partition, result: Result<FileId, Errno>) {
         let State::Segment(number) = self.state else { unreachable!("no open was asked for") };
         self.reader.opened(&mut partition.readable(), (number, self.edition), result);
     }
 
-    /// Goes on with the lookup; `bytes` are the result of the last step's read.
+    /// Advances the lookup. `bytes` is the result of the read that the last step requested.
     pub fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> Step<Option<Timed>> {
         let bytes = self.reader.cut(bytes);
         let log = &mut partition.readable();
@@ -186,7 +181,7 @@ impl TimeLookup {
         }
     }
 
-    /// The first segment that can hold an answer, and the timestamp to look for.
+    /// Sets the target timestamp, and returns the first segment that can hold a match.
     fn choose(&mut self, log: &Readable<'_>) -> Option<u32> {
         self.start = log.ends.start;
         self.newest = Newest::Listed;
@@ -202,15 +197,14 @@ impl TimeLookup {
         self.choose_newest(log, first, segment.index().max_timestamp().0)
     }
 
-    /// The newest record of the first segment may be deleted: what is left of it is read.
+    /// Starts a scan for the maximum timestamp among the first segment's remaining records.
     fn read_newest(&mut self, first: u32) -> u32 {
         self.newest = Newest::Reading { so_far: -1, is_first: true };
         self.target = -1;
         first
     }
 
-    /// Makes the greatest timestamp of the log the one to look for. In the first segment that is
-    /// `of_first`.
+    /// Targets the log's maximum timestamp, given that of the first segment.
     fn choose_newest(&mut self, log: &Readable<'_>, first: u32, of_first: i64) -> Option<u32> {
         let behind = (first + 1..=log.segments.active_number())
             .filter_map(|number| log.segments.get(number))
@@ -221,7 +215,7 @@ impl TimeLookup {
         (self.target >= 0).then(|| self.next_with(log, first)).flatten()
     }
 
-    /// There is nothing in this segment. Gives the next one to look into.
+    /// Returns the next segment to search after `number` had no match.
     fn next_segment(&mut self, log: &Readable<'_>, number: u32) -> Option<u32> {
         if let Newest::Reading { so_far, .. } = self.newest {
             self.newest = Newest::Read;
@@ -241,7 +235,7 @@ impl TimeLookup {
         })
     }
 
-    /// Nothing before this position can be the answer, if the segment's indexes are true.
+    /// Starts the scan of a segment, and returns the position that its indexes suggest.
     fn begin(&mut self, log: &Readable<'_>, number: u32) -> u64 {
         let segment = log.segment(number);
         let timed = segment.index().time_floor(segment.base(), self.target);
@@ -252,7 +246,7 @@ impl TimeLookup {
         pos
     }
 
-    /// The time index names a batch that has another time: the segment is read from its start.
+    /// Rescans the segment from its start, because a batch contradicts the time index.
     fn begin_again(&mut self, log: &mut Readable<'_>, number: u32, file: FileId) {
         log.doubt_index(number);
         let segment = log.segment(number);
@@ -327,7 +321,7 @@ impl TimeLookup {
                 true
             }
             _ if h.last_offset() < start => false,
-            // The batch may begin before the log's start: its records tell.
+            // The batch may straddle the log start offset, so its records must be decoded.
             Newest::Reading { is_first, .. } if *is_first => std::mem::take(is_first),
             Newest::Reading { so_far, .. } => {
                 *so_far = h.max_timestamp.max(*so_far);
@@ -337,7 +331,7 @@ impl TimeLookup {
         })
     }
 
-    /// No batch begins at `pos`: the search goes on behind what is lost.
+    /// Handles an invalid header at `pos`: the search continues after the damage.
     fn lose_way(&mut self, log: &mut Readable<'_>, number: u32, file: FileId, pos: u64) {
         self.listed = None;
         let behind = match self.walk.lost_at(log, number, pos) {
@@ -347,8 +341,8 @@ impl TimeLookup {
         self.state = State::Scan(number, file, behind);
     }
 
-    /// The record in the collected batch, which lies at `pos`: `None` to look further, `Some(None)`
-    /// when it lies past what readers may see.
+    /// Searches the batch that was read at `pos`. Returns `None` to continue, and `Some(None)` if
+    /// the match is not visible to the reader.
     fn search(&mut self, log: &mut Readable<'_>, number: u32, pos: u64) -> Option<Option<Timed>> {
         match self.first_of_batch() {
             Ok(found) => {
@@ -366,7 +360,7 @@ impl TimeLookup {
         }
     }
 
-    /// The collected batch is not what was written.
+    /// Records the batch that was read at `pos` as damaged.
     fn note_damage(&self, log: &mut Readable<'_>, number: u32, pos: u64) {
         let Ok(header) = stored::parse_header(&self.batch) else { return };
         let (first, next) = (Offset::new(header.base_offset), Offset::new(header.next_offset()));
@@ -376,8 +370,8 @@ impl TimeLookup {
         }
     }
 
-    /// The first record from the start on that is not older than the target. While the newest is
-    /// looked for: none, but all are seen.
+    /// The batch's first undeleted record at or after the target. During a scan for the maximum,
+    /// this only updates the maximum.
     fn first_of_batch(&mut self) -> Result<Option<Timed>, Unreadable> {
         let header = stored::verify(&self.batch).map_err(Unreadable::Batch)?;
         let opened = self.unpacker.open_bytes(&self.batch, &header);
@@ -399,21 +393,19 @@ impl TimeLookup {
     }
 }
 
-/// Says whether this is the batch that the time index names, and it has another time. `listed` is
-/// what the index says until that batch was met.
+/// Returns true if this batch should confirm the time-index entry `listed`, and does not.
 fn contradicts(listed: &mut Option<(WallMs, Offset)>, header: &BatchHeader) -> bool {
     let is_met = |(_, offset): &mut (WallMs, Offset)| offset.get() <= header.last_offset();
     let Some((timestamp, offset)) = listed.take_if(is_met) else { return false };
     !header.is_legacy() && (header.base_offset > offset.get() || header.max_timestamp != timestamp)
 }
 
-/// The reason why a batch cannot answer.
 #[derive(Debug, thiserror::Error)]
 enum Unreadable {
-    /// The batch is not what was written.
+    /// The batch is damaged.
     #[error("{0}")]
     Batch(BatchError),
-    /// The batch is what was written, and still nobody can read it.
+    /// The checksum is valid, but the records cannot be decoded.
     #[error("{0}")]
     Records(UnpackError),
 }

@@ -1,8 +1,7 @@
-//! Finds the records at an offset together with the aborted transactions among them. Kafka's
-//! consumers get both in one response.
+//! The lookup of a `read_committed` fetch: the records, and the aborted transactions among them.
 //!
-//! One list of transactions has a bounded length. If there are more, the records are cut where the
-//! list stops being complete, and the reader gets the rest with its next fetch.
+//! The list of transactions is bounded. If there are more, the range ends where the list stops
+//! being complete, and the reader gets the rest with its next fetch.
 
 use super::aborted::{AbortedLookup, LostIndex};
 use super::by_offset::{FileRange, Located, OffsetLookup};
@@ -17,7 +16,7 @@ use crate::types::Offset;
 enum Stage {
     Records(OffsetLookup),
     Transactions(AbortedLookup),
-    /// Looks for the position up to which the list is complete. The next list begins at the offset.
+    /// Finds the position up to which the list is complete. The next list starts at the offset.
     End(OffsetLookup, Offset),
 }
 
@@ -26,7 +25,7 @@ pub struct CommittedLookup {
     /// The arguments of [`OffsetLookup::new`].
     asked: (Offset, u32, bool),
     stage: Stage,
-    /// The records, and the state of the list of segments in which they were found.
+    /// The records, with the generation and first number of the segments when they were found.
     found: Option<(FileRange, (u32, u32))>,
     aborted: Vec<AbortedTxn>,
 }
@@ -44,7 +43,7 @@ impl CommittedLookup {
         &self.aborted
     }
 
-    /// Takes the result of the open that the last step asked for.
+    /// Passes in the result of the open that the last step requested.
     pub fn opened(&mut self, partition: &mut Partition, result: Result<FileId, Errno>) {
         match &mut self.stage {
             Stage::Records(lookup) | Stage::End(lookup, _) => lookup.opened(partition, result),
@@ -52,7 +51,7 @@ impl CommittedLookup {
         }
     }
 
-    /// Goes on with the lookup; `bytes` are the result of the last step's read.
+    /// Advances the lookup. `bytes` is the result of the read that the last step requested.
     pub fn step(
         &mut self,
         partition: &mut Partition,
@@ -60,7 +59,7 @@ impl CommittedLookup {
     ) -> Step<Result<Located, LostIndex>> {
         let segments = partition.readable().segments;
         let state = (segments.edition(), segments.first_number());
-        // Compaction or retention may have taken the list that belongs to these records.
+        // Compaction or retention may have removed the index that belongs to these records.
         if self.found.as_ref().is_some_and(|(_, then)| *then != state) {
             let (offset, bytes_max, min_one) = self.asked;
             (*self, bytes) = (CommittedLookup::new(offset, bytes_max, min_one), None);
@@ -77,7 +76,7 @@ impl CommittedLookup {
         }
     }
 
-    /// `None`: the list is complete for the records. The error is the step to give to the caller.
+    /// Returns `None` once the list covers the records. The error is the step for the caller.
     fn next_stage(
         &mut self,
         partition: &mut Partition,

@@ -1,8 +1,6 @@
-//! Damaged bytes in a log. They are reported, readers get the records before and behind them, and
-//! they are never cut off.
+//! Records the damage that lookups find, in the segment and in the damage list that recovery reads.
 //!
-//! A start finds most of them. What a lookup meets while the log is open is kept with its segment,
-//! and put on the list that the next start reads.
+//! Damaged bytes are reported and never truncated. Readers still get the records around them.
 
 use std::path::Path;
 
@@ -19,27 +17,27 @@ use crate::log::turn::Turn;
 use crate::throttle::log_seldom;
 use crate::types::{Micros, Offset};
 
-/// A range of bytes found broken, by recovery or by a reader.
+/// A damaged byte range, found by recovery or by a reader.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Damage {
     pub pos: u64,
-    /// First byte behind it that can be trusted again.
+    /// The position at which valid batches resume.
     pub end_pos: u64,
-    /// First offset lost.
+    /// The first lost offset.
     pub first: Offset,
-    /// First offset behind what is lost.
+    /// The first offset after the lost ones.
     pub next: Offset,
     pub reason: CutReason,
 }
 
-/// Everything that is known to be broken in a segment. Each segment has one.
+/// The known damage of one segment.
 #[derive(Debug)]
 pub(in crate::log) struct KnownDamage {
-    /// Ranges in the order of the file.
+    /// The damaged ranges, ordered by position.
     ranges: Vec<Damage>,
-    /// Offsets between this segment and the next one, in a file that is gone.
+    /// The offset range of a missing segment between this one and the next.
     lost_behind: Option<(Offset, Offset)>,
-    /// The index has led a lookup astray, and that was logged.
+    /// The index has misled a lookup, and that was logged.
     is_index_doubted: bool,
 }
 
@@ -56,38 +54,38 @@ impl KnownDamage {
         self.lost_behind
     }
 
-    /// First offsets of all that is lost here and right behind the segment.
+    /// The first offset of each lost range, including a missing segment after this one.
     pub fn first_offsets(&self) -> impl Iterator<Item = Offset> {
         let damaged = self.ranges.iter().map(|damage| damage.first);
         damaged.chain(self.lost_behind.map(|(first, _)| first))
     }
 
-    /// The damaged range that holds this byte.
+    /// The damaged range that holds the byte at `pos`.
     pub fn at(&self, pos: u64) -> Option<Damage> {
         self.ranges.iter().find(|damage| (damage.pos..damage.end_pos).contains(&pos)).copied()
     }
 
-    /// The position of the first damaged range behind `pos`, or `end` if that is closer.
+    /// The start of the first damaged range after `pos`, or `end` if that is closer.
     pub fn next_or(&self, pos: u64, end: u64) -> u64 {
         let next = self.ranges.iter().map(|damage| damage.pos).find(|next| *next > pos);
         next.map_or(end, |next| next.min(end))
     }
 
-    /// The segment has a new index, made from its batches.
+    /// Notes that the index was rebuilt.
     pub fn trust_index(&mut self) {
         self.is_index_doubted = false;
     }
 }
 
-/// The list of damage on the disk, while the log is open.
+/// Keeps the damage list on disk up to date while the log is open.
 #[derive(Debug)]
 pub(in crate::log) struct DamageList {
-    /// Recovery found damage or remembered it, or a lookup has met some since.
+    /// Some segment has known damage.
     is_any: bool,
-    /// The segments know of more than the file does.
+    /// The file lacks damage that the segments know of.
     is_outdated: bool,
     file: Option<FileReplacement>,
-    /// A file that was found shorter than what was written to it: its segment, and where.
+    /// The segment and position of an unexpected end of file.
     ended: Option<(u32, u64)>,
 }
 
@@ -97,17 +95,15 @@ impl DamageList {
         DamageList { is_any, is_outdated: false, file: None, ended: None }
     }
 
-    /// Nothing is known to be damaged, so that no segment need be looked at.
     pub fn is_empty(&self) -> bool {
         !self.is_any
     }
 
-    /// The segment and position of a file that ended too early, if a reader met one.
     pub fn take_ended(&mut self) -> Option<(u32, u64)> {
         self.ended.take()
     }
 
-    /// Writes the list down when it can. What is missing there will be met again.
+    /// Rewrites the file if it is outdated. A failure is harmless: readers find the damage again.
     pub fn plan(&mut self, segments: &Segments, turn: &mut Turn<'_>) {
         let may_begin = matches!(turn.closing, Closing::No | Closing::Flushing);
         if self.is_outdated && self.file.is_none() && may_begin {
@@ -128,16 +124,14 @@ impl DamageList {
         }
     }
 
-    /// Takes the completion of a step that writes the list.
     pub fn written(&mut self, result: Result<Outcome, Errno>) {
         self.file.as_mut().expect("a completion belongs to a file").on_done(result);
     }
 }
 
 impl Readable<'_> {
-    /// A read at `pos` met the end of a segment's file, although more was written to it: somebody
-    /// else cut it. If the segment may still grow, nothing may be written behind the hole, so the
-    /// next turn ends all appends. Gives what to say.
+    /// Handles an unexpected end of file at `pos`, and returns the error message. If the segment is
+    /// live, the next plan poisons the log, because appends would follow a hole.
     pub fn file_ended(&mut self, base: Offset, pos: u64) -> String {
         let number = self.segments.floor(base);
         if self.segments.live().any(|segment| segment.base() == base) {
@@ -147,13 +141,13 @@ impl Readable<'_> {
         what_ended(&self.log_path(base), pos)
     }
 
-    /// As [`Readable::file_ended`], for the open file of a segment that is not sealed.
+    /// Like [`Readable::file_ended`], for the open file of a live segment.
     pub fn open_file_ended(&mut self, file: FileId, pos: u64) -> Option<String> {
         let base = self.segments.live().find(|one| one.open_file() == Some(file))?.base();
         Some(self.file_ended(base, pos))
     }
 
-    /// The index of this segment has led a lookup astray.
+    /// Schedules a rebuild of an index that has misled a lookup.
     pub(super) fn doubt_index(&mut self, number: u32) {
         let Some(segment) = self.segments.get_mut(number) else { return };
         if !std::mem::replace(&mut segment.damage_mut().is_index_doubted, true) {
@@ -167,8 +161,8 @@ impl Readable<'_> {
         self.reindexer.want(self.segments, number, self.wake);
     }
 
-    /// Takes note of damage. What no flush has settled does not count: a torn tail is no damage,
-    /// and everything on the list was on the disk once.
+    /// Records damage, unless it is unflushed: recovery takes listed ranges as once flushed, and
+    /// would not truncate a torn tail there.
     pub(super) fn damage_met(&mut self, number: u32, met: Damage) {
         if met.next > self.ends.flushed {
             return;

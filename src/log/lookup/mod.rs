@@ -1,8 +1,7 @@
-//! Finds what a reader asks for: turns an offset or a time into a segment, a position and a length.
+//! Resolves an offset or a timestamp to a segment, a position and a length.
 //!
-//! A lookup never waits. If it needs bytes or an open file, it says so, and its caller comes back
-//! with them. Start with `by_offset.rs` for a fetch, and with `by_time.rs` for a search by time.
-//! `aborted.rs` finds transactions that were aborted.
+//! A lookup never blocks: it returns the read or open that it needs, and the caller resumes it with
+//! the result. Start with `by_offset.rs` for a fetch, and `by_time.rs` for ListOffsets.
 
 pub(super) mod aborted;
 pub(super) mod by_offset;
@@ -29,7 +28,7 @@ use damage::DamageList;
 use recent::{RecentBatch, RecentBatches};
 use view::{OpenTransactions, View};
 
-/// Things that a log keeps for its lookups.
+/// The state that a log keeps for its lookups.
 #[derive(Debug)]
 pub(super) struct Lookup {
     recent: RecentBatches,
@@ -38,7 +37,7 @@ pub(super) struct Lookup {
 }
 
 impl Lookup {
-    /// `open_transaction`: the first offset of the oldest transaction that has not ended.
+    /// `open_transaction` is the first offset of the oldest open transaction.
     pub fn new(
         segments: &Segments,
         batches_max: usize,
@@ -51,46 +50,42 @@ impl Lookup {
         }
     }
 
-    /// A batch was staged.
     #[inline]
     pub fn appended(&mut self, batch: RecentBatch) {
         self.recent.push(batch);
     }
 
-    /// The place of the batch that holds `offset`, if it is one of the newest.
+    /// The position of the batch that holds `offset`, if it is cached.
     pub fn find_recent(&self, offset: Offset) -> Option<RecentBatch> {
         self.recent.find(offset)
     }
 
-    /// Forgets batches that were never written: the log ends at `end`.
+    /// Evicts the batches at or after `end`, which were rolled back.
     pub fn take_back(&mut self, end: Offset) {
         self.recent.truncate(end);
     }
 
-    /// Forgets where batches before `start` lie.
+    /// Evicts the batches before `start`.
     pub fn forget_before(&mut self, start: Offset) {
         self.recent.forget_before(start);
     }
 
-    /// Behind the last offset that a reader with this view may see, in a log that begins at `start`
-    /// and has its high watermark at `high`.
+    /// A reader's limit, given the log start offset and the high watermark.
     #[inline]
     pub fn end_for(&self, view: View, start: Offset, high: Offset) -> Offset {
         self.transactions.end_for(view, start, high)
     }
 
-    /// The list of damage on the disk.
     pub fn damage(&mut self) -> &mut DamageList {
         &mut self.damage
     }
 
-    /// Recovery or a reader found damage.
     pub fn has_damage(&self) -> bool {
         !self.damage.is_empty()
     }
 }
 
-/// The ends of a log, as a lookup sees them.
+/// A log's offsets at one step of a lookup.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Ends {
     pub start: Offset,
@@ -99,7 +94,7 @@ pub(super) struct Ends {
     pub staged: Offset,
 }
 
-/// Everything that a lookup may use of a log.
+/// The parts of a log that a lookup borrows.
 pub(super) struct Readable<'a> {
     pub segments: &'a mut Segments,
     pub files: &'a mut Files,
@@ -121,7 +116,7 @@ impl Readable<'_> {
         self.dir.join(file_name(base.get(), FileKind::Log))
     }
 
-    /// The end of what a reader with this view may see: the offset behind its last record.
+    /// The offset up to which a reader with this isolation level may fetch.
     fn end_for(&self, view: View) -> Offset {
         self.lookup.transactions.end_for(view, self.ends.start, self.ends.high)
     }

@@ -1,4 +1,4 @@
-//! Makes a segment readable for a lookup: its file is opened, and its index brought into memory.
+//! Prepares a segment for a lookup: opens its file and loads its indexes.
 
 use std::path::PathBuf;
 
@@ -11,16 +11,16 @@ use crate::io::{Errno, FileId};
 use crate::log::files::held::HeldFile;
 use crate::log::segments::segment::Phase;
 
-/// The next thing that a lookup wants from whoever drives it.
+/// The I/O that a lookup needs from its caller next, or its result.
 #[derive(Debug)]
 pub enum Step<T> {
-    /// Read at most `max` bytes there and give what came to the next step (nothing at the end).
+    /// Read at most `max` bytes and pass them to the next step. An empty slice means end of file.
     Read {
         file: FileId,
         pos: u64,
         max: u32,
     },
-    /// Open this file and give the result to `opened`, then step again.
+    /// Open this file, pass the result to `opened`, then step again.
     Open {
         path: PathBuf,
         how: OpenHow,
@@ -34,7 +34,7 @@ pub enum Step<T> {
 }
 
 impl<T> Step<T> {
-    /// The result if there is one. Otherwise the same step, for a lookup that contains this one.
+    /// Returns the result if there is one, or else the same request for an enclosing lookup.
     pub fn ready<U>(self) -> Result<T, Step<U>> {
         match self {
             Step::Ready(found) => Ok(found),
@@ -45,7 +45,6 @@ impl<T> Step<T> {
     }
 }
 
-/// The next thing that has to be done before a segment can be read.
 #[derive(Debug)]
 pub(super) enum Access {
     Ready(FileId),
@@ -54,7 +53,7 @@ pub(super) enum Access {
     Failed { path: PathBuf, errno: Errno },
 }
 
-/// Largest read of an index file.
+/// The maximum size of one read of an index file.
 const INDEX_READ_BYTES: u32 = 128 << 10;
 
 #[derive(Debug, Default)]
@@ -68,30 +67,29 @@ enum Loading {
     Reading(FileKind, HeldFile),
 }
 
-/// Makes one segment at a time readable, for one lookup.
+/// Gives one lookup access to one segment at a time.
 #[derive(Debug, Default)]
 pub(super) struct Reader {
     loading: Loading,
     offset: Vec<u8>,
     time: Vec<u8>,
     failed: Option<Errno>,
-    /// The segment's file, kept open while its bytes are read.
+    /// The segment's file, kept open during the scan.
     held: Option<HeldFile>,
     /// The number of that segment.
     number: u32,
-    /// For a read in whole blocks: the number of bytes before the wanted ones, and the number of
-    /// wanted bytes.
+    /// For a block-aligned read, the number of bytes to skip and the number that were requested.
     asked: Option<(usize, usize)>,
 }
 
 impl Reader {
-    /// The file that was given last, to be kept open while a range of it is in use.
+    /// A handle that keeps the current segment's file open.
     pub fn held(&self) -> HeldFile {
         self.held.clone().expect("a scanned segment's file is held")
     }
 
-    /// Serves a read from memory if it begins at bytes that only the journal has. One that reaches
-    /// into such bytes is shortened.
+    /// Serves a read from memory if it starts at bytes that only the journal has. A read that only
+    /// extends into such bytes is shortened.
     pub fn read_unwritten<T>(&self, log: &Readable<'_>, step: &mut Step<T>) -> Option<Vec<u8>> {
         let Step::Read { file, pos, max } = step else { return None };
         self.held.as_ref().filter(|held| held.id() == *file)?;
@@ -109,8 +107,7 @@ impl Reader {
         Some(bytes)
     }
 
-    /// Changes a lookup's step so that it can be carried out: a file that is open for direct I/O is
-    /// read in whole blocks.
+    /// Widens a read to whole blocks if the file uses `O_DIRECT`.
     pub fn ask<T>(&mut self, step: Step<T>) -> Step<T> {
         let Step::Read { file, pos, max } = step else { return step };
         if !self.held.as_ref().is_some_and(|held| held.is_direct() && held.id() == file) {
@@ -121,14 +118,14 @@ impl Reader {
         Step::Read { file, pos: from, max: u32::try_from(len).unwrap_or(max) }
     }
 
-    /// Cuts the wanted part out of the bytes that were read.
+    /// Trims the result of a widened read to the requested bytes.
     pub fn cut<'b>(&mut self, bytes: Option<&'b [u8]>) -> Option<&'b [u8]> {
         let Some((skip, max)) = self.asked.take() else { return bytes };
         let wanted = bytes?.get(skip..).unwrap_or_default();
         Some(wanted.get(..max).unwrap_or(wanted))
     }
 
-    /// Takes the result of the open that was asked for.
+    /// Handles the result of the requested open.
     pub fn opened(
         &mut self,
         log: &mut Readable<'_>,
@@ -136,7 +133,7 @@ impl Reader {
         result: Result<FileId, Errno>,
     ) {
         if !log.segments.still_has(number, edition) {
-            // The file may be that of another segment now. The lookup starts over.
+            // The file may belong to another segment by now, so the lookup restarts.
             self.loading = Loading::Nothing;
             return drop(result.map(|file| log.files.lend(file, log.wake)));
         }
@@ -155,7 +152,7 @@ impl Reader {
         }
     }
 
-    /// Goes on towards a readable segment; `bytes` answer its own last read.
+    /// Returns the segment's file once it is ready. `bytes` is the result of the last index read.
     pub fn step(&mut self, log: &mut Readable<'_>, number: u32, bytes: Option<&[u8]>) -> Access {
         if let (Loading::Reading(kind, _), Some(bytes)) = (&self.loading, bytes) {
             let kind = *kind;
@@ -197,7 +194,7 @@ impl Reader {
         }
     }
 
-    /// One index file is in memory; then the other one; then the segment has both.
+    /// Finishes one index file: continues with the time index, or installs both.
     fn next(&mut self, log: &mut Readable<'_>, number: u32, kind: FileKind) {
         if kind == FileKind::OffsetIndex {
             self.loading = Loading::Opening(FileKind::TimeIndex);
@@ -210,7 +207,7 @@ impl Reader {
 }
 
 impl Readable<'_> {
-    /// Keeps index entries that were read from their files, if they can be true.
+    /// Caches index entries that were read from their files. Invalid ones trigger a rebuild.
     fn keep_index(&mut self, number: u32, offset: Vec<u8>, time: Vec<u8>) {
         let Some(segment) = self.segments.get_mut(number) else { return };
         let newest = index::time_entries(&time).next_back().map(|entry| entry.timestamp);

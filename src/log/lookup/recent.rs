@@ -1,16 +1,13 @@
-//! Remembers where the newest batches lie, so that a fetch at the end of the log reads nothing to
-//! find its bytes.
+//! Caches the positions of the newest batches, so that a tail fetch finds its bytes without a read.
 
 use std::collections::VecDeque;
 
 use crate::types::Offset;
 
-/// One batch.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(in crate::log) struct RecentBatch {
     pub base: Offset,
     pub last: Offset,
-    /// Number of the segment that holds it.
     pub segment: u32,
     pub pos: u64,
     pub len: u32,
@@ -37,7 +34,7 @@ impl RecentBatches {
         self.batches.push_back(batch);
     }
 
-    /// The batch that holds `offset`, or the next one behind a gap; `None` when it is too old.
+    /// The batch that holds `offset`, or the next one after a gap. `None` if it is not cached.
     pub fn find(&self, offset: Offset) -> Option<RecentBatch> {
         if self.batches.front().is_none_or(|first| offset < first.base) {
             return None;
@@ -46,12 +43,12 @@ impl RecentBatches {
         self.batches.get(at).copied()
     }
 
-    /// Forgets what begins before `start`.
+    /// Evicts the batches that start before `start`.
     pub fn forget_before(&mut self, start: Offset) {
         while self.batches.pop_front_if(|batch| batch.base < start).is_some() {}
     }
 
-    /// Forgets what begins at or behind `end`.
+    /// Evicts the batches that start at or after `end`.
     pub fn truncate(&mut self, end: Offset) {
         let keep = self.batches.partition_point(|batch| batch.base < end);
         self.batches.truncate(keep);

@@ -1,27 +1,26 @@
-//! Limits what a reader sees of a log: everything up to the high watermark, or only the records
-//! before the first transaction that is still open.
+//! Isolation levels: a reader sees up to the high watermark, or up to the last stable offset.
 //!
-//! Transactions are begun and ended by brokers. Here they are only met in logs that a broker wrote.
+//! ringlog runs no transactions, and only finds them in logs that a Kafka broker has written.
 
 use super::Readable;
 use crate::types::Offset;
 
-/// The part of a log that a reader may see.
+/// The isolation level of a reader.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Default)]
 pub enum View {
-    /// Up to the high watermark.
+    /// Reads up to the high watermark.
     #[default]
     Uncommitted,
-    /// Up to the last stable offset: the first one of the oldest open transaction.
+    /// Reads up to the last stable offset: the first offset of the oldest open transaction.
     Committed,
 }
 
-/// Transactions that were open when the log was opened. They stay so: none is begun or ended here.
+/// The transactions that were open at recovery. They stay open while the log is.
 #[derive(Copy, Clone, Debug)]
 pub(in crate::log) struct OpenTransactions {
     /// The first offset of the oldest one.
     first: Option<Offset>,
-    /// The segment and position where an offset was found. Readers stop there.
+    /// The cached last stable offset, with its segment number and position.
     place: Option<(Offset, u32, u64)>,
 }
 
@@ -30,8 +29,7 @@ impl OpenTransactions {
         OpenTransactions { first, place: None }
     }
 
-    /// Behind the last offset that a reader with this view may see, in a log that begins at `start`
-    /// and has its high watermark at `high`.
+    /// A reader's limit, given the log start offset and the high watermark.
     #[inline]
     pub fn end_for(&self, view: View, start: Offset, high: Offset) -> Offset {
         match view {
@@ -42,20 +40,19 @@ impl OpenTransactions {
 }
 
 impl Readable<'_> {
-    /// The offset whose place has to be found before a reader with this view may get bytes.
+    /// The last stable offset, if this reader needs its position and that is not cached.
     pub(super) fn bound_to_find(&self, view: View) -> Option<Offset> {
         let end = self.end_for(view);
         let found = self.lookup.transactions.place.is_some_and(|(offset, ..)| offset == end);
         (end < self.ends.high && !found).then_some(end)
     }
 
-    /// The batch that holds `offset`, or follows it, lies there.
+    /// Caches the position of the batch that holds or follows `offset`.
     pub(super) fn bound_found(&mut self, offset: Offset, segment: u32, pos: u64) {
         self.lookup.transactions.place = Some((offset, segment, pos));
     }
 
-    /// The position where this segment ends for a reader with this view, if that is before its own
-    /// end.
+    /// The position in this segment at which the reader must stop, if it may not read all of it.
     pub(super) fn bound_in(&self, view: View, segment: u32) -> Option<u64> {
         let end = self.end_for(view);
         let place = self.lookup.transactions.place.filter(|_| end < self.ends.high);

@@ -1,5 +1,4 @@
-//! Goes from batch to batch through a segment. Where no batch begins, it finds out which bytes and
-//! offsets are lost.
+//! Walks the batch headers of a segment, and delimits the damage if it meets an invalid one.
 
 use super::Readable;
 use super::damage::Damage;
@@ -9,43 +8,39 @@ use crate::format::stored;
 use crate::log::segments::segment::Segment;
 use crate::types::Offset;
 
-/// The place where the batches of one segment may lie. A batch has to be checked against it,
-/// because its checksum covers neither its base offset nor its length, and an index may point
-/// anywhere.
+/// The offsets and bytes that a segment's batches must stay within. A batch's checksum covers
+/// neither its base offset nor its length, and a corrupt index may point anywhere.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct SegmentBounds {
     base: Offset,
-    /// All offsets of the segment lie below it.
+    /// The exclusive upper bound of the segment's offsets.
     limit: Offset,
     pub end_pos: u64,
 }
 
-/// The way of a lookup over the batches of one segment.
 #[derive(Debug, Default)]
 pub(super) struct BatchWalk {
-    /// The first offset that no batch passed so far holds; `None`: none was passed.
+    /// The offset after the last batch that was passed, if any.
     next: Option<Offset>,
-    /// No batch begins here; where batches begin again is being looked for.
+    /// The start of a damaged range whose end is being searched.
     bad: Option<u64>,
-    /// The way has begun anew at an earlier indexed batch.
+    /// The walk has restarted at an earlier index entry.
     went_back: bool,
-    /// The index says that the first batch on the way begins at or before this offset.
+    /// According to the index, the walk's first batch starts at or before this offset.
     promised: Option<Offset>,
 }
 
 impl BatchWalk {
-    /// A scan begins at `pos`, where the index says that a batch begins with `promised` or an
-    /// offset before it.
+    /// Starts at `pos`, where the index claims a batch with a base offset of at most `promised`.
     pub fn begin(&mut self, segment: &Segment, pos: u64, promised: Offset) {
         let next = (pos == 0).then_some(segment.base());
         *self = BatchWalk { next, promised: Some(promised), ..BatchWalk::default() };
     }
 
-    /// Says whether a batch with this header can lie at `pos`. The header of an old message does
-    /// not say where its records begin.
+    /// Returns true if this header is plausible at `pos`. Legacy headers have no base offset.
     pub fn fits(&self, header: &BatchHeader, pos: u64, bounds: SegmentBounds) -> bool {
         let from = self.next.filter(|_| !header.is_legacy()).unwrap_or(bounds.base).get();
-        // If it is not as promised, the offset that is looked for may lie before `pos`.
+        // If the index is wrong, the wanted offset may lie before `pos`.
         let is_as_promised = self.next.is_some()
             || header.is_legacy()
             || self.promised.is_none_or(|promised| header.base_offset <= promised.get());
@@ -55,7 +50,7 @@ impl BatchWalk {
             && pos.saturating_add(header.total_len() as u64) <= bounds.end_pos
     }
 
-    /// All batches before `next` were passed.
+    /// Notes that all batches before `next` were passed.
     pub fn pass(&mut self, next: Option<Offset>) {
         self.next = self.next.max(next);
     }
@@ -64,12 +59,12 @@ impl BatchWalk {
         self.bad.is_some()
     }
 
-    /// No batch begins at `pos` of this segment. The walk first goes back, to know which offset was
-    /// due here; then on to the next batch that the index knows, if readers may see that far.
+    /// Handles an invalid header at `pos`. The walk first backs up to learn the expected offset,
+    /// and then skips to the next indexed batch that is visible.
     pub fn lost_at(&mut self, log: &mut Readable<'_>, number: u32, pos: u64) -> Lost {
         let segment = log.segment(number);
         if self.next.is_none() {
-            // If two entries point at no batch, the index is not to be believed.
+            // Two entries that point at no batch mean that the index is corrupt.
             let doubted = self.went_back;
             let back = if doubted { 0 } else { segment.index().indexed_before(pos) };
             self.begin(segment, back, self.promised.unwrap_or(segment.base()));
@@ -91,7 +86,7 @@ impl BatchWalk {
         }
     }
 
-    /// If batches begin again at `pos`, where `bytes` lie, gives the damage before them.
+    /// Returns the damaged range before `pos`, if `bytes`, read there, start with a valid header.
     pub fn found_again(
         &mut self,
         log: &mut Readable<'_>,
@@ -123,17 +118,16 @@ impl BatchWalk {
     }
 }
 
-/// The finding of a walk about bytes that are no batch.
+/// The outcome of an invalid header.
 #[derive(Debug)]
 pub(super) enum Lost {
-    /// It is not known yet: the walk goes on at this position.
+    /// The extent of the damage is still unknown, and the walk continues at this position.
     LookAt(u64),
-    /// This is lost, and batches begin again behind it.
+    /// Valid batches resume after this range.
     Is(Damage),
 }
 
 impl Readable<'_> {
-    /// The place where batches of this segment may lie, before `end_pos`.
     pub(super) fn bounds_of(&self, number: u32, end_pos: u64) -> SegmentBounds {
         let base = self.segments.get(number).map_or(Offset::ZERO, Segment::base);
         let limit = self.segments.next_base(number).unwrap_or(self.ends.staged);

@@ -1,5 +1,4 @@
-//! Takes an append into the log: checks whether it may come in, gives it its offsets, and hands it
-//! to the parts that write it.
+//! The append path: admission, the idempotence check, offset assignment and staging.
 
 use super::close::Closing;
 use super::{Common, Partition};
@@ -15,17 +14,16 @@ use crate::policy::admit;
 use crate::policy::roll::{COLUMN_MAX, Incoming, roll};
 use crate::types::{AckLevel, Micros, Offset, WallMs};
 
-/// The offsets that an accepted append got.
+/// The offsets assigned to an accepted append.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Staged {
     pub base_offset: Offset,
     pub last_offset: Offset,
-    /// Set if the append repeats records that the log has already, at these offsets. It is the
-    /// timestamp of the first batch there.
+    /// Set if the append is a duplicate of the batches at these offsets: the first one's timestamp.
     pub repeats: Option<WallMs>,
 }
 
-/// Why an append was not taken. Nothing of it is in the log.
+/// The reason why an append was rejected. None of its batches is in the log.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     #[error("a write or flush of this partition failed: a restart reads what the disk holds")]
@@ -74,9 +72,8 @@ pub enum Refusal {
 }
 
 impl Partition {
-    /// Gives the batches their offsets and places; they leave with the next plan. An append with
-    /// the level `None` is answered by the return value, every other one by an
-    /// [`Ack`](crate::log::Ack).
+    /// Assigns offsets and file positions to the batches; the next plan writes them. With the level
+    /// `None` the return value is the only answer, otherwise an [`Ack`](crate::log::Ack) follows.
     pub fn append(
         &mut self,
         mut batches: Batches,
@@ -131,8 +128,7 @@ impl Partition {
         Ok(Staged { base_offset: base, last_offset: last, repeats: None })
     }
 
-    /// The batches are in the log already: nothing is written, and the ack waits for what the
-    /// original's ack would wait for.
+    /// Handles a duplicate: nothing is written, and the ack waits for the original batches.
     fn append_again(
         &mut self,
         original: Original,
@@ -144,7 +140,7 @@ impl Partition {
         let answer = answer(level, self.policy());
         if answer != Answer::Staged {
             let (base, until) = (original.base, self.point_of(original.last));
-            // The write that it waits for may be under way already, or over.
+            // The original's write may already be in flight, or complete.
             let stamps = Stamps { staged: now, submitted: now, ..Stamps::default() };
             self.acks.wait_among(Waiting { waiter, base, until, answer, stamps });
             self.settle(now);
@@ -157,8 +153,8 @@ impl Partition {
         }
     }
 
-    /// The point behind the batch that ends with `last`. For a batch whose place is no longer in
-    /// memory, the end of its segment bounds the bytes.
+    /// The point after the batch that ends with `last`. If the batch's position is no longer
+    /// cached, the end of its segment serves as an upper bound.
     fn point_of(&self, last: Offset) -> LogPoint {
         let (number, pos) = match self.lookup.find_recent(last) {
             Some(batch) => (batch.segment, batch.pos + u64::from(batch.len)),
@@ -169,7 +165,6 @@ impl Partition {
         segment.point(Mark { end, pos: pos.min(segment.progress().staged().pos) })
     }
 
-    /// Ends the active segment if the append does not belong into it.
     fn roll_if_due(&mut self, batches: &Batches, last: Offset, wall: WallMs) {
         let active = self.segments.active();
         let incoming = Incoming {
@@ -184,14 +179,14 @@ impl Partition {
         }
     }
 
-    /// Ends the active segment; appends go to a new one from now on.
+    /// Rolls the active segment, with a snapshot of the producer state at its end.
     pub(super) fn begin_segment(&mut self, wall: WallMs) {
         let Common { dir, config, .. } = &self.common;
         let (base, snapshot) = (self.durable.staged(), self.producers.snapshot());
         self.segments.roll(base, snapshot, dir, config, wall);
     }
 
-    /// Refuses appends while the log takes none.
+    /// Fails if the log accepts no appends at present.
     pub(super) fn takes_appends(&self) -> Result<(), Refusal> {
         self.health.admits()?;
         match self.common.closing {
@@ -200,7 +195,7 @@ impl Partition {
         }
     }
 
-    /// Gives the append's last offset, if the append may come in.
+    /// Checks the log's state and limits, and returns the last offset that the append would get.
     fn admit(&self, batches: &Batches) -> Result<Offset, Refusal> {
         self.takes_appends()?;
         let len_max = self.common.config.max_message_bytes;
@@ -223,12 +218,12 @@ impl Partition {
         last.filter(|last| last.get() < i64::MAX).ok_or(Refusal::OffsetsExhausted)
     }
 
-    /// Says whether an append of this size stays within the bound on unsettled bytes.
+    /// Returns true if an append of this size stays within the backpressure limit.
     pub fn can_accept(&self, bytes: usize) -> bool {
         admit::fits(self.unsettled_bytes(), bytes as u64, self.common.config.unsettled_bytes_max)
     }
 
-    /// Bytes staged that the policy has not settled.
+    /// The staged bytes that have not reached the stage at which the flush policy acks.
     fn unsettled_bytes(&self) -> u64 {
         self.staged_point().bytes.saturating_sub(match self.policy() {
             policy if policy.promises_durable() => self.durable.settled().bytes,
@@ -236,7 +231,6 @@ impl Partition {
         })
     }
 
-    /// The end of everything staged.
     fn staged_point(&self) -> LogPoint {
         let active = self.segments.active();
         active.point(active.progress().staged())

@@ -1,5 +1,5 @@
-//! The graceful end of a log: no more appends, everything flushed, indexes and snapshot written,
-//! and at last the files closed. Only then may the directory's marker of a clean stop follow.
+//! Clean shutdown of a log: rejects appends, flushes, writes the indexes and the producer snapshot,
+//! and closes the files. Only then may the server write the clean-shutdown marker.
 
 use super::Partition;
 use crate::io::Errno;
@@ -8,13 +8,13 @@ use crate::log::op_sink::OpSink;
 use crate::log::segments::segment::Phase;
 use crate::types::Micros;
 
-/// The stages of the end of a log.
+/// The progress of a log's shutdown.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(in crate::log) enum Closing {
     No,
-    /// Writes, flushes and indexes are under way.
+    /// The last writes, flushes and index files are in progress.
     Flushing,
-    /// Descriptors are being closed.
+    /// The descriptors are being closed.
     Files {
         clean: bool,
     },
@@ -24,7 +24,7 @@ pub(in crate::log) enum Closing {
 }
 
 impl Partition {
-    /// Begins the end; plans and completions bring it about.
+    /// Starts closing the log. Keep calling [`Partition::plan`] until [`Partition::is_closed`].
     pub fn close(&mut self, now: Micros) {
         if self.common.closing != Closing::No {
             return;
@@ -36,8 +36,8 @@ impl Partition {
         self.common.wake.at(now);
     }
 
-    /// Ends a log whose directory failed: nothing more is written or flushed, everybody who waits
-    /// is refused, and the files that can be closed are.
+    /// Closes a log whose data directory has failed: fails all waiters, and closes the files that
+    /// have no unflushed bytes. Nothing more is written or flushed.
     pub fn close_without_flushing(&mut self, now: Micros) {
         self.stop_appends(self.common.dir.clone(), 0, Errno::EIO, now);
         self.close(now);
@@ -52,13 +52,13 @@ impl Partition {
         matches!(self.common.closing, Closing::Closed { .. })
     }
 
-    /// Says whether everything is on the disk, indexes included. The marker of a clean stop says
-    /// that of all logs in a directory. It is never true for a poisoned partition.
+    /// Returns true if the log closed with all records and indexes durable, as the clean-shutdown
+    /// marker requires. This is never true for a poisoned partition.
     pub fn closed_clean(&self) -> bool {
         self.common.closing == Closing::Closed { clean: true }
     }
 
-    /// Goes on towards the end, when nothing is under way any more.
+    /// Advances the shutdown once no operation is in flight.
     pub(super) fn plan_close(&mut self, now: Micros, out: &mut OpSink) {
         if self.in_flight > 0 || self.is_held || !out.is_empty() {
             return;

@@ -1,8 +1,8 @@
-//! Lets compaction replace closed segments while the log is open.
+//! Lets the cleaner replace sealed segments while the log is open.
 //!
-//! The work on the files is done elsewhere. When new segments are ready, the log is held: nothing
-//! else may change names of closed segments. Then it takes the new ones, whose files do not have
-//! their final names yet, and at last it is released.
+//! Once it has written the new segments, the cleaner calls `hold`, which stops the log from
+//! renaming or deleting sealed segments; `exchange`, which swaps the new segments in while their
+//! files still have temporary names; and `release`.
 
 use super::Partition;
 use crate::compaction::filter::LastBatch;
@@ -19,17 +19,17 @@ use crate::log::segments::segment::{Phase, Segment};
 use crate::policy::compaction::{Ends, Segment as Candidate};
 use crate::types::{Offset, WallMs};
 
-/// The closed segments of a log, and its offsets.
+/// The sealed segments of a log and its offsets, from which the cleaner chooses its work.
 #[derive(Clone, Debug)]
 pub struct ClosedSegments {
     pub segments: Vec<Candidate>,
     pub ends: Ends,
-    /// The log is damaged, or its disk failed: it is left alone.
+    /// The log is damaged or its disk has failed, so it must not be compacted.
     pub is_unsound: bool,
 }
 
 impl Partition {
-    /// Tells compaction which segments are closed, and where transactions are open.
+    /// Returns the sealed segments, and the offsets that limit compaction.
     pub fn closed_segments(&self) -> ClosedSegments {
         let candidate = |segment: &Segment| Candidate {
             base: segment.base().get(),
@@ -61,13 +61,13 @@ impl Partition {
         std::mem::take(&mut self.has_new_settings)
     }
 
-    /// The last batch of each producer that the log remembers.
+    /// The last batch of each known producer.
     pub fn last_batches(&self) -> Vec<(i64, LastBatch)> {
         self.producers.last_batches().collect()
     }
 
-    /// Keeps these closed segments as they are until [`Partition::release`]. Returns false if one
-    /// is not there any more, or if the log is being closed.
+    /// Pins these sealed segments until [`Partition::release`]. Returns false if one has changed or
+    /// is gone, or if the log is closing, damaged or busy.
     pub fn hold(&mut self, old: &[OldSegment]) -> bool {
         let is_quiet = self.common.closing == Closing::No
             && self.health.is_open()
@@ -78,7 +78,7 @@ impl Partition {
         self.is_held
     }
 
-    /// Number of the first of these segments, if all are there, closed and unchanged.
+    /// The number of the first of these segments, if all are present, sealed and unchanged.
     fn position_of(&self, old: &[OldSegment]) -> Option<u32> {
         let first = self.segments.floor(Offset::new(old.first()?.base)?);
         let is_same = |(number, old): (u32, &OldSegment)| {
@@ -91,8 +91,8 @@ impl Partition {
         (first..).zip(old).all(is_same).then_some(first)
     }
 
-    /// Takes new segments in the place of those that are held. Each comes with its open log file.
-    /// Readers of the old ones keep their files, and lookups begin again.
+    /// Replaces the held segments with new ones, each with its open `.log` file. Readers of the old
+    /// segments keep their files, and lookups in progress restart.
     pub fn exchange(&mut self, old: &[OldSegment], new: Vec<(NewSegment, FileId)>) -> bool {
         let Some(from) = self.position_of(old).filter(|_| self.is_held) else { return false };
         if !self.segments.has_numbers_for(old.len(), new.len()) {
@@ -138,8 +138,8 @@ impl Partition {
         })
     }
 
-    /// Ends a hold. `are_named` says that all closed segments have their names on the disk.
-    /// Otherwise nothing may remove or replace one until a restart has given them their names.
+    /// Ends a hold. `are_named` is true if all sealed segments durably have their final file names.
+    /// Otherwise none may be deleted or replaced until recovery has finished the renames.
     pub fn release(&mut self, are_named: bool) {
         self.is_held = false;
         self.has_unnamed |= !are_named;

@@ -1,4 +1,4 @@
-//! The log's side of the shard's journal: which appends go through it, and what a commit settles.
+//! The log's side of the shard's journal: routing of appends, commits and checkpoints.
 
 use super::Partition;
 use super::close::Closing;
@@ -57,7 +57,7 @@ impl Partition {
         }
     }
 
-    /// Gives the writer the appends whose write is due.
+    /// Hands the writer the buffered appends whose write is due.
     pub(super) fn plan_tail(&mut self, now: Micros) {
         if !self.tail.has_waiting() && !self.tail.has_deferred() || self.health.is_poisoned() {
             return;
@@ -88,7 +88,7 @@ impl Partition {
         self.tail.offer(active.base(), active.progress().written().pos, mode).filter(|_| is_ready)
     }
 
-    /// Passes the bytes of an offer to `copy`. From now on they are never taken back, because a
+    /// Passes the bytes of an offer to `copy`. From now on they are never rolled back, because a
     /// replay may write them.
     pub(crate) fn accept_offer(
         &mut self,
@@ -129,7 +129,7 @@ impl Partition {
         }
     }
 
-    /// Writes and flushes all that the journal has of this log. No ack waits for that.
+    /// Writes and flushes this log's journaled records in their segments. No ack waits for that.
     pub(crate) fn checkpoint(&mut self) {
         self.write_deferred();
         self.durable.checkpoint();
@@ -150,7 +150,7 @@ impl Partition {
         self.durable.flushed()
     }
 
-    /// Cuts the bytes off a range that are not in the file yet, and returns them.
+    /// Shortens `range` to the bytes that are in the file, and returns the rest from memory.
     pub(crate) fn split_unwritten(&self, range: &mut FileRange) -> Vec<Shared> {
         let number = self.segments.floor(range.segment);
         let segment = self.segments.get(number).filter(|one| one.base() == range.segment);

@@ -1,9 +1,8 @@
-//! One log: it holds the parts, and the order in which they act.
+//! [`Partition`] owns the parts of one log and calls them in order.
 //!
-//! Batches and completions come in, operations go out; whoever owns the engine carries them out.
-//! [`Partition::plan`] asks each part for its next operations, [`Partition::on_done`] gives each
-//! completion to the part that asked for it, and `settle` moves the marks and releases waiters.
-//! The parts decide what should happen.
+//! [`Partition::plan`] collects each part's next operations, [`Partition::on_done`] routes each
+//! completion to the part that issued it, and `Partition::settle` advances the watermarks and
+//! releases acks. The parts make the decisions.
 
 mod append;
 pub(super) mod close;
@@ -42,8 +41,8 @@ use crate::policy::prealloc::Prealloc;
 use crate::types::{Micros, Offset};
 use close::Closing;
 
-/// Write-back starts for about this many bytes at a time. A checkpoint that found many megabytes
-/// dirty would stall the journal's commits behind them.
+/// Write-back starts for about this many bytes at a time. A checkpoint that found many dirty
+/// megabytes would stall the journal's commits behind them.
 const WRITE_BACK_BYTES: u64 = 256 << 10;
 
 /// State shared by the parts of a log: directory, config, buffer pool, wake-up time.
@@ -68,7 +67,7 @@ impl Common {
     }
 }
 
-/// A partition's log. Its parts stand in the order of an append.
+/// A partition's log. The fields are in the order in which an append passes the parts.
 pub struct Partition {
     common: Common,
     leader_epoch: i32,
@@ -87,19 +86,19 @@ pub struct Partition {
     retention: Retention,
     lookup: Lookup,
     health: Health,
-    /// Counters of appends. All others are kept by the parts.
+    /// The counters of appends. The parts keep all others.
     counters: LogCounters,
-    /// Number of operations that were handed out and have not come back.
+    /// The number of operations in flight.
     in_flight: usize,
-    /// Compaction changes the names of closed segments: they must stay, and the log open.
+    /// The cleaner is renaming sealed segments, so none may be deleted and the log may not close.
     is_held: bool,
-    /// Closed segments have no names of their own before the next start: they must stay.
+    /// Compacted segments keep temporary names until the next recovery, so none may be deleted.
     has_unnamed: bool,
     /// The cleaner has not been told yet that its copy of the topic's settings may be outdated.
     has_new_settings: bool,
 }
 
-/// The findings of recovery, for [`Partition::recovered`].
+/// The result of recovery, from which [`Partition::recovered`] builds a partition.
 pub(super) struct Recovered {
     pub dir: PathBuf,
     pub config: LogConfig,
@@ -109,12 +108,12 @@ pub(super) struct Recovered {
     pub epochs: EpochCache,
     pub read_only: bool,
     pub producers: Producers,
-    /// The offset of the newest snapshot on the disk.
+    /// The offset of the newest producer snapshot on disk.
     pub snapshot: Offset,
 }
 
 impl Partition {
-    /// A log whose segments are all on the disk.
+    /// Builds a partition from a recovered log, all of whose records are durable.
     pub(super) fn recovered(found: Recovered, pool: Pool) -> Partition {
         let Recovered { dir, config, mut segments, log_start, epochs, producers, .. } = found;
         segments.draw_jitter(&dir, &config);
@@ -150,8 +149,8 @@ impl Partition {
         }
     }
 
-    /// Puts what should happen now into `out`. Called once a turn while [`Partition::has_work`],
-    /// and when [`Partition::next_deadline`] has come.
+    /// Pushes the operations that are due to `out`. Call this once per event-loop iteration while
+    /// [`Partition::has_work`], and at [`Partition::next_deadline`].
     pub fn plan(&mut self, now: Micros, out: &mut OpSink) {
         let before = out.len();
         self.common.wake.begin_turn();
@@ -170,7 +169,7 @@ impl Partition {
             health.plan(turn);
             prealloc.plan_next_file(segments, files, health.is_open(), turn);
         }
-        // Also for a read-only log: retention may free the space that it waits for.
+        // Retention also runs on a read-only log, because it may free the missing space.
         let may_change_closed = !self.is_held && !self.has_unnamed;
         if !health.is_poisoned() && may_change_closed {
             let decision = retention.decide(segments, durable.high(), turn);
@@ -191,9 +190,8 @@ impl Partition {
             if let Some(end) = write.plan(segments, durable.has_unflushed(), turn) {
                 acks.submitted(end, now);
             }
-            // Behind the writes: zeros submitted first would stand before the records in the
-            // device's queue. Before the flushes: one flush settles a file's records and its
-            // length.
+            // After the writes, so that zeros don't precede the records in the device queue. Before
+            // the flushes, so that one `fdatasync` covers both the records and a truncation.
             prealloc.plan(segments, turn);
             durable.plan(segments, acks.wanted(), prealloc.rate(), turn);
             if let Some(mode) = self.journal {
@@ -209,8 +207,8 @@ impl Partition {
         self.in_flight += out.len() - before;
     }
 
-    /// Zero-fill preallocation speeds up small flushes, so `auto` leaves it out where the journal
-    /// stands in for those.
+    /// Zero-fill preallocation speeds up small flushes, so `auto` omits it if the journal replaces
+    /// those.
     fn prealloc_method(&self, policy: FlushPolicy) -> Prealloc {
         let config = &self.common.config;
         let is_journaled = self.journal.is_some() && matches!(policy, FlushPolicy::Group { .. });
@@ -218,17 +216,17 @@ impl Partition {
         config.prealloc.under(policy, config.direct, flush_bytes)
     }
 
-    /// Says whether a plan has something to do before the next deadline.
+    /// Returns true if [`Partition::plan`] should be called without waiting for the deadline.
     pub fn has_work(&self) -> bool {
         self.common.wake.is_soon()
     }
 
-    /// The time to plan again although nothing has happened; [`Micros::NEVER`] for not at all.
+    /// The time of the next timer-driven plan, or [`Micros::NEVER`].
     pub fn next_deadline(&self) -> Micros {
         self.common.wake.deadline()
     }
 
-    /// Takes the completion of an operation of this partition.
+    /// Handles the completion of one of this partition's operations.
     pub fn on_done(&mut self, tag: LocalTag, op: Op, result: Result<Outcome, Errno>, now: Micros) {
         assert!(self.in_flight > 0, "a completion without an op");
         self.in_flight -= 1;
@@ -261,7 +259,7 @@ impl Partition {
         }
     }
 
-    /// Takes the completion of an operation that no append waits for.
+    /// Handles the completion of an operation that no append waits for.
     fn on_side_task_done(
         &mut self,
         task: Task,
@@ -297,11 +295,11 @@ impl Partition {
         }
     }
 
-    /// A segment was sealed: its index and its file are open only while somebody uses them.
+    /// Applies the limits on open files and cached indexes to a newly sealed segment.
     fn after_seal(&mut self, number: u32) {
         let Common { config, wake, .. } = &mut self.common;
         let Partition { segments, files, .. } = self;
-        // Readers get a sealed segment through the page cache.
+        // Sealed segments are read through the page cache, so an `O_DIRECT` descriptor is closed.
         if segments.get(number).is_some_and(|segment| segment.file().is_direct()) {
             files.detach(segments, number, wake);
         }
@@ -310,7 +308,7 @@ impl Partition {
         files.bound_sealed(segments, spared, config, wake);
     }
 
-    /// Moves the marks to what has finished, and releases who waited for it.
+    /// Advances the written and durable offsets and the high watermark, and releases acks.
     fn settle(&mut self, now: Micros) {
         while let Some(finished) = self.write.next_finished() {
             self.producers.written(finished.end.end);
@@ -318,8 +316,7 @@ impl Partition {
             self.durable.write(&mut self.segments, finished, now);
             self.health.write_landed(&self.common.dir);
         }
-        // Everybody who waits was promised something under the policy that is in force before
-        // `settle`.
+        // Read before `Durable::settle`, which may end the policy that the waiters were promised.
         let policy = self.policy();
         let settled = self.durable.settle(&mut self.segments, self.common.config.flush);
         self.acks.release(self.durable.written(), settled, policy, now);
@@ -330,12 +327,12 @@ impl Partition {
         }
     }
 
-    /// The policy in force: while one is replaced, the one that promises more.
+    /// The flush policy in force. During a change of policy, this is the stricter one.
     pub fn policy(&self) -> FlushPolicy {
         self.durable.policy(self.common.config.flush)
     }
 
-    /// Moves the acks that are ready into `out`. Those of the same level are in offset order.
+    /// Moves the released acks to `out`. Acks of one level are in offset order.
     pub fn drain_acks(&mut self, out: &mut Vec<Ack>) {
         self.acks.drain(out);
     }

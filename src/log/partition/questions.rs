@@ -1,4 +1,4 @@
-//! Answers questions about a log: its offsets, sizes, counters and state.
+//! Read-only accessors of a partition: offsets, sizes, counters and state.
 
 use super::Partition;
 use crate::format::snapshot::ProducerEntry;
@@ -10,7 +10,7 @@ use crate::log::retention::epochs::Diverged;
 use crate::log::segments::segment::Phase;
 use crate::types::Offset;
 
-/// Counts of everything that a log did since it was opened.
+/// A log's counters since it was opened.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub struct LogCounters {
     pub appends: u64,
@@ -19,21 +19,21 @@ pub struct LogCounters {
     pub bytes: u64,
     pub writes: u64,
     pub flushes: u64,
-    /// Acks released. Divided by `flushes` they say how many appends one flush serves.
+    /// Successful acks. Divided by `flushes`, this is the mean size of a group commit.
     pub acks: u64,
     pub rolls: u64,
-    /// Segments whose file was ready before the roll, with zeros in it.
+    /// Segments that got a zero-filled file at their roll.
     pub segments_ready: u64,
-    /// Those of them whose file retention had taken away from an older segment.
+    /// The part of `segments_ready` that reused the file of a deleted segment.
     pub segments_recycled: u64,
     pub segments_deleted: u64,
     pub bytes_deleted: u64,
-    /// Segments whose greatest timestamp lay in the future when their age was judged.
+    /// Segments whose maximum timestamp was in the future when retention checked their age.
     pub segments_from_the_future: u64,
     pub refused: u64,
-    /// Batches that were in the log already.
+    /// Duplicate batches.
     pub duplicates: u64,
-    /// Appends refused for a gap in their sequences.
+    /// Appends rejected for a sequence gap.
     pub out_of_order: u64,
     pub producers_expired: u64,
 }
@@ -43,7 +43,7 @@ impl Partition {
         self.retention.start()
     }
 
-    /// Readers see everything before it.
+    /// The offset up to which readers may fetch.
     pub fn high_watermark(&self) -> Offset {
         self.durable.high()
     }
@@ -64,13 +64,14 @@ impl Partition {
         self.leader_epoch
     }
 
-    /// Everything before it is flushed in its segment, and sealed segments have their indexes and
-    /// names: a start need not read what lies before it.
+    /// The offset before which recovery need not scan: the records are flushed in their segments,
+    /// and sealed segments have durable indexes and directory entries.
     pub fn recovery_point(&self) -> Offset {
         let open = self.segments.live().next().expect("the active segment is live");
         match open.phase() {
             Phase::Sealed => self.durable.flushed(),
-            // Never at its very end: the next segment may begin there, and the scan with it.
+            // Stay below the segment's end: the next one may start there, and the scan would skip
+            // this unsealed one.
             Phase::Active | Phase::Rolled => {
                 let last =
                     Offset::new(open.progress().staged().end.get() - 1).unwrap_or(open.base());
@@ -79,13 +80,12 @@ impl Partition {
         }
     }
 
-    /// Bytes written and not yet durable: what a power cut could take now.
+    /// The bytes that are written but not durable, which a power failure could lose.
     pub fn unflushed_bytes(&self) -> u64 {
         self.written_bytes().saturating_sub(self.durable.settled().bytes)
     }
 
-    /// The number of ranges that are known to be damaged on the disk, and the first offset of the
-    /// first one.
+    /// The number of known damaged ranges, and the first offset of the first one.
     pub fn damage(&self) -> (u64, Offset) {
         if !self.lookup.has_damage() {
             return (0, Offset::ZERO);
@@ -117,18 +117,17 @@ impl Partition {
         }
     }
 
-    /// Producers remembered, whether or not they still write.
+    /// The number of producers whose state is kept.
     pub fn producers_known(&self) -> usize {
         self.producers.len()
     }
 
-    /// The state of each producer that is remembered.
+    /// The state of each known producer.
     pub fn producers(&self) -> Vec<ProducerEntry> {
         self.producers.entries()
     }
 
-    /// The greatest producer id in the log, as far as its snapshots and batches were read; -1:
-    /// none.
+    /// The greatest producer id in the snapshots and batches that were read, or -1.
     pub fn greatest_producer_id(&self) -> i64 {
         self.producers.greatest_id()
     }
@@ -141,17 +140,17 @@ impl Partition {
         &self.common.dir
     }
 
-    /// Bytes of all `.log` files, staged ones included.
+    /// The size of all `.log` files, including staged bytes.
     pub fn size_bytes(&self) -> u64 {
         self.segments.iter().map(|segment| segment.progress().staged().pos).sum()
     }
 
-    /// Bytes of indexes in memory, the active segment's included.
+    /// The memory used by indexes, including the active segment's.
     pub fn index_bytes(&self) -> usize {
         self.segments.index_bytes()
     }
 
-    /// Base offset of the first segment that a restart would find.
+    /// The base offset of the first segment that a restart would find.
     pub fn first_base(&self) -> Offset {
         self.files.first_removed().unwrap_or_else(|| {
             self.segments.iter().next().map_or(Offset::ZERO, |segment| segment.base())
@@ -162,51 +161,49 @@ impl Partition {
         self.segments.len()
     }
 
-    /// Open files of this log.
+    /// The number of this log's open files.
     pub fn open_files(&self) -> usize {
         let next = usize::from(self.prealloc.has_open_file());
         self.files.open() + self.files.retired() + next
     }
 
-    /// Open files of its segments and of what is being sealed. The others only wait for their
-    /// readers.
+    /// The number of open files, without those that only wait for their last reader.
     pub fn files_in_use(&self) -> usize {
         self.files.open() + usize::from(!self.seal.is_idle())
     }
 
-    /// The first who waits until its records are on the disk, if they are written.
+    /// The first waiter whose records are written and await a flush.
     pub fn waits_for_flush(&self) -> Option<Waiter> {
         self.acks.waits_for_flush()
     }
 
-    /// The fourth watermark: no record below it is part of a transaction that has not ended.
+    /// The last stable offset: no record before it belongs to an open transaction.
     pub fn last_stable(&self) -> Offset {
         self.end_for(View::Committed)
     }
 
-    /// Behind the last offset that a reader with this view may see.
+    /// The offset up to which a reader with this isolation level may fetch.
     pub fn end_for(&self, view: View) -> Offset {
         self.lookup.end_for(view, self.log_start(), self.high_watermark())
     }
 
-    /// The end of the records of `epoch`, and the epoch that this is true of: the greatest known
-    /// one at or below it. `None` if it is newer than all that are known.
+    /// The greatest known leader epoch up to `epoch`, and its end offset. Returns `None` if `epoch`
+    /// is newer than all known ones.
     pub fn end_offset_for_epoch(&self, epoch: i32) -> Option<(i32, Offset)> {
         self.retention.end_offset_for_epoch(epoch, self.written_end())
     }
 
-    /// The epoch of the log's first record; -1 where that is not known.
+    /// The leader epoch of the log's first record, or -1 if it is unknown.
     pub fn epoch_at_start(&self) -> i32 {
         self.retention.epoch_at_start()
     }
 
-    /// Compares what a reader has read with this log. A reader that asks for `offset`, and has read
-    /// up to there in `last_epoch`, must be told first if the log was cut below that offset.
+    /// Detects truncation for a reader that fetches `offset` and last read in `last_epoch`.
     pub fn diverged(&self, offset: Offset, last_epoch: i32) -> Option<Diverged> {
         self.retention.diverged(offset, last_epoch, self.written_end())
     }
 
-    /// Bytes of the log up to the end of what is written, counted since it was opened.
+    /// The byte position, across segments, up to which the log is written.
     pub(super) fn written_bytes(&self) -> u64 {
         let written = self.durable.written();
         let holder = self.segments.get(self.segments.floor(written)).expect("floor is a segment");

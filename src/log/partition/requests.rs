@@ -1,5 +1,4 @@
-//! Carries out requests other than appends: flush, roll, delete, change settings, close files, and
-//! serve lookups.
+//! Requests other than appends: flush, roll, delete, reconfigure, free resources, and lookups.
 
 use super::{Common, Partition};
 use crate::io::FileId;
@@ -16,7 +15,7 @@ use crate::policy::FlushPolicy;
 use crate::types::{AckLevel, Micros, Offset, WallMs};
 
 impl Partition {
-    /// Asks for everything staged so far to be durable; acked when it is.
+    /// Flushes everything staged so far, and acks `waiter` once it is durable.
     pub fn flush(&mut self, waiter: Waiter, now: Micros) {
         self.flush_in_place();
         self.wait(AckLevel::Durable, waiter, self.durable.staged(), now);
@@ -27,8 +26,8 @@ impl Partition {
         self.common.wake.soon();
     }
 
-    /// Replaces the flush policy. What is staged is flushed first: the ack tells when the new
-    /// policy holds alone.
+    /// Replaces the flush policy. Staged records are flushed first, and the ack signals that only
+    /// the new policy applies.
     pub fn set_policy(&mut self, policy: FlushPolicy, waiter: Waiter, now: Micros) {
         if policy != self.common.config.flush {
             self.durable.replace_policy(self.policy());
@@ -37,13 +36,13 @@ impl Partition {
         self.flush(waiter, now);
     }
 
-    /// Replaces everything but the flush policy, for which there is [`Partition::set_policy`].
+    /// Replaces all settings but the flush policy, for which there is [`Partition::set_policy`].
     pub fn set_config(&mut self, config: LogConfig) {
         self.common.config = LogConfig { flush: self.common.config.flush, ..config };
         self.has_new_settings = true;
     }
 
-    /// Ends the active segment on request, unless it is empty. Gives the active one's base offset.
+    /// Rolls the active segment unless it is empty. Returns the active segment's base offset.
     pub fn roll(&mut self, wall: WallMs) -> Result<Offset, Refusal> {
         self.takes_appends()?;
         if self.segments.active().progress().staged().pos > 0 {
@@ -53,7 +52,7 @@ impl Partition {
         Ok(self.segments.active().base())
     }
 
-    /// Asks for a retention pass; plans carry it out.
+    /// Requests a retention pass, which the following plans run.
     pub fn retain(&mut self, wall: WallMs) {
         if self.common.closing == Closing::No {
             self.retention.begin(&mut self.segments, wall);
@@ -61,15 +60,15 @@ impl Partition {
         }
     }
 
-    /// Moves the log start up to `before` (-1: the high watermark). Acked with the start once that
-    /// is on the disk; segments go with the next retention pass.
+    /// Advances the log start offset to `before`, or to the high watermark for -1. The ack carries
+    /// the new offset once it is checkpointed. The next retention pass deletes the segments.
     pub fn delete_records(
         &mut self,
         before: i64,
         waiter: Waiter,
         now: Micros,
     ) -> Result<(), DeleteRefusal> {
-        // With neither policy everything is kept until somebody asks for its deletion.
+        // An empty `cleanup.policy` allows this request: it is the only way to delete then.
         if self.common.config.compacted && !self.common.config.deletes {
             return Err(DeleteRefusal::Policy);
         }
@@ -85,20 +84,20 @@ impl Partition {
         Ok(())
     }
 
-    /// The start that somebody waits for to be written down. Answered with
-    /// [`Partition::start_saved`].
+    /// The log start offset that the caller should checkpoint now, if a request waits for that.
+    /// Report the result with [`Partition::start_saved`].
     pub fn start_to_save(&mut self, now: Micros) -> Option<Offset> {
         self.retention.start_to_save(now, &mut self.common.wake)
     }
 
-    /// The start up to `saved` is on the disk; `None`: it could not be written.
+    /// Reports the log start offset that was checkpointed, or `None` if the write failed.
     pub fn start_saved(&mut self, saved: Option<Offset>, now: Micros) {
         self.retention.start_saved(saved, &mut self.acks, now);
         self.common.wake.soon();
     }
 
-    /// Removes files of deleted segments now that would have stayed for `file.delete.delay.ms`:
-    /// others need the space. Says whether there were any.
+    /// Unlinks the files of deleted segments without waiting for `file.delete.delay.ms`, to free
+    /// space. Returns true if there were any.
     pub fn remove_now(&mut self) -> bool {
         let hurries = self.files.remove_now();
         if hurries {
@@ -107,14 +106,14 @@ impl Partition {
         hurries
     }
 
-    /// Closes sealed files but the `keep` last used ones; a later lookup opens them again.
+    /// Closes the files of sealed segments, except the `keep` most recently used ones.
     pub fn close_sealed(&mut self, keep: usize) {
         let wake = &mut self.common.wake;
         self.files.close_least_used(&mut self.segments, keep, None, wake);
     }
 
-    /// Closes every file of a log where nothing goes on and everything is flushed. The next append
-    /// or lookup opens what it needs. Says whether it could.
+    /// Closes all files if the log is idle and flushed, and returns whether it did. The next append
+    /// or lookup reopens what it needs.
     pub fn close_idle(&mut self) -> bool {
         let is_flushed = |progress: &Progress| progress.flushed() == progress.staged();
         let is_idle = self.in_flight == 0
@@ -131,12 +130,12 @@ impl Partition {
         is_idle
     }
 
-    /// Frees the indexes of sealed segments; a later lookup reads them from their files again.
+    /// Evicts the indexes of sealed segments. Lookups reload them from their files.
     pub(crate) fn drop_sealed_indexes(&mut self) {
         self.segments.trim_indexes(0, self.segments.active_number());
     }
 
-    /// Memory of the active segment's indexes, which only a roll can free.
+    /// The memory used by the active segment's indexes, which only a roll can free.
     pub(crate) fn active_index_bytes(&self) -> usize {
         self.segments.active().index().held_bytes()
     }
@@ -145,12 +144,12 @@ impl Partition {
         self.producers.knows(producer_id)
     }
 
-    /// Forgets the producers that have not written for `silence_ms`, before they expire.
+    /// Expires producers early if they have not written for `silence_ms`.
     pub(crate) fn forget_silent_producers(&mut self, now: Micros, silence_ms: i64) {
         self.producers.forget_silent(now, silence_ms);
     }
 
-    /// Gives back the memory that direct I/O keeps for readers and for the next append.
+    /// Frees the blocks that the `O_DIRECT` writer caches for readers and for the next append.
     pub fn drop_kept_bytes(&mut self) {
         self.write.drop_kept_bytes();
     }
@@ -160,25 +159,24 @@ impl Partition {
         self.drop_kept_bytes();
     }
 
-    /// The bytes of a range, if the log still holds all of them in memory.
+    /// The bytes of a range, if the `O_DIRECT` writer still caches all of them.
     pub fn in_memory(&self, range: &FileRange) -> Option<Vec<Shared>> {
         let number = self.segments.floor(range.segment);
         self.write.read(&self.common.pool, number, range.pos, range.len)
     }
 
-    /// A read at `pos` met the end of a segment's file, although more was written to it: somebody
-    /// else cut it. If the segment may still grow, the next plan ends all appends. Gives what to
-    /// say.
+    /// Reports an unexpected end of file at `pos`: another process has truncated the segment. If it
+    /// is not sealed, the next plan poisons the log. Returns the error message.
     pub fn file_ended(&mut self, base: Offset, pos: u64) -> String {
         self.readable().file_ended(base, pos)
     }
 
-    /// As [`Partition::file_ended`], for the open file of a segment that is not sealed.
+    /// Like [`Partition::file_ended`], for the open file of an unsealed segment.
     pub fn open_file_ended(&mut self, file: FileId, pos: u64) -> Option<String> {
         self.readable().open_file_ended(file, pos)
     }
 
-    /// Lends everything that a lookup may use.
+    /// Borrows the parts that a lookup uses.
     pub(in crate::log) fn readable(&mut self) -> Readable<'_> {
         let ends = Ends {
             start: self.retention.start(),

@@ -1,4 +1,4 @@
-//! Follows up on failed operations: a shortage is waited out, and a lost write ends all appends.
+//! Handles failed I/O: a shortage rolls unwritten appends back, and other errors poison the log.
 
 use std::collections::VecDeque;
 use std::path::PathBuf;
@@ -22,7 +22,7 @@ impl Partition {
         }
     }
 
-    /// A write or flush failed, and nobody knows what of it is on the disk.
+    /// Poisons the log after a failed write or flush, which leaves the file's contents unknown.
     fn poison(&mut self, segment: u32, pos: u64, errno: Errno, now: Micros) {
         if self.health.is_poisoned() {
             return;
@@ -33,8 +33,7 @@ impl Partition {
         self.stop_appends(path, pos, errno, now);
     }
 
-    /// Refuses everybody who waits, and every later append until a restart. No file is touched:
-    /// nobody knows what is in it.
+    /// Fails all waiters, and rejects appends until a restart. The files are left to recovery.
     pub(super) fn stop_appends(&mut self, path: PathBuf, pos: u64, errno: Errno, now: Micros) {
         if self.health.is_poisoned() {
             return;
@@ -47,19 +46,22 @@ impl Partition {
         self.acks.refuse_all(AckError::Poisoned, now);
     }
 
-    /// After a shortage: nothing is under way any more that could still change a file.
+    /// Returns true if no operation in flight can still change a segment's file.
     pub(super) fn has_drained(&self) -> bool {
         self.write.is_drained() && self.segments.live().all(|segment| segment.is_idle())
     }
 
-    /// Takes back everything that is neither written nor in the journal, as if it had never come:
-    /// waiters, producers' sequences, newer segments with their files, and index entries. What only
-    /// the journal has is written again when the shortage is over.
+    /// Rolls back the appends that are neither written nor journaled: their waiters, producer
+    /// sequences, index entries and new segments. Journaled appends are rewritten after the
+    /// shortage.
+    ///
+    /// The I/O follows in this order: unlink the new segments, `fsync` the directory, truncate the
+    /// active segment to its written records, `fdatasync` it.
     pub(super) fn take_back(&mut self, now: Micros) {
         self.write.take_back();
         self.tail.take_back();
         if self.tail.has_deferred() && self.common.closing != Closing::No {
-            // A log that is closed cannot wait for space. The next start replays these records.
+            // A closing log cannot wait for space. The next start replays these records.
             let pos = self.segments.active().progress().written().pos;
             return self.poison(self.segments.active_number(), pos, Errno::ENOSPC, now);
         }
@@ -84,7 +86,6 @@ impl Partition {
         self.health.undo(steps, now);
     }
 
-    /// Takes the completion of one of the steps that [`Partition::take_back`] has listed.
     pub(super) fn on_taken_back(&mut self, op: Op, result: Result<Outcome, Errno>, now: Micros) {
         match self.health.done(op, result, now) {
             Undone::No => {}
@@ -102,8 +103,7 @@ impl Partition {
         }
     }
 
-    /// Stops appends if a reader met the end of a file too early: nothing may be written behind a
-    /// hole.
+    /// Poisons the log if a reader hit an unexpected end of file: appends would follow a hole.
     pub(super) fn stop_behind_a_hole(&mut self, now: Micros) {
         if let Some((segment, pos)) = self.lookup.damage().take_ended() {
             self.poison(segment, pos, Errno::EIO, now);

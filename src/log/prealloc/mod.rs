@@ -1,10 +1,8 @@
-//! Prepares disk space before the log needs it, as `--prealloc` says: behind the records of the
-//! active segment, and in the file of the next one.
+//! Preallocates disk space, as `--prealloc` says: in the active segment, and for the next one.
 //!
-//! An append into blocks that were written before changes no metadata, so its flush is shorter.
-//! Nothing here holds an append up, except where zeros are being written just where it belongs. If
-//! space could not be prepared, appends make their file longer themselves. `policy::prealloc`
-//! decides how much is prepared, and by which method.
+//! An append into already written blocks changes no metadata, so its `fdatasync` is faster. An
+//! append only waits for preallocation if its own range is being prepared; if preallocation fails,
+//! appends extend the file themselves. `policy::prealloc` chooses the method and the amount.
 
 mod next_file;
 pub(super) mod rate;
@@ -24,17 +22,16 @@ const BLOCK: u64 = DIRECT_BLOCK as u64;
 pub(super) struct Preallocation {
     rate: Rate,
     next_file: NextSegmentFile,
-    /// Nothing is prepared before this time, because it went wrong.
+    /// Preallocation backs off until this time after a failure.
     paused: Micros,
-    /// The file system cannot reserve blocks.
+    /// The file system does not support `fallocate`.
     reserves_nothing: bool,
-    /// Segments whose file was ready at the roll; of those, files taken from removed segments.
+    /// The number of segments that got a preallocated file, and how many of those were recycled.
     ready: u64,
     recycled: u64,
 }
 
 impl Preallocation {
-    /// An append of so many bytes was staged.
     #[inline]
     pub fn appended(&mut self, bytes: u64, now: Micros) {
         self.rate.add(bytes, now);
@@ -44,13 +41,13 @@ impl Preallocation {
         &mut self.rate
     }
 
-    /// The mean size of the last flushes and journal entries.
+    /// The mean size of recent flushes and journal entries.
     #[inline]
     pub fn flush_bytes(&self) -> u64 {
         self.rate.flush_bytes()
     }
 
-    /// Gives a new segment the file that was prepared: its path, if there is one.
+    /// Assigns the preallocated file to a new segment and returns its path, if one is ready.
     pub fn give_next(&mut self, segment: &mut Segment) -> Option<PathBuf> {
         let file = self.next_file.take()?;
         self.ready += 1;
@@ -59,13 +56,12 @@ impl Preallocation {
         Some(file.path)
     }
 
-    /// Segments whose file was ready at the roll, and how many of those files had been another
-    /// segment's before.
+    /// The number of segments that got a preallocated file, and how many of those were recycled.
     pub fn counters(&self) -> (u64, u64) {
         (self.ready, self.recycled)
     }
 
-    /// The next segment's file is open.
+    /// Returns true if the next segment's file is open.
     pub fn has_open_file(&self) -> bool {
         self.next_file.is_open()
     }

@@ -1,12 +1,12 @@
-//! The file of the next segment, prepared before a roll asks for one.
+//! Zero-fills the next segment's file ahead of the roll.
 //!
 //! ```text
-//! a new file, or one that retention took away -> zeros -> fdatasync -> ready -> renamed at a roll
+//! new or recycled file -> write zeros -> fdatasync -> ready -> renamed at the roll
 //! ```
-//! Until then its name ends in `.deleted`: whoever opens the log next, a broker too, removes it.
-//! The zeros are on the disk before the file gets a segment's name, so that no power cut brings old
-//! records back. A file that retention took away gets them past the page cache, because a socket
-//! may still be sending the old pages. Without a ready file a roll creates one: it never waits.
+//! Until the roll its name ends in `.deleted`, so that recovery, Kafka's too, removes it. The zeros
+//! are durable before the rename, so no power failure brings old records back. Files are only
+//! recycled with `O_DIRECT`, because a zero-copy send may still refer to the old cached pages. A
+//! roll never waits: without a ready file it creates one.
 
 use std::path::PathBuf;
 
@@ -24,24 +24,24 @@ use crate::policy::prealloc::{Prealloc, window_bytes};
 use crate::throttle::log_seldom;
 use crate::types::Micros;
 
-/// Zeros are written in steps of this size, so that the device answers others in between.
+/// Zeros are written in steps of this size, so that the device serves other I/O in between.
 const STEP_BYTES: u64 = 256 << 10;
 
 #[derive(Debug, Default)]
 enum State {
     #[default]
     Nothing,
-    /// To be opened.
+    /// The file is chosen, and must be opened.
     Found,
-    /// It has zeros up to this position.
+    /// The file is zero-filled up to this position.
     Filling(HeldFile, u64),
-    /// It has zeros up to this position, and the last of them are being flushed. To flush all of
-    /// them at the end would hold up every other flush.
+    /// The zeros up to this position need an `fdatasync`. A single one at the end would stall every
+    /// other flush.
     Flushing(HeldFile, u64),
-    /// It has all its zeros, and the right length.
+    /// The file has all its zeros and its final size.
     Filled(HeldFile),
     Ready,
-    /// To be removed.
+    /// The file must be unlinked.
     Unwanted,
 }
 
@@ -49,24 +49,23 @@ enum State {
 pub(super) struct NextSegmentFile {
     state: State,
     path: PathBuf,
-    /// Bytes of zeros that it is to have.
+    /// The size to zero-fill.
     len: u64,
     is_recycled: bool,
-    /// When the operation under way began.
+    /// The submission time of the operation in flight.
     in_flight: Option<Micros>,
     not_before: Micros,
 }
 
-/// A file that is ready to become a segment's.
+/// A zero-filled file that is ready to become a segment.
 pub(super) struct ReadyFile {
     pub path: PathBuf,
     pub len: u64,
-    /// Retention took it away from another segment.
+    /// The file belonged to a deleted segment.
     pub is_recycled: bool,
 }
 
 impl NextSegmentFile {
-    /// Gives the file away, if it is ready.
     pub fn take(&mut self) -> Option<ReadyFile> {
         if !matches!(self.state, State::Ready) {
             return None;
@@ -92,7 +91,7 @@ impl NextSegmentFile {
         self.state = State::Found;
     }
 
-    /// Ends what is under way: the file will be removed.
+    /// Abandons the file, which is then unlinked.
     fn discard(&mut self, files: &mut Files, wake: &mut Wake) {
         if matches!(self.state, State::Nothing | State::Unwanted) {
             return;
@@ -104,7 +103,6 @@ impl NextSegmentFile {
         wake.soon();
     }
 
-    /// Submits the next step, if there is one.
     fn plan(&mut self, turn: &mut Turn<'_>) {
         if turn.now < self.not_before && !matches!(self.state, State::Unwanted) {
             if !matches!(self.state, State::Nothing | State::Ready) {
@@ -132,7 +130,7 @@ impl NextSegmentFile {
         turn.out.push(Task::NextFile, op);
     }
 
-    /// Takes the result of a step that worked.
+    /// Advances the state after a successful step.
     fn go_on(&mut self, outcome: Outcome, is_direct: bool, files: &mut Files, wake: &mut Wake) {
         self.state = match (std::mem::take(&mut self.state), outcome) {
             (State::Found, Outcome::File(file)) => {
@@ -158,7 +156,7 @@ impl NextSegmentFile {
 }
 
 impl Preallocation {
-    /// Goes on with the next segment's file. `is_wanted`: the log takes appends.
+    /// Advances the next segment's file. `is_wanted` is true while the log accepts appends.
     pub fn plan_next_file(
         &mut self,
         segments: &Segments,
@@ -177,8 +175,8 @@ impl Preallocation {
         self.next_file.plan(turn);
     }
 
-    /// Chooses a file that retention took away, if there may be one; else a new one, once the
-    /// active segment has been prepared to its end.
+    /// Chooses a deleted segment's file to recycle if possible, or else a new file once the active
+    /// segment is zero-filled to its end.
     fn find_next_file(&mut self, segments: &Segments, files: &mut Files, turn: &Turn<'_>) {
         let (now, config) = (turn.now, turn.config);
         let method = turn.prealloc;
@@ -196,18 +194,17 @@ impl Preallocation {
         }
         let window = window_bytes(self.rate.per_second(now)).min(most);
         let active = segments.active();
-        // Before that, retention may still take a file away that can be used.
+        // Wait until late in the segment, because retention may still free a file to recycle.
         let is_late = method == Prealloc::Zero || active.progress().staged().pos > most / 4 * 3;
-        // The file that was prepared last may still have the name that this one gets.
+        // The previous preallocated file may still have the name that this one needs.
         let is_free = !segments.live().any(|segment| segment.file().is_being_renamed());
         if window > 0 && active.room().has_zeros(most) && is_late && is_free {
-            // No segment begins at this offset, so no removed file has this name.
+            // No segment has this base offset, so no deleted file has this name.
             let path = turn.dir.join(deleted_name(i64::MAX, FileKind::Log));
             self.next_file.begin(path, window / BLOCK * BLOCK, false);
         }
     }
 
-    /// Takes the completion of a step.
     pub fn next_file_done(
         &mut self,
         files: &mut Files,
@@ -219,8 +216,8 @@ impl Preallocation {
         let began = file.in_flight.take().expect("a completion belongs to an op");
         let errno = match result {
             Ok(outcome) => {
-                // Half of the time the device is the appends' alone. After a failure the removal of
-                // the file ends well, and must not bring the next try forward.
+                // Pause as long as the step took, which leaves appends half of the device's time.
+                // The unlink after a failure must not shorten that failure's backoff.
                 let pause = now.plus(now.since(began));
                 file.not_before = file.not_before.max(pause);
                 return file.go_on(outcome, is_direct, files, wake);
@@ -229,7 +226,7 @@ impl Preallocation {
         };
         match file.state {
             _ if errno.is_transient() => {}
-            // The next start removes what is left of it.
+            // The next recovery removes the file.
             State::Unwanted => file.state = State::Nothing,
             _ => {
                 let dir = file.path.parent().unwrap_or(&file.path).display();
@@ -240,7 +237,7 @@ impl Preallocation {
         }
     }
 
-    /// At the end of a log: gives up the file if it is still open.
+    /// Retires the next segment's file at shutdown, if it is still open.
     pub fn close(&mut self, files: &mut Files, wake: &mut Wake) {
         if let Some(file) = self.next_file.take_open() {
             files.retire(file, wake);

@@ -1,28 +1,25 @@
-//! Measures how fast a log grows, and how much each flush settles. Both say how much space is worth
-//! preparing.
+//! Measures a log's append rate and mean flush size, which determine how much to preallocate.
 
 use crate::types::Micros;
 
-/// Bytes are counted over at least this much time.
+/// The minimum length of a measuring interval.
 const COUNT_US: u64 = 50_000;
-/// After this much time without an append the count is forgotten.
+/// The rate resets after this much time without an append.
 const FORGET_US: u64 = 1_000_000;
-/// The mean size of a flush is that of about this many of the last ones.
+/// The mean flush size is a moving average over about this many flushes.
 const FLUSHES: u64 = 8;
 
 #[derive(Debug, Default)]
 pub(in crate::log) struct Rate {
     since: Micros,
-    /// Bytes appended since then.
+    /// The bytes appended in the current interval.
     bytes: u64,
-    /// The rate as it was counted before.
+    /// The rate from earlier intervals.
     per_second: u64,
-    /// Bytes that a flush usually settles.
     flush_bytes: u64,
 }
 
 impl Rate {
-    /// An append of so many bytes was staged.
     pub fn add(&mut self, bytes: u64, now: Micros) {
         let took = now.since(self.since).0;
         if took >= FORGET_US {
@@ -36,22 +33,21 @@ impl Rate {
         self.bytes += bytes;
     }
 
-    /// A flush, or a durable write, settles so many bytes.
+    /// Records the size of a flush, an `RWF_DSYNC` write or a journal entry.
     pub fn note_flush(&mut self, bytes: u64) {
         self.flush_bytes = (self.flush_bytes * (FLUSHES - 1) + bytes) / FLUSHES;
     }
 
-    /// Bytes that usually become durable at once.
     pub fn flush_bytes(&self) -> u64 {
         self.flush_bytes
     }
 
-    /// The rate since the count began.
+    /// The rate in the current interval.
     fn counted(&self, now: Micros) -> u64 {
         self.bytes * 1_000_000 / now.since(self.since).0.max(COUNT_US)
     }
 
-    /// Bytes that the log takes in a second; 0 when it has fallen silent.
+    /// The append rate in bytes per second, or 0 for an idle log.
     pub fn per_second(&self, now: Micros) -> u64 {
         match now.since(self.since).0 {
             FORGET_US.. => 0,

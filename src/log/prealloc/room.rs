@@ -1,8 +1,7 @@
-//! The space behind the records of the active segment: zeros are written there, or blocks reserved,
-//! and what was not used is cut off when the segment ends.
+//! The preallocated space after a segment's records: zero-filled, or reserved with `fallocate`. The
+//! unused part is truncated when the segment rolls or the log closes.
 //!
-//! A power cut may take any of the zeros without harm: space that was never written reads as zeros,
-//! too.
+//! The zeros need not be durable, because unwritten space also reads as zeros.
 
 use std::ops::Range;
 use std::path::Path;
@@ -17,35 +16,35 @@ use crate::policy::prealloc::{Prealloc, WINDOW_BYTES_MIN, window_bytes};
 use crate::throttle::log_seldom;
 use crate::types::Micros;
 
-/// Zeros of one step stand in the device's queue before the next append. Each step also changes the
-/// file's metadata once, and the next flush waits for that.
+/// The maximum size of one `O_DIRECT` zero-fill. It delays the next append in the device queue, and
+/// changes the file's metadata once, which the next flush waits for.
 const STEP_BYTES: u64 = 512 << 10;
-/// Through the page cache, the next flush waits for the zeros themselves.
+/// Buffered steps are smaller, because the next flush also waits for the zeros themselves.
 const BUFFERED_STEP_BYTES: u64 = 256 << 10;
-/// Blocks are reserved for this many windows at once, but never for more than `RESERVE_BYTES_MAX`
-/// bytes. A window is the space that `policy::prealloc` wants ahead of the records.
+/// One `fallocate` reserves this many windows, up to `RESERVE_BYTES_MAX`. A window is the space
+/// that `policy::prealloc` wants ahead of the records.
 const RESERVE_WINDOWS: u64 = 4;
 const RESERVE_BYTES_MAX: u64 = 64 << 20;
 
-/// The state of a segment's file behind its records. Each segment has one.
+/// The state of a segment's file after its records.
 #[derive(Debug)]
 pub(in crate::log) struct PreparedRoom {
-    /// Written up to here, with zeros where no records are.
+    /// The file is written up to this position, with zeros after the records.
     ready: u64,
-    /// The beginning of a range that is being prepared.
+    /// The start of the range that is being preallocated.
     flying: Option<u64>,
-    /// The file has blocks up to here, written or not, and is as long.
+    /// The file has allocated blocks, written or not, up to this position.
     reserved: u64,
-    /// Zeros in the page cache that should be on their way to the disk: their position and length.
+    /// The position and length of zeros in the page cache whose write-back has not started.
     unsent: Option<(u64, u64)>,
-    /// The file may be this long.
+    /// An upper bound of the file's size.
     len_max: u64,
-    /// The operation is under way that cuts the file to its records.
+    /// The truncation to the end of the records is in flight.
     is_being_cut: bool,
 }
 
 impl PreparedRoom {
-    /// For a file that ends with its records.
+    /// Creates the state of a file that ends with its records.
     pub fn none() -> PreparedRoom {
         PreparedRoom {
             ready: 0,
@@ -57,50 +56,49 @@ impl PreparedRoom {
         }
     }
 
-    /// The segment gets a file that holds so many zeros, and nothing else.
+    /// Notes that the segment starts with a file of `len` zeros.
     pub(super) fn begin_with(&mut self, len: u64) {
         *self = PreparedRoom { ready: len, reserved: len, len_max: len, ..PreparedRoom::none() };
     }
 
-    /// Appends may not go past this position now.
+    /// The position that writes must not pass while a range is being preallocated.
     pub fn stop(&self) -> u64 {
         self.flying.unwrap_or(u64::MAX)
     }
 
-    /// The file has blocks up to `end`: a write up to there does not make it longer.
+    /// Returns true if a write up to `end` does not extend the file.
     pub fn holds(&self, end: u64) -> bool {
         end <= self.ready.max(self.reserved)
     }
 
-    /// The file has zeros, or records, up to `end`.
+    /// Returns true if the file is written, with records or zeros, up to `end`.
     pub fn has_zeros(&self, end: u64) -> bool {
         end <= self.ready
     }
 
-    /// Appends end at `end`, and direct writes go on to the end of that block.
+    /// Notes that `O_DIRECT` writes pad the file from `end` to the next block boundary.
     pub fn note_blocks(&mut self, end: u64) {
         self.len_max = self.len_max.max(end.next_multiple_of(BLOCK));
     }
 
-    /// No operation is under way that changes the file behind its records.
+    /// Returns true if no preallocation or truncation is in flight.
     pub fn is_idle(&self) -> bool {
         let PreparedRoom { flying, is_being_cut, ready: _, reserved: _, unsent: _, len_max: _ } =
             self;
         flying.is_none() && !is_being_cut
     }
 
-    /// Nothing is prepared any more: the file is gone, or is cut to its records.
+    /// Resets the state after the file was truncated to its records, or removed.
     pub fn clear(&mut self) {
         *self = PreparedRoom::none();
     }
 
-    /// The file is longer than its records, which end at `end`.
+    /// Returns true if the file may be longer than its records, which end at `end`.
     pub fn is_longer(&self, end: u64) -> bool {
         self.len_max > end || !self.is_idle()
     }
 
-    /// The next range to fill with zeros, of a log whose staged records end at `end` and whose file
-    /// takes `most` bytes.
+    /// The next range to zero-fill, if the staged records end at `end` and the file at `most`.
     fn next_zeros(&self, end: u64, window: u64, most: u64, step_max: u64) -> Option<Range<u64>> {
         let from = self.ready.max(end.next_multiple_of(BLOCK));
         if window == 0 || from - end >= window / 2 {
@@ -111,7 +109,7 @@ impl PreparedRoom {
         (to > from).then_some(from..to)
     }
 
-    /// The next range to reserve, so that the file has blocks from `end` up to `until`.
+    /// The next range to `fallocate`, so that the file has blocks from `end` up to `until`.
     fn next_blocks(&self, end: u64, until: u64, window: u64, most: u64) -> Option<Range<u64>> {
         let from = self.reserved.max(end.next_multiple_of(BLOCK));
         if window == 0 || until.min(most / BLOCK * BLOCK) <= from {
@@ -128,7 +126,7 @@ impl PreparedRoom {
 }
 
 impl Preallocation {
-    /// Prepares what lies behind the records, and cuts off what was not used.
+    /// Preallocates in the active segment, and truncates the unused space of finished segments.
     pub fn plan(&mut self, segments: &mut Segments, turn: &mut Turn<'_>) {
         self.plan_room(segments, turn);
         plan_cuts(segments, turn);
@@ -153,8 +151,8 @@ impl Preallocation {
             Prealloc::Fallocate => None,
             _ => room.next_zeros(end, window, most, step_max),
         };
-        // A direct write that makes the file longer holds up all others to that file. In blocks
-        // that the file has already they go side by side, zeros too.
+        // An extending `O_DIRECT` write blocks all other writes to the file, while writes to
+        // allocated blocks run concurrently. So `fallocate` precedes the zero-fill.
         let until = match &zeros {
             _ if self.reserves_nothing => 0,
             None if method == Prealloc::Fallocate => end + window / 2,
@@ -176,7 +174,7 @@ impl Preallocation {
         turn.out.push(Task::Room(number), op);
     }
 
-    /// Takes the completion of an operation that prepares a range.
+    /// Handles the completion of a zero-fill or `fallocate`.
     pub fn prepared(
         &mut self,
         segments: &mut Segments,
@@ -198,7 +196,7 @@ impl Preallocation {
             }
             (_, Err(errno)) if errno.is_transient() => {}
             (_, Ok(_)) => self.paused = now.plus(Micros(SHORTAGE_RETRY_US)),
-            // The records themselves may still fit, and say so if they do not.
+            // The records may still fit. If not, their own write reports the shortage.
             (_, Err(errno)) if Shortage::of(errno).is_some() => {
                 self.paused = now.plus(Micros(SHORTAGE_RETRY_US));
             }
@@ -214,7 +212,6 @@ impl Preallocation {
         Ok(())
     }
 
-    /// Takes the completion of the operation that cuts a file to its records.
     pub fn cut(
         &mut self,
         segments: &mut Segments,
@@ -238,7 +235,7 @@ impl Preallocation {
     }
 }
 
-/// Cuts files to their records, at a roll and when the log is closed.
+/// Truncates files to their records, after a roll and at shutdown.
 fn plan_cuts(segments: &mut Segments, turn: &mut Turn<'_>) {
     for (number, segment) in segments.live_mut() {
         let Some(file) = segment.open_file() else { continue };
@@ -261,7 +258,7 @@ mod tests {
         assert_eq!(room.next_zeros(5000, window, most, step), Some(8192..532_480));
         room.ready = 532_480;
         assert_eq!(room.next_zeros(5000, window, most, step), None, "enough for now");
-        // The head went past: zeros only behind it.
+        // The records have overtaken the zeros, which continue after them.
         assert_eq!(room.next_zeros(600_000, window, most, step), Some(602_112..696_320));
         room.ready = 696_320;
         assert_eq!(room.next_zeros(650_000, window, most, step), None, "the segment ends");

@@ -1,21 +1,21 @@
-//! Checks whether the batches of an append continue their producers' sequences, repeat what is in
-//! the log, or do neither. The rules are Kafka's, in Kafka's order.
+//! The idempotence check: an append is new, a duplicate, or out of order. The rules and their order
+//! are Kafka's.
 //!
-//! The batches of one append are taken together or not at all: all of them are new, or all of them
-//! repeat batches that lie one behind the other in the log. A mixture is refused, as a gap is,
-//! since a producer that sends again sends exactly what it sent before.
+//! An append is atomic: either all its batches are new, or all duplicate consecutive batches in the
+//! log. A mixture is rejected like a sequence gap, because a retry resends exactly the same
+//! batches.
 
 use super::{Known, Producers, Remembered};
 use crate::log::batches::{BatchSummary, Batches};
 use crate::log::partition::Refusal;
 use crate::types::{Micros, Offset, WallMs};
 
-/// The place of batches that an append repeats.
+/// The batches in the log that an append duplicates.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(in crate::log) struct Original {
     pub base: Offset,
     pub last: Offset,
-    /// Timestamp of the first batch.
+    /// The timestamp of the first batch.
     pub timestamp: WallMs,
     pub batches: u64,
 }
@@ -27,8 +27,8 @@ enum Verdict {
 }
 
 impl Producers {
-    /// Says what the append repeats, and `None` if it is new. `base` is the offset that it would
-    /// get. Nothing is changed, whatever the answer.
+    /// Returns the batches that the append duplicates, or `None` if it is new. `base` is the offset
+    /// that it would get. The state is left unchanged.
     pub fn check(
         &mut self,
         batches: &Batches,
@@ -46,8 +46,8 @@ impl Producers {
     }
 }
 
-/// Checks one batch after the other. If there are several, each is staged for the while, so that
-/// the next one is checked against it.
+/// Checks the batches in order. If there are `several`, each is staged temporarily, so that the
+/// next one is checked against it.
 fn check_all<'a>(
     producers: &mut Producers,
     summaries: impl Iterator<Item = &'a BatchSummary>,
@@ -92,8 +92,8 @@ fn check_one(
     }
     let known = producers.known.get(&producer_id);
     if let Some(known) = known.filter(|known| known.epoch == producer_epoch) {
-        // A batch that continues the sequence is no repeat: to be both, the sequence would have to
-        // wrap around within the few batches remembered.
+        // A batch that continues the sequence is no duplicate: the sequence cannot wrap around
+        // within the window.
         if first != known.next_sequence()
             && let Some(repeats) = find(known, summary)
         {
@@ -120,11 +120,11 @@ fn check_one(
     Ok(Verdict::New)
 }
 
-/// Checks the batch of a producer that the log has no state for.
+/// Checks a batch whose producer has no state in the log.
 ///
 /// The state may have expired, so any sequence is accepted, as in Kafka, unless the batch is known
-/// to have overtaken an earlier one. That is so if the log never had a record and the sequence is
-/// not 0 (KAFKA-15591), or if the log has refused the earlier batch itself.
+/// to have overtaken an earlier one: if the log never had a record and the sequence is not 0
+/// (KAFKA-15591), or if the log itself has rejected the earlier batch.
 fn check_unknown(
     producers: &Producers,
     summary: &BatchSummary,
@@ -140,7 +140,7 @@ fn check_unknown(
     }
 }
 
-/// Finds the remembered batch that has exactly these sequences.
+/// Finds the batch in the producer's window that has exactly the same sequences.
 fn find(known: &Known, summary: &BatchSummary) -> Option<Verdict> {
     let delta = i32::try_from(summary.last_offset_delta).ok()?;
     let is_it = |batch: &&Remembered| {

@@ -1,9 +1,8 @@
-//! Remembers the last batches of each idempotent producer with their sequences, as `.snapshot`
-//! files keep them.
+//! The state of idempotent producers: epochs, and a window of recent batches to detect duplicates.
 //!
-//! For every producer Kafka's five newest batches are remembered. A producer with a deeper pipeline
-//! has up to [`REMEMBERED_MAX`]; a bounded number of producers may have that, and the one that
-//! wrote longest ago goes back to five first. What was staged and never written can be taken back.
+//! As in Kafka, a window holds five batches. A limited number of producers with deeper pipelines
+//! get up to [`REMEMBERED_MAX`]; a second-chance queue picks the one that shrinks back to five.
+//! Changes made by staged batches can be rolled back until they are written.
 
 pub(super) mod check;
 mod refused;
@@ -21,22 +20,22 @@ use crate::log::turn::Turn;
 use crate::types::{Micros, Offset, WallMs};
 use refused::{FirstBatch, RefusedFirstBatches};
 
-/// Batches remembered of every producer, as in Kafka.
+/// The size of every producer's window, as in Kafka.
 const REMEMBERED: usize = 5;
-/// Batches remembered of a producer whose pipeline is deeper.
+/// The number of recent batches among which duplicates of a deeply pipelined producer are detected.
 pub const REMEMBERED_MAX: usize = 64;
-/// Producers of one partition that may have more than [`REMEMBERED`].
+/// The maximum number of producers per partition with a window larger than [`REMEMBERED`].
 const DEEP_MAX: usize = 32;
-/// Entries looked at in one step of the expiry.
+/// The number of producers that one step of the expiry examines.
 const EXPIRY_STEP: usize = 512;
-/// Record type of a marker's key: abort, commit.
+/// The control record types of transaction markers: abort and commit.
 const MARKERS: [u16; 2] = [0, 1];
 
-/// A batch that was appended.
+/// A batch in a producer's window.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 struct Remembered {
     last_sequence: i32,
-    /// The last offset minus the first one, which is also the last sequence minus the first one.
+    /// The last offset minus the first one. The sequences differ by the same amount.
     offset_delta: i32,
     last_offset: i64,
     timestamp: WallMs,
@@ -52,22 +51,21 @@ impl Remembered {
     }
 }
 
-/// One producer, as far as the log knows it.
 #[derive(Clone, Debug)]
 struct Known {
     epoch: i16,
     coordinator_epoch: i32,
-    /// Timestamp of its last batch, or of its last marker.
+    /// The timestamp of the last batch or transaction marker.
     timestamp: WallMs,
-    /// -1: no transaction is open.
+    /// -1 if no transaction is open.
     txn_first_offset: i64,
-    /// Its remembered batches, from the oldest to the newest.
+    /// The recent batches, oldest first.
     window: VecDeque<Remembered>,
-    /// When it was last heard of, in milliseconds of the clock that does not jump.
+    /// The time of the last append, on the monotonic clock.
     heard_ms: i64,
-    /// It may have more than [`REMEMBERED`] batches, and stands in `deep`.
+    /// The window may exceed [`REMEMBERED`], and the producer is listed in `Producers::deep`.
     deep: bool,
-    /// It wrote since the eviction last came by.
+    /// The second-chance bit: the producer has written since the eviction last examined it.
     wrote: bool,
 }
 
@@ -85,7 +83,6 @@ impl Known {
         }
     }
 
-    /// The sequence that follows its last batch.
     pub fn next_sequence(&self) -> i32 {
         let last = self.window.back().map_or(NO_SEQUENCE, |batch| batch.last_sequence);
         sequence_add(last, 1)
@@ -117,7 +114,7 @@ impl Known {
     }
 }
 
-/// The change that a staged batch made, to be put back if the batch is never written.
+/// The undo record of a staged batch. `epoch` and `timestamp` are the previous values.
 #[derive(Debug)]
 struct Change {
     producer_id: i64,
@@ -130,11 +127,11 @@ struct Change {
 #[derive(Debug)]
 enum Was {
     Unknown,
-    /// The producer was known with this epoch, and the batch pushed this one out.
+    /// The producer had the same epoch, and the batch may have evicted an entry from its window.
     Known {
         pushed_out: Option<Remembered>,
     },
-    /// The producer was known with an older epoch, and these batches of it.
+    /// The producer had an older epoch, with this window.
     Older {
         window: VecDeque<Remembered>,
     },
@@ -143,18 +140,18 @@ enum Was {
 #[derive(Debug, Default)]
 pub(in crate::log) struct Producers {
     known: BTreeMap<i64, Known>,
-    /// Changes of staged batches that are not written yet, in order.
+    /// The undo records of the batches that are not written yet, in offset order.
     staged: VecDeque<Change>,
     refused: RefusedFirstBatches,
-    /// Ids that may remember more than [`REMEMBERED`], and perhaps some that no longer do.
+    /// The eviction queue of producers with large windows. It may hold stale ids.
     deep: VecDeque<i64>,
-    /// The greatest id ever seen here: new ids are handed out above it.
+    /// The greatest producer id seen. New ids are allocated above it.
     greatest: i64,
-    /// The last producer that the round of expiry under way has looked at.
+    /// The last producer that the current expiry round has examined.
     expiring: Option<i64>,
-    /// When silent producers are looked for again.
+    /// The time of the next expiry step.
     expire_at: Micros,
-    /// Producers forgotten since the log was opened.
+    /// The number of producers that have expired since the log was opened.
     expired: u64,
 }
 
@@ -167,10 +164,9 @@ impl Producers {
         Producers { greatest: -1, ..Producers::default() }
     }
 
-    /// Takes over a snapshot, without the producers that have been silent for too long. The
-    /// snapshot tells the times of records, which may be any: somebody who loads an archive is not
-    /// silent. So the last write to the file that holds a producer's last batch counts, too
-    /// (`written_ms`, by offset).
+    /// Loads a snapshot, without expired producers. Snapshots hold record timestamps, which are old
+    /// if a producer imports an archive. So the modification time of the segment with a producer's
+    /// last batch also counts as activity; `written_ms` maps an offset to it.
     pub fn from_snapshot(
         entries: &[ProducerEntry],
         written_ms: impl Fn(i64) -> WallMs,
@@ -218,7 +214,7 @@ impl Producers {
         self.greatest
     }
 
-    /// A batch of a producer was given `last` as its last offset.
+    /// Records a staged batch whose last offset is `last`.
     pub fn stage(&mut self, summary: &BatchSummary, last: Offset, now: Micros) {
         if summary.producer_id < 0 {
             return;
@@ -259,9 +255,8 @@ impl Producers {
         Change { producer_id, last_offset, epoch: before.0, timestamp: before.1, was }
     }
 
-    /// One more producer has more than [`REMEMBERED`] batches. If there are too many such
-    /// producers, one that has not written for a while goes back to that number. Those that have
-    /// written get a second chance.
+    /// Registers a producer with a large window. If there are too many, shrinks the window of one
+    /// that has not written recently.
     fn went_deep(&mut self, producer_id: i64) {
         self.deep.push_back(producer_id);
         while self.deep.len() > DEEP_MAX {
@@ -277,7 +272,7 @@ impl Producers {
         }
     }
 
-    /// Everything before `written` is written, and cannot be taken back any more.
+    /// Drops the undo records before `written`, which can no longer be rolled back.
     pub fn written(&mut self, written: Offset) {
         let is_written = |change: &mut Change| change.last_offset < written.get();
         while let Some(change) = self.staged.pop_front_if(is_written) {
@@ -287,7 +282,7 @@ impl Producers {
         }
     }
 
-    /// Notes an append that the log has refused before its sequences were checked.
+    /// Notes a batch that the log has rejected before its sequences were checked.
     pub fn note_refused(&mut self, summary: &BatchSummary) {
         let BatchSummary { producer_id, producer_epoch: epoch, base_sequence, .. } = *summary;
         if producer_id >= 0 && !self.known.contains_key(&producer_id) {
@@ -295,8 +290,7 @@ impl Producers {
         }
     }
 
-    /// Takes back all batches that were staged and never written. Their producers have to send them
-    /// again before any later one.
+    /// Rolls back all unwritten batches. Their producers must resend them before any later batch.
     pub fn take_back(&mut self) {
         while let Some(change) = self.staged.pop_back() {
             let producer_id = change.producer_id;
@@ -311,7 +305,7 @@ impl Producers {
         }
     }
 
-    /// Takes back what was staged behind the first `keep` batches that are not written.
+    /// Rolls back all but the first `keep` unwritten batches.
     fn unstage(&mut self, keep: usize) {
         while self.staged.len() > keep {
             let Some(change) = self.staged.pop_back() else { return };
@@ -324,7 +318,7 @@ impl Producers {
             self.known.remove(&change.producer_id);
             return;
         }
-        // A producer that has expired meanwhile stays forgotten.
+        // A producer that has expired meanwhile stays expired.
         let Some(known) = self.known.get_mut(&change.producer_id) else { return };
         (known.epoch, known.timestamp) = (change.epoch, change.timestamp);
         known.window.pop_back();
@@ -338,8 +332,7 @@ impl Producers {
         }
     }
 
-    /// Takes a batch found in the log. `payload` is needed for a control batch; for others it may
-    /// be empty.
+    /// Applies a batch found in the log. `payload` is only needed for control batches.
     pub fn replay(&mut self, header: &BatchHeader, payload: &[u8], now: Micros) {
         if !header.has_producer() {
             return;
@@ -362,7 +355,7 @@ impl Producers {
         }
     }
 
-    /// Takes the end of a transaction, which also clears the batches of an older epoch.
+    /// Applies a transaction marker, which also clears the window of an older epoch.
     fn mark(&mut self, header: &BatchHeader, payload: &[u8], now: Micros) {
         let Some(Ok(record)) = records(payload, header).next() else { return };
         let kind = record.key.and_then(|key| key.get(2..4)?.first_chunk().copied());
@@ -382,7 +375,7 @@ impl Producers {
         known.heard_ms = ms(now);
     }
 
-    /// Forgets silent producers now and then, a bounded number in one turn.
+    /// Expires idle producers periodically, a bounded number per plan.
     pub fn expire(&mut self, turn: &mut Turn<'_>) {
         if self.known.is_empty() || turn.is_closing() {
             return;
@@ -399,19 +392,18 @@ impl Producers {
         self.known.contains_key(&producer_id)
     }
 
-    /// Makes a whole round of expiry at once, for a shard that is short of memory.
+    /// Runs a whole expiry round at once, for a shard that is short of memory.
     pub fn forget_silent(&mut self, now: Micros, silence_ms: i64) {
         self.expiring = None;
         while !self.expire_some(now, silence_ms) {}
     }
 
-    /// The number of producers that were forgotten since the log was opened.
     pub fn expired(&self) -> u64 {
         self.expired
     }
 
-    /// One step of a round over all producers. Forgets those that have been silent for
-    /// `expiration_ms` and have no transaction open, and says whether the round is over.
+    /// Runs one step of an expiry round: removes producers that have been idle for `expiration_ms`
+    /// and have no open transaction. Returns true at the end of the round.
     fn expire_some(&mut self, now: Micros, expiration_ms: i64) -> bool {
         let from = self.expiring.map_or(Unbounded, Excluded);
         let mut silent = [0; EXPIRY_STEP];
@@ -430,19 +422,19 @@ impl Producers {
         is_over
     }
 
-    /// The first offset of a producer's transaction that has not ended.
+    /// The first offset of a producer's open transaction.
     pub fn open_transaction(&self, producer_id: i64) -> Option<i64> {
         let known = self.known.get(&producer_id)?;
         Some(known.txn_first_offset).filter(|first| *first >= 0)
     }
 
-    /// The first offset of the oldest open transaction, that of one producer left out.
+    /// The first offset of the oldest open transaction, ignoring the producer `except`.
     pub fn first_unstable(&self, except: Option<i64>) -> Option<i64> {
         let others = self.known.keys().filter(|id| Some(**id) != except);
         others.filter_map(|id| self.open_transaction(*id)).min()
     }
 
-    /// The state as a `.snapshot` file: as of what is staged.
+    /// Encodes the state, including staged batches, as a `.snapshot` file.
     pub fn snapshot(&self) -> Vec<u8> {
         render(&self.entries())
     }

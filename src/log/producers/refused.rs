@@ -1,18 +1,18 @@
-//! Remembers the refused first batches of producers that have no state in the log.
+//! Remembers the rejected first batches of producers that have no state in the log.
 //!
-//! Such a producer may begin with any sequence. If its first batch is refused, for example on a
+//! Such a producer may start with any sequence. If its first batch is rejected, for example on a
 //! full disk, and its second one is stored, the retry of the first looks like an old duplicate and
-//! is lost. So later batches are refused until the first one has come again. This is kept in memory
+//! is lost. So later batches are rejected until the first one is resent. This is kept in memory
 //! only: a restart closes all connections, and producers then resend in order.
 
 use std::collections::VecDeque;
 
 use crate::log::batches::BatchSummary;
 
-/// Producers that are remembered in one partition. The oldest entry makes room for a new one.
+/// The maximum number of entries per partition. The oldest one is evicted first.
 const PRODUCERS_MAX: usize = 256;
 
-/// The batch with which a producer has to begin.
+/// The batch with which a producer has to start.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct FirstBatch {
     pub producer_id: i64,
@@ -32,7 +32,7 @@ impl FirstBatch {
 pub(super) struct RefusedFirstBatches(VecDeque<FirstBatch>);
 
 impl RefusedFirstBatches {
-    /// Notes a refused batch, unless an earlier one of its producer is known.
+    /// Notes a rejected batch, unless an earlier one of its producer is known.
     pub fn insert(&mut self, batch: FirstBatch) {
         let known = self.find(batch.producer_id);
         if known.is_some_and(|known| known.precedes(batch.epoch, batch.base_sequence)) {
@@ -49,7 +49,7 @@ impl RefusedFirstBatches {
         self.0.retain(|known| known.producer_id != producer_id);
     }
 
-    /// Returns the base sequence of a refused batch that has to be stored before this one.
+    /// Returns the base sequence of a rejected batch that has to be stored before this one.
     pub fn overtaken_by(&self, batch: &BatchSummary) -> Option<i32> {
         let known = self.find(batch.producer_id)?;
         known.precedes(batch.producer_epoch, batch.base_sequence).then_some(known.base_sequence)

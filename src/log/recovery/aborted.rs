@@ -1,5 +1,4 @@
-//! Brings the index of aborted transactions (`.txnindex`) in order when a log is opened: it is
-//! either a broker's, whole and true, or made anew from the markers in the log.
+//! Validates the aborted-transaction index (`.txnindex`), or rebuilds it from the log's markers.
 
 use std::path::Path;
 
@@ -17,14 +16,13 @@ use crate::io::{Errno, Io};
 use crate::types::Offset;
 
 const INDEX_BYTES_MAX: usize = 64 << 20;
-/// A marker is a few dozen bytes. A longer control batch is none.
+/// A transaction marker has a few dozen bytes, so a larger control batch is not one.
 const MARKER_BYTES_MAX: usize = 4096;
-/// The type of a marker that aborts a transaction. Its key holds a version and this type.
+/// The control record type of an abort marker. The key holds a version and the type.
 const ABORT: u16 = 0;
 
-/// Gives the transaction that the batch at `pos` aborts. It has to be asked before the producers
-/// take that batch. `None` for other batches, and for the marker of a transaction that has nothing
-/// in this log.
+/// Returns the transaction that the batch at `pos` aborts, if it has records in this log. Call this
+/// before the batch is applied to the producer state.
 pub(super) fn aborted_by<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,
@@ -54,8 +52,8 @@ pub(super) fn aborted_by<I: Io>(
     }))
 }
 
-/// Counts the entries of a segment's index. `None` if it cannot be used as it stands. The rest of a
-/// last entry that was cut is taken off, because the next entry would be written behind it.
+/// Counts the entries of a segment's index, or returns `None` if it is invalid. A partial last
+/// entry is removed, because Kafka would append the next one after it.
 pub(super) fn count<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
@@ -83,11 +81,10 @@ pub(super) fn count<I: Io>(
     Ok(Some((bytes.len() / TXN_ENTRY_LEN) as u64))
 }
 
-/// Brings the index of a scanned segment in order, and counts its entries.
+/// Rewrites the index of a scanned segment if necessary, and returns its number of entries.
 ///
-/// If batches are damaged, a marker may have been among them, and the index file is all there is.
-/// It is kept, unless it is no index of this segment: then every start would read the segment
-/// again. If there is no space for a new file, the log is read-only.
+/// Damage may hide a marker, so a damaged segment keeps its file, unless that is invalid and would
+/// force a scan at every start. Without space for a new file, the log becomes read-only.
 pub(super) fn settle<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
@@ -114,7 +111,7 @@ pub(super) fn settle<I: Io>(
     }
 }
 
-/// Makes the file say what the markers of a scanned segment said.
+/// Makes the file match the markers that the scan has found.
 fn write<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,

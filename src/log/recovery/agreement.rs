@@ -1,9 +1,8 @@
-//! Checks the indexes of a segment against the end of its log.
+//! Cross-checks a segment's indexes against the end of its `.log`.
 //!
-//! A start may find thousands of sealed segments and cannot read them all. It reads the batch
-//! headers behind the last entry of either index: few bytes, and they give away an index that was
-//! zeroed, cut, mixed up or taken from an older copy. What is wrong in the middle of an index is
-//! found when a lookup loads it (`lookup::reader`).
+//! Recovery cannot scan thousands of sealed segments. It reads only the batch headers after the
+//! last entry of each index, which exposes an index that is zeroed, truncated, swapped or stale.
+//! Corruption in the middle of an index is found when a lookup loads it (`lookup::reader`).
 
 use super::Fault;
 use super::cursor::FileCursor;
@@ -15,13 +14,13 @@ use crate::io::blocking::Blocking;
 use crate::io::{Errno, Io};
 use crate::types::{Offset, WallMs};
 
-/// If the newest record is this close to the end of the log, all headers from there on are read.
+/// If the newest record is this close to the segment's end, all headers after it are read.
 const NEAR_BYTES: u64 = 1 << 20;
-/// A sound offset index leaves at most this much of the log's end without an entry. A replica of a
-/// broker takes up to 10 MiB in one append, which got one entry.
+/// A valid offset index leaves at most this many trailing bytes without an entry. A Kafka follower
+/// appends up to 10 MiB at once, with a single entry.
 const GAP_BYTES_MAX: u64 = 16 << 20;
 
-/// A way in which an index contradicts its log.
+/// A mismatch between an index and its `.log`.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Contradiction {
     #[error("behind its last entries, at position {pos}: {fault}")]
@@ -36,7 +35,7 @@ pub(super) enum Contradiction {
     Sparse,
 }
 
-/// The ends of a segment's two index files, checked by themselves.
+/// The last entries of a segment's two index files, already validated on their own.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct IndexEnds<'a> {
     /// The last entries of the offset index, or all of them.
@@ -52,53 +51,51 @@ impl IndexEnds<'_> {
         index::offset_entries(self.offset).next_back()
     }
 
-    /// An index has no room for more entries.
+    /// Returns true if either index has reached its capacity.
     fn is_full(&self) -> bool {
         let (offset, time) = self.counts;
         offset >= self.limits.offset_capacity() || time >= self.limits.time_capacity()
     }
 
-    /// The position to begin at, so that the batch of the newest record is met. `None` when the
-    /// entry before it is not among those at hand.
+    /// The position from which a scan reaches the newest record's batch, if its entry was loaded.
     pub fn pos_of_newest(&self) -> Option<u64> {
         let relative = self.newest?.relative_offset;
         index::floor_offset(self.offset, relative).map(|entry| u64::from(entry.pos))
     }
 }
 
-/// A segment's log, of which only headers are read.
+/// Reads the batch headers of a segment.
 #[derive(Debug)]
 pub(super) struct Headers<'a> {
     pub cursor: FileCursor,
     pub log: &'a LogFiles,
-    /// The base of the segment behind it.
     pub next_base: Option<Offset>,
-    /// Ranges that are known to be damaged. They are passed over.
+    /// The known damaged ranges, which are skipped.
     pub damage: &'a [DamageRow],
 }
 
-/// An index agrees with its log. This was learnt on the way.
+/// The facts that a successful cross-check has gathered.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Agreed {
-    /// All batches were read that could be newer than the last time entry: the segment's greatest
-    /// timestamp is known from its log.
+    /// All batches that could be newer than the last time entry were read, so the maximum timestamp
+    /// is verified.
     pub is_newest_certain: bool,
     /// The greatest leader epoch of the batches that were read.
     pub epoch: i32,
-    /// One of these batches is an idempotent producer's.
+    /// One of those batches is from an idempotent producer.
     pub has_producer: bool,
 }
 
-/// The claims of an index that no header has confirmed yet, and what the headers have shown.
+/// The index entries that no header has confirmed yet, and a summary of the headers so far.
 struct Claims {
     base: i64,
-    /// The position where the last entry of the offset index says that a batch begins, and the
-    /// offset that it names: one in that batch, or in a batch that came with it.
+    /// The position and offset of the last offset-index entry. The offset is in the batch at that
+    /// position, or in a later batch of the same append.
     indexed: (Option<u64>, Option<i64>),
     newest: Option<TimeEntry>,
-    /// All offsets passed so far lie below it.
+    /// The offset after the last batch.
     next: i64,
-    /// Position of the last batch.
+    /// The position of the last batch.
     last_pos: u64,
     greatest: WallMs,
     epoch: i32,
@@ -106,8 +103,7 @@ struct Claims {
 }
 
 impl Headers<'_> {
-    /// Compares the indexes with the log. `builder` learns the timestamps of the batches that were
-    /// read.
+    /// Compares the indexes with the `.log`, and reports the batches' timestamps to `builder`.
     pub fn compare<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -132,7 +128,7 @@ impl Headers<'_> {
         Ok(walked.and_then(|()| claims.settle(ends, is_near)).map(|()| agreed))
     }
 
-    /// Reads the headers from `pos` to the end of the log, or to the batch that holds `until`.
+    /// Reads the headers from `pos` to the end of the file, or to the batch that holds `until`.
     fn walk<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -167,7 +163,7 @@ impl Headers<'_> {
 
     fn follows(&self, header: &BatchHeader, expected: i64) -> Result<(), Fault> {
         let (base, found) = (self.log.base, header.base_offset);
-        // The header of an old message does not say where its records begin.
+        // A legacy header has no base offset.
         let first = if header.is_legacy() { header.last_offset() } else { found };
         if first < expected {
             let expected = Offset::new(expected).unwrap_or(base);
@@ -189,7 +185,7 @@ impl Claims {
         Claims {
             base,
             indexed: (last.map(|entry| u64::from(entry.pos)), named),
-            // An entry whose offset was too large to be named says nothing of a single batch.
+            // An entry whose offset was clamped does not identify a batch.
             newest: ends.newest.filter(|entry| entry.relative_offset < COLUMN_MAX),
             next: base,
             last_pos: 0,
@@ -207,8 +203,8 @@ impl Claims {
         let last = header.last_offset();
         let (begins, ends) = &mut self.indexed;
         begins.take_if(|begins| *begins == pos);
-        // One entry may stand for several batches that came together: it names where the first one
-        // begins, and an offset in the last one.
+        // One entry may cover several batches of one append: it has the position of the first, and
+        // an offset in the last.
         let is_inside = |offset| header.is_legacy() || header.base_offset <= offset;
         if let Some(named) = ends.take_if(|named| *named <= last)
             && (begins.is_some() || !is_inside(named))
@@ -230,7 +226,7 @@ impl Claims {
         Ok(())
     }
 
-    /// Claims about damaged batches cannot be checked, and are dropped.
+    /// Drops the entries that point into damage, because they cannot be checked.
     fn pass_damage(&mut self, row: &DamageRow) {
         self.next = self.next.max(row.next);
         let (begins, ends) = &mut self.indexed;
@@ -240,7 +236,7 @@ impl Claims {
         self.newest.take_if(|newest| base + i64::from(newest.relative_offset) < row.next);
     }
 
-    /// All headers were read: no claim may be left.
+    /// Fails if an entry is still unconfirmed after the last header, or an index is incomplete.
     fn settle(&self, ends: &IndexEnds<'_>, is_near: bool) -> Result<(), Contradiction> {
         if let Some(named) = self.indexed.1 {
             return Err(Contradiction::NoSuchBatch(named));
@@ -248,8 +244,8 @@ impl Claims {
         if let Some(newest) = self.newest {
             return Err(Contradiction::OtherTime { offset: self.offset(newest.relative_offset) });
         }
-        // If the newest record is near, all headers behind it were read, and the last entries need
-        // not tell it.
+        // If the newest record is near the end, all later headers were read, so the time index may
+        // lag.
         let listed = ends.newest.map_or(-1, |newest| newest.timestamp);
         if self.greatest > listed && (!is_near || ends.newest.is_none()) {
             return Err(Contradiction::Older);
@@ -260,10 +256,10 @@ impl Claims {
         }
     }
 
-    /// Says whether a rebuild with today's settings would add entries to an offset index that has
-    /// none, or none for much of the log's end.
+    /// Returns true if the offset index is empty or leaves a long tail unindexed, and a rebuild
+    /// with the current settings would add entries.
     fn is_sparse(&self, ends: &IndexEnds<'_>) -> bool {
-        // Offsets too large for an entry have none.
+        // Offsets beyond the 31-bit relative range cannot be indexed.
         let can_be_named = index::relative_offset(self.base, self.next - 1).is_some();
         let interval = u64::from(ends.limits.interval_bytes);
         let gap = match ends.last() {

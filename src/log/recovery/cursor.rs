@@ -1,4 +1,4 @@
-//! Reads the batches of a file through one window of memory, whatever length their headers claim.
+//! Reads a file's batches through one bounded buffer, whatever length their headers claim.
 
 use super::Fault;
 use crate::format::batch::{BatchError, BatchHeader, HEADER_LEN, counts_possible};
@@ -8,11 +8,11 @@ use crate::io::buffers::DIRECT_BLOCK;
 use crate::io::{Errno, FileId, Io};
 use crate::types::Micros;
 
-/// Bytes read at once; a longer batch is checked piece by piece.
+/// The size of one read. A larger batch is checksummed in pieces.
 pub(super) const WINDOW_BYTES: usize = 1 << 20;
-/// The same where only headers are wanted: an index interval and what follows it.
+/// The size of one read if only headers are needed, which covers an index interval.
 const HEADERS_WINDOW_BYTES: usize = 8 << 10;
-/// A scan that takes longer says so, and how far it is, this often.
+/// The interval between the progress messages of a long scan.
 const SAY_EVERY: Micros = Micros(2_000_000);
 
 #[derive(Debug)]
@@ -20,16 +20,15 @@ pub(super) struct FileCursor {
     pub file: FileId,
     pub len: u64,
     window: Vec<u8>,
-    /// The most bytes that are read at once.
     window_max: usize,
     at: u64,
-    /// Bytes read from the file so far.
+    /// The number of bytes read so far.
     read: u64,
-    /// When to say next how far a long scan is.
+    /// The time of the next progress message.
     say_at: Option<Micros>,
-    /// The newest format that was found sound. Formats only get newer within a log.
+    /// The newest magic of a valid batch so far. The magic never decreases within a log.
     pub newest_magic: i8,
-    /// Behind it are only zeros, as far as that was looked at.
+    /// Only zeros follow this position.
     used: u64,
 }
 
@@ -48,26 +47,24 @@ impl FileCursor {
         }
     }
 
-    /// For a walk from header to header, which has no use for the records between them.
+    /// Creates a cursor with small reads, for a walk over the headers.
     pub fn for_headers(file: FileId, len: u64) -> FileCursor {
         FileCursor { window_max: HEADERS_WINDOW_BYTES, ..FileCursor::new(file, len) }
     }
 
-    /// Bytes of the file that were read. Windows overlap, so the sum of all reads can be more than
-    /// the file holds.
+    /// The number of bytes read, capped at the file's size because reads overlap.
     pub fn covered(&self) -> u64 {
         self.read.min(self.len)
     }
 
-    /// Finds where the zeros begin that end the file: space that was prepared for records. Gives
-    /// `from` if nothing else lies behind it.
+    /// Returns the start of the trailing zeros that preallocation leaves, but at least `from`.
     pub fn find_used<I: Io>(&mut self, b: &mut Blocking<'_, I>, from: u64) -> Result<u64, Errno> {
         while self.used > from {
             let at = self.used.saturating_sub(WINDOW_BYTES as u64).max(from);
             let want = (self.used - at) as usize;
             let bytes = self.bytes(b, at, want)?;
             let bytes = bytes.get(..want).unwrap_or(bytes);
-            // All bytes are combined first, which a processor does fast.
+            // The fold vectorises, unlike the search.
             let is_zero = bytes.iter().fold(0, |all, byte| all | byte) == 0;
             let last = if is_zero { None } else { bytes.iter().rposition(|byte| *byte != 0) };
             match last {
@@ -81,14 +78,12 @@ impl FileCursor {
         Ok(self.used)
     }
 
-    /// The end of what may hold records, as [`FileCursor::find_used`] found it. It is the end of a
-    /// block, because records may end in zeros.
+    /// The result of [`FileCursor::find_used`], rounded up to a block: records may end in zeros.
     pub fn used_len(&self) -> u64 {
         self.used.next_multiple_of(DIRECT_BLOCK as u64).min(self.len)
     }
 
-    /// The bytes at `pos`: at least `want` of them unless the file ends. `want` is at most a
-    /// window.
+    /// Returns at least `want` bytes at `pos`, unless the file ends. `want` must fit the window.
     pub fn bytes<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -118,7 +113,7 @@ impl FileCursor {
         }
     }
 
-    /// The header at `pos`, if a whole batch can lie there.
+    /// Parses the header at `pos`, and checks that the batch fits the file.
     pub fn header<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -139,7 +134,7 @@ impl FileCursor {
         Ok(Ok(header))
     }
 
-    /// The batch at `pos`, checksum and counts included.
+    /// Like [`FileCursor::header`], and also verifies the checksum and the counts.
     pub fn verify<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,

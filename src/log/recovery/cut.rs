@@ -1,9 +1,8 @@
-//! Takes bytes out of a log that do not count, so that nothing of them can come back, and keeps
-//! them aside.
+//! Cuts invalid bytes out of a log durably, and saves them in side files.
 //!
-//! Later segments go first, from the last one back, and the directory is synced for each. Then the
-//! torn tail is copied, the copy is synced, and only then the log is truncated. After a crash in
-//! between, the next start finds the same tear again.
+//! Later segments are renamed first, newest first, with a directory sync after each. Then the torn
+//! tail is copied, the copy and the directory are synced, and only then the `.log` is truncated.
+//! After a crash in between, the next recovery finds the same torn tail again.
 
 use std::path::{Path, PathBuf};
 
@@ -16,12 +15,11 @@ use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Io};
 use crate::types::Offset;
 
-/// Bytes copied at once.
 const STEP_BYTES: u64 = 1 << 20;
-/// Side files of one position; more mean that something cuts the same spot again and again.
+/// The limit on side files for one position. More would mean that a cut repeats endlessly.
 const SIDE_FILES_MAX: u32 = 100;
 
-/// The segment and position from which on bytes are taken out, and why.
+/// The segment and position at which a cut starts, and its reason.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct At {
     pub base: Offset,
@@ -29,7 +27,7 @@ pub(super) struct At {
     pub reason: CutReason,
 }
 
-/// A name that no broker takes for a segment, and that is not taken yet.
+/// Finds an unused name for a side file. Kafka does not take it for a segment.
 fn side_path<I: Io>(b: &mut Blocking<'_, I>, dir: &Path, at: At) -> Result<PathBuf, Errno> {
     let At { base, pos, reason } = at;
     for number in 0..SIDE_FILES_MAX {
@@ -44,7 +42,7 @@ fn side_path<I: Io>(b: &mut Blocking<'_, I>, dir: &Path, at: At) -> Result<PathB
     Err(Errno::EEXIST)
 }
 
-/// Sets a whole segment aside by renaming its log. Its indexes are removed.
+/// Renames a whole `.log` to a side file, removes its indexes and syncs the directory.
 pub(super) fn set_aside<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
@@ -69,8 +67,8 @@ pub(super) fn remove<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<(), 
     }
 }
 
-/// Copies what lies behind `pos` to a side file and syncs that, then truncates the log. The caller
-/// syncs the log. If there is no space for the copy, everything stays as it was.
+/// Copies the bytes from `at` to `len` into a synced side file, then truncates the `.log`. The
+/// caller syncs the `.log`. If there is no space for the copy, nothing changes.
 pub(super) fn cut_tail<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,

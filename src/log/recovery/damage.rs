@@ -1,5 +1,4 @@
-//! Keeps the list of damage across restarts. A segment that is trusted is not read again, but
-//! readers still have to be told what is lost in it.
+//! Persists the damage list, so that readers learn of damage in segments that recovery skips.
 
 use std::path::Path;
 
@@ -18,10 +17,10 @@ use crate::log::lookup::damage::Damage;
 use crate::types::Offset;
 
 const BYTES_MAX: usize = 16 << 20;
-/// Sound batches that are tried for the one that ends a recorded range.
+/// The number of valid batches that are tried as the end of a recorded range.
 const CANDIDATES_MAX: usize = 16;
 
-/// Reads the list. `None` when it is garbled: then all segments have to be read.
+/// Reads the list. Returns `None` if it is corrupt, which forces a scan of all segments.
 pub(super) fn read<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
@@ -37,7 +36,7 @@ pub(super) fn read<I: Io>(
     })
 }
 
-/// Brings the file in line with the segments. There is no file when nothing is damaged.
+/// Makes the file match the segments. A log without damage has no such file.
 pub(super) fn write<'s, I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
@@ -55,7 +54,7 @@ pub(super) fn write<'s, I: Io>(
     }
 }
 
-/// The rows of the list for segments with these base offsets and this damage.
+/// Builds the rows of the damage list from each segment's base offset and damage.
 pub(in crate::log) fn rows<'s>(
     segments: impl Iterator<Item = (Offset, &'s [Damage])>,
 ) -> Vec<DamageRow> {
@@ -73,8 +72,8 @@ fn row(base: Offset, damage: &Damage) -> DamageRow {
     }
 }
 
-/// The end of the last range on the list for which a file here has room. A recovery wrote it down
-/// after it had flushed everything before it, whatever became of the recovery point since.
+/// The end offset of the last listed range that fits its segment. Everything before a range was
+/// flushed when it was listed, even if the recovery point has been lost since.
 pub(super) fn flushed(rows: &[DamageRow], logs: &[LogFiles]) -> Option<Offset> {
     let fits = |row: &&DamageRow| {
         let log = logs.iter().find(|log| log.base.get() == row.base);
@@ -83,10 +82,9 @@ pub(super) fn flushed(rows: &[DamageRow], logs: &[LogFiles]) -> Option<Offset> {
     rows.iter().filter(fits).filter_map(|row| Offset::new(row.next)).max()
 }
 
-/// The recorded damage of a segment that is not scanned. A range whose bytes are sound again is
-/// dropped: somebody put the file back. So is a range that does not fit the file. A range that a
-/// reader met goes up to the next indexed batch; here it is looked at byte by byte, and may get
-/// shorter.
+/// Rechecks the recorded damage of a segment that is not scanned. A range is dropped if it does not
+/// fit the file, or is valid again because the file was restored. A range that a reader has found
+/// extends to the next index entry; the bytewise search here may shorten it.
 pub(super) fn recall<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
@@ -112,7 +110,7 @@ pub(super) fn recall<I: Io>(
     Ok(found)
 }
 
-/// The part of a recorded range that is damaged now, if there is any.
+/// Returns the part of a recorded range that is still damaged.
 fn judge<I: Io>(
     b: &mut Blocking<'_, I>,
     file: FileId,
@@ -140,8 +138,8 @@ fn judge<I: Io>(
     Ok(Some(listed))
 }
 
-/// Says whether one batch follows the other from `pos` to the end of the range. If not, the batch
-/// at `pos` lies inside a record and is none of the log.
+/// Returns true if batches are contiguous from `pos` to the end of the range. If not, the batch at
+/// `pos` is only the payload of some record.
 fn leads_on<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,

@@ -9,7 +9,7 @@ use crate::io::blocking::Blocking;
 use crate::io::buffers::Pool;
 use crate::log::partition::{Partition, Recovered};
 
-/// A recovered log without an open file or a buffer, so that it can move to another thread.
+/// A recovered log without open files or buffers, so that it can move to another thread.
 pub(crate) struct DetachedLog(Recovered);
 
 impl DetachedLog {
@@ -24,7 +24,7 @@ impl DetachedLog {
         Ok((DetachedLog(recovered), report))
     }
 
-    /// The log opens its files again when it needs them, through the engine that drives it.
+    /// Builds the partition, which reopens its files on demand through its shard's engine.
     pub fn attach(self, pool: &Pool) -> Partition {
         Partition::recovered(self.0, pool.clone())
     }

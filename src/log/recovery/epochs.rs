@@ -1,5 +1,5 @@
-//! Reads the leader epochs of a log when it is opened, rebuilds them from the batches if need be,
-//! and begins a new one where a reader may know records that are gone.
+//! Loads the leader-epoch checkpoint, rebuilds it from the batches if necessary, and starts a new
+//! epoch if readers may have seen records that are lost.
 
 use std::collections::VecDeque;
 use std::path::Path;
@@ -19,8 +19,7 @@ use crate::types::Offset;
 pub(in crate::log) const FILE_NAME: &str = "leader-epoch-checkpoint";
 const BYTES_MAX: usize = 16 << 20;
 
-/// Reads the file. `None` when it is missing, garbled or empty; if the log is not empty, that is
-/// worth a warning.
+/// Reads the checkpoint. Returns `None` if it is missing, corrupt or empty.
 pub(super) fn read<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
@@ -53,8 +52,7 @@ pub(super) fn write<I: Io>(
     b.replace_file(&path, epochs.render().as_bytes()).map_err(OpenError::io("writing", path))
 }
 
-/// Finds epochs newer than `latest`, the newest one that is known, and the offsets where they
-/// begin, in the batches of the log.
+/// Scans the batch headers for epochs newer than `latest`, and returns their start offsets.
 pub(super) fn behind<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
@@ -75,8 +73,8 @@ pub(super) fn behind<I: Io>(
     Ok(found)
 }
 
-/// Adds the epochs of batches that lie before the cache's oldest entry. The file may have followed
-/// a new log start offset that a crash has undone.
+/// Adds the epochs of batches before the cache's oldest entry. The checkpoint may reflect a new log
+/// start offset that a crash has undone.
 pub(super) fn restore_front<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
@@ -90,7 +88,7 @@ pub(super) fn restore_front<I: Io>(
     };
     let mut restored = EpochCache::new();
     visit_headers(b, dir, segments.iter(), |header| {
-        // Messages of old formats have no epoch, and the cache rightly begins behind them.
+        // Legacy messages have no epoch, so the cache rightly starts after them.
         let is_missing = header.base_offset < oldest.start_offset
             && (0..=oldest.epoch).contains(&header.leader_epoch);
         let is_newer = restored.latest().is_none_or(|latest| header.leader_epoch > latest.epoch);
@@ -121,7 +119,7 @@ fn visit_headers<'s, I: Io>(
             match cursor.header(b, pos) {
                 Ok(Ok(header)) if visit(&header) => pos += header.total_len() as u64,
                 Ok(Ok(_)) => break Ok(false),
-                // This is the end, or damage: the next segment tells more.
+                // At the end of the file, or at damage, continue with the next segment.
                 Ok(Err(_)) => break Ok(true),
                 Err(errno) => break Err(errno),
             }
@@ -134,12 +132,12 @@ fn visit_headers<'s, I: Io>(
     Ok(())
 }
 
-/// Brings the cache in line with a log of `start..end` whose scanned batches began these epochs.
+/// Fits the cache to the offsets `start..end` and the `scanned` epochs. Returns it with the current
+/// epoch.
 ///
-/// The epoch rises only if a reader may know records that are gone: by the new epoch it is told. A
-/// broker that gets the directory back gives its partitions the epochs that its controller counts.
-/// If the log is ahead of those, followers and consumers that have read the newer epoch take the
-/// broker's answers for outdated ones.
+/// The epoch only `rises` if readers must detect a truncation. A Kafka broker that takes the
+/// directory back uses its controller's epochs. If the log is ahead of those, followers and
+/// consumers that have seen the newer epoch treat the broker's responses as stale.
 pub(super) fn settle(
     mut epochs: EpochCache,
     scanned: &[(i32, i64)],

@@ -1,5 +1,4 @@
-//! Lists the files of a partition's directory, and removes those that never count: leftovers and
-//! orphans.
+//! Lists a partition directory, after cleaning up interrupted deletions and compactions.
 
 use std::path::{Path, PathBuf};
 
@@ -10,12 +9,11 @@ use crate::io::Io;
 use crate::io::blocking::Blocking;
 use crate::types::{Offset, WallMs};
 
-/// A `.log` and what belongs to it.
+/// A `.log` file and its indexes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct LogFiles {
     pub base: Offset,
     pub len: u64,
-    /// When the file was last written to.
     pub modified_ms: WallMs,
     pub has_index: bool,
     pub has_time_index: bool,
@@ -30,16 +28,16 @@ impl LogFiles {
 
 #[derive(Debug, Default)]
 pub(super) struct Found {
-    /// In offset order.
+    /// The segments, in offset order.
     pub logs: Vec<LogFiles>,
-    /// Offsets of producer snapshots.
+    /// The offsets of the producer snapshots.
     pub snapshots: Vec<i64>,
-    /// Indexes without their log.
+    /// Index files without a `.log`.
     pub orphans: Vec<(Offset, FileKind)>,
-    /// Bytes of all side files: what earlier recoveries cut.
+    /// The total size of the side files of earlier recoveries.
     pub kept_aside: u64,
-    /// An interrupted compaction was finished or undone. An old segment behind the last batch of
-    /// the new one stays then, although its indexes may have been removed already.
+    /// An interrupted compaction was completed or undone. An old segment after the new one's last
+    /// batch then remains, although its indexes may already be removed.
     pub was_compacting: bool,
 }
 
@@ -53,7 +51,6 @@ fn list<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Vec<SegmentFile>, 
     Ok(files.filter_map(|entry| SegmentFile::parse(&entry.name)).collect())
 }
 
-/// Bytes of all side files.
 fn kept_aside<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<u64, OpenError> {
     let mut bytes = 0;
     for entry in b.list(dir).map_err(OpenError::io("listing", dir))? {
@@ -65,8 +62,7 @@ fn kept_aside<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<u64, OpenErr
     Ok(bytes)
 }
 
-/// Lists the directory. Files that an interrupted deletion left are removed. An interrupted
-/// compaction is finished or undone.
+/// Removes `.deleted` files, completes or undoes an interrupted compaction, and lists the rest.
 pub(super) fn find<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Found, OpenError> {
     let mut files = list(b, dir)?;
     for file in files.iter().filter(|file| file.state == FileState::Deleted) {

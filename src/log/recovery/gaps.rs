@@ -1,8 +1,8 @@
-//! Tells the offset gaps that compaction leaves from those that a power cut leaves.
+//! Distinguishes the offset gaps that compaction leaves from those that a power failure leaves.
 //!
 //! A gap between two segments has one of two causes. Compaction removed the last records of the
-//! first one: the log continues behind the gap. Or the first one lost its unflushed tail: nothing
-//! behind the gap was durable, and keeping it would hide the loss from idempotent producers.
+//! first one: the log continues after the gap. Or the first one lost its unflushed tail: nothing
+//! after the gap was durable, and keeping it would hide the loss from idempotent producers.
 //!
 //! `cleanup.policy` cannot tell which, because it may have changed since the bytes were written.
 //! The files can: compaction takes only sealed segments, and a segment gets its indexes and its
@@ -34,8 +34,8 @@ impl GapEvidence {
     pub fn new(found: &Found, params: &OpenParams, shown: Shown) -> GapEvidence {
         let indexed = found.logs.iter().rfind(|log| log.is_indexed()).map(|log| log.base.get());
         let sealed_to = indexed.max(found.snapshots.iter().copied().max());
-        // Only for loose segment files, of which no server has recorded anything, does the policy
-        // stand in for the history, and only in favour of keeping records.
+        // The policy only replaces the evidence for loose segment files, of which no server has
+        // recorded anything, and only in favour of keeping records.
         let is_unrecorded = sealed_to.is_none()
             && params.recovery_point.is_none()
             && params.unflushed_max.is_none()
@@ -47,7 +47,7 @@ impl GapEvidence {
         }
     }
 
-    /// Returns true if a gap before the segment that begins at `base` is no lost tail.
+    /// Returns true if a gap before the segment at `base` is not a lost tail.
     pub fn allows_gap_before<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -103,7 +103,7 @@ fn has_inner_gap<I: Io>(
             Ok(Err(_)) => break Ok(false),
             Err(errno) => break Err(errno),
         };
-        // A message of an old format names only its last offset.
+        // A legacy message has only its last offset.
         let is_thinned = header.records_count <= header.last_offset_delta;
         if !header.is_legacy() && (header.base_offset > next || is_thinned) {
             break Ok(true);

@@ -1,8 +1,8 @@
-//! Loads segments that need not be scanned: sealed ones below the recovery point, and the active
-//! one after a clean stop.
+//! Loads the segments that need no scan: sealed ones below the recovery point, and the active one
+//! after a clean shutdown.
 //!
-//! It reads as little as it takes to trust them, and repairs nothing: a segment whose files look
-//! wrong is scanned instead (`scan`). What an index has to get right stands in `agreement`.
+//! It reads just enough to trust them (see `agreement`) and repairs nothing. A segment whose files
+//! look wrong is scanned instead.
 
 use std::path::Path;
 
@@ -22,13 +22,13 @@ use crate::log::segments::found::FoundSegment;
 use crate::log::segments::index::SegmentIndex;
 use crate::types::{Offset, WallMs};
 
-/// An index that must be in memory may not be larger: it is rebuilt instead.
+/// A larger index is rebuilt instead of loaded.
 const INDEX_BYTES_MAX: usize = 64 << 20;
 
-/// Entries read from the end of an index that is otherwise left on the disk.
+/// The number of trailing entries that are read from an index that is not cached.
 const LAST_ENTRIES: usize = 64;
 
-/// Why a segment is scanned and its indexes are rebuilt.
+/// The reason why a segment must be scanned and its indexes rebuilt.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Unsound {
     #[error("a file is missing")]
@@ -42,14 +42,14 @@ pub(super) enum Unsound {
 }
 
 impl Unsound {
-    /// Returns true if the index is valid and only has fewer entries than today's settings would
-    /// give it. Other settings lead to that, and so do a broker's restarts.
+    /// Returns true if the index is valid, but sparser than the current settings would make it.
+    /// Other settings cause that, and so do a Kafka broker's restarts.
     pub fn is_only_sparse(&self) -> bool {
         matches!(self, Unsound::Contradiction(Contradiction::Sparse))
     }
 }
 
-/// The last entries of an index file, or all.
+/// The last entries of an index file, or all of them.
 struct Entries {
     bytes: Vec<u8>,
     /// The number of entries in the file.
@@ -62,9 +62,8 @@ impl Entries {
     }
 }
 
-/// Loads a sealed segment and leaves its indexes on the disk, unless one is missing or cannot be
-/// true. After a clean stop only their last entries are looked at, after another one all. Then the
-/// end of the log has to agree with them.
+/// Loads a sealed segment without caching its indexes. Validates their last entries after a clean
+/// shutdown and all entries otherwise, then cross-checks them against the `.log`.
 pub(super) fn sealed<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
@@ -91,7 +90,7 @@ pub(super) fn sealed<I: Io>(
             index::floor_offset(&offset.bytes, newest.relative_offset).is_none()
         })
     {
-        // The newest record lies far before the end, so its position is somewhere in the index.
+        // The newest record is far from the end, so finding its position needs the whole index.
         match entries::<OFFSET_ENTRY_LEN, I>(b, &offset_path, usize::MAX)? {
             Ok(all) => offset = all,
             Err(fault) => return Ok(Err(fault.into())),
@@ -114,7 +113,7 @@ pub(super) fn sealed<I: Io>(
         Ok(Ok(agreed)) => agreed,
         Ok(Err(wrong)) => return Ok(Err(wrong.into())),
         Err(errno) if errno.is_of_process() => return Err(errno),
-        // A sector that cannot be read costs the records in it, and not the partition.
+        // An unreadable sector loses the records in it, but not the partition.
         Err(errno) => {
             let path = path_of(dir, log.base, FileKind::Log);
             tracing::warn!(path = %path.display(), %errno, "the end of this segment is unreadable");
@@ -127,8 +126,7 @@ pub(super) fn sealed<I: Io>(
     Ok(Ok((segment, agreed)))
 }
 
-/// Compares the ends of a segment's indexes with the end of its log; `index` learns what the last
-/// batches say.
+/// Cross-checks a segment's indexes, and reports the last batches' timestamps to `index`.
 fn agree<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
@@ -145,7 +143,7 @@ fn agree<I: Io>(
     agreed
 }
 
-/// The last entries of an index file, at most `entries_max`.
+/// Reads up to `entries_max` trailing entries of an index file.
 fn entries<const N: usize, I: Io>(
     b: &mut Blocking<'_, I>,
     path: &Path,
@@ -168,7 +166,7 @@ fn entries<const N: usize, I: Io>(
     })
 }
 
-/// The active segment after a clean stop: only what lies behind the last index entry is read.
+/// The active segment after a clean shutdown.
 #[derive(Debug)]
 pub(super) struct Active {
     pub end: Mark,
@@ -177,7 +175,8 @@ pub(super) struct Active {
     pub agreed: Agreed,
 }
 
-/// Loads the active segment, unless its indexes or its tail are not what a clean stop leaves.
+/// Loads the active segment, verifying only the batches from its last index entry on. Fails if the
+/// indexes or that tail are not as a clean shutdown leaves them.
 pub(super) fn active<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
@@ -218,7 +217,7 @@ pub(super) fn active<I: Io>(
         builder.on_stored(header.last_offset(), header.max_timestamp);
         end = Mark { end: next, pos: end.pos + header.total_len() as u64 };
     }
-    // No checksum covers base offsets. If one became smaller, offsets would be given twice.
+    // No checksum covers base offsets. One that has decreased would make the log reuse offsets.
     let indexed = last.and_then(|entry| log.base.checked_add(i64::from(entry.relative_offset)));
     if indexed.is_some_and(|indexed| end.end <= indexed) {
         return Ok(Err(Unsound::Tail));

@@ -1,8 +1,7 @@
-//! Finds segments whose `.log` file is gone. Their indexes, which lie between other segments, give
-//! them away.
+//! Detects missing `.log` files by their orphaned indexes between other segments.
 //!
-//! Such an index may also be the leftover of an interrupted deletion or compaction. The end of the
-//! segment before it tells which of the two it is.
+//! An interrupted deletion or compaction can also leave such an index. The end offset of the
+//! preceding segment tells the two cases apart.
 
 use std::path::Path;
 
@@ -19,8 +18,7 @@ use crate::types::Offset;
 
 const INDEX_BYTES_MAX: usize = 64 << 20;
 
-/// Removes indexes without a log, except those that have entries and lie between two logs. Gives
-/// the base offsets of these.
+/// Removes orphaned indexes, but keeps and returns the non-empty ones between two segments.
 pub(super) fn witnesses<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
@@ -44,8 +42,8 @@ pub(super) fn witnesses<I: Io>(
     Ok(witnesses)
 }
 
-/// The offsets that a lost segment behind `log` held, if there was one. If `log` holds the offsets
-/// of an index itself, that index is a leftover and is removed.
+/// Returns the offset range of a missing segment after `log`, if any. An orphaned index whose base
+/// offset is inside `log` is a leftover, and is removed.
 pub(super) fn lost_behind<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
@@ -63,8 +61,7 @@ pub(super) fn lost_behind<I: Io>(
     Ok(None)
 }
 
-/// The offset behind the last sound batch. Headers are read from the last indexed batch on, and
-/// known damage is passed over.
+/// Finds a segment's end offset by walking the headers from its last index entry, around damage.
 fn end_of<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,

@@ -1,26 +1,28 @@
-//! Opens a log from its directory, so that its contents can be trusted: finds out which batches
-//! count, which have to be cut off, and which are damaged.
+//! Opens a log and recovers it after a crash.
 //!
-//! | File           | Its part                                                           |
-//! |----------------|--------------------------------------------------------------------|
-//! | `open.rs`      | all steps in their order: start here                               |
-//! | `files.rs`     | lists the directory, and removes files that never count            |
-//! | `swap.rs`      | finishes or undoes a broker's interrupted compaction               |
-//! | `load.rs`      | loads segments that need not be read, if their indexes look right  |
-//! | `agreement.rs` | compares the indexes of such a segment with the end of its log     |
-//! | `scan.rs`      | reads a whole segment: what counts, what is torn, what is damaged  |
-//! | `cursor.rs`    | reads the batches of a file                                        |
-//! | `order.rs`     | checks whether a batch may stand where it was found                |
-//! | `gaps.rs`      | tells offset gaps left by compaction from lost tails               |
-//! | `resync.rs`    | finds the next sound batch behind a bad one                        |
-//! | `cut.rs`       | takes bytes out of the log that do not count, and keeps them aside |
-//! | `damage.rs`    | remembers damaged ranges across restarts                           |
-//! | `missing.rs`   | finds segments whose `.log` file is gone                           |
-//! | `epochs.rs`    | restores the leader epochs, and begins a new one if need be        |
-//! | `snapshots.rs` | restores what is known of producers                                |
-//! | `aborted.rs`   | restores the index of aborted transactions                         |
-//! | `detached.rs`  | recovers a log for another thread                                  |
-//! | `report.rs`    | writes the findings to the server's log                            |
+//! Invalid bytes that were never flushed are a *torn tail*, which is *cut*: saved in a side file
+//! and truncated. Invalid bytes that were once flushed are *damage*, which is reported and kept.
+//!
+//! | File           | Purpose                                                     |
+//! |----------------|-------------------------------------------------------------|
+//! | `open.rs`      | all steps in their order: start here                        |
+//! | `files.rs`     | lists the directory, and removes leftover files             |
+//! | `swap.rs`      | completes or undoes an interrupted compaction               |
+//! | `load.rs`      | loads the segments that need no scan                        |
+//! | `agreement.rs` | cross-checks their indexes against the end of their `.log`  |
+//! | `scan.rs`      | scans a segment for valid batches, a torn tail and damage   |
+//! | `cursor.rs`    | reads the batches of a file                                 |
+//! | `order.rs`     | checks a batch's offsets against its neighbours             |
+//! | `gaps.rs`      | tells offset gaps left by compaction from lost tails        |
+//! | `resync.rs`    | finds the next valid batch after an invalid one             |
+//! | `cut.rs`       | moves invalid bytes to side files                           |
+//! | `damage.rs`    | persists damaged ranges across restarts                     |
+//! | `missing.rs`   | detects segments whose `.log` file is missing               |
+//! | `epochs.rs`    | restores the leader epochs, and starts a new one if needed  |
+//! | `snapshots.rs` | restores the producer state                                 |
+//! | `aborted.rs`   | restores the aborted-transaction index                      |
+//! | `detached.rs`  | recovers a log for another thread                           |
+//! | `report.rs`    | logs the findings                                           |
 
 mod aborted;
 mod agreement;
@@ -53,25 +55,23 @@ use crate::types::{Micros, Offset};
 pub(crate) use detached::DetachedLog;
 pub use open::{open, open_shown};
 
-/// Facts about the partition that the data directory knows.
+/// The settings of a partition, and the facts that its data directory has recorded about it.
 #[derive(Clone, Debug)]
 pub struct OpenParams {
     pub config: LogConfig,
-    /// The marker of a clean stop was in the data directory.
+    /// The data directory had a clean-shutdown marker.
     pub clean: bool,
-    /// From the checkpoint: everything before this offset is on the disk. `None` stands for 0.
+    /// The checkpointed offset before which everything is flushed. `None` means 0.
     pub recovery_point: Option<Offset>,
-    /// From the checkpoint: readers see nothing before this offset. `None` stands for the first
-    /// segment's base.
+    /// The checkpointed log start offset. `None` means the first segment's base offset.
     pub log_start: Option<Offset>,
-    /// The most bytes that were ever written and not flushed, if that was bounded
-    /// (`FlushPolicy::unflushed_max`). If more than that follows a bad batch, it is damage and no
-    /// torn tail.
+    /// The limit on unflushed bytes, if there was one (`FlushPolicy::unflushed_max`). An invalid
+    /// batch that more valid bytes follow is damage, and not a torn tail.
     pub unflushed_max: Option<u64>,
 }
 
 impl OpenParams {
-    /// For a log of which nothing is known: everything is scanned.
+    /// Returns parameters that force a scan of the whole log.
     pub fn unknown(config: LogConfig) -> OpenParams {
         OpenParams {
             config,
@@ -83,17 +83,17 @@ impl OpenParams {
     }
 }
 
-/// Records that readers of a log have been shown since it was last opened.
+/// The records that were visible to readers during the log's previous run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Shown {
-    /// Records that were on the disk: an unclean stop takes none of them away.
+    /// Only durable records, which no crash loses.
     Durable,
-    /// Records that were written, perhaps to memory only. A power cut may take them without a
-    /// trace, because a file that merely got shorter shows no tear.
+    /// Also written but unflushed records. A power failure may lose them without a trace, because a
+    /// file that is merely shorter has no torn tail.
     Written,
 }
 
-/// A reason why bytes do not count.
+/// The reason why recovery rejects bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Fault {
     #[error("{0}")]
@@ -121,7 +121,7 @@ pub enum Fault {
 }
 
 impl Fault {
-    /// The fault in one word, for file names and lists.
+    /// The fault as one word, for the names of side files and for the damage list.
     pub(super) fn reason(self) -> CutReason {
         match self {
             Fault::Batch(BatchError::Crc { .. }) => CutReason::Checksum,
@@ -139,18 +139,18 @@ impl Fault {
     }
 }
 
-/// Bytes taken out of the log, and where they are now.
+/// A byte range that recovery has cut from the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cut {
     pub path: PathBuf,
     pub pos: u64,
     pub bytes: u64,
     pub fault: Fault,
-    /// `None` if there was no space to keep them aside: then they are still in place.
+    /// The copy of the bytes. `None` if there was no space for it, so that they are still in place.
     pub side_file: Option<PathBuf>,
 }
 
-/// Damage of one file.
+/// A damaged range, with its file and its cause.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Damaged {
     pub path: PathBuf,
@@ -158,28 +158,27 @@ pub struct Damaged {
     pub fault: Fault,
 }
 
-/// The findings and repairs of one opening.
+/// The findings and repairs of one recovery.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OpenReport {
     pub segments: usize,
-    /// Bytes of the `.log` files whose batches were checked.
+    /// The bytes of `.log` files whose batches were verified.
     pub scanned_bytes: u64,
-    /// Bytes of all `.log` files.
+    /// The size of all `.log` files.
     pub log_bytes: u64,
-    /// Bytes cut off that were prepared for records, and never had any.
+    /// The bytes of unused preallocated space that were truncated.
     pub ready_bytes: u64,
     pub cuts: Vec<Cut>,
     pub damage: Vec<Damaged>,
-    /// The log ends at the first of these offsets, although everything before the second one was on
-    /// the disk once.
+    /// The log end offset and the recovery point, if flushed records between them are lost.
     pub shrunk: Option<(Offset, Offset)>,
-    /// A new leader epoch was begun: this one.
+    /// The new leader epoch, if one was started.
     pub epoch_rose: Option<i32>,
-    /// The number of segments whose indexes were made anew.
+    /// The number of segments whose indexes were rebuilt.
     pub rebuilt: usize,
-    /// Bytes that had to be cut would exceed `cut_bytes_max`, so nothing was cut.
+    /// A cut was skipped because the side files would exceed `cut_bytes_max`.
     pub aside_full: bool,
-    /// The disk is full, or the room for cuts: what was found is served, and no appends are taken.
+    /// The disk is full or `aside_full` is set: the log serves reads, but rejects appends.
     pub read_only: bool,
     pub took: Micros,
 }

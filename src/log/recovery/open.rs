@@ -1,5 +1,5 @@
-//! Opens a log: all steps of recovery, in their order. A crash between any two of them leads to the
-//! same log again.
+//! The steps of recovery, in order. Recovery is idempotent: after a crash between any two steps,
+//! the next run yields the same log.
 
 mod aside;
 
@@ -33,8 +33,8 @@ use crate::log::segments::index::SegmentIndex;
 use crate::log::segments::segment::Phase;
 use crate::types::{Offset, WallMs};
 
-/// Opens the log in `dir`, recovering it as far as `params` say it must be. `pool` serves the
-/// writes of derived files while the log is open.
+/// Opens the log in `dir`, and recovers it as far as `params` require. `pool` provides the buffers
+/// for the open log's writes.
 pub fn open<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
@@ -44,7 +44,7 @@ pub fn open<I: Io>(
     open_shown(b, dir, params, Shown::Written, pool)
 }
 
-/// Does the same as [`open`], and knows what readers were shown before.
+/// Like [`open`], given which records were visible to readers during the previous run.
 pub fn open_shown<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
@@ -56,7 +56,7 @@ pub fn open_shown<I: Io>(
     Ok((Partition::recovered(recovered, pool.clone()), report))
 }
 
-/// The state in which a recovery leaves the active segment's file.
+/// The state in which recovery leaves the active segment's file.
 #[derive(PartialEq)]
 pub(super) enum ActiveFile {
     StaysOpen,
@@ -108,33 +108,32 @@ struct Opening<'b, 'a, I: Io> {
     params: OpenParams,
     report: OpenReport,
     wall: WallMs,
-    /// The log so far, in order.
+    /// The segments recovered so far, in order.
     segments: VecDeque<FoundSegment>,
-    /// Leader epochs of the scanned batches, and the offsets where they began.
+    /// The leader epochs of the scanned batches, with their start offsets.
     epochs: Vec<(i32, i64)>,
-    /// The greatest leader epoch at the ends of segments that were not scanned.
+    /// The greatest leader epoch at the ends of the segments that were not scanned.
     epoch_trusted: i32,
     /// Idempotent producers wrote to segments that were not scanned.
     has_producers: bool,
-    /// Records that a reader has seen may be gone, and their offsets will be given to others. These
-    /// get a new leader epoch, by which a reader that knows the offset and the epoch is told.
+    /// Readers may have seen records that are lost, and whose offsets will be reused. A new leader
+    /// epoch lets them detect the truncation.
     epoch_rises: bool,
-    /// Base offset of the segment behind the one that is looked at.
+    /// The base offset of the segment after the current one.
     next_base: Option<Offset>,
-    /// The last segment holds damage at its end: nothing may follow in it.
+    /// The last segment is damaged, so appends must go to a new one.
     keep_closed: bool,
     gaps: GapEvidence,
     producers: Replay,
-    /// Segments that end at or before the log start: deleted, and not looked at.
+    /// The segments that end at or before the log start offset. They are deleted without a scan.
     below: Vec<LogFiles>,
-    /// Bytes of side files.
+    /// The total size of the side files.
     kept_aside: u64,
-    /// The list of damage as it was found; `None` when it is garbled.
+    /// The stored damage list, or `None` if it is corrupt.
     damage: Option<Vec<DamageRow>>,
-    /// Bytes that do not count below this offset are damage. It is the recovery point, or lies
-    /// further where the list of damage shows that more was flushed once.
+    /// Invalid bytes below this offset are damage. It is the recovery point, or later if the damage
+    /// list proves that more was flushed.
     flushed: Offset,
-    /// Some segment was scanned.
     scanned: bool,
 }
 
@@ -179,8 +178,7 @@ impl<I: Io> Opening<'_, '_, I> {
         self.settle(stored, active_file)
     }
 
-    /// The file of leader epochs may be an older copy: then segments that were not scanned end in
-    /// epochs that it does not know. Their batches say where those began.
+    /// Recovers the epochs that a stale checkpoint lacks from the segments that were not scanned.
     fn find_missing_epochs(&mut self, stored: Option<&EpochCache>) -> Result<(), OpenError> {
         let Some(latest) = stored.and_then(EpochCache::latest) else { return Ok(()) };
         if self.epoch_trusted > latest.epoch {
@@ -194,9 +192,8 @@ impl<I: Io> Opening<'_, '_, I> {
         self.segments.back().map(|segment| segment.end.end)
     }
 
-    /// Takes segments below the log start out of the list. Deleted records need not be whole and
-    /// keep nothing from being read: a power cut may have brought some of their segments back, and
-    /// others not.
+    /// Takes the segments below the log start offset out of the list. They need not be valid or
+    /// contiguous, because a power failure may have undone only some of their deletions.
     fn take_below_start(&self, found: &mut Found) -> Vec<LogFiles> {
         let start = self.params.log_start.unwrap_or(Offset::ZERO);
         let ended = found.logs.iter().skip(1).take_while(|next| next.base <= start).count();
@@ -207,7 +204,7 @@ impl<I: Io> Opening<'_, '_, I> {
         for log in std::mem::take(&mut self.below) {
             let path = path_of(self.dir, log.base, FileKind::Log);
             tracing::info!(path = %path.display(), "removed: before the log start");
-            // Snapshots may still be of use: `drop_stray` decides that.
+            // Snapshots may still be needed: `drop_stray` decides that.
             for kind in FileKind::ALL.into_iter().filter(|kind| *kind != FileKind::Snapshot) {
                 cut::remove(self.b, &path_of(self.dir, log.base, kind))?;
             }
@@ -215,8 +212,7 @@ impl<I: Io> Opening<'_, '_, I> {
         Ok(())
     }
 
-    /// Loads a sealed segment below the recovery point. It is not read, unless its indexes are not
-    /// sound.
+    /// Loads a sealed segment below the recovery point. It is only scanned if an index is invalid.
     fn trust(&mut self, found: &Found, at: usize, next: Offset) -> Result<bool, OpenError> {
         let log = &found.logs[at];
         let aborted = aborted::count(self.b, self.dir, log.base)?;
@@ -249,7 +245,6 @@ impl<I: Io> Opening<'_, '_, I> {
         self.has_producers |= agreed.has_producer;
     }
 
-    /// Rows of the list of damage that belong to a segment.
     fn damage_of(&self, log: &LogFiles) -> Vec<DamageRow> {
         let rows = self.damage.as_deref().unwrap_or_default();
         rows.iter().filter(|row| row.base == log.base.get()).copied().collect()
@@ -268,7 +263,7 @@ impl<I: Io> Opening<'_, '_, I> {
         Ok(recalled)
     }
 
-    /// Loads the last segment after a clean stop.
+    /// Loads the last segment after a clean shutdown, or scans it if it looks wrong.
     fn resume(&mut self, log: &LogFiles) -> Result<bool, OpenError> {
         let aborted = aborted::count(self.b, self.dir, log.base)?;
         let path = path_of(self.dir, log.base, FileKind::Log);
@@ -285,8 +280,7 @@ impl<I: Io> Opening<'_, '_, I> {
             self.b.close(file).map_err(OpenError::io("closing", &path))?;
             if !is_only_sparse {
                 tracing::error!(path = %path.display(), "not as a clean stop leaves it: scanning");
-                // If there is a recovery point, it tells in the end whether anything is missing
-                // (`note_shrunk`).
+                // With a recovery point, `note_shrunk` finds out whether records are lost.
                 self.epoch_rises |= self.params.recovery_point.is_none();
             }
             return self.check(log, &[], self.flushed);
@@ -304,8 +298,8 @@ impl<I: Io> Opening<'_, '_, I> {
         Ok(true)
     }
 
-    /// Closes the file of the last segment so far: only one has to be open, and a log may have more
-    /// segments than there are descriptors.
+    /// Closes the file of the last segment so far. A log may have more segments than the process
+    /// has descriptors.
     fn close_last(&mut self) -> Result<(), OpenError> {
         let Some(last) = self.segments.back_mut() else { return Ok(()) };
         if let Some(file) = last.file.take() {
@@ -315,8 +309,8 @@ impl<I: Io> Opening<'_, '_, I> {
         Ok(())
     }
 
-    /// Closes the active segment's file, which is opened for direct I/O when it is needed. Nothing
-    /// of it may stay in the page cache, where readers would find old bytes.
+    /// Drops the active segment from the page cache, where readers would find stale bytes after
+    /// `O_DIRECT` writes, and closes it. The log reopens it with `O_DIRECT`.
     fn leave_cache(&mut self) -> Result<(), OpenError> {
         let Some(last) = self.segments.back() else { return Ok(()) };
         if let Some(file) = last.file {
@@ -331,8 +325,7 @@ impl<I: Io> Opening<'_, '_, I> {
         self.b.open(path, how).map_err(OpenError::io("opening", path))
     }
 
-    /// Reads a segment from its first byte on, and cuts it where it stops counting. Says whether
-    /// the log goes on behind it.
+    /// Scans a segment, cuts its torn tail and syncs it. Returns false if the log ends here.
     fn check(
         &mut self,
         log: &LogFiles,
@@ -351,7 +344,7 @@ impl<I: Io> Opening<'_, '_, I> {
         let file = self.open_log(&path)?;
         let order = Order { base: log.base, next_base: self.next_base, flushed };
         let (cursor, scanned) = self.scan(log, file, &path, order)?;
-        // A sealed segment that ends too early has lost its own end, and not what follows it.
+        // A torn tail in a sealed segment loses only that tail, and not the later segments.
         let ends_log = scanned.torn.is_some() && !order.is_sealed();
         if ends_log {
             self.set_aside_all(later, Fault::Behind)?;
@@ -364,7 +357,7 @@ impl<I: Io> Opening<'_, '_, I> {
         if let Some(fault) = scanned.torn {
             self.cut_tail(log.base, &cursor, scanned.end, fault)?;
         }
-        // The bytes that were read may be in the page cache only.
+        // Makes the truncation durable, and any scanned bytes that were only in the page cache.
         self.b.fdatasync(file).map_err(OpenError::io("flushing", &path))?;
         let read_only = &mut self.report.read_only;
         let aborted = aborted::settle(self.b, self.dir, log.base, &scanned, read_only)?;
@@ -372,8 +365,8 @@ impl<I: Io> Opening<'_, '_, I> {
         Ok(!ends_log)
     }
 
-    /// Says why a segment may not follow the ones before it, if so. A gap behind everything that
-    /// was flushed or sealed means that the end of the one before never reached the disk.
+    /// Returns the reason why a segment cannot follow the previous one, if any. A gap after all
+    /// that was flushed or sealed means that the previous segment lost its tail.
     fn does_not_follow(
         &mut self,
         log: &LogFiles,
@@ -395,9 +388,8 @@ impl<I: Io> Opening<'_, '_, I> {
         path: &Path,
         order: Order,
     ) -> Result<(FileCursor, Scanned), OpenError> {
-        // Pages that a failed flush left behind must not be believed, so they are dropped. Only
-        // clean pages can be, and a page that was written to again is not clean: that is why a
-        // flush comes first.
+        // After a failed `fdatasync`, the page cache may hold bytes that the disk lacks, so the
+        // scan must bypass it. `POSIX_FADV_DONTNEED` only drops clean pages, hence the sync first.
         self.b.fdatasync(file).map_err(OpenError::io("flushing", path))?;
         self.b.drop_cache(file).map_err(OpenError::io("dropping the cache of", path))?;
         let mut cursor = FileCursor::new(file, log.len);
@@ -425,7 +417,7 @@ impl<I: Io> Opening<'_, '_, I> {
         segment.aborted = aborted;
         segment.first_timestamp = scanned.first_timestamp;
         segment.file = Some(file);
-        // Its indexes are in memory only. Sealing the segment writes them.
+        // The rebuilt indexes are in memory only. Sealing the segment writes them.
         segment.phase = Phase::Rolled;
         self.producers.passed(scanned.end.end);
         segment.snapshot = Some(self.producers.state.snapshot());
@@ -443,9 +435,8 @@ impl<I: Io> Opening<'_, '_, I> {
         self.segments.push_back(segment);
     }
 
-    /// Looks for a segment between the last two of which only an index is left. Its records were
-    /// flushed, so they are damage like any other. This waits until the later segment is kept,
-    /// because where the log ends the offsets are given anew.
+    /// Detects a missing segment between the last two. Its records were flushed, so they count as
+    /// damage. This requires the later segment to be kept: at the log's end, offsets are reused.
     fn note_missing(
         &mut self,
         logs: &[LogFiles],
@@ -468,16 +459,15 @@ impl<I: Io> Opening<'_, '_, I> {
         Ok(())
     }
 
-    /// The recovery point may say that more was on the disk once than was found. Readers who know
-    /// of it are told by a new epoch, also after a clean stop.
+    /// Detects a log that ends before its recovery point. A new epoch tells readers of the loss,
+    /// even after a clean shutdown.
     fn note_shrunk(&mut self, point: Offset) {
         let Some(end) = self.end().filter(|end| *end < point) else { return };
         self.report.shrunk = Some((end, point));
         self.epoch_rises = true;
     }
 
-    /// Makes the last segment the active one, unless damage ends it. If there is none that can take
-    /// appends, a new one is made.
+    /// Makes the last segment the active one, or creates a new one if it is damaged or closed.
     fn have_active(&mut self) -> Result<(), OpenError> {
         if !self.keep_closed
             && let Some(last) = self.segments.back_mut()
@@ -488,9 +478,8 @@ impl<I: Io> Opening<'_, '_, I> {
             return Ok(());
         }
         let start = self.params.log_start.unwrap_or(Offset::ZERO);
-        // An empty segment whose file was closed meanwhile begins anew. Else the new one begins
-        // behind the last, also if all that the last one held is damaged: two segments cannot have
-        // one name.
+        // An empty last segment is reopened. Otherwise the new one starts after it, with a greater
+        // base offset even if all its records are damaged: two segments cannot share a name.
         let anew = self.segments.pop_back_if(|last| !self.keep_closed && last.end.pos == 0);
         let behind = |last: &FoundSegment| last.end.end.max(last.base.next());
         let base = match &anew {
@@ -523,15 +512,14 @@ impl<I: Io> Opening<'_, '_, I> {
         Ok(())
     }
 
-    /// Brings the state of producers up to the end, and writes the snapshots that Kafka has by
-    /// then.
+    /// Replays the producer state to the log's end, and writes the snapshots that Kafka would.
     fn settle_producers(&mut self) -> Result<(), OpenError> {
         let end = self.end().unwrap_or(Offset::ZERO);
         let (b, dir) = (&mut *self.b, self.dir);
         let keeps_none = !self.producers.has_snapshots() && !self.has_producers;
         if !self.scanned && self.params.clean && keeps_none {
-            // This was a clean stop of a server that keeps no snapshots: the log is not read for
-            // them.
+            // A clean shutdown without snapshots means no producer state, so the log is not
+            // replayed.
             self.producers.passed(end);
             for segment in self.segments.range(self.segments.len().saturating_sub(2)..) {
                 self.producers.write(b, dir, segment.base)?;
@@ -546,8 +534,8 @@ impl<I: Io> Opening<'_, '_, I> {
         Ok(())
     }
 
-    /// Writes the epochs and the list of damage and syncs the directory. From here on everything
-    /// found is durable.
+    /// Writes the leader epochs and the damage list, and syncs the directory. After that, the
+    /// recovered log is durable.
     fn settle(
         &mut self,
         stored: Option<EpochCache>,

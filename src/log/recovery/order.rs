@@ -1,5 +1,4 @@
-//! Checks whether a batch may stand where it was found. No checksum covers its base offset, so only
-//! its neighbours tell when that is wrong.
+//! Checks a batch's base offset, which no checksum covers, against its neighbours.
 
 use super::cursor::{FileCursor, WINDOW_BYTES};
 use super::{Fault, resync};
@@ -9,29 +8,27 @@ use crate::io::blocking::Blocking;
 use crate::io::{Errno, Io};
 use crate::types::Offset;
 
-/// Number of batches that are looked at behind one whose base offset may be too great. If such an
-/// offset were believed, all batches that follow would be cut off as a torn end.
+/// The number of batches examined after one whose base offset may be too high. Accepting such an
+/// offset would cut all later batches as a torn tail.
 const BEHIND_MAX: usize = 16;
 
 /// The offsets that a segment may hold.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Order {
     pub base: Offset,
-    /// Base offset of the next segment.
     pub next_base: Option<Offset>,
-    /// Everything before this offset was on the disk once.
+    /// Everything before this offset was once flushed.
     pub flushed: Offset,
 }
 
 impl Order {
-    /// All of the segment was on the disk once: the next one was begun before the last flush that
-    /// is known of.
+    /// Returns true if the whole segment was once flushed.
     pub fn is_sealed(&self) -> bool {
         self.next_base.is_some_and(|next| next <= self.flushed)
     }
 
-    /// Gives the batch at `pos`, if it is sound and may stand where `expected` is due. Behind
-    /// damage it may also begin somewhat later.
+    /// Verifies the batch at `pos`, where the offset `expected` is due. After damage, a gap in the
+    /// offsets is less suspicious.
     pub fn verify<I: Io>(
         &self,
         b: &mut Blocking<'_, I>,
@@ -47,17 +44,15 @@ impl Order {
         })
     }
 
-    /// A batch counts if it does not begin below the expected offset, and lies inside what a
-    /// segment can index. Brokers once compacted sparse segments into one that goes beyond that
-    /// (KAFKA-6264). If the next segment leaves room for such a batch, it is served, only not
-    /// indexed.
+    /// Checks that a batch does not start below `expected` and fits the index's 31-bit range. Old
+    /// Kafka versions compacted segments beyond that range (KAFKA-6264). Such a batch is served
+    /// without an index entry if it ends before the next segment.
     fn counts(&self, header: &BatchHeader, expected: Offset) -> Result<BatchHeader, Fault> {
         let base = self.base;
         if header.base_offset < expected.get() {
             return Err(Fault::OffsetBack { expected, found: header.base_offset });
         }
-        // The base offset must be what is wrong, and not the next segment's name: else that segment
-        // would be removed.
+        // Blame the base offset and not the next segment's name, or that segment would be cut.
         if self.is_sealed() && self.next_base.is_some_and(|next| header.next_offset() > next.get())
         {
             return Err(Fault::OffsetRange { base, found: header.last_offset() });
@@ -71,9 +66,8 @@ impl Order {
         }
     }
 
-    /// Finds out whether a base offset is too great. Holes in the offsets are legal, so such a
-    /// batch looks sound, and all offsets up to it would be lost. This looks behind it for a sound
-    /// batch with a smaller offset, and returns that offset.
+    /// Detects a base offset that is too high. Offset gaps are legal, so such a batch looks valid.
+    /// Returns the base offset of a later valid batch that contradicts it.
     fn runs_ahead<I: Io>(
         &self,
         b: &mut Blocking<'_, I>,
@@ -87,7 +81,7 @@ impl Order {
             return Ok(None);
         }
         let mut at = pos + header.total_len() as u64;
-        // Behind damage a hole is no surprise, and a batch that goes back may lie inside a bad one.
+        // After damage a gap is expected, and a lower offset may be payload inside a bad batch.
         let only_adjacent = behind_damage && !is_past_flushed;
         for _ in 0..BEHIND_MAX {
             if at >= cursor.len {
@@ -100,8 +94,7 @@ impl Order {
             };
             let goes_back = (expected.get()..end).contains(&next.base_offset);
             let may_follow = goes_back || index::relative_offset(end, next.base_offset).is_some();
-            // A long batch that fits well is believed. If it was checked here, it would be read
-            // twice.
+            // A large batch with plausible offsets is not verified here, to avoid reading it twice.
             let is_read = next.total_len() <= WINDOW_BYTES || goes_back;
             match may_follow && (!is_read || cursor.verify(b, at)?.is_ok()) {
                 true if goes_back => return Ok(Some(next.base_offset)),
@@ -116,15 +109,15 @@ impl Order {
     }
 }
 
-/// Does the same as [`Order::runs_ahead`] behind bytes that are no batch. With `all`, it searches
-/// everything that follows, else only up to the next sound batch.
+/// Continues [`Order::runs_ahead`] after invalid bytes at `pos`. Searches the rest of the file if
+/// `offsets` ends beyond the flushed offset, and otherwise only up to the next valid batch.
 fn going_back<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
     (expected, end, all): (Offset, i64, bool),
 ) -> Result<Option<i64>, Errno> {
-    // Space that was prepared for records would take long to search, and has none.
+    // Exclude the preallocated zeros, which would take long to search.
     cursor.find_used(b, pos)?;
     let found = match all {
         true => resync::batch_between(b, cursor, pos, expected.get()..end)?,

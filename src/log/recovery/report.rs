@@ -1,5 +1,4 @@
-//! Writes what the opening of a log has found to the log of the server: one line for each finding,
-//! and none if everything was as it should be.
+//! Logs the findings of a recovery, one line each.
 
 use std::path::Path;
 

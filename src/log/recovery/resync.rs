@@ -1,5 +1,4 @@
-//! Finds the next batch that can be trusted behind a bad one, and measures how long a chain it
-//! begins.
+//! Finds the next valid batch after an invalid one, and measures the chain of batches from there.
 
 use std::ops::Range;
 use std::path::PathBuf;
@@ -14,24 +13,23 @@ use crate::io::blocking::Blocking;
 use crate::io::{Errno, Io};
 use crate::types::Offset;
 
-/// The checksums tried in one search may cover the file this many times. After that it is given up.
+/// A search gives up after it has checksummed this many times the file's size.
 const EFFORT: u64 = 4;
-/// A set of old messages may expand to this many bytes while its first message is looked for.
+/// The limit on the decompressed size of a legacy message set.
 const SET_BYTES_MAX: u64 = 64 << 20;
 /// A larger index is not read for hints.
 const INDEX_BYTES_MAX: usize = 64 << 20;
-/// Indexed batches that are tried behind a bad one.
+/// The number of index entries that are tried after an invalid batch.
 const SIGNPOSTS_MAX: usize = 1024;
-/// Bytes looked at together.
+/// The size of one step of the bytewise search.
 const STEP_BYTES: usize = 64 << 10;
 
-/// A segment's offset index as it lies on the disk. It may be of any age, so what it says is only a
-/// hint where to look.
+/// A segment's stored offset index. It may be stale, so its entries are only hints.
 #[derive(Debug)]
 pub(super) struct Signposts {
     order: Order,
     path: PathBuf,
-    /// The entries are read when the first one is needed, because most segments are sound.
+    /// Loaded on first use, because most segments are intact.
     entries: Option<Vec<u8>>,
 }
 
@@ -40,7 +38,7 @@ impl Signposts {
         Signposts { order, path, entries: None }
     }
 
-    /// The first indexed batch behind `pos` that is sound and is the one that was indexed.
+    /// The first indexed batch after `pos` that is valid and matches its entry.
     fn next_batch<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -48,14 +46,14 @@ impl Signposts {
         pos: u64,
         next: Offset,
     ) -> Result<Option<(u64, BatchHeader)>, Errno> {
-        // An index that cannot be read gives no hints, and is made anew anyway.
+        // An unreadable index yields no hints, and is rebuilt anyway.
         let read = || b.read_file(&self.path, INDEX_BYTES_MAX).ok().flatten().unwrap_or_default();
         let entries = self.entries.get_or_insert_with(read);
         let behind = index::offset_entries(entries).filter(|entry| u64::from(entry.pos) > pos);
         for entry in behind.take(SIGNPOSTS_MAX) {
             let at = u64::from(entry.pos);
             let last = self.order.base.get().saturating_add(i64::from(entry.relative_offset));
-            // Brokers gave several batches that were appended together one entry.
+            // Kafka may index several batches of one append with a single entry.
             let found = sound(b, cursor, at, (next, Some(&self.order)))?;
             if let Some(header) = found.filter(|header| header.last_offset() <= last) {
                 return Ok(Some((at, header)));
@@ -65,7 +63,7 @@ impl Signposts {
     }
 }
 
-/// The bytes where a batch may lie, and the offsets that it may hold.
+/// The bytes and offsets within which a batch is searched.
 #[derive(Debug)]
 struct Room<'a> {
     bytes: Range<u64>,
@@ -73,7 +71,7 @@ struct Room<'a> {
     order: Option<&'a Order>,
 }
 
-/// The first sound batch behind `pos` whose base offset is at least `next`.
+/// The first valid batch after `pos` whose base offset is at least `next`.
 pub(super) fn next_batch<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,
@@ -87,7 +85,7 @@ pub(super) fn next_batch<I: Io>(
     search(b, cursor, &Room { bytes, offsets, order: None })
 }
 
-/// The first sound batch from `pos` on that holds some of these offsets and no others.
+/// The first valid batch from `pos` on that lies within `offsets`.
 pub(super) fn batch_between<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,
@@ -98,9 +96,9 @@ pub(super) fn batch_between<I: Io>(
     search(b, cursor, &Room { bytes, offsets, order: None })
 }
 
-/// Does the same as [`next_batch`], but takes no batch that contradicts an indexed one behind it.
-/// Records may hold whole batches, such as a copy of another log. To go on at one of those would
-/// cost everything that follows with lower offsets.
+/// Finds the next valid batch after `pos` that does not contradict a later indexed one. Records may
+/// contain whole batches, for example a copy of another log, and resuming at one of those would
+/// lose all later batches with lower offsets.
 pub(super) fn next_in_log<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,
@@ -120,7 +118,7 @@ pub(super) fn next_in_log<I: Io>(
     Ok(search(b, cursor, &room)?.or(indexed))
 }
 
-/// Looks right behind the bad batch. Most often its length is sound, and something else is wrong.
+/// Tries the position right after the invalid batch, whose length is usually intact.
 fn adjacent<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,
@@ -132,7 +130,7 @@ fn adjacent<I: Io>(
     Ok(sound(b, cursor, behind, rule)?.map(|found| (behind, found)))
 }
 
-/// Looks for a batch byte by byte.
+/// Searches for a valid batch byte by byte.
 fn search<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,
@@ -158,7 +156,7 @@ fn search<I: Io>(
     Ok(None)
 }
 
-/// Finds the first place in the next step that looks like a header.
+/// Finds the first plausible header in one step of the search.
 fn candidate<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,
@@ -168,7 +166,7 @@ fn candidate<I: Io>(
     let (len, newest) = (cursor.len, cursor.newest_magic);
     let bytes = cursor.bytes(b, at, STEP_BYTES)?;
     let bytes = bytes.get(..STEP_BYTES).unwrap_or(bytes);
-    // A header that goes beyond this step is looked at in the next one, unless the file ends here.
+    // A header that crosses the step's end is left to the next step, unless the file ends here.
     let ends = at + bytes.len() as u64 == len;
     let last = bytes.len() + 1 - if ends { STORED_LEN_MIN } else { HEADER_LEN }.min(bytes.len());
     Ok((0..last).find_map(|i| {
@@ -184,8 +182,8 @@ fn candidate<I: Io>(
     }))
 }
 
-/// The first offset of a sound batch behind damage. A compressed set of old messages says only
-/// where it ends, so it is opened.
+/// The first offset of a valid batch after damage. The header of a compressed legacy message set
+/// has only its last offset, so the set is decompressed.
 pub(super) fn first_offset<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,
@@ -207,8 +205,7 @@ pub(super) fn first_offset<I: Io>(
     Ok(first.map_or(base, |first| first.clamp(next, base)))
 }
 
-/// Gives the batch at `pos` if it can follow where `next` is due. The check is stricter when the
-/// order of the segment is known.
+/// Returns the batch at `pos` if it is valid and starts at or after `next`.
 fn sound<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,
@@ -224,8 +221,7 @@ fn sound<I: Io>(
     })
 }
 
-/// The length in bytes of the unbroken chain of sound batches that begins at `pos`. It is measured
-/// only as far as `enough`.
+/// The length of the unbroken chain of valid batches at `pos`, measured until it exceeds `enough`.
 pub(super) fn chain_len<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,

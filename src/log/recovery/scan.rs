@@ -1,5 +1,5 @@
-//! Reads one segment from its first byte on: which batches count, where a torn tail begins, and
-//! what is damage. Its indexes are built on the way. The file is not changed.
+//! Scans one segment for valid batches, a torn tail and damage, and builds its indexes in memory.
+//! The file is not changed.
 
 use std::path::PathBuf;
 
@@ -20,42 +20,40 @@ use crate::log::lookup::damage::Damage;
 use crate::log::segments::index::SegmentIndex;
 use crate::types::{Offset, WallMs};
 
-/// The facts about a segment that are known before its first byte is read.
+/// The facts that are known about a segment before its scan.
 #[derive(Debug)]
 pub(super) struct Known {
-    /// Bytes that do not count below `order.flushed` are damage, and no torn tail.
+    /// Invalid bytes below `order.flushed` are damage, and not a torn tail.
     pub order: Order,
-    /// Ranges that earlier openings found damaged.
+    /// The ranges that earlier runs have found damaged.
     pub damage: Vec<DamageRow>,
-    /// Its offset index.
+    /// The path of the offset index.
     pub index: PathBuf,
 }
 
 impl Known {
-    /// Finds damage on the list that begins at `pos`. It is no torn tail, whether or not it lies
-    /// below `flushed`.
+    /// Finds listed damage that starts at `pos`. It is never a torn tail, even above `flushed`.
     fn listed(&self, pos: u64) -> Option<&DamageRow> {
         self.damage.iter().find(|row| row.pos == pos)
     }
 }
 
-/// The contents of a segment.
 #[derive(Debug)]
 pub(super) struct Scanned {
-    /// Behind the last batch that counts.
+    /// The end of the last valid batch or damaged range.
     pub end: Mark,
-    /// The bytes behind `end` are a torn tail.
+    /// The bytes after `end` are a torn tail.
     pub torn: Option<Fault>,
-    /// The bytes behind `end` were prepared for records, and never had any.
+    /// The bytes after `end` are unused preallocated space.
     pub is_ready: bool,
     pub damage: Vec<(Damage, Fault)>,
-    /// Damaged bytes were kept in place: nothing may be appended behind them.
+    /// Damaged bytes stay in the file, so nothing may be appended to it.
     pub keep_closed: bool,
     pub index: SegmentIndex,
     pub first_timestamp: Option<WallMs>,
-    /// Transactions that markers in it aborted.
+    /// The transactions that the segment's markers abort.
     pub aborted: Vec<AbortedTxn>,
-    /// Leader epochs, and the offsets where they began.
+    /// The leader epochs, with their start offsets.
     pub epochs: Vec<(i32, i64)>,
 }
 
@@ -111,7 +109,8 @@ impl Scanned {
         self.end = Mark { end: last.next(), pos: self.end.pos + header.total_len() as u64 };
     }
 
-    /// Decides what bytes are that do not count. Says whether the scan goes on behind them.
+    /// Classifies invalid bytes as preallocated space, a torn tail or damage. Returns true if the
+    /// scan continues after them.
     fn on_bad<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -123,15 +122,14 @@ impl Scanned {
         let (next, pos) = (self.end.end, self.end.pos);
         let holds_flushed = next < known.order.flushed || known.listed(pos).is_some();
         let used = cursor.find_used(b, pos)?;
-        // If there are fewer zeros than a header has bytes, they may be the beginning of a torn
-        // batch.
+        // Fewer zeros than a header's length may be the start of a torn batch.
         let ends_whole = cursor.len.is_multiple_of(DIRECT_BLOCK as u64);
         let is_room = ends_whole || cursor.len - pos >= HEADER_LEN as u64;
         if used == pos && is_room && !holds_flushed {
             self.is_ready = true;
             return Ok(false);
         }
-        // Nothing is torn in a sealed segment either: the log goes on behind it.
+        // A sealed segment was flushed as a whole, so its invalid bytes are damage, too.
         let was_flushed = holds_flushed || known.order.is_sealed();
         let window = unflushed_max.filter(|max| used - pos > *max);
         if !was_flushed && window.is_none() {
@@ -156,8 +154,8 @@ impl Scanned {
                 self.keep_closed = true;
                 Ok(true)
             }
-            // The file ends inside its last batch. Nothing behind that could be kept, so the file
-            // is cut to whole batches.
+            // The bytes were never flushed, or the file ends inside its last batch. No valid batch
+            // follows, so the file is cut to whole batches.
             (None, _) if !was_flushed || matches!(fault, Fault::CutShort { .. }) => {
                 self.torn = Some(fault);
                 Ok(false)

@@ -1,7 +1,6 @@
-//! Restores what is known of producers when a log is opened: from the newest usable snapshot, and
-//! then from the batches behind it.
+//! Restores the producer state: loads the newest valid snapshot, and replays the batches after it.
 //!
-//! Snapshots can always be made again from the log. So a full disk is no reason to fail here.
+//! Snapshots can always be rebuilt from the log, so a full disk is not an error here.
 
 use std::collections::VecDeque;
 use std::path::Path;
@@ -21,22 +20,21 @@ use crate::log::segments::found::FoundSegment;
 use crate::types::{Micros, Offset, WallMs};
 
 const SNAPSHOT_BYTES_MAX: usize = 64 << 20;
-/// A marker is a few dozen bytes. A longer control batch is none.
+/// A transaction marker has a few dozen bytes, so a larger control batch is not one.
 const MARKER_BYTES_MAX: usize = 4096;
 
 #[derive(Debug)]
 pub(super) struct Replay {
     pub state: Producers,
-    /// Everything before this offset is in the state.
+    /// The state includes everything before this offset.
     end: i64,
-    /// Offsets of the snapshots on the disk, in order.
+    /// The offsets of the snapshots on disk, in order.
     snapshots: Vec<i64>,
-    /// A replay writes snapshots at these offsets: the bases of the last two segments, as Kafka
-    /// does.
+    /// The base offsets of the last two segments, where a replay writes snapshots, as in Kafka.
     marks: [i64; 2],
-    /// Base offsets of all segments, in order, and when each was last written to.
+    /// The base offset and modification time of each segment, in order.
     written: Vec<(i64, WallMs)>,
-    /// The offset of the snapshot that was read last; 0 if none was.
+    /// The offset of the last snapshot that was loaded, or 0.
     loaded: i64,
     wall: WallMs,
     now: Micros,
@@ -60,19 +58,19 @@ impl Replay {
         !self.snapshots.is_empty()
     }
 
-    /// The offset of the newest snapshot; 0 without one (a log's first offset never has any).
+    /// The offset of the newest snapshot, or 0, where there never is one.
     pub fn newest(&self) -> Offset {
         self.snapshots.last().and_then(|at| Offset::new(*at)).unwrap_or_default()
     }
 
-    /// Forgets everything: the log begins anew at `start`.
+    /// Clears the state for a log that restarts at `start`.
     pub fn start_over(&mut self, start: Offset) {
         self.state = Producers::new();
         self.end = start.get();
     }
 
-    /// Brings the state up to `to` without the batches of a scan: from the newest snapshot that is
-    /// not behind it, then out of the segments, which end there.
+    /// Advances the state to `to`, where `segments` end: loads the newest snapshot up to there, and
+    /// replays the rest.
     pub fn reach<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -99,13 +97,13 @@ impl Replay {
         Ok(())
     }
 
-    /// Everything before `to` is in the state.
+    /// Notes that the state includes everything before `to`.
     pub fn passed(&mut self, to: Offset) {
         self.end = self.end.max(to.get());
     }
 
-    /// Loads the newest sound snapshot up to `to`, if it leads further than the state. Broken ones
-    /// are removed, as Kafka does.
+    /// Loads the newest valid snapshot up to `to`, if it is ahead of the state. Corrupt snapshots
+    /// are removed, as in Kafka.
     fn load<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -152,8 +150,8 @@ impl Replay {
         cut::remove(b, &files::path_of(dir, base, FileKind::Snapshot))
     }
 
-    /// Takes the batches of a segment that is trusted. Only headers and the markers of transactions
-    /// are read, and damage is passed over.
+    /// Replays a trusted segment. Only headers and transaction markers are parsed; damage is
+    /// skipped.
     fn replay<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -172,7 +170,7 @@ impl Replay {
                     Ok(()) => pos + header.total_len() as u64,
                     Err(errno) => break Err(errno),
                 },
-                // This format had no producers.
+                // Legacy formats have no producer ids.
                 Ok(Err(Fault::Batch(BatchError::Legacy { .. }))) => break Ok(()),
                 Ok(Err(fault)) => {
                     tracing::warn!(path = %path.display(), pos, %fault, "no producer state here");
@@ -189,7 +187,7 @@ impl Replay {
         done
     }
 
-    /// Takes the batch at `pos`, which counts.
+    /// Applies the valid batch at `pos`.
     pub fn take<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -210,9 +208,8 @@ impl Replay {
         Ok(())
     }
 
-    /// Removes snapshots behind the end of the log, before its start, and at offsets where no
-    /// segment begins. The newest one stays if it lies in the last segment, because a clean stop
-    /// leaves such a one.
+    /// Removes the snapshots that are outside `start..=end` or not at a segment's base offset. The
+    /// newest one stays if it is in the last segment, where a clean shutdown writes one.
     pub fn drop_stray<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -234,8 +231,7 @@ impl Replay {
         Ok(())
     }
 
-    /// Writes the state as of `at`, unless there is a later snapshot, or one of the same offset
-    /// that says the same.
+    /// Writes a snapshot at `at`, unless a later or an identical one exists.
     pub fn write<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -262,13 +258,13 @@ impl Replay {
     }
 }
 
-/// The time of the last write to the segment that holds this offset; -1 if none does.
+/// The modification time of the segment that holds `offset`, or -1.
 fn written_ms(written: &[(i64, WallMs)], offset: i64) -> WallMs {
     let at = written.partition_point(|(base, _)| *base <= offset);
     at.checked_sub(1).and_then(|at| written.get(at)).map_or(-1, |(_, modified_ms)| *modified_ms)
 }
 
-/// Says whether a snapshot has these entries, in whatever order.
+/// Returns true if the snapshot at `path` has the same entries as `bytes`, in any order.
 fn holds<I: Io>(b: &mut Blocking<'_, I>, path: &Path, bytes: &[u8]) -> Result<bool, OpenError> {
     let there = b.read_file(path, SNAPSHOT_BYTES_MAX).map_err(OpenError::io("reading", path))?;
     let sorted = |bytes: &[u8]| {

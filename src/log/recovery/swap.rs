@@ -1,12 +1,10 @@
-//! Settles a broker's compaction or split that was interrupted. It is finished if its new segments
-//! are whole, and undone if they are not.
-//!
-//! A crash between any two steps leads to the same end.
+//! Completes an interrupted compaction or segment split if its new segments are complete, and
+//! undoes it otherwise. A crash between any two steps leads to the same result.
 //!
 //! ```text
-//! B.log.cleaned  being written: worthless. While one is there, a .swap at or above it is too, for
-//!                the names were changed from the last segment back to the first
-//! B.log.swap     whole and synced: it takes the place of every file in its range of offsets
+//! B.log.cleaned  incomplete, and discarded with every .swap at or above B: the renames to .swap
+//!                go from the last segment to the first
+//! B.log.swap     complete and synced: replaces every file in its offset range
 //! ```
 
 use std::path::Path;
@@ -18,14 +16,14 @@ use crate::io::Io;
 use crate::io::blocking::Blocking;
 use crate::io::op::OpenHow;
 
-/// Settles what is there, by name. Says whether the directory has changed.
+/// Resolves the `.cleaned` and `.swap` files. Returns true if the directory has changed.
 pub(super) fn settle<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
     files: &[SegmentFile],
 ) -> Result<bool, OpenError> {
     let of = |state| files.iter().filter(move |file| file.state == state);
-    // A server that writes an index uses such a name, too, but there is no new log beside it.
+    // An index replacement also uses `.cleaned`, but has no new `.log` beside it.
     let has_log = |offset| {
         let is_new = |state| matches!(state, FileState::Cleaned | FileState::Swap);
         let mut logs = files.iter().filter(|file| file.kind == FileKind::Log && is_new(file.state));
@@ -44,8 +42,8 @@ pub(super) fn settle<I: Io>(
     Ok(of(FileState::Cleaned).next().is_some() || !whole.is_empty())
 }
 
-/// Removes files, and syncs the directory before anything else happens: a name that came back would
-/// change the meaning of the others.
+/// Removes files and syncs the directory at once: a file that reappeared after a crash would change
+/// the meaning of the others.
 fn remove_all<'f, I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
@@ -62,7 +60,7 @@ fn remove_all<'f, I: Io>(
     Ok(())
 }
 
-/// Puts the new segments in the place of the old ones. First everything is read that is to stay.
+/// Verifies the new segments, removes the old ones, then renames the new ones into place.
 fn finish<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
@@ -80,8 +78,8 @@ fn finish<I: Io>(
             && range.is_some_and(|(low, high)| (low..high).contains(&file.offset))
     };
     remove_all(b, dir, files.iter().filter(replaced))?;
-    // A segment's log is renamed first. After a crash its range is no longer known, so an old index
-    // must not stand beside it.
+    // Rename each `.log` first. A crash then leaves the swap's range unknown, so no old index may
+    // remain beside it.
     swaps.sort_by_key(|swap| (swap.offset, swap.kind != FileKind::Log));
     for swap in swaps.iter() {
         let from = dir.join(swap.to_string());
@@ -94,8 +92,8 @@ fn finish<I: Io>(
     Ok(())
 }
 
-/// The offset behind the last batch of a new segment. All its batches must be sound, because the
-/// segments that it replaces are removed on the strength of that.
+/// The end offset of a new segment. All its batches must be valid, because the segments that it
+/// replaces are about to be removed.
 fn end_of<I: Io>(b: &mut Blocking<'_, I>, path: &Path, base: i64) -> Result<i64, OpenError> {
     let file =
         b.open(path, OpenHow::default()).map_err(OpenError::io("opening", path.to_path_buf()))?;

@@ -1,7 +1,5 @@
-//! Requests to delete records. Each moves the log's start, and is answered once that start is on
-//! the disk, where a restart would find it.
-//!
-//! The start is written down by whoever owns the checkpoint of log starts.
+//! DeleteRecords: each request advances the log start offset, and is acked once that offset is
+//! durable in the log-start checkpoint. The server writes the checkpoint.
 
 use std::collections::VecDeque;
 
@@ -10,10 +8,10 @@ use crate::log::acks::{Ack, AckError, Acks, Stamps, Waiter};
 use crate::log::turn::Wake;
 use crate::types::{AckLevel, Micros, Offset};
 
-/// A start that could not be written down is tried again this much later.
+/// The retry delay after a failed checkpoint.
 const SAVE_AGAIN_US: u64 = 1_000_000;
 
-/// Why records were not deleted.
+/// The reason why a DeleteRecords request was rejected.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DeleteRefusal {
     #[error("cleanup.policy has no `delete`: the topic's records are only ever compacted")]
@@ -26,14 +24,14 @@ pub enum DeleteRefusal {
     Closing,
 }
 
-/// Everybody who waits for a start to be written down, and how far that has come.
+/// The requests that wait for the log-start checkpoint.
 #[derive(Debug)]
 pub(super) struct StartSaving {
-    /// The start that is on the disk.
+    /// The checkpointed log start offset.
     saved: Offset,
     is_under_way: bool,
     not_before: Micros,
-    /// Each waits for the start that its request led to.
+    /// Each waiter with the log start offset after its request.
     waiters: VecDeque<(Waiter, Offset)>,
 }
 
@@ -61,8 +59,7 @@ fn ack(waiter: Waiter, start: Offset, result: Result<(), AckError>, now: Micros)
 }
 
 impl Retention {
-    /// Moves the log's start up to `before`; -1 stands for `high`, the high watermark. The waiter
-    /// is answered with the new start.
+    /// Advances the log start offset to `before`, or to the high watermark `high` for -1.
     pub fn delete_before(
         &mut self,
         before: i64,
@@ -82,7 +79,7 @@ impl Retention {
         Ok(())
     }
 
-    /// The start that somebody waits for to be written down, if that is not under way.
+    /// The log start offset to checkpoint, if a request waits and no checkpoint is in progress.
     pub fn start_to_save(&mut self, now: Micros, wake: &mut Wake) -> Option<Offset> {
         if self.saving.waiters.is_empty() || self.saving.is_under_way {
             return None;
@@ -95,7 +92,7 @@ impl Retention {
         Some(self.start)
     }
 
-    /// The start up to `saved` is on the disk; `None`: it could not be written.
+    /// Handles the offset that was checkpointed, or `None` if the write failed.
     pub fn start_saved(&mut self, saved: Option<Offset>, acks: &mut Acks, now: Micros) {
         self.saving.is_under_way = false;
         match saved {
@@ -111,7 +108,6 @@ impl Retention {
         }
     }
 
-    /// Everybody who waits for a start to be written down gets this error.
     pub fn refuse_waiters(&mut self, error: AckError, acks: &mut Acks, now: Micros) {
         for (waiter, start) in std::mem::take(&mut self.saving.waiters) {
             acks.answer(ack(waiter, start, Err(error), now));

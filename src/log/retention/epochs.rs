@@ -1,8 +1,7 @@
-//! Knows which leader epoch wrote which offsets, and what a reader of an older epoch has to be
-//! told.
+//! The leader-epoch cache of an open log, and truncation detection for readers (KIP-320).
 //!
-//! A new epoch is begun and written down by recovery, before a batch of it can be written. Here the
-//! list only loses epochs, when the log's start moves past them.
+//! Only recovery starts a new epoch, and checkpoints it before the first append. While the log is
+//! open, the cache only loses the epochs that the log start offset has passed.
 
 use super::Retention;
 use crate::format::checkpoint::EpochCache;
@@ -14,20 +13,19 @@ use crate::log::turn::Turn;
 use crate::throttle::log_seldom;
 use crate::types::{Micros, Offset};
 
-/// Up to where the log still is what a reader has read.
+/// The point up to which a reader's history matches the log.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Diverged {
     pub epoch: i32,
     pub end: Offset,
-    /// The reader's epoch is newer than all that this log ever had.
+    /// The reader's epoch is newer than any that this log has had.
     pub unknown: bool,
 }
 
-/// The file of leader epochs. It follows when it can: a start ignores epochs in it that are too
-/// old.
+/// The leader-epoch checkpoint. It may lag, because recovery ignores epochs before the log start.
 #[derive(Debug)]
 pub(super) struct EpochsFile {
-    /// That of a read-only log is left as recovery found it.
+    /// A read-only log leaves the file as recovery found it.
     is_read_only: bool,
     is_outdated: bool,
     replacement: Option<FileReplacement>,
@@ -38,7 +36,6 @@ impl EpochsFile {
         EpochsFile { is_read_only, is_outdated: false, replacement: None }
     }
 
-    /// The file has epochs that the log no longer has.
     pub fn outdated(&mut self) {
         self.is_outdated = true;
     }
@@ -53,7 +50,7 @@ impl EpochsFile {
         self.go_on(turn);
     }
 
-    /// The log is being closed: only a file that was begun is written.
+    /// At shutdown, completes a replacement in progress but starts no new one.
     pub fn finish(&mut self, turn: &mut Turn<'_>) {
         self.is_outdated = false;
         self.go_on(turn);
@@ -74,28 +71,27 @@ impl EpochsFile {
 }
 
 impl Retention {
-    /// Takes the completion of a step that writes the file of epochs.
     pub fn epochs_written(&mut self, result: Result<Outcome, Errno>) {
         let file = self.epochs_file.replacement.as_mut();
         file.expect("a completion belongs to a file").on_done(result);
     }
 
-    /// The end of the records of `epoch`, and the epoch that this is true of: the greatest known
-    /// one at or below it. `None` if it is newer than all that are known. The log ends at `end`.
+    /// The greatest known epoch up to `epoch`, and its end offset in a log that ends at `end`.
+    /// Returns `None` if `epoch` is newer than all known ones.
     pub fn end_offset_for_epoch(&self, epoch: i32, end: Offset) -> Option<(i32, Offset)> {
         let (epoch, end) = self.epochs.end_offset_for(epoch, end.get())?;
         Some((epoch, Offset::new(end).expect("epochs begin at offsets")))
     }
 
-    /// The epoch of the log's first record; -1 where that is not known.
+    /// The epoch of the log's first record, or -1 if it is unknown.
     pub fn epoch_at_start(&self) -> i32 {
         let oldest = self.epochs.entries().first();
         let start = self.start.get();
         oldest.filter(|oldest| oldest.start_offset <= start).map_or(-1, |oldest| oldest.epoch)
     }
 
-    /// Says whether a reader that has read up to `offset` in `last_epoch` has read something else
-    /// than what this log holds. Below the log's start there is nothing to compare.
+    /// Detects whether a reader that has read up to `offset` in `last_epoch` has diverged from this
+    /// log. Offsets before the log start cannot be compared.
     pub fn diverged(&self, offset: Offset, last_epoch: i32, end: Offset) -> Option<Diverged> {
         if last_epoch < 0 || offset < self.start {
             return None;

@@ -1,9 +1,8 @@
-//! The start of the log: which segments are deleted because they are too old or the log is too
-//! large, and how the start moves when records are deleted.
+//! Owns the log start offset, and deletes segments by age and size.
 //!
-//! `policy::retention` decides which segments these are: a new rule goes there. A retention pass
-//! moves the start and removes the sealed segments before it. Deleting records only moves the
-//! start; the next pass, or the next start of the server, removes what lies before it.
+//! `policy::retention` chooses the segments. A retention pass advances the log start offset and
+//! deletes the sealed segments before it. DeleteRecords only advances the offset, and leaves the
+//! segments to the next pass or the next recovery.
 
 mod delete_records;
 pub(super) mod epochs;
@@ -29,10 +28,10 @@ use crate::types::{Offset, WallMs};
 use delete_records::StartSaving;
 use epochs::EpochsFile;
 
-/// When a segment's file was last changed. Each segment has one.
+/// The cached modification time of a segment's file.
 #[derive(Debug)]
 pub(super) struct FileAge {
-    /// The time, and how long the file was when it was asked for.
+    /// The time, and the segment's size when it was requested.
     modified: Option<(WallMs, u64)>,
 }
 
@@ -42,16 +41,15 @@ impl FileAge {
     }
 }
 
-/// Segments removed since the log was opened.
+/// The counters of deletions since the log was opened.
 #[derive(Copy, Clone, Debug, Default)]
 pub(super) struct Deleted {
     pub segments: u64,
     pub bytes: u64,
-    /// Segments whose greatest timestamp lay in the future when their age was judged.
+    /// Segments whose maximum timestamp was in the future when their age was checked.
     pub from_the_future: u64,
 }
 
-/// The decision of a retention pass.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Decision {
     delete: SegmentsToDelete,
@@ -59,8 +57,7 @@ pub(super) struct Decision {
 }
 
 impl Decision {
-    /// If every segment is to be deleted, a new one has to begin first: gives the wall clock for
-    /// it.
+    /// Returns the wall-clock time for a roll, which is needed if all segments are to be deleted.
     pub fn takes_all(self, segments: &Segments) -> Option<WallMs> {
         (self.delete.count() == segments.len()).then_some(self.wall)
     }
@@ -68,16 +65,16 @@ impl Decision {
 
 #[derive(Debug)]
 pub(super) struct Retention {
-    /// Readers see nothing before it.
+    /// The log start offset.
     start: Offset,
     epochs: EpochCache,
     epochs_file: EpochsFile,
     saving: StartSaving,
-    /// The wall clock of the pass that is due or under way.
+    /// The wall-clock time of the pending retention pass.
     pass: Option<WallMs>,
-    /// The segment whose file's age was asked for, and how long the file was then.
+    /// The segment whose `stat` is in flight, and its size at the submission.
     asked: Option<(u32, u64)>,
-    /// Segments that end at or before this offset go once they are sealed.
+    /// Segments that end at or before this offset are deleted once they are sealed.
     delete_until: Offset,
     deleted: Deleted,
 }
@@ -96,7 +93,6 @@ impl Retention {
         }
     }
 
-    /// Readers see nothing before it.
     #[inline]
     pub fn start(&self) -> Offset {
         self.start
@@ -106,7 +102,7 @@ impl Retention {
         self.deleted
     }
 
-    /// Asks for a retention pass, unless one is under way. The next turns carry it out.
+    /// Requests a retention pass, unless one is pending.
     pub fn begin(&mut self, segments: &mut Segments, wall: WallMs) {
         if self.pass.is_some() {
             return;
@@ -119,8 +115,7 @@ impl Retention {
         }
     }
 
-    /// Decides what the pass under way deletes, if there is one. [`Retention::plan`] carries it
-    /// out, but for the last segment: a log keeps one.
+    /// Decides what the pending pass deletes. [`Retention::plan`] applies the decision.
     pub fn decide(
         &mut self,
         segments: &Segments,
@@ -176,7 +171,7 @@ impl Retention {
         turn.out.push(Task::Age, Op::Stat { path });
     }
 
-    /// Takes the age of the file that was asked for.
+    /// Handles the completion of a segment's `stat`.
     pub fn age_found(
         &mut self,
         segments: &mut Segments,
@@ -196,7 +191,7 @@ impl Retention {
         }
     }
 
-    /// Moves the start as decided, and removes the segments before it that are sealed.
+    /// Advances the log start offset as decided, and deletes the sealed segments before it.
     pub fn plan(
         &mut self,
         segments: &mut Segments,
@@ -216,7 +211,7 @@ impl Retention {
         self.epochs_file.plan(&self.epochs, turn);
     }
 
-    /// Moves the start to the first segment that stays.
+    /// Advances the log start offset to the first segment that stays.
     fn move_start_past(
         &mut self,
         delete: SegmentsToDelete,
@@ -240,7 +235,7 @@ impl Retention {
         );
     }
 
-    /// The start never moves back, and never past what readers see.
+    /// The log start offset never moves back, and never passes the high watermark.
     fn move_start(&mut self, to: Offset, high: Offset) {
         self.start = self.start.max(to.min(high));
         let before = self.epochs.entries().first().copied();
@@ -250,7 +245,7 @@ impl Retention {
         }
     }
 
-    /// Removes the segments that a pass has decided on, as far as they are sealed.
+    /// Deletes the segments that a pass has chosen, as far as they are sealed.
     fn delete_segments(&mut self, segments: &mut Segments, files: &mut Files, turn: &mut Turn<'_>) {
         loop {
             let first = segments.first_number();
@@ -267,16 +262,16 @@ impl Retention {
     }
 }
 
-/// The greatest timestamp that a segment is judged by, and when its file was last changed.
+/// The maximum timestamp by which a segment's age is judged, and its file's modification time.
 fn newest_and_modified(segment: &Segment, wall: WallMs) -> (WallMs, Option<WallMs>) {
     let size = segment.progress().staged().pos;
-    // A file that grew since it was asked for is as young as can be.
+    // A file that has grown since its `stat` counts as modified now.
     let time = |(time, then)| if then == size { time } else { wall };
     let (modified, newest) = (segment.age().modified.map(time), segment.index().max_timestamp().0);
     match segment.is_newest_certain() {
         true => (newest, modified),
-        // An index alone deletes nothing: the file must be as old as the index says. Without a
-        // time, that of the file is asked for.
+        // An unverified time index alone never deletes a segment: the file must be old, too. The
+        // value -1 makes the policy request the modification time.
         false => (modified.map_or(-1, |modified| modified.max(newest)), modified),
     }
 }

@@ -1,8 +1,8 @@
-//! The last steps of a full segment: its index files, the snapshot of its producers, and their
-//! names on the disk. After that a start may trust the segment without reading it.
+//! Seals a rolled and flushed segment: writes its index files and producer snapshot, then syncs the
+//! directory. After that, recovery may trust the segment without scanning it.
 //!
-//! Segments are sealed one by one, in their order. No append waits for any of this; a failure only
-//! means that the next start reads more.
+//! Segments are sealed one at a time, in order. No append waits for this, and a failure only makes
+//! the next recovery scan more.
 
 mod reindex;
 
@@ -24,17 +24,16 @@ use crate::io::{Errno, Op, Outcome};
 use crate::throttle::log_seldom;
 use crate::types::{Micros, Offset};
 
-/// After a failure the files are written again this much later.
+/// The retry delay after a failure.
 const RETRY_US: u64 = 5_000_000;
 
 #[derive(Debug)]
 enum Step {
     Files,
-    /// The directory is being synced.
+    /// The directory's `fsync` is in flight.
     Naming,
 }
 
-/// The segment that is being sealed.
 #[derive(Debug)]
 struct Seal {
     segment: u32,
@@ -46,19 +45,18 @@ struct Seal {
 pub(super) struct Sealer {
     current: Option<Seal>,
     retry_at: Micros,
-    /// Failures in a row.
+    /// The number of consecutive failures.
     failures: u32,
-    /// The offset of the newest snapshot on the disk.
+    /// The offset of the newest producer snapshot on disk.
     snapshot: Offset,
 }
 
 impl Sealer {
-    /// `snapshot`: the offset of the newest snapshot on the disk.
     pub fn new(snapshot: Offset) -> Sealer {
         Sealer { current: None, retry_at: Micros(0), failures: 0, snapshot }
     }
 
-    /// Forgets earlier failures: a log that is being closed tries once more.
+    /// Clears earlier failures, so that a closing log tries once more.
     pub fn retry_now(&mut self) {
         self.failures = 0;
         self.retry_at = Micros(0);
@@ -68,12 +66,12 @@ impl Sealer {
         self.current.is_none()
     }
 
-    /// The last try went wrong, and none is under way.
+    /// Returns true if the last attempt failed and no other is in progress.
     pub fn has_failed(&self) -> bool {
         self.failures > 0 && self.is_idle()
     }
 
-    /// Begins with the next segment that is complete, and goes on with the one under way.
+    /// Continues the current seal, or starts with the next complete segment.
     pub fn plan(&mut self, segments: &mut Segments, producers: &Producers, turn: &mut Turn<'_>) {
         if self.is_idle() {
             if turn.now < self.retry_at {
@@ -95,16 +93,14 @@ impl Sealer {
             return;
         }
         let end = segment.progress().staged().end;
-        // At a close a snapshot is written as Kafka does: not where there is one already, and never
-        // at the first offset of a log.
+        // As in Kafka, a shutdown writes no snapshot if one exists at that offset, or at offset 0.
         let snapshot = segment
             .snapshot()
             .cloned()
             .or_else(|| (end > self.snapshot).then(|| producers.snapshot()));
         let is_active = segment.phase() == Phase::Active;
         if is_active && segment.is_index_stored() && snapshot.is_none() {
-            // The files are as the last clean stop left them. So a stop of thousands of idle logs
-            // writes nothing.
+            // The files are unchanged since the last clean shutdown, so idle logs write nothing.
             segments.seal(number);
             return turn.wake.soon();
         }
@@ -135,8 +131,8 @@ impl Sealer {
         turn.out.push(Task::Seal, Op::SyncDir { path: turn.dir.to_path_buf() });
     }
 
-    /// A shortage of this process is no failure: a log that is being closed waits for its end, and
-    /// still ends clean.
+    /// A lack of descriptors or memory does not count as a failure: a closing log waits it out, and
+    /// still closes cleanly.
     fn fail(&mut self, errno: Errno, now: Micros, dir: &Path) {
         self.current = None;
         let is_shortage = errno.is_of_process();
@@ -146,8 +142,7 @@ impl Sealer {
         log_seldom!(warn, dir = %dir.display(), %errno, "indexes not written, later again");
     }
 
-    /// Takes a completion. Gives the number of the segment that is sealed now, if this was its last
-    /// step.
+    /// Handles a completion. Returns the segment's number if it is now sealed.
     pub fn done(
         &mut self,
         segments: &mut Segments,
@@ -178,7 +173,7 @@ impl Sealer {
     }
 }
 
-/// Both files of an index, if its entries are in memory.
+/// The replacements for both index files, if the entries are in memory.
 fn index_files(index: &SegmentIndex, base: Offset, dir: &Path) -> VecDeque<FileReplacement> {
     let Some((offset, time)) = index.entries() else { return VecDeque::new() };
     let file = |kind, bytes: &[u8]| {

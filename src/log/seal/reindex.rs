@@ -1,7 +1,7 @@
-//! Makes an index anew that a lookup found false, from the batches of its segment.
+//! Rebuilds a sealed segment's indexes online, after a lookup has found them corrupt.
 //!
-//! One segment at a time, one read at a time. Until the new files are in place, lookups read such a
-//! segment from its first byte on: slower, and right. At a start recovery does this in its own way.
+//! One segment is rebuilt at a time, with one read in flight. Until the new files are in place,
+//! lookups scan that segment from its start. Recovery has its own rebuild (`recovery::scan`).
 
 use std::collections::VecDeque;
 use std::path::Path;
@@ -22,23 +22,22 @@ use crate::log::segments::segment::{Phase, Segment};
 use crate::log::turn::{Turn, Wake};
 use crate::types::{Micros, Offset};
 
-/// Bytes read at once, of which only the headers of batches count.
+/// The size of one read. Only the batch headers in it are used.
 const READ_BYTES: u32 = 64 << 10;
 
 #[derive(Debug)]
 enum Step {
     Open,
     Read(HeldFile),
-    /// The new files are being written.
+    /// The new index files are being written.
     Files(VecDeque<FileReplacement>),
 }
 
-/// The segment whose index is being made.
 #[derive(Debug)]
 struct Job {
     segment: u32,
     step: Step,
-    /// All batches before it are in the index.
+    /// All batches before this position are indexed.
     pos: u64,
     index: SegmentIndex,
     in_flight: bool,
@@ -48,13 +47,12 @@ struct Job {
 pub(in crate::log) struct Reindexer {
     wanted: VecDeque<u32>,
     current: Option<Job>,
-    /// Segments that were read already. If lookups go astray in them again, the log itself is
-    /// wrong.
+    /// Segments that were already rebuilt. If lookups fail in one again, its `.log` is damaged.
     seen: Vec<u32>,
 }
 
 impl Reindexer {
-    /// The index files of this segment were found false.
+    /// Queues a segment whose index files are corrupt.
     pub fn want(&mut self, segments: &Segments, number: u32, wake: &mut Wake) {
         let is_sealed = segments.get(number).is_some_and(|one| one.phase() == Phase::Sealed);
         let is_known = self.wanted.contains(&number)
@@ -70,13 +68,12 @@ impl Reindexer {
         self.current.is_none()
     }
 
-    /// Segments were exchanged, so their numbers mean others now.
+    /// Clears the queue after compaction has renumbered the segments.
     pub fn forget(&mut self) {
         self.wanted.clear();
         self.seen.clear();
     }
 
-    /// Submits the next step, if there is one.
     pub fn plan(&mut self, segments: &mut Segments, turn: &mut Turn<'_>) {
         if self.current.is_none() && !turn.is_closing() {
             self.begin(segments, turn);
@@ -85,7 +82,7 @@ impl Reindexer {
         let base = segments.get(job.segment).map(Segment::base);
         let op = match (&mut job.step, base) {
             (Step::Files(_), _) => return self.write_files(segments, turn),
-            // Nobody needs the index any more, or the next start looks at it.
+            // The segment is deleted, or the log is closing and leaves the index to recovery.
             (_, None) => return self.current = None,
             _ if turn.is_closing() => return self.current = None,
             (Step::Open, Some(base)) => {
@@ -105,7 +102,7 @@ impl Reindexer {
 
     fn begin(&mut self, segments: &Segments, turn: &Turn<'_>) {
         while let Some(number) = self.wanted.pop_front() {
-            // Retention may have been faster.
+            // Retention may have deleted the segment.
             let Some(segment) = segments.get(number) else { continue };
             let index = SegmentIndex::empty(segment.base(), turn.config);
             let (step, pos, in_flight) = (Step::Open, 0, false);
@@ -134,7 +131,6 @@ impl Reindexer {
         }
     }
 
-    /// Takes the completion of a step.
     pub fn done(
         &mut self,
         segments: &Segments,
@@ -170,7 +166,7 @@ impl Reindexer {
         }
     }
 
-    /// Both files are in place: lookups may use them.
+    /// Installs the new index once both files are in place.
     fn end(&mut self, segments: &mut Segments, turn: &mut Turn<'_>) {
         let Some(job) = self.current.take() else { return };
         turn.wake.soon();
@@ -183,8 +179,8 @@ impl Reindexer {
 }
 
 impl Job {
-    /// Takes the headers in `bytes`, which lie at the job's position. Behind the last one the files
-    /// follow. Says whether the job can go on.
+    /// Indexes the headers in `bytes`, which were read at the job's position. After the last batch,
+    /// starts writing the files. Returns false if the job must be abandoned.
     fn index_batches(&mut self, segments: &Segments, bytes: &[u8], dir: &Path) -> bool {
         let Some(segment) = segments.get(self.segment) else { return false };
         let (from, end) = (self.pos, segment.progress().staged().pos);

@@ -7,37 +7,36 @@ use crate::log::durable::marks::Mark;
 use crate::log::lookup::damage::Damage;
 use crate::types::{Offset, WallMs};
 
-/// One segment in the state in which recovery leaves it. All its records are on the disk.
+/// The initial state of a segment, from recovery, compaction or a roll. Its records are flushed.
 #[derive(Debug)]
 pub(in crate::log) struct FoundSegment {
     pub base: Offset,
-    /// Behind its last record.
     pub end: Mark,
     pub phase: Phase,
     pub index: SegmentIndex,
-    /// The index files on the disk hold what `index` does.
+    /// The index files match `index`.
     pub index_stored: bool,
-    /// Its greatest timestamp is known from its batches, and not from its time index alone.
+    /// The maximum timestamp was verified against the batches, and not only read from the index.
     pub is_newest_certain: bool,
     pub first_timestamp: Option<WallMs>,
     pub found_at: WallMs,
-    /// Its file, if that is still open.
+    /// The `.log` file, if it is still open.
     pub file: Option<FileId>,
-    /// There is no file of it yet: the log creates one.
+    /// The file does not exist yet, and the log must create it.
     pub is_file_missing: bool,
     pub damage: Vec<Damage>,
-    /// Entries in its index of aborted transactions.
+    /// The number of entries in the `.txnindex` file.
     pub aborted: u64,
-    /// Those entries, while their file does not have its name yet.
+    /// Those entries, while the file has a temporary name.
     pub aborted_rows: Option<Vec<u8>>,
-    /// Offsets between it and the next segment, in a file that is gone.
+    /// The offset range of a missing segment between this one and the next.
     pub lost_behind: Option<(Offset, Offset)>,
-    /// The state of all producers as of its end, if that is still to be written down.
+    /// The producer snapshot at the segment's end, if it is still to be written.
     pub snapshot: Option<Vec<u8>>,
 }
 
 impl FoundSegment {
-    /// A sealed segment whose file is closed.
+    /// Describes a sealed segment whose file is closed.
     pub fn sealed(base: Offset, end: Mark, index: SegmentIndex, found_at: WallMs) -> FoundSegment {
         FoundSegment {
             base,

@@ -1,13 +1,10 @@
-//! The sparse indexes of a segment, which grow with it.
-//!
-//! They say where a lookup begins to read. Their format is that of the `.index` and `.timeindex`
-//! files (`format::index`).
+//! A segment's sparse offset and time indexes, in the format of their files (`format::index`).
 
 use crate::format::index::{self, IndexBuilder, TimeEntry};
 use crate::log::config::LogConfig;
 use crate::types::{Offset, WallMs};
 
-/// The state of an index behind an append, to go back there.
+/// The state of an index after an append, to which a rollback can return.
 #[derive(Clone, Debug)]
 pub(in crate::log) struct IndexPoint {
     builder: IndexBuilder,
@@ -15,18 +12,17 @@ pub(in crate::log) struct IndexPoint {
     time_len: usize,
 }
 
-/// The entries of both indexes.
 #[derive(Debug)]
 enum IndexBytes {
     Held {
         offset: Vec<u8>,
         time: Vec<u8>,
     },
-    /// They are in their files only, and are read when a lookup needs them.
+    /// The entries are not cached, and are loaded when a lookup needs them.
     OnDisk,
 }
 
-/// The sparse indexes of one segment: offsets to positions, and times to offsets.
+/// Maps offsets to file positions, and timestamps to offsets.
 #[derive(Debug)]
 pub(in crate::log) struct SegmentIndex {
     bytes: IndexBytes,
@@ -41,12 +37,12 @@ impl SegmentIndex {
         }
     }
 
-    /// With entries that are whole and checked; `builder` stands behind all batches.
+    /// Wraps validated entries. `builder` must have seen all batches.
     pub fn held(builder: IndexBuilder, offset: Vec<u8>, time: Vec<u8>) -> SegmentIndex {
         SegmentIndex { bytes: IndexBytes::Held { offset, time }, builder }
     }
 
-    /// For a sealed segment whose index files stay on the disk. `last` is its last time entry.
+    /// Creates the uncached index of a sealed segment whose last time entry is `last`.
     pub fn on_disk(base: Offset, config: &LogConfig, last: Option<TimeEntry>) -> SegmentIndex {
         let time = last.map(TimeEntry::encode).unwrap_or_default();
         let time = if last.is_some() { &time[..] } else { &[] };
@@ -54,13 +50,12 @@ impl SegmentIndex {
         SegmentIndex { bytes: IndexBytes::OnDisk, builder }
     }
 
-    /// Takes note of batches that the entries know already, of which one may have the greatest
-    /// timestamp.
+    /// Lets recovery report the timestamps of batches that are already indexed.
     pub fn builder_mut(&mut self) -> &mut IndexBuilder {
         &mut self.builder
     }
 
-    /// Takes note of a staged batch and keeps the entries it earns.
+    /// Records a staged batch, and adds index entries if they are due.
     pub fn on_batch(&mut self, pos: u64, last: Offset, max_timestamp: WallMs) {
         let Some((entry, timed)) = self.builder.on_batch(pos, last.get(), max_timestamp) else {
             return;
@@ -78,12 +73,11 @@ impl SegmentIndex {
         self.builder.is_full()
     }
 
-    /// The greatest timestamp (-1: none) and the last offset of the first batch that has it.
+    /// The maximum timestamp, or -1, and the last offset of the first batch that has it.
     pub fn max_timestamp(&self) -> (WallMs, i64) {
         self.builder.max_timestamp()
     }
 
-    /// Remembers how the index is now.
     pub fn point(&self) -> IndexPoint {
         let (offset_len, time_len) = match &self.bytes {
             IndexBytes::Held { offset, time } => (offset.len(), time.len()),
@@ -92,7 +86,7 @@ impl SegmentIndex {
         IndexPoint { builder: self.builder.clone(), offset_len, time_len }
     }
 
-    /// The entries of the offset index and of the time index, if they are in memory.
+    /// The entries of the offset index and of the time index, if they are cached.
     pub fn entries(&self) -> Option<(&[u8], &[u8])> {
         match &self.bytes {
             IndexBytes::Held { offset, time } => Some((offset, time)),
@@ -100,22 +94,19 @@ impl SegmentIndex {
         }
     }
 
-    /// Keeps entries that were read from the index files.
+    /// Caches entries that were read from the index files.
     pub fn keep_entries(&mut self, offset: Vec<u8>, time: Vec<u8>) {
         self.bytes = IndexBytes::Held { offset, time };
     }
 
-    /// Gives the memory of the entries back: their files have them.
     pub fn drop_entries(&mut self) {
         self.bytes = IndexBytes::OnDisk;
     }
 
-    /// Bytes of entries in memory.
     pub fn held_bytes(&self) -> usize {
         self.entries().map_or(0, |(offset, time)| offset.len() + time.len())
     }
 
-    /// Goes back to how the index was then.
     pub fn restore(&mut self, point: &IndexPoint) {
         if let IndexBytes::Held { offset, time } = &mut self.bytes {
             assert!(point.offset_len <= offset.len(), "an index is restored backwards only");
@@ -126,7 +117,7 @@ impl SegmentIndex {
         self.builder = point.builder.clone();
     }
 
-    /// Adds the closing time entry: the time index of a full segment ends with its true maximum.
+    /// Adds the final time entry, so that a sealed time index ends with the maximum timestamp.
     pub fn close(&mut self) {
         let Some(entry) = self.builder.close() else { return };
         if let IndexBytes::Held { time, .. } = &mut self.bytes {
@@ -134,30 +125,28 @@ impl SegmentIndex {
         }
     }
 
-    /// A position at or before the batch that holds `offset`; `None` when the entries are not in
-    /// memory.
+    /// A position at or before the batch that holds `offset`, if the entries are cached.
     pub fn floor(&self, base: Offset, offset: Offset) -> Option<u64> {
         let IndexBytes::Held { offset: entries, .. } = &self.bytes else { return None };
         let relative = u32::try_from(offset.since(base).clamp(0, i64::from(i32::MAX))).ok()?;
         Some(index::floor_offset(entries, relative).map_or(0, |entry| u64::from(entry.pos)))
     }
 
-    /// The position of the first indexed batch behind `pos`, if the entries are in memory.
+    /// The position of the first indexed batch after `pos`, if the entries are cached.
     pub fn next_indexed(&self, pos: u64) -> Option<u64> {
         let IndexBytes::Held { offset: entries, .. } = &self.bytes else { return None };
         index::offset_entries(entries).map(|entry| u64::from(entry.pos)).find(|at| *at > pos)
     }
 
-    /// The position of the last indexed batch before `pos`; 0 if there is none, or if the entries
-    /// are not in memory.
+    /// The position of the last indexed batch before `pos`, or 0 if none is cached.
     pub fn indexed_before(&self, pos: u64) -> u64 {
         let IndexBytes::Held { offset: entries, .. } = &self.bytes else { return 0 };
         let before = index::offset_entries(entries).map(|entry| u64::from(entry.pos));
         before.take_while(|at| *at < pos).last().unwrap_or(0)
     }
 
-    /// The entry that a search for `timestamp` begins at: no record up to this offset is newer than
-    /// this time, which is that of the batch with this offset.
+    /// The entry at which a search for `timestamp` starts: the timestamp of the batch with the
+    /// returned offset. No earlier record is newer.
     pub fn time_floor(&self, base: Offset, timestamp: WallMs) -> Option<(WallMs, Offset)> {
         let IndexBytes::Held { time, .. } = &self.bytes else { return None };
         let entry = index::floor_time(time, timestamp)?;

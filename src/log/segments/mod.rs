@@ -1,6 +1,7 @@
-//! The segments of a log in their order. Every part is lent this list and may read all of it.
+//! The ordered list of a log's segments, which all parts share.
 //!
-//! Each segment has a number, by which an operation under way finds it again.
+//! Each segment has a number, by which operations in flight refer to it. The *live* segments are
+//! the unsealed ones and the last one.
 
 pub(super) mod found;
 pub(super) mod index;
@@ -18,26 +19,26 @@ use crate::types::{Offset, WallMs};
 use found::FoundSegment;
 use segment::{Phase, Segment};
 
-/// Number of a log's first segment when it is opened. Compaction may make more segments than there
-/// were, and those get smaller numbers.
+/// The number of the first segment at open. Compaction may split segments and numbers them
+/// downwards.
 const FIRST_NUMBER: u32 = 1 << 16;
 
 #[derive(Debug)]
 pub(super) struct Segments {
     list: VecDeque<Segment>,
-    /// Number of the first one; the others follow on.
+    /// The number of the first segment. Numbers are consecutive.
     first: u32,
-    /// Number of the first one that is not sealed: everything before it is settled.
+    /// The number of the first live segment.
     live: u32,
-    /// Segments that were begun since the log was opened.
+    /// The number of rolls since the log was opened.
     rolls: u64,
-    /// Counts the exchanges. Each gives other numbers to sealed segments.
+    /// Incremented whenever compaction renumbers the sealed segments.
     edition: u32,
 }
 
 impl Segments {
     /// # Panics
-    /// When there is none: a log always has an active segment.
+    /// If `found` is empty: a log always has an active segment.
     pub fn new(found: VecDeque<FoundSegment>) -> Segments {
         assert!(!found.is_empty(), "a log has at least one segment");
         let mut bytes_before = 0;
@@ -63,12 +64,10 @@ impl Segments {
         self.list.back_mut().expect("a log has at least one segment")
     }
 
-    /// Number of the active one.
     pub fn active_number(&self) -> u32 {
         self.first + (self.list.len() - 1) as u32
     }
 
-    /// Number of the oldest one.
     pub fn first_number(&self) -> u32 {
         self.first
     }
@@ -81,8 +80,8 @@ impl Segments {
         self.list.get_mut(number.checked_sub(self.first)? as usize)
     }
 
-    /// Ends the active segment and begins one at `base`, which is the log's end. `snapshot` is the
-    /// state of all producers there.
+    /// Rolls to a new segment at `base`, the log end offset. `snapshot` is the producer state
+    /// there.
     pub fn roll(
         &mut self,
         base: Offset,
@@ -105,8 +104,7 @@ impl Segments {
         self.rolls
     }
 
-    /// Draws once for each active segment how much earlier than others it may roll. The directory
-    /// tells the partitions of a topic apart.
+    /// Draws the active segment's roll jitter. The directory makes it differ between partitions.
     pub fn draw_jitter(&mut self, dir: &Path, config: &LogConfig) {
         let active = self.active_mut();
         let mut seed = DefaultHasher::new();
@@ -115,7 +113,7 @@ impl Segments {
         active.set_jitter(draw_jitter(seed.finish(), jitter_ms, segment_ms));
     }
 
-    /// Everything that belongs to this segment is on the disk.
+    /// Marks a segment as sealed, once all its files are durable.
     pub fn seal(&mut self, number: u32) {
         self.get_mut(number).expect("a segment stays until it is sealed").seal();
         self.pass_sealed();
@@ -129,8 +127,8 @@ impl Segments {
         }
     }
 
-    /// Removes the newest segment from the list if nothing of it was written, where `end` is the
-    /// end of what was. If there is no such segment, the active one forgets what was never written.
+    /// One step of a rollback to `end`: removes and returns the newest segment if it starts after
+    /// `end`. Otherwise rolls the active segment's index back.
     pub fn take_back(&mut self, end: Offset) -> Option<Segment> {
         if self.active().base() <= end {
             self.active_mut().take_back();
@@ -142,7 +140,6 @@ impl Segments {
         Some(segment)
     }
 
-    /// Removes the oldest segment from the list. A log always keeps one.
     pub fn remove_first(&mut self) -> Segment {
         assert!(self.list.len() > 1, "a log keeps at least one segment");
         let segment = self.list.pop_front().expect("checked above");
@@ -152,23 +149,22 @@ impl Segments {
         segment
     }
 
-    /// Whoever remembers the number of a sealed segment has to look again when this has changed.
+    /// A saved number of a sealed segment is only valid while this value is unchanged.
     pub fn edition(&self) -> u32 {
         self.edition
     }
 
-    /// Says whether `new` segments can take the place of `old` ones: they need numbers.
+    /// Returns true if there are enough numbers to replace `old` segments with `new` ones.
     pub fn has_numbers_for(&self, old: usize, new: usize) -> bool {
         self.first as usize + old >= new
     }
 
-    /// Says whether this number still means the segment that it meant in that edition.
+    /// Returns true if `number` still refers to the segment that it did in `edition`.
     pub fn still_has(&self, number: u32, edition: u32) -> bool {
         self.edition == edition && self.get(number).is_some()
     }
 
-    /// Puts sealed segments into the place of `many` others, from number `from` on. All later ones
-    /// keep their numbers.
+    /// Replaces `many` sealed segments, starting at number `from`. Later ones keep their numbers.
     pub fn exchange(&mut self, from: u32, many: usize, new: Vec<FoundSegment>) -> Vec<Segment> {
         let at = (from - self.first) as usize;
         let mut old = self.list.split_off(at);
@@ -188,8 +184,7 @@ impl Segments {
         old.into()
     }
 
-    /// Number of the segment with the greatest base at or below `offset`; of the first one for
-    /// anything before it.
+    /// The number of the last segment whose base offset is at most `offset`, or else of the first.
     pub fn floor(&self, offset: Offset) -> u32 {
         let above = self.list.partition_point(|segment| segment.base() <= offset);
         self.first + above.saturating_sub(1) as u32
@@ -205,19 +200,17 @@ impl Segments {
         self.live == self.active_number()
     }
 
-    /// All segments that are not sealed yet.
     pub fn live(&self) -> impl Iterator<Item = &Segment> {
         self.list.iter().skip((self.live - self.first) as usize)
     }
 
-    /// All segments that are not sealed yet, with their numbers.
     pub fn live_mut(&mut self) -> impl Iterator<Item = (u32, &mut Segment)> {
         let live = self.live;
         let skip = (live - self.first) as usize;
         self.list.iter_mut().skip(skip).enumerate().map(move |(i, s)| (live + i as u32, s))
     }
 
-    /// The segment that an operation under way named: it stays live until that has ended.
+    /// Finds a segment by the id in an operation's tag. It stays live until the completion.
     pub fn live_by_id(&mut self, id: u32) -> (u32, &mut Segment) {
         self.live_mut().find(|(number, _)| Task::is(id, *number)).expect("in flight, so live")
     }
@@ -230,18 +223,17 @@ impl Segments {
         self.list.iter_mut()
     }
 
-    /// Readers may see bytes of a later segment than `number`.
+    /// Returns true if a segment after `number` has visible bytes.
     pub fn shows_more_behind(&self, number: u32) -> bool {
         (number + 1..=self.active_number())
             .any(|later| self.get(later).is_some_and(|s| s.progress().visible().pos > 0))
     }
 
-    /// Base of the segment after `number`.
     pub fn next_base(&self, number: u32) -> Option<Offset> {
         self.get(number + 1).map(Segment::base)
     }
 
-    /// Keeps at most `bytes_max` of sealed indexes in memory, that of `spared` in any case.
+    /// Evicts sealed indexes, oldest first, down to `bytes_max`. That of `spared` stays.
     pub fn trim_indexes(&mut self, bytes_max: usize, spared: u32) {
         let first = self.first;
         let mut held: usize = self.list.iter().map(sealed_index_bytes).sum();
@@ -257,7 +249,7 @@ impl Segments {
         }
     }
 
-    /// Bytes of all index entries in memory.
+    /// The size of all cached index entries.
     pub fn index_bytes(&self) -> usize {
         self.list.iter().map(|segment| segment.index().held_bytes()).sum()
     }
@@ -267,9 +259,9 @@ impl Segments {
     }
 }
 
-/// Bytes of index entries that could be read from their files again.
+/// The size of the cached entries that could be reloaded from their files.
 fn sealed_index_bytes(segment: &Segment) -> usize {
-    // A segment without its final name has no index files that could be read.
+    // The index files of a compacted segment cannot be read before their final rename.
     let is_stored = segment.phase() == Phase::Sealed && segment.file().is_named();
     if is_stored { segment.index().held_bytes() } else { 0 }
 }

@@ -1,8 +1,5 @@
-//! One segment of a log: what all parts may know of it, and a struct for each part that keeps data
-//! about every segment.
-//!
-//! Only its part can change the fields of such a struct, which is called a column. Whoever is lent
-//! a segment may read all columns.
+//! One segment: the state that all parts share, and a struct for each part that keeps its own
+//! per-segment state. Any part may read those structs, but only the owner changes them.
 
 use super::found::FoundSegment;
 use super::index::{IndexPoint, SegmentIndex};
@@ -20,11 +17,11 @@ use crate::types::{Offset, WallMs};
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(in crate::log) enum Phase {
-    /// It takes appends.
+    /// The segment takes appends.
     Active,
-    /// It takes no more appends; its last writes, its flush and its indexes may be under way.
+    /// The segment takes no more appends. Its last writes, flush and indexes may be in progress.
     Rolled,
-    /// All of it is on the disk, indexes and name included.
+    /// The records, indexes and directory entries are durable.
     Sealed,
 }
 
@@ -32,37 +29,36 @@ pub(in crate::log) enum Phase {
 pub(in crate::log) struct Segment {
     base: Offset,
     phase: Phase,
-    /// Bytes of the log before this segment, counted since the log was opened.
+    /// The size of the earlier segments, including those deleted since the log was opened.
     bytes_before: u64,
-    /// When this process created or opened the segment.
+    /// The time at which this process created or opened the segment.
     created: WallMs,
-    /// Drawn once, so that the logs of a topic do not all roll at the same time.
+    /// Keeps the partitions of a topic from rolling at the same time.
     jitter_ms: i64,
     first_timestamp: Option<WallMs>,
     index: SegmentIndex,
-    /// The index files hold what the index in memory does.
+    /// The index files match `index`.
     index_stored: bool,
-    /// The index as it was behind the last append that is written or in the journal.
+    /// The index state after the last append that is written or journaled.
     index_written: IndexPoint,
-    /// The greatest timestamp is known from the batches. If only the time index says so, that is no
-    /// reason to delete anything.
+    /// The maximum timestamp was verified against the batches, so retention may rely on it.
     is_newest_certain: bool,
-    /// The state of all producers as of the segment's end, once it takes no more appends.
+    /// The producer snapshot at the segment's end, from the roll until the segment is sealed.
     snapshot: Option<Vec<u8>>,
     progress: Progress,
     file: LogFile,
     room: PreparedRoom,
     damage: KnownDamage,
     age: FileAge,
-    /// Entries in the file that lists aborted transactions. A broker wrote them: none are added
-    /// while the log is open, because ringlog has no transactions.
+    /// The number of entries in the `.txnindex` file. Only a Kafka broker adds any, because ringlog
+    /// has no transactions.
     aborted: u64,
-    /// Those entries, while the file does not have its name yet.
+    /// Those entries, while the file has a temporary name.
     aborted_rows: Option<Vec<u8>>,
 }
 
 impl Segment {
-    /// A new segment, whose file is still to be created.
+    /// Creates an empty active segment, whose file does not exist yet.
     pub(super) fn new(base: Offset, bytes_before: u64, config: &LogConfig, now: WallMs) -> Segment {
         let index = SegmentIndex::empty(base, config);
         let end = Mark { end: base, pos: 0 };
@@ -163,33 +159,29 @@ impl Segment {
         self.file.id()
     }
 
-    /// The log's end when everything before `at` is in it.
+    /// Converts a position in this segment to one in the log.
     #[inline]
     pub fn point(&self, at: Mark) -> LogPoint {
         LogPoint { end: at.end, bytes: self.bytes_before + at.pos }
     }
 
-    /// The number of aborted transactions that its `.txnindex` file lists.
     pub fn aborted(&self) -> u64 {
         self.aborted
     }
 
-    /// The entries of that file, if they have to be taken from memory.
     pub fn aborted_rows(&self) -> Option<&[u8]> {
         self.aborted_rows.as_deref()
     }
 
-    /// All its files have their names now.
+    /// Notes that the segment's files have their final names.
     pub fn named(&mut self) {
         self.aborted_rows = None;
     }
 
-    /// Its greatest timestamp is known from its batches.
     pub fn is_newest_certain(&self) -> bool {
         self.is_newest_certain
     }
 
-    /// The index files on the disk hold all entries.
     pub fn is_index_stored(&self) -> bool {
         self.index_stored
     }
@@ -220,18 +212,18 @@ impl Segment {
         }
     }
 
-    /// All its bytes are on the disk, and there will be no more.
+    /// Returns true if the segment is rolled and its `.log` is final and flushed.
     pub fn is_complete(&self) -> bool {
         self.phase != Phase::Active && self.is_settled()
     }
 
-    /// All staged bytes are on the disk, and the file holds nothing else.
+    /// Returns true if all staged bytes are flushed and no preallocated space follows them.
     pub fn is_settled(&self) -> bool {
         self.progress.is_on_disk() && !self.room.is_longer(self.progress.staged().pos)
     }
 
-    /// No operation is under way that changes its file. All columns are named here, so that a new
-    /// one has to be thought of.
+    /// Returns true if no operation in flight changes the file. The pattern lists every field, so
+    /// that a new one cannot be overlooked.
     pub fn is_idle(&self) -> bool {
         let Segment {
             progress,
@@ -256,15 +248,15 @@ impl Segment {
         progress.is_idle() && file.is_idle() && room.is_idle()
     }
 
-    /// No more records come, and all are written: the file may be cut to them. `is_ending`: the log
-    /// is being closed, so that also the active segment ends.
+    /// Returns true if the segment is final and written, but its file is longer than its records.
+    /// `is_ending` is true if the log is closing, which also ends the active segment.
     pub fn is_to_be_cut(&self, is_ending: bool) -> bool {
         let has_ended = self.phase == Phase::Rolled || (self.phase == Phase::Active && is_ending);
         let is_written = self.progress.written() == self.progress.staged();
         has_ended && is_written && self.room.is_longer(self.progress.staged().pos)
     }
 
-    /// A batch was placed at `pos`: it gets its index entry, if one is due.
+    /// Indexes a batch that was staged at `pos`.
     #[inline]
     pub fn place(&mut self, pos: u64, last: Offset, max_timestamp: WallMs) {
         self.index_stored = false;
@@ -274,13 +266,12 @@ impl Segment {
         }
     }
 
-    /// An append can no longer be taken back. Behind it, the index was like this.
+    /// Saves the index state after an append that can no longer be rolled back.
     #[inline]
     pub fn index_written(&mut self, point: IndexPoint) {
         self.index_written = point;
     }
 
-    /// Takes no more appends.
     pub(super) fn roll(&mut self, snapshot: Vec<u8>) {
         self.phase = Phase::Rolled;
         self.snapshot = Some(snapshot);
@@ -291,7 +282,7 @@ impl Segment {
         self.snapshot = None;
     }
 
-    /// Forgets index entries of what was never written. It is the active segment again.
+    /// Makes the segment active again, and drops the index entries of rolled-back appends.
     pub(super) fn take_back(&mut self) {
         self.phase = Phase::Active;
         self.snapshot = None;
@@ -301,12 +292,10 @@ impl Segment {
         }
     }
 
-    /// Ends the time index with the greatest timestamp.
     pub fn close_index(&mut self) {
         self.index.close();
     }
 
-    /// Keeps index entries that were read from the disk.
     pub fn keep_entries(&mut self, offset: Vec<u8>, time: Vec<u8>) {
         self.index.keep_entries(offset, time);
     }
@@ -315,7 +304,7 @@ impl Segment {
         self.index.drop_entries();
     }
 
-    /// Takes an index that was made anew from the batches, and is on the disk.
+    /// Installs an index that was rebuilt from the batches and written to its files.
     pub fn replace_index(&mut self, index: SegmentIndex) {
         self.index = index;
         self.is_newest_certain = true;

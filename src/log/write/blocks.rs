@@ -1,74 +1,70 @@
-//! Copies appends into aligned memory for direct writes, and decides which blocks may leave. The
-//! newest bytes stay here for readers, because the page cache knows nothing of them.
+//! Copies appends into aligned buffers for `O_DIRECT`, and decides which blocks to write. The
+//! newest bytes stay cached here for readers, because they are not in the page cache.
 //!
 //! ```text
-//! file    |....whole blocks, written....|..whole blocks, to leave..|tail|
-//! memory   `kept`, for readers           window (and `full` ones)   copied when it leaves
+//! file    |....whole blocks, written....|..whole blocks, unwritten..|tail|
+//! memory   `kept`, for readers           `full` and `window`          copied for its write
 //! ```
 //!
-//! No block is in two writes in flight, because the device may run them in either order. Whole
-//! blocks leave at once, several writes of them at a time. The tail block leaves as a copy, padded
-//! with zeros, unless many appends are coming that will fill it soon. Until that write has landed,
-//! nothing that begins in the block leaves. It is written again when it is full.
+//! No block is in two concurrent writes, because the device may reorder them. Whole blocks are
+//! written at once, in several concurrent writes. The partial tail block is written as a
+//! zero-padded copy, unless more appends are expected to fill it soon. Nothing that starts in that
+//! block is written until this write completes. The block is rewritten when it is full.
 //!
-//! A torn rewrite takes no acked record: each sector holds either the old bytes or the new ones,
-//! and where there were old bytes both are the same.
+//! A torn rewrite loses no acked record: each sector holds either the old or the new bytes, and the
+//! two are identical wherever the old ones held records.
 
 use std::collections::VecDeque;
 
 use crate::io::buffers::{CLASS_BYTES, DIRECT_BLOCK, Group, Pool, Shared, Slice, Window};
 
 const BLOCK: u64 = DIRECT_BLOCK as u64;
-/// The first window of a log has this size. Each full one is followed by one of twice its size, up
-/// to the most.
+/// The size of a log's first window. Each full window doubles it, up to the maximum.
 const WINDOW_BYTES_MIN: usize = CLASS_BYTES[1];
 const WINDOW_BYTES_MAX: usize = CLASS_BYTES[3];
-/// While many appends are coming, this many bytes are worth a write of their own. Fewer wait while
-/// a write is in flight, and leave with the tail when none is.
+/// While more appends are expected, this many bytes justify a write. Fewer wait for the writes in
+/// flight, and are then written together with the tail block.
 const COMPANY_BYTES: u64 = 32 << 10;
 
-/// One write, ready to be submitted.
+/// A write that is ready to be submitted.
 #[derive(Debug)]
 pub(in crate::log) struct BlockWrite {
     pub segment: u32,
     pub pos: u64,
     pub bufs: Group,
-    /// The log's bytes in it end here; behind them it is padded.
+    /// The position at which the log's bytes end and the padding starts.
     pub reach: u64,
-    /// It covers the tail block.
+    /// The write includes the partial tail block.
     pub has_tail: bool,
 }
 
-/// Limits of the next write.
+/// The constraints on the next write.
 #[derive(Copy, Clone, Debug)]
 pub(in crate::log) struct Bounds {
-    /// Writes in flight.
+    /// The number of writes in flight.
     pub in_flight: usize,
     /// More appends are expected soon.
     pub crowded: bool,
     /// The write must not go past this position.
     pub stop: u64,
-    /// All bytes leave in one write.
+    /// All pending bytes must go into one write.
     pub whole: bool,
 }
 
-/// The bytes of one segment that have not left yet.
+/// The unwritten bytes of one segment.
 #[derive(Debug)]
 struct Run {
     segment: u32,
-    /// Whole blocks that follow each other, up to `pos`.
+    /// Consecutive whole blocks that end at `pos`.
     full: VecDeque<Shared>,
-    /// The number of bytes in `full`.
     full_bytes: u64,
-    /// The bytes from `pos` on.
     window: Window,
-    /// The position where `window` begins, which is the beginning of a block.
+    /// The block-aligned file position of `window`.
     pos: u64,
-    /// Writes that were submitted hold the bytes up to here.
+    /// The position up to which writes were submitted.
     sent: u64,
     tail_flying: bool,
-    /// This many bytes at the beginning of the first block are only in the file, and have to be
-    /// read.
+    /// The number of bytes at the start of the first block that must be read from the file.
     gap: usize,
     /// The first block, if it is full except for the gap.
     first: Option<Slice>,
@@ -93,7 +89,7 @@ struct Kept {
 
 #[derive(Debug)]
 pub(in crate::log) struct Blocks {
-    /// Runs of segments, the oldest first; the last one takes appends.
+    /// One run per segment, oldest first. The last one takes appends.
     runs: VecDeque<Run>,
     kept: VecDeque<Kept>,
     kept_bytes: usize,
@@ -102,7 +98,7 @@ pub(in crate::log) struct Blocks {
 }
 
 impl Blocks {
-    /// Keeps at most `kept_bytes_max` bytes for readers.
+    /// Caches at most `kept_bytes_max` bytes for readers.
     pub fn new(kept_bytes_max: usize) -> Blocks {
         Blocks {
             runs: VecDeque::new(),
@@ -113,7 +109,7 @@ impl Blocks {
         }
     }
 
-    /// Takes an append's bytes, which lie at `pos` of the segment, behind all others.
+    /// Copies in an append, which starts at `pos`, the current end of its segment.
     pub fn stage(&mut self, pool: &Pool, segment: u32, pos: u64, bytes: &[u8]) {
         if self.runs.back().is_none_or(|run| run.segment != segment) {
             self.begin_run(pool, segment, pos, bytes.len());
@@ -138,8 +134,7 @@ impl Blocks {
         let gap = (pos % BLOCK) as usize;
         let mut window = match gap {
             0 => self.window(pool, len),
-            // The window has one block only: the rest must not wait in memory that is still to be
-            // changed.
+            // One block only: later bytes must not share a buffer that the read still changes.
             _ => pool.window_past_bound(DIRECT_BLOCK),
         };
         window.grow(gap);
@@ -157,13 +152,13 @@ impl Blocks {
     }
 
     fn window(&self, pool: &Pool, wanted: usize) -> Window {
-        // Many logs together must not take all the memory for what each could use.
+        // Use small windows under memory pressure, so that many logs don't exhaust the pool.
         let crowded = pool.in_use() > pool.bytes_max() / 4;
         let bytes = if crowded { WINDOW_BYTES_MIN } else { self.window_bytes };
         pool.window_past_bound(wanted.clamp(bytes, WINDOW_BYTES_MAX))
     }
 
-    /// A full window's whole blocks wait for their write, and its tail moves to the next one.
+    /// Queues the whole blocks of a full window for writing, and moves its tail to `next`.
     fn turn_over(&mut self, mut next: Window) {
         let run = self.runs.back_mut().expect("the caller has one");
         let whole = run.window.len() / DIRECT_BLOCK * DIRECT_BLOCK;
@@ -199,19 +194,17 @@ impl Blocks {
         self.runs.iter().position(|run| run.sent < run.end())
     }
 
-    /// Bytes wait for a write.
     pub fn has_unsent(&self) -> bool {
         self.unsent().is_some()
     }
 
-    /// The segment whose bytes leave next, and the position of the block that must be read from its
-    /// file first, if there is one.
+    /// The segment to write next, and the position of a block that must be read first, if any.
     pub fn next_segment(&self) -> Option<(u32, Option<u64>)> {
         let run = &self.runs[self.unsent()?];
         Some((run.segment, (run.gap > 0).then(|| run.pos - run.full_bytes)))
     }
 
-    /// Takes the block that was read. False if the file does not have what the log put there.
+    /// Fills the gap from the block that was read. Returns false if the file was too short.
     pub fn fill_gap(&mut self, segment: u32, bytes: &[u8]) -> bool {
         let Some(run) = self.runs.iter_mut().find(|run| run.segment == segment && run.gap > 0)
         else {
@@ -229,7 +222,7 @@ impl Blocks {
         true
     }
 
-    /// Gives the next write, or none now. It is built in one of `empty_groups`, if there is any.
+    /// Returns the next write, if one is due. It reuses one of `empty_groups` if possible.
     pub fn next(
         &mut self,
         pool: &Pool,
@@ -243,7 +236,7 @@ impl Blocks {
         if run.tail_flying || run.gap > 0 || bounds.stop < run.end().next_multiple_of(BLOCK) {
             return None;
         }
-        // A segment that rolled gets no more appends, so its tail need not wait for any.
+        // A rolled segment gets no more appends, so its tail need not wait for any.
         let (patient, few) = (bounds.crowded && is_last, run.end() - from < COMPANY_BYTES);
         if patient && few && bounds.in_flight > 0 && !bounds.whole {
             return None;
@@ -280,7 +273,7 @@ impl Blocks {
         Some(write)
     }
 
-    /// Puts a copy of the tail block into the write: the block itself goes on filling meanwhile.
+    /// Adds a zero-padded copy of the tail block to the write. The original keeps filling.
     fn send_tail(&mut self, pool: &Pool, at: usize, write: &mut BlockWrite) {
         let run = &mut self.runs[at];
         let len = run.window.len();
@@ -295,18 +288,18 @@ impl Blocks {
         run.tail_flying = true;
     }
 
-    /// A write that covered the tail block has landed.
+    /// Notes that the write of a segment's tail block has completed.
     pub fn tail_landed(&mut self, segment: u32) {
         if let Some(run) = self.runs.iter_mut().find(|run| run.segment == segment) {
             run.tail_flying = false;
         }
-        // Segments that take no more appends go when everything of them has landed.
+        // The run of a rolled segment is dropped once it is fully written.
         while self.runs.len() > 1 && self.runs[0].is_settled() {
             self.runs.pop_front();
         }
     }
 
-    /// The bytes of a range, if all of them are here.
+    /// The bytes of a range, if all of them are cached.
     pub fn read(&self, pool: &Pool, segment: u32, pos: u64, len: u64) -> Option<Vec<Shared>> {
         let (mut at, end) = (pos, pos + len);
         let place = |kept: &Kept| (kept.segment, kept.pos + kept.bytes.len() as u64);
@@ -330,7 +323,7 @@ impl Blocks {
         Some(found)
     }
 
-    /// Gives memory back: the file has what readers and the next append need.
+    /// Frees the buffers whose bytes can be read from the file again.
     pub fn forget(&mut self) {
         self.kept.clear();
         self.kept_bytes = 0;
@@ -339,7 +332,7 @@ impl Blocks {
         }
     }
 
-    /// Forgets everything: what has not left never will.
+    /// Drops everything, including unwritten bytes.
     pub fn clear(&mut self) {
         self.runs.clear();
         self.kept.clear();
@@ -353,7 +346,7 @@ mod tests {
     use super::*;
     use crate::io::sim::Prng;
 
-    /// Lands a write at once, as on a device that is never late.
+    /// Completes a write at once.
     fn land(blocks: &mut Blocks, file: &mut Vec<u8>, write: &BlockWrite) {
         let (pos, len) = (write.pos as usize, write.bufs.len());
         assert!(pos % DIRECT_BLOCK == 0 && len > 0 && len % DIRECT_BLOCK == 0, "{write:?}");
@@ -365,8 +358,7 @@ mod tests {
         }
     }
 
-    /// Whatever lengths come, wherever the first begins: the file gets them in whole blocks, and
-    /// readers find them.
+    /// For any lengths and any start position, the file gets whole blocks and readers find them.
     #[test]
     fn bytes_leave_in_whole_blocks_and_stay_readable() {
         for seed in 0..200 {
@@ -390,7 +382,7 @@ mod tests {
                     land(&mut blocks, &mut file, &write);
                 }
                 let from = log.len() - bytes.len();
-                // The first block is not kept where the file had its front.
+                // The first block is not cached if its start was read from the file.
                 let held = blocks.read(&pool, 7, from as u64, bytes.len() as u64);
                 assert!(held.is_some() || from < begun + DIRECT_BLOCK, "seed {seed}");
                 if let Some(held) = held {

@@ -1,7 +1,5 @@
-//! The block that a direct write begins in, when only the file has its first bytes.
-//!
-//! Direct writes are whole blocks. After a log was opened, its end usually lies inside a block, so
-//! that block is read once before the first append can be written.
+//! Read-modify-write of the first block: a reopened log usually ends inside a block, which is read
+//! once before the first `O_DIRECT` write.
 
 use super::Writer;
 use crate::io::buffers::DIRECT_BLOCK;
@@ -11,7 +9,7 @@ use crate::log::segments::Segments;
 use crate::log::turn::{Trouble, Turn};
 
 impl Writer {
-    /// Asks for the block if the next write needs it.
+    /// Reads the partial block at the end of the file, if the next `O_DIRECT` write needs it.
     pub(super) fn read_first_block(&mut self, segments: &Segments, turn: &mut Turn<'_>) {
         let next = self.blocks.as_ref().and_then(|blocks| blocks.next_segment());
         let Some((number, Some(pos))) = next else { return };
@@ -23,7 +21,6 @@ impl Writer {
         self.is_reading_block = true;
     }
 
-    /// Takes the block that was read.
     pub fn first_block_read(
         &mut self,
         segments: &Segments,
@@ -37,7 +34,7 @@ impl Writer {
         let (Some(segment), Some(blocks)) = (segment, &mut self.blocks) else { return Ok(()) };
         match result {
             Ok(_) if blocks.fill_gap(segment, into.bytes()) => Ok(()),
-            // The file is shorter than the log: somebody cut it while the server ran.
+            // The file is shorter than the log: another process has truncated it.
             Ok(_) => Err(Trouble::Lost { segment, pos, errno: Errno::EIO }),
             Err(errno) if errno.is_transient() || errno.is_of_process() => Ok(()),
             Err(errno) => Err(Trouble::Lost { segment, pos, errno }),

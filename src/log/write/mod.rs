@@ -1,9 +1,9 @@
-//! Turns staged appends into writes, and says which appends are written.
+//! Turns staged appends into writes, and tracks which appends are written.
 //!
-//! Buffered writes take the bytes of the appends themselves, and several neighbours leave as one
-//! vectored write. For direct writes (O_DIRECT), appends are first copied into aligned `blocks`,
-//! and a write may end inside an append. Either way an append counts as written once every write up
-//! to its end has landed: a write that overtook an older one waits for it.
+//! Buffered writes use the appends' own buffers, and coalesce neighbours into one vectored write.
+//! For `O_DIRECT`, appends are first copied into aligned `blocks`, and a write may end inside an
+//! append. Writes may complete out of order: an append counts as written once every write up to its
+//! end has completed.
 
 mod blocks;
 mod first_block;
@@ -23,62 +23,59 @@ use crate::policy::flush::writes_durably;
 use crate::policy::group::{GroupLimits, may_write, takes};
 use crate::types::Offset;
 
-/// A write that made no progress is tried again at most this often in a row.
+/// The maximum number of consecutive retries of a write that makes no progress.
 const STALLS_MAX: u8 = 16;
 
-/// When this many appends wait at once, the next one is expected soon.
+/// With this many concurrent appends, another one is expected soon.
 const CROWD: usize = 4;
 
-/// One append with its place.
+/// An append with its place in the log.
 #[derive(Clone, Debug)]
 pub(super) struct StagedAppend {
     pub bytes: Shared,
     pub segment: u32,
     pub pos: u64,
-    /// Behind its last record and byte.
     pub end: Mark,
-    /// The segment's index as it is behind this append.
+    /// The state of the segment's index after this append.
     pub index: IndexPoint,
 }
 
-/// The rules for the next write.
 #[derive(Copy, Clone, Debug)]
 struct WriteRules {
     policy: FlushPolicy,
     limits: GroupLimits,
     how: WriteHow,
-    /// A durable direct write may make its file longer. It may not with ext4 before Linux 6.7,
-    /// which could leave the new length behind.
+    /// See `LogConfig::grows_durably`.
     grows_durably: bool,
 }
 
 #[derive(Debug)]
 enum FlightState {
     Flying,
-    /// To be submitted again from where it stopped.
+    /// A short write, whose remaining bytes must be resubmitted.
     Resume(Group),
     Finished,
-    /// It has ended without writing all of its bytes, so nothing behind it counts as written.
+    /// The write is incomplete, so nothing after it counts as written.
     Failed,
 }
 
-/// One write, from its first submission until its appends are counted.
+/// One write, from its first submission until its appends count as written.
 #[derive(Debug)]
 struct Flight {
     number: u32,
     segment: u32,
-    /// The position of the next byte.
+    /// The position of the next byte to write.
     pos: u64,
-    /// The log's bytes in it end here; a direct write goes on to its block's end.
+    /// The end of the log's bytes. An `O_DIRECT` write continues to the end of the block.
     reach: u64,
     has_tail: bool,
     how: WriteHow,
     state: FlightState,
-    /// Submissions in a row that made no progress.
+    /// The number of consecutive submissions without progress.
     stalls: u8,
 }
 
-/// The end of an append, or of the last of those that left in one buffered write.
+/// The end of an append, or of the last append in a buffered write.
 #[derive(Debug)]
 struct Ended {
     segment: u32,
@@ -87,70 +84,66 @@ struct Ended {
 }
 
 impl Ended {
-    /// All of it lies before `reach` in that segment.
     fn is_within(&self, segment: u32, reach: u64) -> bool {
         (self.segment, self.end.pos) <= (segment, reach)
     }
 }
 
-/// Appends that are written now, up to `end`.
+/// Reports that the appends up to `end` are written.
 #[derive(Debug)]
 pub(super) struct Finished {
     pub segment: u32,
     pub end: Mark,
     pub index: IndexPoint,
-    /// All their writes were durable ones: no flush is needed for them.
+    /// All their writes used `RWF_DSYNC`, so they need no `fdatasync`.
     pub durable: bool,
 }
 
-/// Holds appends from the moment they are staged until they are written.
+/// Holds appends from staging until they are written.
 #[derive(Debug, Default)]
 pub(super) struct Writer {
     staged: VecDeque<StagedAppend>,
-    /// The aligned copies that direct writes need; `None` for writes through the page cache.
+    /// The aligned copies for `O_DIRECT`, or `None` for buffered writes.
     blocks: Option<Blocks>,
-    /// Ends of appends that are not finished yet.
+    /// The ends of the appends that are not written yet.
     ends: VecDeque<Ended>,
-    /// This many of `ends`, from the front, are under writes that were submitted.
+    /// The number of leading `ends` that submitted writes cover.
     ends_submitted: usize,
-    /// The number of appends that waited when writes left lately. It is halved with each write, so
-    /// that the first appends after an answer to many are still taken for the beginning of a crowd.
+    /// The recent peak of concurrent appends, halved with each write. It predicts a burst from the
+    /// first appends that follow a large group of acks.
     recently_waiting: usize,
     flights: VecDeque<Flight>,
-    /// Since appends were last counted as written, a write has finished that was not durable by
-    /// itself.
+    /// A write without `RWF_DSYNC` has completed since appends were last reported as written.
     is_plain: bool,
     next_number: u32,
-    /// Empty groups with their capacity, to be filled again.
+    /// Empty groups, kept to reuse their allocations.
     empty_groups: Vec<Group>,
-    /// The block that the next direct write begins in is being read.
+    /// The block in which the next `O_DIRECT` write starts is being read.
     is_reading_block: bool,
-    /// Writes submitted since the log was opened.
+    /// The number of writes submitted since the log was opened.
     writes: u64,
 }
 
 impl Writer {
-    /// For writes through the page cache.
     pub fn buffered() -> Writer {
         Writer::default()
     }
 
-    /// For direct writes. At most `kept_bytes_max` of the newest bytes stay in memory for readers.
+    /// Creates an `O_DIRECT` writer that caches up to `kept_bytes_max` recent bytes for readers.
     pub fn direct(kept_bytes_max: usize) -> Writer {
         Writer { blocks: Some(Blocks::new(kept_bytes_max)), ..Writer::default() }
     }
 
-    /// Takes an append: it leaves with one of the next turns.
     pub fn stage(&mut self, append: StagedAppend) {
         self.staged.push_back(append);
     }
 
-    /// No append is staged, and no write is under way.
+    /// Returns true if all appends are written.
     pub fn is_idle(&self) -> bool {
         self.staged.is_empty() && self.flights.is_empty() && self.ends.is_empty()
     }
 
-    /// No write is in the kernel's hands.
+    /// Returns true if no write is in flight.
     pub fn is_drained(&self) -> bool {
         !self.flights.iter().any(|flight| matches!(flight.state, FlightState::Flying))
     }
@@ -159,8 +152,7 @@ impl Writer {
         self.writes
     }
 
-    /// Submits what may leave now, and says how far submitted writes reach if any left.
-    /// `has_unflushed`: something is written and not on the disk yet.
+    /// Submits the writes that are due. If there are new ones, returns the offset that they reach.
     pub fn plan(
         &mut self,
         segments: &Segments,
@@ -191,7 +183,7 @@ impl Writer {
         end
     }
 
-    /// Submits again what stopped short.
+    /// Resubmits the rest of short writes.
     fn plan_resumes(&mut self, segments: &Segments, out: &mut OpSink) {
         for flight in &mut self.flights {
             if !matches!(flight.state, FlightState::Resume(_)) {
@@ -206,9 +198,8 @@ impl Writer {
         }
     }
 
-    /// Submits one write of what may leave together, and says how far submitted writes reach now.
-    /// `None` when nothing can leave: nothing is staged, or the segment's file is not open yet, or
-    /// zeros are being written just there.
+    /// Submits one write, and returns the offset that submitted writes now reach. Returns `None` if
+    /// nothing is staged, the file is not open yet, or the range is being preallocated.
     fn plan_write(
         &mut self,
         rules: &WriteRules,
@@ -276,7 +267,7 @@ impl Writer {
         let file = segment.open_file().filter(|_| gap.is_none())?;
         let bounds = Bounds {
             in_flight: self.flights.len(),
-            // Producers that were just answered will append again.
+            // Producers that were just acked will append again.
             crowded: self.ends.len().max(self.recently_waiting) >= CROWD,
             stop: segment.room().stop(),
             whole: alone,
@@ -315,8 +306,8 @@ impl Writer {
         self.flights.push_back(flight);
     }
 
-    /// Takes the completion of a write. A short write goes on where it stopped. One that made no
-    /// progress is tried again a few times, and then counts as failed.
+    /// Handles the completion of a write. A short write resumes where it stopped. A write without
+    /// progress is retried a few times, and then fails.
     pub fn done(&mut self, id: u32, op: Op, result: Result<Outcome, Errno>) -> Result<(), Trouble> {
         let Op::Write { mut bufs, .. } = op else { unreachable!("a write's op is a write") };
         let flight = self.flights.iter_mut().find(|flight| Task::is(id, flight.number));
@@ -329,7 +320,7 @@ impl Writer {
         match result {
             Ok(Outcome::Bytes(0)) => return failed(Errno::EIO),
             Ok(Outcome::Bytes(n)) => {
-                // A direct write that stopped inside a block begins again with it.
+                // A short `O_DIRECT` write resumes at a block boundary.
                 let partly = if self.blocks.is_some() { n as usize % DIRECT_BLOCK } else { 0 };
                 let done = n as usize - partly;
                 if done == 0 && flight.stalls == STALLS_MAX {
@@ -357,8 +348,7 @@ impl Writer {
         Ok(())
     }
 
-    /// The next appends, in the order of the log, that are written now. A write that finished
-    /// before an older one waits for it.
+    /// Returns the next appends that are now written, in offset order.
     pub fn next_finished(&mut self) -> Option<Finished> {
         while matches!(self.flights.front()?.state, FlightState::Finished) {
             let flight = self.flights.pop_front().expect("looked at above");
@@ -378,8 +368,7 @@ impl Writer {
         None
     }
 
-    /// Forgets everything that is not in the kernel's hands: staged appends, and writes that
-    /// landed.
+    /// Drops all staged appends, and all writes that are not in flight.
     pub fn take_back(&mut self) {
         self.staged.clear();
         self.ends.clear();
@@ -390,12 +379,12 @@ impl Writer {
         self.flights.retain(|flight| matches!(flight.state, FlightState::Flying));
     }
 
-    /// The bytes of a range of this segment, if all of them are still in memory.
+    /// The bytes of a range, if the `O_DIRECT` buffers still hold all of them.
     pub fn read(&self, pool: &Pool, segment: u32, pos: u64, len: u64) -> Option<Vec<Shared>> {
         self.blocks.as_ref()?.read(pool, segment, pos, len)
     }
 
-    /// Gives back the memory that direct I/O keeps for readers and for the next append.
+    /// Frees the blocks that are cached for readers and for the next append.
     pub fn drop_kept_bytes(&mut self) {
         if let Some(blocks) = &mut self.blocks {
             blocks.forget();

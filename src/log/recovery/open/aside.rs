@@ -1,5 +1,5 @@
-//! Keeps bytes that do not count in a side file before they are taken out of the log, and decides
-//! what follows when there is no room for that.
+//! The steps of recovery that cut segments or tails. Bytes are only cut if a side file can keep
+//! them; otherwise the log becomes read-only.
 
 use std::path::PathBuf;
 
@@ -14,8 +14,7 @@ use crate::log::segments::found::FoundSegment;
 use crate::types::Offset;
 
 impl<I: Io> Opening<'_, '_, I> {
-    /// Sets an empty first file aside that is not compaction's, if something says that the log
-    /// begins behind it.
+    /// Cuts empty first files that compaction did not leave, if the log is known to start later.
     pub(super) fn set_aside_stray(&mut self, found: &mut Found) -> Result<(), OpenError> {
         while let [first, second, ..] = &found.logs[..] {
             let begun = self.params.log_start.max(self.params.recovery_point);
@@ -32,7 +31,7 @@ impl<I: Io> Opening<'_, '_, I> {
         Ok(())
     }
 
-    /// Sets a first segment aside of which nothing counts, unless compaction has emptied it.
+    /// Cuts first segments without a valid batch, unless compaction has emptied them.
     pub(super) fn drop_empty_front(&mut self, logs: &[LogFiles]) -> Result<(), OpenError> {
         let is_empty = |first: &&FoundSegment| first.end.pos == 0 && first.lost_behind.is_none();
         while self.segments.len() > 1
@@ -54,7 +53,7 @@ impl<I: Io> Opening<'_, '_, I> {
         Ok(())
     }
 
-    /// Sets all these segments aside, from the last one back, so that a crash leaves no hole.
+    /// Cuts these segments, newest first, so that a crash leaves no hole.
     pub(super) fn set_aside_all(
         &mut self,
         logs: &[LogFiles],
@@ -68,7 +67,8 @@ impl<I: Io> Opening<'_, '_, I> {
         Ok(())
     }
 
-    /// Sets one segment aside. `None` when there is no room for it: then it stays where it is.
+    /// Cuts one segment and returns its side file. Without space it stays, and the result is
+    /// `None`.
     pub(super) fn set_aside(
         &mut self,
         base: Offset,
@@ -108,8 +108,7 @@ impl<I: Io> Opening<'_, '_, I> {
         Ok(())
     }
 
-    /// Says whether so many bytes may be kept aside, too. If not, nothing is cut any more in this
-    /// opening, because what cannot be kept is not taken away.
+    /// Charges `bytes` to `cut_bytes_max`. Once that fails, this recovery cuts nothing more.
     fn has_room(&mut self, bytes: u64) -> bool {
         let kept = self.kept_aside.saturating_add(bytes);
         if self.report.aside_full || (bytes > 0 && kept > self.params.config.cut_bytes_max) {
@@ -121,13 +120,13 @@ impl<I: Io> Opening<'_, '_, I> {
         true
     }
 
-    /// The disk is full: what was found is served, and the next opening goes on.
+    /// Makes the log read-only on a full disk. The next recovery resumes the repairs.
     fn without_space<T>(&mut self) -> Option<T> {
         self.report.read_only = true;
         None
     }
 
-    /// A log that ends before its recorded start begins again at that start, empty.
+    /// Restarts the log, empty, at its checkpointed start offset if it ends before that.
     pub(super) fn start_over_if_behind(&mut self) -> Result<(), OpenError> {
         let Some(log_start) = self.params.log_start else { return Ok(()) };
         if self.end().is_none_or(|end| end >= log_start) {
@@ -142,7 +141,7 @@ impl<I: Io> Opening<'_, '_, I> {
             let side_file = self.set_aside(segment.base, bytes, fault)?;
             self.report.cuts.push(Cut { path, pos: 0, bytes, fault, side_file });
         }
-        // The recorded start may be wrong, so nothing is deleted because of it.
+        // The checkpoint may be wrong, so these segments are saved instead of deleted.
         let below = std::mem::take(&mut self.below);
         self.set_aside_all(&below, Fault::BeforeStart { log_start })?;
         tracing::error!(
