@@ -22,8 +22,8 @@ use crate::work::task;
 
 #[derive(Parser)]
 #[command(name = "ringlog-bench", version, args_override_self = true)]
-/// Find out what your disk can do, which flush policy to use, what cold reads cost, and whether a
-/// change made ringlog faster: each within a minute
+/// Measure what your disk can do, which flush policy to use, what cold reads cost, and whether a
+/// change made ringlog faster, each within a minute
 pub struct Cli {
     #[command(subcommand)]
     pub command: Command,
@@ -56,7 +56,7 @@ pub enum Command {
                             \"--flush each\"\n  ringlog-bench compare --server db1:7440 --server \
                             db2:7440\n  ringlog-bench compare db1:7440 kafka:db1:9092")]
     Compare(Box<Compare>),
-    /// Answer a question that you describe in a file, or one that comes with the program
+    /// Run an experiment from a file, or a built-in one
     #[command(after_help = "Examples:\n  ringlog-bench run --list\n  ringlog-bench run control \
                             --budget 5min --out results/control\n  ringlog-bench run shapes \
                             --only fetch --connections 1,1000\n  ringlog-bench run \
@@ -101,19 +101,19 @@ pub enum Command {
     Endtoend(Box<One<task::Endtoend>>),
     /// Measure how long a killed server takes until it serves again
     Restart(Box<One<task::Restart>>),
-    /// Run the same load for a quarter of an hour: does the server stay as fast as it was?
+    /// Run the same load for 15 minutes, to see whether the throughput is sustained
     #[command(after_help = "Examples:\n  ringlog-bench soak --rate 20000\n  ringlog-bench soak \
                             --seconds 3600 --rate 50000 --out results/soak")]
     Soak(Box<One<task::Produce>>),
-    /// Measure the limits of disk, page cache and loopback for records of a given size, also with
-    /// fio if it is installed
+    /// Measure the ceilings of disk, page cache and loopback for a given record size, also with fio
+    /// if it is installed
     #[command(after_help = "Examples:\n  ringlog-bench ceiling --record 100\n  ringlog-bench \
                             ceiling --batch 63 --connections 1 --window 16")]
     Ceiling(Box<One<Ceilings>>),
-    /// Check how small a difference the benchmark can find on this machine
+    /// Measure the smallest difference that the benchmark can detect on this machine
     #[command(after_help = "Examples:\n  ringlog-bench selfcheck")]
     Selfcheck(Selfcheck),
-    /// Create the HTML page of a result again, or one page for several results
+    /// Rebuild the HTML page of a result, or make one page for several results
     #[command(after_help = "Examples:\n  ringlog-bench report results/flush\n  ringlog-bench \
                             report old new --out both.html")]
     Report(Report),
@@ -121,12 +121,11 @@ pub enum Command {
     #[command(after_help = "Examples:\n  ringlog-bench lookup\n  ringlog-bench lookup --dir \
                             /mnt/nvme --segment 256MiB --json > lookup.json")]
     Lookup(Lookup),
-    /// Compare two crates that compute the CRC-32C of a batch on this processor
+    /// Compare two crates that compute the CRC-32C of a batch on this CPU
     #[command(after_help = "Examples:\n  ringlog-bench checksum\n  ringlog-bench checksum \
                             --rounds 11 --json > checksum.json")]
     Checksum(Checksum),
-    /// Compare two ways to receive small requests with io_uring: an entry for each request, or one
-    /// for each connection
+    /// Compare single-shot and multishot receives with io_uring for small requests
     #[command(after_help = "Examples:\n  ringlog-bench receive\n  ringlog-bench receive \
                             --rounds 9 --json > receive.json")]
     Receive(Receive),
@@ -136,7 +135,7 @@ pub enum Command {
     /// The server under test, which the benchmark starts itself
     #[command(name = "__serve", hide = true)]
     Serve(Box<Serve>),
-    /// The small server on tokio-uring, which the benchmark starts itself
+    /// The baseline server on tokio-uring, which the benchmark starts itself
     #[command(name = "__loop", hide = true)]
     Loop(Loop),
 }
@@ -200,8 +199,7 @@ mod tests {
         assert!(parse("b lookup --segment 1GiB --record 100").is_ok());
     }
 
-    /// People may have these command lines in their scripts, so later versions must accept them
-    /// too.
+    /// Scripts may contain these command lines, so later versions must accept them too.
     #[test]
     fn command_lines_of_the_first_release_are_understood() {
         let lines = [

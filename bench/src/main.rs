@@ -1,11 +1,13 @@
-//! The `ringlog-bench` binary. It parses the command line, runs the command, and ends with an exit
-//! code: 0 if that succeeded, 1 if it failed, 2 if the command line was wrong, 3 if
-//! `flush --check` found no policy within the limits.
+//! The `ringlog-bench` binary. Its exit code is 0 for success, 1 for a failure, 2 for a wrong
+//! command line, and 3 if `flush --check` found no policy within the limits.
 //!
-//! Some words have a fixed meaning in this crate. A *case* is one thing to measure, such as a flush
-//! policy under a given load. It is measured in many short *turns*. A *block* has one turn of each
-//! case that still needs some, in random order. A *row* has the figures of one turn.
-//! `docs/measuring.md` explains the method.
+//! A *case* is a named workload, such as a flush policy under a given load. It is measured in many
+//! short *trials*. A *block* has one trial of each case that still needs one, in random order. A
+//! *row* holds the metrics of one trial. `docs/measuring.md` explains the method.
+//!
+//! A run goes from `commands` to `trials` (which case runs next), `harness` (setup and limits),
+//! `drivers` or `ceiling` (one trial) and `load` (the clients). `stats` compares the rows, `report`
+//! states the result, and `output` renders it.
 
 #![deny(clippy::print_stdout, clippy::print_stderr)]
 
@@ -42,14 +44,11 @@ use questions::{
 };
 use work::task::Task;
 
-/// Default duration of a single load, in seconds.
 const SECONDS: f64 = 10.0;
-/// Default duration of `soak`, in seconds. It shows whether a server stays as fast as it was.
 const SOAK_SECONDS: f64 = 900.0;
 
 fn main() -> ExitCode {
-    // Everything that is compared keeps its connections open, so the limit of open files is raised.
-    // If the kernel refuses, the old limit stays.
+    // All cases keep their connections open, so the limit of open files is raised if possible.
     let _ = signal::raise_nofile();
     let matches = cli::matches();
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());

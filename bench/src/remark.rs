@@ -1,5 +1,5 @@
-//! `remark!` prints a line on standard error, like `eprintln!`, but it does not panic if nobody
-//! reads standard error any more. The run goes on and can clean up at its end.
+//! `remark!` is `eprintln!` without the panic on a closed standard error, so that the run can
+//! finish and clean up.
 
 macro_rules! remark {
     ($($text:tt)*) => {{

@@ -1,5 +1,5 @@
-//! The raw system calls of the benchmark, for which the standard library has no function. Only this
-//! file and its submodules hold `unsafe`. Nothing here decides or computes anything.
+//! System calls that the standard library lacks. Only this module and its children contain
+//! `unsafe`.
 #![allow(unsafe_code)]
 
 mod process;
@@ -19,8 +19,8 @@ use io_uring::{IoUring, opcode, types};
 
 pub use process::*;
 
-/// Alignment that `O_DIRECT` needs for positions, lengths and memory, in bytes. It has to be a
-/// multiple of the device's logical block size, and 4096 is one for all common devices.
+/// The alignment of positions, lengths and memory for `O_DIRECT`. It is a multiple of the logical
+/// block size of all common devices.
 pub const DIRECT_ALIGN: usize = 4096;
 
 /// Zeroed memory whose address is a multiple of [`DIRECT_ALIGN`].
@@ -35,7 +35,7 @@ unsafe impl Send for AlignedBuf {}
 unsafe impl Sync for AlignedBuf {}
 
 impl AlignedBuf {
-    /// Some drives and hypervisors store zeros faster than data.
+    /// A buffer of random bytes, since some drives and hypervisors store zeros faster than data.
     pub fn random(len: usize) -> AlignedBuf {
         let (mut buf, mut dice) = (AlignedBuf::zeroed(len), crate::dice::Dice::new(len as u64));
         for word in buf.chunks_exact_mut(8) {
@@ -95,22 +95,21 @@ pub fn open_direct(path: &Path, write: bool) -> io::Result<File> {
     })
 }
 
-/// Reserves blocks for `len` bytes, and makes the file that long.
+/// Allocates `len` bytes with `fallocate`, and extends the file to them.
 pub fn reserve(file: &File, len: u64) -> io::Result<()> {
     let len = libc::off64_t::try_from(len).map_err(io::Error::other)?;
     // SAFETY: fallocate(2) takes no memory.
     check(unsafe { libc::fallocate64(file.as_raw_fd(), 0, 0, len) }.into()).map(drop)
 }
 
-/// Connects to a server, and sets up the socket.
 pub fn connect(to: SocketAddr) -> io::Result<TcpStream> {
     let stream = TcpStream::connect(to)?;
     set_up_connection(&stream)?;
     Ok(stream)
 }
 
-/// Sets up a socket as ringlog's server does. Small writes are sent at once. If both ends are on
-/// this machine, congestion control is `reno`, which does not delay packets to pace them.
+/// Configures a socket as ringlog's server does: `TCP_NODELAY`, and on loopback the congestion
+/// control `reno`, which does not pace packets.
 pub fn set_up_connection(socket: &TcpStream) -> io::Result<()> {
     socket.set_nodelay(true)?;
     if socket.peer_addr()?.ip() == socket.local_addr()?.ip() {
@@ -160,7 +159,7 @@ pub fn drop_cache(file: &File) -> io::Result<()> {
     }
 }
 
-/// Number of pages of a file that this kernel has in memory.
+/// The number of a file's pages in the page cache.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Residency {
     pub cached: u64,
@@ -234,7 +233,7 @@ pub struct Pipe {
 }
 
 impl Pipe {
-    /// A pipe with room for `bytes` bytes, or for fewer if this user's limit is lower.
+    /// A pipe with a capacity of `bytes`, or the default capacity if this user's limit is lower.
     pub fn new(bytes: usize) -> io::Result<Pipe> {
         let (reader, writer) = io::pipe()?;
         let room = libc::c_int::try_from(bytes).map_err(io::Error::other)?;
@@ -270,8 +269,8 @@ pub fn send_more(to: RawFd, bytes: &[u8]) -> io::Result<usize> {
     check(ret as libc::c_long)
 }
 
-/// Waits for many sockets at once. It is edge-triggered: a socket that is ready must be read and
-/// written until it would block, or it is not reported again.
+/// An edge-triggered epoll: a ready socket must be read and written until it would block, or it is
+/// not reported again.
 pub struct Epoll {
     fd: OwnedFd,
     events: Vec<libc::epoll_event>,
@@ -325,7 +324,6 @@ impl Epoll {
 
 // Direct I/O with several operations in flight.
 
-/// The operation that a [`DirectRing`] does.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Direct {
     Read,
@@ -333,7 +331,7 @@ pub enum Direct {
     WriteDsync,
 }
 
-/// A part of a file, in whole blocks.
+/// A block-aligned range of a file.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Piece {
     pub pos: u64,
@@ -347,21 +345,21 @@ pub struct DirectRing {
     what: Direct,
 }
 
-/// Tries to create a ring. If that is impossible here, returns the kernel's error.
+/// Returns the kernel's error if io_uring cannot be used here.
 pub fn ring_available() -> io::Result<()> {
     IoUring::new(8).map(|_| ())
 }
 
 impl DirectRing {
-    /// A ring for pieces of at most `len_max` bytes, with `depth` of them in flight.
+    /// A ring with queue depth `depth`, for ranges of at most `len_max` bytes.
     pub fn new(what: Direct, len_max: usize, depth: usize) -> io::Result<DirectRing> {
         let entries = u32::try_from(depth.max(1).next_power_of_two()).map_err(io::Error::other)?;
         let bufs = (0..depth.max(1)).map(|_| AlignedBuf::random(len_max)).collect();
         Ok(DirectRing { ring: IoUring::new(entries)?, bufs, what })
     }
 
-    /// Takes pieces from `next` and keeps the ring full until it returns `None`. Calls `done` with
-    /// the latency of each piece, and returns when all have completed.
+    /// Keeps the ring full with ranges from `next` until that returns `None`. Calls `done` with
+    /// each latency, and returns when all operations have completed.
     pub fn run(
         &mut self,
         file: &File,
@@ -425,7 +423,7 @@ impl DirectRing {
     }
 }
 
-/// A ring that flushes many files at once.
+/// A ring that syncs many files in parallel.
 pub struct FlushRing(IoUring);
 
 impl FlushRing {
@@ -435,8 +433,7 @@ impl FlushRing {
         IoUring::new(FlushRing::ENTRIES).map(FlushRing)
     }
 
-    /// Flushes each file with an fdatasync, all in flight together. Returns when all have
-    /// succeeded.
+    /// Submits an fdatasync for each file, and returns when all have succeeded.
     pub fn fdatasync(&mut self, files: &[&File]) -> io::Result<()> {
         for some in files.chunks(FlushRing::ENTRIES as usize) {
             for file in some {

@@ -1,4 +1,4 @@
-//! Formats numbers and breaks lines, for people to read.
+//! Formats numbers and wraps lines.
 
 /// Everything that is printed fits into a terminal with this many columns.
 pub const COLUMNS: usize = 80;
@@ -40,7 +40,7 @@ pub fn cpu(seconds: Option<f64>) -> String {
     }
 }
 
-/// Appends `text`, broken at blanks so that no line is longer than [`COLUMNS`]. Each line after the
+/// Appends `text`, broken at spaces so that no line is longer than [`COLUMNS`]. Each line after the
 /// first begins with `indent`.
 pub fn push_wrapped(out: &mut String, text: &str, indent: &str) {
     let mut line = String::new();
@@ -58,8 +58,7 @@ pub fn push_wrapped(out: &mut String, text: &str, indent: &str) {
     out.push('\n');
 }
 
-/// Formats a number as one would say it aloud: with two significant digits, and with commas between
-/// the thousands.
+/// Formats a number with two significant digits and thousands separators.
 pub fn spoken(value: f64) -> String {
     to_digits(value, 2)
 }
@@ -96,8 +95,7 @@ fn to_digits(value: f64, kept: i32) -> String {
     let rounded = (value / step).round() * step;
     match digits + 1 < kept {
         true => {
-            // Rounding may carry, as from 0.996 to 1.0. Then there is one digit less behind the
-            // point.
+            // Rounding may carry, as from 0.996 to 1.0, which leaves one decimal fewer.
             let carried = rounded.abs().log10().floor() as i32;
             format!("{rounded:.*}", (kept - 1 - carried).clamp(0, 6) as usize)
         }

@@ -1,8 +1,7 @@
-//! Parses sizes, times and rates as people type them.
+//! Parses and range-checks the sizes, times and rates in flags.
 
 const LOG_BYTES_MIN: u64 = 64 << 10;
-/// The shortest time budget, in seconds. With less, there is hardly time to measure everything
-/// once.
+/// The minimum of `--budget`. Less is hardly enough to measure every case once.
 const BUDGET_MIN_S: f64 = 10.0;
 
 /// Parses the size of a segment. Positions in a segment are of type i32, which limits its size.

@@ -1,4 +1,4 @@
-//! Warnings about what disturbed a run. People should read them before the answer.
+//! Warnings about noise during a run. They are shown before its results.
 
 use crate::machine::meter::OTHERS_CORE_MAX;
 use crate::stats::median;
@@ -7,13 +7,12 @@ use crate::stats::tail::SLOW;
 use crate::text::{spoken, thousands};
 use crate::turns::Turn;
 
-/// Shortest time in which a flush can reach a medium that keeps the data, in microseconds.
+/// An fdatasync that is faster than this cannot have reached persistent media.
 const FREE_FLUSH_US: f64 = 8.0;
 
-/// All warnings of a run, one sentence for each, or `None` if nothing disturbed it. `no_disk` says
-/// why the folder of the run is not on a disk.
+/// Joins all warnings of a run. `no_disk` is the warning that its directory is not on a disk.
 pub fn disturbed(turns: &[Turn], cores: usize, no_disk: Option<&str>) -> Option<String> {
-    // Servers that run already have their data elsewhere.
+    // Only servers that the run started keep their data in its directory.
     let is_local = |turn: &&Turn| turn.case.task.target().is_none_or(|target| target.is_ours());
     let local: Vec<&Turn> = turns.iter().filter(is_local).collect();
     let no_disk = no_disk.filter(|_| !local.is_empty()).map(|why| format!("{why}."));
@@ -23,7 +22,7 @@ pub fn disturbed(turns: &[Turn], cores: usize, no_disk: Option<&str>) -> Option<
     (!all.is_empty()).then(|| all.join(" "))
 }
 
-/// A warning for a device whose flushes cost nothing: it may not keep what it is given.
+/// Warns if syncs are so fast that the device cannot be making the data durable.
 fn free_flushes(turns: &[&Turn]) -> Option<String> {
     let mut all: Vec<f64> = turns.iter().map(|turn| turn.row.sentinel_us).collect();
     let usual = median(&mut all)?;
@@ -34,8 +33,7 @@ fn free_flushes(turns: &[&Turn]) -> Option<String> {
     })
 }
 
-/// Says how much CPU time other programs used, and what to do about it. Returns `None` if it
-/// was too little to matter.
+/// Warns if other programs used enough CPU time to affect the results.
 fn other_programs(turns: &[Turn], cores: usize) -> Option<String> {
     let shares: Vec<f64> = turns.iter().filter_map(|turn| turn.row.others_core).collect();
     let share = mean(&shares);
@@ -45,8 +43,7 @@ fn other_programs(turns: &[Turn], cores: usize) -> Option<String> {
     })
 }
 
-/// Says how often the host stalled. Returns `None` if too few records waited
-/// meanwhile to change a p99.
+/// Warns about host stalls, unless they delayed too few records to change a p99.
 fn standstills(turns: &[Turn]) -> Option<String> {
     let paced = turns.iter().filter(|turn| turn.case.task.rate().is_some());
     let rows: Vec<_> = paced.map(|turn| &turn.row).filter(|row| row.is_valid()).collect();

@@ -1,7 +1,7 @@
-//! An answer as people read it: sentences first, then the table they rest on, then pictures.
+//! The model of a report: sentences, the table that supports them, and charts.
 //!
-//! The questions fill in these types; the terminal, the page and JSON show them. Nothing here
-//! measures, and nothing here knows a colour or the width of a terminal.
+//! Commands fill in these types, and `output` renders them for the terminal, as HTML and as JSON.
+//! Field and variant names are part of the JSON format.
 
 pub mod disturbance;
 pub mod ratio;
@@ -9,23 +9,21 @@ pub mod words;
 
 use serde::{Deserialize, Serialize};
 
-/// The whole answer to a question, as a run found it.
+/// The report of one run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Answer {
-    /// A warning about what disturbed the run, and what to do about it. It is shown before all
-    /// else.
+    /// Warnings about noise, with advice. They are shown first.
     pub disturbed: Option<String>,
-    /// The load and the limits that the question is about:
-    /// "Asked for: 20,000 records a second of 1 KB, ...".
+    /// The load and the limits: "Asked for: 20,000 records/s of 1 KB, ...".
     pub asked: String,
-    /// Usually three: the verdict, what else to know, and how sure the verdict is.
+    /// Usually three: the verdict, further findings, and the confidence in the verdict.
     pub sentences: Vec<Sentence>,
     pub table: Table,
-    /// Commands to run next. `lead` says what a command is for, `text` is the command.
+    /// Commands to run next: `lead` is the purpose, `text` the command.
     pub next: Vec<Sentence>,
     pub pictures: Vec<Picture>,
-    /// Paragraphs that explain how it was measured. The page shows them on request.
+    /// Paragraphs on the method, which the HTML page shows collapsed.
     pub method: Vec<String>,
 }
 
@@ -58,14 +56,13 @@ pub struct Table {
 pub struct Column {
     /// The title, with the unit if there is one: "p99, ms".
     pub title: String,
-    /// True if the column is left out where there is little room, as on a phone.
+    /// True if the column is dropped on a narrow screen.
     pub is_minor: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Entry {
     pub name: String,
-    /// One cell for each column.
     pub cells: Vec<Value>,
     /// The reason why the entry is recommended, or why it is not: "use this", "too slow".
     pub remark: String,
@@ -75,11 +72,11 @@ pub struct Entry {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Value {
     pub text: String,
-    /// True if the value breaks a limit that the question sets, such as the longest p99.
+    /// True if the value breaks a limit that the experiment sets, such as the longest p99.
     pub fails: bool,
 }
 
-/// A picture of the page. Each one has a single message, which is its title.
+/// A chart. Its title states its single message.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "kebab-case")]
 pub enum Picture {
@@ -88,35 +85,34 @@ pub enum Picture {
     Squares(Squares),
 }
 
-/// Lines in a coordinate system. The vertical axis is always logarithmic.
+/// A line chart. The y axis is always logarithmic.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Curves {
-    /// Name of the SVG file with this picture alone, without the ending: "latency".
+    /// The stem of the chart's SVG file name: "latency".
     pub name: String,
     pub title: String,
     pub note: String,
-    /// Describes the picture for people who use a screen reader.
+    /// Alternative text for screen readers.
     pub spoken: String,
-    /// Title of the vertical axis: "milliseconds until the ack".
+    /// Title of the y axis: "milliseconds until the ack".
     pub up: String,
     pub scale: Scale,
-    /// The highest value that the question allows.
+    /// The highest y value that the user accepts.
     pub limit: Option<Limit>,
-    /// The place on the horizontal axis that the question is about.
+    /// The x value that the user asked about.
     pub asked: Option<f64>,
     /// The line of the recommended policy comes first.
     pub lines: Vec<Line>,
 }
 
-/// The horizontal axis of a picture.
+/// The scale of the x axis.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Scale {
-    /// Logarithmic, for percentiles. A place is the number of records of which one is slower: 2 for
-    /// p50, 100 for p99, 1000 for p99.9.
+    /// Logarithmic, for percentiles. x is 1 / (1 - quantile): 2 for p50, 100 for p99.
     #[default]
     Percentiles,
-    /// Logarithmic, for rates such as records a second.
+    /// Logarithmic, for rates such as records per second.
     Rates,
     /// Logarithmic, for numbers of shards.
     Shards,
@@ -127,7 +123,7 @@ pub enum Scale {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Limit {
     pub value: f64,
-    /// Label of the limit in the picture: "too slow: you asked for p99 within 10 ms".
+    /// Label of the limit in the chart: "too slow: you asked for p99 within 10 ms".
     pub name: String,
 }
 
@@ -137,8 +133,7 @@ pub struct Line {
     pub points: Vec<(f64, f64)>,
     /// True if a dot marks each point, because the value was measured there.
     pub has_dots: bool,
-    /// Most records a second that the policy takes. A dotted line leads from the curve to this
-    /// rate.
+    /// The policy's peak throughput in records/s. A dotted line extends the curve to it.
     pub stops_at: Option<f64>,
 }
 
@@ -146,7 +141,7 @@ pub struct Line {
 pub struct Bars {
     pub title: String,
     pub note: String,
-    /// Title of the names beside the bars, for screen readers: "policy".
+    /// Title of the category axis, for screen readers: "policy".
     pub of: String,
     /// The meaning of a bar's length, for screen readers.
     pub unit: String,
@@ -167,12 +162,12 @@ pub struct Bar {
     pub is_bound: bool,
 }
 
-/// Maps in which each square has a figure, and a colour that compares it with another one.
+/// A heatmap. Each cell shows a value, and its colour compares that value with a baseline.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Squares {
     pub title: String,
     pub note: String,
-    /// Title of the names beside the rows: "connections".
+    /// Title of the row labels: "connections".
     pub of: String,
     pub grids: Vec<Grid>,
 }
@@ -187,7 +182,7 @@ pub struct Grid {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct GridRow {
     pub name: String,
-    /// One square for each column; `None` leaves the place empty.
+    /// One cell for each column; `None` leaves it empty.
     pub squares: Vec<Option<Square>>,
 }
 
@@ -196,14 +191,14 @@ pub struct Square {
     pub text: String,
     /// The comparison that the colour stands for: "1.12x".
     pub beside: String,
-    /// Another figure, which is left out where there is little room.
+    /// A secondary value, which is dropped on a narrow screen.
     pub more: String,
     pub tone: Tone,
-    /// True if the reader should look at this square first.
+    /// True if the cell is highlighted.
     pub is_marked: bool,
 }
 
-/// The colour of a square: how its figure compares with the other one.
+/// The colour of a heatmap cell: how its value compares with the baseline.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Tone {

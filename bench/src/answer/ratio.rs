@@ -1,8 +1,7 @@
-//! Puts ratios into words: "0.29x the throughput", "99.5 % confidence interval 0.25-0.33x".
+//! Formats ratios: "0.29x the throughput", "99.5 % confidence interval 0.25-0.33x".
 //!
-//! A ratio is the quotient of the two values that the table shows, so that a reader can check it.
-//! Its confidence interval comes from the ratios within each block. Where those say something else
-//! than the table, the text gives both.
+//! A ratio is the quotient of the two values in the table, so that a reader can check it. Its
+//! confidence interval comes from the per-block ratios. If the two disagree, the text gives both.
 
 use super::Sentence;
 use super::words::longer_run;
@@ -36,7 +35,7 @@ pub fn noun(metric: Figure) -> &'static str {
     }
 }
 
-/// The unit in which answers show a metric.
+/// The unit in which reports show a metric.
 pub fn unit(metric: Figure) -> &'static str {
     match metric {
         Figure::Throughput => "MB/s",
@@ -78,9 +77,9 @@ impl Ratio {
         matches!(self.certainty(), Certainty::Sure | Certainty::NoDifference)
     }
 
-    /// True if the difference is sure, or too large to leave out.
+    /// True if the difference is significant, or too large to omit.
     fn differs(&self) -> bool {
-        // CPU time varies so much between short trials that only a sure difference counts.
+        // CPU time varies so much between short trials that only a significant difference counts.
         let is_large = self.metric != Figure::Cpu && self.times().ln().abs() >= NOTABLE.ln();
         is_large || self.certainty() == Certainty::Sure
     }
@@ -136,7 +135,6 @@ impl Ratio {
 /// The comparison of a row with its baseline by several metrics.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Comparison {
-    /// The ratio by which the row is judged.
     pub primary: Ratio,
     pub secondary: Vec<Ratio>,
 }

@@ -1,4 +1,4 @@
-//! Puts into words how sure a finding is, and gives the range on which that rests.
+//! Formats the confidence in a result, and estimates the run time that would raise it.
 
 use std::f64::consts::SQRT_2;
 
@@ -7,7 +7,6 @@ use crate::stats::ratio::{Certainty, MATTERS, Range};
 use crate::stats::tail::{SLOW, Within};
 use crate::text::percent;
 
-/// Longest run that is still recommended, in seconds.
 const BUDGET_MAX_S: f64 = 7200.0;
 
 /// The `--budget` option for a run that could decide a ratio, after `seconds` gave this interval.
@@ -20,7 +19,7 @@ pub fn longer_run(times: f64, range: Range, seconds: f64) -> Option<String> {
     Some(seconds * wider * wider).filter(|more| *more <= BUDGET_MAX_S).map(budget)
 }
 
-/// The option that gives a run at least this many seconds.
+/// The `--budget` flag for a run of at least `seconds`.
 fn budget(seconds: f64) -> String {
     match seconds {
         ..60.0 => "--budget 60s".to_string(),
@@ -28,7 +27,7 @@ fn budget(seconds: f64) -> String {
     }
 }
 
-/// The sentence that says whether 99 of 100 records keep within a limit, and how sure that is.
+/// The sentence that says whether the p99 is within `limit`, and with what confidence.
 pub fn within_sentence(within: &Within, limit: &str) -> Sentence {
     let lead = match within.certainty {
         Certainty::Sure | Certainty::NoDifference => "Sure",

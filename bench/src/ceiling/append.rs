@@ -1,5 +1,4 @@
-//! Raw appends to a new file, without a socket or a flush: through the page cache, or past it with
-//! `O_DIRECT`.
+//! Raw writes to one file without a socket: buffered, with `O_DIRECT`, or with fdatasync.
 
 use std::io::{self, BufWriter, Write};
 use std::os::unix::fs::FileExt;
@@ -13,7 +12,7 @@ use crate::load::batches::Batches;
 use crate::machine::meter::{Snapshot, Window};
 use crate::sys::{self, AlignedBuf};
 
-/// Appends batches with one `pwrite` each. Then writes them all back, and measures that time too.
+/// Appends batches with one `pwrite` each, then times their write-back.
 pub fn buffered(bench: &Bench<'_>, name: &str, batches: &Batches) -> io::Result<Measured> {
     let file = fresh(&bench.path(name))?;
     let begin = Snapshot::take(bench.device);
@@ -34,7 +33,7 @@ pub fn buffered(bench: &Bench<'_>, name: &str, batches: &Batches) -> io::Result<
     Ok(Measured { drained: Some(drained), extents: sys::extents(&file), ..measured })
 }
 
-/// Appends aligned blocks with `O_DIRECT`. The file grows, and is not flushed.
+/// Appends aligned blocks with `O_DIRECT`, without syncing.
 pub fn direct(bench: &Bench<'_>, name: &str, block: usize) -> io::Result<Measured> {
     let file = sys::open_direct(&bench.path(name), true)?;
     let block = block.next_multiple_of(sys::DIRECT_ALIGN);
@@ -66,7 +65,7 @@ pub fn fill(path: &Path, bytes: u64, batches: &Batches) -> io::Result<()> {
     file.flush()
 }
 
-/// The writes that a loop has done.
+/// The count, bytes and latencies of a loop's I/O operations.
 #[derive(Default)]
 pub struct Writes {
     pub count: u64,

@@ -1,5 +1,5 @@
-//! Compacts a log of which one half is outdated, without a server and without a bound on its rate:
-//! what `--compaction-rate` can ask for at most, and the memory that keys take.
+//! Compacts a log in which half of the records are obsolete, without a server or a rate limit. This
+//! gives the upper bound for `--compaction-rate`, and the memory per key.
 
 use std::collections::HashMap;
 use std::fs;
@@ -20,9 +20,8 @@ use super::{Bench, fresh, pinned};
 use crate::figures::row::Measured;
 use crate::machine::meter::{Snapshot, Window};
 
-/// Number of segments that are compacted.
 const SEGMENTS: u64 = 8;
-/// Bytes of memory for each key. The table is then exactly full.
+/// Bytes of memory per key, with which the key map is exactly full.
 const KEY_BYTES: usize = 20;
 
 pub fn run(
@@ -55,7 +54,7 @@ pub fn run(
     })?;
     let accepted = Window::between(&begin, &Snapshot::take(bench.device));
     fs::remove_dir_all(&dir)?;
-    // Else the next turn's first flush would also wait for this.
+    // Otherwise the next trial's first sync would also wait for the deletion.
     bench.device.syncfs()?;
     let is_whole = done.clean_to == end && done.records.removed() == end as u64 / 2;
     Ok(Measured {

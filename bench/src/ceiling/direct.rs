@@ -1,5 +1,4 @@
-//! Measures the device alone, past the page cache: durable writes and reads with several in flight,
-//! by a ring or by threads.
+//! Measures the device alone with `O_DIRECT`: durable writes and reads at a given queue depth.
 
 use std::fs::File;
 use std::io;
@@ -17,13 +16,13 @@ use crate::machine::meter::{Snapshot, Window};
 use crate::sys::{self, AlignedBuf, DIRECT_ALIGN, Direct, DirectRing, Piece};
 
 const BLOCK: u64 = DIRECT_ALIGN as u64;
-/// Size of a write of zeros, in bytes.
+/// Size of one zero-fill write, in bytes.
 const ZEROS_STEP: usize = 1 << 20;
-/// The payload waits when the writer of zeros is this many bytes behind.
+/// Payload writes pause when the zero-fill thread lags by this many bytes.
 const ZEROS_BEHIND_MAX: u64 = 32 << 20;
 const READ_BYTES: usize = 1 << 20;
 
-/// The way to keep several operations in flight.
+/// The method that keeps several operations in flight.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Depth {
     Ring,
@@ -33,16 +32,16 @@ pub enum Depth {
 /// The state of the blocks that are written to.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Blocks {
-    /// Written before the row began.
+    /// Written before the trial began.
     Ready,
-    /// The same, while as many zeros are written to another file. The server does so when it writes
-    /// zeros ahead of its records.
+    /// Pre-written, while as many zeros go to another file, like the server's zero-fill
+    /// preallocation.
     ZerosBeside,
-    /// Reserved in a new file, but never written.
+    /// Allocated with `fallocate` in a new file, but never written.
     Reserved,
 }
 
-/// The size of durable writes, how many are in flight, and where they go.
+/// The size, queue depth and target blocks of durable writes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Geometry {
     /// Payload bytes of a write. If it ends inside a block, the next write shares that block.
@@ -62,7 +61,7 @@ impl std::fmt::Display for Geometry {
     }
 }
 
-/// Writes durably, past the page cache, into a file that already has its blocks.
+/// Writes with `O_DIRECT` and `RWF_DSYNC` into allocated blocks.
 pub fn dsync(bench: &Bench<'_>, geometry: Geometry, how: Depth) -> io::Result<Measured> {
     let file = open(bench, geometry.blocks)?;
     let len_max = geometry.bytes.next_multiple_of(DIRECT_ALIGN) + DIRECT_ALIGN;
@@ -83,8 +82,8 @@ pub fn dsync(bench: &Bench<'_>, geometry: Geometry, how: Depth) -> io::Result<Me
         }
     })?;
     let window = Window::between(&begin, &Snapshot::take(bench.device));
-    // The CPU time of the whole process, because a ring may hand writes to worker threads. Nothing
-    // else in the process works meanwhile.
+    // io_uring may hand writes to kernel workers, so the whole process's CPU time counts. The
+    // process does nothing else meanwhile.
     let cpu = (sys::process_cpu() - before).as_secs_f64();
     let engine = if how == Depth::Ring { "uring" } else { "syscall" };
     let bytes = pieces.taken.load(Ordering::Relaxed).saturating_sub(pieces.refused());
@@ -98,13 +97,13 @@ fn open(bench: &Bench<'_>, blocks: Blocks) -> io::Result<File> {
     }
     let path = bench.path("reserved");
     let file = sys::open_direct(&path, true)?;
-    // A file without a name is deleted when the row closes it.
+    // The unlinked file is freed when the trial closes it.
     std::fs::remove_file(&path)?;
     sys::reserve(&file, bench.bytes_max)?;
     Ok(file)
 }
 
-/// Reads a file once, in order, from its start to its last whole step.
+/// Reads a file once, sequentially, in whole units of [`READ_BYTES`].
 pub fn read(bench: &Bench<'_>, path: &Path, depth: usize, how: Depth) -> io::Result<Measured> {
     let file = sys::open_direct(path, false)?;
     let (steps, next) = (file.metadata()?.len() / READ_BYTES as u64, AtomicU64::new(0));
@@ -122,13 +121,12 @@ pub fn read(bench: &Bench<'_>, path: &Path, depth: usize, how: Depth) -> io::Res
     Ok(Measured { engine: engine.into(), ..all.measured(window, cpu) })
 }
 
-/// Gives all writers the place of their next write. After the end of the file it starts again at
-/// its beginning.
+/// Assigns the range of each write to the writers, and wraps around at the end of the file.
 struct Pieces<'a> {
     bench: &'a Bench<'a>,
     geometry: Geometry,
     start: Instant,
-    /// Payload that was given out, including the pieces that were refused at the end.
+    /// Payload bytes assigned so far, including the ranges that were refused at the end.
     taken: AtomicU64,
     refusals: AtomicU64,
     zeros: AtomicU64,
@@ -143,7 +141,7 @@ impl<'a> Pieces<'a> {
         Pieces { bench, geometry, start, taken, refusals, zeros, failed }
     }
 
-    /// The next piece, or `None` if the loop must end.
+    /// The next range, or `None` if the loop must end.
     fn next(&self) -> Option<Piece> {
         let bytes = self.geometry.bytes as u64;
         loop {
@@ -160,8 +158,7 @@ impl<'a> Pieces<'a> {
                     _ => (self.bench.prewritten_bytes / BLOCK * BLOCK).max(BLOCK),
                 };
                 let len = end - pos;
-                // A piece that would pass the end of the written blocks goes to the beginning
-                // instead.
+                // A range that would cross the end of the pre-written blocks wraps around.
                 let pos = if pos % turn + len > turn { 0 } else { pos % turn };
                 return Some(Piece { pos, len: len as usize });
             }
@@ -172,7 +169,7 @@ impl<'a> Pieces<'a> {
         self.refusals.load(Ordering::Relaxed) * self.geometry.bytes as u64
     }
 
-    /// Waits while the writer of zeros is too far behind. Both share the device.
+    /// Waits while the zero-fill thread, which shares the device, lags too far.
     fn wait_for_zeros(&self) {
         let behind = || {
             let zeros = self.zeros.load(Ordering::Relaxed);
@@ -184,8 +181,8 @@ impl<'a> Pieces<'a> {
         }
     }
 
-    /// Writes as many zeros as there is payload, into a file of their own. The metadata of the
-    /// payload's file stays as it is, which is the best that writing ahead can achieve.
+    /// Writes as many zeros as there is payload, to a separate file. The payload file's metadata
+    /// never changes, which is the best case for zero-fill preallocation.
     fn write_zeros(&self, ended: &AtomicBool) -> io::Result<()> {
         let written = pinned(self.bench.server_cpu, || {
             let file = sys::open_direct(&self.bench.path("zeros"), true)?;
@@ -208,16 +205,15 @@ impl<'a> Pieces<'a> {
     }
 }
 
-/// The blocks to write for the payload `from..to`. A single write in flight includes its last block
-/// even if that is not full, and the next write repeats it. If several writes are in flight, no two
-/// may write the same block, so a last block that is not full is left to the next write.
+/// The blocks to write for the payload `from..to`. At depth 1 a write includes its partial last
+/// block, and the next write rewrites it. Concurrent writes must not share a block, so at a greater
+/// depth the partial block is left to the next write.
 fn blocks(from: u64, to: u64, depth: usize) -> (u64, u64) {
     let end = if depth > 1 { to / BLOCK * BLOCK } else { to.next_multiple_of(BLOCK) };
     (from / BLOCK * BLOCK, end)
 }
 
-/// The buffers of the operations in flight. They are filled before the clock starts, and freed
-/// after it has stopped.
+/// The buffers of the operations in flight, allocated and freed outside the timed section.
 enum Flight {
     Ring(Box<DirectRing>),
     Threads(Direct, Vec<AlignedBuf>),

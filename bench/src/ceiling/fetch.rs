@@ -1,5 +1,5 @@
-//! A small server that does only what a fetch needs: it reads a range of a file and sends it, by
-//! read and send, by sendfile, or by splice. It looks up no offsets.
+//! A minimal fetch server. It sends a file by read and send, sendfile or splice, without offset
+//! lookups.
 
 use std::fs::File;
 use std::io::{self, Read, Write};
@@ -37,7 +37,7 @@ pub struct Range<'a> {
     pub records_per_byte: f64,
     /// True to serve the range once, false to repeat it until the time is up.
     pub once: bool,
-    /// Number of connections, which are served in turn.
+    /// Number of connections, which are served round-robin.
     pub readers: usize,
 }
 
@@ -81,7 +81,7 @@ fn run_pair(bench: &Bench<'_>, range: Range<'_>, via: Via) -> io::Result<(Load, 
         let server = scope.spawn(|| pinned(bench.server_cpu, || serve(&listener, range, via)));
         let load = client::run(&plan, &cursors, bench.device);
         if load.is_err() {
-            // The server may still wait in accept. These connections let it go on and end.
+            // These connections unblock a server that still waits in accept.
             (0..range.readers).for_each(|_| drop(TcpStream::connect(to)));
         }
         let served = server.join().unwrap_or_else(|_| Err(io::Error::other("the loop panicked")));
@@ -144,7 +144,7 @@ fn send_head(stream: &TcpStream, head: &[u8]) -> io::Result<()> {
     }
 }
 
-/// Moves `len` bytes from `pos` on, by a call that may move fewer at a time.
+/// Transfers `len` bytes from `pos` on, with a system call that may transfer fewer.
 fn in_parts(
     pos: u64,
     len: usize,

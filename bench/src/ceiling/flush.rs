@@ -9,7 +9,7 @@ use super::{Bench, fresh, goes_on, pinned};
 use crate::figures::row::Measured;
 use crate::machine::meter::{Snapshot, Window};
 
-/// Repeats a buffered write and an fdatasync, on a file that grows or on a pre-written one.
+/// Repeats a buffered write and an fdatasync, on a growing or a pre-written file.
 pub fn fdatasync(bench: &Bench<'_>, name: &str, batch: &[u8], grows: bool) -> io::Result<Measured> {
     let file = match grows {
         true => fresh(&bench.path(name))?,

@@ -1,4 +1,4 @@
-//! Sends bytes through a socket on this machine, in one direction.
+//! Measures one-way TCP throughput over loopback.
 
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, TcpListener};

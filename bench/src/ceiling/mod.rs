@@ -1,9 +1,8 @@
-//! Measures the limits of this machine. Each loop does only what a server has to do for a row, and
-//! nothing else.
+//! Measures the ceilings of this machine, with minimal loops that do only the work that no server
+//! can avoid.
 //!
-//! A loop uses the same sizes, depth and file layout as the server's row that it is compared with:
-//! unaligned batches that share the last block of a write, and files that grow as the server's do.
-//! Where stated, it writes into a pre-written file instead.
+//! A loop uses the same sizes, queue depth and file layout as the server that it is compared with:
+//! unaligned batches that share blocks, and growing files unless it says pre-written.
 
 pub mod append;
 pub mod compact;
@@ -26,13 +25,13 @@ use crate::machine::device::Device;
 use crate::machine::placement::Placement;
 use crate::sys;
 
-/// Settings that all loops need.
+/// The device, the limits and the CPUs of one trial.
 #[derive(Copy, Clone)]
 pub struct Bench<'a> {
     pub device: &'a Device,
     pub seconds: Duration,
     pub bytes_max: u64,
-    /// Size of the pre-written file. After its end, writing starts again at its beginning.
+    /// Size of the pre-written file. Writes wrap around at its end.
     pub prewritten_bytes: u64,
     pub placement: &'a Placement,
     /// The first CPUs of the placement, for loops and loads that have one thread.
@@ -41,23 +40,21 @@ pub struct Bench<'a> {
 }
 
 impl Bench<'_> {
-    /// Path of a file in the run's folder.
     pub fn path(&self, name: &str) -> PathBuf {
         self.device.dir().join(name)
     }
 
-    /// Path of the pre-written file, which all rows share.
     pub fn prewritten_path(&self) -> PathBuf {
         self.path("prewritten")
     }
 
-    /// Opens the pre-written file. The first row that needs it also writes it.
+    /// Opens the pre-written file that all trials share, and writes it on first use.
     pub fn prewritten(&self) -> io::Result<File> {
         prewritten(&self.prewritten_path(), self.prewritten_bytes)
     }
 }
 
-/// True while a loop that began at `start` and has moved `bytes` bytes may go on.
+/// True while a loop that began at `start` and has transferred `bytes` is within its limits.
 fn goes_on(bench: &Bench<'_>, start: Instant, bytes: u64) -> bool {
     bytes < bench.bytes_max && start.elapsed() < bench.seconds && !sys::stopped()
 }
@@ -74,8 +71,8 @@ fn pinned<T: Send>(
     })
 }
 
-/// Opens a file with at least `len` bytes of zeros that were written and synced, like a segment
-/// whose zeros were written ahead.
+/// Opens a file with at least `len` bytes of synced zeros, like a segment after zero-fill
+/// preallocation.
 fn prewritten(path: &Path, len: u64) -> io::Result<File> {
     const STEP: usize = 1 << 20;
     let file = File::options().read(true).write(true).create(true).truncate(false).open(path)?;
@@ -89,7 +86,6 @@ fn prewritten(path: &Path, len: u64) -> io::Result<File> {
     Ok(file)
 }
 
-/// Creates an empty file; an error if it exists.
 fn fresh(path: &Path) -> io::Result<File> {
     File::options().read(true).write(true).create_new(true).open(path)
 }

@@ -1,5 +1,5 @@
-//! Small append servers that do only what is necessary: receive, check, write, perhaps flush, and
-//! ack. They speak the protocol of the load's client, but have no topics or indexes.
+//! Minimal produce servers: receive, check the CRC, write, optionally sync, and ack. They speak
+//! ringlog's protocol, but have no topics or indexes.
 
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
@@ -20,7 +20,7 @@ use crate::load::{CLOSED_LOOP, Shape};
 use crate::machine::meter::{Snapshot, Window};
 use crate::sys::{self, Epoll};
 
-/// Runs the loop on the server's core, and the load's client on the client's core.
+/// Runs the server on its core and a closed-loop client on the client's core.
 pub fn run(
     bench: &Bench<'_>,
     name: &str,
@@ -40,11 +40,11 @@ pub fn run(
                 Ok(all.store)
             })
         });
-        // The loop ends when the client closes its connections.
+        // The server ends when the client closes its connections.
         let load = Client::connect(shape, bench.client_cpu, &doors)
             .and_then(|mut client| client.turn(bench.device, bench.seconds, bench.bytes_max));
         if load.is_err() {
-            // The loop may still wait in accept for connections that will not come.
+            // These connections unblock a server that still waits in accept.
             (0..shape.connections).for_each(|_| drop(TcpStream::connect(doors[0].addr)));
         }
         let served = server.join().unwrap_or_else(|_| Err(io::Error::other("the loop panicked")));
@@ -76,11 +76,11 @@ pub fn run(
 
 struct Conn {
     stream: TcpStream,
-    /// With several connections, there is room for all that the client may have in flight.
-    /// Receiving then always empties the socket, and edge-triggered epoll reports the next frame.
+    /// With several connections, this holds the client's whole window. Receiving then always drains
+    /// the socket, as edge-triggered epoll requires.
     inbox: Vec<u8>,
     filled: usize,
-    /// Length of every frame in bytes; all frames of a row are equally long.
+    /// All frames of a trial have this length.
     frame_len: usize,
     closed: bool,
 }
@@ -132,8 +132,8 @@ impl<'a> Loop<'a> {
         Ok(())
     }
 
-    /// Serves a single connection with blocking reads. They need no epoll, and the one frame stays
-    /// in the core's cache, so no other loop costs less.
+    /// Serves a single connection with blocking reads. That is cheapest: it needs no epoll, and the
+    /// frame stays in the CPU cache.
     fn serve_one(&mut self) -> io::Result<()> {
         loop {
             let conn = &mut self.conns[0];
@@ -146,7 +146,7 @@ impl<'a> Loop<'a> {
         }
     }
 
-    /// Checks, writes, flushes if asked to, and acks the whole frames of these connections.
+    /// Checks, writes, syncs if required, and acks the complete frames of these connections.
     fn settle_all(&mut self, tokens: &[usize]) -> io::Result<()> {
         let Loop { conns, store, settle, .. } = self;
         if settle.one_by_one() {
@@ -223,7 +223,7 @@ impl Conn {
         }
     }
 
-    /// Removes the whole frames, and keeps the part of the next one that has arrived.
+    /// Removes the complete frames from the buffer, and keeps a partial one.
     fn forget_whole(&mut self) {
         let whole = self.whole() * self.frame_len;
         self.inbox.copy_within(whole..self.filled, 0);

@@ -1,4 +1,4 @@
-//! The files that the minimal produce servers write batches to, and the ways to make them durable.
+//! The files of the minimal produce servers, and the methods that make them durable.
 
 use std::fs::File;
 use std::io::{self, IoSlice};
@@ -9,31 +9,30 @@ use super::{Bench, fresh};
 use crate::load::wire::{self, Frames};
 use crate::sys::{self, AlignedBuf, DIRECT_ALIGN, FlushRing};
 
-/// The most pieces that the kernel takes in one vectored write.
+/// `IOV_MAX`.
 const SLICES_MAX: usize = 1024;
-/// Frames above this size gain nothing from zeros that were written ahead.
+/// Larger frames gain nothing from zero-fill preallocation.
 const SMALL_BYTES: usize = 16 << 10;
-/// Bytes of zeros written ahead for small frames, in all files together.
+/// Bytes of zero-fill preallocation for small frames, over all files.
 const ZEROS_BYTES: u64 = 64 << 20;
 
-/// The step that a batch must have passed before it is acked.
+/// The step after which a batch is acked.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Settle {
-    /// It is in the page cache.
+    /// A write to the page cache.
     Write,
-    /// It is flushed alone, before the next batch is written.
+    /// One fdatasync for each batch, before the next batch is written.
     Each,
-    /// All that was received together is flushed, with one flush for each file, all at the same
-    /// time.
+    /// Group commit: one fdatasync for each dirty file, all in parallel.
     Round,
-    /// The same, with one flush of the whole file system.
+    /// Group commit with one syncfs.
     RoundSyncfs,
-    /// It is written durably, past the page cache, into a pre-written file.
+    /// A write with `O_DIRECT` and `RWF_DSYNC` into a pre-written file.
     Dsync,
 }
 
 impl Settle {
-    /// True if each batch must be settled before the next one is written.
+    /// True if each batch must be durable before the next one is written.
     pub fn one_by_one(self) -> bool {
         matches!(self, Settle::Each | Settle::Dsync)
     }
@@ -45,26 +44,24 @@ pub struct Store<'a> {
     files: Vec<Place>,
     direct: Option<Direct>,
     ring: Option<FlushRing>,
-    /// Percentage by which each ack is delayed on purpose. With that, `selfcheck` tests whether the
-    /// benchmark finds a slower server.
+    /// Percentage by which each ack is delayed, so that `selfcheck` has a slowdown to detect.
     slower: u32,
-    /// The moment when the batches that are not settled yet arrived.
+    /// The arrival time of the batches that are not acked yet.
     came: Instant,
 }
 
 struct Place {
     file: File,
     pos: u64,
-    /// End of the zeros that were written ahead. Writing starts again at the beginning there.
-    /// `None` for a file that grows.
+    /// End of the zero-filled range, where writes wrap around. `None` for a growing file.
     zeros: Option<u64>,
     dirty: bool,
 }
 
 impl Place {
-    /// Creates a file, with this many bytes of zeros if given. A flush of a file that grows must
-    /// also write the journal. For small batches that costs a lot, so the server writes zeros
-    /// ahead, and its limit must do so too.
+    /// Creates a file, zero-filled to the given length. An fdatasync of a growing file also commits
+    /// the file system's journal, which dominates for small batches. The server avoids that by
+    /// zero-fill preallocation, so its ceiling must too.
     fn create(path: &Path, zeros: Option<u64>) -> io::Result<Place> {
         if let Some(len) = zeros {
             super::prewritten(path, len)?.sync_all()?;
@@ -92,8 +89,7 @@ impl Place {
 }
 
 impl<'a> Store<'a> {
-    /// Creates the files of the loop `name`, one for each partition. `Dsync` uses the pre-written
-    /// file.
+    /// Creates one file for each partition. `Dsync` uses the pre-written file instead.
     pub fn create(
         bench: &'a Bench<'a>,
         name: &str,
@@ -118,13 +114,13 @@ impl<'a> Store<'a> {
                 (0..partitions).map(|number| new(&path(number))).collect::<io::Result<_>>()?
             }
         };
-        // Without a ring, the files are flushed one after another.
+        // Without io_uring, the files are synced sequentially.
         let ring = (partitions > 1).then(|| FlushRing::new().ok()).flatten();
         Ok(Store { bench, settle, files, direct: None, ring, slower, came })
     }
 
-    /// Writes the batches of whole produce frames. Neighbours that go to the same file share a
-    /// call.
+    /// Writes the batches of complete produce frames, with one `pwritev` for consecutive frames of
+    /// a partition.
     pub fn write(&mut self, frames: &[&[u8]]) -> io::Result<()> {
         self.came = Instant::now();
         if let Some(direct) = &mut self.direct {
@@ -172,18 +168,18 @@ impl<'a> Store<'a> {
     }
 }
 
-/// The pre-written file, with direct writes of whole blocks. The last block of a batch, unless it
-/// is full, is written again with the next batch.
+/// The pre-written file, opened with `O_DIRECT`. A batch's partial last block is rewritten with the
+/// next batch.
 struct Direct {
     file: File,
     len: u64,
     pos: u64,
-    /// Starts with the bytes of the unfilled block before `pos`.
+    /// The aligned staging buffer. It starts with the partial block before `pos`.
     stage: AlignedBuf,
 }
 
 impl Direct {
-    /// Larger than any batch of the load together with the unfilled blocks at its two ends.
+    /// Larger than any batch of the load plus the partial blocks at both ends.
     const STAGE_BYTES: usize = 1 << 20;
 
     fn open(bench: &Bench<'_>) -> io::Result<Direct> {

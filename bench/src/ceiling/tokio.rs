@@ -1,6 +1,5 @@
-//! A small append server on tokio-uring, written in the obvious way, as something to compare
-//! ringlog with. It has a task for each connection, one file, and one fdatasync for all connections
-//! that wait for it.
+//! A straightforward append server on tokio-uring, as a baseline for ringlog: one task per
+//! connection, one file, and group commit.
 
 use std::cell::Cell;
 use std::io::{self, Write};
@@ -56,9 +55,9 @@ async fn accept(listener: &TcpListener, log: &Rc<Log>) -> io::Result<()> {
 struct Log {
     file: File,
     end: Cell<u64>,
-    /// Number of writes that have ended.
+    /// Number of completed writes.
     written: Cell<u64>,
-    /// Number of those writes that a flush has covered.
+    /// Number of completed writes that an fdatasync has covered.
     flushed: Cell<u64>,
     is_flushing: Cell<bool>,
     changed: Notify,
@@ -89,7 +88,7 @@ impl Log {
                 changed.await;
                 continue;
             }
-            // A flush covers only the writes that ended before it began.
+            // An fdatasync covers only the writes that completed before it began.
             let covered = self.written.get();
             let flushed = self.file.sync_data().await;
             self.is_flushing.set(false);

@@ -1,5 +1,5 @@
-//! Latency histograms. All have the same range and precision, so that any two can be merged. A
-//! percentile is reported only if enough samples lie beyond it.
+//! Latency histograms (HdrHistogram). All have the same range and precision, so that any two can be
+//! merged.
 
 use std::io;
 use std::time::{Duration, SystemTime};
@@ -12,10 +12,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::stats::tail::Tail;
 
-/// Samples that must lie beyond a percentile before it is reported. With fewer, its value would
-/// depend on chance.
+/// A percentile is reported only with this many samples beyond it; otherwise it is noise.
 pub const SAMPLES_BEYOND_MIN: u64 = 100;
-/// The longest latency that a histogram can hold: one hour. No load waits that long for an ack.
+/// One hour. No load waits that long for an ack.
 const LATENCY_NS_MAX: u64 = 3_600_000_000_000;
 
 /// A histogram of latencies in nanoseconds, with three significant digits. It is serialized in
@@ -40,8 +39,7 @@ impl TryFrom<String> for Latencies {
         let bytes = STANDARD.decode(text).map_err(|error| error.to_string())?;
         let inner: hdrhistogram::Histogram<u64> =
             Deserializer::new().deserialize(&mut &bytes[..]).map_err(|error| error.to_string())?;
-        // The latencies are copied into a histogram with our own bounds, because `merge` needs
-        // equal ones.
+        // `merge` needs equal bounds, so the values are copied into a histogram with ours.
         let mut latencies = Latencies::default();
         latencies.0.add(&inner).map_err(|error| error.to_string())?;
         Ok(latencies)
@@ -76,7 +74,7 @@ impl Latencies {
         self.0.value_at_quantile(quantile) as f64 / 1e6
     }
 
-    /// These latencies without those in `others`, which must be a part of them.
+    /// Subtracts `others`, which must be a subset of these latencies.
     pub fn without(&self, others: &Latencies) -> Latencies {
         let mut rest = self.clone();
         match rest.0.subtract(&others.0) {
@@ -97,12 +95,11 @@ impl Latencies {
         Some(latencies)
     }
 
-    /// The sum of all latencies, in seconds.
     pub fn sum_s(&self) -> f64 {
         self.0.mean() * self.0.len() as f64 / 1e9
     }
 
-    /// The share of records that took longer than `ms` milliseconds.
+    /// The fraction of records that took longer than `ms` milliseconds.
     pub fn slower_than(&self, ms: f64) -> f64 {
         let within = self.0.count_between(0, (ms * 1e6) as u64);
         1.0 - within as f64 / self.0.len().max(1) as f64
@@ -139,9 +136,9 @@ impl Latencies {
     }
 }
 
-/// The latencies of a row, as one interval of a log.
+/// The latencies of a trial, as one interval of an HdrHistogram log.
 pub struct Interval {
-    /// Name of the row. The log format allows no blanks or commas in it.
+    /// The row's name. The log format allows no spaces or commas in it.
     pub tag: String,
     /// Time from the start of the log to the start of this interval.
     pub start: Duration,
@@ -168,11 +165,11 @@ pub fn write_log(
 
 /// True if `n` samples leave at least [`SAMPLES_BEYOND_MIN`] beyond the quantile.
 fn enough_beyond(n: u64, quantile: f64) -> bool {
-    // The comparison has a little slack, because 1 - 0.999 is not exactly a thousandth in binary.
+    // The slack is needed because 1 - 0.999 is not exactly 0.001 in binary.
     n as f64 * (1.0 - quantile) > SAMPLES_BEYOND_MIN as f64 - 1e-6
 }
 
-/// The latency figures of a row. A percentile is `None` if there were too few samples for it.
+/// The percentiles of a trial. Each is `None` if there were too few samples for it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Summary {
     pub n: u64,

@@ -1,5 +1,5 @@
-//! The result of a measurement: latencies, how they changed over time, and the row that holds all
-//! its figures.
+//! The metrics of a trial: latency histograms, their time series, and the row that holds
+//! everything.
 
 pub mod histogram;
 pub mod row;

@@ -1,8 +1,8 @@
-//! The result of one turn, which is a short measured run: rates, latencies, CPU cost, and the
-//! resource that limited it.
+//! The metrics of one trial: throughput, latency, CPU cost and the bottleneck. Field and variant
+//! names are part of the JSON format.
 //!
-//! A noisy row gets flags and stays valid. A row is invalid only if its figures say nothing about
-//! the server, for example because the server failed or the client could not send in time.
+//! A noisy row gets flags and stays valid. A row is invalid only if it says nothing about the
+//! server, for example because the server failed or the client could not send in time.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,13 +13,13 @@ use crate::machine::meter::{Idle, Snapshot, Window};
 use crate::machine::placement::{Placement, distinct};
 use crate::machine::stalls::Stalls;
 
-/// A resource limits the row if more than this share of a core, or of the device's time, was used.
+/// A core or the device is the bottleneck from this utilization on.
 const SATURATED: f64 = 0.85;
-/// The least CPU time, in seconds, for which a figure counted in clock ticks of 10 ms is reported.
+/// CPU time from clock ticks of 10 ms is reported only from this many seconds on.
 const TICKED_CPU_MIN: f64 = 0.25;
 pub const GB: f64 = 1e9;
 
-/// Tells rows of a server from ceilings, which are the limits that they are compared with.
+/// Distinguishes a server's rows from the ceilings that they are compared with.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Arm {
@@ -27,24 +27,24 @@ pub enum Arm {
     Server,
 }
 
-/// The resource that kept a row from being faster.
+/// The resource that limited a trial.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Bound {
     Device,
-    /// The core of a loop without a socket, which mostly copies into or out of memory.
+    /// The core of a loop without a socket, which mostly copies memory.
     MemoryCopy,
     ServerCpu,
     ClientCpu,
     /// A core at one end of a loopback connection: the network stack is the limit.
     Network,
-    /// Nothing was saturated. The rate follows from the requests in flight and how long each takes.
+    /// Nothing was saturated: throughput is the requests in flight divided by their latency.
     Window,
     /// The device's counters cannot be read, and no core was saturated.
     Unknown,
 }
 
-/// The parts that a row's bytes pass through. They decide which [`Bound`] a saturated core means.
+/// The path of a trial's bytes. It decides which [`Bound`] a saturated core means.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Work {
@@ -52,7 +52,7 @@ pub enum Work {
     File,
     /// Two threads and a socket, no file.
     Socket,
-    /// A client and something that serves it from a file.
+    /// A client, a server and a file.
     Served,
 }
 
@@ -69,17 +69,17 @@ impl Rate {
     }
 }
 
-/// CPU seconds for each 10^9 payload bytes, counted in two ways.
+/// CPU seconds per 10^9 payload bytes.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct CpuPerGb {
-    /// CPU of the whole serving process or loop, the workers of its ring included.
+    /// The server process or loop, including its io_uring workers.
     pub server: Option<f64>,
-    /// CPU of the whole machine until everything is written back, less the client's and less what
-    /// the idle machine uses. Unlike `server`, it includes the kernel threads that write back.
+    /// The whole machine until write-back ends, minus the client and the idle baseline. Unlike
+    /// `server`, this includes the kernel's write-back threads.
     pub machine: Option<f64>,
 }
 
-/// The part of each resource that the row used; 1.0 is all the time of its CPUs, or of the device.
+/// The utilization of each resource; 1.0 is all the time of its CPUs or of the device.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Shares {
     pub server_core: Option<f64>,
@@ -87,14 +87,14 @@ pub struct Shares {
     pub device_time: Option<f64>,
 }
 
-/// This row's rate as a share of its ceiling's rate in the same block.
+/// A row's throughput relative to its ceiling's in the same block.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct CeilingShare {
     pub name: String,
     pub percent: f64,
 }
 
-/// The server's own counters for the time of a row.
+/// The change of the server's counters during a trial.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Served {
     pub records: u64,
@@ -104,7 +104,7 @@ pub struct Served {
     #[serde(default)]
     pub journal_commits: u64,
     pub segments_rolled: u64,
-    /// Writes in flight on average: the sum of their latencies over the row's time.
+    /// The mean queue depth: the sum of the write latencies divided by the trial's time.
     pub writes_in_flight: f64,
 }
 
@@ -119,27 +119,27 @@ impl Served {
 pub struct Calls {
     /// Calls that submit operations or wait for them: io_uring_enter, epoll_wait.
     pub enters: u64,
-    /// Calls made for one operation each, such as read or write.
+    /// Calls that perform one operation each, such as read or write.
     pub others: u64,
-    /// Times that a shard's thread went to sleep, and had to be woken.
+    /// Times that a shard's thread slept and had to be woken.
     #[serde(default)]
     pub sleeps: u64,
 }
 
-/// Figures that only an open loop has, where records are due at a rate whatever the server does.
+/// The metrics that only an open loop has.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct OpenLoop {
     /// Records that were due per second.
     pub offered: f64,
     /// Records that were due and had no ack when the time was up.
     pub behind: u64,
-    /// Time from the moment records were due until the client sent them.
+    /// The client's lag: the time from when records were due until it sent them.
     pub lag: Summary,
-    /// Latencies of the warm-up, which do not count for the row.
+    /// Latencies of the warm-up, which are excluded from the row.
     pub warm_up: Summary,
 }
 
-/// Times of a server that was killed with SIGKILL and started again.
+/// Recovery times after SIGKILL.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Restart {
     pub first_produce_ms: f64,
@@ -148,7 +148,7 @@ pub struct Restart {
     pub read_bytes: u64,
 }
 
-/// Raw measurements of one turn; [`Row::new`] makes a row of them.
+/// The raw measurements of one trial. [`Row`] documents the fields that both have.
 #[derive(Default)]
 pub struct Measured {
     pub bytes: u64,
@@ -157,36 +157,31 @@ pub struct Measured {
     pub latencies: Latencies,
     /// Latencies over time, for loads that keep them.
     pub series: Option<Series>,
-    /// The server's counters at moments during the turn.
+    /// Periodic samples of the server's counters.
     pub looks: Vec<Look>,
     pub open: Option<OpenLoop>,
-    /// Acked bytes that a power cut could have taken: the median over the turn, and the maximum.
     pub exposed_bytes: Option<[u64; 2]>,
-    /// The time from each append's completed write until its ack was released.
     pub flushes: Option<Latencies>,
     pub sync_wait: Option<Latencies>,
-    /// Time that a consumer which began behind needed to catch up with the live records.
     pub caught_up_s: Option<f64>,
     pub restart: Option<Restart>,
     pub began: Option<Snapshot>,
     /// From the start to the last ack or byte.
     pub accepted: Window,
-    /// From the start until all data was written back, for rows whose acks do not wait for that.
+    /// From the start until write-back ended, if acks do not wait for the device.
     pub drained: Option<Window>,
-    /// CPU seconds of the serving process or loop, until all data was written back.
+    /// CPU seconds of the server process or loop, until write-back ended.
     pub server_cpu: Option<f64>,
     pub client_cpu: f64,
     pub placement: Option<Placement>,
     pub requests_by_shard: Vec<u64>,
     pub engine: String,
-    /// The server's description of itself: its version, and how it chose to write.
     pub server: String,
-    /// Extents of the file that was written or read: a measure of how scattered it is on the disk.
     pub extents: Option<u32>,
     pub served: Option<Served>,
     pub calls: Option<Calls>,
     pub flags: Vec<String>,
-    /// The reason why this is no valid measurement, if there is one.
+    /// The reason why the trial is invalid, if it is.
     pub doubt: Option<String>,
 }
 
@@ -204,10 +199,10 @@ pub struct Row {
     pub name: String,
     pub arm: Arm,
     pub work: Work,
-    /// Number of the block in which the row was measured, from 1 on.
+    /// Number of the trial's block, from 1 on.
     pub pass: u32,
     pub engine: String,
-    /// The server's description of itself: its version, and how it chose to write.
+    /// The server's self-description: its version and its write method.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub server: String,
     /// The load and the server, in words.
@@ -225,9 +220,9 @@ pub struct Row {
     pub placement: Option<Placement>,
     /// Rate until the last ack or byte.
     pub accepted: Rate,
-    /// Rate until all data was written back, for rows whose acks do not wait for that.
+    /// Rate until write-back ended, if acks do not wait for the device.
     pub drained: Option<Rate>,
-    /// Time from the last ack until all data was written back.
+    /// Time from the last ack until write-back ended.
     pub drain_seconds: Option<f64>,
     pub latency: Summary,
     pub ceiling: Option<CeilingShare>,
@@ -239,32 +234,30 @@ pub struct Row {
     /// Bytes read from the device, by all programs.
     pub device_read: Option<u64>,
     pub device_flushes: Option<u64>,
-    /// Bytes written to the device for each payload byte, until all data was written back, less
-    /// what the idle machine writes.
+    /// Device bytes per payload byte until write-back ended, minus the idle baseline.
     pub write_amplification: Option<f64>,
-    /// In words, what a crash could take although it was acked.
+    /// Describes the acked data that a power cut could lose.
     pub exposure: Option<String>,
-    /// Extents of the file that was written or read: a measure of how scattered it is on the disk.
+    /// Extents of the file that was written or read, as a measure of fragmentation.
     pub file_extents: Option<u32>,
     pub served: Option<Served>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub calls: Option<Calls>,
-    /// Median time of a small write and its flush right before this block of turns. If it changed
-    /// between blocks, the disk itself did.
+    /// Median latency of a small write and fdatasync right before this block. A change between
+    /// blocks shows that the disk's speed changed.
     pub sentinel_us: f64,
-    /// Time that the hypervisor gave to other machines, in percent of all time.
+    /// CPU steal time, in percent of all time.
     pub steal_percent: Option<f64>,
-    /// Percentage of the last ten seconds in which some task had to wait for a processor.
+    /// Pressure stall information (`some avg10`) for the CPU, in percent.
     pub cpu_pressure: Option<f64>,
-    /// Percentage of the last ten seconds in which some task had to wait for a disk.
+    /// The same for I/O.
     pub io_pressure: Option<f64>,
     /// User CPU time of other programs during the row, in cores.
     pub others_core: Option<f64>,
-    /// Stops of the machine itself, such as a hypervisor that holds back its processors.
+    /// Host stalls, as when a hypervisor deschedules the virtual CPUs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stalls: Option<Stalls>,
-    /// Latencies of the records that were under way during such a stop. They are also in
-    /// `histogram`.
+    /// Latencies of the records in flight during a host stall. They are also in `histogram`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped: Option<Latencies>,
     /// The time from each append's completed write until its ack was released.
@@ -275,10 +268,10 @@ pub struct Row {
     pub sync_wait: Option<Latencies>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub open: Option<OpenLoop>,
-    /// Acked bytes that a power cut could have taken: the median over the turn, and the maximum.
+    /// Acked bytes that a power cut could have lost: the trial's median and maximum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exposed_bytes: Option<[u64; 2]>,
-    /// Time that a consumer which began behind needed to catch up with the live records.
+    /// Time that a lagging consumer needed to catch up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caught_up_s: Option<f64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -292,7 +285,7 @@ pub struct Row {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub histogram: Option<Latencies>,
     pub flags: Vec<String>,
-    /// Reasons why this is no measurement; empty if it is valid. Noise is no reason.
+    /// Reasons why the trial is invalid; empty if it is valid. Noise is not such a reason.
     pub invalid: Vec<String>,
 }
 
@@ -379,7 +372,7 @@ impl Row {
         row
     }
 
-    /// A row for a turn that could not be measured at all: it has a reason and no figures.
+    /// An invalid row for a trial that could not be measured at all.
     pub fn left_out(label: Label, reason: String) -> Row {
         let nothing = Measured { engine: "-".into(), doubt: Some(reason), ..Measured::default() };
         Row { bound: Bound::Unknown, ..Row::new(label, nothing, &Idle::default()) }
@@ -389,7 +382,7 @@ impl Row {
         self.invalid.is_empty()
     }
 
-    /// The rate that is compared with other rows: payload bytes per second until the last ack.
+    /// Payload bytes per second until the last ack. Rows are compared by this.
     pub fn rate(&self) -> f64 {
         self.accepted.bytes_per_s
     }
@@ -401,8 +394,8 @@ impl Row {
         }
     }
 
-    /// Flags a buffered row if less than half of its bytes had reached the device by the last ack:
-    /// it measured memory, not the disk.
+    /// Flags a buffered trial as having measured memory, if less than half of its bytes had reached
+    /// the device by the last ack.
     fn label_memory(&mut self, measured: &Measured) {
         if measured.drained.is_none() || measured.bytes == 0 {
             return;
@@ -414,13 +407,13 @@ impl Row {
         }
     }
 
-    /// Latencies without the records that waited while the machine itself stood still.
+    /// The latencies without those of records that a host stall delayed.
     pub fn running(&self) -> Option<Latencies> {
         let all = self.histogram.as_ref()?;
         Some(self.stopped.as_ref().map_or_else(|| all.clone(), |stopped| all.without(stopped)))
     }
 
-    /// True if the last part of the row was clearly slower than its best part.
+    /// True if the end of the trial was clearly slower than its best part.
     pub fn is_slowing_down(&self) -> bool {
         self.flags.iter().any(|flag| flag.starts_with("slowed down"))
     }
@@ -441,8 +434,7 @@ impl Row {
 
 fn shares(measured: &Measured, seconds: f64) -> Shares {
     let seconds = seconds.max(1e-9);
-    // The server's CPU time also covers writing back after the last ack, but nearly all of it was
-    // used before.
+    // The server's CPU time includes write-back after the last ack, but that part is small.
     let Placement { shards, clients, .. } = measured.placement.clone().unwrap_or_default();
     let busy = Some(measured.requests_by_shard.len()).filter(|shards| *shards > 0);
     let time_of = |cpus: &[usize]| seconds * distinct(cpus.iter().copied()).max(1) as f64;
@@ -460,9 +452,8 @@ fn bound(work: Work, shares: &Shares) -> Bound {
     let device = shares.device_time.unwrap_or(0.0);
     let cores_full = server >= SATURATED || client >= SATURATED;
     match work {
-        // Full cores come first, because a device can also be busy with background work. A loop
-        // over a file that leaves its core idle can only be waiting for the device, whatever the
-        // device's counters say.
+        // Saturated cores come first, because background work can also keep a device busy. A file
+        // loop with an idle core can only be waiting for the device, whatever its counters say.
         Work::File if server >= SATURATED => Bound::MemoryCopy,
         Work::File if shares.device_time.is_some() => Bound::Device,
         Work::Socket if cores_full => Bound::Network,
@@ -475,7 +466,7 @@ fn bound(work: Work, shares: &Shares) -> Bound {
     }
 }
 
-/// Leaves out figures that rest on too few clock ticks: they would be noise.
+/// Omits values that rest on too few clock ticks.
 fn cpu_per_gb(measured: &Measured, whole: &Window, idle: &Idle) -> CpuPerGb {
     if measured.bytes == 0 {
         return CpuPerGb::default();
@@ -536,8 +527,7 @@ mod tests {
         assert_eq!(row.cpu_s_per_gb, CpuPerGb { server: Some(0.25), machine: Some(0.5) });
         assert_eq!(row.write_amplification, Some(0.75));
         assert!(row.is_valid());
-        // Without a baseline of the idle machine there is nothing to subtract, so there is no
-        // figure.
+        // Without an idle baseline there is nothing to subtract, so there is no value.
         let blind = Idle { busy: None, ..idle };
         let row = Row::new(label("x", Arm::Server, 1), measured(4_000_000_000, 2.0), &blind);
         assert_eq!(row.cpu_s_per_gb, CpuPerGb { server: Some(0.25), machine: None });

@@ -1,20 +1,18 @@
-//! Keeps the latencies of a row in slices of time, to show when a stall happened. A percentile over
-//! the whole row would hide it. The module `slices` adds the server's counters.
+//! A trial's latencies in time slices, which show stalls that an overall percentile would hide.
 
 use std::time::{Duration, Instant};
 
 use crate::figures::histogram::Latencies;
 
-/// The most slices that a row is cut into; each has a histogram of its own.
+/// Maximum number of slices. Each has its own histogram.
 const SLICES: u32 = 60;
-/// The shortest slice. Latencies in shorter ones would show the scheduler more than the server.
+/// Shorter slices would show the scheduler more than the server.
 const SLICE_MIN: Duration = Duration::from_millis(100);
-/// Latencies from here on are also kept one by one, so that [`Series::during`] can find them.
+/// Latencies of at least this are also kept individually, for [`Series::during`].
 const SLOW: Duration = Duration::from_millis(2);
-/// A stop of the machine explains latencies of up to this many times its own length, because
-/// records queue behind it. A record that took longer was slow by itself.
+/// A host stall explains latencies up to this multiple of its length, because records queue behind
+/// it.
 const EXPLAINED: u32 = 4;
-/// The most slow latencies that are kept.
 const SLOW_MAX: usize = 1_000_000;
 
 pub struct Series {
@@ -26,7 +24,7 @@ pub struct Series {
 }
 
 impl Series {
-    /// A series for a row that begins now and is planned to last for `seconds`.
+    /// A series for a trial that begins now and should last for `seconds`.
     pub fn over(seconds: Duration) -> Series {
         let step = (seconds / SLICES).max(SLICE_MIN);
         let count = (seconds.as_nanos() / step.as_nanos()).clamp(1, SLICES.into()) as usize;
@@ -45,8 +43,7 @@ impl Series {
         }
     }
 
-    /// The slow latencies that are explained by one of the given times, such as the stops of the
-    /// machine.
+    /// The slow latencies that one of the given host stalls explains.
     pub fn during(&self, times: &[(Instant, Instant)]) -> Latencies {
         let mut found = Latencies::default();
         for (ended, took) in &self.slow {

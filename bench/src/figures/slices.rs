@@ -1,5 +1,5 @@
-//! Shows a turn over time: latencies beside the server's counters, so that one can see when a stall
-//! happened and what the server did then.
+//! A trial's time series: latencies together with the server's counters, to show what the server
+//! did during a stall.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -9,15 +9,14 @@ use serde::{Deserialize, Serialize};
 use crate::figures::histogram::{Latencies, Summary};
 use crate::figures::series::Series;
 
-/// Time between two readings of the server's counters.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
-/// A row is cut into this many windows. Their device write rates show whether it had settled.
+/// The steady-state test compares the device's write rate in this many windows of a trial.
 const WINDOWS: usize = 5;
-/// The largest difference between two windows of a settled row, as a share of their mean.
+/// The largest range of those rates in a steady state, relative to their mean.
 const RANGE_MAX: f64 = 0.2;
-/// The largest change of a settled row's rate from start to end, as a share of the mean.
+/// The largest drift from the first window to the last, relative to the mean.
 const SLOPE_MAX: f64 = 0.1;
-/// A row has slowed down if its last window is below this share of its best one.
+/// A trial has slowed down if its last window is below this fraction of its best one.
 const SLOWED_DOWN: f64 = 0.8;
 
 /// Counters of a server and of its device at one moment.
@@ -32,10 +31,9 @@ pub struct Look {
     pub device_written: u64,
 }
 
-/// Latencies and counters of one slice of a row's time.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Slice {
-    /// End of the slice, in seconds since the row began.
+    /// End of the slice, in seconds since the trial began.
     pub until_s: f64,
     pub n: u64,
     pub p50_us: Option<f64>,
@@ -46,7 +44,7 @@ pub struct Slice {
     pub device_written: u64,
 }
 
-/// Runs `body`, and calls `look` every [`LOOK_EVERY`] until it returns.
+/// Runs `body`, and samples the counters every [`LOOK_EVERY`] until it returns.
 pub fn watched<T>(
     look: impl Fn() -> Option<Look> + Sync,
     body: impl FnOnce() -> T,
@@ -67,9 +65,8 @@ pub fn watched<T>(
     })
 }
 
-/// Bytes that a power cut could have taken, for loads whose acks do not wait for the disk: the
-/// median of all looks, and the maximum. Bytes that were unflushed before the row began belong to
-/// other topics, and are subtracted.
+/// The median and the maximum of the acked bytes that a power cut could have lost. Bytes that were
+/// unflushed before the trial belong to other topics, and are subtracted.
 pub fn exposed_bytes(before: Option<Look>, looks: &[Look]) -> Option<[u64; 2]> {
     let others = before?.unflushed_bytes;
     let own = looks.iter().map(|look| look.unflushed_bytes.saturating_sub(others));
@@ -113,8 +110,8 @@ pub fn by_rolls(series: &Series, slices: &[Slice]) -> Option<[Summary; 2]> {
     (rolling.n > 0).then_some([rolling, quiet])
 }
 
-/// Says whether the device's write rate had settled by the end of a row, and whether the row slowed
-/// down. Empty if the row was too short to tell.
+/// Flags that say whether the device's write rate reached a steady state, and whether the trial
+/// slowed down. A short trial gets none.
 pub fn course(slices: &[Slice]) -> Vec<String> {
     let mut said = Vec::new();
     let windows = |of: fn(&Slice) -> u64| -> Vec<f64> {
@@ -140,8 +137,7 @@ pub fn course(slices: &[Slice]) -> Vec<String> {
     said
 }
 
-/// True if the rates keep within [`RANGE_MAX`], and a line fitted through them within
-/// [`SLOPE_MAX`].
+/// True if the rates are within [`RANGE_MAX`], and their linear regression within [`SLOPE_MAX`].
 fn is_steady(rates: &[f64]) -> bool {
     let count = rates.len() as f64;
     let mean = rates.iter().sum::<f64>() / count;

@@ -11,21 +11,18 @@ use super::records::{Records, Source};
 
 /// Payload of a record in bytes, unless the batch is smaller.
 pub const RECORD_BYTES: usize = 1024;
-/// Size of all distinct batches together, in bytes. There are so many that each write differs from
-/// the one before.
+/// Total size of the distinct batches. There are many, so that consecutive writes differ.
 const BATCHES_BYTES: usize = 4 << 20;
 const BATCHES_MAX: usize = 256;
-/// The most bytes that a record needs besides key and value: its length, attributes, deltas, the
-/// lengths of key and value, and the header count.
+/// Maximum bytes of a record besides key and value: lengths, attributes, deltas, header count.
 const RECORD_OVERHEAD: usize = 12;
 
 /// Batches that all have the same number of records.
 pub struct Batches {
     pub all: Vec<Vec<u8>>,
-    /// The settings that the batches were built from.
     pub records: Records,
     pub records_each: u64,
-    /// Mean size of a batch in bytes. All batches are of equal size if their records are.
+    /// Mean size of a batch in bytes.
     pub bytes_each: usize,
     /// Mean size of a batch before compression.
     pub plain_each: usize,

@@ -1,5 +1,5 @@
-//! The fetching client. Each connection has one request in flight, and every byte is read and
-//! counted. The latency of a fetch runs from its request to its last byte.
+//! The closed-loop fetch client, with one request in flight per connection. The latency of a fetch
+//! runs from its request to its last byte.
 
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -14,7 +14,7 @@ use crate::machine::device::Device;
 use crate::machine::meter::Snapshot;
 use crate::sys;
 
-/// A server that sends nothing for this long counts as hung.
+/// A server that is silent for this long counts as hung.
 const SILENCE_MAX: Duration = Duration::from_secs(10);
 
 pub struct Plan {
@@ -27,9 +27,8 @@ pub struct Plan {
     pub cpu: Option<usize>,
 }
 
-/// Runs the plan in a thread of its own, pinned to a core if asked. There is a connection for each
-/// cursor, and they are read in turn. With two or more, the server always has a request, so neither
-/// side sleeps while it is measured.
+/// Runs the plan in a pinned thread, with one connection per cursor, read round-robin. With two or
+/// more the server always has a request, so neither side sleeps.
 pub fn run(plan: &Plan, cursors: &[Cursor], device: &Device) -> io::Result<Load> {
     on_core(plan.cpu, || load(plan, cursors, device))
 }
@@ -68,8 +67,8 @@ fn load(plan: &Plan, cursors: &[Cursor], device: &Device) -> io::Result<Load> {
     }
     let client_cpu = (sys::thread_cpu() - cpu).as_secs_f64();
     let end = Snapshot::take(device);
-    // Every connection but the one that would ask next still awaits a response. It must be read, or
-    // the server would fail to send it.
+    // All connections but one still await a response. It must be read, or the server's send would
+    // fail.
     let count = readers.len();
     for behind in 1..count {
         readers[(turn + behind) % count].read_whole()?;
@@ -84,7 +83,7 @@ pub struct Reader {
     pub cursor: Cursor,
     buf: Vec<u8>,
     filled: usize,
-    /// Length of the response that is being received, once its first bytes tell it.
+    /// Length of the response being received, once its header has arrived.
     want: Option<usize>,
     asked: u32,
 }
@@ -114,7 +113,7 @@ impl Reader {
 
     /// Reads at most `len` bytes once. Returns the payload bytes when that completes the response.
     pub fn read(&mut self, len: usize) -> io::Result<Option<usize>> {
-        // One request is in flight, so what arrives can only be this response.
+        // One request is in flight, so all bytes belong to this response.
         let until = self.want.unwrap_or(RESPONSE_LEN_MAX).min(self.filled.saturating_add(len));
         match self.stream.read(&mut self.buf[self.filled..until]) {
             Ok(0) => return Err(io::Error::other("the server closed the connection")),

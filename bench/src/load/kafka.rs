@@ -24,7 +24,7 @@ pub use cluster::{Cluster, offsets};
 use refusal::Refusal;
 
 const CLIENT_ID: &str = "ringlog-bench";
-/// The ack waits for all replicas that are in sync. The benchmark's topics have one replica.
+/// The ack waits for all in-sync replicas. The benchmark's topics have one replica.
 const ACKS_ALL: i16 = -1;
 /// The longest time that a broker may take for a request.
 const TIMEOUT_MS: i32 = 30_000;
@@ -59,10 +59,10 @@ fn decode<R: Ask>(frame: &[u8]) -> io::Result<(u32, R::Response)> {
     Ok((correlation, response.try_into().map_err(|_| malformed("it is of another API".into()))?))
 }
 
-/// Returns one door for each leader. `leaders` has the address of each partition's leader.
+/// Returns one endpoint for each leader. `leaders` has the address of each partition's leader.
 ///
 /// Records with keys go to the partitions of their keys, so a request has many batches. Without
-/// keys a request has one batch, and the leader's partitions take turns.
+/// keys a request has one batch, and goes to the leader's partitions round-robin.
 pub fn doors(topic: &str, leaders: &[SocketAddr], batches: &Batches) -> io::Result<Vec<Door>> {
     let is_keyed = batches.records.key.high > 0 && leaders.len() > 1;
     let mut keyed = is_keyed.then(|| keyed::Splitter::new(batches, leaders)).transpose()?;
@@ -76,7 +76,7 @@ pub fn doors(topic: &str, leaders: &[SocketAddr], batches: &Batches) -> io::Resu
     by_address(leaders.iter().copied().zip(0..)).into_iter().map(door).collect()
 }
 
-/// Produce requests of one batch each, which go to `partitions` in turn.
+/// Produce requests of one batch each, which go to `partitions` round-robin.
 pub fn frames(topic: &str, partitions: &[i32], batches: &Batches) -> Frames {
     Frames::build(Dialect::Kafka, partitions.len(), batches, |number, batch| {
         let index = partitions[number as usize % partitions.len()];

@@ -1,7 +1,5 @@
-//! A connection that sends produce frames in order, as fast as the socket takes them.
-//!
-//! It keeps its position among the frames. The clients (`produce`, `paced`) decide when the next
-//! frame begins, and read the acks.
+//! A producer's connection, which sends prebuilt frames in order and reads their acks. The open and
+//! closed loops decide when a frame may be sent.
 
 use std::io::{self, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -12,8 +10,7 @@ use super::threads::Share;
 use super::wire::Frames;
 use crate::sys::{self, Epoll};
 
-/// An address that takes appends, with frames for the partitions behind it. A server with several
-/// shards has one such address for each.
+/// The address of a shard or broker, with the produce frames for its partitions.
 #[derive(Clone)]
 pub struct Door {
     pub addr: SocketAddr,
@@ -37,20 +34,20 @@ pub fn by_address<T>(
 pub struct Lane {
     pub stream: TcpStream,
     pub frames: Arc<Frames>,
-    /// The index of its door.
+    /// The index of its endpoint.
     pub door: usize,
-    /// The frame that the connection began with. Each connection begins with a different one, to
-    /// spread the load over the partitions.
+    /// Number of its first frame. It differs between connections, to spread the load over the
+    /// partitions.
     pub first: u64,
-    /// Number of frames that may have been sent by now.
+    /// Number of frames released for sending.
     begun: u64,
-    /// Number of bytes that the socket has taken.
+    /// Bytes written to the socket.
     sent: u64,
 }
 
 impl Lane {
-    /// Opens one thread's share of a load's connections. These are spread over the doors, with at
-    /// least one for each. `epoll` reports a connection by its index in the list.
+    /// Opens one thread's share of a load's connections. They are spread over the endpoints, at
+    /// least one for each. `epoll` reports a connection by its index in the result.
     pub fn open_all(
         doors: &[Door],
         connections: usize,
@@ -70,12 +67,12 @@ impl Lane {
         share.of(connections).enumerate().map(open).collect()
     }
 
-    /// Allows `count` more frames to be sent.
+    /// Releases `count` more frames for sending.
     pub fn begin(&mut self, count: u64) {
         self.begun += count;
     }
 
-    /// Sends the frames that have begun. Returns false when the socket is full.
+    /// Sends the released frames. Returns false if the socket is full.
     pub fn push(&mut self) -> io::Result<bool> {
         let frames = &self.frames;
         let (from, to) = (frames.start(self.first), frames.start(self.first + self.begun));

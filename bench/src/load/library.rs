@@ -1,6 +1,5 @@
-//! A producer as programs write it, on ringlog's client library: it queues one record after the
-//! other and awaits each ack later. Beside a load of prebuilt frames, it shows what the library
-//! costs.
+//! A producer on ringlog's client library, used as an application would: it queues records and
+//! awaits their acks later. Compared with prebuilt frames, it shows the library's overhead.
 
 use std::collections::VecDeque;
 use std::io;
@@ -19,18 +18,16 @@ use crate::machine::device::Device;
 use crate::machine::meter::Snapshot;
 use crate::sys;
 
-/// Size of all distinct records together, in bytes.
 const RECORDS_BYTES: usize = 4 << 20;
-/// Number of acks that are awaited later: those of 4 MiB of records of 1 KiB.
+/// Maximum unacked records: 4 MiB at 1 KiB each.
 const AWAITED_MAX: usize = 4 << 10;
-/// The clock is read for one record in this many, so that the load is not the clock.
+/// Only one record in this many is timed, so that reading the clock does not limit the load.
 const TIMED: u64 = 64;
 
-/// The sender of a load.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Sender {
-    /// The benchmark itself, which has built all frames in advance
+    /// The benchmark's own client, with prebuilt frames
     #[default]
     Frames,
     /// The client library's blocking API, with its default settings
@@ -45,7 +42,6 @@ impl Sender {
     }
 }
 
-/// The records that a producer sends, and the API that it uses.
 #[derive(Clone, Debug)]
 pub struct Plan {
     pub sender: Sender,
@@ -58,7 +54,7 @@ enum Producer {
     Tokio(tokio::runtime::Runtime, ringlog_client::Producer),
 }
 
-/// A producer that stays open from one turn to the next.
+/// A producer that stays open from one trial to the next.
 pub struct Client {
     cpu: Option<usize>,
     /// Keys and values; an empty key stands for none.
@@ -66,7 +62,7 @@ pub struct Client {
     producer: Producer,
 }
 
-/// The records of a turn that were acked, and when the turn ends.
+/// The limits of a trial, and the records acked so far.
 struct Count {
     until: Instant,
     bytes_left: u64,
@@ -94,7 +90,7 @@ impl Client {
         Ok(Client { cpu: plan.cpu, records: distinct(&plan.records)?, producer })
     }
 
-    /// Sends as much as the server takes, until the time or the bytes are used up.
+    /// Sends at peak throughput until the time or the bytes are used up.
     pub fn turn(&mut self, device: &Device, time: Duration, bytes_max: u64) -> io::Result<Load> {
         let Client { cpu, records, producer } = self;
         on_core(*cpu, || {
@@ -126,7 +122,7 @@ impl Client {
     }
 }
 
-/// Records that all differ, as the batches of the other loads do.
+/// Distinct records, like those in the other loads' batches.
 fn distinct(records: &Records) -> io::Result<Vec<(Vec<u8>, Vec<u8>)>> {
     let mut source = Source::open(records)?;
     let (mut all, mut bytes) = (Vec::new(), 0);
@@ -141,8 +137,8 @@ fn distinct(records: &Records) -> io::Result<Vec<(Vec<u8>, Vec<u8>)>> {
 }
 
 impl Count {
-    /// Counts a record before it is sent. Returns false when the turn is over, and the time if this
-    /// record's latency is measured.
+    /// Counts a record before it is sent. Returns `None` when the trial is over, and otherwise the
+    /// send time if this record is timed.
     fn begin(&mut self, number: u64, len: usize) -> Option<Option<Instant>> {
         self.bytes_left = self.bytes_left.checked_sub(len as u64)?;
         self.bytes += len as u64;

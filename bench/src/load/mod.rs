@@ -1,9 +1,9 @@
-//! The load: batches and frames built in advance, and the clients that send them and fetch them
-//! back. Each client is one pinned thread with plain sockets; `threads` runs several at once.
+//! Load generators: prebuilt batches and frames, and the clients that produce and fetch them. Each
+//! client is one pinned thread with plain sockets; `threads` runs several at once.
 //!
-//! The clients of `produce` and `fetch` are closed loops: they wait while the server stands still,
-//! and take no samples meanwhile. Their latencies omit that time, and every row made by one says
-//! so. `paced` and `tail` are open loops: their records are due at a rate, and waiting counts.
+//! Closed-loop clients take no samples while the server stalls (coordinated omission), and their
+//! rows are flagged. The clients in `open_loop` and `tail` send on a schedule, and measure from the
+//! time at which a record was due.
 
 pub mod address;
 pub mod batches;

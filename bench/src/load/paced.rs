@@ -1,12 +1,11 @@
-//! The producing client as an open loop: records are due at a given rate, whatever the server does.
+//! The open-loop producer: records are due at a given rate, whatever the server does.
 //!
-//! The latency of a record runs from the moment it was due until its ack. If the server stands
-//! still, that shows in every record that was due meanwhile.
+//! Latency runs from the time a record was due until its ack, so a server stall shows in every
+//! record that was due meanwhile. This avoids coordinated omission.
 //!
-//! One thread looks after all connections. It sleeps until shortly before the next record is due,
-//! and then spins. A longer sleep would add its own lateness to every latency. A thread that never
-//! sleeps would not be better: many hypervisors take away a core that is always busy, for
-//! milliseconds at a time.
+//! One thread serves all connections. It sleeps until shortly before the next record is due, then
+//! spins. Sleeping longer would add wake-up latency to every record. Never sleeping is no better:
+//! many hypervisors deschedule a core that is always busy, for milliseconds at a time.
 
 use std::collections::VecDeque;
 use std::io;
@@ -23,16 +22,14 @@ use crate::machine::device::Device;
 use crate::machine::meter::Snapshot;
 use crate::sys::{self, Epoll};
 
-/// Time to wait for acks after the last record was due. A record still without one then counts with
-/// the time that it has waited so far.
+/// Time to wait for acks at the end. A record still unacked then counts with its wait so far.
 const DRAIN_MAX: Duration = Duration::from_secs(2);
-/// The shortest warm-up of a new connection. Without it, latencies would include whatever the
-/// server sets up on first use.
+/// Minimum warm-up of a new connection, which excludes the server's lazy setup from the latencies.
 pub const FIRST_USES: Duration = Duration::from_millis(200);
 
-/// The longest sleep. The end of a turn and a stop signal are only noticed between two sleeps.
+/// The longest sleep. The end of a trial and a stop signal are noticed only between sleeps.
 const LONGEST_REST: Duration = Duration::from_millis(10);
-/// A sleeping thread may wake up this much too late, so it sleeps that much less.
+/// The expected wake-up latency, by which each sleep is shortened.
 const WAKES_WITHIN: Duration = Duration::from_micros(60);
 
 /// Sleeps until a socket is ready, or until shortly before something is due.
@@ -41,13 +38,12 @@ pub fn rest_until(due: Instant, epoll: &mut Epoll, ready: &mut Vec<usize>) -> io
     epoll.wait(rest.min(LONGEST_REST), ready)
 }
 
-/// The times at which records are due.
+/// The arrival process of the records.
 #[derive(Copy, Clone, Debug, PartialEq)]
 pub enum Arrivals {
     /// Evenly spaced.
     Constant,
-    /// At random times, as if from many independent sources (a Poisson process), drawn with this
-    /// seed.
+    /// A Poisson process with this seed.
     Poisson(u64),
 }
 
@@ -62,18 +58,15 @@ pub struct Plan {
 }
 
 pub struct Paced {
-    /// Latencies from the moment a record was due.
     pub load: Load,
     /// Time from when a frame's last record was due until the frame was given to the socket.
     pub lag: Latencies,
-    /// Records that were due but had no ack when the time was up.
+    /// Records that were due but unacked when the time was up.
     pub behind: u64,
-    /// Latencies of the warm-up, which do not count for the turn.
     pub warm_up: Latencies,
 }
 
 impl Paced {
-    /// The sum of two threads' results.
     pub fn merged(mut self, other: Paced) -> Paced {
         self.lag.merge(&other.lag);
         self.warm_up.merge(&other.warm_up);
@@ -92,8 +85,8 @@ struct Schedule {
     records_each: u64,
     /// When the first and the last record of the next frame are due, in nanoseconds since `start`.
     next: (f64, f64),
-    /// Frames go to the load's connections in turn. Every thread draws the same times, and skips
-    /// the frames of the other threads' connections.
+    /// Frames go to the load's connections round-robin. Every thread draws the same times, and
+    /// skips the frames of the other threads.
     share: Share,
     connections: usize,
     drawn: usize,
@@ -155,23 +148,21 @@ impl Schedule {
 
 struct Conn {
     lane: Lane,
-    /// Number of frames that were acked.
     heard: u64,
-    /// Frames without an ack, oldest first.
+    /// Unacked frames, oldest first.
     waiting: VecDeque<Due>,
     acks: Acks,
 }
 
-/// Connections that stay open from one turn to the next.
+/// Connections that stay open from one trial to the next.
 pub struct Client {
     plan: Plan,
     conns: Vec<Conn>,
     epoll: Epoll,
     latencies: Series,
-    /// Latencies of the warm-up before the next turn. They do not count for it.
+    /// Latencies of the warm-up before the next trial.
     warm_up: Latencies,
     lag: Latencies,
-    /// Number of records in a frame.
     records_each: u64,
     acked: u64,
     bytes: u64,
@@ -201,7 +192,7 @@ impl Client {
         })
     }
 
-    /// Sends at the plan's rate for `time`, which does not count for the next turn.
+    /// Sends at the plan's rate for `time`, without counting that for the next trial.
     pub fn warm_up(&mut self, time: Duration) -> io::Result<()> {
         on_core(self.plan.cpu, || {
             self.latencies = Series::over(time);
@@ -216,12 +207,12 @@ impl Client {
         on_core(self.plan.cpu, || self.pace(device, time))
     }
 
-    /// The door of each connection, and its acks since it was opened.
+    /// The endpoint of each connection, and its acks since it was opened.
     pub fn acks_by_door(&self) -> impl Iterator<Item = (usize, u64)> {
         self.conns.iter().map(|conn| (conn.lane.door, conn.heard))
     }
 
-    /// True if acks of an earlier turn are still missing. They would spoil the next turn.
+    /// True if acks of an earlier trial are outstanding. They would distort the next trial.
     pub fn is_stuck(&self) -> bool {
         self.conns.iter().any(|conn| !conn.waiting.is_empty())
     }
@@ -247,8 +238,8 @@ impl Client {
         Ok(Paced { load, lag, behind, warm_up })
     }
 
-    /// Sends what is due for `time`, then waits for the acks. Returns the number of records that
-    /// had none when the time was up.
+    /// Sends on schedule for `time`, then waits for the acks. Returns the number of records that
+    /// were unacked when the time was up.
     fn phase(&mut self, time: Duration) -> io::Result<u64> {
         let start = Instant::now();
         let mut schedule = Schedule::new(start, &self.plan, self.records_each);
@@ -282,8 +273,7 @@ impl Client {
         }
     }
 
-    /// Counts records without an ack with the time that they have waited until now. Leaving them
-    /// out would hide the slowest ones.
+    /// Counts unacked records with their wait so far. Omitting them would hide the slowest ones.
     fn count_unanswered(&mut self, now: Instant) {
         let records = self.records_each;
         for (first, last) in self.conns.iter().flat_map(|conn| &conn.waiting) {
@@ -294,7 +284,7 @@ impl Client {
         }
     }
 
-    /// Reads until the socket is empty, which edge-triggered epoll requires.
+    /// Drains the socket, as edge-triggered epoll requires.
     fn hear(&mut self, token: usize) -> io::Result<()> {
         let Conn { lane, heard, waiting, acks } = &mut self.conns[token];
         let records = self.records_each;
@@ -350,8 +340,8 @@ mod tests {
         unreachable!("the client ends it")
     }
 
-    /// Every record that was due while the server stood still must have waited as long as one can
-    /// calculate. In a closed loop the stall only delays the few requests in flight.
+    /// In an open loop, every record that was due during a server stall has a predictable latency.
+    /// In a closed loop the stall delays only the few requests in flight.
     #[test]
     fn a_stall_shows_in_an_open_loop_and_hides_in_a_closed_one() {
         const PER_SECOND: f64 = 10_000.0;

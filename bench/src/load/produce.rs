@@ -1,9 +1,9 @@
-//! The producing client as a closed loop: many connections in one pinned thread, with a fixed
-//! number of requests in flight on each. The latency of a request runs from sending it to its ack
-//! and omits the time spent waiting to send. Use `paced` to measure latencies.
+//! The closed-loop producer: many connections in one pinned thread, each with a fixed number of
+//! requests in flight. Latency runs from send to ack, so it suffers from coordinated omission; use
+//! `open_loop` to measure latencies.
 //!
-//! The client has to cost less than the server that it measures. So it sends several small frames
-//! in one system call, and reads all acks that have arrived at once.
+//! The client must cost less than the server. It therefore sends several small frames per system
+//! call, and reads all available acks at once.
 
 use std::collections::VecDeque;
 use std::io::{self, Read};
@@ -20,17 +20,17 @@ use crate::machine::device::Device;
 use crate::machine::meter::Snapshot;
 use crate::sys::{self, Epoll};
 
-/// The longest wait for a socket. After it, a loop checks whether its time is up.
+/// The longest wait for a socket, after which a loop checks its deadline.
 pub const LOOK_AGAIN: Duration = Duration::from_millis(100);
 
 /// A server that sends no ack for this long counts as hung.
 const SILENCE_MAX: Duration = Duration::from_secs(10);
-/// The initial size of the buffer for acks. It grows for a Kafka ack that names many partitions.
+/// Initial size of the ack buffer. It grows for a Kafka ack that names many partitions.
 const INBOX_BYTES: usize = 4096;
 /// Frames that are sent together share one send time. This limit on their bytes keeps it accurate.
 const TOGETHER_BYTES: usize = 64 << 10;
 
-/// The result of one turn of a client.
+/// The result of one trial of a client.
 pub struct Load {
     pub begin: Snapshot,
     pub end: Snapshot,
@@ -44,12 +44,12 @@ pub struct Load {
 struct Conn {
     lane: Lane,
     acked: u64,
-    /// Send times of requests without an ack, oldest first. Acks come in the same order.
+    /// Send times of unacked requests, oldest first. Acks come in the same order.
     sent_at: VecDeque<Instant>,
     acks: Acks,
 }
 
-/// Connections that stay open from one turn to the next.
+/// Connections that stay open from one trial to the next.
 pub struct Client {
     shape: Shape,
     cpu: Option<usize>,
@@ -70,7 +70,7 @@ impl Allowance {
     }
 }
 
-/// A stretch of sending. It ends with its time or its allowance, whichever comes first.
+/// A period of sending, which ends when its time or its byte budget is used up.
 struct Phase<'a> {
     start: Instant,
     seconds: Duration,
@@ -96,9 +96,8 @@ impl Phase<'_> {
 }
 
 impl Client {
-    /// Opens the connections, and sends a request for each of them (or for each partition, if there
-    /// are more), so that whatever the server sets up on first use is not measured. `cpu` is the
-    /// core that the client runs on.
+    /// Opens the connections, and sends one request per connection or partition, whichever are
+    /// more, so that the server's lazy setup is not measured.
     pub fn connect(shape: Shape, cpu: Option<usize>, doors: &[Door]) -> io::Result<Client> {
         Client::connect_share(shape, Share::ALL, cpu, doors)
     }
@@ -127,12 +126,13 @@ impl Client {
         Ok(client)
     }
 
-    /// Sends as much as the server takes, until the time or the bytes are used up.
+    /// Sends at peak throughput until the time or the bytes are used up.
     pub fn turn(&mut self, device: &Device, time: Duration, bytes_max: u64) -> io::Result<Load> {
         self.trial(device, time, &Allowance::of(bytes_max))
     }
 
-    /// Like [`Client::turn`], with an allowance that other threads share.
+    /// Sends at peak throughput until the time or the byte budget, which all threads share, is used
+    /// up.
     pub fn trial(
         &mut self,
         device: &Device,
@@ -142,7 +142,7 @@ impl Client {
         on_core(self.cpu, || self.load(device, time, bytes))
     }
 
-    /// The door of each connection, and its acks since it was opened.
+    /// The endpoint of each connection, and its acks since it was opened.
     pub fn acks_by_door(&self) -> impl Iterator<Item = (usize, u64)> {
         self.conns.iter().map(|conn| (conn.lane.door, conn.acked))
     }
@@ -177,7 +177,7 @@ impl Client {
                 self.take_acks(token)?;
                 self.send(token, &phase)?;
             }
-            // The phase ends when every frame that was begun has its ack.
+            // The phase ends when every released frame is acked.
             let rests = |conn: &Conn| conn.sent_at.is_empty();
             if !phase.may_send(Instant::now()) && self.conns.iter().all(rests) {
                 return Ok(());
@@ -209,7 +209,7 @@ impl Client {
         Ok(())
     }
 
-    /// Reads until the socket is empty, which edge-triggered epoll requires.
+    /// Drains the socket, as edge-triggered epoll requires.
     fn take_acks(&mut self, token: usize) -> io::Result<()> {
         let Conn { lane, acked, sent_at, acks } = &mut self.conns[token];
         let (first, frames) = (lane.first, &lane.frames);
@@ -235,7 +235,7 @@ impl Client {
     }
 }
 
-/// Reads produce responses from a socket, and keeps the part of one that has arrived so far.
+/// Reads produce responses from a socket, and buffers a partial one.
 pub struct Acks {
     dialect: Dialect,
     inbox: Vec<u8>,
@@ -247,8 +247,8 @@ impl Acks {
         Acks { dialect, inbox: vec![0; INBOX_BYTES], filled: 0 }
     }
 
-    /// Reads once, and calls `heard` with the time and the correlation id of each whole ack.
-    /// Returns true when the socket is empty.
+    /// Reads once, and calls `heard` with the time and the correlation id of each complete ack.
+    /// Returns true if the socket is drained.
     pub fn read(
         &mut self,
         stream: &mut TcpStream,
@@ -278,7 +278,7 @@ impl Acks {
         }
         self.inbox.copy_within(pos..self.filled, 0);
         self.filled -= pos;
-        // A stream socket that gave less than there was room for is empty.
+        // A short read from a stream socket means that it is drained.
         Ok(n < room)
     }
 }

@@ -15,13 +15,12 @@ use crate::text::significant;
 
 /// Seed of the random payload, which is the same in every run.
 const SEED: u64 = 0x7269_6e67_6c6f_6721;
-/// The most bytes that are read from a payload file.
+/// Maximum bytes that are read from a payload file.
 const FILE_BYTES_MAX: u64 = 64 << 20;
 /// Longer lines of a payload file are cut to this length. It is also the largest record size.
 const LINE_BYTES_MAX: usize = 64 << 10;
 
-/// Bounds of a size in bytes. Both are equal for a single size; otherwise sizes are drawn from the
-/// range.
+/// An inclusive range from which sizes in bytes are drawn. Both ends are equal for a fixed size.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
 pub struct Sizes {
@@ -166,7 +165,7 @@ impl Records {
         Codec::from_name(&self.codec).unwrap_or(Codec::None)
     }
 
-    /// Describes the payload in words.
+    /// Describes the payload and its codec.
     pub fn payload(&self) -> String {
         let what = match (&self.payload_file, self.compressible) {
             (Some(Lines { path, sizes }), _) => {

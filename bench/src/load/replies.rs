@@ -1,9 +1,9 @@
-//! The fetching client for replies of one batch each: many connections in one pinned thread, with a
-//! fixed number of requests in flight on each.
+//! The closed-loop client for fetches of one batch each: many connections in one pinned thread,
+//! each with a fixed number of requests in flight. `fetch` is the client for large replies.
 //!
-//! All batches of the log have the same size, so the client knows the offset of each request before
-//! the replies to earlier ones are there. It reads every byte and keeps none: small replies would
-//! otherwise cost it more than the server. `fetch` is the client for large replies.
+//! All batches of the log have the same size, so the client can pipeline requests without waiting
+//! for earlier offsets. It discards the payload, since parsing small replies would cost more than
+//! serving them.
 
 use std::collections::VecDeque;
 use std::io::{self, Read, Write};
@@ -22,21 +22,18 @@ use crate::machine::device::Device;
 use crate::machine::meter::Snapshot;
 use crate::sys::{self, Epoll};
 
-/// A server that sends nothing for this long counts as hung.
+/// A server that is silent for this long counts as hung.
 const SILENCE_MAX: Duration = Duration::from_secs(10);
-/// Most bytes that are read at once.
 const INBOX_BYTES: usize = 256 << 10;
 
-/// The fetches of a turn, and the server that they go to.
 pub struct Plan {
     pub to: SocketAddr,
     pub handle: Handle,
-    /// The offsets to read, again and again.
+    /// The offsets to read, repeatedly.
     pub range: Range<i64>,
     /// Number of records in each batch of the log, and the size of a batch in bytes.
     pub batch: (u64, usize),
     pub shape: Shape,
-    /// The core that the client runs on.
     pub cpu: Option<usize>,
 }
 
@@ -61,8 +58,8 @@ struct Conn {
 }
 
 impl Client {
-    /// Opens the connections, and sends a request on each of them, so that whatever the server sets
-    /// up on first use is not measured.
+    /// Opens the connections, and sends a request on each, so that the server's lazy setup is not
+    /// measured.
     pub fn connect(plan: Plan) -> io::Result<Client> {
         let count = plan.shape.connections;
         let epoll = Epoll::new(count)?;
@@ -74,7 +71,7 @@ impl Client {
             let stream = sys::connect(plan.to)?;
             stream.set_nonblocking(true)?;
             epoll.add(stream.as_raw_fd(), token)?;
-            // Each connection begins at another batch, so that they don't all read the same one.
+            // Each connection starts at a different batch.
             let first = batches * token as i64 / count as i64;
             let next = plan.range.start + first * plan.batch.0 as i64;
             let asked_at = VecDeque::with_capacity(plan.shape.window);
@@ -87,7 +84,7 @@ impl Client {
         Ok(client)
     }
 
-    /// Fetches as much as the server sends, until the time is used up.
+    /// Fetches at peak throughput for `time`.
     pub fn turn(&mut self, device: &Device, time: Duration) -> io::Result<Load> {
         on_core(self.plan.cpu, || {
             (self.latencies, self.replies) = (Series::over(time), 0);
@@ -138,8 +135,8 @@ impl Client {
         Ok(())
     }
 
-    /// Reads until the socket is empty, which edge-triggered epoll requires. Returns the number of
-    /// replies that are now complete.
+    /// Drains the socket, as edge-triggered epoll requires. Returns the number of completed
+    /// replies.
     fn hear(&mut self, token: usize) -> io::Result<usize> {
         let Conn { stream, asked, asked_at, reply, .. } = &mut self.conns[token];
         let want = FETCHED_HEAD_LEN + self.plan.batch.1;
@@ -164,7 +161,7 @@ impl Client {
                 heard += 1;
                 Ok(())
             })?;
-            // A stream socket that gave less than there was room for is empty.
+            // A short read from a stream socket means that it is drained.
             if n < INBOX_BYTES {
                 break;
             }
@@ -196,13 +193,13 @@ impl Conn {
     }
 }
 
-/// The reply that is being received. Only its head is kept.
+/// The reply being received. Only its header is kept.
 #[derive(Default)]
 struct Reply {
     head: [u8; HEAD_LEN],
-    /// Number of bytes of the head that are there.
+    /// Bytes of the header received so far.
     filled: usize,
-    /// Number of bytes behind the head that are still missing.
+    /// Bytes of the body still missing.
     left: usize,
 }
 

@@ -1,12 +1,11 @@
-//! A live consumer: records are produced at a fixed rate and fetched as they arrive. Meanwhile
-//! another consumer may read old records, or another producer send as fast as it can. The live
-//! consumer may also begin behind the live records and catch up. The latency of a record runs from
-//! the moment it was due to be sent until the consumer has it.
+//! Measures end-to-end latency: records are produced at a fixed rate, and a tailing consumer
+//! fetches them. Latency runs from the time a record was due until the consumer has it. A
+//! background load may read old records or produce at full speed, or the consumer may start with a
+//! lag.
 //!
-//! One thread does all of this. A client has one core, and with three threads on it the result
-//! would show how the kernel shares it. The thread looks at the live sockets between small steps of
-//! the other load. With nothing to do it sleeps until shortly before the next record is due, as in
-//! `paced`.
+//! One thread does all of this, because three threads on the client's one core would measure the
+//! kernel's scheduler. It polls the live sockets between small steps of the background load, and
+//! sleeps like the open-loop producer when idle.
 
 use std::io::{self, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -25,20 +24,19 @@ use crate::machine::device::Device;
 use crate::machine::meter::Snapshot;
 use crate::sys::{self, Epoll};
 
-/// The other load moves at most this many bytes in a step, which takes a few microseconds.
+/// Maximum bytes per step of the background load. A step takes a few microseconds.
 const STEP_BYTES: usize = 32 << 10;
-/// Number of records at the start whose latencies do not count, because the server may still be
-/// setting things up.
+/// The first records are excluded from the latencies, as a warm-up.
 const FIRST_USES: u64 = 100;
-/// Records that are still under way at the end get this much longer. After that they count with the
-/// time that they have waited, because leaving them out would hide the slowest ones.
+/// Time to wait for records at the end. A missing one then counts with its wait so far, because
+/// omitting it would hide the slowest ones.
 const DRAIN_MAX: Duration = Duration::from_secs(2);
 /// A consumer has caught up when its newest record was due less than this time ago.
 const CURRENT: Duration = Duration::from_millis(10);
 
 pub struct Plan<'a> {
     pub to: SocketAddr,
-    /// The position where the live consumer begins to read.
+    /// The position where the live consumer starts.
     pub live: Cursor,
     /// The offset of the first live record.
     pub first: i64,
@@ -46,21 +44,20 @@ pub struct Plan<'a> {
     /// Live records to produce per second.
     pub per_second: f64,
     pub seconds: Duration,
-    /// A turn whose consumer has still not caught up goes on for at most this long.
+    /// The limit for a trial whose consumer has not caught up after `seconds`.
     pub seconds_max: Duration,
     pub beside: Beside<'a>,
-    /// The most bytes per second that the other load moves; `None` for as many as the server can.
+    /// The background load's limit in bytes per second, if it has one.
     pub pace: Option<u64>,
     pub cpu: Option<usize>,
 }
 
-/// The other load that runs beside the live records.
+/// The background load.
 pub enum Beside<'a> {
     Nothing,
-    /// Another consumer reads from this position. The turn ends once it has read this many bytes.
+    /// A consumer reads from this position. The trial ends once it has read this many bytes.
     Old(SocketAddr, Cursor, u64),
-    /// Another producer sends to this door, with `window` requests in flight. It begins with the
-    /// frame of number `first`.
+    /// A producer keeps `window` requests in flight, starting with frame `first`.
     Producer {
         door: &'a Door,
         window: u64,
@@ -73,13 +70,12 @@ pub struct Tail {
     pub load: Load,
     /// Time from when live records were due until they were sent.
     pub lag: Latencies,
-    /// Bytes that the other consumer read, or that the server acked to the other producer.
+    /// Bytes that the background load fetched or got acked.
     pub beside_bytes: u64,
-    /// Time that a consumer which began behind needed to catch up with the live records.
+    /// Time that a lagging consumer needed to catch up.
     pub caught_up: Option<Duration>,
 }
 
-/// Runs the plan in a thread of its own, pinned to a core if asked.
 pub fn run(plan: Plan<'_>, device: &Device) -> io::Result<Tail> {
     on_core(plan.cpu, || follow(plan, device))
 }
@@ -146,7 +142,8 @@ impl Consumer {
         })
     }
 
-    /// Reads once, and asks for more after a whole response. Returns true if any bytes came.
+    /// Reads once, and sends the next fetch after a complete response. Returns true if bytes
+    /// arrived.
     fn turn(&mut self, producer: &Producer<'_>) -> io::Result<bool> {
         let from = self.reader.cursor.next();
         let (has_moved, whole) = unless_empty(self.reader.read(usize::MAX))?;
@@ -162,8 +159,7 @@ impl Consumer {
             self.is_behind = false;
             self.caught_up = Some(now - self.began);
         }
-        // While the consumer catches up, `caught_up` is the only figure. Single records do not
-        // count.
+        // Records have no latency while the consumer catches up; only `caught_up` counts.
         for record in (from..to).filter_map(live).filter(|_| !self.is_behind) {
             if record >= FIRST_USES {
                 self.latencies.record(now, now.saturating_duration_since(producer.due(record)));
@@ -173,7 +169,7 @@ impl Consumer {
         Ok(has_moved)
     }
 
-    /// Waits for the records that were sent but have not come yet. No more are sent.
+    /// Waits for the records that were sent but not yet fetched.
     fn drain(
         &mut self,
         producer: &mut Producer<'_>,
@@ -196,7 +192,7 @@ impl Consumer {
     }
 }
 
-/// Tells whether a read moved any bytes, and passes on its result. An empty socket is no error.
+/// Returns whether a read transferred any bytes, and its result. `WouldBlock` is not an error.
 fn unless_empty<T>(read: io::Result<Option<T>>) -> io::Result<(bool, Option<T>)> {
     match read {
         Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok((false, None)),
@@ -269,8 +265,8 @@ impl<'a> Producer<'a> {
     }
 }
 
-/// Limits the bytes per second of the other load, counted from a start. Without a limit it may use
-/// up the whole machine, and the turn would only show that.
+/// The background load's rate limit: a start time and bytes per second. Without a limit it may
+/// saturate the machine, and the trial would show only that.
 #[derive(Copy, Clone)]
 struct Pace(Instant, Option<u64>);
 
@@ -285,7 +281,6 @@ impl Pace {
     }
 }
 
-/// The other load while it runs.
 enum Other<'a> {
     Nobody,
     Consumer { reader: Box<Reader>, bytes: u64, bytes_max: u64, pace: Pace, is_waiting: bool },
@@ -340,7 +335,7 @@ impl<'a> Other<'a> {
         }
     }
 
-    /// Moves some bytes, unless its pace forbids it. Returns true if any were moved.
+    /// Transfers some bytes, unless the rate limit forbids it. Returns true if it did.
     fn turn(&mut self) -> io::Result<bool> {
         match self {
             Other::Nobody => Ok(false),
@@ -364,13 +359,12 @@ impl<'a> Other<'a> {
     }
 }
 
-/// A producer that always has as many requests in flight as its window and pace allow.
+/// A producer that keeps as many requests in flight as its window and rate limit allow.
 struct Flood<'a> {
     stream: TcpStream,
     frames: &'a Frames,
     window: u64,
     acks: Acks,
-    /// Number of the frame that was sent first.
     first: u64,
     acked: u64,
     sent_bytes: u64,
@@ -430,8 +424,8 @@ mod tests {
         assert_eq!(first, frames.stretch(0, first.len() as u64));
     }
 
-    /// Connects another producer that begins with frame 7 and keeps two requests in flight. Returns
-    /// the correlation ids of the frames that come before and after their acks.
+    /// Connects a background producer that starts with frame 7 and keeps two requests in flight.
+    /// Returns the correlation ids of the frames before and after their acks.
     fn frames_of_another(pace: Option<u64>) -> (Vec<u32>, Vec<u32>) {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let handles: Vec<Handle> = (1..=10).map(Handle).collect();

@@ -42,7 +42,7 @@ pub fn in_parallel<C: Send, T: Send>(
 }
 
 impl Load {
-    /// The sum of two threads' results, from the earlier begin to the later end.
+    /// Merges two threads' results, from the earlier start to the later end.
     pub fn merged(mut self, other: Load) -> Load {
         self.latencies.merge(other.latencies);
         Load {

@@ -1,6 +1,5 @@
-//! Requests and responses as the clients of the load need them. Produce requests are built before
-//! the clock starts. The minimal servers in `ceiling` speak ringlog's own protocol too, so that the
-//! same client measures both.
+//! The requests and responses of the load's clients. The minimal servers in `ceiling` speak
+//! ringlog's protocol too, so that the same client measures both.
 
 use std::io;
 
@@ -25,16 +24,15 @@ pub const HEAD_LEN: usize = BODY_AT;
 pub const BATCH_AT: usize = BATCHES_AT;
 const CORRELATION: std::ops::Range<usize> = 8..12;
 
-/// The most payload bytes that one fetch asks for.
+/// The payload bytes that one fetch asks for.
 pub const FETCH_BYTES: usize = 1 << 20;
-/// The largest response that a client accepts: more than a fetch with its heads.
+/// The largest response that a client accepts. It exceeds a full fetch with its headers.
 pub const RESPONSE_LEN_MAX: usize = 2 * FETCH_BYTES;
-/// The longest time that the server may hold a fetch back while it has no new records.
+/// The longest time that the server may park a fetch while it has no new records.
 const FETCH_WAIT_MS: u32 = 1000;
 
-/// Produce requests of one shape, one after another in a buffer, which is called the tape. A client
-/// sends stretches of the tape, again and again, and copies nothing. Each frame's number is its
-/// correlation id.
+/// Prebuilt produce requests, contiguous in one buffer (`tape`). A client sends slices of it
+/// cyclically, without copying. A frame's number is its correlation id.
 pub struct Frames {
     tape: Vec<u8>,
     /// Position of each frame on the tape, and the end of the last one.
@@ -48,14 +46,14 @@ pub struct Frames {
     pub bytes_each: usize,
     /// Mean size of a frame's batches before compression.
     pub plain_each: usize,
-    /// Number of partitions that the frames go to in turn. Where a frame has batches for several,
-    /// it is at most the number of frames.
+    /// Number of partitions that the frames go to. With keyed frames, it is at most the number of
+    /// frames.
     pub partitions: usize,
     pub dialect: Dialect,
 }
 
 impl Frames {
-    /// Frames for ringlog, which go to the partitions of `handles` in turn.
+    /// Frames for ringlog, which go to the partitions of `handles` round-robin.
     pub fn new(handles: &[Handle], batches: &Batches) -> Frames {
         Frames::build(Dialect::Ringlog, handles.len(), batches, |number, batch| {
             let handle = handles[number as usize % handles.len()];
@@ -98,7 +96,7 @@ impl Frames {
         self.starts.len() as u64 - 1
     }
 
-    /// Position of frame `number` in the endless repetition of the tape.
+    /// Position of frame `number` in the cyclic stream of frames.
     pub fn start(&self, number: u64) -> u64 {
         let rounds = number / self.count() * self.tape.len() as u64;
         rounds + self.starts[(number % self.count()) as usize]
@@ -109,8 +107,7 @@ impl Frames {
         self.payloads[(number % self.count()) as usize]
     }
 
-    /// The bytes at `pos` of the endless repetition of the tape: `len` of them, or fewer where the
-    /// tape ends.
+    /// Up to `len` bytes at `pos` of the cyclic stream; fewer where the buffer wraps around.
     pub fn stretch(&self, pos: u64, len: u64) -> &[u8] {
         let at = (pos % self.tape.len() as u64) as usize;
         let rest = &self.tape[at..];
@@ -118,7 +115,6 @@ impl Frames {
     }
 }
 
-/// The protocol that a load speaks.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub enum Dialect {
     #[default]
@@ -155,7 +151,7 @@ pub fn partition(frame: &[u8]) -> usize {
     (u32::from_be_bytes(raw) - ANY_HANDLE.0) as usize
 }
 
-/// The correlation id of a frame, which must be at least as long as a head.
+/// The correlation id of a frame, which must have a complete header.
 pub fn correlation(frame: &[u8]) -> u32 {
     let mut raw = [0; 4];
     raw.copy_from_slice(&frame[CORRELATION]);
@@ -178,7 +174,7 @@ pub const FETCH_LEN: usize = HEAD_LEN + 4 + 4 + 4 + 1 + 1 + 2 + 20;
 /// Bytes of a fetch response before its payload.
 pub const FETCHED_HEAD_LEN: usize = FRAME_HEAD + PART_HEAD;
 
-/// The head of a minimal server's fetch response, for `len` bytes of payload.
+/// The header of a minimal server's fetch response, for `len` bytes of payload.
 pub fn bare_fetched(request: &[u8], len: usize) -> [u8; FETCHED_HEAD_LEN] {
     let part = PartHead {
         handle: ANY_HANDLE,
@@ -224,8 +220,7 @@ pub enum Log {
 pub struct Cursor {
     log: Log,
     next: i64,
-    /// The offsets to read, again and again. `None` for a minimal server, which chooses by itself
-    /// what to send next; then all bytes count.
+    /// The offsets to read, repeatedly. `None` for a minimal server, which ignores offsets.
     range: Option<std::ops::Range<i64>>,
 }
 
@@ -265,8 +260,8 @@ impl Cursor {
         }
     }
 
-    /// Takes the whole response to request `asked`, moves past its whole batches, and returns their
-    /// size in bytes. A last batch that is cut off does not count, because it will be sent again.
+    /// Consumes the response to request `asked`: advances past its complete batches, and returns
+    /// their size in bytes. A truncated last batch does not count, because it is fetched again.
     pub fn response(&mut self, response: &[u8], asked: u32) -> io::Result<usize> {
         let (answered, bytes) = match self.log {
             Log::Ringlog(_) => (correlation(response), fetched(&response[HEAD_LEN..])?),

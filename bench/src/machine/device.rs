@@ -1,4 +1,4 @@
-//! The block device below a directory: what it is, what it does, and how fast it flushes right now.
+//! The block device under test: its identity, its counters and its current sync latency.
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
@@ -9,19 +9,19 @@ use std::time::{Duration, Instant};
 use crate::stats::median;
 use crate::sys;
 
-/// A device is not at rest while the machine has this much left to write back, in bytes.
+/// The device is not idle while the machine has this many dirty bytes.
 const DIRTY_BYTES_MAX: u64 = 16 << 20;
-/// A device is at rest if it has done nothing for this long.
+/// The device is idle after this long without I/O.
 const QUIET: Duration = Duration::from_millis(40);
 /// The unit of `/proc/diskstats`, which does not depend on the device's own sector size.
 const SECTOR_BYTES: u64 = 512;
 
-/// Number of flushes whose median shows how fast the disk is right now.
+/// Number of syncs whose median is the disk's current sync latency.
 const PROBE_FLUSHES: usize = 12;
 const PROBE_BLOCK: usize = 4096;
 const PROBE_BLOCKS: u64 = 64;
 
-/// File systems on which a figure says nothing about a disk.
+/// File systems on which results say nothing about a local disk.
 const NO_VERDICT: [&str; 14] = [
     "tmpfs",
     "ramfs",
@@ -50,7 +50,7 @@ pub struct Mount {
 }
 
 impl Mount {
-    /// True if figures taken here say anything about a disk.
+    /// True if the file system is on a local disk.
     pub fn is_disk(&self) -> bool {
         !NO_VERDICT.contains(&self.fs.as_str())
             && !self.fs.starts_with("fuse.")
@@ -90,7 +90,7 @@ pub fn find_mount(mountinfo: &str, major_minor: &str, path: &Path) -> Option<Mou
     best
 }
 
-/// Counters of a block device since boot; `in_flight` is the present number of requests.
+/// Counters of a block device since boot, except that `in_flight` is a gauge.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub struct DiskCounters {
     pub reads: u64,
@@ -103,7 +103,7 @@ pub struct DiskCounters {
 }
 
 impl DiskCounters {
-    /// The difference to `earlier`; `in_flight` stays the present number.
+    /// The difference to `earlier`; `in_flight` keeps its current value.
     pub fn since(&self, earlier: &DiskCounters) -> DiskCounters {
         DiskCounters {
             reads: self.reads.saturating_sub(earlier.reads),
@@ -135,8 +135,7 @@ pub fn parse_diskstats(text: &str, name: &str) -> Option<DiskCounters> {
     })
 }
 
-/// Bytes that are still to be written back, from the text of `/proc/meminfo`; `None` if one of its
-/// two lines is missing.
+/// Dirty and write-back bytes, from the text of `/proc/meminfo`.
 pub fn parse_dirty(meminfo: &str) -> Option<u64> {
     Some(meminfo_bytes(meminfo, "Dirty")?.saturating_add(meminfo_bytes(meminfo, "Writeback")?))
 }
@@ -176,7 +175,6 @@ impl Device {
         &self.dir
     }
 
-    /// True if figures taken here say anything about a disk.
     pub fn is_disk(&self) -> bool {
         self.mount.as_ref().is_some_and(Mount::is_disk)
     }
@@ -190,19 +188,18 @@ impl Device {
         sys::syncfs(&self.dir_file)
     }
 
-    /// Drops the files of earlier turns from the page cache, except for pages not yet written back.
+    /// Evicts the clean pages of earlier trials' files from the page cache.
     pub fn forget_pages(&self) -> io::Result<()> {
         forget_pages(&self.dir)
     }
 
-    /// Median time of a small write and its flush, in microseconds. If it changes during a run, the
-    /// disk itself does.
+    /// Median latency of a small write and its fdatasync, in microseconds.
     pub fn flush_us(&mut self) -> io::Result<f64> {
         self.flush_probe.median_us()
     }
 
-    /// Writes everything back and waits until the device is at rest. If that takes longer than
-    /// `patience`, returns what is still going on.
+    /// Syncs the file system and waits until the device is idle. After `patience`, returns a
+    /// description of the remaining activity.
     pub fn rest(&self, patience: Duration) -> io::Result<Option<String>> {
         self.syncfs()?;
         let deadline = Instant::now() + patience;
@@ -227,12 +224,12 @@ impl Device {
         (!rested).then(|| "the device was busy at the start".to_string())
     }
 
-    /// The content of a file in the disk's `queue` directory in sysfs.
+    /// Reads a file of the disk's `queue` directory in sysfs.
     pub fn queue_fact(&self, name: &str) -> Option<String> {
         read_trimmed(&Path::new("/sys/block").join(self.disk.as_deref()?).join("queue").join(name))
     }
 
-    /// The content of another file in the disk's sysfs directory, such as `device/model`.
+    /// Reads a file of the disk's sysfs directory, such as `device/model`.
     pub fn disk_fact(&self, name: &str) -> Option<String> {
         read_trimmed(&Path::new("/sys/block").join(self.disk.as_deref()?).join(name))
     }
@@ -250,7 +247,7 @@ fn forget_pages(dir: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// The content of a small kernel file without surrounding blanks; `None` if it is empty or missing.
+/// The trimmed content of a small kernel file; `None` if it is empty or missing.
 pub fn read_trimmed(path: &Path) -> Option<String> {
     let text = fs::read_to_string(path).ok()?;
     let text = text.trim();
@@ -287,7 +284,7 @@ fn block_names(by_number: &Path, major_minor: &str) -> (Option<String>, Option<S
     (disk, volume)
 }
 
-/// Small durable writes to one file, to see how fast the disk flushes.
+/// Measures the disk's sync latency with small writes to one file.
 struct FlushProbe {
     file: File,
     next: u64,

@@ -1,5 +1,4 @@
-//! The environment of a result: everything that can be read and may explain a figure. A fact that
-//! cannot be read is listed as such.
+//! The environment of a run: all facts about the machine that may explain a result.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -10,7 +9,6 @@ use serde::{Deserialize, Serialize};
 use crate::machine::device::{Device, read_trimmed};
 use crate::sys;
 
-/// The value of a fact that could not be read.
 const UNREADABLE: &str = "not readable";
 /// A virtual machine with at most this many CPUs is a small one.
 const SMALL_CPUS: usize = 4;
@@ -19,7 +17,7 @@ const SMALL_CPUS: usize = 4;
 pub struct Env {
     /// Facts by name. Those that could not be read have the value [`UNREADABLE`].
     pub facts: BTreeMap<String, String>,
-    /// Reasons to trust every figure of the run less.
+    /// Caveats that apply to all results of the run.
     pub warnings: Vec<String>,
 }
 
@@ -42,11 +40,11 @@ impl Cores {
     }
 }
 
-/// The end of the warning about a folder that is in memory or on another machine.
+/// The end of the warning about a directory that is in memory or on another machine.
 const NO_DISK: &str = "these figures say nothing about a disk";
 
 impl Env {
-    /// The warning that the folder is not on a disk, if there is one.
+    /// The warning that the directory is not on a disk, if there is one.
     pub fn no_disk(&self) -> Option<&str> {
         self.warnings.iter().map(String::as_str).find(|warning| warning.ends_with(NO_DISK))
     }
@@ -64,7 +62,7 @@ impl Env {
         env
     }
 
-    /// The few facts that a reader of the result table needs at once.
+    /// The most important facts, for the lines next to the result table.
     pub fn heading(&self) -> Vec<String> {
         let fact = |name: &str| self.facts.get(name).map_or(UNREADABLE, String::as_str);
         vec![
@@ -193,8 +191,7 @@ impl Env {
     }
 }
 
-/// The word in brackets, by which the kernel marks the current one of several choices; the whole
-/// text if there is none.
+/// The selected option of a sysfs list, which the kernel puts in brackets; else the whole text.
 fn chosen(choices: &str) -> &str {
     let marked = choices.split_once('[').and_then(|(_, rest)| rest.split_once(']'));
     marked.map_or(choices, |(word, _)| word)
@@ -228,21 +225,20 @@ fn boot_options(line: Option<String>) -> Option<String> {
     Some(own.split_whitespace().filter(|o| !is_init(o)).collect::<Vec<_>>().join(" "))
 }
 
-/// The path of a directory, relative to the current directory if it lies below that. Results are
-/// shared, and other people need not see the names of the user's folders.
+/// The path relative to the current directory, if it is below that. Results get published, and
+/// should not reveal the user's directory names.
 fn short_path(dir: &Path) -> String {
     let here = std::env::current_dir().ok();
     let below = here.as_deref().and_then(|here| dir.strip_prefix(here).ok());
     below.unwrap_or(dir).display().to_string()
 }
 
-/// The processor's name, or "unknown".
 pub fn processor() -> String {
     let cpuinfo = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
     cpu_model(&cpuinfo).unwrap_or_else(|| "unknown".into())
 }
 
-/// The processor's `model name`, which not every architecture has.
+/// The CPU's `model name`, which not every architecture has.
 fn cpu_model(cpuinfo: &str) -> Option<String> {
     cpuinfo.lines().find_map(|line| {
         let (key, value) = line.split_once(':')?;
@@ -264,7 +260,7 @@ fn hypervisor(cpuinfo: &str) -> Option<String> {
     }
 }
 
-/// Vulnerabilities that this processor has, each with what the kernel does about it.
+/// The CPU's vulnerabilities, each with the kernel's mitigation.
 fn mitigations(dir: &Path) -> Option<String> {
     let mut active: Vec<String> = fs::read_dir(dir)
         .ok()?
@@ -346,7 +342,7 @@ fn irq_numbers(interrupts: &str, device: &str) -> Vec<u32> {
         .collect()
 }
 
-/// CRC-32C and length of the running binary. They tell two builds apart, and prove nothing else.
+/// CRC-32C and length of the running binary, to distinguish builds.
 fn binary_hash() -> Option<String> {
     let bytes = fs::read("/proc/self/exe").ok()?;
     let crc = ringlog::format::checksum::crc32c(&bytes);

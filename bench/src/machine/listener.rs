@@ -1,10 +1,10 @@
-//! Finds the process that takes connections at an address, so that its CPU time can be measured.
+//! Finds the process that listens at an address, so that its CPU time can be measured.
 
 use std::fs;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::path::Path;
 
-/// Docker's process that only passes connections on to a container. The server is behind it.
+/// Docker's userland proxy. It holds the port, but the server is in the container.
 const GO_BETWEEN: &str = "docker-proxy";
 
 /// True if an address belongs to this machine.

@@ -1,4 +1,4 @@
-//! Measures what the machine did during a row: CPU time, the block device, and other programs.
+//! Measures the machine during a trial: CPU time, the block device, and other programs.
 
 use std::fs;
 use std::time::{Duration, Instant};
@@ -6,8 +6,7 @@ use std::time::{Duration, Instant};
 use crate::machine::device::{Device, DiskCounters};
 use crate::sys;
 
-/// CPU time of other programs up to this is ignored, in seconds. The kernel counts some times in
-/// ticks of 10 ms, so they can be wrong by a few ticks.
+/// Other programs' CPU seconds up to this are ignored, because the kernel counts in 10 ms ticks.
 const OTHERS_SLACK: f64 = 0.03;
 
 /// Other programs spoil a measurement if they use more user CPU time than this, in cores.
@@ -33,7 +32,7 @@ impl CpuTimes {
         }
     }
 
-    /// Time that the hypervisor gave to others, in percent of all time.
+    /// Steal time, in percent of all time.
     pub fn steal_percent(&self) -> f64 {
         let all = self.busy + self.idle + self.steal;
         if all > 0.0 { 100.0 * self.steal / all } else { 0.0 }
@@ -66,9 +65,8 @@ pub fn parse_user_with_children(stat: &str, ticks_per_second: u64) -> Option<f64
     Some((user + children) as f64 / ticks_per_second.max(1) as f64)
 }
 
-/// Measures the user CPU time of programs other than the benchmark and its servers, because it
-/// would wrongly count as the cost of a measurement. Kernel threads are not included: they have no
-/// user time, and they work for the server that is measured.
+/// Measures the user CPU time of programs other than the benchmark and its servers. Kernel threads
+/// have no user time, and are rightly excluded: they work for the server under test.
 pub struct Others {
     at: Instant,
     /// The servers that are measured.
@@ -94,8 +92,7 @@ impl Others {
         Some(machine - user.sum::<Option<f64>>()?)
     }
 
-    /// CPU time of other programs since `watch`, in cores. It is rather too low than too high.
-    /// `None` if it cannot be read.
+    /// A lower bound for the CPU use of other programs since `watch`, in cores.
     pub fn share(&self) -> Option<f64> {
         let seconds = self.at.elapsed().as_secs_f64();
         let user = Others::user_now(&self.subjects)? - self.user?;
@@ -103,8 +100,7 @@ impl Others {
     }
 }
 
-/// Percentage of the last ten seconds in which some task had to wait for `what`, from
-/// `/proc/pressure`.
+/// The pressure stall information `some avg10` of a resource, in percent.
 pub fn pressure_some(what: &str) -> Option<f64> {
     let text = fs::read_to_string(format!("/proc/pressure/{what}")).ok()?;
     let line = text.lines().find(|line| line.starts_with("some "))?;
@@ -148,7 +144,7 @@ impl Window {
     }
 }
 
-/// Work of the machine while no load runs. It is subtracted from the cost of a row.
+/// The activity of the idle machine, which is subtracted from the cost of a trial.
 #[derive(Copy, Clone, Debug, Default)]
 pub struct Idle {
     /// CPU seconds used per second; `None` if other programs ran during the measurement.

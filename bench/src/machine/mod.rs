@@ -1,4 +1,4 @@
-//! The machine that a measurement runs on: its disk, its processors, and what disturbed them.
+//! The machine under test: its disk, its CPUs, and the noise on them.
 
 pub mod device;
 pub mod env;

@@ -1,9 +1,9 @@
-//! Holds memory between turns, so that the page cache finds it ready.
+//! Keeps memory resident between trials, for the page cache to reuse.
 //!
-//! Many hypervisors take free pages back within seconds. To get one again costs several times as
-//! much as copying data into it, and a turn that fills the page cache would measure that. So
-//! between turns this process holds as much memory as such a turn fills, and frees it right before
-//! the turn. The kernel hands out first what was freed last.
+//! Many hypervisors reclaim free pages within seconds. Faulting one back in costs several times as
+//! much as filling it, and a buffered trial would measure that. So this process holds as much
+//! memory as a trial fills, and frees it right before the trial. The kernel reuses the most
+//! recently freed pages first.
 
 use memmap2::{Advice, MmapMut};
 
@@ -16,8 +16,8 @@ pub struct Pages {
 }
 
 impl Pages {
-    /// Holds up to `bytes` between turns, but at most an eighth of the available memory. On a
-    /// physical machine it holds nothing, because there nobody takes free pages away.
+    /// Reserves up to `bytes`, but at most an eighth of the available memory, and nothing on bare
+    /// metal.
     pub fn new(bytes: u64) -> Pages {
         let cpuinfo = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
         let is_virtual = cpuinfo.split_whitespace().any(|word| word == "hypervisor");
@@ -26,7 +26,7 @@ impl Pages {
         Pages { bytes: if is_virtual { bytes.min(free / 8) } else { 0 }, held: None }
     }
 
-    /// Allocates the pages. If the kernel refuses, for example because of a limit, the turn runs
+    /// Allocates the pages. If the kernel refuses, for example because of a limit, the trial runs
     /// without them.
     pub fn hold(&mut self) {
         if self.held.is_some() || self.bytes == 0 {

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::topology::{Cpu, Topology};
 use crate::text::counted;
 
-/// The server takes no more shards.
+/// The server's limit.
 pub const SHARDS_MAX: usize = 64;
 
 /// The threads to place.

@@ -1,8 +1,8 @@
-//! Detects when the machine itself stands still. A host may hold back the processors of a virtual
-//! machine for milliseconds, and that is then part of every latency measured meanwhile.
+//! Detects host stalls. A hypervisor may deschedule the virtual CPUs for milliseconds, which adds
+//! to every latency measured meanwhile.
 //!
-//! On each core, a thread sleeps for a millisecond at a time and notes how late it wakes up. It has
-//! real-time priority where that is allowed, so that no other program delays it.
+//! A thread on each core sleeps for a millisecond at a time and records late wake-ups. It has
+//! real-time priority where that is allowed, so that other programs do not delay it.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -14,28 +14,25 @@ use serde::{Deserialize, Serialize};
 use crate::sys;
 
 const NAP: Duration = Duration::from_millis(1);
-/// A thread with real-time priority that wakes up this late was stopped. Normally it is late by a
-/// tenth of a millisecond.
+/// A real-time thread that wakes up this late was stalled. About 0.1 ms is normal.
 const STOP: Duration = Duration::from_millis(5);
-/// The same for a thread without that priority. Other programs delay it too, though hardly ever for
-/// so long.
+/// The threshold for a normal thread, which other programs also delay, but rarely for so long.
 const STOP_AMONG_OTHERS: Duration = Duration::from_millis(20);
-/// The most stops that are kept. More would show nothing new.
 const STOPS_MAX: usize = 10_000;
 
-/// The beginning and the end of a time in which a core stood still.
+/// The start and the end of a stall of one core.
 pub type Stop = (Instant, Instant);
 
-/// Number and length of the stops during a turn.
+/// The host stalls during a trial.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Stalls {
-    /// Number of times that the machine, or a core of it, stood still.
+    /// Number of stalls of the machine or of one core.
     pub stops: u32,
     pub longest_ms: f64,
 }
 
 impl Stalls {
-    /// Cores that stood still at the same time count once.
+    /// Overlapping stalls of several cores count once.
     pub fn of(stops: &[Stop]) -> Stalls {
         let mut sorted = stops.to_vec();
         sorted.sort_unstable();
@@ -72,7 +69,7 @@ impl Watch {
         Watch { is_over, stops, threads }
     }
 
-    /// Takes the stops that were noted since the last call.
+    /// Takes the stalls recorded since the last call.
     pub fn take(&self) -> Vec<Stop> {
         self.stops.lock().map_or(Vec::new(), |mut stops| std::mem::take(&mut *stops))
     }
@@ -88,7 +85,7 @@ impl Drop for Watch {
 }
 
 fn look(core: usize, is_over: &AtomicBool, stops: &Mutex<Vec<Stop>>) {
-    // If pinning fails, the thread still notices when all cores stand still.
+    // If pinning fails, the thread still detects stalls of all cores.
     let _ = sys::pin_to(core);
     let stop = if sys::real_time().is_ok() { STOP } else { STOP_AMONG_OTHERS };
     while !is_over.load(Ordering::Relaxed) {

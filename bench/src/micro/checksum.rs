@@ -1,13 +1,9 @@
-//! The command `checksum` finds out which of two crates computes CRC-32C faster on this processor.
+//! The command `checksum` compares the CRC-32C throughput of `crc-fast`, which the server uses, and
+//! `crc32c`. `crc-fast` should win from a few hundred bytes on, by wide carry-less multiplication.
 //!
-//! It compares `crc-fast`, which the server uses, with `crc32c`, on batches of several sizes. One
-//! would expect that `crc-fast` wins from a few hundred bytes on, by wide carry-less
-//! multiplication.
-//!
-//! One pinned thread takes batches, again and again, from memory that fits into the second-level
-//! cache, where a batch that was just received also lies. Both crates have a turn in every round,
-//! and every second round reverses their order. The result is the thread's CPU time, and ticks of
-//! the time-stamp counter, which runs at the processor's nominal frequency.
+//! One pinned thread reads batches from a buffer that fits in the L2 cache, like freshly received
+//! data. Each round runs both crates, in alternating order. The results are the thread's CPU time
+//! and time-stamp counter ticks.
 
 use std::hint::black_box;
 
@@ -101,8 +97,8 @@ fn measure(flags: &Checksum, bytes: &[u8], size: usize) -> Result<[Row; 2], Stri
         rounds: Vec::new(),
     });
     let mut ticks = [Vec::new(), Vec::new()];
-    // The first round fills the caches and lets the crates detect the processor's features. It does
-    // not count.
+    // The first round fills the caches and lets the crates detect the CPU's features. It does not
+    // count.
     for round in 0..=flags.rounds {
         for turn in 0..CRATES.len() {
             let which = (turn + round as usize) % CRATES.len();

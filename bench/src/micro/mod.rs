@@ -1,4 +1,4 @@
-//! Small experiments on one operation each, without a server.
+//! Microbenchmarks of one operation each, without a server.
 
 pub mod checksum;
 pub mod lookup;

@@ -1,15 +1,12 @@
-//! The command `receive` finds out which of two ways to receive small requests with io_uring costs
-//! less CPU time.
+//! The command `receive` compares the CPU cost of single-shot and multishot receives with io_uring.
 //!
-//! One way submits an entry for each receive, into the connection's own memory. The other submits a
-//! single multishot entry that stays, and takes its memory from a ring of buffers. That saves
-//! entries and polls, but the bytes that arrive must be copied. So it can only win if requests are
-//! small.
+//! A single-shot receive needs an SQE per request, and lands in the connection's own buffer. A
+//! multishot receive needs one SQE per connection and uses a provided-buffer ring. That saves SQEs
+//! and polls but costs a copy, so it can win only for small requests.
 //!
-//! There are 64 connections with one request in flight on each, sent in bursts. The receiving
-//! thread and the clients have a core each. Both ways have a turn in every round, and every second
-//! round reverses their order. The result is the CPU time of the receiving thread for each request,
-//! including its time in the kernel.
+//! 64 connections send bursts with one request in flight each. The receiver and the clients have a
+//! core each. Each round runs both methods, in alternating order. The result is the receiver's user
+//! and system time per request.
 
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, TcpListener};
@@ -26,7 +23,6 @@ use crate::stats::median;
 use crate::sys::receive::{How, serve};
 use crate::{output, sys};
 
-/// Sizes of a request in bytes.
 const SIZES: [usize; 6] = [64, 256, 1 << 10, 4 << 10, 16 << 10, 64 << 10];
 const CONNECTIONS: usize = 64;
 
@@ -58,10 +54,10 @@ pub struct Receive {
     /// Print the result as JSON instead of a table
     #[arg(long)]
     pub json: bool,
-    /// Number of rounds; both ways run in each of them
+    /// Number of rounds; both methods run in each of them
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub rounds: u32,
-    /// Seconds of load for each way, request size and round
+    /// Seconds of load for each method, request size and round
     #[arg(long, default_value_t = 0.3, value_parser = parse_seconds)]
     pub seconds: f64,
 }

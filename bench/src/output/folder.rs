@@ -1,6 +1,6 @@
-//! Writes and reads the folder that a run leaves behind, with its answer, its page and every turn.
+//! Writes and reads the result directory of a run (`--out`): its report, its page and every trial.
 //!
-//! A result is never edited, so the folder must be new, or that of a run which was cut short.
+//! Results are never overwritten, so the directory must be new or belong to an interrupted run.
 
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, BufWriter, Write};
@@ -29,7 +29,7 @@ struct Whole<'a, R> {
     rows: Vec<&'a R>,
 }
 
-/// The head and every turn as one JSON text.
+/// The summary and every trial as one JSON document.
 pub fn json(head: &Head, turns: &[Turn]) -> Result<String, String> {
     let text = match head.has_flat_rows {
         true => {
@@ -41,8 +41,7 @@ pub fn json(head: &Head, turns: &[Turn]) -> Result<String, String> {
     text.map(|text| text + "\n").map_err(|error| error.to_string())
 }
 
-/// Creates the folder. An existing one is refused if there is anything in it, because results are
-/// never overwritten.
+/// Creates the directory. An existing one must be empty.
 pub fn reserve(dir: &Path) -> Result<(), String> {
     if fs::read_dir(dir).is_ok_and(|mut inside| inside.next().is_none()) {
         return Ok(());
@@ -57,14 +56,14 @@ pub fn reserve(dir: &Path) -> Result<(), String> {
     })
 }
 
-/// Creates the folder, or returns the turns that a run left there when it was cut short, so that
-/// this run can continue it. Turns of cases other than `cases` are refused, unless both runs begin
-/// with a search, which finds more cases.
+/// Creates the directory, or returns the trials of an interrupted run in it, so that this run
+/// resumes. Trials of other cases than `cases` are refused, unless both runs start with a search,
+/// which adds cases.
 pub fn begin_or_go_on(dir: &Path, cases: &[Case], has_search: bool) -> Result<Vec<Turn>, String> {
     if !dir.join(ROWS).exists() || dir.join(ENV).exists() {
         return reserve(dir).map(|()| Vec::new());
     }
-    // When the run was cut short, its last line may have been, too.
+    // The interrupted run may have left a partial last line.
     let path = dir.join(ROWS);
     let text = fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))?;
     let whole = text.rfind('\n').map_or("", |end| &text[..=end]);
@@ -84,29 +83,27 @@ pub fn begin_or_go_on(dir: &Path, cases: &[Case], has_search: bool) -> Result<Ve
     }
 }
 
-/// Appends a turn to the folder right after it was measured, so that nothing is lost if the run is
-/// cut short.
+/// Appends a trial as soon as it is measured, so that an interruption loses nothing.
 pub fn append(dir: &Path, turn: &Turn) -> io::Result<()> {
     let mut file = File::options().create(true).append(true).open(dir.join(ROWS))?;
     file.write_all(&line(turn)?)
 }
 
-/// A line of the file with the turns.
 fn line<T: Serialize>(turn: &T) -> io::Result<Vec<u8>> {
     let mut line = serde_json::to_vec(turn).map_err(io::Error::other)?;
     line.push(b'\n');
     Ok(line)
 }
 
-/// A line that has the figures of the row beside the case, not below `row`. Programs that read the
-/// results of some questions expect them there.
+/// A line with the row's fields at the top level instead of under `row`, as `quick` and `ratios`
+/// have it.
 fn flat_line(turn: &Turn) -> io::Result<Vec<u8>> {
     let mut all = serde_json::to_value(&turn.row).map_err(io::Error::other)?;
     all["case"] = serde_json::to_value(&turn.case).map_err(io::Error::other)?;
     line(&all)
 }
 
-/// Reads a line of either kind.
+/// Parses a nested or a flat line.
 fn parse_line(line: &str) -> serde_json::Result<Turn> {
     let mut all: serde_json::Value = serde_json::from_str(line)?;
     let case = serde_json::from_value(all["case"].take())?;
@@ -114,7 +111,7 @@ fn parse_line(line: &str) -> serde_json::Result<Turn> {
     Ok(Turn { case, row: serde_json::from_value(row)? })
 }
 
-/// True if the folder has its trials. A published result may have only the answer.
+/// True if the directory has its trials. A published result may omit them.
 pub fn has_trials(dir: &Path) -> bool {
     dir.join(ROWS).exists()
 }
@@ -136,7 +133,7 @@ pub fn read_head(dir: &Path) -> Result<Head, String> {
     serde_json::from_str(&text).map_err(|error| format!("{}: {error}", path.display()))
 }
 
-/// Everything that a complete run writes to its folder.
+/// Everything that a complete run writes to its directory.
 pub struct Kept<'a> {
     pub head: &'a Head,
     pub answer: &'a Answer,
@@ -158,7 +155,7 @@ impl Kept<'_> {
     }
 }
 
-/// Writes the page, and each picture as an SVG file beside it.
+/// Writes the page, and each chart as an SVG file beside it.
 pub fn write_page(head: &Head, answer: &Answer, turns: &[Turn], path: &Path) -> io::Result<()> {
     for page::Chart { name, svg, .. } in page::pictures(answer) {
         fs::write(path.with_file_name(format!("{name}.svg")), svg)?;
@@ -178,8 +175,8 @@ pub fn write_page(head: &Head, answer: &Answer, turns: &[Turn], path: &Path) -> 
     fs::write(path, page::page(&sheet))
 }
 
-/// Writes the latencies as an HdrHistogram log. Each turn is one interval, and the intervals follow
-/// one another without a gap.
+/// Writes the latencies as an HdrHistogram log. Each trial is one interval, and the intervals
+/// follow one another without a gap.
 fn write_histograms(turns: &[Turn], mut out: impl Write) -> io::Result<()> {
     let mut start = Duration::ZERO;
     let mut intervals = Vec::new();

@@ -1,4 +1,4 @@
-//! Everything about a run except its turns, as it stands in the JSON output and in `env.json`.
+//! The summary of a run: everything in the JSON output and in `env.json` except the trials.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -14,49 +14,48 @@ pub struct Head {
     pub experiment: String,
     pub question: String,
     pub guess: String,
-    /// The answer's sentences, one after the other.
+    /// The report's sentences, joined.
     pub answer: String,
-    /// The command that repeats the run, without the options for its folders.
+    /// The command that repeats the run, without its directory flags.
     pub command: String,
     pub seed: u64,
-    /// Number of blocks. In each block, every case that still needs turns has one.
+    /// Number of blocks.
     pub rounds: u32,
-    /// Seconds of load in a turn.
+    /// Seconds of load in a trial.
     pub seconds: f64,
     pub left_out: Vec<String>,
     pub findings: Vec<Finding>,
-    /// Records a second that the question is about.
+    /// The rate in records/s that the user asked about.
     pub rate: Option<f64>,
     #[serde(default)]
     pub curves: Vec<String>,
-    /// Data that only this question has, in a JSON field of its own.
+    /// Data specific to the command.
     pub details: Value,
     pub env: Env,
     pub cores: Cores,
     pub idle_busy_cores: Option<f64>,
     pub interrupted: bool,
-    /// The answer with its table and pictures.
+    /// The whole report, with its table and charts.
     #[serde(default)]
     pub verdict: Answer,
     /// The day on which the run ended, such as "2026-12-18".
     #[serde(default)]
     pub day: String,
-    /// Fields that only this question has, beside the others at the top level of the JSON.
+    /// Command-specific fields at the top level of the JSON.
     #[serde(flatten)]
     pub more: Map<String, Value>,
-    /// True if `rows` in the JSON output has only the figures of each turn, without its case.
-    /// Programs then find them without another level.
+    /// True if `rows` in the JSON output has only the metrics of each trial, without its case.
     #[serde(skip)]
     pub has_flat_rows: bool,
 }
 
-/// A comparison of two cases by one figure.
+/// A comparison of two cases by one metric.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Finding {
     pub case: String,
     pub against: String,
     pub figure: String,
-    /// Ratios of `case` to `against`, one from each block in which both had a turn.
+    /// Ratios of `case` to `against`, one from each block in which both had a trial.
     pub ratios: Vec<f64>,
     pub median: Option<f64>,
     pub interval: Option<Interval>,
@@ -70,7 +69,7 @@ pub struct Finding {
 pub struct Interval {
     pub low: f64,
     pub high: f64,
-    /// The probability with which such an interval holds the true ratio.
+    /// The confidence level.
     pub confidence: f64,
 }
 

@@ -1,5 +1,4 @@
-//! Shows an answer to people and programs: on the terminal, as JSON, as a page, and in a folder
-//! that keeps it.
+//! Renders a report: for the terminal, as JSON, as an HTML page, and into a result directory.
 
 pub mod folder;
 pub mod head;
@@ -15,18 +14,17 @@ use crate::answer::Answer;
 use crate::turns::Turn;
 use head::Head;
 
-/// The forms in which the user wants a result.
 #[derive(Clone, Debug, Default)]
 pub struct Wishes {
     pub json: bool,
-    /// Show every case, every comparison and the environment below the answer.
+    /// Show every case, every comparison and the environment below the report.
     pub verbose: bool,
-    /// The new folder in which the whole result is kept.
+    /// The result directory.
     pub out: Option<PathBuf>,
 }
 
 impl Wishes {
-    /// The last line on the terminal, which says how to see the rest of the result.
+    /// The last line on the terminal, which names the flags for more output.
     fn more(&self) -> String {
         let pictures = match &self.out {
             Some(out) => out.join(folder::PAGE).display().to_string(),
@@ -47,7 +45,7 @@ pub fn print(text: &str) -> Result<(), String> {
     }
 }
 
-/// Prints a result, and writes it to a folder if the user asked for one.
+/// Prints a result, and writes it to a directory if the user asked for one.
 pub fn tell(head: &Head, answer: &Answer, turns: &[Turn], wishes: &Wishes) -> Result<(), String> {
     let screen = screen::render(answer);
     let text = match wishes.verbose {
@@ -59,8 +57,8 @@ pub fn tell(head: &Head, answer: &Answer, turns: &[Turn], wishes: &Wishes) -> Re
         false => print(&text)?,
     }
     match &wishes.out {
-        // A run that a signal has cut short is not completed here. Its turns are in the folder
-        // already, so a later run can continue it.
+        // An interrupted run is not finalized. Its trials are already saved, so a later run can
+        // resume it.
         Some(out) if !head.interrupted => {
             let kept = folder::Kept { head, answer, turns };
             kept.write(out).map_err(|error| format!("{}: {error}", out.display()))

@@ -1,7 +1,7 @@
-//! Writes the README of a result: a headline, the charts, the whole answer, and how to repeat it.
+//! Writes the README of a result: a headline, the charts, the report, and the command.
 //!
-//! The README, the SVG files and `env.json` are complete without the trials, so a result can be
-//! published without its large files.
+//! The README, the SVG files and `env.json` need no trials, so a result can be published without
+//! its large files.
 
 use super::head::Head;
 use super::page::Chart;
@@ -30,7 +30,7 @@ pub fn render(head: &Head, answer: &Answer, charts: &[Chart]) -> String {
     parts.join("\n\n") + "\n"
 }
 
-/// The finding of the run: the answer's first sentence, or the question if there is none.
+/// The finding of the run: the report's first sentence, or the question if there is none.
 fn headline(head: &Head, answer: &Answer) -> String {
     let Some(first) = answer.sentences.first() else { return head.question.clone() };
     let text = match first.lead.chars().count() {

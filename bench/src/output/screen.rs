@@ -1,14 +1,13 @@
-//! An answer on a terminal of eighty columns: the sentences, one table, and what to do next.
+//! Renders a report for a terminal of 80 columns: the sentences, the table, and the next commands.
 
 use crate::answer::{Answer, Entry, Sentence, Table};
 use crate::text::{COLUMNS, push_wrapped};
 
-/// Number of blanks between two columns.
 const GAP: usize = 2;
 
 pub fn render(answer: &Answer) -> String {
     let mut out = String::new();
-    // Warnings come first, unless the answer is that no entry meets the user's limits.
+    // Warnings come first, unless the report is that no entry meets the user's limits.
     let entries = &answer.table.entries;
     let fails = |entry: &Entry| entry.cells.iter().any(|cell| cell.fails);
     let is_empty = |entry: &Entry| entry.cells.iter().all(|cell| cell.text == "-");
@@ -42,7 +41,6 @@ pub fn render(answer: &Answer) -> String {
     out
 }
 
-/// A sentence as one text.
 pub fn line(Sentence { lead, text }: &Sentence) -> String {
     match (lead.is_empty(), text.is_empty()) {
         (true, _) => text.clone(),
@@ -51,7 +49,7 @@ pub fn line(Sentence { lead, text }: &Sentence) -> String {
     }
 }
 
-/// The table. Its minor columns go, from right to left, while a remark does not fit beside them.
+/// Renders the table, and drops minor columns from the right until the remarks fit.
 fn table(whole: &Table) -> String {
     let mut table = whole.clone();
     loop {
@@ -70,7 +68,7 @@ fn width_max(table: &Table) -> usize {
     if table.columns.len() >= 7 { COLUMNS.max(100) } else { COLUMNS }
 }
 
-/// The lines of a table. Names are aligned to the left and figures to the right; remarks come last.
+/// Names are aligned to the left and values to the right; remarks come last.
 fn lines(table: &Table) -> String {
     let titles = table.columns.iter().map(|column| column.title.as_str());
     let head = Entry { name: table.of.clone(), ..Entry::default() };

@@ -1,5 +1,4 @@
-//! Shows everything behind an answer: each case, each comparison, what disturbed the run, and the
-//! machine.
+//! The output of `--verbose`: each case, each comparison, the noise and the machine.
 
 use std::fmt::Write as _;
 
@@ -14,10 +13,9 @@ use crate::turns::evidence::Evidence;
 use crate::work::task::{Case, Task};
 
 const NAME_WIDTH: usize = 28;
-/// Processor time that the host may withhold before a turn counts as disturbed, in percent.
+/// A trial with more steal time than this counts as disturbed.
 const STEAL_PERCENT: f64 = 4.0;
-/// If the time of a small flush differs from the usual one by more than this share, the disk itself
-/// has changed meanwhile.
+/// A trial counts as disturbed if the disk's sync latency is off its median by this fraction.
 const FLUSH_MOVED: f64 = 0.3;
 
 const LEGEND: [&str; 2] = [
@@ -60,8 +58,8 @@ pub fn render(head: &Head, turns: &[Turn]) -> String {
     out
 }
 
-/// The servers' descriptions of how they write, without repetitions. One case can have several,
-/// because `auto` measures at each start and may choose differently.
+/// The distinct self-descriptions of the servers. A case can have several, because `auto`
+/// calibrates at each start.
 fn chosen(turns: &[Turn]) -> Vec<String> {
     let told = turns.iter().filter(|turn| !turn.row.server.is_empty());
     let mut all: Vec<String> =
@@ -71,7 +69,7 @@ fn chosen(turns: &[Turn]) -> Vec<String> {
     all
 }
 
-/// All cases, in the order of their first turns.
+/// All cases, in the order of their first trials.
 pub fn cases(turns: &[Turn]) -> Vec<&Case> {
     let mut all: Vec<&Case> = Vec::new();
     for turn in turns {
@@ -112,7 +110,7 @@ fn line(out: &mut String, case: &Case, turns: Evidence<'_>) {
     }
 }
 
-/// Figures that only some tasks have: the time to catch up, or the times after a restart.
+/// Metrics that only some workloads have: the time to catch up, or the times after a restart.
 fn beside(case: &Case, turns: Evidence<'_>) -> Option<String> {
     let median = |of: fn(&Row) -> Option<f64>| turns.median(case, of).map(significant);
     if let Some(seconds) = median(|row| row.caught_up_s) {
@@ -146,7 +144,7 @@ fn words(finding: &Finding) -> String {
     )
 }
 
-/// Names what disturbed a turn, in a few words. The text is empty if nothing did.
+/// Lists what disturbed a trial; empty if nothing did.
 fn disturbed_by(row: &Row, turns: &[Turn]) -> String {
     let mut said = Vec::new();
     if let Some(share) = row.others_core.filter(|share| *share > OTHERS_CORE_MAX) {
@@ -166,7 +164,7 @@ fn disturbed_by(row: &Row, turns: &[Turn]) -> String {
     said.join(", ")
 }
 
-/// The table of all turns for the page.
+/// The table of all trials for the page.
 pub fn measurements(turns: &[Turn]) -> Measurements {
     let heads = [
         ("row", false),

@@ -1,5 +1,5 @@
-//! The command `ceiling` measures how fast the device, the page cache and the loopback can be at
-//! most with records of a given size.
+//! The command `ceiling` measures the peak throughput of the device, the page cache and loopback
+//! for a given record size.
 
 use clap::Args;
 

@@ -1,5 +1,5 @@
-//! Adds to every answer the conditions of its run: the cores that it used, and the limits that cut
-//! it short.
+//! Adds the conditions of a run to its report: the cores that it used, and the limits that cut it
+//! short.
 
 use super::Survey;
 use crate::answer::Answer;
@@ -29,7 +29,7 @@ pub fn fit_logs(question: &Question, write_bytes_max: u64) -> Logs {
     let mut logs = Vec::new();
     for mut task in question.entrants.iter().map(|entrant| entrant.case.task.clone()) {
         let Some(&mut bytes) = task.log_bytes_mut() else { continue };
-        // Tasks share a log if they agree in these.
+        // Workloads share a log if these properties are equal.
         let own = match &task {
             Task::Fetch(fetch) => format!("{:?}", fetch.replies.as_ref().map(|one| &one.batch)),
             Task::Endtoend(live) if live.behind.is_some() => "appended".to_string(),

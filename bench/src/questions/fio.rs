@@ -1,5 +1,4 @@
-//! Measures the same limits as `ceiling` with fio, if it is installed. Its figures are a check by a
-//! program that is independent of this one.
+//! Cross-checks the results of `ceiling` with fio, if it is installed.
 
 use std::path::Path;
 use std::process::Command;

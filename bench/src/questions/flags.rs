@@ -1,4 +1,4 @@
-//! Flags that several questions take.
+//! Flags that several commands share.
 
 use std::path::PathBuf;
 
@@ -28,26 +28,25 @@ impl Engine {
     }
 }
 
-// The structs below have no doc comments, because clap would take these for the help texts of the
-// commands that contain the structs.
+// The structs below have no doc comments, because clap would show those as the commands' help.
 #[derive(Args, Clone, Debug, Default, Serialize)]
 pub struct Common {
-    /// Seed for the random order of the turns [default: the current time]
+    /// Seed for the random order of the trials [default: the current time]
     #[arg(long)]
     pub seed: Option<u64>,
-    /// Directory to measure in; a temporary folder is made there and removed at the end
-    /// [default: the build's target folder; the current folder for an installed program]
+    /// Directory to measure in; a temporary directory is created there and removed at the end
+    /// [default: the build's target directory; the current directory for an installed program]
     #[arg(long, value_name = "DIR")]
     #[serde(skip)]
     pub dir: Option<PathBuf>,
-    /// Print the answer, the environment and every turn as JSON
+    /// Print the report, the environment and every trial as JSON
     #[arg(long)]
     pub json: bool,
-    /// Show every case, every comparison and the machine below the answer
+    /// Show every case, every comparison and the machine below the report
     #[arg(long)]
     #[serde(skip)]
     pub verbose: bool,
-    /// Also write the answer, a page with pictures and every turn into this new folder
+    /// Also write the report, an HTML page with charts and every trial into this new directory
     #[arg(long, value_name = "DIR")]
     #[serde(skip)]
     pub out: Option<PathBuf>,
@@ -57,10 +56,10 @@ pub struct Common {
     #[command(flatten)]
     #[serde(flatten)]
     pub threads: Threads,
-    /// Keep the temporary folder
+    /// Keep the temporary directory
     #[arg(long)]
     pub keep: bool,
-    /// Tiny sizes, to see that everything runs; the figures mean nothing
+    /// Tiny sizes, to see that everything runs; the results mean nothing
     #[arg(long, hide = true)]
     pub smoke: bool,
 }
@@ -73,10 +72,10 @@ impl Common {
 
 #[derive(Args, Clone, Debug)]
 pub struct Limits {
-    /// Seconds of warm-up before the first turn of a load with a fixed rate
+    /// Seconds of warm-up before the first trial of a load with a fixed rate
     #[arg(long, default_value_t = 0.2, value_parser = parse_seconds)]
     pub warm_up: f64,
-    /// Most bytes that the run may write, write amplification included; trials and logs are
+    /// Maximum bytes that the run may write, write amplification included; trials and logs are
     /// shortened to keep within it [default: 16GiB, or 64GiB with --rounds]
     #[arg(long, value_parser = parse_bytes, value_name = "BYTES")]
     pub max_write: Option<u64>,
@@ -88,17 +87,16 @@ impl Default for Limits {
     }
 }
 
-// The time that a run may take, for questions that end once they are decided.
 #[derive(Args, Clone, Debug, Default)]
 pub struct Time {
     /// Time for the run; it ends earlier once it is decided, and later only if one trial of each
     /// case does not fit [default: 60s]
     #[arg(long, value_parser = parse_budget, value_name = "TIME")]
     pub budget: Option<f64>,
-    /// Number of turns for everything that is compared, instead of a budget
+    /// Number of trials for everything that is compared, instead of a budget
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub rounds: Option<u32>,
-    /// Seconds of load in a turn [default: 1]
+    /// Seconds of load in a trial [default: 1]
     #[arg(long, value_parser = parse_seconds)]
     pub seconds: Option<f64>,
 }

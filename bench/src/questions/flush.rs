@@ -2,7 +2,7 @@
 //! power cut.
 //!
 //! [`cases`] lists the trials, and [`search`] adds each policy's highest rate within the limit.
-//! [`results`] sums up the trials, and [`advice`] chooses a policy. [`sentences`], [`table`] and
+//! [`results`] aggregates the trials, and [`advice`] chooses a policy. [`sentences`], [`table`] and
 //! [`pictures`] show the results and the advice; they never see a trial.
 
 mod advice;

@@ -8,7 +8,7 @@ use crate::turns::evidence::Evidence;
 use crate::turns::figure::Figure;
 use crate::work::task::Case;
 
-/// Most rows that the sentence about missing results names for one reason.
+/// Maximum rows that a sentence about missing results names.
 const NAMES_MAX: usize = 3;
 
 /// Explains the mark of an inconclusive ratio in a table.
@@ -20,7 +20,7 @@ pub const METHOD: &str = "The rows had trials in random order within each block,
                           the quotient of two such values. Its confidence interval comes from the \
                           ratios within each block.";
 
-/// A metric of a row over all its valid trials, in the unit that answers show.
+/// A metric of a row over all its valid trials, in the unit that reports show.
 pub fn value(trials: Evidence<'_>, case: &Case, metric: Figure) -> Option<f64> {
     let percentile = |quantile| Some(trials.latencies(case).percentile_ms(quantile));
     let value = match metric {

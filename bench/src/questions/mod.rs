@@ -1,6 +1,5 @@
-//! The questions that the benchmark can answer. Each has a definition, which says what to measure
-//! and what to find out, and a function that makes an answer from the turns. [`survey`] runs any of
-//! them.
+//! The commands. Each defines an experiment (the cases to measure and the comparisons to decide),
+//! and builds a report from its trials. [`survey`] runs any experiment.
 
 pub mod ceiling;
 pub mod compare;
@@ -38,29 +37,27 @@ use crate::work::workbench::{Settings, Span, Workbench};
 use conditions::Logs;
 use flags::{Common, Engine, Limits, Time};
 
-/// Time for a run in seconds, unless the user gives another one.
+/// The default of `--budget`, in seconds.
 const BUDGET_S: f64 = 60.0;
-/// Part of a budget that is kept for ending the servers, removing files and writing the answer, in
-/// seconds.
+/// Seconds of the budget reserved for stopping servers, removing files and writing the report.
 const END_S: f64 = 1.5;
 /// A search may take this share of a budget.
 const SEARCH_SHARE: f64 = 0.45;
-/// Estimated time that a turn takes in addition to its load, in seconds.
+/// Estimated overhead per trial, in seconds.
 const ASIDE_S: f64 = 0.2;
-/// Most bytes that a run with a budget writes, if it isn't told otherwise.
+/// The default of `--max-write` for a run with a budget.
 const WRITES_IN_BUDGET: u64 = 16 << 30;
-/// The same for a run with a fixed number of turns, which may take much longer.
+/// The default of `--max-write` with `--rounds`, which may take much longer.
 pub const WRITES_IN_ROUNDS: u64 = 64 << 30;
-/// Number of blocks that a run with a budget is expected to have. It decides how many bytes each
-/// turn may write.
+/// Expected number of blocks in a run with a budget, which limits the bytes per trial.
 const BLOCKS_EXPECTED: u64 = 12;
-/// Most memory that is held between turns, so that the page cache finds it ready, in bytes.
+/// Maximum bytes of memory that are kept resident for the page cache between trials.
 const FILLS_MAX: u64 = 256 << 20;
 
-/// The length of a turn that measures the highest throughput, and the most bytes that it may write.
+/// The limits of a trial that measures peak throughput.
 pub const MOST: Span = Span { seconds: 0.5, bytes_max: 256 << 20, warm_up: 0.0 };
 
-/// A question, with everything that is needed to run it.
+/// The definition of an experiment.
 pub struct Definition {
     /// One word: "flush".
     pub name: String,
@@ -68,19 +65,18 @@ pub struct Definition {
     pub guess: String,
     pub ask: Question,
     pub course: Course,
-    /// Records a second that the question is about.
+    /// The rate in records/s that the user asked about.
     pub rate: Option<f64>,
     pub left_out: Vec<String>,
-    /// Names of rows, each with the minimal loops that limit it. The fastest of these loops counts.
+    /// Names of rows, each with its ceiling loops. The fastest loop counts.
     pub bounds: Vec<(String, Vec<String>)>,
-    /// Chooses what is measured again after the last block, if anything is.
+    /// Chooses cases to measure again after the last block.
     pub second_look: Option<Box<SecondLook>>,
     /// Completes `ask` by trials before the first block.
     pub search: Option<Box<Strategy>>,
 }
 
 impl Definition {
-    /// A definition that has only a name so far.
     pub fn named(name: &str) -> Definition {
         Definition {
             name: name.to_string(),
@@ -97,13 +93,12 @@ impl Definition {
     }
 }
 
-/// The results of a run, from which the answer is made.
+/// The results of a run, from which its report is built.
 pub struct Survey<'a> {
     pub definition: &'a Definition,
     pub turns: &'a [Turn],
     /// The trials of the definition's search.
     pub searched: &'a [Turn],
-    /// The time that the run took.
     pub seconds: f64,
 }
 
@@ -113,19 +108,19 @@ impl<'a> Survey<'a> {
     }
 }
 
-/// The answer to a question, and what the question adds to the JSON output.
+/// A command's report, and its additions to the JSON output.
 #[derive(Default)]
 pub struct Told {
     pub answer: Answer,
     pub details: Value,
-    /// Fields that only this question has, at the top level of the JSON.
+    /// Command-specific fields at the top level of the JSON.
     pub more: Map<String, Value>,
-    /// True if `rows` in the JSON has only the figures of each turn, without its case.
+    /// True if `rows` in the JSON has only the metrics of each trial, without its case.
     pub has_flat_rows: bool,
 }
 
-/// Decides how long a run goes on: until everything is decided, within a budget, or for a fixed
-/// number of turns.
+/// Derives a run's length from the flags: until everything is decided within a budget, or a fixed
+/// number of blocks.
 pub fn course(time: &Time, common: &Common) -> Course {
     let budget = match (time.budget, time.rounds) {
         (None, Some(_)) => None,
@@ -140,7 +135,7 @@ pub fn course(time: &Time, common: &Common) -> Course {
     Course { budget, blocks, seed, is_map: false }
 }
 
-/// Runs a question: measures its cases, lets `make` turn the results into an answer, and shows it.
+/// Runs an experiment: measures its cases, builds the report with `make`, and prints it.
 pub fn survey(
     mut definition: Definition,
     (common, limits): (&Common, &Limits),
@@ -196,7 +191,7 @@ pub fn survey(
     })
 }
 
-/// Compares each row with the fastest of the loops that limit it, block by block.
+/// Compares each row with the fastest of its ceiling loops, block by block.
 fn set_shares(turns: &mut [Turn], bounds: &[(String, Vec<String>)]) {
     for (name, loops) in bounds {
         let is_loop = |turn: &&Turn| turn.row.is_valid() && loops.contains(&turn.case.name);
@@ -225,8 +220,8 @@ fn open(
         flags.push(("--engine", common.engine.name()));
     }
     if !entrants.iter().any(|entrant| entrant.case.task.reads()) {
-        // Nothing is fetched, so the server needn't try out its ways to send records. That would
-        // only make its start longer.
+        // Nothing is fetched, so the server can skip the calibration of its send paths and start
+        // sooner.
         flags.push(("--fetch-path", "send"));
     }
     // A baseline has one thread, so ringlog gets no more beside it unless the user asks.
@@ -245,8 +240,7 @@ fn open(
     Ok(bench)
 }
 
-/// Limits the bytes that a turn may write. Loads without a fixed rate write as much as they can, so
-/// their turns share the bytes that the whole run may write.
+/// Divides the run's write budget among the closed-loop trials, which write as much as they can.
 fn share_out(definition: &mut Definition, writes: u64) {
     let blocks = match definition.course.budget {
         Some(_) if definition.course.is_map => 1,
@@ -260,7 +254,7 @@ fn share_out(definition: &mut Definition, writes: u64) {
     };
     let closed = |entrant: &&Entrant| entrant.case.task.is_closed_append();
     let turns: u64 = ask.entrants.iter().filter(closed).map(most).sum();
-    // Half of these bytes may be zeros that the server writes ahead of the records.
+    // Half of these bytes may go to zero-fill preallocation.
     let share = writes / 2 / turns.max(1);
     for entrant in &mut definition.ask.entrants {
         entrant.span.bytes_max = entrant.span.bytes_max.min(share);
@@ -325,7 +319,7 @@ fn head(survey: &Survey<'_>, bench: &Workbench, told: Told) -> (Answer, Head) {
     (answer, head)
 }
 
-/// Every comparison that the question asks for.
+/// Every comparison that the experiment asks for.
 pub fn findings(survey: &Survey<'_>) -> Vec<Finding> {
     let (ask, evidence) = (&survey.definition.ask, survey.evidence());
     let finding = |(case, against, figure): &(Case, Case, _)| {
@@ -337,8 +331,8 @@ pub fn findings(survey: &Survey<'_>) -> Vec<Finding> {
     ask.pairs.iter().filter_map(finding).collect()
 }
 
-/// Decides the exit code: it is an error if a signal stopped the run, or if a case could never be
-/// measured. If this machine can't do what a case needs, that is no error.
+/// Decides the exit code. A run fails if a signal stopped it or a case was never measured, unless
+/// this machine does not support that case.
 fn verdict(bench: &Workbench, survey: &Survey<'_>) -> Result<(), String> {
     let Survey { definition, turns, .. } = survey;
     if sys::is_interrupted() {
@@ -361,8 +355,7 @@ pub fn quoted(word: &str) -> String {
     shlex::try_quote(word).map_or_else(|_| word.to_string(), |word| word.into_owned())
 }
 
-/// The command as the user gave it, but with the seed and without the options for folders and
-/// output.
+/// The user's command line with the seed added, and without the directory and output flags.
 fn again(seed: u64) -> String {
     let mut words = vec!["ringlog-bench".to_string()];
     let mut given = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned());

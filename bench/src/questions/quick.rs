@@ -29,64 +29,64 @@ use peaks::{Bounds, Peaks};
 use rows::ROWS;
 use verdict::Verdict;
 
-/// Most bytes that a trial may write, and the size of the logs that are read.
+/// Maximum bytes that a trial may write, and the size of the logs that are read.
 const BYTES_MAX: u64 = 256 << 20;
 /// Number of trials for a row of the table.
 const TRIALS: u32 = 7;
 
 #[derive(Args, Clone, Debug, Serialize)]
 pub struct Quick {
-    /// Directory to measure in; a temporary folder is made there and removed at the end
-    /// [default: the build's target folder; the current folder for an installed program]
+    /// Directory to measure in; a temporary directory is created there and removed at the end
+    /// [default: the build's target directory; the current directory for an installed program]
     #[arg(long, value_name = "DIR")]
     #[serde(serialize_with = "as_text")]
     pub dir: Option<PathBuf>,
-    /// Print the environment and the turns of all rows as JSON
+    /// Print the environment and the trials of all rows as JSON
     #[arg(long)]
     pub json: bool,
-    /// Show every row and the machine below the answer
+    /// Show every row and the machine below the report
     #[arg(long)]
     #[serde(skip)]
     pub verbose: bool,
-    /// Also write the answer, a page with pictures and every turn into this new folder
+    /// Also write the report, an HTML page with charts and every trial into this new directory
     #[arg(long, value_name = "DIR")]
     #[serde(skip)]
     pub out: Option<PathBuf>,
     /// Time for the run [default: 60s]
     #[arg(long, value_parser = parse_budget, value_name = "TIME")]
     pub budget: Option<f64>,
-    /// Number of turns for each row, instead of a budget
+    /// Number of trials for each row, instead of a budget
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=20))]
     pub passes: Option<u32>,
-    /// Seconds of load in a turn [default: 0.5]
+    /// Seconds of load in a trial [default: 0.5]
     #[arg(long, value_parser = parse_seconds, value_name = "SECONDS")]
     pub seconds_per_row: Option<f64>,
     /// I/O engine of the server under test
     #[arg(long, value_enum, default_value_t = Engine::Auto)]
     pub engine: Engine,
-    /// Most shards that the search tries [default: half the physical cores]
+    /// Maximum shards that the search tries [default: half the physical cores]
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=64))]
     pub shards: Option<u32>,
     /// Load threads [default: one for each shard]
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub clients: Option<u32>,
-    /// Most bytes that the run may write; turns end early to keep within it
+    /// Maximum bytes that the run may write; trials end early to keep within it
     #[arg(long, default_value = "16GiB", value_parser = parse_bytes, value_name = "BYTES")]
     pub max_write: u64,
     /// Measure only rows whose name contains one of these texts, such as "os 64K,hot"; --verbose
     /// lists all rows
     #[arg(long, value_name = "TEXT", value_delimiter = ',')]
     pub rows: Vec<String>,
-    /// Measure only the limits of this machine, without a server
+    /// Measure only the ceilings of this machine, without a server
     #[arg(long)]
     pub ceilings: bool,
-    /// Keep the temporary folder
+    /// Keep the temporary directory
     #[arg(long)]
     pub keep: bool,
-    /// Seed for the random order of the turns [default: the current time]
+    /// Seed for the random order of the trials [default: the current time]
     #[arg(long)]
     pub seed: Option<u64>,
-    /// Tiny sizes, to see that everything runs; the figures mean nothing
+    /// Tiny sizes, to see that everything runs; the results mean nothing
     #[arg(long, hide = true)]
     pub smoke: bool,
 }
@@ -122,7 +122,7 @@ impl Quick {
         vec![Sentence::new("Sustained", soak), Sentence::new("Your load", flush)]
     }
 
-    /// True if the user wants more rows than the answer needs.
+    /// True if the user wants more rows than the report needs.
     fn wants_all(&self) -> bool {
         self.json || self.verbose || self.ceilings || self.passes.is_some() || !self.rows.is_empty()
     }

@@ -1,4 +1,4 @@
-//! The command `report` creates the page of a result again, or one page for several results.
+//! The command `report` rebuilds the HTML page of a result, or makes one page for several results.
 
 use std::path::{Path, PathBuf};
 
@@ -13,10 +13,10 @@ use crate::turns::Turn;
 
 #[derive(Args, Clone, Debug)]
 pub struct Report {
-    /// Folders that `--out` has left
+    /// Directories that `--out` has written
     #[arg(required = true, value_name = "DIR")]
     pub dirs: Vec<PathBuf>,
-    /// The page [default: report.html in the folder]
+    /// The page [default: report.html in the directory]
     #[arg(long, value_name = "FILE")]
     pub out: Option<PathBuf>,
 }
@@ -24,7 +24,7 @@ pub struct Report {
 pub fn main(flags: &Report) -> Result<(), String> {
     let read = |dir: &PathBuf| {
         let head = read_head(dir)?;
-        // The stored answer is enough for the page of one result. Several need their trials.
+        // The stored report is enough for the page of one result. Several need their trials.
         let has_answer = flags.dirs.len() == 1 && !head.verdict.sentences.is_empty();
         let turns = if has_answer && !has_trials(dir) { Vec::new() } else { read_turns(dir)? };
         Ok((head, turns))
@@ -50,8 +50,8 @@ fn write(head: &Head, answer: &Answer, turns: &[Turn], path: &Path) -> Result<()
     write_page(head, answer, turns, path).map_err(|error| format!("{}: {error}", path.display()))
 }
 
-/// The answer that is stored in the result. A result of an earlier version has none, so the answer
-/// is made from its turns.
+/// The report stored in the result. A result of an earlier version has none, so it is rebuilt from
+/// the trials.
 fn answer(head: &Head, turns: &[Turn]) -> Answer {
     if !head.verdict.sentences.is_empty() {
         return head.verdict.clone();
@@ -69,7 +69,7 @@ fn answer(head: &Head, turns: &[Turn]) -> Answer {
     answer
 }
 
-/// All turns of several runs, with the run's name behind each case.
+/// Merges the trials of several runs, and appends the run's name to each case.
 fn side_by_side(dirs: &[PathBuf], runs: Vec<(Head, Vec<Turn>)>) -> (Head, Vec<Turn>) {
     let mut whole = Head {
         question: "How do these runs compare?".into(),

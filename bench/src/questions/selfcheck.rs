@@ -1,9 +1,8 @@
-//! The command `selfcheck` finds out how small a difference the benchmark can detect on this
-//! machine, and whether it finds a slowdown that was added on purpose.
+//! The command `selfcheck` measures the smallest difference that the benchmark can detect on this
+//! machine, and whether it detects an injected slowdown.
 //!
-//! A small server that writes, flushes and acks runs twice, and a third time a tenth slower: its
-//! acks wait for a tenth of the time that they took. In addition, ringlog with the policy `group`
-//! is compared with itself.
+//! A minimal durable server runs twice unchanged (an A/A test), and once with its acks delayed by
+//! 10 %. ringlog with the policy `group` is also compared with itself.
 
 use clap::Args;
 
@@ -23,15 +22,15 @@ use crate::units::parse_seconds;
 use crate::work::task::{Case, Ceiling, Connections, Least, Produce, Task};
 use crate::work::workbench::Span;
 
-/// Most bytes that a turn may write. A loop with durable writes needs less.
+/// Maximum bytes that a trial may write.
 const BYTES_MAX: u64 = 16 << 20;
-/// The slowdown that is added on purpose, in percent.
+/// The injected slowdown, in percent.
 const PLANTED: u32 = 10;
 const SHAPE: Connections = Connections { connections: 4, window: 1 };
 
 #[derive(Args, Clone, Debug)]
 pub struct Selfcheck {
-    /// Seconds of load in a turn
+    /// Seconds of load in a trial
     #[arg(long, default_value_t = 0.25, value_parser = parse_seconds)]
     pub seconds: f64,
     #[command(flatten)]
@@ -66,7 +65,7 @@ pub fn main(flags: &Selfcheck) -> Result<(), String> {
     }
 }
 
-/// The cases: the small server, the same one again, the same one a tenth slower, and `group` twice.
+/// The cases: the minimal server twice, the same 10 % slower, and `group` twice.
 fn cases() -> [Case; 5] {
     let small = |name: &str, slower| {
         let ceiling = Ceiling::plain(Least::ServeDurable, Records::plain(1024, 4), SHAPE);

@@ -1,5 +1,4 @@
-//! Measures appends to a topic of a running server. Each turn uses the connections of the one
-//! before.
+//! Runs produce trials against a server. Connections stay open between trials.
 
 use std::fs::File;
 use std::io;
@@ -19,25 +18,24 @@ use crate::load::{Shape, library, produce};
 use crate::machine::meter::{Snapshot, Window};
 use crate::sys;
 
-/// Latencies run from the moment a record was due, so they include the client's own lateness. If
-/// the median lateness is more than this share of the median latency, the turn has measured its
-/// client. A few late records are not the client's fault: then the machine itself stood still.
+/// A trial is invalid if the client's median lag exceeds this fraction of the median latency,
+/// because it then measured the client. The median ignores a few records that a host stall delayed.
 const LATE_SHARE_MAX: f64 = 0.5;
-/// Warm-up of a turn whose connections were already used.
+/// Warm-up of a trial whose connections were already used.
 const WARM_UP: Duration = Duration::from_millis(50);
 
-/// The load of a turn.
+/// The kind of producer in a trial.
 #[derive(Clone, Debug)]
 pub enum Load {
-    /// Records that are due at a rate, whatever the server does, after a warm-up of this length.
+    /// An open loop, with the length of its first warm-up.
     Paced(paced::Plan, Duration),
-    /// As many records as the server takes.
+    /// A closed loop of prebuilt frames.
     Most(Shape),
-    /// As many records as the client library sends.
+    /// A closed loop through the client library.
     Library(Box<library::Plan>),
 }
 
-/// The threads of a load.
+/// The clients of a load, one for each thread.
 enum Client {
     Paced(Vec<paced::Client>),
     Most(Vec<produce::Client>),
@@ -61,7 +59,7 @@ impl Client {
         }
     }
 
-    /// The acks from each door so far. It is empty for the client library, which routes by itself.
+    /// The acks from each endpoint so far; empty for the client library, which routes by itself.
     fn acks_by_door(&self, doors: usize) -> Vec<u64> {
         let acks: Vec<(usize, u64)> = match self {
             Client::Paced(threads) => threads.iter().flat_map(|one| one.acks_by_door()).collect(),
@@ -78,17 +76,14 @@ pub struct Appends {
     subject: Rc<Subject>,
     topic: Topic,
     load: Load,
-    /// True if acks do not wait for the device. The rest is then written back after the turn, and
-    /// the time for that is measured, too.
+    /// True if acks do not wait for the device. The write-back after the trial is then timed too.
     drains: bool,
-    /// Size of the batches on the wire as a share of their size before compression; `None` if they
-    /// are not compressed.
+    /// The batches' compressed size relative to their plain size; `None` without compression.
     wire_share: Option<f64>,
     client: Option<Client>,
 }
 
 impl Appends {
-    /// Appends to a topic of the server. `drains` says that acks don't wait for the device.
     pub fn new((subject, topic): (Rc<Subject>, Topic), drains: bool, load: Load) -> Appends {
         let frames = &topic.doors[0].frames;
         let wire_share = (frames.plain_each != frames.bytes_each)
@@ -96,7 +91,7 @@ impl Appends {
         Appends { subject, topic, load, drains, wire_share, client: None }
     }
 
-    /// Closes the connections, and gives the topic back.
+    /// Closes the connections, and returns the topic for reuse.
     pub fn close(self) -> Topic {
         self.topic
     }
@@ -133,8 +128,7 @@ impl Appends {
         // must include. A closed loop writes enough to start that write-back by itself.
         let is_journaled = measured.served.is_some_and(|served| served.journal_commits > 0);
         if self.drains || (is_journaled && measured.open.is_some()) {
-            // Data that the server has not written back would slow down the next turn, on this
-            // machine's disk.
+            // Dirty pages would slow down the next trial on this machine's disk.
             if subject.is_here() {
                 device.syncfs()?;
             }
@@ -154,14 +148,14 @@ impl Appends {
         measured.engine = subject.greeting.engine.clone();
         measured.server = subject.greeting.server.clone();
         measured.extents = self.topic.folder.as_deref().and_then(extents_of_first);
-        // Late acks of this turn would be counted in the next one, so the next one connects anew.
+        // Late acks would count in the next trial, so that one reconnects.
         let is_stuck =
             matches!(&client, Client::Paced(all) if all.iter().any(|one| one.is_stuck()));
         self.client = (!is_stuck).then_some(client);
         Ok(measured)
     }
 
-    /// The connections of the last turn, or new ones, and the warm-up that they need.
+    /// The connections of the last trial, or new ones, and the warm-up that they need.
     fn connect(&mut self, bench: &Bench<'_>) -> io::Result<(Client, Duration)> {
         let is_new = self.client.is_none();
         let doors = &self.topic.doors;
@@ -210,14 +204,14 @@ fn open(Paced { load, lag, behind, warm_up }: Paced, how: &Load) -> Measured {
     measured
 }
 
-/// The reason why an open loop has measured its client and not the server, if it has.
+/// The reason why an open-loop trial is invalid, if its client lagged too much.
 pub fn late(lag: &Summary, latency: &Summary) -> Option<String> {
     let (late, p50) = lag.p50_us.zip(latency.p50_us)?;
     (late > p50 * LATE_SHARE_MAX)
         .then(|| format!("the client sent late: p50 {late:.0} us of a latency of {p50:.0} us"))
 }
 
-/// The segment files in a partition's folder, oldest first.
+/// The segment files in a partition's directory, oldest first.
 pub fn segments(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for file in std::fs::read_dir(folder)? {

@@ -1,6 +1,6 @@
-//! Proves that a read was cold: none of the bytes were in this kernel's memory before, and the
-//! device read them. It also tests whether something below this kernel, such as a hypervisor or a
-//! controller, had them cached.
+//! Prepares and verifies the page cache for hot and cold reads. A read was cold if none of its
+//! pages were cached before, and the device read them. A cache below the kernel, in a hypervisor or
+//! a controller, is detected too.
 
 use std::fs::File;
 use std::io;
@@ -18,9 +18,9 @@ const CACHED_BELOW_FACTOR: f64 = 1.2;
 /// The device must have read at least this share of the bytes served.
 const READ_SHARE_MIN: f64 = 0.9;
 const STEP_BYTES: usize = 1 << 20;
-/// Bytes to read in the search for a cache below this kernel.
+/// Bytes to read when probing for a cache below the kernel.
 const LOOK_BELOW_BYTES: u64 = 32 << 20;
-/// What to do about a directory from which nothing can be read cold, such as one on a tmpfs.
+/// The advice for a directory that cannot be read cold, such as one on a tmpfs.
 const ADVICE: &str = "choose a --dir on a local disk";
 
 /// State of the page cache before a range is read.
@@ -31,11 +31,11 @@ pub enum Before {
     Cold,
     /// This many pages stayed cached, although the kernel was asked to drop them.
     Cached(u64),
-    /// The kernel does not tell, for this reason.
+    /// The residency is unknown, for this reason.
     Unknown(String),
 }
 
-/// Writes the files back, drops them from the page cache, and checks that they are gone.
+/// Syncs the files, evicts them from the page cache, and verifies that they are gone.
 pub fn make(files: &[File]) -> io::Result<Before> {
     let mut cached = 0;
     for file in files {
@@ -60,8 +60,8 @@ fn judge(residency: io::Result<Residency>) -> Before {
     }
 }
 
-/// Reads the files into the page cache. Returns the share of their pages that is there afterwards,
-/// or `None` if the kernel does not tell.
+/// Reads the files into the page cache. Returns the fraction of their pages that is then resident,
+/// if the kernel reports it.
 pub fn warm(files: &[File]) -> io::Result<Option<f64>> {
     const PAGE_BYTES: u64 = 4096;
     let mut buf = vec![0; STEP_BYTES];
@@ -86,8 +86,8 @@ pub fn warm(files: &[File]) -> io::Result<Option<f64>> {
     Ok((all > 0).then(|| cached as f64 / all as f64))
 }
 
-/// The reason why a row that should have been cold was not, or cannot be proven to have been.
-/// `None` if both halves of the proof hold.
+/// The reason why a read cannot be shown to have been cold; `None` if no page was cached and the
+/// device read the bytes.
 pub fn doubt(before: &Before, served: u64, device_read: Option<u64>) -> Option<String> {
     match (before, device_read) {
         (Before::Cached(pages), _) => {
@@ -104,7 +104,7 @@ pub fn doubt(before: &Before, served: u64, device_read: Option<u64>) -> Option<S
     }
 }
 
-/// Speeds of two direct passes over a range, in bytes per second.
+/// Throughput of two `O_DIRECT` passes over the same range, in bytes per second.
 #[derive(Copy, Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Below {
     pub first: f64,
@@ -147,8 +147,8 @@ pub enum Heat {
 }
 
 impl Heat {
-    /// Drops the files from the page cache, or reads them into it. In the cold case, it first reads
-    /// the first file directly, to find a cache below this kernel.
+    /// Evicts the files from the page cache, or loads them into it. Before evicting, it probes for
+    /// a cache below the kernel.
     pub fn apply(cold: bool, paths: &[PathBuf]) -> io::Result<Heat> {
         let files = paths.iter().map(File::open).collect::<io::Result<Vec<_>>>()?;
         Ok(match cold {
@@ -162,8 +162,8 @@ impl Heat {
         })
     }
 
-    /// Adds what is known about the cache to a row, and a doubt if it was not as it should have
-    /// been. `served` is the number of bytes that were read from the files.
+    /// Adds the cache state to a trial's flags, and invalidates the trial if the state was wrong.
+    /// `served` is the number of bytes read from the files.
     pub fn vouch(self, mut measured: Measured, served: u64) -> Measured {
         match self {
             Heat::Hot { resident: None } => measured.flags.push("hot, but not proven".into()),

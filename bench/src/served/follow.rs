@@ -1,5 +1,5 @@
-//! A live consumer that gets each record as it comes. It runs alone, beside a reader of old records
-//! or another producer, or it first has to catch up.
+//! Runs end-to-end trials with a tailing consumer: alone, with a background load, or catching up
+//! from a lag.
 
 use std::io;
 use std::rc::Rc;
@@ -20,7 +20,7 @@ use crate::load::fetch::Cursor;
 use crate::load::lane::Door;
 use crate::load::tail;
 
-/// The other load that runs beside the live consumer.
+/// The background load of an end-to-end trial.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Beside {
@@ -30,7 +30,7 @@ pub enum Beside {
     ColdReader,
     /// Another producer sends batches of 64 KiB as fast as the server takes them
     Flood,
-    /// Another producer sends small batches to ten thousand partitions in turn
+    /// Another producer sends small batches to 10,000 partitions, round-robin
     Partitions,
     /// Another producer sends batches of 64 KiB to a topic that the server compacts
     Compaction,
@@ -50,7 +50,6 @@ impl Beside {
 
 pub struct Follow {
     subject: Rc<Subject>,
-    /// Address and frames for the live records.
     door: Door,
     place: Place,
     /// The log that the cold reader reads, or whose newest records the consumer has missed.
@@ -59,14 +58,13 @@ pub struct Follow {
     plan: Plan,
 }
 
-/// Settings of a turn.
 #[derive(Copy, Clone, Debug)]
 pub struct Plan {
     pub per_second: f64,
     pub beside: Beside,
-    /// The most bytes per second that the other load moves; `None` for as many as the server can.
+    /// The background load's limit in bytes per second, if it has one.
     pub pace: Option<u64>,
-    /// The consumer begins this many bytes before the live records.
+    /// The consumer's initial lag in bytes.
     pub behind: Option<u64>,
     /// True if those bytes must not be cached.
     pub cold: bool,
@@ -86,8 +84,7 @@ impl Follow {
             _ => crowd.map(Neighbour::of_crowd),
         };
         let (door, place) = match (plan.behind, &old) {
-            // After an absence, a consumer finds the live records behind those that it has missed.
-            // So both must be in the same partition.
+            // The consumer must find the live records after those it missed, in the same partition.
             (Some(_), Some(old)) => {
                 let frames = old.place().frames(live);
                 (Door { addr: old.place().addr, frames }, old.place().clone())
@@ -131,8 +128,8 @@ impl Follow {
             seconds: if reads_old { COLD_SECONDS_MAX } else { bench.seconds },
             seconds_max: COLD_SECONDS_MAX,
             beside: match (&self.old, &self.producer) {
-                // The turn ends just before the end of the log. There the reader would start again,
-                // with records that are cached by now.
+                // The trial ends just before the end of the log, where the reader would wrap around
+                // to cached records.
                 (Some(old), _) if reads_old => tail::Beside::Old(
                     old.place().addr,
                     Cursor::over(old.place().log.clone(), old.ranges[0].clone()),

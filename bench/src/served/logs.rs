@@ -1,5 +1,4 @@
-//! Old records to read. They are written to a server once, and then fetched hot or cold in many
-//! turns.
+//! A backlog: records that are written once, and then fetched hot or cold in many trials.
 
 use std::io;
 use std::ops::Range;
@@ -39,9 +38,8 @@ impl OldLog {
         partitions: u32,
         batches: &Batches,
     ) -> io::Result<OldLog> {
-        // Readers see no difference between logs that were flushed in different ways, so this takes
-        // the fastest one. A Kafka broker leaves flushing to the kernel anyway, and refuses the
-        // setting.
+        // The flush policy makes no difference to readers, so the fastest one is used. Kafka leaves
+        // flushing to the kernel anyway, and rejects the setting.
         let flags = if subject.is_kafka() { "" } else { "--flush os" }.to_string();
         let topic =
             subject.topic(&Target { flags, ..Target::default() }, "old", partitions, batches)?;

@@ -1,7 +1,4 @@
-//! Starts servers and measures them: appends, fetches, a live consumer, and a restart after a kill.
-//!
-//! A server that was started stays up for the whole run, and so do the connections to it. A turn is
-//! a piece of load between two readings of the server's counters.
+//! The servers under test. A started server stays up for the whole run.
 
 pub mod appends;
 pub mod cold;
@@ -29,7 +26,7 @@ pub struct Servers {
     /// Flags for each ringlog that is started, unless the target sets them itself.
     flags: Vec<(&'static str, &'static str)>,
     running: Vec<(Target, Rc<Subject>)>,
-    /// Number of servers that were ever started. Each has a folder of its own.
+    /// Number of servers started so far. Each has its own data directory.
     started: usize,
 }
 
@@ -65,7 +62,7 @@ impl Servers {
         Ok(subject)
     }
 
-    /// Forgets servers that have crashed, so that the next turn starts new ones. Returns true if
+    /// Forgets servers that have crashed, so that the next trial starts new ones. Returns true if
     /// there were any.
     pub fn forget_dead(&mut self) -> bool {
         let before = self.running.len();
@@ -92,7 +89,7 @@ impl Servers {
         (!is_hidden).then(|| all.filter_map(|subject| subject.pid()).collect())
     }
 
-    /// Stops the servers that nobody else still uses.
+    /// Stops the servers that are no longer referenced.
     pub fn end(&mut self) -> io::Result<()> {
         let mut outcome = Ok(());
         for (_, subject) in self.running.drain(..) {
@@ -103,7 +100,7 @@ impl Servers {
     }
 }
 
-/// Makes the measurements of a row from the result of a client.
+/// Converts a client's result into a trial's raw metrics.
 pub fn from_load(load: produce::Load) -> Measured {
     Measured {
         bytes: load.bytes,

@@ -1,5 +1,5 @@
-//! Another producer that appends beside a live consumer. It has a topic of its own, on the same
-//! shard.
+//! A background producer (noisy neighbour) next to a tailing consumer, with its own topic on the
+//! same shard.
 
 use std::io;
 use std::rc::Rc;
@@ -8,21 +8,17 @@ use super::subject::{Subject, Target, Topic};
 use crate::load::records::{Records, Sizes};
 use crate::load::{Shape, batches, produce, tail};
 
-/// Number of batches that a flood keeps in flight.
 const FLOOD_WINDOW: u64 = 16;
-/// Size of each of these batches, in bytes.
 const FLOOD_BYTES: usize = 64 << 10;
-/// Size of the records in them, in bytes.
 const RECORD_BYTES: usize = 1000;
-/// Settings of a topic that is compacted all the time while somebody writes to it.
+/// Settings that keep a topic under constant compaction while it is written.
 const COMPACTED: [(&str, &str); 3] = [
     ("cleanup.policy", "compact"),
     ("segment.bytes", "16777216"),
     ("min.cleanable.dirty.ratio", "0.01"),
 ];
-/// Number of small batches in flight, when each goes to the next of many partitions.
+/// Requests in flight for the producer that spreads small batches over many partitions.
 const CROWD_WINDOW: u64 = 64;
-/// Size of each of these batches, in bytes.
 const CROWD_BYTES: usize = 256;
 /// Connections that send the first batch to each of many partitions.
 const FIRST_USES: Shape = Shape { connections: 64, window: 1 };
@@ -30,7 +26,7 @@ const FIRST_USES: Shape = Shape { connections: 64, window: 1 };
 pub struct Neighbour {
     topic: Rc<Topic>,
     window: u64,
-    /// Number of batches that the server has acked in earlier turns.
+    /// Number of batches that the server has acked in earlier trials.
     acked: u64,
 }
 
@@ -52,27 +48,27 @@ impl Neighbour {
         Ok(Neighbour { topic: Rc::new(topic), window: FLOOD_WINDOW, acked: 0 })
     }
 
-    /// A producer that sends small batches to all partitions of a topic from [`crowd`], in turn.
+    /// A producer that sends small batches round-robin to the partitions of a topic from [`crowd`].
     pub fn of_crowd(topic: Rc<Topic>) -> Neighbour {
         Neighbour { topic, window: CROWD_WINDOW, acked: 0 }
     }
 
-    /// The load of the next turn. It goes on with the partition at which the last turn ended:
-    /// otherwise short turns would never reach the last partitions.
+    /// The load of the next trial. It resumes at the partition where the last trial ended, since
+    /// short trials would otherwise never reach the last partitions.
     pub fn load(&self) -> tail::Beside<'_> {
-        // Topics begin on the first shard, and so does that of the live records.
+        // All topics start on the first shard, including that of the live records.
         let door = &self.topic.doors[0];
         tail::Beside::Producer { door, window: self.window, first: self.acked }
     }
 
-    /// Counts the bytes that the server has acked in a turn.
+    /// Counts the bytes that the server has acked in a trial.
     pub fn note_acked(&mut self, bytes: u64) {
         self.acked += bytes / self.topic.doors[0].frames.bytes_each as u64;
     }
 }
 
 /// Creates a topic with many partitions, and appends to each of them once. The server creates files
-/// on first use, and no turn should measure that.
+/// on first use, and no trial should measure that.
 pub fn crowd(
     subject: &Subject,
     target: &Target,

@@ -1,4 +1,4 @@
-//! Measures fetches of old records, hot (from the page cache) or cold (from the disk).
+//! Runs fetch trials on a backlog, hot (from the page cache) or cold (from the disk).
 
 use std::io;
 use std::ops::Range;
@@ -16,13 +16,13 @@ use crate::load::produce::Load;
 use crate::load::threads::{Share, in_parallel};
 use crate::load::{Shape, replies};
 
-/// A cold turn ends when its log was read once. This limit only stops one that hangs.
+/// A cold trial ends when its log was read once. This limit only stops one that hangs.
 pub const COLD_SECONDS_MAX: Duration = Duration::from_secs(60);
 
 pub struct Reads {
     pub subject: Rc<Subject>,
     pub old: Rc<OldLog>,
-    /// True if nothing of the log may be cached. The turn then also proves that nothing was.
+    /// True if the log is evicted from the page cache before each trial.
     pub is_cold: bool,
     pub readers: usize,
     /// Requests in flight on each connection, if each reply has one batch. `None` for replies of
@@ -31,9 +31,9 @@ pub struct Reads {
 }
 
 impl Reads {
-    /// The partition and the offsets of one of `readers`, which take the partitions in turn. Cold
-    /// records can be read only once, so each reader gets its own part of them. Hot records are
-    /// read by all, again and again.
+    /// The partition and the offsets of one of `readers`, which are assigned round-robin. Cold
+    /// records can be read only once, so each reader gets its own range. Hot ones are read
+    /// repeatedly by all.
     fn part(&self, reader: usize, readers: usize) -> (&Place, Range<i64>) {
         let partitions = self.old.ranges.len();
         let partition = reader % partitions;
@@ -47,7 +47,7 @@ impl Reads {
         (place, start..(start + len).min(range.end))
     }
 
-    /// Fetches as many records at once as one reply holds.
+    /// Fetches with replies of 1 MiB.
     fn fetch(&self, bench: &Bench<'_>) -> io::Result<Load> {
         let (readers, records_per_byte) =
             (self.readers.max(self.old.ranges.len()), self.old.records_per_byte);

@@ -1,5 +1,5 @@
-//! Measures a start after SIGKILL: the time until a producer and a consumer are served again. The
-//! log's own tests check that no acked record is lost.
+//! Measures recovery after SIGKILL: the time until a produce and a fetch succeed again. The log's
+//! own tests check that no acked record is lost.
 
 use std::fs;
 use std::io::{self, Write};
@@ -19,11 +19,10 @@ use crate::load::wire::{Dialect, Frames};
 use crate::machine::meter::{Snapshot, Window};
 use crate::sys;
 
-/// Time between two checks how much the server has written.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
 pub struct Crash<'a> {
-    /// A folder that only this turn uses.
+    /// A directory that only this trial uses.
     pub data_dir: &'a Path,
     pub target: &'a Target,
     pub batches: &'a Batches,

@@ -1,5 +1,5 @@
-//! The server under test as a child process, which is this program again or another build. No other
-//! file knows the library's server or sends it requests other than appends and fetches.
+//! Runs the server under test as a child process, which is this program again or another build, and
+//! sends it admin and stats requests.
 
 use std::collections::VecDeque;
 use std::io::{self, BufRead, BufReader, Read, Write};
@@ -27,13 +27,13 @@ use crate::load::wire::{self, HEAD_LEN};
 use crate::machine::device::Device;
 use crate::sys;
 
-/// A line with this text says that a shard takes connections; HOST:PORT follows.
+/// The server prints this, followed by HOST:PORT, once a shard accepts connections.
 const LISTENING: &str = "listening on ";
 const START_MAX: Duration = Duration::from_secs(15);
 const STOP_MAX: Duration = Duration::from_secs(15);
-/// The longest wait for an answer. It is enough to create a thousand partitions.
+/// The request timeout. It is enough to create a thousand partitions.
 const ANSWER_MAX: Duration = Duration::from_secs(60);
-/// Number of last lines of the server's standard error that are kept, to explain why it ended.
+/// Number of lines kept from the server's standard error, to explain an exit.
 const LAST_WORDS: usize = 8;
 /// Prefix of the environment variables that configure the server.
 const SETTINGS: &str = "RINGLOG_";
@@ -62,7 +62,6 @@ fn pin(flags: &mut Flags) -> io::Result<()> {
     if cpus.is_empty() { Ok(()) } else { sys::confine_to(&cpus) }
 }
 
-/// Settings for the start of a server.
 pub struct Setup<'a> {
     pub data_dir: &'a Path,
     /// Flags for `ringlog serve`, as one would type them.
@@ -83,7 +82,7 @@ pub struct Server {
 #[derive(Clone, Debug)]
 pub struct Greeting {
     pub engine: String,
-    /// Its version, and how it chose to write.
+    /// Its version and its write method.
     pub server: String,
     /// The address of each of its shards.
     pub shards: Vec<SocketAddr>,
@@ -119,7 +118,7 @@ impl Server {
         })
     }
 
-    /// Starts the small server on tokio-uring, which appends to `file`.
+    /// Starts the baseline server on tokio-uring, which appends to `file`.
     pub fn start_loop(file: &Path, cpu: Option<usize>) -> io::Result<Server> {
         let mut command = own("__loop", cpu)?;
         command.arg(file);
@@ -166,7 +165,7 @@ impl Server {
     }
 
     fn said(&self) -> String {
-        // The server's last line may still be on its way through the pipe.
+        // The server's last line may still be in the pipe.
         std::thread::sleep(Duration::from_millis(20));
         let words = self.last_words.lock().map(|words| words.iter().cloned().collect::<Vec<_>>());
         words
@@ -209,7 +208,7 @@ impl Drop for Server {
     }
 }
 
-/// A command that runs this program again, in another role.
+/// A command that runs this program with a hidden subcommand.
 fn own(role: &str, cpu: Option<usize>) -> io::Result<Command> {
     let mut command = Command::new(std::env::current_exe()?);
     command.arg(role).args(cpu.map(|cpu| format!("--cpu={cpu}")));
@@ -251,7 +250,7 @@ pub fn delete_topic(addr: SocketAddr, name: &str) -> io::Result<()> {
     ask(addr, &DeleteRequest { name }, |_: DeleteResponse| ())
 }
 
-/// Reads the counters that change while a row runs. Those of the device are read on this machine.
+/// Samples the counters that change during a trial. The device's are read on this machine.
 pub fn look(addr: SocketAddr, device: &Device) -> io::Result<Look> {
     ask(
         addr,
@@ -270,7 +269,7 @@ pub fn look(addr: SocketAddr, device: &Device) -> io::Result<Look> {
     )
 }
 
-/// The server's counters that help to explain a row.
+/// The server's cumulative counters and stage histograms at one moment.
 #[derive(Clone, Default)]
 pub struct Counts {
     records: u64,
@@ -279,9 +278,7 @@ pub struct Counts {
     journal_commits: u64,
     segments_rolled: u64,
     calls: Calls,
-    /// Latencies of all writes so far.
     write: Latencies,
-    /// Latencies of all flushes so far.
     flush: Latencies,
 }
 
@@ -311,7 +308,6 @@ impl Counts {
         if is_durable && write.sum_s() > flush.sum_s() { write } else { flush }
     }
 
-    /// The system calls since `earlier`.
     pub fn calls_since(&self, earlier: &Counts) -> Calls {
         Calls {
             enters: self.calls.enters.saturating_sub(earlier.calls.enters),
@@ -404,7 +400,7 @@ fn parse_address(text: &str) -> io::Result<SocketAddr> {
     crate::load::address::resolve(word)
 }
 
-/// Passes on lines as they come. It reads to the end, because a full pipe would stop the server.
+/// Forwards lines to a channel. It reads to the end, because a full pipe would block the server.
 fn read_lines(from: Option<impl Read + Send + 'static>) -> Receiver<String> {
     let (sender, lines) = channel();
     if let Some(from) = from {

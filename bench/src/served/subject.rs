@@ -1,5 +1,6 @@
-//! The server that a run measures: a ringlog that it starts, one that runs already, a Kafka
-//! cluster, or a small server on tokio-uring. All are asked for topics, logs and counters alike.
+//! The server under test: a ringlog that the run starts, one that is already running, a Kafka
+//! cluster, or the baseline on tokio-uring. All have one interface for topics, offsets and
+//! counters.
 
 use std::cell::RefCell;
 use std::io;
@@ -25,10 +26,9 @@ use crate::machine::device::Device;
 use crate::machine::listener;
 use crate::sys;
 
-/// The file in which a server keeps what it has measured on this machine. With a copy of it, the
-/// next server need not measure again.
+/// The file with a server's calibration of this machine. A copy saves the next server the
+/// calibration.
 const MEASURED: &str = "ringlog-measured.toml";
-/// Longest time that the server takes to measure this machine.
 const MEASURED_WITHIN: Duration = Duration::from_secs(20);
 /// A server that accepts no connection within this time has crashed.
 const ALIVE_WITHIN: Duration = Duration::from_secs(2);
@@ -46,7 +46,7 @@ pub struct Target {
     /// Measure a Kafka broker that is already running
     #[arg(long, value_name = "HOST:PORT", conflicts_with = "flags")]
     pub kafka: Option<String>,
-    /// Measure a simple server on tokio-uring: write, one fdatasync for all that wait, ack
+    /// Measure a simple server on tokio-uring: write, group commit, ack
     #[arg(long, conflicts_with_all = ["flags", "server", "kafka"])]
     #[serde(default)]
     pub tokio_uring: bool,
@@ -87,7 +87,7 @@ impl Target {
         self.server.is_none() && self.kafka.is_none()
     }
 
-    /// True if appends go past the page cache.
+    /// True if the server appends with `O_DIRECT`.
     pub fn is_direct(&self) -> bool {
         flag_value(&self.flags, "--io") == Some("direct")
     }
@@ -133,16 +133,15 @@ impl Target {
     }
 }
 
-/// The protocol of a server.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 enum Speaks {
     Ringlog,
     Kafka,
-    /// Ringlog's frames for appends, but no topics and no other requests.
+    /// The baseline on tokio-uring, which understands only ringlog's produce frames.
     Loop,
 }
 
-/// A partition that can be read.
+/// A partition, and the address of its shard or leader.
 #[derive(Clone, Debug)]
 pub struct Place {
     pub addr: SocketAddr,
@@ -162,12 +161,11 @@ impl Place {
 
 /// A topic that was created for this run.
 pub struct Topic {
-    /// The addresses that take its appends: one for each shard or Kafka broker that has partitions
-    /// of it. The first one serves the first partition.
+    /// One endpoint for each shard or broker with partitions of the topic. The first serves
+    /// partition 0.
     pub doors: Vec<Door>,
-    /// All its partitions, in order.
     pub places: Vec<Place>,
-    /// The folder of its first partition, if this process can see it.
+    /// The directory of its first partition, if this process can see it.
     pub folder: Option<PathBuf>,
 }
 
@@ -205,11 +203,11 @@ impl Topic {
     }
 }
 
-/// Number of names that are tried for a topic, for each shard of the server, until one begins on
-/// the first shard. After that, any shard is accepted.
+/// Topic names to try per shard, until one starts on the first shard. After that any shard is
+/// accepted.
 const PLACES_TRIED: usize = 8;
 
-/// A server that is running and takes connections.
+/// A running server under test.
 pub struct Subject {
     pub greeting: Greeting,
     addr: SocketAddr,
@@ -217,7 +215,7 @@ pub struct Subject {
     pid: Option<u32>,
     child: Option<Server>,
     data_dir: Option<PathBuf>,
-    /// Topics created on a server that goes on after this run. They are deleted at its end.
+    /// Topics created on a server that outlives the run. They are deleted at its end.
     made: RefCell<Vec<String>>,
 }
 
@@ -270,7 +268,6 @@ impl Subject {
         Ok(Subject { greeting, addr, speaks, pid, child, data_dir, made })
     }
 
-    /// Creates a topic for `target`, with its settings.
     pub fn topic(
         &self,
         target: &Target,
@@ -296,7 +293,7 @@ impl Subject {
             Speaks::Ringlog => self.ringlog_topic(name, partitions, &settings, batches),
             Speaks::Kafka => {
                 let name = unique(name);
-                // The name is noted first, because creating the topic may fail half way.
+                // The name is recorded first, because creating the topic may fail halfway.
                 self.made.borrow_mut().push(name.clone());
                 let cluster = Cluster { bootstrap: self.addr };
                 let leaders = cluster.create_topic(&name, partitions, &settings)?;
@@ -333,9 +330,8 @@ impl Subject {
         Topic::new(placed.iter().map(place).collect(), folder, batches)
     }
 
-    /// The name of a topic decides on which shard its partitions begin. The load of two servers is
-    /// only alike if both begin on the same one, so names are tried until one begins on the first
-    /// shard.
+    /// A topic's name decides the shard of its first partition. Two servers get the same load only
+    /// if that shard is the same, so names are tried until one starts on the first shard.
     fn begin_on_first_shard(
         &self,
         base: &str,
@@ -438,15 +434,13 @@ impl Subject {
     pub fn end(mut self) -> io::Result<()> {
         self.delete_topics()?;
         match self.speaks {
-            // The small server has nothing to finish and handles no signals. It is killed when
-            // `self` is dropped.
+            // The baseline has no orderly shutdown. It is killed when `self` is dropped.
             Speaks::Loop => Ok(()),
             _ => self.child.take().map_or(Ok(()), Server::stop),
         }
     }
 
-    /// Tries each topic, also after one that could not be deleted. The error names all that are
-    /// left.
+    /// Tries to delete every topic, even after a failure. The error names all that remain.
     fn delete_topics(&self) -> io::Result<()> {
         let mut left = Vec::new();
         for name in std::mem::take(&mut *self.made.borrow_mut()) {
@@ -485,19 +479,19 @@ impl Drop for Subject {
     }
 }
 
-/// Copies what an earlier server has measured on this machine to the folder of the next one, so
-/// that it measures nothing while a row runs. The line `again` is left out: it would ask for
-/// another measurement, because other load disturbed the first one.
+/// Copies an earlier server's calibration to the next one's data directory, so that it does not
+/// calibrate during a trial. The line `again`, which requests a repeat after a disturbed
+/// calibration, is omitted.
 pub fn hand_on(from: &Path, to: &Path) {
     let Ok(text) = std::fs::read_to_string(from.join(MEASURED)) else { return };
     let lines = text.lines().filter(|line| !line.starts_with("again = "));
     let text: String = lines.flat_map(|line| [line, "\n"]).collect();
-    // If this fails, the next server measures for itself.
+    // If this fails, the next server calibrates by itself.
     let _ = std::fs::create_dir_all(to).and_then(|()| std::fs::write(to.join(MEASURED), text));
 }
 
-/// Waits until a new server has measured this machine, which it does in the background. If its file
-/// does not appear within [`MEASURED_WITHIN`], it had nothing to measure.
+/// Waits for a new server's background calibration. If its file does not appear within
+/// [`MEASURED_WITHIN`], there was nothing to calibrate.
 pub fn await_measured(folder: &Path) {
     let deadline = Instant::now() + MEASURED_WITHIN;
     while !folder.join(MEASURED).exists() && Instant::now() < deadline && !sys::stopped() {
@@ -505,15 +499,15 @@ pub fn await_measured(folder: &Path) {
     }
 }
 
-/// Makes a name that no topic of any run has.
+/// Makes a topic name that is unique across runs.
 fn unique(name: &str) -> String {
     static COUNT: AtomicU32 = AtomicU32::new(0);
     let clock = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
     format!("{name}-{}-{}", clock.as_millis(), COUNT.fetch_add(1, Ordering::Relaxed))
 }
 
-/// The process behind all brokers of a cluster, if it is one. Where they are several, the CPU time
-/// of one would pass for that of the cluster.
+/// The one process behind all brokers of a cluster. With several there is none, because the CPU
+/// time of one would pass for that of the cluster.
 fn only_process(brokers: &[SocketAddr]) -> Option<u32> {
     let (first, others) = brokers.split_first()?;
     let pid = listener::process_at(*first)?;

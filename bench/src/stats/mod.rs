@@ -1,6 +1,5 @@
-//! Statistics for measurements that were taken in turn: by how much two things differ, and how sure
-//! that is. All functions are pure. Where one draws at random it uses a fixed seed, so the same
-//! numbers always give the same answer.
+//! Statistics for interleaved trials: the size of a difference, and the confidence in it. All
+//! functions are pure, and resampling has a fixed seed.
 
 pub mod ratio;
 pub mod tail;

@@ -1,15 +1,14 @@
-//! Compares two things: is one of them faster, by how much, and how sure is that?
+//! A sequential test for the ratio of two cases.
 //!
-//! Both are measured in turn, block by block. Whatever disturbs a whole block disturbs both, and
-//! cancels out in their ratio. The logarithms of the ratios are judged in two ways. A t-interval
-//! around their mean needs few blocks while the machine is calm. An interval from their ranks is
-//! hardly widened by a few wild turns. No ratio is left out as an outlier. The tests in `simulated`
-//! show how often the result is wrong.
+//! Both cases run in each block, so noise that affects a whole block cancels in their ratio. The
+//! log-ratios get two confidence intervals: a t-interval, which needs few blocks on a quiet
+//! machine, and a rank-based one, which is robust to outliers. No ratio is discarded. The tests in
+//! `simulated` measure the error rates.
 
 use serde::{Deserialize, Serialize};
 use statrs::distribution::{ContinuousCDF, StudentsT};
 
-/// A difference below this share is too small to matter.
+/// The smallest relative difference that matters.
 pub const MATTERS: f64 = 0.05;
 /// A comparison may end early after this many blocks.
 pub const BLOCKS_MIN: usize = 5;
@@ -17,42 +16,38 @@ pub const BLOCKS_MIN: usize = 5;
 pub const RATIOS_MIN: usize = 3;
 /// With fewer ratios, a difference is likely if every one of them is at least this large.
 const LARGE: f64 = 1.5;
-/// A comparison may end early if its interval is at most this wide, to each side. "5 to 260 %
-/// faster" says too little while there is time for more blocks.
+/// A comparison may end early if its interval's half-width is at most this. "5 to 260 % faster"
+/// says too little while there is time for more blocks.
 const NARROW: f64 = 0.1;
-/// Probability that one check calls two equal things different. It is this small because there is a
-/// check after every block.
+/// The significance level of one test. It is small because the test is repeated after every block.
 const WRONG_AT_ONE_LOOK: f64 = 0.005;
-/// The same for the interval from ranks. It is smaller still, because this is a second test in each
-/// check.
+/// The level of the rank-based test, which is smaller because it is a second test on the same data.
 const WRONG_BY_RANKS: f64 = WRONG_AT_ONE_LOOK / 3.0;
-/// Neighbouring blocks are a little alike (their correlation is about 0.2). So the mean scatters
-/// more than it would with independent blocks, by the square root of 1.2 / 0.8.
+/// The correction of the standard error for a lag-1 autocorrelation of 0.2: sqrt(1.2 / 0.8).
 const ALIKE: f64 = 1.22;
 
-/// An interval that holds a value, such as a ratio, where 1 means equal.
+/// The ends of a confidence interval.
 #[derive(Copy, Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Range {
     pub low: f64,
     pub high: f64,
 }
 
-/// The certainty of a comparison.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Certainty {
-    /// The two differ, and by enough to matter.
+    /// The difference is significant, and at least [`MATTERS`].
     Sure,
-    /// If there is a difference, it is below [`MATTERS`].
+    /// Any difference is below [`MATTERS`].
     NoDifference,
-    /// One of them seems to be faster, but only with a confidence of 80 %.
+    /// There is a difference, but only at 80 % confidence.
     Likely,
-    /// The measurements do not show which one is faster.
+    /// The result is inconclusive.
     TooClose,
 }
 
 impl Certainty {
-    /// The probability with which the interval of such a comparison holds the true ratio.
+    /// The confidence level of such a comparison's interval.
     pub fn confidence(self) -> f64 {
         match self {
             Certainty::Sure => 1.0 - WRONG_AT_ONE_LOOK,
@@ -62,7 +57,7 @@ impl Certainty {
     }
 }
 
-/// The comparison of two things by one figure.
+/// The comparison of two cases by one metric, over their common blocks.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Compared {
     /// The geometric mean of the ratios.
@@ -72,21 +67,19 @@ pub struct Compared {
     pub certainty: Certainty,
     /// Number of ratios; there is one for each block.
     pub blocks: usize,
-    /// Correlation of neighbouring blocks, from -1 to 1. If it is far above 0.2, the interval is
-    /// too narrow.
+    /// The lag-1 autocorrelation of the blocks. If it is far above 0.2, the interval is too narrow.
     pub neighbours: f64,
 }
 
-/// Judges the ratios of two things, one from each block. Returns `None` while more blocks could
-/// still decide it. `rivals` is the number of things that the same one is compared with. Each of
-/// these comparisons may be wrong, so with more rivals each must be surer. `is_last` says that
-/// there will be no more blocks.
+/// Tests the ratios of two cases, one from each block. Returns `None` while more blocks could still
+/// decide it, unless `is_last`. `rivals` is the number of comparisons that a case is in, for the
+/// Bonferroni correction.
 pub fn compare(ratios: &[f64], rivals: usize, is_last: bool) -> Option<Compared> {
     let logs: Vec<f64> =
         ratios.iter().map(|ratio| ratio.ln()).filter(|log| log.is_finite()).collect();
     let mean = mean(&logs).exp();
-    // A few wild turns may move the mean out of an interval from ranks. Then the middle of the
-    // interval is reported instead.
+    // Outliers may move the mean out of a rank-based interval. The interval's midpoint is then
+    // reported.
     let middle = |range: Option<Range>| match range {
         Some(Range { low, high }) if !(low..=high).contains(&mean) => (low * high).sqrt(),
         _ => mean,
@@ -128,15 +121,14 @@ pub fn compare(ratios: &[f64], rivals: usize, is_last: bool) -> Option<Compared>
     })
 }
 
-/// The interval that holds the true ratio with a probability of 95 %; `None` with fewer than three
-/// ratios.
+/// The 95 % confidence interval; `None` with fewer than three ratios.
 pub fn usual_range(ratios: &[f64]) -> Option<Range> {
     let logs: Vec<f64> = ratios.iter().map(|ratio| ratio.ln()).collect();
     (logs.len() >= RATIOS_MIN).then(|| interval(&logs, 0.95))
 }
 
-/// Two ratios are too few for an interval. But noise alone seldom makes one thing half as fast
-/// again as an equal one, so the range of the ratios is returned if both are that large.
+/// Two ratios are too few for an interval. But noise alone rarely gives a factor of [`LARGE`], so
+/// their range is returned if both reach it.
 fn large_in_all(ratios: &[f64]) -> Option<Range> {
     let low = ratios.iter().copied().reduce(f64::min)?;
     let high = ratios.iter().copied().reduce(f64::max)?;
@@ -158,8 +150,7 @@ pub fn mean(numbers: &[f64]) -> f64 {
     numbers.iter().sum::<f64>() / numbers.len().max(1) as f64
 }
 
-/// The interval that holds the true ratio with probability `level`, if the logarithms are normally
-/// distributed.
+/// The t-interval for the ratio at confidence `level`. It assumes normal log-ratios.
 fn interval(logs: &[f64], level: f64) -> Range {
     let (n, middle) = (logs.len() as f64, mean(logs));
     let variance = logs.iter().map(|log| (log - middle).powi(2)).sum::<f64>() / (n - 1.0);
@@ -167,9 +158,8 @@ fn interval(logs: &[f64], level: f64) -> Range {
     Range { low: (middle - half).exp(), high: (middle + half).exp() }
 }
 
-/// The same interval, computed from the means of all pairs of logarithms (Hodges and Lehmann). Only
-/// their ranks count, so a few wild values hardly change it. `None` if there are too few values for
-/// this level.
+/// The Hodges-Lehmann interval, from the means of all pairs of log-ratios. It is robust to
+/// outliers. `None` if there are too few values for this level.
 fn rank_interval(logs: &[f64], level: f64) -> Option<Range> {
     let beyond = signed_rank(logs.len(), (1.0 - level) / 2.0)?;
     let pairs = logs.iter().enumerate();
@@ -181,18 +171,18 @@ fn rank_interval(logs: &[f64], level: f64) -> Option<Range> {
     Some(Range { low: low.exp(), high: high.exp() })
 }
 
-/// The largest k for which the rank sum of Wilcoxon's signed-rank test is at most k with at most
-/// this probability, if there is no difference. `None` if there are too few numbers.
+/// The critical value of Wilcoxon's signed-rank test at this one-sided level. `None` if `count` is
+/// too small.
 fn signed_rank(count: usize, probability: f64) -> Option<usize> {
     const COUNTED: usize = 60;
     if count > COUNTED {
         let n = count as f64;
         let (mean, variance) = (n * (n + 1.0) / 4.0, n * (n + 1.0) * (2.0 * n + 1.0) / 24.0);
-        // For so many numbers the sum is nearly normal, and so is Student's t with a million
-        // degrees of freedom.
+        // The normal approximation. Student's t with a million degrees of freedom stands in for the
+        // normal distribution.
         return Some((mean - student(1.0 - probability, 1e6) * variance.sqrt()).max(0.0) as usize);
     }
-    // Counts the ways to reach each sum, adding one rank after another.
+    // Counts the subsets of ranks with each sum.
     let mut ways = vec![0.0; count * (count + 1) / 2 + 1];
     ways[0] = 1.0;
     for rank in 1..=count {
@@ -209,13 +199,12 @@ fn signed_rank(count: usize, probability: f64) -> Option<usize> {
     up_to.count().checked_sub(1)
 }
 
-/// The value that Student's t stays below with this probability, which must be above one half.
-/// `freedom` is the number of degrees of freedom.
+/// The quantile of Student's t with `freedom` degrees of freedom. `probability` must be above 0.5.
 pub fn student(probability: f64, freedom: f64) -> f64 {
     StudentsT::new(0.0, 1.0, freedom).map_or(f64::INFINITY, |t| t.inverse_cdf(probability))
 }
 
-/// Correlation of each number with the next one.
+/// The lag-1 autocorrelation.
 fn neighbours(numbers: &[f64]) -> f64 {
     let middle = mean(numbers);
     let whole: f64 = numbers.iter().map(|at| (at - middle).powi(2)).sum();

@@ -1,27 +1,24 @@
-//! Tests the rules for "sure" and "no difference" on simulated turns, where the truth is known: how
-//! often they are wrong, and how often they find a difference that is there.
+//! Measures the false-positive rate and the power of the tests, on simulated trials.
 //!
 //! `recorded.csv` has the median latencies of two equal topics with the flush policy `group`, in
 //! microseconds, for 60 blocks of a second each. They come from a machine with two shared cores:
-//! mostly calm, with a few wild turns.
+//! mostly quiet, with a few outliers.
 
 use super::ratio::{Certainty, Compared, compare};
 use super::tail::{Tail, compare_p99};
 use crate::dice::Dice;
 
 const RUNS: usize = 1000;
-/// Blocks that fit into a minute. Two sides take a turn of a second each, and some time goes to
-/// other work.
+/// Blocks that fit into a minute, with two trials of a second each and some overhead.
 const BLOCKS: usize = 20;
-/// Recorded blocks are drawn in stretches of this length, because bad seconds come together.
+/// Recorded blocks are drawn in runs of this length, because noise comes in bursts.
 const STRETCH: usize = 4;
 
-/// Simulated ratios between two equal things. There is one logarithm for each block.
+/// Simulated log-ratios between two equal cases, one for each block.
 enum Noise {
     /// The recorded ratios, with their logarithms multiplied by this factor.
     Recorded(Vec<f64>, f64),
-    /// Normally distributed, with this deviation for each turn. A fifth of it remains in the next
-    /// block.
+    /// Normal with this standard deviation per trial, and an autocorrelation of 0.2.
     Normal(f64),
 }
 
@@ -62,14 +59,14 @@ fn normal(dice: &mut Dice) -> f64 {
     (0..12).map(|_| dice.below(1 << 30) as f64 / f64::from(1 << 30)).sum::<f64>() - 6.0
 }
 
-/// The tail of a turn whose p99 is about `p99_ms` milliseconds.
+/// The tail of a trial whose p99 is about `p99_ms` milliseconds.
 fn tail(p99_ms: f64) -> Tail {
     let us = p99_ms * 1e3;
     Tail::of([(us / 10.0, 9_800), (us * 0.8, 120), (us * 1.2, 80)].into_iter())
 }
 
 /// The percentage of simulated runs that call two p99 different, when one of them is `times` as
-/// long as the other. Single turns scatter as measured: the logarithm of their p99 has a deviation
+/// long as the other. Single trials scatter as measured: the logarithm of their p99 has a deviation
 /// of 0.65, and half of that remains in the next block.
 fn share_of_p99(times: f64) -> f64 {
     const P99_RUNS: usize = 200;

@@ -1,9 +1,9 @@
-//! Judges the slowest hundredth of the records: does the p99 keep within a limit, and which of two
-//! things has the lower one?
+//! Tests for tail latency: whether a p99 is within a limit, and which of two cases has the lower
+//! one.
 //!
-//! The p99 of single seconds varies a lot, and bad seconds come together. So percentiles are never
-//! averaged. The records of all turns are counted together instead. The certainty follows from
-//! stretches of neighbouring blocks, because single records are far from independent.
+//! The p99 of single seconds varies widely, and bad seconds come in bursts. So percentiles are
+//! never averaged: the records of all trials are pooled. The confidence comes from batches of
+//! consecutive blocks, because single records are far from independent.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,7 +12,7 @@ use crate::dice::Dice;
 
 /// The share of records that may be slower than a p99.
 pub const SLOW: f64 = 0.01;
-/// Number of neighbouring blocks that count as one piece of evidence.
+/// Number of consecutive blocks that count as one independent sample.
 const STRETCH: usize = 4;
 /// Number of limits for which a [`Tail`] counts the slower records.
 const LIMITS: usize = 300;
@@ -20,17 +20,15 @@ const LIMITS: usize = 300;
 const LOWEST_LIMIT_US: f64 = 10.0;
 /// Each limit is higher than the one before by this factor.
 const STEP: f64 = 1.05;
-/// Number of random samples of the blocks, which show how far a ratio of two p99 scatters.
+/// Number of bootstrap resamples.
 const DRAWS: usize = 1000;
 const SEED: u64 = 0x7461_696c;
-/// The probability with which the interval of a "sure" difference between two p99 holds the true
-/// ratio.
+/// The confidence level of a significant difference between two p99.
 pub const CONFIDENCE: f64 = 0.95;
-/// If none of n records was slow, the true share of slow ones is below 4.6 / n with a probability
-/// of 99 %.
+/// If none of n records was slow, the 99 % upper bound for their fraction is 4.6 / n.
 const NONE_SEEN: f64 = 4.6;
 
-/// The latencies of a turn, reduced to the counts from which percentiles are computed.
+/// A trial's latencies, reduced to counts above logarithmically spaced thresholds.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Tail {
     records: u64,
@@ -73,23 +71,21 @@ fn limit_us(at: usize) -> f64 {
     LOWEST_LIMIT_US * STEP.powi(at as i32)
 }
 
-/// Tells whether 99 of 100 records keep within a latency limit.
+/// The result of testing a p99 against a limit.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Within {
-    /// The share of records that took longer.
+    /// The fraction of records over the limit.
     pub slower: f64,
-    /// The interval that holds this share; `None` with a single block, which does not show how far
-    /// the share scatters.
+    /// The confidence interval of that fraction; `None` with a single block.
     pub range: Option<Range>,
     pub holds: bool,
     /// `Sure`, `Likely` or `TooClose`.
     pub certainty: Certainty,
 }
 
-/// Judges whether 99 of 100 records keep within a limit. `slower` is the share of records over the
-/// limit in each block, and `records` the number of records in all blocks. Returns `None` while
-/// more blocks could still decide it. Call this at most twice, half way and at the end (`is_last`),
-/// because each call may be wrong.
+/// Tests whether a p99 is within a limit. `slower` has each block's fraction of records over the
+/// limit, and `records` is their total. Returns `None` while more blocks could still decide it.
+/// Each call risks a false result, so call this at most twice: halfway, and with `is_last`.
 pub fn within(slower: &[f64], records: u64, is_last: bool) -> Option<Within> {
     let share = mean(slower);
     let unseen = NONE_SEEN / records.max(1) as f64;
@@ -115,8 +111,8 @@ pub fn within(slower: &[f64], records: u64, is_last: bool) -> Option<Within> {
     })
 }
 
-/// The standard error of the mean, and its degrees of freedom. They are computed from the means of
-/// all stretches of neighbouring blocks, or from single blocks if there are too few.
+/// The standard error of the mean and its degrees of freedom, by overlapping batch means, or from
+/// single blocks if there are too few.
 fn error(numbers: &[f64]) -> Option<(f64, f64)> {
     let (count, middle) = (numbers.len(), mean(numbers));
     let n = count as f64;
@@ -134,9 +130,9 @@ fn error(numbers: &[f64]) -> Option<(f64, f64)> {
     Some((squared.sqrt(), (1.5 * (n / length - 1.0)).max(2.0)))
 }
 
-/// Compares the p99 of two things that were measured in the same blocks. `rivals` means the same as
-/// in [`super::ratio::compare`]. A p99 scatters so much that "sure" asks for less here: an interval
-/// of 95 %. Call this only once, at the end of the run, because each call may be wrong.
+/// Compares the p99 of two cases by a block bootstrap. `rivals` is as in [`super::ratio::compare`].
+/// A p99 varies so much that 95 % confidence counts as significant here. Each call risks a false
+/// result, so call this only at the end of the run.
 pub fn compare_p99(blocks: &[(Tail, Tail)], rivals: usize) -> Compared {
     let ratio = |chosen: &mut dyn Iterator<Item = usize>| {
         let mut both = (Tail::empty(), Tail::empty());
@@ -160,8 +156,8 @@ pub fn compare_p99(blocks: &[(Tail, Tail)], rivals: usize) -> Compared {
     }
     let times = ratio(&mut (0..count));
     let mut dice = Dice::new(SEED);
-    // Draws whole stretches, because bad seconds come together. Draws both things of a block
-    // together, because the same disturbance hit both.
+    // Resamples runs of blocks, because noise comes in bursts, and keeps the two cases of a block
+    // paired.
     let mut draw = || {
         let stretches = count.div_ceil(STRETCH);
         let starts: Vec<usize> =

@@ -1,4 +1,4 @@
-//! System calls for processors, processes and signals.
+//! System calls for CPUs, processes and signals.
 
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -44,13 +44,12 @@ pub fn thread_cpu() -> Duration {
     cpu_clock(libc::CLOCK_THREAD_CPUTIME_ID)
 }
 
-/// CPU time of this process so far: all threads, the workers of its rings included.
+/// CPU time of this process so far, including its io_uring workers.
 pub fn process_cpu() -> Duration {
     cpu_clock(libc::CLOCK_PROCESS_CPUTIME_ID)
 }
 
-/// CPU time of another process so far. It includes threads that have ended, and the workers of its
-/// rings.
+/// CPU time of another process so far, including ended threads and its io_uring workers.
 pub fn cpu_of(pid: u32) -> io::Result<Duration> {
     let mut clock: libc::clockid_t = 0;
     // SAFETY: `clock` is a whole clockid_t that outlives the call.
@@ -83,38 +82,36 @@ pub fn ticks_per_second() -> u64 {
     u64::try_from(unsafe { libc::sysconf(libc::_SC_CLK_TCK) }).unwrap_or(100)
 }
 
-/// The time-stamp counter, which ticks at the processor's nominal frequency. Other architectures
-/// than x86-64 give the thread's CPU time in nanoseconds.
+/// The time-stamp counter, which ticks at the CPU's nominal frequency. Other architectures than
+/// x86-64 give the thread's CPU time in nanoseconds.
 pub fn ticks() -> u64 {
     #[cfg(target_arch = "x86_64")]
-    // SAFETY: reads a register that every x86-64 processor has.
+    // SAFETY: reads a register that every x86-64 CPU has.
     return unsafe { std::arch::x86_64::_rdtsc() };
     #[cfg(not(target_arch = "x86_64"))]
     return thread_cpu().as_nanos() as u64;
 }
 
-/// Has the kernel kill this process when the thread that started it ends, for whatever reason.
+/// Sets `PR_SET_PDEATHSIG`: the kernel kills this process when the thread that started it ends.
 pub fn end_with_parent() -> io::Result<()> {
     // SAFETY: takes numbers only.
     check(unsafe { libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL, 0, 0, 0) }.into()).map(|_| ())
 }
 
-/// Has the kernel kill the program that `command` starts when the thread that started it ends.
+/// Applies [`end_with_parent`] to the process that `command` starts.
 pub fn end_with_this(command: &mut std::process::Command) {
     // SAFETY: between fork and exec the closure makes one system call and takes no lock.
     unsafe { std::os::unix::process::CommandExt::pre_exec(command, end_with_parent) };
 }
 
-/// Gives the calling thread real-time priority, so that it runs before all normal ones. Returns an
-/// error where that is not allowed.
+/// Gives the calling thread real-time priority (`SCHED_FIFO`), if that is allowed.
 pub fn real_time() -> io::Result<()> {
     let least = libc::sched_param { sched_priority: 1 };
     // SAFETY: `least` is a whole sched_param that outlives the call; 0 is the calling thread.
     check(unsafe { libc::sched_setscheduler(0, libc::SCHED_FIFO, &least) }.into()).map(|_| ())
 }
 
-/// Sends SIGTERM to a child. Nobody has waited for it yet, so its id cannot belong to another
-/// process.
+/// Sends SIGTERM to a child. It is not reaped yet, so its id cannot have been reused.
 pub fn terminate(child: &std::process::Child) -> io::Result<()> {
     // SAFETY: takes numbers only; the child is unreaped, so its id is still its own.
     check(unsafe { libc::kill(child.id() as libc::pid_t, libc::SIGTERM) }.into()).map(|_| ())
@@ -126,8 +123,8 @@ extern "C" fn on_stop_signal(_: libc::c_int) {
     STOP.store(true, Ordering::Relaxed);
 }
 
-/// The first SIGINT, SIGTERM or SIGHUP (a terminal that was closed) asks for an orderly end. The
-/// same signal again ends the process at once.
+/// Makes the first SIGINT, SIGTERM or SIGHUP request an orderly stop. A repeated signal kills the
+/// process.
 pub fn catch_stop_signals() -> io::Result<()> {
     for signal in [libc::SIGINT, libc::SIGTERM, libc::SIGHUP] {
         // SAFETY: all-zero is a valid sigaction (no flags, empty mask).

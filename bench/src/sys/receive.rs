@@ -1,5 +1,5 @@
-//! Receives small requests with io_uring in two ways: by an entry for each receive, or by a single
-//! multishot entry for each connection. `micro::receive` compares the two.
+//! Receives small requests with io_uring, single-shot or multishot. `micro::receive` compares the
+//! two.
 
 use std::io;
 use std::net::TcpStream;
@@ -13,22 +13,21 @@ use super::AlignedBuf;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum How {
-    /// A receive into the connection's own memory, which is submitted again after each completion.
+    /// A receive into the connection's own buffer, resubmitted after each completion.
     Single,
-    /// One receive that stays for the whole connection. The kernel takes a buffer from a ring for
-    /// what arrives, and the bytes are copied out of it.
+    /// One multishot receive per connection. The kernel fills provided buffers, from which the
+    /// bytes are copied.
     Multishot,
 }
 
-/// Number of buffers in the ring.
 const BUFFERS: u16 = 512;
 /// Size of a buffer in bytes. A larger request arrives in several of them.
 const BUFFER_BYTES: usize = 16 << 10;
 const GROUP: u16 = 0;
-/// User data of the completions that belong to an answer and not to a receive.
+/// The user data of the CQEs of replies.
 const ACK: u64 = u64::MAX;
 
-/// The buffers for [`How::Multishot`], and the ring through which the kernel gets them.
+/// The provided buffers for [`How::Multishot`], and their ring.
 struct Buffers {
     entries: AlignedBuf,
     bytes: AlignedBuf,
@@ -117,8 +116,7 @@ pub fn serve(sockets: &[TcpStream], len: usize, how: How) -> io::Result<u64> {
                 buffers.give(id);
             }
             if !cqueue::more(flags) {
-                // The receive has ended, because the peer has closed or because no buffer was free
-                // just then.
+                // The multishot receive has ended, because the peer closed or no buffer was free.
                 if result == 0 || (result < 0 && result != -libc::ENOBUFS) {
                     open -= 1;
                     continue;

@@ -1,4 +1,4 @@
-//! Runs the turns of a question, and gives more of them only to the cases that still need them.
+//! Runs the trials of a plan block by block, and gives more only to the cases that still need them.
 
 use std::io;
 use std::time::{Duration, Instant};
@@ -13,66 +13,61 @@ use crate::sys;
 use crate::work::task::{Case, Task};
 use crate::work::workbench::{Span, Workbench};
 
-/// A case that takes part in a run.
+/// A case, and how to schedule its trials.
 #[derive(Clone, Debug)]
 pub struct Entrant {
     pub case: Case,
     pub span: Span,
-    /// Number of turns that the case gets, whatever they show.
+    /// Number of trials that the case gets, whatever they show.
     pub least: u32,
-    /// Number of the group to which the case belongs. Cases are compared within a group, so its
-    /// turns run close together.
+    /// Cases are compared within a group, so a group's trials run consecutively.
     pub field: u32,
 }
 
-/// The cases to measure, and what to find out about them: which of them differ, and which keep
-/// within a limit. Once that is settled for a case, it gets no more turns, and the others get the
-/// time.
+/// The cases to measure, and the tests to decide: which cases differ, and which keep a latency
+/// limit. A case whose tests are decided gets no more trials, which leaves the time to the others.
 #[derive(Clone, Debug, Default)]
 pub struct Question {
     pub entrants: Vec<Entrant>,
-    /// A case, the one with which it is compared, and the figure that counts.
+    /// A case, its baseline, and the metric to compare.
     pub pairs: Vec<(Case, Case, Figure)>,
-    /// A case and the p99 that it must keep within, in milliseconds.
+    /// A case and its p99 limit in milliseconds.
     pub limits: Vec<(Case, f64)>,
 }
 
-/// The length of a run, and the order of its turns.
+/// The length of a run, and the order of its trials.
 #[derive(Copy, Clone, Debug)]
 pub struct Course {
     /// With a budget, the run ends when everything is decided or when the time is used up.
     pub budget: Option<Duration>,
-    /// Most blocks of the run. Without a budget, every case has a turn in each of them.
+    /// Maximum blocks. Without a budget, every case has a trial in each.
     pub blocks: u32,
-    /// Seed for the random order of the turns.
+    /// Seed for the random order of the trials.
     pub seed: u64,
-    /// True if there are so many cases that most of them get one turn only. Then each server warms
-    /// up first, no connection stays open after a turn, and a run whose time is used up ends in the
-    /// middle of a block.
+    /// True if there are so many cases that most get only one trial. Each server then warms up
+    /// first, connections close after each trial, and the budget may end the run within a block.
     pub is_map: bool,
 }
 
-/// Chooses the cases that need another turn, by all turns so far. The slowest of many cases may
-/// have been slow by chance.
+/// Chooses the cases to measure again, given all trials so far. The slowest of many cases may have
+/// been slow by chance.
 pub type SecondLook = dyn Fn(&[Turn]) -> Vec<Case>;
 
 pub struct Run<'a> {
     pub bench: &'a mut Workbench,
     pub question: &'a Question,
     pub course: Course,
-    /// The time at which the run began. Setting up counts, too.
+    /// The start of the run, before its setup.
     pub began: Instant,
-    /// All turns so far, with those of an earlier run that this one continues.
+    /// All trials so far, including those of an interrupted run that this one resumes.
     pub turns: Vec<Turn>,
     bar: ProgressBar,
-    /// Seconds that the last turn of each entrant took, with the time for setting up and cleaning
-    /// up.
+    /// Seconds that each case's last trial took, including setup and cleanup.
     took: Vec<f64>,
-    /// Bytes that the last trial of each entrant wrote.
+    /// Bytes that each case's last trial wrote.
     wrote: Vec<u64>,
-    /// Cases that had clearly kept or broken their limit when half of the time was used up; `None`
-    /// until then. Limits are judged only at that moment and at the end, because each judgement may
-    /// be wrong.
+    /// Cases that had clearly kept or broken their limit at half time; `None` until then. Limits
+    /// are tested only then and at the end, because each test risks a false result.
     settled: Option<Vec<Case>>,
 }
 
@@ -89,9 +84,8 @@ impl<'a> Run<'a> {
         Run { bench, question, course, began, turns, bar, took, wrote, settled: None }
     }
 
-    /// Runs block after block, and then gives more turns to the cases that `second_look` chooses.
-    /// `keep` gets each turn at once and can save it, so that nothing is lost if the run is cut
-    /// short.
+    /// Runs all blocks, then rechecks the cases that `second_look` chooses. `keep` saves each trial
+    /// at once, so that an interruption loses nothing.
     pub fn whole(
         mut self,
         second_look: Option<&SecondLook>,
@@ -127,7 +121,7 @@ impl<'a> Run<'a> {
         Ok(self.turns)
     }
 
-    /// Runs a turn of each of these entrants. Returns false if it ended before the last one.
+    /// Runs a trial of each of these cases. Returns false if it ended before the last one.
     fn block(
         &mut self,
         mut order: Vec<usize>,
@@ -152,8 +146,7 @@ impl<'a> Run<'a> {
         Ok(true)
     }
 
-    /// Gives each server and each kind of topic a turn that doesn't count. The first one also pays
-    /// for what is set up on first use, and in a map that would show as a slow cell.
+    /// Gives each target one discarded trial. Its lazy setup would otherwise show as a slow cell.
     fn warm_up(&mut self) {
         let mut warm = Vec::new();
         for Entrant { case, span, .. } in &self.question.entrants {
@@ -165,8 +158,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Puts the turns of a block into a new random order, in which those of one field stay
-    /// together.
+    /// Shuffles the trials of a block, and keeps those of a group together.
     fn shuffle(&self, order: &mut [usize], block: u32) {
         let mut dice = Dice::new(self.course.seed.wrapping_add(u64::from(block)));
         let field = |at: &usize| self.question.entrants[*at].field;
@@ -203,7 +195,7 @@ impl<'a> Run<'a> {
             Some(_) => self.bar.set_position(self.began.elapsed().as_millis() as u64),
             None => self.bar.inc(1),
         }
-        // A turn that a signal has cut short isn't saved. A later run measures it again.
+        // An interrupted trial is not saved, so that a resumed run repeats it.
         if !sys::is_interrupted() {
             keep(&turn)?;
         }
@@ -211,20 +203,20 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
-    /// True if another turn of each of these entrants fits into the time. The first block of most
-    /// runs doesn't ask: without it there would be nothing to say.
+    /// True if another trial of each of these cases fits into the budget. Most runs skip this check
+    /// for the first block, without which there would be no result.
     fn has_time(&self, entrants: &[usize]) -> bool {
         let Some(budget) = self.course.budget else { return true };
         let expected: f64 = entrants.iter().map(|at| self.took[*at]).sum();
         self.began.elapsed().as_secs_f64() + expected <= budget.as_secs_f64()
     }
 
-    /// True if another turn of each of these entrants fits into the bytes of the run.
+    /// True if another trial of each of these cases fits into `--max-write`.
     fn has_bytes(&self, entrants: &[usize]) -> bool {
         entrants.iter().map(|at| self.wrote[*at]).sum::<u64>() <= self.bench.bytes_left()
     }
 
-    /// Indexes of the entrants that need another turn.
+    /// Indexes of the cases that need another trial.
     fn wanted(&mut self, block: u32) -> Vec<usize> {
         let all = 0..self.question.entrants.len();
         let Some(budget) = self.course.budget else { return all.collect() };
@@ -247,14 +239,14 @@ impl<'a> Run<'a> {
     }
 }
 
-/// Most blocks of a second look.
+/// Maximum blocks for rechecks.
 const LOOKS_MAX: u32 = 8;
 
-/// A case gets no more turns after this many failures, unless one of its turns succeeded.
+/// A case gets no more trials after this many failures, unless one of its trials succeeded.
 const FAILURES_MAX: usize = 2;
 
 impl Question {
-    /// Cases about which something is still undecided.
+    /// The cases with an undecided test.
     fn open(&self, turns: Evidence<'_>, settled: &[Case]) -> Vec<&Case> {
         let mut open = Vec::new();
         for (case, against, figure) in &self.pairs {
@@ -269,16 +261,14 @@ impl Question {
         open
     }
 
-    /// True if the question wants to find out something about this case. The other cases get only
-    /// their least number of turns.
+    /// True if the case is in a test. Other cases get only their minimum of trials.
     pub fn asks_about(&self, case: &Case) -> bool {
         self.pairs.iter().any(|(one, other, _)| one == case || other == case)
             || self.limits.iter().any(|(one, _)| one == case)
     }
 
-    /// Number of comparisons by this figure in which one of the two cases takes part; the larger
-    /// number of the two counts. Each comparison may be wrong, so with more of them each must be
-    /// surer.
+    /// The number of comparisons by this metric that either case is in, whichever is larger, for
+    /// the Bonferroni correction.
     pub fn rivals(&self, case: &Case, against: &Case, figure: Figure) -> usize {
         let of = |one: &Case| {
             let pairs = self.pairs.iter().filter(|(.., other)| *other == figure);

@@ -1,8 +1,7 @@
-//! Sums up the turns of a run for each case: pooled latencies, typical figures, and comparisons.
+//! Aggregates the trials of each case: pooled latencies, medians, and comparisons.
 //!
-//! A record that waited while the machine itself stood still says nothing about the case, but a few
-//! such stops decide a p99, and they hit the cases by chance. So latencies are judged without them.
-//! The answer tells how often the machine stopped.
+//! A few host stalls can decide a p99, and they hit the cases at random. So latencies exclude the
+//! records that a stall delayed, and the report states how many stalls there were.
 
 use std::borrow::Borrow;
 
@@ -19,7 +18,7 @@ use crate::work::task::Case;
 pub struct Evidence<'t>(pub &'t [Turn]);
 
 impl<'t> Evidence<'t> {
-    /// The valid turns of a case, oldest first.
+    /// The valid trials of a case, oldest first.
     pub fn turns(self, case: &Case) -> Vec<&'t Turn> {
         self.0.iter().filter(|turn| turn.case == *case && turn.row.is_valid()).collect()
     }
@@ -29,17 +28,17 @@ impl<'t> Evidence<'t> {
         median(&mut turns.iter().filter_map(|turn| figure(&turn.row)).collect::<Vec<_>>())
     }
 
-    /// The latencies of all turns together; percentiles of single turns are never averaged.
+    /// The pooled latencies of all trials, without host stalls. Percentiles are never averaged.
     pub fn latencies(self, case: &Case) -> Latencies {
         merged(self.turns(case).iter().filter_map(|turn| turn.row.running()))
     }
 
-    /// The same latencies, but with the records that waited while the machine itself stood still.
+    /// The pooled latencies, including host stalls.
     pub fn latencies_with_stops(self, case: &Case) -> Latencies {
         merged(self.turns(case).iter().filter_map(|turn| turn.row.histogram.as_ref()))
     }
 
-    /// True if the server kept up with the requested rate in most turns.
+    /// True if the server kept up with the requested rate in most trials.
     pub fn kept_up(self, case: &Case) -> bool {
         let turns = self.turns(case);
         turns.iter().filter(|turn| turn.kept_up()).count() * 2 > turns.len()
@@ -55,9 +54,8 @@ impl<'t> Evidence<'t> {
         self.turns(case).iter().filter_map(partner).collect()
     }
 
-    /// Compares `case` with `against`, block by block. `rivals` is the number of comparisons in
-    /// which a case takes part. Returns `None` while further blocks could decide it. `is_last` says
-    /// that there will be none.
+    /// Compares `case` with `against` block by block. [`compare`] explains `rivals`, `is_last` and
+    /// `None`.
     pub fn compare(
         self,
         (case, against): (&Case, &Case),
@@ -77,14 +75,14 @@ impl<'t> Evidence<'t> {
         compare(&self.ratios(case, against, figure), rivals, is_last)
     }
 
-    /// Ratios of the two cases, one from each block in which both have the figure.
+    /// Ratios of the two cases, one from each block in which both have the metric.
     pub fn ratios(self, case: &Case, against: &Case, figure: Figure) -> Vec<f64> {
         let ratio = |(one, other): (&Row, &Row)| Some(figure.of(one)? / figure.of(other)?);
         self.blocks(case, against).into_iter().filter_map(ratio).collect()
     }
 
-    /// Judges whether 99 of 100 records of a case keep within `ms` milliseconds. Returns `None`
-    /// while further blocks could decide it.
+    /// Tests whether a case's p99 is within `ms` milliseconds. Returns `None` while more blocks
+    /// could decide it.
     pub fn within(self, case: &Case, ms: f64, is_last: bool) -> Option<Within> {
         let turns = self.turns(case);
         let latencies = turns.iter().filter_map(|turn| turn.row.running());

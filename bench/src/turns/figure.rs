@@ -1,4 +1,4 @@
-//! The figures of a turn that can be compared.
+//! The metrics by which trials are compared.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,21 +13,21 @@ pub enum Figure {
     P50,
     P99,
     Throughput,
-    /// Processor time of the server for each byte.
+    /// The server's CPU time per byte.
     Cpu,
-    /// Time until a consumer that was behind gets new records as they come.
+    /// Time that a lagging consumer needs to catch up.
     CatchingUp,
     /// Time from a start after kill -9 to the first ack.
     FirstAck,
 }
 
-/// A turn with fewer records has no p50 that could be compared.
+/// A trial with fewer records has no usable p50.
 const P50_RECORDS_MIN: u64 = 20;
 
 impl Figure {
     pub fn of(self, row: &Row) -> Option<f64> {
         let figure = match self {
-            // The middle of few latencies is good enough for one block of many.
+            // The median of few samples is good enough for one block of many.
             Figure::P50 => row.latency.p50_us.or_else(|| {
                 let latencies = row.running().filter(|all| all.summary().n >= P50_RECORDS_MIN)?;
                 Some(latencies.percentile_ms(0.5) * 1e3)
@@ -41,7 +41,7 @@ impl Figure {
         figure.filter(|figure| *figure > 0.0)
     }
 
-    /// The name of the figure in JSON and in tables.
+    /// The name of the metric in JSON and in tables.
     pub fn name(self) -> &'static str {
         match self {
             Figure::P50 => "p50",
@@ -65,7 +65,7 @@ impl Figure {
         }
     }
 
-    /// The figures by which cases with this task are compared, the most important one first.
+    /// The metrics by which cases with this workload are compared, the most important one first.
     pub fn of_task(task: &Task) -> Vec<Figure> {
         match task {
             Task::Produce(produce) if produce.rate.is_some() => {

@@ -1,5 +1,5 @@
-//! Measures in many short turns instead of few long ones. The cases take turns in random order,
-//! block by block, until the question is decided or the time is used up.
+//! Interleaved trials: the cases run in many short trials instead of few long ones, in random order
+//! within each block, until all tests are decided or the time is used up.
 
 pub mod engine;
 pub mod evidence;
@@ -12,18 +12,17 @@ use crate::figures::row::Row;
 use crate::work::task::Case;
 use figure::Figure;
 
-/// Largest share of the due records that may lack an ack at the end of a turn. If more are missing,
-/// the queue grows and the server doesn't keep up.
+/// The fraction of the due records that may be unacked at the end of a trial. More means that the
+/// queue grows.
 const BEHIND_SHARE_MAX: f64 = 0.02;
-/// If acks are slow, more records may lack one: those that were due within this many times the p50.
-/// While the server keeps up, the records of about one p50 wait for their acks at any moment. If
-/// the queue grows, it is those of two by the end of the turn.
+/// With slow acks, the records due within this multiple of the p50 may be unacked. A server that
+/// keeps up has about one p50 of records in flight; with a growing queue it has two by the end.
 const BEHIND_P50_MAX: f64 = 1.5;
-/// Even with slow acks, no more than this share of the due records may lack one. A latency that
-/// would excuse more is that of an overloaded server.
+/// The cap on that allowance, as a fraction of the due records. A latency that would excuse more is
+/// itself a sign of overload.
 const OVERLOAD_SHARE: f64 = 0.2;
 
-/// A case and what one turn of it measured. The row's `pass` is the number of its block.
+/// A case and the metrics of one of its trials.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Turn {
     pub case: Case,
@@ -31,7 +30,7 @@ pub struct Turn {
 }
 
 impl Turn {
-    /// True if the server took the records at the rate at which they were due.
+    /// True if the server kept up with the offered rate.
     pub fn kept_up(&self) -> bool {
         let Some(open) = &self.row.open else { return true };
         let p50_s = Figure::P50.of(&self.row).unwrap_or_default() / 1e6;
@@ -51,7 +50,7 @@ mod tests {
     use crate::machine::meter::{Idle, Window};
     use crate::work::task::Task;
 
-    /// A turn of a second at 10,000 records a second, all with this latency.
+    /// A trial of a second at 10,000 records per second, all with this latency.
     fn turn(latency_ms: u64, behind: u64) -> Turn {
         let mut latencies = Latencies::default();
         (0..10_000).for_each(|_| latencies.record(Duration::from_millis(latency_ms)));

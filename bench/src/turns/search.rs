@@ -1,7 +1,7 @@
-//! Finds the loads that a question compares, by single trials before the interleaved ones.
+//! Finds the loads that an experiment compares, by single trials before the interleaved ones.
 //!
 //! Each trial's load may depend on the results before it, as in a search for a peak. The best of
-//! several noisy trials is too high, so these results only choose loads: an answer reports the
+//! several noisy trials is too high, so these results only choose loads: a report shows the
 //! interleaved trials that follow.
 
 use std::io;
@@ -16,7 +16,7 @@ use crate::work::workbench::{Span, Workbench};
 /// The block number of a search's trials. Interleaved blocks count from 1.
 pub const SEARCH_BLOCK: u32 = 0;
 
-/// Runs trials, and adds the cases that it finds to the question.
+/// Runs trials, and adds the cases that it finds to the plan.
 pub type Strategy = dyn FnOnce(&mut Search<'_>, &mut Question);
 
 pub struct Search<'a> {

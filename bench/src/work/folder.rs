@@ -1,5 +1,4 @@
-//! The temporary folder in which a run measures, and how many bytes fit there. It lies on the disk
-//! that the question is about.
+//! The temporary directory of a run, on the disk under test, and its capacity.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -8,12 +7,12 @@ use crate::sys;
 
 /// The share of the free space that a run may use. Other programs need some, too.
 const FREE_SHARE: f64 = 0.7;
-/// Two names that are at least this similar count as the same one, mistyped. 1 means equal.
+/// Names at least this similar suggest a typo; 1 means equal.
 const ALIKE: f64 = 0.8;
 
-/// Runs `body` in a new folder below `parent`, and removes the folder afterwards unless `keep` is
-/// set. Without a parent, the folder lies below the build's target folder, or in the current one if
-/// the program was installed. From here on, a signal such as Ctrl-C ends the run in an orderly way.
+/// Runs `body` in a new directory below `parent`, and removes it afterwards unless `keep` is set.
+/// The default parent is in the build's target directory, or the current directory for an installed
+/// program. From here on, a signal such as Ctrl-C stops the run in an orderly way.
 pub fn in_folder(
     parent: Option<&Path>,
     keep: bool,
@@ -48,8 +47,8 @@ fn default_dir() -> PathBuf {
     target.map_or_else(|| PathBuf::from("."), |target| target.join("bench-data"))
 }
 
-/// Checks that a folder exists or may be created. A missing one is refused if its name looks
-/// mistyped, because behind a mistyped mount point the wrong disk would be measured.
+/// Checks that a directory exists or may be created. A missing one is refused if it looks like a
+/// typo, because a mistyped mount point would measure the wrong disk.
 fn check(dir: &Path) -> Result<(), String> {
     let mut missing = dir;
     while !missing.exists() {
@@ -87,7 +86,7 @@ fn check_name(dir: &Path, above: &Path, missing: &Path) -> Result<(), String> {
     }
 }
 
-/// True if disks are mounted directly below a folder, as below `/mnt`.
+/// True if disks are mounted directly below a directory, as below `/mnt`.
 fn holds_mounts(mountinfo: &str, above: &Path) -> bool {
     let points = mountinfo.lines().filter_map(|line| line.split(' ').nth(4));
     above != Path::new("/") && points.map(Path::new).any(|point| point.parent() == Some(above))

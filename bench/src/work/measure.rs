@@ -1,7 +1,5 @@
-//! Turns a task into the load or the loop that carries it out.
-//!
-//! A [`Stand`] keeps its server, its topic and its connections open from one turn to the next, so
-//! that they are set up only once.
+//! Sets up the driver or the ceiling loop of a workload, and runs its trials. A [`Stand`] keeps its
+//! server, topic and connections between trials.
 
 use std::io;
 use std::path::PathBuf;
@@ -37,10 +35,9 @@ use crate::served::subject::{Target, Topic};
 
 /// Size of the batches in logs that are read, and in the log of a server that is killed, in bytes.
 const LOG_BATCH_BYTES: usize = 64 << 10;
-/// A server that writes more than this many bytes to the device for each byte of records fills its
-/// files with zeros ahead of the records.
+/// A write amplification above this shows that the server uses zero-fill preallocation.
 const ZEROS_BESIDE_FROM: f64 = 1.5;
-/// Number of partitions that another producer appends to beside a live consumer.
+/// Number of partitions for `--beside partitions`.
 const CROWD: u32 = 10_000;
 
 impl From<Connections> for Shape {
@@ -64,16 +61,16 @@ pub fn label(case: &Case, block: u32) -> Label {
     Label { name, arm, work, pass: block, setup, exposure: loss }
 }
 
-/// A case that is ready for its next turn.
+/// The state that a case keeps between its trials.
 pub enum Stand {
     Appends(Box<Appends>),
     Reads(Reads),
     Follows(Box<Follow>),
-    /// A task that keeps nothing open, so each turn sets up everything anew.
+    /// A workload without state, whose every trial sets up everything.
     Once(Box<Task>),
 }
 
-/// A log of old records, as a task needs it.
+/// The properties of a backlog. Workloads with equal ones share it.
 #[derive(Clone, Debug, PartialEq)]
 struct Old {
     bytes: u64,
@@ -84,19 +81,17 @@ struct Old {
     batch: Option<Records>,
 }
 
-/// Everything that the stands share: the servers, the logs that several of them read, and the sizes
-/// of writes that loops repeat.
+/// The resources that cases share: servers, backlogs, topics, and the write shapes that ceiling
+/// loops replay.
 pub struct Shared {
     servers: Servers,
     logs: Vec<(Target, Old, Rc<OldLog>)>,
-    /// Topics of closed stands, each with its target and its number of partitions. The next stand
-    /// with the same ones appends to such a topic, and needn't wait for a new one.
+    /// Topics of closed fixtures, with their targets and partition counts, for reuse.
     free: Vec<(Target, u32, Topic)>,
-    /// Topics with many partitions, each with its target and their number. It takes seconds to
-    /// create one, so live consumers share them.
+    /// Topics with many partitions, with their targets and partition counts. Creating one takes
+    /// seconds.
     crowds: Vec<(Target, u32, Rc<Topic>)>,
-    /// The shape of the writes of a case, with the name of the case. A loop can repeat these
-    /// writes.
+    /// The shape of each case's writes, by its name, for `--like`.
     writes: Vec<(String, Geometry)>,
     turns: u32,
 }
@@ -124,7 +119,7 @@ impl Shared {
         has_died
     }
 
-    /// Closes a stand. If it had a topic for appends, the topic is kept for others.
+    /// Closes a fixture, and keeps its topic for reuse.
     pub fn take_back(&mut self, task: &Task, stand: Stand) {
         if let (Task::Produce(Produce { target, partitions, .. }), Stand::Appends(appends)) =
             (task, stand)
@@ -148,7 +143,7 @@ impl Shared {
         self.servers.end()
     }
 
-    /// Sets up what a task needs, such as its server, its topic and its connections.
+    /// Sets up what a workload needs, such as its server, its topic and its connections.
     pub fn open(
         &mut self,
         bench: &Bench<'_>,
@@ -205,8 +200,8 @@ impl Shared {
         let Endtoend { records, target, rate, beside, crowd, pace, log, behind, cold } = row;
         let old = |is_appended| Old { bytes: *log, partitions: 1, is_appended, batch: None };
         let old = match (beside, behind) {
-            // The live records go into the log on which a consumer has to catch up, so that log is
-            // not shared with readers that expect a fixed one.
+            // Live records are appended to a lagging consumer's log, so readers that expect a fixed
+            // log cannot share it.
             (_, Some(_)) => Some(self.log(bench, target, old(true))?),
             (Beside::ColdReader, None) => Some(self.log(bench, target, old(false))?),
             _ => None,
@@ -226,8 +221,7 @@ impl Shared {
         Follow::open(self.servers.of(target)?, target, &live, (old, crowd), plan)
     }
 
-    /// Returns a topic with `count` partitions on the target's server. The first task that needs it
-    /// creates it.
+    /// Returns a topic with `count` partitions on the target's server, and creates it on first use.
     fn crowd(&mut self, bench: &Bench<'_>, target: &Target, count: u32) -> io::Result<Rc<Topic>> {
         let is_alike = |(other, partitions, _): &&(Target, u32, Rc<Topic>)| {
             other == target && *partitions == count
@@ -241,8 +235,7 @@ impl Shared {
         Ok(topic)
     }
 
-    /// Returns such a log on the target's server. The first task that needs the log writes it, and
-    /// later ones share it.
+    /// Returns such a backlog on the target's server, and writes it on first use.
     fn log(&mut self, bench: &Bench<'_>, target: &Target, old: Old) -> io::Result<Rc<OldLog>> {
         let server = target.server();
         let known = self.logs.iter().find(|(other, same, _)| *other == server && *same == old);
@@ -280,7 +273,7 @@ impl Shared {
         }
     }
 
-    /// Remembers how large and how deep the writes of a case were, for loops that repeat them.
+    /// Records the size and queue depth of a case's writes, for `--like`.
     pub fn learn(&mut self, name: &str, row: &Row) {
         let Some(served) = row.served.filter(|served| served.writes > 0 && row.records > 0) else {
             return;
@@ -350,8 +343,7 @@ impl Shared {
     }
 }
 
-/// Reads a file of batches, from memory or from the disk, and sends it to clients. Without `via`
-/// the file is only read, with `readers` reads in flight.
+/// Reads a file of batches, hot or cold, and sends it to clients.
 fn read_file(
     bench: &Bench<'_>,
     (bytes, cold): (u64, bool),

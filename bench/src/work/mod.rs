@@ -1,4 +1,4 @@
-//! Defines the tasks that can be measured, and runs their turns.
+//! The test harness: the workloads, their setup, and the limits of a run.
 
 pub mod folder;
 mod measure;

@@ -1,5 +1,4 @@
-//! The tasks that a turn can have. They are written in the same words on the command line and in a
-//! file.
+//! The workloads. They have the same flags on the command line and in an experiment file.
 
 use std::path::PathBuf;
 
@@ -14,17 +13,17 @@ use crate::served::subject::{Target, flag_value};
 use crate::text::counted;
 use crate::units::{parse_bytes, parse_log, parse_rate};
 
-/// Number of partitions beside a live consumer in a run that only tries out a question.
+/// Number of partitions for `--beside partitions` with `--smoke`.
 const TINY_CROWD: u32 = 20;
-/// Size of the old log in such a run, in bytes.
+/// Size of the backlog with `--smoke`.
 const TINY_LOG: u64 = 8 << 20;
 
-/// A task with a name: one row of an experiment.
+/// A named workload: one row of an experiment.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Case {
-    /// The name in tables and pictures. Rows that differ only in their rate share it.
+    /// The name in tables and charts. Rows that differ only in their rate share it.
     pub name: String,
-    /// The case that it is compared with.
+    /// The name of its baseline.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub against: Option<String>,
     #[serde(flatten)]
@@ -50,7 +49,7 @@ pub enum Task {
     Endtoend(Endtoend),
     /// Kills a server in the middle of a load, starts it again, and waits for it
     Restart(Restart),
-    /// Runs a minimal loop without a server, which shows a limit of this machine
+    /// Runs a minimal loop without a server, which shows a ceiling of this machine
     Ceiling(Ceiling),
 }
 
@@ -64,7 +63,7 @@ pub struct Produce {
     #[serde(flatten)]
     pub target: Target,
     /// Records to send per second, whether the server keeps up or not (open loop); without this
-    /// flag, as many as the server takes (closed loop, whose latencies omit waiting to send)
+    /// flag, as many as the server takes (closed loop, whose latencies have coordinated omission)
     #[arg(long, value_parser = parse_rate)]
     pub rate: Option<f64>,
     /// Send records at random times, not evenly spaced
@@ -76,7 +75,7 @@ pub struct Produce {
     /// Number of partitions of the topic
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub partitions: u32,
-    /// The sender of the records
+    /// The client that sends the records
     #[arg(long, value_enum, default_value_t, conflicts_with_all = ["rate", "kafka", "tokio_uring"])]
     #[serde(default, skip_serializing_if = "Sender::is_default")]
     pub by: Sender,
@@ -138,21 +137,21 @@ pub struct Endtoend {
     /// Records to send per second
     #[arg(long, default_value_t = 8000.0, value_parser = parse_rate)]
     pub rate: f64,
-    /// Other load that runs beside the live consumer
+    /// Background load that runs next to the live consumer
     #[arg(long, value_enum, default_value_t = Beside::Nothing)]
     pub beside: Beside,
-    // Number of partitions that `--beside partitions` appends to; `None` for ten thousand. There is
-    // no flag: only a run that tries out a question has fewer.
+    // Number of partitions for `--beside partitions`; `None` for the default. Only `--smoke` sets
+    // it.
     #[arg(skip)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub crowd: Option<u32>,
-    /// Bytes per second that the other load may move [default: as many as the server can]
+    /// Rate limit of the background load, in bytes per second [default: none]
     #[arg(long, value_parser = parse_bytes, value_name = "BYTES", requires = "beside")]
     pub pace: Option<u64>,
     /// Size of the old log, for a cold reader or a consumer that begins behind
     #[arg(long, default_value = "1GiB", value_parser = parse_log, value_name = "BYTES")]
     pub log: u64,
-    /// Bytes that the consumer has missed at the start, and has to catch up on
+    /// Initial lag of the consumer in bytes, which it has to catch up on
     #[arg(long, value_parser = parse_bytes, value_name = "BYTES", conflicts_with = "beside")]
     pub behind: Option<u64>,
     /// Read the missed records from the disk, not from the cache
@@ -182,7 +181,7 @@ pub struct Ceiling {
     #[command(flatten)]
     #[serde(flatten)]
     pub shape: Connections,
-    /// Files that a serving loop appends to in turn
+    /// Files that a serving loop appends to, round-robin
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     #[serde(default = "one")]
     pub partitions: u32,
@@ -233,32 +232,32 @@ impl Ceiling {
     }
 }
 
-/// Minimal loops. Each does only the work that a server can't avoid, so it shows a limit of the
-/// machine.
+/// The minimal loops. Each does only the work that a server cannot avoid, so it shows a ceiling of
+/// the machine.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Least {
-    /// One write after another into the page cache, then written back.
+    /// Sequential buffered writes, then write-back.
     Append,
-    /// One write after another past the page cache, without a flush.
+    /// Sequential writes with `O_DIRECT`, without a sync.
     AppendDirect,
     /// A write and its fdatasync, on a file that grows.
     Fdatasync,
     /// A write and its fdatasync, on a file that was written before.
     Prewritten,
-    /// Durable writes past the page cache, as many in flight as the connections' windows.
+    /// Writes with `O_DIRECT` and `RWF_DSYNC`, as many in flight as the connections' windows.
     Dsync,
-    /// Bytes through a socket of this machine.
+    /// One-way TCP over loopback.
     Loopback,
     /// Receive, check, write, ack.
     Serve,
     /// Receive, check, write, one fdatasync for each request, ack.
     ServeEach,
-    /// Receive, check, write, one fdatasync for all that came together, ack.
+    /// Receive, check, write, group commit with fdatasync, ack.
     ServeDurable,
     /// Receive, check, write, one syncfs for all files, ack.
     ServeSyncfs,
-    /// Receive, check, a durable write past the page cache, ack.
+    /// Receive, check, a write with `O_DIRECT` and `RWF_DSYNC`, ack.
     ServeDsync,
     /// Read a file and send it.
     Send,
@@ -266,9 +265,9 @@ pub enum Least {
     Sendfile,
     /// Send a file by splice.
     Splice,
-    /// Read a file past the page cache.
+    /// Read a file with `O_DIRECT`.
     Read,
-    /// Compact a log of which one half is outdated, at any rate.
+    /// Compact a log in which half of the records are obsolete, without a rate limit.
     Compact,
 }
 
@@ -321,8 +320,7 @@ impl Least {
     }
 }
 
-/// The acked records that a power cut may take. The safest value comes first, so values compare by
-/// safety.
+/// The acked records that a power cut may lose, ordered from the safest value.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub enum Loss {
@@ -344,7 +342,7 @@ impl Loss {
         }
     }
 
-    /// The most that a power cut can take under a policy, in a few words for a table.
+    /// Describes the most that a power cut can lose under a policy.
     pub fn most_of(policy: &str) -> String {
         match (Loss::of_policy(policy), policy.split_once(':')) {
             (Loss::None, _) => "nothing".to_string(),
@@ -379,7 +377,7 @@ impl Target {
     }
 }
 
-/// Parses a task that is written as on the command line.
+/// Parses a workload that is written as on the command line.
 #[derive(Parser)]
 #[command(no_binary_name = true, disable_help_subcommand = true, args_override_self = true)]
 struct Words {
@@ -388,7 +386,7 @@ struct Words {
 }
 
 impl Task {
-    /// Reads a task such as `produce --rate 1000`. If a flag comes twice, the last one counts.
+    /// Reads a workload such as `produce --rate 1000`. If a flag comes twice, the last one counts.
     pub fn parse(words: impl IntoIterator<Item = String>) -> Result<Task, String> {
         Words::try_parse_from(words).map(|words| words.task).map_err(|error| {
             // Only the first line is kept, which names the mistake. The usage and the tips below it
@@ -398,8 +396,7 @@ impl Task {
         })
     }
 
-    /// The same task with the flags in `more` instead of its own. Only appends can have other
-    /// flags.
+    /// This workload with the flags in `more` overriding its own. Only `produce` supports that.
     pub fn with(&self, more: &str) -> Result<Task, String> {
         let Task::Produce(produce) = self else {
             return Err("only appends have other loads".into());
@@ -429,14 +426,14 @@ impl Task {
         Task::parse(own.into_iter().flatten().chain(more.split_whitespace().map(String::from)))
     }
 
-    /// Makes the load beside a live consumer tiny, for a run that only tries out a question.
+    /// Shrinks the background load for `--smoke`.
     pub fn shrink(&mut self) {
         if let Task::Endtoend(Endtoend { crowd, log, behind: None, .. }) = self {
             (*crowd, *log) = (Some(TINY_CROWD), TINY_LOG.min(*log));
         }
     }
 
-    /// Records that are due each second, if the task has a fixed rate.
+    /// Records that are due each second, if the workload has a fixed rate.
     pub fn rate(&self) -> Option<f64> {
         match self {
             Task::Produce(produce) => produce.rate,
@@ -445,7 +442,7 @@ impl Task {
         }
     }
 
-    /// True if the task appends as many records as are taken, without a fixed rate.
+    /// True if the workload appends in a closed loop.
     pub fn is_closed_append(&self) -> bool {
         match self {
             Task::Produce(produce) => produce.rate.is_none(),
@@ -491,7 +488,7 @@ impl Task {
         }
     }
 
-    /// The size of the log that is written before the task's first trial, if there is one.
+    /// The size of the log that is written before the workload's first trial, if there is one.
     pub fn log_bytes_mut(&mut self) -> Option<&mut u64> {
         match self {
             Task::Fetch(Fetch { log, .. }) | Task::Restart(Restart { log, .. }) => Some(log),
@@ -503,7 +500,7 @@ impl Task {
         }
     }
 
-    /// The load in a few words, without its rate. Cases with the same words can be compared.
+    /// Describes the load without its rate. Cases with the same description are comparable.
     pub fn load(&self) -> String {
         let records = |records: &Records| {
             let size = String::from(records.sizes());

@@ -1,4 +1,5 @@
-//! Decides how many shards and load threads a task gets, and passes the shards' CPUs to its server.
+//! Decides how many shards and load threads a workload gets, and passes the shards' CPUs to its
+//! server.
 
 use clap::Args;
 use serde::Serialize;

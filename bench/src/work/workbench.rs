@@ -1,5 +1,4 @@
-//! The place of a run: its folder and device, its cores, and the cases that are set up for their
-//! next turn.
+//! The testbed of a run: its device, its cores, and the fixtures of its cases.
 
 use std::io;
 use std::path::Path;
@@ -23,35 +22,33 @@ use crate::served::Servers;
 use crate::sys;
 use crate::text::counted;
 
-/// Size of the file for loops that write to pre-written blocks, in bytes. After its end they start
-/// again at its beginning.
+/// Size of the file for loops that overwrite pre-written blocks.
 const PREWRITTEN_BYTES: u64 = 256 << 20;
 
 /// A topic with this many partitions takes long to create and to remove, so cases that differ only
 /// in their rate share one.
 pub const MANY_PARTITIONS: u32 = 16;
 
-/// The length of a turn.
+/// The limits of a trial.
 #[derive(Copy, Clone, Debug, PartialEq)]
 pub struct Span {
     pub seconds: f64,
-    /// A load without a fixed rate ends after this many bytes, even if there is time left.
+    /// A closed loop ends after this many bytes, even if there is time left.
     pub bytes_max: u64,
-    /// Seconds for which an open loop runs before its first turn counts.
+    /// Seconds for which an open loop runs before its first trial counts.
     pub warm_up: f64,
 }
 
-/// The settings that hold for a whole run.
 pub struct Settings {
-    /// Seed for the random times at which records are due.
+    /// Seed for Poisson arrivals.
     pub seed: u64,
-    /// The most bytes that a trial puts into the page cache.
+    /// Maximum bytes that a trial puts into the page cache.
     pub fill_bytes: u64,
     /// Flags for each server that is started, unless its own flags say otherwise.
     pub server_flags: Vec<(&'static str, &'static str)>,
     pub threads: Threads,
     pub write_bytes_max: u64,
-    /// No log that is written for reading is larger.
+    /// Maximum size of a backlog.
     pub log_bytes_max: u64,
 }
 
@@ -68,17 +65,16 @@ pub struct Workbench {
     stands: Vec<(Case, Stand)>,
     pages: Pages,
     watch: Watch,
-    /// Seed for the random times at which records are due.
+    /// Seed for Poisson arrivals.
     seed: u64,
-    /// Median time of a small flush right before the present block.
+    /// The disk's sync latency right before the current block.
     flush_us: f64,
-    /// Cases with a failed turn, each with the reason. If this machine can't do what a case needs,
-    /// that is no failure.
+    /// Cases with a failed trial, and the reason. A case that this machine does not support is not
+    /// a failure.
     failed: Vec<(Case, String)>,
 }
 
 impl Workbench {
-    /// Prepares a run in the folder `dir`.
     pub fn open(dir: &Path, settings: Settings) -> Result<Workbench, String> {
         let Settings { seed, fill_bytes, server_flags, threads, .. } = settings;
         let device = Device::open(dir).map_err(|error| format!("{}: {error}", dir.display()))?;
@@ -113,7 +109,7 @@ impl Workbench {
         })
     }
 
-    /// Makes memory ready, then watches the machine at rest, before the first turn.
+    /// Reserves memory, then measures the idle baseline, before the first trial.
     pub fn observe_idle(&mut self, time: Duration) {
         self.pages.hold();
         self.idle = Idle::observe(&self.device, time);
@@ -139,7 +135,7 @@ impl Workbench {
         self.write_limit.left(&self.device)
     }
 
-    /// The task as it is run: with its shards pinned, and its log within the write limit.
+    /// The workload as it is run: with its shards pinned, and its log within the write limit.
     fn fitted(&self, case: &Case) -> (Case, Placement) {
         let (mut case, placement) = (case.clone(), self.threads.place(&case.task, &self.topology));
         pin_shards(&mut case.task, &placement);
@@ -149,13 +145,13 @@ impl Workbench {
         (case, placement)
     }
 
-    /// Measures how fast the disk flushes right now.
+    /// Measures the disk's current sync latency.
     pub fn begin_block(&mut self) -> io::Result<()> {
         self.flush_us = self.device.flush_us()?;
         Ok(())
     }
 
-    /// Runs one turn of a case. If the turn fails, the row holds the reason.
+    /// Runs one trial of a case. If the trial fails, the row holds the reason.
     pub fn turn(&mut self, case: &Case, block: u32, span: &Span) -> Row {
         let (fitted, placement) = self.fitted(case);
         self.close_other_rates(&fitted);
@@ -173,7 +169,7 @@ impl Workbench {
                 row
             }
             Err(error) => {
-                // The open connections may be the cause, so the next turn starts with new ones.
+                // The open connections may be the cause, so the next trial starts with new ones.
                 self.stands.retain(|(other, _)| *other != fitted);
                 if self.shared.forget_dead() {
                     self.stands.clear();
@@ -216,7 +212,7 @@ impl Workbench {
         }
     }
 
-    /// Closes the connections of a case. Its next turn opens new ones.
+    /// Closes the connections of a case. Its next trial opens new ones.
     pub fn close(&mut self, case: &Case) {
         let (case, _) = self.fitted(case);
         if let Some(at) = self.stands.iter().position(|(other, _)| *other == case) {
@@ -260,8 +256,7 @@ impl Workbench {
         let measured = limit.enforce(device, || self.shared.turn(&bench, &mut self.stands[at].1));
         let seen = (others.and_then(|others| others.share()), self.watch.take());
         if is_filling {
-            // Frees the cached pages and holds them again, so that the next such turn finds the
-            // same ones.
+            // Evicts the trial's pages and reserves them again, for the next buffered trial.
             self.device.forget_pages()?;
             self.pages.hold();
         }
@@ -272,14 +267,13 @@ impl Workbench {
         &self.failed
     }
 
-    /// Ends all that stayed open.
     pub fn end(&mut self) -> io::Result<()> {
         self.stands.clear();
         self.shared.end()
     }
 }
 
-/// True if a turn of the task writes as much as it can through the page cache.
+/// True if a trial of the workload writes as much as it can through the page cache.
 fn fills_the_cache(task: &Task) -> bool {
     task.is_closed_append() && !task.target().is_some_and(|target| target.is_direct())
 }

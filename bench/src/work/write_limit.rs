@@ -1,4 +1,4 @@
-//! Holds a run to `--max-write`, write amplification included.
+//! Enforces `--max-write`, write amplification included.
 //!
 //! Trials are planned to fit. Where they do not, as under a fixed rate or with tiny durable
 //! appends, a watchdog ends the run shortly before the limit.
@@ -33,9 +33,9 @@ impl WriteLimit {
         self.payload += bytes;
     }
 
-    /// Bytes that the run has written. The device's counter includes other programs, and those of
-    /// the processes count a whole folio for each write to it, so the lower one is nearer the
-    /// truth.
+    /// Bytes that the run has written. The device's counter includes other programs, and the
+    /// processes' counters charge a whole folio for each write, so the lower value is more
+    /// accurate.
     pub fn spent(&self, device: &Device) -> u64 {
         let now = device.counters().map(|disk| disk.written_bytes);
         let by_device = now.zip(self.device_before).map(|(now, before)| now.saturating_sub(before));

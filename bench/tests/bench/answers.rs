@@ -1,4 +1,4 @@
-//! Answers say only what their results support.
+//! Reports say only what their results support.
 
 use std::fs;
 use std::path::Path;
@@ -62,7 +62,7 @@ fn set_latencies(row: &mut Value, p50_us: u64, p99_us: u64) {
     row["cpu_s_per_gb"]["server"] = json!(1.0);
 }
 
-/// A run continues a folder that has all its trials already, so the test decides the results.
+/// A run continues a directory that has all its trials already, so the test decides the results.
 #[test]
 fn a_result_says_what_its_trials_say_and_stands_without_them() {
     let dir = folder();

@@ -1,6 +1,6 @@
 //! Runs questions and single loads at tiny sizes, and checks that their results are complete and
-//! can be read again. The figures are not checked: turns this short measure mostly noise, and other
-//! tests run at the same time.
+//! can be read again. The metrics are not checked: trials this short measure mostly noise, and
+//! other tests run at the same time.
 
 use std::fs;
 use std::path::Path;
@@ -86,7 +86,7 @@ fn flush_compares_policies_and_answers() {
     };
     let rows = report["rows"].as_array().unwrap();
     let open: Vec<&Value> = rows.iter().filter(|row| row["row"]["open"].is_object()).collect();
-    // Two policies, two rates and another load, two turns each.
+    // Two policies, two rates and another load, two trials each.
     assert_eq!(open.len(), 2 * 3 * 2);
     for row in open.iter().map(|row| &row["row"]) {
         assert!(row["latency"]["n"].as_u64().unwrap() >= 100, "{row}");
@@ -180,7 +180,7 @@ fn an_experiment_that_was_cut_short_goes_on_where_it_ended() {
     let planned = |report: &Value| report["rows"].as_array().unwrap().len();
     assert_eq!(planned(&whole), 3 * 2);
     assert!(!bench(work.path(), &words).status.success(), "a result is never written over");
-    // Makes the folder look as after a kill: two whole rows, a third that is cut off, and no
+    // Makes the directory look as after a kill: two whole rows, a third that is cut off, and no
     // `env.json`.
     let rows = fs::read_to_string(out.join("rows.jsonl")).unwrap();
     let kept: usize = rows.split_inclusive('\n').take(2).map(str::len).sum();
@@ -193,7 +193,7 @@ fn an_experiment_that_was_cut_short_goes_on_where_it_ended() {
     let old: Value = serde_json::from_str(rows.lines().next().unwrap()).unwrap();
     let is_kept = |row: &Value| row["row"]["bytes"] == old["row"]["bytes"];
     assert!(again["rows"].as_array().unwrap().iter().any(is_kept));
-    // A run of another question is refused in the same folder.
+    // A run of another question is refused in the same directory.
     fs::remove_file(out.join("env.json")).unwrap();
     fs::write(&file, QUESTION.replace("500", "600").replace("1000", "1200")).unwrap();
     assert!(stderr(&bench(work.path(), &words)).contains("another experiment"));

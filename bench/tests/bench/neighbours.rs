@@ -1,5 +1,5 @@
 //! Runs the question `neighbours` at a tiny size, and checks that each neighbour was there. The
-//! figures are not checked: turns this short measure mostly noise.
+//! metrics are not checked: trials this short measure mostly noise.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -14,7 +14,7 @@ fn entries(dir: &Path) -> Vec<PathBuf> {
     fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()).collect()
 }
 
-/// The folders in `dir` whose names begin with `start`.
+/// The directories in `dir` whose names begin with `start`.
 fn folders(dir: &Path, start: &str) -> Vec<PathBuf> {
     let is_its = |path: &PathBuf| path.file_name().unwrap().to_string_lossy().starts_with(start);
     entries(dir).into_iter().filter(|path| path.is_dir() && is_its(path)).collect()
@@ -42,7 +42,7 @@ fn a_small_append_is_measured_alone_and_beside_each_neighbour() {
     let findings = report["findings"].as_array().unwrap();
     assert_eq!(findings.len(), 3 * 2);
     assert!(findings.iter().all(|finding| finding["against"] == "alone"), "{findings:?}");
-    // One server has the topics of all, and a crowd is created once, not for each turn.
+    // One server has the topics of all, and a crowd is created once, not for each trial.
     let kept = entries(dir.path()).remove(0);
     let servers = folders(&kept, "server-");
     assert_eq!(servers.len(), 1);

@@ -1,5 +1,5 @@
 //! Runs the question `shapes` on a small part of its map, and checks that every cell is there. The
-//! figures are not checked: turns this short measure mostly noise.
+//! metrics are not checked: trials this short measure mostly noise.
 
 use std::path::Path;
 use std::process::{Command, Output};
@@ -67,7 +67,7 @@ fn both_engines_are_compared_cell_by_cell() {
     assert_eq!(report["findings"].as_array().unwrap().len(), cells.len());
 }
 
-/// A turn of each cell lasts 0.3 s, so no machine measures all of them in ten seconds.
+/// A trial of each cell lasts 0.3 s, so no machine measures all of them in ten seconds.
 #[test]
 fn a_budget_that_is_too_short_says_what_is_missing() {
     let dir = folder();

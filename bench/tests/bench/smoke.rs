@@ -1,5 +1,5 @@
 //! Runs the questions at tiny sizes, and checks that they answer and that their output can be
-//! parsed. No test is about the figures, because turns this short measure only noise.
+//! parsed. No test is about the metrics, because trials this short measure only noise.
 
 use std::collections::HashSet;
 use std::io::{BufRead, BufReader};
@@ -63,7 +63,7 @@ fn the_answer_is_short_and_says_beforehand_where_and_how_much_it_writes() {
     let (output, _dir) = quick(&["--engine", "syscall"]);
     assert!(output.status.success(), "{}", stderr(&output));
     let answer = String::from_utf8(output.stdout.clone()).unwrap();
-    // A command to copy stays on one line, whatever the folder is called.
+    // A command to copy stays on one line, whatever the directory is called.
     let fits = |line: &str| line.chars().count() <= 80 || line.starts_with("  ringlog-bench ");
     assert!(answer.lines().all(fits), "{answer}");
     assert!(answer.lines().count() <= 30 && answer.contains("limited by"), "{answer}");
@@ -106,7 +106,7 @@ fn a_signal_ends_it_in_order() {
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
-    // Once this line is printed, the folder exists and the first row is about to run.
+    // Once this line is printed, the directory exists and the first row is about to run.
     let mut said = String::new();
     let mut lines = BufReader::new(child.stderr.take().unwrap());
     while !said.contains("writes") {
@@ -142,7 +142,7 @@ fn ratios_pair_their_rows_and_leave_a_result() {
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
     let rows = report["rows"].as_array().unwrap();
     assert_eq!(rows.len(), 2 * 4, "two works with two rows each, twice");
-    // A machine that stands still may take all of so short a turn.
+    // A host stall may cover all of so short a trial.
     let moved = |row: &Value| row["bytes"].as_u64().unwrap() > 0;
     let has_moved = |row: &Value| rows.iter().any(|it| it["name"] == row["name"] && moved(it));
     assert!(rows.iter().all(has_moved), "{rows:?}");

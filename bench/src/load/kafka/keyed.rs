@@ -18,7 +18,7 @@ use crate::load::records::Source;
 
 /// The requests have this many distinct records for each partition, so that chance leaves none out.
 const RECORDS_PER_PARTITION: usize = 16;
-/// The most bytes that those records may take, over all partitions.
+/// Maximum bytes that those records may take, over all partitions.
 const RECORDS_BYTES_MAX: usize = 256 << 20;
 /// A leader counts as unreachable by keys if none of this many in a row belongs to it.
 const KEYS_TRIED: usize = 1 << 20;
@@ -36,7 +36,7 @@ pub struct Splitter<'a> {
     /// The address of each partition's leader.
     leaders: &'a [SocketAddr],
     source: Source<'a>,
-    /// Number of records without a key so far. They go to the partitions in turn.
+    /// Number of records without a key so far. They go to the partitions round-robin.
     unkeyed: usize,
 }
 

@@ -1,15 +1,12 @@
-//! The command `lookup` measures how long it takes to find an offset or a time in a large segment,
-//! and how much is read for it.
+//! The command `lookup` measures the latency and the I/O of offset and time lookups in a full
+//! segment of small records.
 //!
-//! The segment is full and has small records. A lookup in cached files should take microseconds: a
-//! binary search in memory, and a read of 8 KiB from the page cache. A cold one should add a read
-//! from the device, and the very first one also reads the indexes.
+//! A hot lookup should take microseconds: a binary search in memory and an 8 KiB read from the page
+//! cache. A cold one adds a device read, and the first one also loads the indexes.
 //!
-//! One thread does one lookup after another at random places, with the library's own lookups on
-//! plain system calls, without a server or a network. Every answer is checked. For cold lookups,
-//! the files are dropped from the page cache each time, and it is checked that they are gone. For
-//! first lookups, the log is also opened anew, so that none of its indexes are in memory. It is a
-//! single pass, which gives a first impression.
+//! One thread calls the library's lookups at random positions, on plain system calls, and checks
+//! every result. Before each cold lookup the files are evicted from the page cache, which is
+//! verified. Before each first lookup the log is also reopened. There is only one pass.
 
 mod segment;
 
@@ -47,11 +44,11 @@ enum By {
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 enum State {
-    /// The files are in the page cache, and the indexes in this process.
+    /// The files are in the page cache, and the indexes are loaded.
     Hot,
-    /// No page of the files is cached, but the indexes are in this process.
+    /// The files are not cached, but the indexes are loaded.
     Cold,
-    /// No page of the files is cached, and the log was just opened, without its indexes.
+    /// The files are not cached, and the log was just opened, without its indexes.
     First,
 }
 
@@ -71,9 +68,8 @@ struct Row {
     state: State,
     latency: Summary,
     reads_per_lookup: f64,
-    /// Bytes that a lookup has read.
     bytes_per_lookup: f64,
-    /// Bytes that the device has read for a lookup. They are more because of read-ahead.
+    /// Bytes that the device read per lookup, including read-ahead.
     device_bytes_per_lookup: Option<f64>,
     /// Reasons why the row is not valid; empty if it is.
     invalid: Vec<String>,
@@ -96,8 +92,8 @@ struct Report<'a> {
 
 #[derive(Args, Clone, Debug, Serialize)]
 pub struct Lookup {
-    /// Directory to measure in; a temporary folder is made there and removed at the end
-    /// [default: the build's target folder; the current folder for an installed program]
+    /// Directory to measure in; a temporary directory is created there and removed at the end
+    /// [default: the build's target directory; the current directory for an installed program]
     #[arg(long, value_name = "DIR")]
     pub dir: Option<PathBuf>,
     /// Print the result and the environment as JSON instead of a table
@@ -119,10 +115,10 @@ pub struct Lookup {
     /// Number of lookups with the files dropped from the page cache before each
     #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u64).range(1..))]
     pub cold_lookups: u64,
-    /// Number of lookups in a log that is opened anew before each, with its files dropped as well
+    /// Number of lookups with the log reopened and its files dropped before each
     #[arg(long, default_value_t = 500, value_parser = clap::value_parser!(u64).range(1..))]
     pub first_lookups: u64,
-    /// Seed for the random choice of the places to look up
+    /// Seed for the random positions to look up
     #[arg(long, default_value_t = 1)]
     pub seed: u64,
 }
@@ -177,7 +173,7 @@ fn run(flags: &Lookup, dir: &Path) -> io::Result<()> {
     print(flags, &report)
 }
 
-/// Bytes that are read twice with `O_DIRECT`, to find a cache below this kernel.
+/// Bytes that are read twice with `O_DIRECT`, to detect a cache in the host or the controller.
 const BELOW_BYTES: u64 = 256 << 20;
 
 fn write(flags: &Lookup, dir: &Path) -> io::Result<Segment> {
@@ -214,8 +210,7 @@ fn measure(
         State::Cold => flags.cold_lookups,
         State::First => flags.first_lookups,
     };
-    // Brings the indexes into this process. `State::First` opens the log anew before each lookup,
-    // because it measures how they are read.
+    // Loads the indexes. `State::First` discards them again before each lookup.
     find(segment, by, dice.below(segment.records()))?;
     let (counters, others) = (device.counters(), Others::watch(Vec::new()));
     for _ in 0..count {

@@ -1,6 +1,5 @@
-//! The segment under test. It is written through the library's log and searched with the library's
-//! lookups, in this thread and on plain system calls. This file counts what a lookup reads;
-//! `lookup` measures its time.
+//! The segment under test. It is written and searched through the library's log, in this thread and
+//! on plain system calls. The reads of each lookup are counted.
 
 use std::fs::File;
 use std::io;
@@ -24,10 +23,9 @@ use ringlog::types::{AckLevel, Offset};
 pub const FIRST_TIME_MS: i64 = 1_700_000_000_000;
 const TOPIC_ID: &str = "bG9va3VwLWJlbmNobWFyaw";
 const POOL_BYTES: usize = 64 << 20;
-/// The most bytes that the fetch behind an offset lookup would ask for.
+/// Maximum bytes that the fetch behind an offset lookup would ask for.
 const FETCH_BYTES: u32 = 1 << 20;
 
-/// Sizes of the segment, of its records and of its batches.
 #[derive(Copy, Clone, Debug)]
 pub struct Shape {
     pub segment_bytes: u64,
@@ -35,7 +33,6 @@ pub struct Shape {
     pub batch_bytes: usize,
 }
 
-/// The reads that one lookup needed, and their bytes.
 #[derive(Copy, Clone, Debug, Default)]
 pub struct Reads {
     pub reads: u64,
@@ -59,8 +56,7 @@ fn other(what: impl std::fmt::Display) -> io::Error {
 }
 
 impl Segment {
-    /// Writes the segment and the beginning of the next one, which seals it. Then opens the log
-    /// anew.
+    /// Writes the segment and the start of the next one, which seals it. Then reopens the log.
     pub fn write(dir: &Path, shape: Shape, wrote: impl Fn(u64)) -> io::Result<Segment> {
         let config = LogConfig {
             segment_bytes: shape.segment_bytes,

@@ -1,12 +1,12 @@
-//! The axes of a picture: where a value lies, and which round numbers stand beside it.
+//! Chart axes: the mapping from values to pixels, and the choice of ticks.
 
 use super::text::number;
 
-/// Values that can be drawn. Measurements never lie outside this range, where labels would have too
-/// many digits.
+/// The range of drawable values. Measurements never exceed it, and labels outside it would be too
+/// long.
 pub const DRAWABLE: std::ops::RangeInclusive<f64> = 1e-6..=1e12;
 
-/// One axis: the values at its two ends, and the pixels where these lie.
+/// One axis: the values at its two ends, and their pixel positions.
 #[derive(Clone, Copy, Debug)]
 pub struct Axis {
     pub is_even: bool,
@@ -28,14 +28,14 @@ impl Axis {
         (self.values.0..=self.values.1).contains(&value)
     }
 
-    /// Pixels between a value and ten times as much.
+    /// Pixels per decade.
     fn decade(&self) -> f64 {
         (self.at(self.values.0 * 10.0) - self.pixels.0).abs()
     }
 }
 
-/// Returns a number of the series 1, 2, 5, 10, 20, 50, ... by its place, from 0 on. Places below 0
-/// have 0.5, 0.2, 0.1, ...
+/// Returns the element at `place` of the series 1, 2, 5, 10, 20, ... Negative indexes give 0.5,
+/// 0.2, 0.1, ...
 pub fn round_number(place: i32) -> f64 {
     let first = [1.0, 2.0, 5.0][place.rem_euclid(3) as usize];
     match place.div_euclid(3) {
@@ -45,14 +45,14 @@ pub fn round_number(place: i32) -> f64 {
     }
 }
 
-/// Finds the greatest number of that series that is not above `value`, and returns its place.
+/// The index of the greatest element of that series that is at most `value`.
 pub fn round_place(value: f64) -> i32 {
     let decade = value.log10().floor() as i32 * 3;
     let places = (decade - 1..decade + 4).rev();
     places.into_iter().find(|place| round_number(*place) <= value).unwrap_or(decade)
 }
 
-/// Chooses round numbers for a vertical axis, at least 26 pixels apart.
+/// Chooses ticks for the y axis, at least 26 pixels apart.
 pub fn upward(axis: &Axis) -> Vec<f64> {
     let decade = axis.decade();
     let step = match decade * 0.3 {
@@ -64,7 +64,7 @@ pub fn upward(axis: &Axis) -> Vec<f64> {
     chosen.filter(|value| axis.holds(*value)).collect()
 }
 
-/// Chooses round numbers for an even axis, in at most `most` equal steps from 0 on.
+/// Chooses ticks for a linear axis, in at most `most` equal steps from 0.
 pub fn even(axis: &Axis, most: f64) -> Vec<f64> {
     let least = axis.values.1 / most;
     let place = round_place(least);
@@ -75,7 +75,7 @@ pub fn even(axis: &Axis, most: f64) -> Vec<f64> {
     (0..=most as usize).map(|at| at as f64 * step).filter(|value| axis.holds(*value)).collect()
 }
 
-/// Lists the round numbers of an axis, the most useful labels first: 10 and 100, then 50, then 20.
+/// Lists the ticks of a logarithmic axis by priority: 10 and 100, then 50, then 20.
 pub fn decades_first(axis: &Axis) -> Vec<f64> {
     let places = round_place(axis.values.0)..=round_place(axis.values.1);
     let mut places: Vec<i32> = places.collect();
@@ -83,7 +83,7 @@ pub fn decades_first(axis: &Axis) -> Vec<f64> {
     places.into_iter().map(round_number).filter(|value| axis.holds(*value)).collect()
 }
 
-/// Names a percentile by the number of records to one that is slower: "p99.9" for 1,000.
+/// Names the percentile that one in `records` exceeds: "p99.9" for 1,000.
 pub fn percentile(records: f64) -> String {
     let decimals = (records.log10().ceil() as i32 - 2).max(1);
     format!("p{}", number(100.0 - 100.0 / records, decimals + 2))

@@ -1,7 +1,7 @@
-//! Draws curves as SVG, in the size of a page or of a phone.
+//! Draws line charts as SVG, for a wide or a narrow screen.
 //!
-//! The recommended line is thick. Names stand at the ends of the lines. Where a policy stops at
-//! some rate, a dotted line leads to its name above the picture.
+//! The recommended line is thick, and each line is labelled at its end. A dotted line leads to a
+//! policy's peak throughput, which is labelled above the chart.
 
 use std::fmt::Write as _;
 
@@ -11,10 +11,10 @@ use super::labels::{Area, Point, Taken, short_names, spread, width, wrap};
 use super::text::{escape, keep_units, number};
 use crate::answer::{Curves, Line, Scale};
 
-/// The most lines in a picture. More could not be told apart.
+/// More lines could not be distinguished.
 const LINES_MAX: usize = 5;
 
-/// A finished picture: its size in pixels, and the content of its `<svg>` element.
+/// A finished chart: its size in pixels, and the content of its `<svg>` element.
 pub struct Drawing {
     pub width: f64,
     pub height: f64,
@@ -28,8 +28,8 @@ pub fn drawn(curves: &Curves) -> impl Iterator<Item = &Line> {
     curves.lines.iter().filter(has_course).take(LINES_MAX)
 }
 
-/// Draws a picture, or returns `None` if it would be empty. `names` are those of the lines in all
-/// pictures, the recommended one first: they give a policy the same colour in each picture.
+/// Draws a chart, or returns `None` if it would be empty. `names` lists the lines of all charts, so
+/// that a policy has the same colour in each.
 pub fn draw(curves: &Curves, names: &[&str], size: Size) -> Option<Drawing> {
     let courses = courses(curves, names, size);
     if courses.is_empty() {
@@ -51,26 +51,26 @@ pub fn draw(curves: &Curves, names: &[&str], size: Size) -> Option<Drawing> {
     Some(Drawing { width: size.width, height: picture.frame.height().ceil(), svg: picture.svg.0 })
 }
 
-/// A line as it is drawn.
+/// A line, prepared for drawing.
 struct Course {
     name: String,
     /// The number of its colour, from 1 on.
     color: usize,
     is_best: bool,
     has_dots: bool,
-    /// Neighbouring points that were measured. A gap remains where one is missing.
+    /// Runs of consecutive measured points. A missing point leaves a gap.
     runs: Vec<Vec<Point>>,
-    /// The rate at which a policy stops.
+    /// The policy's peak throughput.
     stop: Option<f64>,
 }
 
 impl Course {
-    /// The last point, where the line's name stands.
+    /// The last point, where the line is labelled.
     fn end(&self) -> Option<Point> {
         self.runs.last()?.last().copied()
     }
 
-    /// The value at some place, also between two points.
+    /// The y value at `x`, interpolated between points.
     fn value(&self, x: f64, across: &Axis) -> Option<f64> {
         let holds = |ends: &&[Point]| ends[0].0 <= x && x <= ends[1].0;
         let ends = self.runs.iter().find_map(|run| run.windows(2).find(holds));
@@ -83,7 +83,7 @@ impl Course {
     }
 }
 
-/// The points of a line that can be drawn, cut where a value is missing.
+/// The drawable points of a line, split where a value is missing.
 fn runs(line: &Line, scale: Scale) -> Vec<Vec<Point>> {
     let mut points = line.points.clone();
     points.retain(|(x, _)| frame::lies_across(*x, scale));
@@ -92,7 +92,7 @@ fn runs(line: &Line, scale: Scale) -> Vec<Vec<Point>> {
     runs.filter(|run| !run.is_empty()).map(<[Point]>::to_vec).collect()
 }
 
-/// The rate at which a line stops, if the picture is about rates.
+/// The line's peak throughput, if the x axis shows rates.
 fn stop(line: &Line, scale: Scale) -> Option<f64> {
     line.stops_at.filter(|rate| scale == Scale::Rates && DRAWABLE.contains(rate))
 }
@@ -118,12 +118,10 @@ fn courses(curves: &Curves, names: &[&str], size: Size) -> Vec<Course> {
     courses
 }
 
-/// A picture while it is drawn.
 struct Picture<'a> {
     curves: &'a Curves,
     frame: Frame,
     courses: Vec<Course>,
-    /// Places where no other label should stand.
     taken: Taken,
     svg: Svg,
 }
@@ -219,7 +217,7 @@ impl Picture<'_> {
         }
     }
 
-    /// Names stand to the right of the lines. A line that ends earlier is led to its name.
+    /// Labels the lines on the right. A line that ends early gets a leader line to its label.
     fn names(&mut self) {
         let ends = self.courses.iter().filter(|course| course.stop.is_none());
         let ends = ends.filter_map(|course| Some((course, self.at(course.end()?))));
@@ -238,8 +236,8 @@ impl Picture<'_> {
         }
     }
 
-    /// Dotted lines lead to the rates at which policies stop. The highest rate has the highest
-    /// name, so that no line crosses a name.
+    /// Draws dotted lines to the peak throughputs. The highest rate has the topmost label, so that
+    /// no line crosses a label.
     fn stops(&mut self) {
         let mut stops: Vec<(f64, &Course)> =
             self.courses.iter().filter_map(|course| Some((course.stop?, course))).collect();
@@ -249,7 +247,7 @@ impl Picture<'_> {
         let long = |(stop, course): &(f64, &Course)| {
             format!("{} stops at {}", course.name, number(*stop, 2))
         };
-        // A name may begin a little to the left of the picture: the page has a margin there.
+        // A name may begin a little to the left of the chart: the page has a margin there.
         let is_long = stops.iter().all(|stop| width(&long(stop), font) <= place(stop.0) + 12.0);
         let top = self.frame.top;
         for (row, (stop, course)) in stops.iter().enumerate() {
@@ -268,7 +266,7 @@ impl Picture<'_> {
         }
     }
 
-    /// The limit's name stands in the zone, where the fewest lines cross it.
+    /// Places the limit's label in the zone, where the fewest lines cross it.
     fn limit_name(&mut self) {
         let Some((right, limit)) = self.zone_corner() else { return };
         let Frame { left, top, size, .. } = self.frame;
@@ -289,8 +287,8 @@ impl Picture<'_> {
         }
     }
 
-    /// Writes the value that decides beside the recommended line: at the first rate that breaks the
-    /// limit, or else at the place that was asked about. It is left out where there is no room.
+    /// Labels the decisive value of the recommended line: at the first rate that breaks the limit,
+    /// or else at the x that the user asked about. The label is omitted if there is no free space.
     fn value(&mut self) {
         let Some(best) = self.courses.iter().find(|course| course.is_best) else { return };
         let limit = frame::limit(self.curves).unwrap_or(f64::INFINITY);
@@ -323,7 +321,7 @@ impl Picture<'_> {
     }
 }
 
-/// The text of a picture, element by element.
+/// The SVG elements of a chart.
 #[derive(Default)]
 struct Svg(String);
 
@@ -357,7 +355,6 @@ fn unit(axis: &str) -> &'static str {
     unit.map_or("", |(_, short)| short)
 }
 
-/// A tenth of a pixel is as exact as anybody sees.
 fn pixels(value: f64) -> f64 {
     (value * 10.0).round() / 10.0
 }

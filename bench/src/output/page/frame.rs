@@ -1,4 +1,4 @@
-//! Lays out a picture: where its edges and axes are, and the labels along them.
+//! Lays out a line chart: its edges, axes and tick labels.
 
 use super::axis::{self, Axis, DRAWABLE};
 use super::labels::{Point, REGULAR, width, wrap};
@@ -7,16 +7,16 @@ use crate::answer::{Curves, Scale};
 
 /// Pixels from one line of text to the next.
 pub const LINE_HEIGHT: f64 = 18.0;
-/// Pixels from one policy's name above the picture to the next.
+/// Pixels between two peak-throughput labels above the chart.
 pub const FLAG_HEIGHT: f64 = 21.0;
-/// Pixels above a limit, at least: three lines of text fit there.
+/// Minimum pixels above a limit, enough for three lines of text.
 const ZONE_HEIGHT: f64 = 66.0;
-/// Pixels between the outermost values and the edge of the picture.
+/// Pixels between the outermost values and the edge of the chart.
 const MARGIN: f64 = 12.0;
 /// Pixels between a label and the line that it names.
 pub const GAP: f64 = 8.0;
 
-/// The width of a picture and the size of its text, in pixels.
+/// The width of a chart and the size of its text, in pixels.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Size {
     pub width: f64,
@@ -26,16 +26,16 @@ pub struct Size {
 pub const WIDE: Size = Size { width: 780.0, font: 14.0 };
 pub const NARROW: Size = Size { width: 358.0, font: 15.0 };
 
-/// The lines of a picture, as far as the axes depend on them.
+/// The data that determines the ranges of the axes.
 pub struct Extent {
     pub points: Vec<Point>,
-    /// The rates at which policies stop.
+    /// The peak throughputs.
     pub stops: Vec<f64>,
     /// The width of the names to the right of the lines.
     pub names: f64,
 }
 
-/// A label below the picture, and the grid line that it belongs to.
+/// A label of the x axis, and the position of its grid line.
 pub struct Tick {
     pub line: f64,
     pub x: f64,
@@ -43,7 +43,7 @@ pub struct Tick {
     pub is_asked: bool,
 }
 
-/// The layout of a picture, in pixels from its upper left corner.
+/// The layout of a chart, in pixels from its upper left corner.
 pub struct Frame {
     pub size: Size,
     pub top: f64,
@@ -52,15 +52,14 @@ pub struct Frame {
     pub right: f64,
     pub up: Axis,
     pub across: Axis,
-    /// Lines of text above the picture: they say what its height means.
+    /// The lines of the y axis's title, above the chart.
     pub title: Vec<String>,
-    /// Lines of text below the picture: they say what its width means.
+    /// The lines of the x axis's title, below the chart.
     pub caption: Vec<String>,
-    /// The height at which the caption's first line stands.
+    /// The y position of the caption's first line.
     pub caption_at: f64,
-    /// Heights of the horizontal grid lines, with their labels.
+    /// The y positions of the horizontal grid lines, with their labels.
     pub rows: Vec<(f64, String)>,
-    /// Vertical grid lines with their labels.
     pub ticks: Vec<Tick>,
 }
 
@@ -70,7 +69,7 @@ impl Frame {
         let lines = title.len().max(1) as f64 - 1.0;
         let top = 32.0 + LINE_HEIGHT * lines + FLAG_HEIGHT * extent.stops.len() as f64;
         let bottom = top + if extent.stops.is_empty() { 292.0 } else { 250.0 };
-        // The value of the lowest point may stand below it.
+        // The margin leaves space for a label below the lowest point.
         let up = up(curves, extent, (bottom - 2.0 * MARGIN, top + MARGIN));
         let rows: Vec<(f64, String)> =
             axis::upward(&up).into_iter().map(|value| (up.at(value), number(value, 12))).collect();
@@ -106,12 +105,11 @@ impl Frame {
     }
 }
 
-/// The place on the horizontal axis that the question is about, if it can be drawn.
+/// The x value that the user asked about, if it is drawable.
 pub fn asked(curves: &Curves) -> Option<f64> {
     curves.asked.filter(|asked| lies_across(*asked, curves.scale))
 }
 
-/// The limit, if it can be drawn.
 pub fn limit(curves: &Curves) -> Option<f64> {
     curves.limit.as_ref().map(|limit| limit.value).filter(|value| DRAWABLE.contains(value))
 }
@@ -125,8 +123,7 @@ pub fn lies_across(value: f64, scale: Scale) -> bool {
     }
 }
 
-/// The vertical axis. It goes from one round number to another, with room for the limit's name
-/// above the limit.
+/// The y axis. It ends at round numbers, and leaves space for the limit's label above the limit.
 fn up(curves: &Curves, extent: &Extent, pixels: (f64, f64)) -> Axis {
     let limit = limit(curves);
     let values = extent.points.iter().map(|point| point.1).chain(limit);
@@ -151,8 +148,7 @@ fn up(curves: &Curves, extent: &Extent, pixels: (f64, f64)) -> Axis {
     between(places)
 }
 
-/// The horizontal axis. It goes from the lowest value to the highest, or from 0 on if it shows
-/// time.
+/// The x axis. It spans the values, and starts at 0 if it shows time.
 fn across(curves: &Curves, extent: &Extent, pixels: (f64, f64)) -> Axis {
     let values = extent.points.iter().map(|point| point.0);
     let values = values.chain(extent.stops.iter().copied()).chain(asked(curves));
@@ -166,7 +162,6 @@ fn across(curves: &Curves, extent: &Extent, pixels: (f64, f64)) -> Axis {
     Axis { is_even, values, pixels }
 }
 
-/// The lowest and the highest value.
 fn range(values: impl Iterator<Item = f64>) -> Option<(f64, f64)> {
     values.fold(None, |range, value| match range {
         None => Some((value, value)),
@@ -174,13 +169,13 @@ fn range(values: impl Iterator<Item = f64>) -> Option<(f64, f64)> {
     })
 }
 
-/// A phone has no room for large rates: they are counted in thousands there.
+/// The divisor of the x labels: a narrow screen shows large rates in thousands.
 fn unit(across: &Axis, scale: Scale, size: Size) -> f64 {
     let is_large = across.values.0 >= 1e3 && across.values.1 >= 1e5;
     if size == NARROW && scale == Scale::Rates && is_large { 1e3 } else { 1.0 }
 }
 
-/// Says what the picture's width means, and what was asked for.
+/// The title of the x axis, with the value that the user asked about.
 fn caption(curves: &Curves, size: Size, unit: f64) -> String {
     let text = match curves.scale {
         Scale::Percentiles if size == NARROW => "of the records take longer",
@@ -198,8 +193,8 @@ fn caption(curves: &Curves, size: Size, unit: f64) -> String {
     }
 }
 
-/// Chooses the labels below the picture. The place that was asked about always has one, then the
-/// rates that were measured. Other round numbers fill what is empty.
+/// Chooses the x labels: first the value that the user asked about, then the measured rates, then
+/// round numbers where there is space.
 fn ticks(curves: &Curves, extent: &Extent, across: &Axis, size: Size, unit: f64) -> Vec<Tick> {
     let mut ticks: Vec<Tick> = Vec::new();
     let widest =

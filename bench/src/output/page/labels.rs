@@ -1,11 +1,11 @@
-//! Finds room for the labels of a picture: how wide a text is, how to shorten it, where it fits.
+//! Measures, shortens and places chart labels.
 //!
-//! Nobody knows the reader's font, so widths are those of DejaVu Sans Bold, a wide one.
+//! The reader's font is unknown, so widths are those of a wide one, DejaVu Sans Bold.
 
-/// Regular letters are narrower than bold ones by this factor.
+/// Regular characters are narrower than bold ones by this factor.
 pub const REGULAR: f64 = 0.9;
 
-/// Widths of the characters from the blank to the tilde, in hundredths of the font size.
+/// Widths of the characters from the space to the tilde, in hundredths of the font size.
 const WIDTHS: [u8; 95] = [
     35, 46, 52, 84, 70, 100, 87, 31, 46, 46, 52, 84, 38, 42, 38, 37, 70, 70, 70, 70, 70, 70, 70,
     70, 70, 70, 40, 40, 84, 84, 84, 58, 100, 77, 76, 73, 83, 68, 68, 82, 84, 37, 37, 77, 64, 100,
@@ -29,7 +29,7 @@ pub fn width(text: &str, font: f64) -> f64 {
     text.chars().map(hundredths).sum::<f64>() * font / 100.0
 }
 
-/// Leaves out the middle of a text that is wider than `room`.
+/// Elides the middle of a text that is wider than `room`.
 pub fn cut(text: &str, font: f64, room: f64) -> String {
     if width(text, font) <= room {
         return text.to_string();
@@ -48,8 +48,8 @@ pub fn cut(text: &str, font: f64, room: f64) -> String {
     fitting.unwrap_or_else(|| ELLIPSIS.to_string())
 }
 
-/// Breaks a text into as few lines as fit into `room`, of nearly the same length. A word that is
-/// wider than that is cut.
+/// Wraps a text into the fewest lines of similar length that fit into `room`. A wider word is
+/// elided.
 pub fn wrap(text: &str, font: f64, room: f64) -> Vec<String> {
     let words = text.split(' ').filter(|word| !word.is_empty());
     let words: Vec<String> = words.map(|word| cut(word, font, room)).collect();
@@ -80,8 +80,8 @@ fn fill(words: &[String], font: f64, room: f64) -> Vec<String> {
     lines
 }
 
-/// Shortens names until they fit, and keeps them apart: "interval:10ms" may become "interval", but
-/// not where "interval:50ms" stands beside it.
+/// Shortens names until they fit, and keeps them distinct: "interval:10ms" becomes "interval" only
+/// if there is no "interval:50ms".
 pub fn short_names(names: &[&str], font: f64, room: f64) -> Vec<String> {
     let parts: [fn(&str) -> &str; 3] = [
         |name| name,
@@ -106,12 +106,12 @@ pub fn short_names(names: &[&str], font: f64, room: f64) -> Vec<String> {
     short
 }
 
-/// Moves labels up and down until they are `apart`, each as near to its wanted place as can be.
+/// Moves labels vertically until they are `apart`, each as little as possible.
 pub fn spread(wanted: &[f64], apart: f64, (low, high): (f64, f64)) -> Vec<f64> {
     let mut order: Vec<usize> = (0..wanted.len()).collect();
     order.sort_by(|a, b| wanted[*a].total_cmp(&wanted[*b]));
-    // Labels that would touch form a block, which lies around the middle of their wanted places.
-    // Places count without the labels above them, so those of a block are all the same.
+    // Labels that would overlap form a block, centred on their wanted positions. Positions exclude
+    // the height of the labels above, so all labels of a block have the same one.
     let mut blocks: Vec<(f64, usize)> = Vec::new();
     for (rank, label) in order.iter().enumerate() {
         let mut block = (wanted[*label] - apart * rank as f64, 1);
@@ -152,7 +152,7 @@ impl Area {
     }
 }
 
-/// Remembers what is drawn already, so that a label finds a free place.
+/// Records what has been drawn, so that a label can find free space.
 #[derive(Default)]
 pub struct Taken {
     points: Vec<Point>,
@@ -160,7 +160,7 @@ pub struct Taken {
 }
 
 impl Taken {
-    /// Notes a line as points so close together that no label slips between them.
+    /// Records a line as points so dense that no label fits between them.
     pub fn add_line(&mut self, line: &[Point]) {
         for ends in line.windows(2) {
             let [(x1, y1), (x2, y2)] = [ends[0], ends[1]];
@@ -187,7 +187,7 @@ impl Taken {
 
     fn count(&self, place: &Area) -> usize {
         let labels = self.areas.iter().filter(|area| place.touches(area)).count();
-        // A label on a label can't be read, one on a line can.
+        // A label is unreadable on another label, but readable on a line.
         labels * 1_000 + self.points.iter().filter(|point| place.holds(**point)).count()
     }
 }

@@ -1,6 +1,5 @@
-//! An answer as a page: one HTML file with its pictures, for a phone, a desk or paper.
-//!
-//! It needs no network, and a script only to sort the measurements.
+//! Renders a report as one self-contained HTML file, for phones, desktops and print. Its only
+//! script sorts the table of trials.
 
 mod axis;
 mod curves;
@@ -17,22 +16,20 @@ use crate::answer::{Answer, Curves, Picture, Sentence};
 pub use standalone::Chart;
 use text::{capitalized, escape, plain, prose};
 
-/// Colours, lines and text of the pictures. A picture that stands alone has them inside.
+/// The charts' styles, which standalone SVG files embed too.
 const PICTURE_STYLE: &str = include_str!("picture.css");
 const STYLE: &str = include_str!("style.css");
 const SCRIPT: &str = include_str!("script.js");
 
-/// Most letters of a short headline. A longer one is a whole sentence, and set in smaller letters.
+/// A headline with more characters is set in a smaller font.
 const SHORT: usize = 36;
 
-/// Everything that a page shows.
 pub struct Sheet<'a> {
     /// The name of the browser's tab.
     pub title: &'a str,
     pub answer: &'a Answer,
     /// The command that repeats the run.
     pub command: &'a str,
-    /// Facts about the machine, each with its name.
     pub machine: &'a [(String, String)],
     pub warnings: &'a [String],
     pub measurements: &'a Measurements,
@@ -40,11 +37,10 @@ pub struct Sheet<'a> {
     pub day: &'a str,
 }
 
-/// Every single measurement, as a table.
+/// The table of all trials.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Measurements {
     pub heads: Vec<Head>,
-    /// One cell for each head.
     pub rows: Vec<Vec<String>>,
 }
 
@@ -55,7 +51,6 @@ pub struct Head {
     pub is_minor: bool,
 }
 
-/// The whole HTML file.
 pub fn page(sheet: &Sheet<'_>) -> String {
     let answer = sheet.answer;
     let mut html = format!(
@@ -91,8 +86,8 @@ pub fn page(sheet: &Sheet<'_>) -> String {
     html
 }
 
-/// Each picture as an SVG file for a README, under a name of its own. The file follows light and
-/// dark mode by itself.
+/// Draws each chart as an SVG file with a unique name, for a README. The files follow light and
+/// dark mode.
 pub fn pictures(answer: &Answer) -> Vec<Chart> {
     let mut charts: Vec<Chart> = Vec::new();
     let names = names(answer);
@@ -109,7 +104,6 @@ pub fn pictures(answer: &Answer) -> Vec<Chart> {
     charts
 }
 
-/// The pictures that have lines.
 fn all_curves(answer: &Answer) -> impl Iterator<Item = &Curves> {
     answer.pictures.iter().filter_map(|picture| match picture {
         Picture::Curves(curves) => Some(curves),
@@ -117,7 +111,7 @@ fn all_curves(answer: &Answer) -> impl Iterator<Item = &Curves> {
     })
 }
 
-/// Names of the drawn lines in all pictures: their order gives them their colours.
+/// Names of the drawn lines in all charts: their order gives them their colours.
 fn names(answer: &Answer) -> Vec<&str> {
     let mut names: Vec<&str> = Vec::new();
     for line in all_curves(answer).flat_map(curves::drawn) {
@@ -128,12 +122,10 @@ fn names(answer: &Answer) -> Vec<&str> {
     names
 }
 
-/// A section's headline, or nothing if it has none.
 fn heading(title: &str) -> String {
     if title.is_empty() { String::new() } else { format!("<h2>{}</h2>\n", prose(title)) }
 }
 
-/// A paragraph, or nothing if its text is empty.
 fn paragraph(class: &str, text: &str) -> String {
     match text.is_empty() {
         true => String::new(),
@@ -141,8 +133,7 @@ fn paragraph(class: &str, text: &str) -> String {
     }
 }
 
-/// The top of the page: what disturbed the run, the question, the answer, and the commands that
-/// follow from it.
+/// The top of the page: warnings, the question, the result, and the commands to run next.
 fn header(html: &mut String, sheet: &Sheet<'_>) {
     let answer = sheet.answer;
     html.push_str("<header>\n");
@@ -165,8 +156,7 @@ fn header(html: &mut String, sheet: &Sheet<'_>) {
         let _ = writeln!(html, "<p><b>{}{colon}</b> {}</p>", prose(lead), prose(text));
     }
     if !answer.next.is_empty() {
-        // The purpose of a command stands above it as a shell comment, so that people can copy all
-        // of it.
+        // A command's purpose is a shell comment above it, so that the whole block can be copied.
         html.push_str("<pre>");
         for (at, Sentence { lead, text }) in answer.next.iter().enumerate() {
             let lead = lead.trim_end_matches(':').replace('\n', " ");
@@ -181,8 +171,7 @@ fn header(html: &mut String, sheet: &Sheet<'_>) {
     html.push_str("</header>\n\n");
 }
 
-/// Three folded parts for readers who want to know more: how it was measured, where, and every
-/// measurement.
+/// Three collapsed sections: the method, the machine, and every trial.
 fn details(html: &mut String, sheet: &Sheet<'_>) {
     let mut method: String =
         sheet.answer.method.iter().map(|text| format!("<p>{}</p>\n", prose(text))).collect();
@@ -210,14 +199,14 @@ fn details(html: &mut String, sheet: &Sheet<'_>) {
     }
 }
 
-/// A part that opens when its title is pressed; it is left out if it is empty.
+/// Adds a collapsed section, unless it is empty.
 fn fold(html: &mut String, title: &str, inside: &str) {
     if !inside.is_empty() {
         let _ = write!(html, "<details>\n<summary>{title}</summary>\n{inside}</details>\n\n");
     }
 }
 
-/// A picture for a page and one for a phone. The style shows one of them.
+/// Draws a chart for wide and for narrow screens. The style sheet shows one of them.
 fn both_sizes(curves: &Curves, names: &[&str]) -> String {
     let spoken = if curves.spoken.is_empty() { &curves.title } else { &curves.spoken };
     let mut html = format!("<div role=\"img\" aria-label=\"{}\">\n", escape(&plain(spoken)));
@@ -236,7 +225,7 @@ fn both_sizes(curves: &Curves, names: &[&str]) -> String {
     html + &paragraph("note", &line_count_note(curves))
 }
 
-/// Says that a picture lacks some of its lines. The text is empty if it has all.
+/// A note that a chart omits some of its lines; empty if it shows all.
 fn line_count_note(curves: &Curves) -> String {
     match (curves::drawn(curves).count(), curves.lines.len()) {
         (shown, all) if shown < all => format!("The chart shows {shown} of {all} lines."),
@@ -280,7 +269,7 @@ mod tests {
         }
     }
 
-    /// A label of a picture, read back from the page.
+    /// A label of a chart, read back from the page.
     #[derive(Debug)]
     struct Label {
         class: String,
@@ -314,7 +303,7 @@ mod tests {
         tags.map(label).collect()
     }
 
-    /// A picture with any scale, lines, limit and question.
+    /// A chart with any scale, lines, limit and question.
     fn random_picture(random: &mut Random) -> Curves {
         let names = ["group", "each", "dsync", "interval:10ms", "interval:50ms", "os", "os, again"];
         let scale = [Scale::Percentiles, Scale::Rates, Scale::Seconds][random.below(3) as usize];

@@ -1,5 +1,4 @@
-//! Maps of coloured squares, each with its figure. They are tables, so that a screen reader can
-//! read them aloud.
+//! Renders heatmaps as HTML tables, which screen readers can read.
 
 use std::fmt::Write as _;
 

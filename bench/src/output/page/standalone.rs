@@ -11,20 +11,19 @@ use crate::answer::{Bars, Picture, Squares, Tone};
 
 /// Pixels around a chart.
 const BORDER: f64 = 24.0;
-/// Pixels from one bar to the next, and from one row of squares to the next.
+/// Pixels from one bar or heatmap row to the next.
 const ROW_HEIGHT: f64 = 30.0;
 /// Pixels between a bar and the texts on its sides.
 const GAP: f64 = 8.0;
 
-/// The styles that only these files need. The page draws bars and squares as tables.
+/// The styles that only these files need, since the page renders bars and heatmaps as tables.
 const STYLE: &str = "svg text.label { fill: var(--text); } .right { text-anchor: end; }\n\
     .bar { fill: var(--bar); } .bar.best { fill: var(--c1); }\n\
     .bar.bound { fill: none; stroke: var(--bar); stroke-width: 2; }\n\
     .marked { stroke: var(--limit); stroke-width: 2; }\n";
 
-/// A chart as a file.
 pub struct Chart {
-    /// The file's name without its ending.
+    /// The file name without its extension.
     pub name: String,
     pub title: String,
     pub svg: String,
@@ -109,7 +108,7 @@ fn bars(chart: &Bars) -> Option<Drawing> {
     (!svg.is_empty()).then_some(Drawing { width: WIDE.width, height, svg })
 }
 
-/// Draws the grids one below the other, each square with its value and its comparison.
+/// Draws the grids of a heatmap one below the other, each cell with its value and its ratio.
 fn squares(chart: &Squares) -> Option<Drawing> {
     let rows = chart.grids.iter().flat_map(|grid| &grid.rows);
     let left = column_width(rows.map(|row| &row.name).chain([&chart.of]), 0.3) + GAP;
@@ -147,7 +146,7 @@ fn squares(chart: &Squares) -> Option<Drawing> {
     (!svg.is_empty()).then_some(Drawing { width: WIDE.width, height: top, svg })
 }
 
-/// The name of the CSS variable with a square's colour.
+/// The name of the CSS variable with a cell's colour.
 fn colour(tone: Tone) -> &'static str {
     match tone {
         Tone::MuchBetter => "much-better",

@@ -1,6 +1,5 @@
-//! The tables of the page: what the answer rests on, bars, and every measurement.
-//!
-//! Bars are a table too, so that a screen reader can read them aloud.
+//! The HTML tables: the report's table, bar charts, and every trial. Bar charts are tables so that
+//! screen readers can read them.
 
 use std::fmt::Write as _;
 
@@ -9,10 +8,10 @@ use super::labels::{REGULAR, width};
 use super::text::{escape, keep_units, prose};
 use crate::answer::{Bar, Bars, Entry, Table, Value};
 
-/// Letters in a word that never breaks. A longer one would push the figures off a phone.
+/// Longer words may break, because they would push the values off a narrow screen.
 const WORD_MAX: usize = 18;
 
-/// The table that the answer rests on: a row for each entry, with the recommended one marked.
+/// The report's table, with the recommended row marked.
 pub fn entries(table: &Table) -> String {
     let mut html = String::new();
     let longest = table.entries.iter().map(|entry| em(&entry.name)).fold(0.0, f64::max);
@@ -57,7 +56,7 @@ fn row(html: &mut String, table: &Table, entry: &Entry) {
     html.push_str("</tr>\n");
 }
 
-/// Draws horizontal bars, each with its text. The longest bar leaves room for the longest text.
+/// Draws horizontal bars with their labels. The longest bar leaves space for the longest label.
 pub fn bars(bars: &Bars) -> String {
     let longest = |text: fn(&Bar) -> &str| {
         let weight = |bar: &Bar| if bar.is_best { 1.0 } else { REGULAR };
@@ -136,7 +135,7 @@ fn em(text: &str) -> f64 {
     width(text, 1.0)
 }
 
-/// Breaks a column's title near its middle: a narrow column leaves more room for the others.
+/// Breaks a column's title near its middle, to keep the column narrow.
 fn in_two_lines(title: &str) -> String {
     let middle = title.len() / 2;
     let blanks = title.match_indices(' ').map(|(at, _)| at);
@@ -144,7 +143,7 @@ fn in_two_lines(title: &str) -> String {
         Some(at) => vec![&title[..at], &title[at + 1..]],
         None => vec![title],
     };
-    // A phone breaks only long titles again.
+    // Only long lines may break again on a narrow screen.
     let line = |line: &str| match line.len() <= WORD_MAX {
         true => escape(&line.replace(' ', "\u{a0}")),
         false => breakable(line),
@@ -152,7 +151,7 @@ fn in_two_lines(title: &str) -> String {
     lines.into_iter().map(line).collect::<Vec<String>>().join("<br>")
 }
 
-/// Lets a name break behind a colon where a phone is narrow, and a very long word anywhere.
+/// Allows line breaks after a colon on a narrow screen, and anywhere in a very long word.
 fn breakable(text: &str) -> String {
     let mut html = String::new();
     let text = keep_units(text);

@@ -1,7 +1,4 @@
-//! Turns text that people wrote into text that a page can hold.
-//!
-//! Names of policies, builds and files stand in single quotes in a sentence. The page shows them in
-//! the style of code.
+//! Escapes and formats text for HTML and SVG. Names in single quotes are set as code.
 
 /// Units that stay on one line with their number.
 const UNITS: [&str; 17] = [
@@ -22,7 +19,7 @@ pub fn escape(text: &str) -> String {
             '>' => safe.push_str("&gt;"),
             '"' => safe.push_str("&quot;"),
             '\n' | '\t' => safe.push(letter),
-            // A picture that holds one of these would be no valid file.
+            // These characters are invalid in XML.
             '\u{fffe}' | '\u{ffff}' => safe.push(char::REPLACEMENT_CHARACTER),
             letter if letter.is_control() => safe.push(char::REPLACEMENT_CHARACTER),
             letter => safe.push(letter),
@@ -52,7 +49,7 @@ pub fn plain(sentence: &str) -> String {
     pieces(sentence).into_iter().map(|(text, _)| keep_units(text)).collect()
 }
 
-/// Joins numbers and their units with a blank that does not break.
+/// Joins numbers and their units with a non-breaking space.
 pub fn keep_units(text: &str) -> String {
     let mut kept = String::with_capacity(text.len());
     for (at, word) in text.split(' ').enumerate() {
@@ -108,7 +105,8 @@ pub fn number(value: f64, digits: i32) -> String {
     text
 }
 
-/// Cuts a sentence into text and names. An apostrophe, as in "the policies' cost", quotes nothing.
+/// Splits a sentence into text and quoted names. An apostrophe, as in "the policies' cost", quotes
+/// nothing.
 fn pieces(sentence: &str) -> Vec<(&str, bool)> {
     let mut pieces = Vec::new();
     let mut rest = sentence;

@@ -1,4 +1,4 @@
-//! Puts the results of `compare` into sentences, a table and charts.
+//! The report of `compare`: sentences, a table and charts.
 
 use super::{Compare, Side};
 use crate::answer::ratio::{Comparison, Ratio, noun};
@@ -16,7 +16,6 @@ use crate::work::task::Case;
 /// The metrics by which the sides are compared, the most important one first.
 const METRICS: [Figure; 4] = [Figure::P50, Figure::Throughput, Figure::Cpu, Figure::P99];
 
-/// The two loads of a side.
 struct Loads {
     name: String,
     paced: Case,
@@ -30,9 +29,9 @@ impl Loads {
     }
 }
 
-/// Compares one side with the other. The verdict rests on the first metric that differs for sure,
-/// or else on the first one. A likely difference doesn't count here: even between equal servers,
-/// one of several metrics often seems to differ.
+/// Compares one side with the other. The verdict rests on the first metric with a significant
+/// difference, or else on the first metric. A merely likely difference does not count: even between
+/// equal servers, one of several metrics often shows one.
 fn compare(side: &Loads, other: &Loads, trials: Evidence<'_>) -> Option<Comparison> {
     let ratio = |metric| {
         Pair { row: side.of(metric), baseline: other.of(metric), rivals: 1 }.ratio(trials, metric)

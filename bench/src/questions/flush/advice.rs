@@ -24,7 +24,7 @@ impl<'a> Advice<'a> {
         }
     }
 
-    /// The policy that the answer is about.
+    /// The policy that the report is about.
     pub fn subject(self) -> Option<&'a Candidate> {
         match self {
             Advice::Use(candidate) | Advice::Nearest(candidate) => Some(candidate),

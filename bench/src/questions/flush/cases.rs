@@ -32,7 +32,7 @@ pub fn trial_seconds(flags: &Flush) -> f64 {
     flags.time.seconds.unwrap_or(1.0)
 }
 
-/// Returns true if there is time to measure more than the question needs.
+/// Returns true if there is time to measure more than the experiment needs.
 pub fn is_long(flags: &Flush) -> bool {
     flags.time.budget.map_or(flags.time.rounds.is_some(), |budget| budget >= LONG_S)
 }
@@ -85,12 +85,12 @@ pub fn closed_loop_span(flags: &Flush) -> Span {
     Span { seconds: trial_seconds(flags) * PEAK_TRIAL_SHARE, ..MOST }
 }
 
-/// The user's load, with as many records as the server takes.
+/// The user's load as a closed loop, at peak throughput.
 pub fn closed_loop(flags: &Flush, policy: &Policy) -> Case {
     produce(flags, policy, None, Vec::new())
 }
 
-/// The user's load at `rate` records a second. Segments are small only at the rates that the user
+/// The user's load at `rate` records per second. Segments are small only at the rates that the user
 /// named: at the rates of the search they would roll many times a second. With many partitions,
 /// even small ones would not fill, and one topic serves all rates.
 pub fn at_rate(flags: &Flush, policy: &Policy, rate: f64) -> Case {

@@ -1,4 +1,4 @@
-//! The pictures of the answer. Each title states a result.
+//! The charts of the report. Each title states a result.
 
 use super::Flush;
 use super::advice::Advice;

@@ -5,7 +5,7 @@ use std::str::FromStr;
 use crate::served::subject::flag_value;
 use crate::work::task::Loss;
 
-/// The longest name that the table has room for.
+/// The longest name that fits into the table.
 const NAME_MAX: usize = 14;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,7 +46,7 @@ impl Policy {
         ]
     }
 
-    /// The name in the table and in pictures: "group (journal)".
+    /// The name in the table and in charts: "group (journal)".
     pub fn label(&self) -> String {
         match self.method {
             Some(method) => format!("{} ({})", self.name, method.name),

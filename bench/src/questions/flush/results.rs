@@ -1,4 +1,4 @@
-//! Sums up the trials of each policy: everything that the advice and the answer rest on.
+//! Aggregates the trials of each policy: everything that the advice and the report rest on.
 
 use serde_json::{Value, json};
 
@@ -46,7 +46,7 @@ pub struct Candidate {
     /// Whether a power cut loses no more than the user accepts.
     pub is_safe: bool,
     pub max_rate: MaxRate,
-    /// The closed-loop throughput in records a second, at any latency.
+    /// The closed-loop throughput in records per second, at any latency.
     pub peak_rate: Option<f64>,
     pub syncs_per_s: Option<f64>,
     pub sync_wait_p99_ms: Option<f64>,

@@ -27,7 +27,7 @@ const PRECISION: f64 = 1.3;
 /// The same for a policy that loses too much.
 const COARSE_PRECISION: f64 = 1.7;
 const STEPS_MAX: usize = 7;
-/// Below this many requests a second, a short trial has too few samples.
+/// Below this many requests per second, a short trial has too few samples.
 const REQUESTS_PER_S_MIN: f64 = 200.0;
 /// The length of a search trial and of a confirming one, as shares of a trial at the user's rate.
 const SEARCH_TRIAL_SHARE: f64 = 0.3;
@@ -54,7 +54,7 @@ pub enum Cutoff {
     NotSearched,
 }
 
-/// The state of one policy's search. All rates are in records a second.
+/// The state of one policy's search. All rates are in records per second.
 #[derive(Clone, Debug, Default)]
 pub struct RateSearch {
     /// The highest rate that kept the limit.
@@ -270,7 +270,7 @@ mod tests {
     const BOUNDS: Bounds =
         Bounds { rate_min: 200.0, rate_max: 1e8, precision: PRECISION, steps_max: STEPS_MAX };
 
-    /// Searches a server that takes 150,000 records a second, and keeps the limit up to `knee`.
+    /// Searches a server that takes 150,000 records per second, and keeps the limit up to `knee`.
     fn search(knee: f64, bounds: Bounds) -> RateSearch {
         let mut search = RateSearch { peak: Some(150_000.0), ..RateSearch::default() };
         while let Some(rate) = search.next_rate(bounds) {

@@ -1,4 +1,4 @@
-//! The sentences of the answer: the advice, the headroom or what to change, and the method.
+//! The sentences of the report: the advice, the headroom or what to change, and the method.
 
 use super::advice::Advice;
 use super::results::{Candidate, Results};
@@ -164,7 +164,7 @@ fn changes(flags: &Flush, results: &Results, nearest: &Candidate) -> Sentence {
     Sentence::new("What to change", format!("{}.", options.join("; or ")))
 }
 
-/// Says which p99 the answer went by, if host stalls make a difference.
+/// Says which p99 the report went by, if host stalls make a difference.
 fn stalls(flags: &Flush, subject: &Candidate) -> Option<Sentence> {
     let measured = beside_limit(flags, subject.p99.measured_ms);
     let verdict = if subject.p99.measured_ms > flags.p99 { "over" } else { "within" };

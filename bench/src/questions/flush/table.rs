@@ -1,4 +1,4 @@
-//! The table of the answer, with one row for each policy, and its legend.
+//! The table of the report, with one row for each policy, and its legend.
 
 use super::advice::Advice;
 use super::results::{Candidate, Latency, MaxRate, Results, Unmeasured};

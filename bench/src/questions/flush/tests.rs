@@ -28,7 +28,7 @@ struct CommandLine {
     flags: Flush,
 }
 
-/// A run of the built-in policies at 10,000 records a second, with a limit of 10 ms.
+/// A run of the built-in policies at 10,000 records per second, with a limit of 10 ms.
 struct Run {
     flags: Flush,
     trials: Vec<Turn>,
@@ -92,7 +92,7 @@ impl Run {
         answer(&self.flags, &results, advise(&results))
     }
 
-    /// The screen output with single blanks in place of line breaks and padding.
+    /// The screen output with single spaces in place of line breaks and padding.
     fn text(&self) -> String {
         screen::render(&self.answer()).split_whitespace().collect::<Vec<_>>().join(" ")
     }

@@ -1,4 +1,4 @@
-//! Puts the results of `hotcold` into sentences, a table and charts.
+//! The report of `hotcold`: sentences, a table and charts.
 
 use super::Rows;
 use crate::answer::ratio::{Comparison, Ratio};
@@ -131,8 +131,8 @@ impl Results<'_> {
         ])
     }
 
-    /// The value of `--cold-reads` to recommend: the default, unless `dontcache` is surely better
-    /// by one metric and not surely worse by the other.
+    /// The value of `--cold-reads` to recommend: the default, unless `dontcache` is significantly
+    /// better by one metric and not significantly worse by the other.
     fn best_setting(&self) -> Option<&'static str> {
         let ratios = self.settings()?;
         let sure: Vec<_> = ratios.iter().filter(|it| it.certainty() == Certainty::Sure).collect();

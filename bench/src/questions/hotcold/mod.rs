@@ -1,5 +1,5 @@
 //! The command `hotcold` measures what a cold read costs, which other work it slows down, and how
-//! long catching up takes. Cold records come from the disk, hot ones from memory.
+//! long catching up takes. Cold records come from the disk, hot ones from the page cache.
 
 mod answer;
 
@@ -14,9 +14,9 @@ use answer::Results;
 pub const QUESTION: &str = "What does a cold read cost, what else does it slow down, and how long \
                             does catching up take?";
 
-/// The rows: a name, and a task as on the command line. The cold reader beside a live consumer has
-/// a limited pace, as if it worked with what it reads, so it leaves some of the machine to others.
-/// `LOG` and `BEHIND` stand for the sizes in [`Rows`].
+/// Each row's name and workload. The background reader is rate-limited, like one that processes its
+/// records, so it does not saturate the machine. `LOG` and `BEHIND` stand for the sizes in
+/// [`Rows`].
 const ROWS: [(&str, &str); 8] = [
     ("hot", "fetch --log LOG --connections 1"),
     ("cold", "fetch --cold --log LOG --connections 1"),
@@ -34,14 +34,13 @@ const ROWS: [(&str, &str); 8] = [
     ("behind, hot", "endtoend --rate 10000 --batch 10 --behind BEHIND --log LOG"),
     ("behind, cold", "endtoend --rate 10000 --batch 10 --behind BEHIND --log LOG --cold"),
 ];
-/// Number of turns for a row about which nothing is left to find out.
+/// Number of trials for a row that is in no open comparison.
 const FEW: u32 = 3;
 
-/// The rows, which can be found by their names.
 struct Rows {
     cases: [Case; 8],
     log_mib: u64,
-    /// Size of the records that a consumer has missed when it begins to catch up.
+    /// The consumer's lag when it begins to catch up.
     behind_mib: u64,
 }
 

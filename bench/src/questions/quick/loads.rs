@@ -1,4 +1,4 @@
-//! The rows of `quick`'s answer, the loads that a search may give them, and their ceilings.
+//! The rows of `quick`'s report, the loads that a search may give them, and their ceilings.
 
 use crate::work::task::{Case, Task};
 
@@ -166,7 +166,7 @@ fn size(kib: u32) -> String {
     if kib >= 1024 { format!("{}M", kib / 1024) } else { format!("{kib}K") }
 }
 
-/// `flags` is one word that may have blanks.
+/// `flags` is one word that may have spaces.
 pub fn case(name: &str, words: &str, flags: Option<String>) -> Case {
     let task = Task::parse(words.split_whitespace().map(String::from).chain(flags));
     Case { name: name.into(), against: None, task: task.expect("these words are our own") }

@@ -98,7 +98,7 @@ fn find_peak(
     }
 }
 
-/// Replaces the first loads among the question's entrants by those that the search finds.
+/// Replaces the first loads among the plan's cases by those that the search finds.
 pub fn search(search: &mut Search<'_>, question: &mut Question, bounds: Bounds) -> Peaks {
     let bench = search.workbench();
     let shards_max = bounds.shards_max.unwrap_or(default_shards(&bench.topology) as u32);

@@ -1,6 +1,6 @@
 //! The rows with fixed loads, which `quick` adds for `--verbose`, `--json` and `--rows`.
 
-/// A row: its name, and its task as on the command line. The size in a name is that of a batch.
+/// A row: its name, and its workload as on the command line. The size in a name is that of a batch.
 /// Batches of 1 KiB, 4 KiB and 64 KiB hold one, three and 63 records.
 pub struct Row {
     pub name: &'static str,
@@ -8,14 +8,13 @@ pub struct Row {
 }
 
 impl Row {
-    /// True if the row measures a server. The others are minimal loops, which show the limits of
-    /// servers.
+    /// True if the row measures a server, false for a ceiling loop.
     pub fn is_server(&self) -> bool {
         !self.words.starts_with("ceiling")
     }
 }
 
-/// The rows that measure a server, each with the loops that limit it.
+/// The rows that measure a server, each with its ceiling loops.
 pub fn bounds() -> Vec<(String, Vec<String>)> {
     let of = |row: &Row| {
         let loops = match row.name.split_once(' ') {

@@ -1,4 +1,4 @@
-//! Makes `quick`'s answer: what the drive does, what ringlog makes of it, and what limits it.
+//! The report of `quick`: the drive's ceilings, ringlog's peaks, and their bottlenecks.
 
 use serde::Serialize;
 
@@ -14,7 +14,7 @@ use crate::work::task::Case;
 
 /// A row at this share of its ceiling is limited by it.
 const AT_CEILING: f64 = 0.85;
-/// Beyond this share, the difference is no noise, and the ceiling is none.
+/// A row beyond this share of its ceiling shows that the ceiling is too low, and not just noise.
 const ABOVE_CEILING: f64 = 1.1;
 /// Fewer shards are enough if they reach this share of the peak.
 const ENOUGH: f64 = 0.93;

@@ -1,5 +1,4 @@
-//! Makes answers from the measured rows: pairs the rows of each block, and says whether their ratio
-//! meets its target.
+//! Pairs the rows of each block, and decides whether their ratio meets its target.
 
 use serde::Serialize;
 
@@ -9,15 +8,14 @@ use crate::output::head::Interval;
 use crate::stats::median;
 use crate::stats::ratio::{mean, usual_range};
 
-/// With fewer blocks than this, an answer is only a first look.
+/// With fewer blocks than this, a result is only a screening.
 const BLOCKS_MIN: usize = 5;
 /// The share by which an interval may miss its target.
 const SLACK: f64 = 0.05;
-/// If a row is better than its minimal loop by more than this share, the loop is no real limit
-/// here.
+/// A minimal loop is not a true ceiling if a row beats it by more than this fraction.
 const ABOVE_BOUND_MAX: f64 = 0.05;
 
-/// The figures of a row and of its bound in one block, and their ratio.
+/// The values of a row and of its baseline in one block, and their ratio.
 #[derive(Copy, Clone, Debug, PartialEq, Serialize)]
 pub struct Pair {
     pub round: u32,
@@ -34,22 +32,22 @@ pub struct Answer {
     pub work: &'static str,
     pub row: &'static str,
     pub against: &'static str,
-    /// The name of the row that is the bound, and the share of its figure that counts.
+    /// The name of the baseline row, and the fraction of its value that counts.
     pub bound_by: Option<(&'static str, f64)>,
     pub pairs: Vec<Pair>,
     /// The geometric mean of the ratios.
     pub median: Option<f64>,
     /// Half the distance between the lowest and the highest ratio, as a share of their middle.
     pub spread: Option<f64>,
-    /// An interval that holds the true ratio in 95 of 100 cases.
+    /// The 95 % confidence interval.
     pub interval: Option<Interval>,
-    /// The target, such as `>=0.95`. The interval may miss it by a twentieth.
+    /// The target, such as `>=0.95`. The interval may miss it by [`SLACK`].
     pub target: Option<String>,
     pub verdict: Verdict,
-    /// True if there were too few blocks for more than a first look.
+    /// True if there were fewer than [`BLOCKS_MIN`] blocks.
     pub screening: bool,
-    /// True if the row is better than the minimal loop that should be its limit, so that the
-    /// verdict says little.
+    /// True if the row beats the minimal loop that should be its ceiling, so the verdict says
+    /// little.
     pub above_bound: bool,
     /// The reason why there are no pairs, if there are none.
     pub why: Option<String>,
@@ -60,15 +58,15 @@ pub struct Answer {
 pub enum Verdict {
     Reached,
     NotReached,
-    /// The interval holds the target, or there are too few pairs for one.
+    /// The interval contains the target, or there are too few pairs for an interval.
     NotResolved,
     /// There is no target, or it does not apply on this machine.
     NotAsked,
 }
 
 impl Answer {
-    /// The verdict as people read it. Where the interval holds the target, the ratio itself says
-    /// what is likely.
+    /// The verdict as text. If the interval contains the target, the mean ratio decides what is
+    /// likely.
     pub fn words(&self) -> String {
         let verdict = match (self.verdict, self.median) {
             (_, None) => return "not measured".to_string(),
@@ -101,10 +99,10 @@ impl Answer {
     }
 }
 
-/// A turn with fewer records has no p99: less than ten of them would be slower.
+/// A trial with fewer records has no p99, since fewer than ten would be slower.
 const P99_RECORDS_MIN: u64 = 1000;
 
-/// Answers a question from the measured rows. Rows of the same block are paired.
+/// Computes a ratio and its verdict. Rows of the same block are paired.
 pub fn answer(question: &Question, rows: &[&Row]) -> Answer {
     let usable = |name: &str| -> Vec<&Row> {
         rows.iter().copied().filter(|row| row.is_valid() && is_called(row, name)).collect()
@@ -129,8 +127,7 @@ pub fn answer(question: &Question, rows: &[&Row]) -> Answer {
     let middle = (!logs.is_empty()).then(|| mean(&logs).exp());
     let minimal = bounds.iter().any(|bound| bound.arm == Arm::Ceiling);
     let above = |ratio: f64| match question.metric {
-        // `ratio` is relative to a share of the bound. Multiplied by that share, it is relative to
-        // the whole bound.
+        // `ratio` is relative to a fraction of the baseline; the product is relative to all of it.
         Metric::Bytes => ratio * share > 1.0 + ABOVE_BOUND_MAX,
         Metric::P50 | Metric::P99 | Metric::Cpu => ratio < 1.0 - ABOVE_BOUND_MAX,
     };
@@ -159,7 +156,7 @@ pub fn answer(question: &Question, rows: &[&Row]) -> Answer {
     }
 }
 
-/// True if the row has this name. Rows with a fixed rate have the rate behind their name.
+/// True if the row has this name, ignoring the rate that open-loop rows append to it.
 fn is_called(row: &Row, name: &str) -> bool {
     row.name
         .strip_prefix(name)
@@ -194,9 +191,8 @@ fn spread(ratios: &[f64]) -> Option<f64> {
     (ratios.len() >= 2 && low + high > 0.0).then(|| (high - low) / (high + low))
 }
 
-/// Chooses the row that is the bound, and its share. If there are several candidates, the medians
-/// of the run decide, once for all blocks. The best row of a single block would only be the
-/// luckiest.
+/// Chooses the baseline row and its fraction. Among several candidates the medians of the run
+/// decide, once for all blocks, because the best row of a single block is only the luckiest.
 fn choose<'r>(
     against: &Against,
     usable: &dyn Fn(&str) -> Vec<&'r Row>,
@@ -222,7 +218,7 @@ fn choose<'r>(
     }
 }
 
-/// The figures of the row and of its bound, before the share is applied.
+/// The values of the row and of its baseline, before the fraction is applied.
 fn figures(question: &Question, row: &Row, bound: &Row) -> Option<(f64, f64)> {
     let acks = row.accepted.records_per_s;
     let allowed = || {
@@ -236,7 +232,7 @@ fn figures(question: &Question, row: &Row, bound: &Row) -> Option<(f64, f64)> {
             let of = |row: &Row| match question.metric {
                 Metric::Bytes => Some(row.rate()),
                 Metric::P50 => row.latency.p50_us,
-                // A short turn has few slow records, which is why the ratio is that of many turns.
+                // A short trial has few slow records, so the ratio is averaged over many trials.
                 Metric::P99 => {
                     let latencies = row.running()?;
                     (latencies.summary().n >= P99_RECORDS_MIN)
@@ -352,7 +348,8 @@ mod tests {
 
     #[test]
     fn device_writes_count_with_the_records_that_the_servers_writes_had() {
-        // 40,000 acks a second in writes of 10 records; the device does 8,000 such writes a second.
+        // 40,000 acks per second in writes of 10 records; the device does 8,000 such writes per
+        // second.
         let of = |small, device| -> Vec<Row> {
             let block = |block| [row("small", block, small), row("device small", block, device)];
             (1..=5).flat_map(block).collect()

@@ -23,7 +23,7 @@ use works::{Entry, Question, Target, WORKS};
 
 /// Time that a work usually needs for a verdict, in seconds.
 const SECONDS_A_WORK: f64 = 30.0;
-/// Most bytes that a turn may write if it has no fixed rate.
+/// Maximum bytes that a closed-loop trial may write.
 const BYTES_MAX: u64 = 512 << 20;
 
 #[derive(Args, Clone, Debug, Serialize)]
@@ -38,13 +38,13 @@ pub struct Ratios {
     /// The longest that the run may take [default: 30s for each kind of work, at least 60s]
     #[arg(long, value_parser = parse_budget, value_name = "TIME")]
     pub budget: Option<f64>,
-    /// Number of turns for each row, instead of a budget
+    /// Number of trials for each row, instead of a budget
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub rounds: Option<u32>,
-    /// Seconds of load in a turn
+    /// Seconds of load in a trial
     #[arg(long, default_value_t = 0.5, value_parser = parse_seconds)]
     pub seconds: f64,
-    /// Most bytes that the run may write, zeros ahead of the records included; turns end early to
+    /// Maximum bytes that the run may write, zero-fill preallocation included; trials end early to
     /// keep within it [default: 64GiB]
     #[arg(long, value_parser = parse_bytes, value_name = "BYTES")]
     pub max_write: Option<u64>,
@@ -56,7 +56,7 @@ pub struct Ratios {
         default_value = "--flush dsync --io direct"
     )]
     pub durable: String,
-    /// The --fetch-path of the server under test: the way in which it sends records
+    /// The --fetch-path of the server under test
     #[arg(long, value_name = "PATH", default_value = "auto")]
     pub fetch_path: String,
     #[command(flatten)]
@@ -70,7 +70,7 @@ pub fn main(flags: &Ratios) -> Result<(), String> {
         return output::print(&list(&questions));
     }
     let definition = define(flags, &questions)?;
-    // Loads through the page cache write gigabytes in each block.
+    // Buffered loads write gigabytes in each block.
     let max_write = Some(flags.max_write.unwrap_or(WRITES_IN_ROUNDS));
     let limits = Limits { max_write, ..Limits::default() };
     survey(definition, (&flags.common, &limits), |survey| tell(flags, &questions, survey))
@@ -90,8 +90,7 @@ fn define(flags: &Ratios, questions: &[&Question]) -> Result<Definition, String>
             .find(|entrant| entrant.case.name == name)
             .map(|entrant| entrant.case.clone())
     };
-    // Each row is compared with all rows that may be its bound. They get turns until that is
-    // decided.
+    // Each row is compared with all of its candidate baselines, until that is decided.
     let pair = |question: &&Question| {
         let bounds = question.against.names();
         let against = bounds.into_iter().filter_map(&find);

@@ -1,4 +1,4 @@
-//! Puts the results of `ratios` into sentences, a table and a chart.
+//! The report of `ratios`: sentences, a table and a chart.
 
 use super::answers::{Answer as Outcome, Verdict};
 use super::works::WORKS;

@@ -1,11 +1,11 @@
-//! The kinds of work that `ratios` knows, the rows that measure them, and what each row is compared
-//! with.
+//! The kinds of work that `ratios` knows, the rows that measure them, and their baselines and
+//! targets.
 
 use crate::answer::ratio::noun;
 use crate::turns::figure::Figure;
 use crate::work::task::{Case, Task};
 
-/// The kinds of work with their descriptions, in the order of the answer.
+/// The kinds of work with their descriptions, in the order of the report.
 pub const WORKS: [(&str, &str); 11] = [
     ("os", "buffered produce, 1 KiB records in 64 KiB batches, 1 connection x 16 in flight"),
     ("durable", "the same records, acked when they are durable"),
@@ -20,12 +20,11 @@ pub const WORKS: [(&str, &str); 11] = [
     ("cpu", "CPU time of the server for each GB that is produced (os) or fetched (hot)"),
 ];
 
-/// A row with its task as on the command line. Words in capitals, such as `DURABLE`, stand for
+/// A row with its workload as on the command line. Words in capitals, such as `DURABLE`, stand for
 /// flags of the server, which [`Entry::case`] fills in.
 pub struct Entry {
     pub name: &'static str,
-    /// Number of the group to which the row belongs. Rows are compared within a group, so its turns
-    /// run close together.
+    /// Rows are compared within a group, so a group's trials run consecutively.
     pub field: u32,
     words: &'static str,
 }
@@ -74,8 +73,7 @@ pub const ENTRIES: [Entry; 24] = [
 const GROUP: &str = "--flush group --flush-method fdatasync --io buffered";
 
 impl Entry {
-    /// Makes the case of this row. `durable` are the server's flags in durable works, and
-    /// `fetch_path` is the way in which it sends fetched records.
+    /// Builds this row's case. `durable` has the server's flags for durable work.
     pub fn case(&self, (durable, fetch_path): (&str, &str), smoke: bool) -> Result<Case, String> {
         let words = self.words.split_whitespace().map(|word| match word {
             "DURABLE" => format!("--flags={durable}"),
@@ -90,7 +88,7 @@ impl Entry {
     }
 }
 
-/// The figure of a row that is compared.
+/// The metric of a row that is compared.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Metric {
     Bytes,
@@ -112,17 +110,17 @@ impl Metric {
     }
 }
 
-/// The bound of a row, by which its figure is divided.
+/// The baseline by which a row's value is divided.
 #[derive(Copy, Clone, Debug)]
 pub enum Against {
     /// The fastest of these rows, by the medians of the run.
     Best(&'static [&'static str]),
     /// The lowest of these rows after each is multiplied by its share, by the medians of the run.
     Lowest(&'static [(f64, &'static str)]),
-    /// The device's writes a second, each with as many records as the row's own writes had.
+    /// The device's writes per second, each with as many records as the row's own writes had.
     Writes(&'static str),
-    /// A fixed number of records a second. Only blocks count in which the device's writes were fast
-    /// enough for it.
+    /// A fixed number of records per second. Only blocks count in which the device's writes were
+    /// fast enough for it.
     Records(f64, &'static str),
 }
 
@@ -143,12 +141,12 @@ pub enum Target {
     AtMost(f64),
 }
 
-/// A row, its bound and its target: one line of the answer.
+/// One line of the report: a row, its baseline and its target.
 pub struct Question {
     /// The name of this line. It is that of the work if the work has no other line.
     pub name: &'static str,
     pub work: &'static str,
-    /// The bound in words.
+    /// Describes the baseline.
     pub against_what: &'static str,
     pub row: &'static str,
     pub metric: Metric,
@@ -159,7 +157,7 @@ pub struct Question {
 
 const HOT_LOOPS: &[&str] = &["min hot send", "min hot sendfile", "min hot splice"];
 
-/// A question that is the only one about its work.
+/// The only check of its kind of work, which gives it its name.
 const fn question(
     work: &'static str,
     against_what: &'static str,
@@ -195,8 +193,7 @@ pub const QUESTIONS: [Question; 16] = [
         Metric::Bytes, Against::Best(&["device durable"]), None)),
     named("durable-vs-group", question("durable", "group, not pre-written", "durable",
         Metric::Bytes, Against::Best(&["group grows"]), at_least(1.5))),
-    // Requests of 100 bytes are limited by the CPU time for each, so what the device could write is
-    // no target for them.
+    // Requests of 100 bytes are CPU-bound, so the device's throughput is not a target for them.
     named("small-vs-device", question("small", "device's dsync writes", "small", Metric::Bytes,
         Against::Writes("device small"), None)),
     named("small-vs-100k", question("small", "100,000 acks a second", "small", Metric::Bytes,
@@ -221,7 +218,7 @@ pub const QUESTIONS: [Question; 16] = [
         Against::Best(HOT_LOOPS), at_most(1.15))),
 ];
 
-/// The questions with these names or about these works, or all questions if none is named.
+/// The checks with these names or for these kinds of work; all if none is named.
 pub fn questions(works: &[String]) -> Result<Vec<&'static Question>, String> {
     let is_called =
         |question: &Question, name: &str| [question.work, question.name].contains(&name);
@@ -239,7 +236,7 @@ pub fn questions(works: &[String]) -> Result<Vec<&'static Question>, String> {
     Ok(QUESTIONS.iter().filter(wanted).collect())
 }
 
-/// The rows that answer `questions`, in the order of the table.
+/// The rows that the checks need, in the order of the table.
 pub fn entries(questions: &[&Question]) -> Vec<&'static Entry> {
     let asks = |question: &&Question, name| {
         question.row == name || question.against.names().contains(&name)

@@ -1,5 +1,5 @@
-//! Reads questions from files. A file has rows with the options of the command line, and says which
-//! rows are compared.
+//! Reads experiment files (TOML). Their rows have the flags of the command line, and name their
+//! baselines.
 
 use std::path::Path;
 
@@ -10,7 +10,7 @@ use super::encoding::decode;
 use super::rows::Descriptions;
 use crate::work::task::{Case, Task};
 
-/// Names and texts of the questions that come with the program.
+/// Names and texts of the built-in experiments.
 pub const BUILT_IN: [(&str, &str); 10] = [
     ("scale", include_str!("../../../experiments/scale.toml")),
     ("ceiling", include_str!("../../../experiments/ceiling.toml")),
@@ -24,7 +24,7 @@ pub const BUILT_IN: [(&str, &str); 10] = [
     ("peers", include_str!("../../../experiments/peers.toml")),
 ];
 
-/// Most rows of a file after its lists are expanded. More are taken for a mistake.
+/// Maximum rows of a file after its lists are expanded. More are taken for a mistake.
 const ROWS_MAX: usize = 1000;
 const WORKS: [&str; 5] = ["produce", "fetch", "endtoend", "restart", "ceiling"];
 
@@ -33,7 +33,7 @@ pub struct Experiment {
     pub name: String,
     pub question: String,
     pub guess: String,
-    /// Number of turns for each row, if the file gives one. Otherwise the budget decides.
+    /// Number of trials for each row, if the file gives one. Otherwise the budget decides.
     pub rounds: Option<u32>,
     pub seconds: f64,
     pub cases: Vec<Case>,
@@ -69,8 +69,7 @@ fn one() -> f64 {
 }
 
 impl Experiment {
-    /// Opens a question that comes with the program by its name, or another one by the path of its
-    /// file.
+    /// Opens a built-in experiment by its name, or a file by its path.
     pub fn open(name: &str) -> Result<Experiment, String> {
         if let Some((name, text)) = BUILT_IN.iter().find(|(built_in, _)| *built_in == name) {
             return Experiment::parse(name, text);
@@ -118,8 +117,8 @@ impl Experiment {
     }
 }
 
-/// The case with which `case` is compared: it has the name in `against` and the same rate. It is an
-/// error if no case has this name.
+/// The baseline of `case`: the case named in `against` with the same rate. It is an error if no
+/// case has that name.
 pub fn partner<'c>(case: &Case, all: &'c [Case]) -> Result<Option<&'c Case>, String> {
     let Some(name) = &case.against else { return Ok(None) };
     let mut named = all.iter().filter(|other| other.name == *name).peekable();

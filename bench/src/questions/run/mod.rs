@@ -1,5 +1,5 @@
-//! The command `run` answers a question from a file, or one that comes with the program. Single
-//! loads run here, too, as questions with one row.
+//! The command `run` runs a built-in experiment or one from a file. Single loads also run here, as
+//! experiments with one row.
 
 mod encoding;
 pub mod file;
@@ -23,15 +23,15 @@ use crate::work::workbench::Span;
 use file::{BUILT_IN, Experiment, partner};
 use rows::Descriptions;
 
-/// Turns of each case if nothing is compared.
+/// Trials per case if nothing is compared.
 const TURNS: u32 = 5;
 
 #[derive(Args, Clone, Debug)]
 pub struct Run {
-    /// Name of a question that comes with the program, or a file
+    /// Name of a built-in experiment, or a file
     #[arg(required_unless_present = "list")]
     pub experiment: Option<String>,
-    /// List the questions that come with the program
+    /// List the built-in experiments
     #[arg(long)]
     pub list: bool,
     #[command(flatten)]
@@ -66,7 +66,6 @@ fn list() -> Result<(), String> {
     output::print(&text)
 }
 
-/// Runs the question that the user names.
 pub fn main(run: &Run) -> Result<(), String> {
     let name = run.experiment.as_deref().unwrap_or_default();
     match name {
@@ -88,7 +87,7 @@ fn from_file(name: &str, set: &Set) -> Result<(), String> {
     }
     let rounds = set.time.rounds.or(rounds.filter(|_| set.time.budget.is_none()));
     let time = Time { rounds, ..set.time.clone() };
-    // A budget is better spent on many short turns than on few long ones.
+    // A budget is better spent on many short trials than on few long ones.
     let short = if time.budget.is_some() { seconds.min(1.0) } else { seconds };
     let seconds = time.seconds.unwrap_or(short);
     let course = course(&time, &set.common);
@@ -109,7 +108,7 @@ pub fn one(
     several(name, question, cases, (seconds, rounds), (common, limits))
 }
 
-/// Measures several cases in turn, each `rounds` times.
+/// Measures several cases, interleaved, each `rounds` times.
 pub fn several(
     name: &str,
     question: String,
@@ -124,8 +123,7 @@ pub fn several(
     survey(definition, (common, limits), tell)
 }
 
-/// Makes the question: each case that names another one is compared with it, by the figures that
-/// count for its task.
+/// Builds the plan: each case with a baseline is compared with it by its workload's metrics.
 fn ask(cases: Vec<Case>, span: Span) -> Question {
     let mut pairs = Vec::new();
     for case in &cases {
@@ -135,13 +133,13 @@ fn ask(cases: Vec<Case>, span: Span) -> Question {
             pairs.extend(figures.into_iter().map(|it| (case.clone(), against.clone(), it)));
         }
     }
-    // If nothing is compared, nothing asks for more turns, and this is all that a case gets.
+    // Without comparisons, a case gets only its minimum of trials.
     let least = if pairs.is_empty() { TURNS } else { 2 };
     let entrants = cases.into_iter().map(|case| Entrant { case, span, least, field: 0 }).collect();
     Question { entrants, pairs, limits: Vec::new() }
 }
 
-/// Answers a question whose rows have only their names.
+/// Builds the report for rows without descriptions.
 pub fn tell(survey: &Survey<'_>) -> Told {
     describe(survey, &Descriptions::new())
 }

@@ -1,5 +1,4 @@
-//! The results of a question file, row by row: each row's metrics, and its comparison with the row
-//! that it names in `against`.
+//! The results of an experiment file: each row's metrics, and its comparison with its baseline.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +14,7 @@ use crate::work::task::Case;
 /// A trial shows whether a server becomes slower only if it lasts at least this many seconds.
 const SLOWS_WITHIN_S: f64 = 5.0;
 
-/// What each row measures, in words for a reader who doesn't know the file, by the row's name.
+/// A description of each row for readers who do not know the file, by the row's name.
 pub type Descriptions = BTreeMap<String, String>;
 
 pub struct RowResult<'s> {
@@ -38,7 +37,7 @@ impl RowResult<'_> {
     }
 }
 
-/// All rows in the order of the question. Trials that it lacks, as in a report, come after them.
+/// All rows in the order of the plan, then any other cases that have trials, as in `report`.
 pub fn results<'s>(survey: &Survey<'s>, descriptions: &Descriptions) -> Vec<RowResult<'s>> {
     let (ask, trials) = (&survey.definition.ask, survey.evidence());
     let mut all: Vec<&Case> = Vec::new();
@@ -74,8 +73,8 @@ pub fn results<'s>(survey: &Survey<'s>, descriptions: &Descriptions) -> Vec<RowR
     all.iter().map(result).collect()
 }
 
-/// Compares two rows by the metrics of their task, and by the latencies, which the table shows for
-/// every task.
+/// Compares two rows by the metrics of their workload, and by the latencies, which the table shows
+/// for every workload.
 fn compare(pair: Pair<'_>, trials: Evidence<'_>) -> Option<Comparison> {
     if is_overloaded(trials, pair.row) || is_overloaded(trials, pair.baseline) {
         return None;

@@ -1,4 +1,4 @@
-//! The sentences that answer a question file: its clearest comparisons, or else its results.
+//! The sentences of an experiment file's report: its clearest comparisons, or else its results.
 
 use super::rows::RowResult;
 use crate::answer::Sentence;
@@ -9,7 +9,7 @@ use crate::text::precise;
 use crate::turns::evidence::Evidence;
 use crate::turns::figure::Figure;
 
-/// Most comparisons that get a sentence. The table has all of them.
+/// Maximum comparisons that get a sentence. The table has all of them.
 const COMPARISONS_MAX: usize = 3;
 
 pub fn sentences(rows: &[RowResult<'_>], trials: Evidence<'_>, seconds: f64) -> Vec<Sentence> {
@@ -53,7 +53,7 @@ fn sentence_case(mut text: String) -> String {
     text
 }
 
-/// The rank of a comparison: sure ones come first, and large differences before small ones.
+/// The rank of a comparison: significant ones first, and large differences before small ones.
 fn weight(comparison: &Comparison) -> f64 {
     let certainty = match comparison.primary.certainty() {
         Certainty::Sure => 100.0,

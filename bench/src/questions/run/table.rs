@@ -1,4 +1,4 @@
-//! The table and the charts of a question file.
+//! The table and the charts of an experiment file's report.
 
 use super::rows::RowResult;
 use crate::answer::ratio::unit;

@@ -1,4 +1,4 @@
-//! The cells of the map: each is one shape of load.
+//! The cells of the `shapes` map: each is one combination of load, request size and concurrency.
 
 use clap::ValueEnum;
 use serde::Serialize;
@@ -9,9 +9,8 @@ use crate::questions::flags::Engine;
 use crate::served::subject::Target;
 use crate::work::task::{Case, Connections, Fetch, Produce, Replies, Task};
 
-/// Sizes of a request, smallest first. A batch of several records stands for a producer that
-/// gathers them. The largest one has 1,000 records, because a topic takes batches up to 1 MiB only
-/// if the heads of the records fit in, too.
+/// Request sizes, ascending. The largest has only 1,000 records, because the record headers must
+/// also fit into the batch limit of 1 MiB.
 pub const SIZES: [Size; 6] = [
     Size { name: "100 B", bytes: 100, record: 100, batch: 1 },
     Size { name: "1 KiB", bytes: 1 << 10, record: 1024, batch: 1 },
@@ -31,16 +30,14 @@ pub const CLIENTS: [Connections; 6] = [
     Connections { connections: 1000, window: 1 },
 ];
 
-/// Most bytes of records in flight. A server bounds the memory for requests, so beyond this it
-/// would only make its clients wait, and the cell would say the same as its neighbour. A turn would
-/// also end after a request or two on each connection.
+/// Maximum bytes in flight. Beyond this the server applies backpressure, so the cell would repeat
+/// its neighbour. A trial would also end after a request or two per connection.
 const IN_FLIGHT_MAX: u64 = 64 << 20;
 
-/// Most bytes of the log that is fetched. They fit into the page cache of any machine, and into the
-/// caches of few processors.
+/// Maximum size of the fetched log. It fits into any page cache, but into few CPU caches.
 const LOG_BYTES_MAX: u64 = 32 << 20;
 const LOG_BYTES_MAX_SMOKE: u64 = 1 << 20;
-/// Most batches of the log that is fetched. With small ones, more would take long to write.
+/// Maximum batches in the fetched log. More small ones would take long to write.
 const LOG_BATCHES_MAX: u64 = 16 << 10;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -48,16 +45,14 @@ pub struct Size {
     pub name: &'static str,
     /// Bytes of records in a request, in round numbers.
     pub bytes: u64,
-    /// Size of a record's value in bytes.
     record: u32,
-    /// Number of records in a request.
     batch: u32,
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Load {
-    /// Appends that the kernel writes back when it likes
+    /// Appends with flush policy os, acked from the page cache
     ProduceOs,
     /// Appends that are durable when they are acked
     ProduceGroup,
@@ -94,7 +89,6 @@ pub struct Cell {
 }
 
 impl Cell {
-    /// All cells, load by load.
     pub fn all() -> impl Iterator<Item = Cell> {
         let rows = |load| (0..CLIENTS.len()).map(move |clients| (load, clients));
         let row = |(load, clients)| (0..SIZES.len()).map(move |size| Cell { load, size, clients });

@@ -1,20 +1,19 @@
-//! Finds the cells that are slower than their neighbours let one expect.
+//! Finds performance cliffs: cells that are much slower than their neighbours predict.
 
-/// A cell is a cliff if its rate is below this share of what was expected.
+/// A cell is a cliff if its rate is below this fraction of the prediction.
 const CLIFF: f64 = 0.8;
 
-/// Requests a second of one load: a row for each number of clients, and in it a value for each size
-/// of a request. `None` where nothing was measured.
+/// Requests per second of one load: a row for each number of clients, and in it a value for each
+/// size of a request. `None` where nothing was measured.
 pub type Rates = Vec<Vec<Option<f64>>>;
 
-/// The rate that the neighbours of a cell let one expect, if it is a cliff.
+/// The rate that a cell's neighbours predict, if the cell is a cliff.
 ///
-/// - Among the sizes: a request costs a fixed time and a time for each byte. With logarithmic axes,
-///   the rate of such a server never lies below the straight line between two neighbours. At the
-///   ends, a smaller request is expected to be no slower, and a larger one to move as many bytes.
-/// - Among the clients: the rate is expected to reach that of the slower neighbour, or of the only
-///   one. For a single request in flight nothing is expected, because its rate follows from the
-///   time that a request takes.
+/// - Across sizes: a request costs a fixed time plus a time per byte, so on logarithmic axes the
+///   rate never lies below the straight line between two neighbours. At the ends, a smaller request
+///   should be no slower, and a larger one should move as many bytes.
+/// - Across clients: the rate should reach that of the slower neighbour. Nothing is predicted for a
+///   single request in flight, whose rate follows from its latency.
 pub fn expected(rates: &Rates, bytes: &[u64], (row, column): (usize, usize)) -> Option<f64> {
     let rate = rates[row][column]?;
     let by_size = among_sizes(&rates[row], bytes, column);

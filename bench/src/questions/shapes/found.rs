@@ -1,4 +1,4 @@
-//! Sums up the turns of each cell of a map.
+//! Aggregates the trials of each cell of the map.
 
 use serde::Serialize;
 
@@ -14,8 +14,7 @@ use crate::turns::evidence::Evidence;
 use crate::turns::figure::Figure;
 use crate::work::task::Case;
 
-/// Two engines count as equal if their figures differ by less than this factor. A single short turn
-/// says no more.
+/// The engines count as equal within this factor, which is the precision of one short trial.
 const ALIKE: f64 = 1.1;
 
 /// The cells of a run, with their cases on each engine.
@@ -107,7 +106,7 @@ impl Map {
     }
 }
 
-/// Fills in what the neighbours of each cell let one expect.
+/// Fills in the rate that each cell's neighbours predict.
 fn look_around(all: &mut [Found]) {
     let bytes = SIZES.map(|size| size.bytes);
     for load in Load::ALL {
@@ -152,23 +151,23 @@ impl Standing {
     }
 }
 
-/// The figures of a cell on one engine, as medians of its turns.
+/// The metrics of a cell on one engine, as medians of its trials.
 #[derive(Clone, Debug, Serialize)]
 pub struct Side {
     pub turns: usize,
     pub requests_per_s: f64,
     pub bytes_per_s: f64,
-    /// Processor time of the server for each request, in microseconds.
+    /// The server's CPU time per request, in microseconds.
     pub cpu_us: Option<f64>,
-    /// System calls for each request that submit operations or wait for them.
+    /// System calls per request that submit operations or wait for them.
     pub enters: Option<f64>,
-    /// System calls for each request that carry out a single operation.
+    /// System calls per request that perform a single operation.
     pub other_calls: Option<f64>,
-    /// Number of times for each request that a shard's thread went to sleep and had to be woken.
+    /// Times per request that a shard's thread slept and had to be woken.
     pub sleeps: Option<f64>,
-    /// True if the core of the client was the limit.
+    /// True if the client's core was the bottleneck.
     pub is_limited_by_client: bool,
-    /// Number of requests in a turn.
+    /// Number of requests in a trial.
     pub requests: f64,
 }
 
@@ -201,7 +200,7 @@ pub struct Found {
     pub name: String,
     #[serde(skip)]
     pub cell: Cell,
-    /// The engine whose figures are shown.
+    /// The engine whose metrics are shown.
     #[serde(skip)]
     shown: Engine,
     load: Load,
@@ -212,21 +211,21 @@ pub struct Found {
     pub syscall: Option<Side>,
     /// Rate of io_uring as a multiple of that of system calls, as the median of the blocks.
     pub rate_times: Option<f64>,
-    /// Processor time of io_uring as a multiple of that of system calls.
+    /// CPU time of io_uring as a multiple of that of system calls.
     pub cpu_times: Option<f64>,
     /// The same two comparisons with their intervals, judged as `ringlog-bench compare` does.
     pub rate_compared: Option<Compared>,
     pub cpu_compared: Option<Compared>,
     pub rate: Option<Standing>,
     pub cpu: Option<Standing>,
-    /// Requests a second that the neighbours let one expect, if the cell is far below that.
+    /// The requests per second that the neighbours predict, if the cell is far below that.
     pub expected: Option<f64>,
-    /// The reason why a turn was no measurement, if there was such a turn.
+    /// The reason why a trial was invalid, if one was.
     pub failure: Option<String>,
 }
 
 impl Found {
-    /// The figures that are shown: those of io_uring, unless the run is about system calls alone.
+    /// The metrics that are shown: those of io_uring, unless the run is about system calls alone.
     pub fn main(&self) -> Option<&Side> {
         match self.shown {
             Engine::Syscall => self.syscall.as_ref(),
@@ -234,8 +233,8 @@ impl Found {
         }
     }
 
-    /// The standing of io_uring by throughput, as far as it is sure. `None` unless both engines
-    /// were measured.
+    /// The standing of io_uring by throughput, counting only significant differences. `None` unless
+    /// both engines were measured.
     pub fn sure_standing(&self) -> Option<Standing> {
         self.rate.and(self.rate_compared.as_ref()).map(|it| Standing::if_sure(it, it.times > 1.0))
     }
@@ -253,7 +252,7 @@ impl Found {
         self.main().map_or(0, |side| side.turns)
     }
 
-    /// True if turns ended before the requests in flight were replaced even once. Such turns
+    /// True if trials ended before the requests in flight were replaced even once. Such trials
     /// measure only how a load begins and ends. If they had their usual time, the cell is slow.
     pub fn is_too_short(&self) -> bool {
         let in_flight = f64::from(self.connections * self.window);
@@ -266,7 +265,7 @@ impl Found {
         self.main().is_some_and(|side| side.is_limited_by_client)
     }
 
-    /// The rate as a share of what the neighbours let one expect; 1 if that is no cliff.
+    /// The rate relative to the neighbours' prediction; 1 if the cell is not below it.
     fn beside_neighbours(&self) -> f64 {
         let share = self.main().zip(self.expected);
         share.map_or(1.0, |(side, expected)| side.requests_per_s / expected)

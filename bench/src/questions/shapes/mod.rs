@@ -1,6 +1,6 @@
-//! The question `shapes` measures every shape of load on both engines: small and large requests,
-//! one connection and a thousand. It finds the shapes in which io_uring is slower than plain system
-//! calls, and those that are slower than their neighbours.
+//! The experiment `shapes` sweeps request sizes and connection counts on both engines. It finds the
+//! shapes in which io_uring is slower than plain system calls, and those that are slower than their
+//! neighbours.
 
 mod cells;
 mod cliffs;
@@ -29,15 +29,15 @@ use tell::tell;
 pub const QUESTION: &str = "In which shapes of load is io_uring slower than plain system calls, or \
                             slower than the shapes next to them?";
 
-/// Seconds of load in a turn, unless the user gives another time.
+/// The default of `--seconds`.
 const SECONDS: f64 = 0.3;
 const SECONDS_SMOKE: f64 = 0.05;
-/// Most bytes that a turn appends. It is four times what may be in flight.
+/// Maximum bytes that a trial appends: four times the maximum in flight.
 const TURN_BYTES_MAX: u64 = 256 << 20;
-/// A cliff is believed after this many turns on each engine. The worst of a hundred cells may have
-/// had bad luck in a single one.
+/// A cliff is confirmed after this many trials on each engine. In a single trial, the worst of a
+/// hundred cells may just be unlucky.
 const TURNS_BELIEVED: usize = 4;
-/// Most cells that are doubted at a time.
+/// Maximum cells that are rechecked in one block.
 const DOUBTED: usize = 8;
 
 // The flags that choose a part of the map. No doc comment: clap would show it as the help text of
@@ -116,7 +116,7 @@ fn define(set: &Set, map: &Rc<Map>) -> Definition {
     let seconds = if set.common.smoke { SECONDS_SMOKE } else { SECONDS };
     let seconds = set.time.seconds.unwrap_or(seconds);
     let span = Span { seconds, bytes_max: TURN_BYTES_MAX, warm_up: 0.0 };
-    // One block is a whole map. More of them need more time than most people want to wait.
+    // One block measures the whole map, and takes as long as most people want to wait.
     let rounds = set.time.rounds.or((set.time.budget.is_none() && !set.common.smoke).then_some(1));
     let time = Time { rounds, ..set.time.clone() };
     let entrant = |(field, case)| Entrant { case, span, least: 1, field };
@@ -127,7 +127,7 @@ fn define(set: &Set, map: &Rc<Map>) -> Definition {
     let left_out = Cell::all().filter(|cell| !cell.says_something());
     let doubted = map.clone();
     let second_look = move |turns: &[Turn]| doubtful(&doubted, turns);
-    // With '--rounds' every case gets as many turns as the user wants.
+    // With '--rounds' every case gets as many trials as the user wants.
     let looks_again = set.time.rounds.is_none() && !set.common.smoke;
     Definition {
         question: QUESTION.into(),
@@ -145,7 +145,7 @@ fn define(set: &Set, map: &Rc<Map>) -> Definition {
     }
 }
 
-/// The cases of the worst cliffs that had too few turns to be believed.
+/// The cases of the worst cliffs that are not confirmed yet.
 fn doubtful(map: &Map, turns: &[Turn]) -> Vec<Case> {
     let found = map.found(Evidence(turns));
     let doubted = cliffs(&found).into_iter().filter(|one| one.turns() < TURNS_BELIEVED);
@@ -166,7 +166,7 @@ mod tests {
     use crate::figures::row::{Arm, Label, Measured, Row, Work};
     use crate::machine::meter::{Idle, Window};
 
-    /// A turn of a second with this many requests.
+    /// A trial of a second with this many requests.
     fn turn(case: &Case, block: u32, requests: u64) -> Turn {
         let accepted = Window { wall: Duration::from_secs(1), ..Window::default() };
         let bytes = requests * 100;

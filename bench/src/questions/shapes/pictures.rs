@@ -1,4 +1,4 @@
-//! The pictures of a map: one of rates, and one of processor time.
+//! The heatmaps of `shapes`: throughput and CPU time.
 
 use super::cells::{Cell, Load, SIZES};
 use super::found::{Found, Map, Side, Standing};

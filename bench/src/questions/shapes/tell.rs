@@ -1,4 +1,4 @@
-//! Puts the results of a map into words and a table.
+//! The report of `shapes`: sentences and a table.
 
 use serde_json::json;
 
@@ -10,7 +10,7 @@ use crate::questions::{Survey, Told};
 use crate::stats::ratio::RATIOS_MIN;
 use crate::text::{factor, spoken};
 
-/// Most cliffs that get a sentence. The table marks them all.
+/// Maximum cliffs that get a sentence. The table marks them all.
 const CLIFFS: usize = 3;
 
 pub fn tell(map: &Map, survey: &Survey<'_>) -> Told {
@@ -94,7 +94,7 @@ fn cpu_time(found: &[Found]) -> Sentence {
     })
 }
 
-/// Names the worst cliffs. Those that had few turns are only counted if others are certain.
+/// Names the worst cliffs. Unconfirmed ones are only counted if there are confirmed ones.
 fn worst(found: &[Found]) -> Sentence {
     let is_believed = |one: &&Found| one.turns() >= TURNS_BELIEVED;
     let (believed, doubted): (Vec<&Found>, Vec<&Found>) =
@@ -160,7 +160,7 @@ fn failed(found: &[Found]) -> Sentence {
     }
 }
 
-/// Says how much of the map is missing for want of time, and how long the whole one would take.
+/// Says how much of the map was not measured in time, and how long all of it would take.
 fn missing(found: &[Found], survey: &Survey<'_>) -> Sentence {
     let missing = found.iter().filter(|one| !one.is_measured() && one.failure.is_none()).count();
     let measured = found.iter().filter(|one| one.is_measured()).count();
@@ -232,7 +232,7 @@ fn table(map: &Map, found: &[Found]) -> Table {
     }
 }
 
-/// A rate in few letters: "310k", "1.2k", "980".
+/// Abbreviates a rate: "310k", "1.2k", "980".
 pub fn short(rate: f64) -> String {
     match rate {
         1000.0.. => format!("{}k", spoken(rate / 1000.0)),

@@ -29,7 +29,7 @@ pub struct State {
     pub topics: HashMap<String, Topic>,
     /// The number of a Produce request, counted from 1, whose last partition loses its leader.
     pub leader_moves_at: Option<usize>,
-    /// What each Produce request has appended.
+    /// The batches that each Produce request has appended.
     pub requests: Vec<Produced>,
 }
 
