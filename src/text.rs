@@ -1,11 +1,10 @@
-//! Help with texts for people: broken into lines, and with a guess at what was meant.
+//! Text helpers for messages: word wrapping and "did you mean" suggestions.
 
-/// Two words that are at least this similar count as one word with a typing mistake. 0 means
-/// nothing in common, 1 means equal.
+/// Minimum Jaro-Winkler similarity for a suggestion.
 const ALIKE: f64 = 0.75;
 
-/// Breaks `text` at blanks so that no line is longer than `columns`. The first line begins with
-/// `first`, each further one with `next`; both count as a part of the line.
+/// Wraps `text` at `columns`. `first` prefixes the first line and `next` all others; both count
+/// towards the width.
 pub fn wrap(text: &str, columns: usize, first: &str, next: &str) -> String {
     let mut out = String::new();
     let (mut line, mut is_empty) = (first.to_string(), true);

@@ -1,8 +1,7 @@
-//! Limits log lines that many partitions or connections may cause at the same moment. Of each kind,
-//! one line is logged every ten seconds, with the number of lines that were left out.
+//! Rate-limits log lines that many partitions or connections can trigger at once: one line per call
+//! site every ten seconds, with the number of suppressed lines.
 //!
-//! A line that is about one partition and comes only once does not belong here: people need to see
-//! all of those.
+//! Do not use it for one-time events of a partition: operators need to see all of those.
 
 use std::cell::RefCell;
 use std::sync::OnceLock;
@@ -11,13 +10,12 @@ use std::time::Instant;
 
 use crate::types::Micros;
 
-/// Least time between two log lines of the same kind.
 const EVERY: Micros = Micros(10_000_000);
 
-/// Decides which log lines of one kind are written, and counts the others.
+/// The rate limiter for one kind of log line.
 #[derive(Debug, Default)]
 pub struct LogThrottle {
-    /// The next line may be logged from this time on.
+    /// Earliest time of the next line.
     at: Micros,
     not_logged: u64,
 }
@@ -27,8 +25,7 @@ impl LogThrottle {
         LogThrottle { at: Micros(0), not_logged: 0 }
     }
 
-    /// Returns `None` if a line must not be logged now. If it may, returns the number of lines that
-    /// were left out since the last one.
+    /// Returns the number of lines suppressed since the last one, or `None` to suppress this one.
     pub fn allow(&mut self, now: Micros) -> Option<u64> {
         if now < self.at {
             self.not_logged += 1;
@@ -39,19 +36,17 @@ impl LogThrottle {
     }
 }
 
-/// The throttle for one kind of log line on the current thread.
 pub type Kind = LocalKey<RefCell<LogThrottle>>;
 
-/// Does the same as [`LogThrottle::allow`], with the time of the machine's clock.
+/// Like [`LogThrottle::allow`], for a thread-local throttle and the monotonic clock.
 pub fn allow(kind: &'static Kind) -> Option<u64> {
     static START: OnceLock<Instant> = OnceLock::new();
     let since = START.get_or_init(Instant::now).elapsed();
     kind.with_borrow_mut(|throttle| throttle.allow(Micros(since.as_micros() as u64)))
 }
 
-/// Logs like `tracing::warn!` and its siblings, but at most one line every ten seconds. Each place
-/// in the code that uses this macro is a kind of its own. The field `not_logged` has the number of
-/// lines that were left out since the last one.
+/// Like `tracing::warn!` and its siblings, but logs at most one line per call site and thread every
+/// ten seconds. The field `not_logged` counts the suppressed lines.
 macro_rules! log_seldom {
     ($level:ident, $($said:tt)+) => {{
         use std::cell::RefCell;

@@ -12,15 +12,15 @@ use crate::io::blocking::Blocking;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Io};
 
-/// Size of one read: whole entries.
+/// Size of one read, a multiple of the entry size.
 const READ_BYTES: usize = CHUNK_BYTES / 4 / TXN_ENTRY_LEN * TXN_ENTRY_LEN;
 
 /// The `.txnindex` files of a log.
 pub(super) struct TxnIndexes<'a> {
     dir: &'a Path,
-    /// Base offsets of the segments that have one.
+    /// Base offsets of the segments that have a `.txnindex`.
     bases: BTreeSet<i64>,
-    /// Most transactions that one search may return.
+    /// Maximum number of transactions per search.
     found_max: usize,
 }
 
@@ -45,7 +45,7 @@ impl<'a> TxnIndexes<'a> {
         offsets: Range<i64>,
     ) -> Result<Vec<AbortedTxn>, Error> {
         let mut found = Vec::new();
-        // A transaction is listed with the segment in which it ended.
+        // A transaction is listed in the segment that holds its abort marker.
         for base in self.bases.range(offsets.start..) {
             let path = self.dir.join(file_name(*base, FileKind::TxnIndex));
             let file = match b.open(&path, OpenHow::default()) {

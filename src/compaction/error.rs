@@ -1,4 +1,4 @@
-//! The reasons why a compaction ends early. The log is then as it was.
+//! The errors that abort a compaction pass. None of them loses data.
 
 use std::path::{Path, PathBuf};
 
@@ -16,12 +16,11 @@ pub enum Error {
         path.display()
     )]
     NoRoom { path: PathBuf },
-    /// The log goes on with the new segments, but not all have their names yet. A restart gives
-    /// them these; until then nothing may touch the files.
+    /// The new segments are in use, but some still have their `.swap` names. Recovery completes the
+    /// renames; until then, nothing may touch the files.
     #[error("the new segments get their names at the next start: {0}")]
     Unnamed(Box<Error>),
-    /// Segments were deleted meanwhile, the topic's settings changed, or the partition is being
-    /// closed.
+    /// Segments were deleted, the topic's settings changed, or the partition is closing.
     #[error("the log has changed meanwhile")]
     Changed,
     #[error("stopped")]
@@ -34,7 +33,7 @@ impl Error {
         move |errno| Error::Io { what, path, errno }
     }
 
-    /// True if the same log may be compacted later: nothing is wrong with it.
+    /// True if the log is intact and a later pass may succeed.
     pub fn may_pass(&self) -> bool {
         match self {
             Error::Io { errno, .. } => errno.is_no_space() || errno.is_of_process(),

@@ -1,4 +1,4 @@
-//! Decides for each batch and each record whether it stays, and builds what is left of a batch.
+//! Decides which batches and records compaction retains, and builds the filtered batches.
 
 use std::collections::HashMap;
 
@@ -13,68 +13,68 @@ use crate::format::record::Record;
 use crate::format::txn_index::AbortedTxn;
 use crate::format::unpack::{UnpackError, UnpackFault, Unpacker};
 
-/// The most bytes that a compressed batch may expand to.
+/// Maximum decompressed size of a batch.
 pub const UNPACKED_BYTES_MAX: u64 = 1 << 30;
 
-/// The reason given for a valid batch that does not fit into the memory of a pass.
+/// The error text for a valid batch that exceeds the memory budget.
 pub(super) const TOO_LARGE: &str = "a batch is too large for compaction's memory";
 
-/// The last batch of a producer that the log still remembers. Without it the producer's next batch
-/// would be refused after a restart.
+/// The last batch of an active producer. Compaction retains it; otherwise the producer's next batch
+/// would be rejected after a restart.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct LastBatch {
-    /// Its last offset; `None` if only a marker is known of the producer.
+    /// The batch's last offset; `None` if the producer has only written a marker.
     pub offset: Option<i64>,
     pub epoch: i16,
 }
 
-/// The times and places by which records are judged.
+/// The times and offsets that decide whether a record is retained.
 #[derive(Copy, Clone, Debug)]
 pub struct Rules {
-    /// The time when this pass began, in milliseconds since 1970.
+    /// Start time of this pass, in milliseconds since 1970.
     pub now_ms: i64,
-    /// `delete.retention.ms`: readers get this long to see that a key was deleted.
+    /// `delete.retention.ms`: the time for which tombstones are retained.
     pub delete_retention_ms: i64,
-    /// The offset behind all that may be compacted now.
+    /// The exclusive end offset of the cleanable range.
     pub end: i64,
 }
 
 pub struct Filter<'a> {
     keys: &'a KeyMap,
-    /// All records before this offset have their keys in `keys`.
+    /// `keys` covers all records before this offset.
     known_to: i64,
     rules: Rules,
     producers: &'a HashMap<i64, LastBatch>,
     transactions: Transactions,
-    /// The most bytes that a compressed batch may expand to in this pass.
+    /// Maximum decompressed size of a batch in this pass.
     batch_bytes_max: usize,
     unpacker: Unpacker,
     rewriter: Rewriter,
-    /// For each record of the present batch, whether it stays.
+    /// Per record of the current batch, whether it is retained.
     stays: Vec<bool>,
     tally: Tally,
-    /// Somebody wants to know what becomes of the record with this offset.
+    /// The offset of the record whose decision is reported in `answer`.
     asked: Option<i64>,
     answer: Option<Answer>,
 }
 
-/// The fate of one record, with details.
+/// The decision for one record, with details.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Answer {
     pub reason: Reason,
     /// The offset of the newest record with the same key, if it is known.
     pub newest: Option<i64>,
-    /// The time until which tombstones in its batch stay, if a pass has set one.
+    /// The delete horizon of the record's batch, if a pass has set one.
     pub until_ms: Option<i64>,
 }
 
-/// A batch without the records that go.
+/// The retained part of a batch.
 pub struct Left<'b> {
     pub header: BatchHeader,
     pub bytes: &'b [u8],
 }
 
-/// The result of a look at all records of a batch.
+/// A summary of the decisions for one batch.
 struct Seen {
     kept: usize,
     has_tombstones: bool,
@@ -107,7 +107,7 @@ impl<'a> Filter<'a> {
         Filter { batch_bytes_max, unpacker: Unpacker::new(batch_bytes_max as u64), ..self }
     }
 
-    /// The fate of the record that was asked for, once the pass has met it.
+    /// The decision for the requested record, once the pass has reached it.
     pub fn answer(&self) -> Option<Answer> {
         self.answer
     }
@@ -120,8 +120,8 @@ impl<'a> Filter<'a> {
         self.tally
     }
 
-    /// Takes the next batch of the log. Returns what stays of it, and the transaction whose end it
-    /// is, if readers still have to know that it was aborted.
+    /// Filters the next batch. Returns its retained part and, for an abort marker whose transaction
+    /// still had records, the entry for the new `.txnindex`.
     pub fn pass<'b>(
         &'b mut self,
         old: &BatchHeader,
@@ -145,8 +145,8 @@ impl<'a> Filter<'a> {
         if seen.kept == 0 {
             return Ok((self.empty(old)?, aborted));
         }
-        // A tombstone's time begins only when the older records of its key are gone, and those
-        // stay while the key is not in the map.
+        // The delete horizon is set only once the key is in the map, because the key's older
+        // records stay until then.
         let has_tombstones = seen.has_tombstones && old.last_offset() < self.known_to;
         let has_to_wait = has_tombstones || (is_over && old.is_control());
         let fresh = (has_to_wait && horizon.is_none())
@@ -158,7 +158,7 @@ impl<'a> Filter<'a> {
         Ok((Some(left), aborted))
     }
 
-    /// Looks at all records of a batch. With `goes` they all go, for this reason.
+    /// Decides on every record of a batch. `goes` removes all of them for that reason.
     fn judge(
         &mut self,
         old: &BatchHeader,
@@ -188,8 +188,8 @@ impl<'a> Filter<'a> {
         Ok(seen)
     }
 
-    /// A batch without records stays as an empty one if its producer's next sequence depends on it,
-    /// or if it is the last one of this pass: that tells a restart where the log goes on.
+    /// Retains a batch without records if it holds a producer's last sequence number, or if it is
+    /// the last batch of the pass, from which recovery takes the next offset.
     fn empty(&mut self, old: &BatchHeader) -> Result<Option<Left<'_>>, String> {
         let last = self.producers.get(&old.producer_id).filter(|_| old.has_producer());
         let is_last = last.is_some_and(|last| match last.offset {
@@ -211,8 +211,8 @@ impl<'a> Filter<'a> {
         horizon_ms: Option<i64>,
     ) -> Result<Left<'_>, String> {
         let codec = old.codec().unwrap_or(Codec::None);
-        // A delete horizon makes the timestamp deltas longer, so a batch may grow. One that is not
-        // compressed has the codec's memory for that.
+        // A delete horizon lengthens the timestamp deltas, so a batch may grow. An uncompressed
+        // batch can use the codec's share of the budget for that.
         let growth_max =
             if codec == Codec::None { 2 * self.batch_bytes_max } else { self.batch_bytes_max / 4 };
         self.rewriter.begin(old, horizon_ms);
@@ -229,7 +229,7 @@ impl<'a> Filter<'a> {
         }
         drop(records);
         if self.rewriter.plain_len() > CHUNK_BYTES {
-            // The decompressor's buffers make room for the compressor's.
+            // Frees the decompressor's buffers before the compressor allocates its own.
             self.unpacker = Unpacker::new(self.batch_bytes_max as u64);
         }
         let built = self.rewriter.finish(codec).map_err(|error| error.to_string())?;
@@ -261,7 +261,7 @@ fn judge(
     }
 }
 
-/// Says why the records of a batch cannot be read.
+/// Describes why the records of a batch cannot be read.
 pub(super) fn unpack_fault(error: UnpackError) -> String {
     match error.fault {
         UnpackFault::Codec(CodecError::TooLarge { .. }) => TOO_LARGE.to_owned(),
@@ -269,7 +269,7 @@ pub(super) fn unpack_fault(error: UnpackError) -> String {
     }
 }
 
-/// The kind of a control batch; `None` if an earlier pass has emptied it.
+/// The marker in a control batch; `None` if an earlier pass has emptied the batch.
 pub fn marker_of(
     unpacker: &mut Unpacker,
     header: &BatchHeader,

@@ -1,20 +1,19 @@
-//! Remembers the newest offset of each key, in a table of bounded size.
+//! The key map (Kafka's offset map): the latest offset of each key, in a bounded hash table.
 //!
-//! A key is known by 96 bits of a hash whose secret differs from table to table, so nobody can make
-//! two keys that are taken for one. An entry has 16 bytes.
+//! An entry has 16 bytes and identifies its key by a 96-bit hash. The hash is seeded per table, so
+//! collisions cannot be crafted.
 
 use std::hash::{BuildHasher, RandomState};
 
-/// One slot in this many stays free. In a fuller table a search would take too long.
+/// One slot in this many stays free, which bounds the length of linear probes.
 const FREE_PART: usize = 5;
-/// Number of slots of the smallest table.
 const SLOTS_MIN: usize = 64;
 
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 struct Slot {
     hash: u64,
     more_hash: u32,
-    /// An offset, counted from 1 on; 0 in a free slot.
+    /// The offset relative to `first`, plus 1; 0 marks a free slot.
     place: u32,
 }
 
@@ -22,14 +21,13 @@ struct Slot {
 pub struct KeyMap {
     slots: Vec<Slot>,
     used: usize,
-    /// The offset with the place 1.
     first: i64,
     hashers: [RandomState; 2],
 }
 
 impl KeyMap {
-    /// A table for records from the offset `first` on. It takes at most `bytes_max` bytes of
-    /// memory, and fewer if there are at most `records_max` records.
+    /// Creates a table for at most `records_max` records from offset `first` on, within
+    /// `bytes_max`.
     pub fn new(bytes_max: usize, first: i64, records_max: u64) -> KeyMap {
         let slots_max = (bytes_max / size_of::<Slot>()).max(SLOTS_MIN);
         let wanted = usize::try_from(records_max).unwrap_or(usize::MAX);
@@ -38,8 +36,7 @@ impl KeyMap {
         KeyMap { slots: vec![Slot::default(); wanted.min(slots_max)], used: 0, first, hashers }
     }
 
-    /// Notes that a key has a record at this offset, which is behind all others. Returns false if
-    /// the table is full.
+    /// Records the latest offset of a key. Returns false if the table is full.
     pub fn put(&mut self, key: &[u8], offset: i64) -> bool {
         let place = offset.checked_sub(self.first).and_then(|place| place.checked_add(1));
         let Some(place) = place.and_then(|place| u32::try_from(place).ok()) else { return false };
@@ -54,7 +51,6 @@ impl KeyMap {
         true
     }
 
-    /// The offset of a key's newest record, if the table knows the key.
     pub fn newest(&self, key: &[u8]) -> Option<i64> {
         let found = self.slots[self.find(&self.slot_of(key, 0))];
         (found.place > 0).then(|| self.first + i64::from(found.place) - 1)
@@ -75,7 +71,7 @@ impl KeyMap {
         Slot { hash, more_hash: more_hash as u32, place }
     }
 
-    /// The slot that holds this hash, or the free one where it belongs.
+    /// The slot that holds this hash, or the free slot where it belongs.
     fn find(&self, wanted: &Slot) -> usize {
         let count = self.slots.len();
         let mut at = ((u128::from(wanted.hash) * count as u128) >> 64) as usize;

@@ -1,13 +1,11 @@
-//! Kafka's log compaction: of all records with the same key, only the newest one stays.
+//! Kafka's log compaction: retains only the latest record of each key.
 //!
-//! A pass has two parts. First it reads what no pass has read before, and notes the newest offset
-//! of each key (`keys`). Then it copies all closed segments up to there, batch by batch, without
-//! what is outdated (`filter`), and puts the copies into the place of the originals (`swap`).
-//! Several small segments become one. If the keys do not fit into the memory for them, the pass
-//! ends earlier, and the next one goes on from there. `budget` bounds all memory of a pass.
+//! A pass has two phases. It first reads the dirty range into a key map (`keys`). It then copies
+//! all closed segments up to the end of that range without their obsolete records (`filter`),
+//! merging small segments, and swaps the copies in (`swap`). If the key map fills up, the pass
+//! covers a shorter range and the next one continues there. `budget` bounds the memory of a pass.
 //!
-//! This module knows files only. In a server, the log that has them open takes part through
-//! [`Host`].
+//! This module works on files only. A server coordinates with the open log through [`Host`].
 
 mod aborted;
 mod budget;
@@ -55,34 +53,33 @@ pub struct OldSegment {
     pub time_index_len: u64,
 }
 
-/// Everything that a pass has to know.
+/// The input of a compaction pass.
 pub struct Job<'a> {
     pub dir: &'a Path,
-    /// The closed segments before `rules.end`, from the log's first one on.
+    /// All closed segments before `rules.end`, oldest first.
     pub segments: &'a [OldSegment],
-    /// No pass has read the keys of records from here on.
+    /// The first offset that no pass has compacted.
     pub first_dirty: i64,
     pub rules: Rules,
-    /// The last batches of the producers that the log remembers.
+    /// The last batch of each active producer.
     pub producers: &'a HashMap<i64, LastBatch>,
     /// `segment.bytes`
     pub segment_bytes: u64,
     pub index_limits: IndexLimits,
-    /// Memory for keys, in bytes.
+    /// Maximum size of the key map, in bytes.
     pub memory: usize,
-    /// Nothing is written: only the counts are wanted.
+    /// True for a dry run, which counts but writes nothing.
     pub is_dry: bool,
-    /// The offset of a record of which somebody wants to know why it stays or goes.
+    /// The offset of a record whose decision is to be reported.
     pub asked: Option<i64>,
 }
 
-/// The surroundings of a pass.
+/// The callbacks of a pass into its caller.
 pub trait Host<I: Io> {
-    /// This many bytes were read or written. It may wait here, so that others get their share of
-    /// the disk, and end the pass with an error.
+    /// Reports bytes read or written. May block to throttle the pass, or fail to abort it.
     fn moved(&mut self, b: &mut Blocking<'_, I>, bytes: u64) -> Result<(), Error>;
 
-    /// Puts new segments, whose files are all on the disk, into the place of old ones.
+    /// Replaces old segments with new ones, whose content is already durable.
     fn exchange(
         &mut self,
         b: &mut Blocking<'_, I>,
@@ -91,7 +88,7 @@ pub trait Host<I: Io> {
     ) -> Result<(), Error>;
 }
 
-/// Nobody else has the log open, and the pass may be as fast as it can.
+/// The host for a log that is not open anywhere else. It does not throttle.
 pub struct Alone<'a>(pub &'a Path);
 
 impl<I: Io> Host<I> for Alone<'_> {
@@ -113,21 +110,21 @@ impl<I: Io> Host<I> for Alone<'_> {
 /// The result of a pass.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub struct Done {
-    /// All records before this offset have been compared by their keys.
+    /// The new cleaner checkpoint: all earlier offsets are compacted.
     pub clean_to: i64,
     pub bytes_before: u64,
     pub bytes_after: u64,
     pub segments_before: usize,
     pub segments_after: usize,
-    /// Number of keys, and the memory that they took.
+    /// Number of keys in the key map, and its size.
     pub keys: usize,
     pub keys_bytes: usize,
     pub records: Tally,
-    /// The fate of the record that the job asked for.
+    /// The decision for the record in `asked`.
     pub answer: Option<Answer>,
 }
 
-/// Compacts a log once.
+/// Runs one compaction pass.
 pub fn run<I: Io>(
     b: &mut Blocking<'_, I>,
     job: &Job<'_>,
@@ -136,7 +133,7 @@ pub fn run<I: Io>(
     run_within(b, job, PassBudget::UNLIMITED, host)
 }
 
-/// Like [`run`], and allocates no more than `budget`.
+/// Like [`run`], within a memory budget.
 pub(crate) fn run_within<I: Io>(
     b: &mut Blocking<'_, I>,
     job: &Job<'_>,
@@ -169,7 +166,7 @@ pub(crate) fn run_within<I: Io>(
         let new = match pass.copy(b, group, host) {
             Ok(new) => new,
             Err(error) => {
-                // The unfinished segments take up space, of which there may be none left.
+                // Remove the incomplete segments: the disk may be full.
                 let _ = if job.is_dry { Ok(()) } else { undo(b, job.dir) };
                 return Err(error);
             }
@@ -195,14 +192,14 @@ struct Input<'a, 'j> {
 }
 
 impl Input<'_, '_> {
-    /// The offset behind a segment of the job.
+    /// The exclusive end offset of a segment of the job.
     fn end_of(&self, segment: &OldSegment) -> i64 {
         let Job { segments, rules, .. } = self.job;
         let next = segments.partition_point(|other| other.base <= segment.base);
         segments.get(next).map_or(rules.end, |next| next.base)
     }
 
-    /// Opens a segment, and tells `transactions` which of those in it were aborted.
+    /// Opens a segment, and loads its aborted transactions into `transactions`.
     fn open<I: Io>(
         &self,
         b: &mut Blocking<'_, I>,
@@ -214,8 +211,7 @@ impl Input<'_, '_> {
     }
 }
 
-/// Notes the newest offset of each key from the first dirty record on. Returns the offset up to
-/// which the keys are known.
+/// Fills the key map from the first dirty offset on. Returns the end of the range that it covers.
 fn read_keys<I: Io>(
     b: &mut Blocking<'_, I>,
     input: &Input<'_, '_>,
@@ -241,8 +237,7 @@ fn read_keys<I: Io>(
     Ok(job.rules.end)
 }
 
-/// Notes the keys of one segment. If they do not all fit, it returns the first offset that does
-/// not.
+/// Adds the keys of one segment. If the map fills up, returns the first offset that is left out.
 fn read_some<I: Io>(
     b: &mut Blocking<'_, I>,
     source: &mut Source,
@@ -290,7 +285,7 @@ fn note_keys(
     Ok(None)
 }
 
-/// The number of segments at the front that become one: as many as one segment may hold.
+/// The number of leading segments that can be merged into one.
 fn group_len(segments: &[OldSegment], job: &Job<'_>) -> usize {
     let index_max = job.index_limits.index_bytes_max as u64;
     let (mut len, mut index, mut time_index) = (0, 0, 0);
@@ -307,21 +302,21 @@ fn group_len(segments: &[OldSegment], job: &Job<'_>) -> usize {
     segments.iter().enumerate().take_while(fits).count()
 }
 
-/// The second part of a pass.
+/// The copy phase of a pass.
 struct Pass<'a, 'j> {
     input: Input<'a, 'j>,
     filter: Filter<'a>,
     budget: PassBudget,
-    /// Largest new segment. An old one may be larger than `segment.bytes` is today, and its copy
-    /// too: otherwise a smaller setting would cut up every log anew.
+    /// Maximum size of a new segment. A copy may exceed `segment.bytes` if its original does;
+    /// otherwise lowering that setting would split every segment.
     bytes_max: u64,
-    /// The limits for the indexes of the group that is being copied.
+    /// Index limits for the current group of segments.
     index_limits: IndexLimits,
 }
 
 impl Pass<'_, '_> {
-    /// Copies what stays of a group of segments. That is one new segment, or more if batches have
-    /// grown because they were compressed anew.
+    /// Copies the retained records of a group into one segment, or several if recompression grew
+    /// them.
     fn copy<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,

@@ -1,5 +1,5 @@
-//! Writes a new segment with its indexes, under names that a restart removes. `swap` gives them
-//! others once everything is on the disk.
+//! Writes a new segment and its indexes as `.cleaned` files, which recovery deletes. `swap` renames
+//! them once they are durable.
 
 use std::path::{Path, PathBuf};
 
@@ -13,16 +13,16 @@ use crate::io::blocking::Blocking;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Io};
 
-/// A segment that a compaction has made.
+/// A segment written by compaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewSegment {
     pub base: i64,
-    /// Length of its log in bytes.
+    /// Length of the `.log` file.
     pub len: u64,
-    /// The entries of its indexes.
+    /// The content of the `.index` file and, below, of the `.timeindex` file.
     pub index: Vec<u8>,
     pub time_index: Vec<u8>,
-    /// The aborted transactions that readers still have to know of.
+    /// The content of the `.txnindex` file: aborted transactions that consumers still need.
     pub txn_index: Vec<u8>,
 }
 
@@ -31,10 +31,10 @@ pub fn path_of(dir: &Path, offset: i64, kind: FileKind, state: FileState) -> Pat
 }
 
 pub struct Output {
-    /// `None` if nothing is written, because somebody only wants to know what would be.
+    /// `None` in a dry run.
     log: Option<(FileId, PathBuf)>,
     base: i64,
-    /// Length of the log, with what is not written yet.
+    /// Length of the log, including buffered bytes.
     len: u64,
     unwritten: Vec<u8>,
     builder: IndexBuilder,
@@ -44,7 +44,7 @@ pub struct Output {
 }
 
 impl Output {
-    /// Begins a segment. Without a directory nothing is written.
+    /// Starts a segment. Without a directory, nothing is written.
     pub fn begin<I: Io>(
         b: &mut Blocking<'_, I>,
         dir: Option<&Path>,
@@ -64,7 +64,7 @@ impl Output {
         })
     }
 
-    /// Says whether one more batch fits into a segment of at most `bytes_max`.
+    /// True if another batch fits a segment of at most `bytes_max`.
     pub fn has_room(&self, header: &BatchHeader, bytes_max: u64) -> bool {
         let is_near = relative_offset(self.base, header.last_offset()).is_some();
         self.len == 0 || (is_near && self.len + header.total_len() as u64 <= bytes_max)
@@ -98,7 +98,7 @@ impl Output {
         Ok(())
     }
 
-    /// Notes a transaction whose end, which says that it was aborted, lies in this segment.
+    /// Adds a `.txnindex` entry for a transaction whose abort marker is in this segment.
     pub fn list(&mut self, aborted: &AbortedTxn) {
         self.txn_index.extend_from_slice(&aborted.encode());
     }
@@ -111,7 +111,7 @@ impl Output {
         Ok(())
     }
 
-    /// Completes the segment. All its files are on the disk afterwards, but for their names.
+    /// Completes the segment and syncs its files. Their directory entries are not durable yet.
     pub fn finish<I: Io>(
         mut self,
         b: &mut Blocking<'_, I>,
@@ -123,8 +123,7 @@ impl Output {
             return Err(error);
         }
         if let Some((file, path)) = self.log.take() {
-            // Whoever needs these records reads them again; until then they would only take the
-            // place of others in the page cache.
+            // Drop the new file's pages, so that they do not evict hot data from the page cache.
             let flushed = b.fdatasync(file).and_then(|()| b.drop_cache(file));
             b.close(file).map_err(Error::io("closing", &path))?;
             flushed.map_err(Error::io("flushing", &path))?;
@@ -148,15 +147,15 @@ impl Output {
         Ok(NewSegment { base, len, index, time_index, txn_index })
     }
 
-    /// Closes the file of a segment that nobody wants any more.
+    /// Closes the file of a discarded segment.
     pub fn abandon<I: Io>(self, b: &mut Blocking<'_, I>) {
         if let Some((file, _)) = self.log {
-            let _ = b.close(file); // it holds nothing that anybody relies on
+            let _ = b.close(file); // the content is discarded
         }
     }
 }
 
-/// Writes a whole file without a large buffer from the pool.
+/// Writes a whole file in chunks, to avoid a large pool buffer.
 fn write_in_chunks<I: Io>(
     b: &mut Blocking<'_, I>,
     file: FileId,

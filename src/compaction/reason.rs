@@ -1,25 +1,25 @@
-//! The reasons why a record stays or goes, with their counts.
+//! The reasons why compaction retains or removes a record, and counts by reason.
 
-/// The fate of one record in a pass.
+/// The reason for the decision on one record.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Reason {
-    /// It is the newest one of its key.
+    /// Retained: the latest record of its key.
     Newest,
-    /// It lies behind the part whose keys are known in this pass.
+    /// Retained: beyond the range that the key map covers.
     Later,
-    /// It deletes its key, and readers still get time to see that.
+    /// Retained: a tombstone before its delete horizon.
     Tombstone,
-    /// It is the end of a transaction, or another control record that is still needed.
+    /// Retained: a transaction marker or other control record that is still needed.
     Marker,
-    /// A newer record has the same key.
+    /// Removed: a later record has the same key.
     Replaced,
-    /// It deletes its key, and the time for readers to see that is over.
+    /// Removed: a tombstone past its delete horizon.
     Deleted,
-    /// Its transaction was aborted.
+    /// Removed: part of an aborted transaction.
     Aborted,
-    /// It has no key, so a compacted log has no place for it.
+    /// Removed: the record has no key.
     NoKey,
-    /// It ended a transaction of which nothing is left.
+    /// Removed: the marker of a transaction that has no records left.
     MarkerOver,
 }
 

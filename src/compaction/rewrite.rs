@@ -1,7 +1,7 @@
-//! Builds what is left of a batch: some of its records, with their offsets, or only its header.
+//! Rebuilds a batch from its retained records, which may be none.
 //!
-//! Offsets, sequences and the producer stay, so readers and producers notice nothing. The codec
-//! stays, too. Messages of old formats become batches of the present one, as with Kafka 4.
+//! Offsets, sequence numbers, producer id and codec are preserved. Legacy messages are converted to
+//! v2 batches, as in Kafka 4.
 
 use super::budget::CHUNK_BYTES;
 use crate::format::batch::{
@@ -12,10 +12,10 @@ use crate::format::codec;
 use crate::format::record::Record;
 use crate::format::varint;
 
-/// The attribute which says that the batch's first time is a deadline for its tombstones.
+/// The attribute bit which marks the base timestamp as a delete horizon.
 const HORIZON_BIT: i16 = 0b0100_0000;
 
-/// A buffer that has grown beyond this many bytes is freed before the next batch.
+/// Larger buffers are freed before the next batch.
 const KEPT_BYTES_MAX: usize = CHUNK_BYTES;
 
 /// The batch that is being built.
@@ -23,15 +23,15 @@ const KEPT_BYTES_MAX: usize = CHUNK_BYTES;
 pub struct Rewriter {
     header: Option<BatchHeader>,
     is_legacy: bool,
-    /// The time from which tombstones and markers in it may go.
+    /// The delete horizon: the time from which the batch's tombstones and markers may be removed.
     horizon_ms: Option<i64>,
-    /// Room for the header, then the records.
+    /// Space for the header, then the uncompressed records.
     plain: Vec<u8>,
     packed: Vec<u8>,
 }
 
 impl Rewriter {
-    /// Begins with the header of the old batch, and without records.
+    /// Starts an empty batch from the old batch's header.
     pub fn begin(&mut self, old: &BatchHeader, horizon_ms: Option<i64>) {
         let attributes = Attributes(if horizon_ms.is_some() { HORIZON_BIT } else { 0 })
             .with_timestamp_type(old.timestamp_type())
@@ -60,7 +60,7 @@ impl Rewriter {
         let Some(header) = &mut self.header else { return };
         if header.records_count == 0 {
             if self.is_legacy {
-                // A message of an old format names only its last offset.
+                // A legacy wrapper message carries only its last offset.
                 let last = header.last_offset();
                 header.base_offset = record.offset;
                 header.last_offset_delta = last.saturating_sub(record.offset) as i32;
@@ -73,7 +73,7 @@ impl Rewriter {
         header.max_timestamp = header.max_timestamp.max(record.timestamp);
         header.records_count += 1;
         let timestamp_delta = record.timestamp.wrapping_sub(header.base_timestamp);
-        // It fits: the offset was read from a delta of this width.
+        // The cast is lossless: the offset was read from an i32 delta.
         let offset_delta = record.offset.wrapping_sub(header.base_offset) as i32;
         let headers_count = record.headers.count() as i32;
         let headers = record.headers.map(|one| field_len(Some(one.key)) + field_len(one.value));
@@ -103,8 +103,7 @@ impl Rewriter {
         self.plain.len()
     }
 
-    /// Returns the batch, with its records in the codec of the old one. A batch without records has
-    /// none.
+    /// Returns the batch, compressed with `codec` unless it is empty.
     pub fn finish(&mut self, codec: Codec) -> std::io::Result<(BatchHeader, &[u8])> {
         let begun = self.header.take();
         let mut header = begun.ok_or_else(|| std::io::Error::other("no batch was begun"))?;

@@ -1,5 +1,4 @@
-//! Reads the batches of a closed segment one after the other, whole and with their checksums
-//! checked.
+//! Reads the batches of a closed segment in order and verifies their CRCs.
 
 use std::path::{Path, PathBuf};
 
@@ -14,20 +13,19 @@ use crate::io::blocking::Blocking;
 use crate::io::op::OpenHow;
 use crate::io::{FileId, Io};
 
-/// A length beyond this is damage: no server takes such a batch, and nothing is allocated for it.
+/// A larger batch length is treated as corruption, without allocating for it.
 const BATCH_BYTES_MAX: usize = 1 << 29;
 
 pub struct Source {
     path: PathBuf,
     file: FileId,
-    /// Length of the segment in bytes.
     len: u64,
     /// Position of the window in the file.
     at: u64,
     window: Vec<u8>,
-    /// Bytes of the window that are passed.
+    /// Bytes of the window that were already consumed.
     passed: usize,
-    /// A batch is read whole, unless it is longer than this.
+    /// Batches are read whole, so a larger one is an error.
     batch_bytes_max: usize,
 }
 
@@ -57,7 +55,7 @@ impl Source {
             match stored::verify(ahead) {
                 Ok(header) => break header,
                 Err(BatchError::NeedMore { have, need }) => {
-                    // Messages of old formats may be shorter than a header.
+                    // A legacy message may be shorter than a batch header.
                     let left = self.len - self.pos();
                     let short = usize::try_from(left).unwrap_or(usize::MAX).min(HEADER_LEN);
                     let need = if need <= HEADER_LEN { short } else { need };
@@ -82,7 +80,7 @@ impl Source {
         self.at + self.passed as u64
     }
 
-    /// An error about the batch that was read last, or is read next.
+    /// A corruption error at the current position.
     pub fn damaged(&self, why: &impl std::fmt::Display) -> Error {
         Error::Damaged { path: self.path.clone(), pos: self.pos(), why: why.to_string() }
     }
@@ -96,7 +94,7 @@ impl Source {
         }
     }
 
-    /// Moves the window to the next batch, and reads at least `need` bytes of that.
+    /// Moves the window to the next batch and fills it with at least `need` bytes.
     fn read<I: Io>(&mut self, b: &mut Blocking<'_, I>, need: usize) -> Result<(), Error> {
         self.at = self.pos();
         self.window.drain(..std::mem::take(&mut self.passed));

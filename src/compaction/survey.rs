@@ -1,5 +1,5 @@
-//! Finds out from the files of a log what a server would know of it: its segments, its producers,
-//! and where its oldest open transaction begins. For tools that look at a log without a server.
+//! Scans a log's files for the state that a server keeps in memory: segments, producers and the
+//! last stable offset. For offline tools.
 
 use std::collections::{BTreeMap, HashMap};
 use std::path::Path;
@@ -18,15 +18,15 @@ use crate::io::blocking::Blocking;
 /// The state of a log.
 #[derive(Debug, Default)]
 pub struct Survey {
-    /// All segments in order. The last one still grows.
+    /// All segments in order. The last one is the active segment.
     pub segments: Vec<OldSegment>,
     /// The greatest timestamp in each segment, in milliseconds since 1970; -1 if it has none.
     pub newest_ms: Vec<i64>,
-    /// The last batch of each producer, and its time.
+    /// The last batch of each producer, and its timestamp.
     producers: HashMap<i64, (LastBatch, i64)>,
     /// The first offset of each open transaction, by producer.
     open: HashMap<i64, i64>,
-    /// The offset behind the last record.
+    /// The log end offset.
     pub end: i64,
 }
 
@@ -37,7 +37,7 @@ impl Survey {
         recent.map(|(id, (last, _))| (*id, *last)).collect()
     }
 
-    /// The offset where the oldest open transaction begins, or the log's end.
+    /// The first offset of the oldest open transaction, or the log end offset.
     pub fn last_stable(&self) -> i64 {
         self.open.values().copied().min().unwrap_or(self.end)
     }
@@ -67,8 +67,7 @@ impl Survey {
     }
 }
 
-/// Reads a log from its first byte to its last. What follows the last whole batch of the last
-/// segment is left out: a server may be writing there.
+/// Scans a whole log. An invalid tail of the active segment is ignored: a server may be writing it.
 pub fn survey<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Survey, Error> {
     let entries = b.list(dir).map_err(Error::io("listing", dir))?;
     let mut files: BTreeMap<i64, OldSegment> = BTreeMap::new();

@@ -1,10 +1,10 @@
-//! Puts new segments into the place of old ones, by names alone. After a crash between any two
-//! steps, a restart finds the old log or the new one, whole: ringlog's and a broker's alike.
+//! Replaces old segments with new ones by renames. After a crash at any step, recovery by ringlog
+//! or by a Kafka broker finds either the complete old log or the complete new one.
 //!
 //! ```text
-//! .cleaned   being written. While one is there, new segments at or behind it count for nothing.
-//! .swap      all are whole: from here on, the new log holds.
-//! no suffix  the old segments are gone.
+//! .cleaned   being written; invalidates all new segments at or after its offset
+//! .swap      complete; the commit point
+//! no suffix  the old segments are deleted
 //! ```
 
 use std::collections::BTreeSet;
@@ -17,7 +17,7 @@ use crate::format::name::{FileKind, FileState, SegmentFile};
 use crate::io::blocking::Blocking;
 use crate::io::{Errno, Io};
 
-/// The files of a new segment, in the order in which they get their names.
+/// The files of a new segment, in rename order.
 const FILES: [FileKind; 4] =
     [FileKind::Log, FileKind::OffsetIndex, FileKind::TimeIndex, FileKind::TxnIndex];
 
@@ -41,8 +41,8 @@ fn rename<I: Io>(
     Ok(())
 }
 
-/// Says that the new segments are whole. The last one gets its names first, and each is on the disk
-/// before the next: so none counts while one before it does not.
+/// Renames the new segments from `.cleaned` to `.swap`: last to first, with a directory fsync after
+/// each, so that none takes effect before all are committed.
 pub fn commit<I: Io>(b: &mut Blocking<'_, I>, dir: &Path, new: &[NewSegment]) -> Result<(), Error> {
     for one in new.iter().rev() {
         rename(b, dir, one, (FileState::Cleaned, FileState::Swap))?;
@@ -51,7 +51,7 @@ pub fn commit<I: Io>(b: &mut Blocking<'_, I>, dir: &Path, new: &[NewSegment]) ->
     Ok(())
 }
 
-/// Removes the old segments and gives the new ones their names.
+/// Deletes the old segments and renames the `.swap` files to their final names.
 pub fn settle<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
@@ -60,15 +60,15 @@ pub fn settle<I: Io>(
 ) -> Result<(), Error> {
     let begins = |offset: i64| new.iter().any(|one| one.base == offset);
     for one in old {
-        // The log goes last: indexes that a crash left without one would look like a lost segment.
+        // The `.log` is deleted last: orphaned indexes would look like a lost segment.
         for kind in FileKind::ALL.into_iter().rev() {
-            // The producers' state at the beginning of a segment is still of use.
+            // The producer snapshot at the base offset of a new segment stays valid.
             if kind != FileKind::Snapshot || !begins(one.base) {
                 remove(b, dir, SegmentFile::live(one.base, kind))?;
             }
         }
     }
-    // An old name that came back after a power cut would stand beside the new ones.
+    // Sync the unlinks first, or a power cut could leave old segments beside the new ones.
     sync(b, dir)?;
     for one in new {
         rename(b, dir, one, (FileState::Swap, FileState::Live))?;
@@ -84,8 +84,8 @@ fn remove<I: Io>(b: &mut Blocking<'_, I>, dir: &Path, file: SegmentFile) -> Resu
     }
 }
 
-/// Removes what an earlier pass has left of new segments, so that only the old log remains. The
-/// names of an index that a server is writing look the same, but have no log beside them.
+/// Deletes the `.cleaned` and `.swap` files of an interrupted pass, leaving the old log. Files
+/// without a matching `.log` stay: they belong to an index that the server is rebuilding.
 pub fn undo<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<(), Error> {
     let entries = b.list(dir).map_err(Error::io("listing", dir))?;
     let files = entries.iter().filter_map(|entry| SegmentFile::parse(&entry.name));
@@ -96,7 +96,7 @@ pub fn undo<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<(), Error> {
     let Some(first) = begun.first().copied() else { return Ok(()) };
     let swap = SegmentFile { offset: first, kind: FileKind::Log, state: FileState::Swap };
     if new.contains(&swap) {
-        // This name is taken back before anything is removed: then no new segment counts.
+        // Revert the commit before deleting anything: that invalidates all new segments.
         let back = SegmentFile { state: FileState::Cleaned, ..swap };
         let (from, to) = (dir.join(swap.to_string()), dir.join(back.to_string()));
         b.rename(&from, &to).map_err(Error::io("renaming", &from))?;
@@ -105,7 +105,7 @@ pub fn undo<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<(), Error> {
     let mut rest: Vec<SegmentFile> = new.into_iter().filter(|one| *one != swap).collect();
     rest.retain(|file| begun.contains(&file.offset));
     rest.push(SegmentFile { state: FileState::Cleaned, ..swap });
-    // The first log goes last, because all others count for nothing while it is there.
+    // The first `.log` is deleted last, because it keeps the others invalid.
     rest.sort_unstable_by_key(|file| std::cmp::Reverse((file.offset, file.kind)));
     rest.dedup();
     for file in rest {

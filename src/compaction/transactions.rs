@@ -1,19 +1,19 @@
-//! Tells which transactions were aborted, and when their markers can go.
+//! Tracks aborted transactions during a pass, and decides when their markers can be removed.
 //!
-//! The records of an aborted transaction go in the first pass that meets them. Its marker stays
-//! with them in that pass, and may go once a pass has met no more records of the transaction.
+//! The first pass over an aborted transaction removes its records and retains its marker. The
+//! marker can be removed once a pass finds no records of the transaction.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use crate::format::batch::BatchHeader;
 use crate::format::txn_index::AbortedTxn;
 
-/// The type of a control record that begins with these bytes of its key: version and type.
+/// The type of a control record, from its key (version and type).
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Marker {
     Abort,
     Commit,
-    /// It says something else, for example who leads the partition.
+    /// Any other control record, such as a leader change.
     Other,
 }
 
@@ -33,10 +33,10 @@ struct Aborted {
     has_records: bool,
 }
 
-/// The transactions in the batches that a pass has met, in the order of the log.
+/// The transaction state at the current position of a pass.
 #[derive(Debug, Default)]
 pub struct Transactions {
-    /// Aborted transactions that begin later, by first offset and producer.
+    /// Aborted transactions that start later, by first offset and producer.
     coming: BTreeMap<(i64, i64), AbortedTxn>,
     /// Aborted transactions that have begun, by producer.
     aborted: HashMap<i64, Aborted>,
@@ -45,7 +45,7 @@ pub struct Transactions {
 }
 
 impl Transactions {
-    /// Learns of aborted transactions. They may be known already.
+    /// Adds aborted transactions, which may be known already.
     pub fn learn(&mut self, transactions: impl IntoIterator<Item = AbortedTxn>) {
         for one in transactions {
             self.coming.insert((one.first_offset, one.producer_id), one);
@@ -62,7 +62,7 @@ impl Transactions {
         }
     }
 
-    /// Takes a batch of records. Returns true if its transaction was aborted.
+    /// Processes a data batch. Returns true if its transaction was aborted.
     pub fn records(&mut self, header: &BatchHeader) -> bool {
         self.reach(header.last_offset());
         if !header.is_transactional() {
@@ -76,9 +76,8 @@ impl Transactions {
         self.aborted.contains_key(&header.producer_id)
     }
 
-    /// Takes a control batch; `marker` is `None` if it holds no record any more. Returns true if
-    /// the log had nothing else of its transaction, and the transaction that it has aborted if
-    /// readers still have to know of that one.
+    /// Processes a control batch; `marker` is `None` if the batch is empty. Returns whether its
+    /// transaction has no records left, and the aborted transaction if it must stay indexed.
     pub fn marker(
         &mut self,
         header: &BatchHeader,

@@ -1,15 +1,13 @@
-//! Processor cores and priority: lists the cores that this process may use, pins a thread to one,
-//! and lowers a thread's priority.
+//! CPU affinity and scheduling priority of the calling thread.
 
 use super::op::Errno;
 
-/// Number of cores that the mask below has room for.
+/// Number of bits in the affinity mask.
 const CORES_MAX: usize = 8192;
 
 type Mask = [u64; CORES_MAX / 64];
 
-/// Lists the cores that the calling thread may run on, in ascending order. A container or taskset
-/// may allow only a few.
+/// Lists the cores in the calling thread's affinity mask, in ascending order.
 pub fn allowed_cores() -> Result<Vec<usize>, Errno> {
     let mut mask: Mask = [0; CORES_MAX / 64];
     // SAFETY: `mask` is a local of exactly the given size, and cpu_set_t is a bit array of words.
@@ -34,11 +32,10 @@ pub fn pin(core: usize) -> Result<(), Errno> {
     }
 }
 
-/// Lowers the priority of the calling thread and of the threads that it starts later. While others
-/// want the same core, such a thread gets about a tenth of it.
+/// Sets nice 10 for the calling thread and the threads it spawns later. On a contended core, such a
+/// thread gets about a tenth of the CPU time.
 pub fn let_others_first() {
-    // SAFETY: setpriority(2) takes no memory. 0 means the calling thread, which may always lower
-    // its own priority.
+    // SAFETY: setpriority(2) takes no pointers. A thread may always lower its own priority.
     unsafe { libc::setpriority(libc::PRIO_PROCESS as _, 0, 10) };
 }
 

@@ -1,7 +1,6 @@
-//! Runs ops one at a time and waits for each. For recovery and the control thread, which may block.
+//! A blocking file API on top of an engine, for recovery, compaction and the control thread.
 //!
-//! A shard that serves clients must not wait like this, except to open a partition. Completions of
-//! other ops that arrive during a wait are kept in `foreign`.
+//! A serving shard must not block like this, except to open a partition.
 
 use std::path::{Path, PathBuf};
 
@@ -11,35 +10,31 @@ use super::op::{
 };
 use crate::types::Micros;
 
-/// Largest single read or write of the functions here, in bytes.
+/// Maximum size of a single read or write.
 const STEP_BYTES: usize = 1 << 20;
 
-/// Tag of the ops that are submitted here. No other submitter uses it.
+/// Tag of the ops submitted by this module. No other submitter uses it.
 pub const TAG: Tag = Tag(u64::MAX);
 
-/// Number of times that a patient [`Blocking`] repeats an op for which this process had too little
-/// memory or too few descriptors.
+/// Number of retries of an op that failed with EMFILE, ENFILE or ENOMEM.
 const PATIENCE_TRIES: u32 = 20;
-/// The pause before each repetition.
 const PATIENCE_PAUSE: Micros = Micros(100_000);
 
-/// Files with this name and a number hold space for requests that must work on a full disk. No
-/// partition has such a name.
+/// Name prefix of the reserve files. No partition directory can have such a name.
 const RESERVE_NAME: &str = "ringlog-reserve.";
-/// Number of these files in each directory. Each one serves a single request.
+/// Reserve files per directory. Each serves one request on a full disk.
 const RESERVES: u32 = 4;
 
-/// The files in `dir` that hold space for [`Blocking::with_reserve`].
+/// The paths of the files in `dir` that hold disk space for [`Blocking::with_reserve`].
 pub fn reserves(dir: &Path) -> impl Iterator<Item = PathBuf> {
     (1..=RESERVES).map(move |number| dir.join(format!("{RESERVE_NAME}{number}")))
 }
 
-/// Borrows an engine and waits for each op.
+/// Borrows an engine and runs one op at a time to completion.
 pub struct Blocking<'a, I: Io> {
     pub io: &'a mut I,
     pool: Pool,
-    /// Completions of other ops that came while waiting here. The engine's owner handles them
-    /// afterwards.
+    /// Completions of other ops that arrived during a wait. The engine's owner handles them later.
     pub foreign: Vec<Done>,
     tries: u32,
     puts_off_flushes: bool,
@@ -47,7 +42,7 @@ pub struct Blocking<'a, I: Io> {
 }
 
 impl<'a, I: Io> Blocking<'a, I> {
-    /// `pool` must have room for one window of 1 MiB.
+    /// `pool` must be large enough for one window of 1 MiB.
     pub fn new(io: &'a mut I, pool: Pool) -> Self {
         Blocking {
             io,
@@ -59,19 +54,19 @@ impl<'a, I: Io> Blocking<'a, I> {
         }
     }
 
-    /// Like [`Blocking::new`], but waits about two seconds for descriptors and memory if they are
-    /// short. Only for threads that serve nobody else meanwhile.
+    /// Like [`Blocking::new`], but retries for about two seconds if descriptors or memory run out.
+    /// Only for threads that serve no clients.
     pub fn patient(io: &'a mut I, pool: Pool) -> Self {
         Blocking { tries: PATIENCE_TRIES, ..Blocking::new(io, pool) }
     }
 
-    /// Lets small files be replaced on a full disk too, for requests that free space or must work
-    /// all the same. Each such file then takes the place of a reserve file in its directory.
+    /// Lets [`Blocking::replace_file`] and [`Blocking::rename`] succeed on a full disk, by
+    /// consuming a reserve file of the same directory.
     pub fn with_reserve(self) -> Self {
         Blocking { may_use_reserve: true, ..self }
     }
 
-    /// Carries out one op and returns its outcome with the op itself.
+    /// Runs one op and returns its outcome together with the op.
     pub fn run(&mut self, op: Op) -> Result<(Outcome, Op), Errno> {
         let mut op = op;
         for _ in 0..self.tries {
@@ -131,13 +126,13 @@ impl<'a, I: Io> Blocking<'a, I> {
         self.run_plain(Op::Close { file })
     }
 
-    /// Reads up to `buf.len()` bytes at `pos`. It reads fewer only at the end of the file.
+    /// Reads up to `buf.len()` bytes at `pos`. The read is short only at end of file.
     pub fn read_at(&mut self, file: FileId, pos: u64, buf: &mut [u8]) -> Result<usize, Errno> {
         let op = |pos, max, into| Op::Read { file, pos, max, into };
         self.read_by(op, pos, buf)
     }
 
-    /// Like [`Blocking::read_at`], for bytes that nobody else is expected to read soon.
+    /// Like [`Blocking::read_at`], but does not populate the page cache (see [`Op::ReadOnce`]).
     pub fn read_once_at(&mut self, file: FileId, pos: u64, buf: &mut [u8]) -> Result<usize, Errno> {
         let op = |pos, max, into| Op::ReadOnce { file, pos, max, into };
         self.read_by(op, pos, buf)
@@ -170,7 +165,7 @@ impl<'a, I: Io> Blocking<'a, I> {
         Ok(read)
     }
 
-    /// Writes all of `bytes` at `pos`, also when the kernel takes them in several parts.
+    /// Writes all of `bytes` at `pos`, continuing after short writes.
     pub fn write_at(&mut self, file: FileId, pos: u64, bytes: &[u8]) -> Result<(), Errno> {
         let mut written = 0;
         while written < bytes.len() {
@@ -193,8 +188,7 @@ impl<'a, I: Io> Blocking<'a, I> {
         Ok(())
     }
 
-    /// Reads the whole of a small file. `None` means that it is missing; a file over `bytes_max`
-    /// gives EFBIG.
+    /// Reads a whole small file. Returns `None` if it is missing, EFBIG if it exceeds `bytes_max`.
     pub fn read_file(&mut self, path: &Path, bytes_max: usize) -> Result<Option<Vec<u8>>, Errno> {
         let file = match self.open(path, OpenHow::default()) {
             Ok(file) => file,
@@ -214,8 +208,7 @@ impl<'a, I: Io> Blocking<'a, I> {
         read.map(Some)
     }
 
-    /// Replaces a small file so that a crash leaves the old or the new one, and never a part. It
-    /// writes a file beside it, flushes that, renames it over the old one and flushes the
+    /// Replaces a small file atomically: write a temporary file, fdatasync, rename, fsync the
     /// directory.
     pub fn replace_file(&mut self, path: &Path, bytes: &[u8]) -> Result<(), Errno> {
         let mut beside = path.as_os_str().to_owned();
@@ -224,22 +217,21 @@ impl<'a, I: Io> Blocking<'a, I> {
         let how = OpenHow { write: true, create: true, truncate: true, ..OpenHow::default() };
         let mut replaced = self.replace_by(&beside, how, path, bytes);
         if replaced.is_err_and(Errno::is_no_space) {
-            // The unfinished file is useless and takes some of the little space that is left.
+            // The incomplete temporary file takes some of the little space that is left.
             let _ = self.unlink(&beside);
             let how = OpenHow { write: true, ..OpenHow::default() };
             let dir = path.parent().unwrap_or(Path::new("."));
             let mut reserves = reserves(dir).filter(|_| self.may_use_reserve).collect::<Vec<_>>();
             while let (Err(_), Some(reserve)) = (replaced, reserves.pop()) {
                 let by_reserve = self.replace_by(&reserve, how, path, bytes);
-                // A reserve that was used up earlier is missing. The first error is the one that
-                // counts then.
+                // ENOENT means that this reserve file was consumed earlier: keep the first error.
                 replaced = if by_reserve == Err(Errno::ENOENT) { replaced } else { by_reserve };
             }
         }
         replaced
     }
 
-    /// Writes `bytes` into the file `beside`, as its whole content, and renames it to `path`.
+    /// Makes `bytes` the whole content of the file `beside`, and renames that file to `path`.
     fn replace_by(
         &mut self,
         beside: &Path,
@@ -291,8 +283,8 @@ impl<'a, I: Io> Blocking<'a, I> {
         }
     }
 
-    /// Runs `work` and leaves its flushes out. Nobody may rely on the files before
-    /// [`Blocking::sync_fs`] has flushed them all at once.
+    /// Runs `work` without its fdatasync and directory fsync calls. The files are not durable until
+    /// the caller has called [`Blocking::sync_fs`].
     pub fn putting_off_flushes<T>(&mut self, work: impl FnOnce(&mut Self) -> T) -> T {
         self.puts_off_flushes = true;
         let done = work(self);
@@ -300,14 +292,14 @@ impl<'a, I: Io> Blocking<'a, I> {
         done
     }
 
-    /// Flushes the file system that holds `file`. After a success, everything that was written
-    /// there since `file` was opened is on the disk.
+    /// Calls syncfs(2). On success, all writes to the file system since `file` was opened are
+    /// durable.
     pub fn sync_fs(&mut self, file: FileId) -> Result<(), Errno> {
         self.run_plain(Op::SyncFs { file })
     }
 
-    /// Like [`Blocking::sync_fs`], with a file that is opened for this call only. Errors that the
-    /// kernel has reported to another open file before are not reported again.
+    /// Like [`Blocking::sync_fs`], but opens `path` for this call only. Write-back errors that the
+    /// kernel already reported to another descriptor are therefore missed.
     pub fn settle(&mut self, path: &Path) -> Result<(), Errno> {
         let file = self.open(path, OpenHow::default())?;
         let synced = self.sync_fs(file);
@@ -333,8 +325,7 @@ impl<'a, I: Io> Blocking<'a, I> {
     pub fn rename(&mut self, from: &Path, to: &Path) -> Result<(), Errno> {
         let rename = || Op::Rename { from: from.to_path_buf(), to: to.to_path_buf() };
         match self.run_plain(rename()) {
-            // A longer name may need another block for the directory itself, so one reserve is
-            // given up.
+            // The new entry may need another directory block, so free one reserve file.
             Err(errno) if errno.is_no_space() && self.may_use_reserve => {
                 let dir = to.parent().unwrap_or(Path::new("."));
                 let freed = reserves(dir).any(|reserve| self.unlink(&reserve).is_ok());

@@ -1,10 +1,9 @@
-//! Memory for ops: a pool of chunks, the windows that receives and reads fill, and the slices that
-//! are cut from them.
+//! The buffer pool: reference-counted chunks, and the views into them that ops read and write.
 //!
-//! A [`Window`] is the part of a chunk that is being filled. [`Window::take`] cuts whole frames off
-//! its front as [`Slice`]s. The slices of a chunk never overlap, so the owner of one can change it
-//! (base offset and leader epoch are written in place) while its neighbours are being written to a
-//! file. When the last part of a chunk is dropped, the chunk goes back to its pool.
+//! Receives and reads fill a [`Window`]. [`Window::take`] splits whole frames off its front as
+//! [`Slice`]s, without copying. Slices never overlap, so the owner of one can patch it in place
+//! (base offset, leader epoch) while its neighbours are being written to a file. A chunk returns to
+//! its pool when its last view is dropped.
 
 use std::cell::{Cell, RefCell};
 use std::ops::{Deref, DerefMut};
@@ -13,12 +12,11 @@ use std::rc::{Rc, Weak};
 
 use super::memory::Memory;
 
-/// Sizes of the chunks that a pool keeps for reuse, in bytes. Larger ones are allocated and freed
-/// each time.
+/// The pool's size classes. Larger chunks are allocated and freed on each use.
 ///
-/// The three largest have room for the headers of a reply beside a power of two of record bytes.
-/// Otherwise a reply with 1 MiB of records would need a new allocation each time, whose page faults
-/// cost as much as copying the records.
+/// The three largest classes add space for response headers to a power of two. Otherwise each
+/// response with 1 MiB of records would need an allocation, whose page faults cost as much as
+/// copying the records.
 pub const CLASS_BYTES: [usize; 7] = [
     4 << 10,
     16 << 10,
@@ -29,33 +27,31 @@ pub const CLASS_BYTES: [usize; 7] = [
     (8 << 20) + REPLY_ROOM,
 ];
 
-/// Room for the headers of a reply, in bytes.
 const REPLY_ROOM: usize = 64 << 10;
 
-/// Index of the larger of the two chunk sizes that an arena is divided into. The smaller one is the
-/// size before it.
+/// An arena is split into chunks of this size class and of the next smaller one.
 const ARENA_CLASS: usize = 3;
 const _: () = assert!(CLASS_BYTES[ARENA_CLASS].is_multiple_of(CLASS_BYTES[ARENA_CLASS - 1]));
 
-/// Alignment that direct I/O needs for memory, file positions and lengths, in bytes. It is enough
-/// for every device on which ringlog uses direct I/O.
+/// Alignment of addresses, file positions and lengths for O_DIRECT. It suffices for every device on
+/// which ringlog uses direct I/O.
 pub const DIRECT_BLOCK: usize = 4096;
 
-/// Widens a range to whole blocks, and returns its start and its length.
+/// Aligns a range outwards to [`DIRECT_BLOCK`], and returns its start and length.
 pub fn blocks_around(pos: u64, len: u64) -> (u64, u64) {
     let block = DIRECT_BLOCK as u64;
     let from = pos / block * block;
     (from, (pos + len).next_multiple_of(block) - from)
 }
 
-/// Length of the range of zeros that a pool keeps, in bytes.
+/// Length of the shared zero buffer.
 const ZEROS_BYTES: usize = CLASS_BYTES[3];
 
 /// Alignment of every chunk in memory, in bytes.
 pub const CHUNK_ALIGN: usize = DIRECT_BLOCK;
 
-/// Memory that an engine may register with the kernel once, so that the kernel need not look up its
-/// pages for each direct transfer. The memory stays as long as a clone of this exists.
+/// Memory that an engine may register with io_uring, so that the kernel does not pin its pages for
+/// each direct transfer. The memory lives as long as any clone.
 #[derive(Clone)]
 pub struct Arena(Rc<Memory>);
 
@@ -83,20 +79,19 @@ struct Chunk {
 
 struct PoolInner {
     free: RefCell<[Vec<Rc<Chunk>>; CLASS_BYTES.len()]>,
-    /// Bytes of the chunks that a window or slice still uses.
+    /// Bytes in chunks that a window or slice references.
     in_use: Cell<usize>,
-    /// Bytes of the chunks that are kept for reuse, without those of the arena.
+    /// Bytes in the free lists, excluding arena chunks.
     idle: Cell<usize>,
-    /// For each size, the smallest number of free chunks since the last [`Pool::trim`]. So many
-    /// chunks were not needed.
+    /// Per size class, the low watermark of the free list since the last [`Pool::trim`].
     unneeded: Cell<[usize; CLASS_BYTES.len()]>,
     bytes_max: usize,
     arena: Option<Arena>,
     zeros: RefCell<Option<Shared>>,
 }
 
-/// The chunks of one shard. Once `bytes_max` bytes are in use, [`Pool::window`] gives nothing, and
-/// the caller stops reading from sockets.
+/// The buffer pool of one shard. With `bytes_max` bytes in use, [`Pool::window`] returns `None` and
+/// the caller applies backpressure.
 #[derive(Clone)]
 pub struct Pool(Rc<PoolInner>);
 
@@ -112,8 +107,7 @@ impl Pool {
         Pool(Rc::new(PoolInner { free, in_use, idle, unneeded, bytes_max, arena, zeros }))
     }
 
-    /// Makes a pool with an arena of about `arena_bytes`. One half of it becomes large chunks, the
-    /// other half small ones.
+    /// Creates a pool with an arena of about `arena_bytes`: half large chunks, half small ones.
     pub fn with_arena(bytes_max: usize, arena_bytes: usize) -> Pool {
         let (small, large) = (CLASS_BYTES[ARENA_CLASS - 1], CLASS_BYTES[ARENA_CLASS]);
         let memory = Rc::new(Memory::new(arena_bytes.next_multiple_of(large)));
@@ -131,8 +125,7 @@ impl Pool {
         pool
     }
 
-    /// Makes a group of `len` zeros. It repeats one small range, so a long one needs no more
-    /// memory.
+    /// Returns `len` zero bytes, as repeated references to one small buffer.
     pub fn zeros_of(&self, len: u64) -> Group {
         let (zeros, mut group) = (self.zeros(), Group::new());
         while (group.len() as u64) < len {
@@ -160,8 +153,7 @@ impl Pool {
         self.0.arena.clone()
     }
 
-    /// A new window with room for at least `capacity` bytes, or `None` if the pool has reached its
-    /// limit.
+    /// Returns a window of at least `capacity` bytes, or `None` if that would exceed the limit.
     pub fn window(&self, capacity: usize) -> Option<Window> {
         let (class, len) = Self::fit(capacity);
         if self.0.in_use.get().saturating_add(len) > self.0.bytes_max {
@@ -170,14 +162,14 @@ impl Pool {
         Some(self.chunk(class, len))
     }
 
-    /// Gives a window even beyond the pool's limit. This is for replies and lookups, which must
-    /// finish before memory can come back. The caller limits their number.
+    /// Returns a window regardless of the limit. For responses and lookups, which must finish
+    /// before memory can be released. The caller bounds their number.
     pub fn window_past_bound(&self, capacity: usize) -> Window {
         let (class, len) = Self::fit(capacity);
         self.chunk(class, len)
     }
 
-    /// Copies `bytes` into a new slice, even beyond the pool's limit.
+    /// Copies `bytes` into a new slice, regardless of the pool's limit.
     pub fn copied_past_bound(&self, bytes: &[u8]) -> Slice {
         let mut window = self.window_past_bound(bytes.len().max(1));
         window.extend_from_slice(bytes);
@@ -212,14 +204,13 @@ impl Pool {
         chunk
     }
 
-    /// Frees the chunks that were kept for reuse and not needed since the last call, so that the
-    /// memory of a busy moment does not stay for ever. Returns true if some are still kept.
+    /// Frees the chunks that stayed unused since the last call, so that memory shrinks after a
+    /// peak. Returns true if idle chunks remain.
     pub fn trim(&self) -> bool {
         let pool = &self.0;
         let mut unneeded = pool.unneeded.get();
         for (chunks, unneeded) in pool.free.borrow_mut().iter_mut().zip(&mut unneeded) {
-            // Chunks are taken from the end of the list, so the first ones have been idle for
-            // longest.
+            // The free list is a stack, so its first chunks have been idle longest.
             let mut left = *unneeded;
             chunks.retain(|chunk| {
                 let len = chunk.memory.own_len();
@@ -234,13 +225,13 @@ impl Pool {
         pool.idle.get() > 0
     }
 
-    /// Bytes kept for reuse that [`Pool::trim`] could free.
+    /// Bytes in the free lists that [`Pool::trim`] could release.
     pub fn idle(&self) -> usize {
         self.0.idle.get()
     }
 
-    /// Frees chunks that are kept for reuse, largest first, until these and the ones in use fit the
-    /// pool's limit together. Otherwise each size could keep as much as the whole limit.
+    /// Frees idle chunks, largest first, until idle and used chunks together fit the limit.
+    /// Otherwise each size class could retain as much as the whole limit.
     fn release_idle(&self) {
         let pool = &self.0;
         if pool.in_use.get().saturating_add(pool.idle.get()) <= pool.bytes_max {
@@ -258,15 +249,14 @@ impl Pool {
         }
     }
 
-    /// Copies `bytes` into a new slice, or gives `None` if the pool has reached its limit. For
-    /// small replies and tests.
+    /// Copies `bytes` into a new slice, or returns `None` if that would exceed the limit.
     pub fn copied(&self, bytes: &[u8]) -> Option<Slice> {
         let mut window = self.window(bytes.len().max(1))?;
         window.extend_from_slice(bytes);
         Some(window.take(bytes.len()))
     }
 
-    /// Bytes of the chunks that windows and slices use now.
+    /// Bytes in chunks that windows and slices reference.
     pub fn in_use(&self) -> usize {
         self.0.in_use.get()
     }
@@ -276,7 +266,7 @@ impl Pool {
     }
 }
 
-/// A counted reference to a chunk. When the last one is dropped, the chunk goes back to its pool.
+/// A counted reference to a chunk. Dropping the last one returns the chunk to its pool.
 struct Hold(Option<Rc<Chunk>>);
 
 impl Hold {
@@ -304,8 +294,8 @@ impl Drop for Hold {
     }
 }
 
-/// The part of a chunk that is being filled: `start..filled` holds bytes, and `filled..end` is
-/// free. The window is the only owner of `start..end`.
+/// The writable tail of a chunk: `start..filled` holds data, `filled..end` is spare capacity. The
+/// window is the only owner of `start..end`.
 pub struct Window {
     chunk: Hold,
     start: usize,
@@ -314,7 +304,7 @@ pub struct Window {
 }
 
 impl Window {
-    /// The bytes that have arrived and were not taken yet.
+    /// The filled bytes that were not taken yet.
     pub fn bytes(&self) -> &[u8] {
         // SAFETY: `start..filled` lies inside the chunk (checked by `grow` and `take`) and is
         // initialised, because chunks start zeroed. It belongs to this window alone: `take` moves
@@ -337,7 +327,7 @@ impl Window {
         }
     }
 
-    /// The free room behind the bytes.
+    /// The spare capacity after the filled bytes.
     pub fn spare_mut(&mut self) -> &mut [u8] {
         // SAFETY: `filled..end` lies inside the chunk, is initialised (zeros or old bytes), and
         // belongs to this window alone, as all of `start..end` does.
@@ -361,23 +351,23 @@ impl Window {
         self.filled == self.start
     }
 
-    /// Length of the whole chunk that this window keeps in use.
+    /// Length of the whole underlying chunk.
     pub(crate) fn chunk_len(&self) -> usize {
         self.chunk.0.as_ref().expect("held until drop").memory.len
     }
 
-    /// Shortens the free room to at most `n` bytes.
+    /// Limits the spare capacity to `n` bytes.
     pub(crate) fn limit_room(&mut self, n: usize) {
         self.end = self.end.min(self.filled.saturating_add(n));
     }
 
-    /// Counts the first `n` bytes of the free room as filled.
+    /// Marks the first `n` bytes of the spare capacity as filled.
     pub fn grow(&mut self, n: usize) {
         assert!(n <= self.room(), "window overrun: {n} into {}", self.room());
         self.filled += n;
     }
 
-    /// Copies `bytes` into the free room.
+    /// Appends `bytes`.
     ///
     /// # Panics
     /// When `bytes` is longer than [`Window::room`].
@@ -386,7 +376,7 @@ impl Window {
         self.grow(bytes.len());
     }
 
-    /// Cuts off the first `n` bytes and returns them as a slice.
+    /// Splits off the first `n` bytes as a slice.
     pub fn take(&mut self, n: usize) -> Slice {
         assert!(n <= self.len(), "take {n} of {}", self.len());
         let start = self.start;
@@ -400,9 +390,8 @@ impl Window {
         self.start += n;
     }
 
-    /// Lets an empty window start at the front of its chunk again, so that it needs no new chunk.
-    /// Returns false and changes nothing if bytes are left, or if a slice of the chunk still
-    /// exists.
+    /// Resets an empty window to the start of its chunk. Returns false and does nothing if the
+    /// window holds data or a slice still references the chunk.
     pub fn rewind(&mut self) -> bool {
         let chunk = self.chunk.0.as_ref().expect("held until drop");
         if !self.is_empty() || Rc::strong_count(chunk) > 1 {
@@ -421,8 +410,7 @@ impl std::fmt::Debug for Window {
     }
 }
 
-/// A range of a chunk that nobody changes any more. Everyone who has a clone may read it, and so
-/// may the kernel.
+/// An immutable, cheaply cloned range of a chunk.
 pub struct Shared {
     chunk: Hold,
     start: usize,
@@ -466,7 +454,7 @@ impl std::fmt::Debug for Shared {
     }
 }
 
-/// The only owner of a range of a chunk, so it may change the bytes.
+/// A uniquely owned, mutable range of a chunk.
 pub struct Slice(Shared);
 
 impl From<Slice> for Shared {
@@ -476,7 +464,7 @@ impl From<Slice> for Shared {
 }
 
 impl Slice {
-    /// Cuts off the first `n` bytes and returns them.
+    /// Splits off the first `n` bytes.
     pub fn split_to(&mut self, n: usize) -> Slice {
         let front = self.0.part(0, n);
         self.0.start += n;
@@ -518,13 +506,12 @@ impl std::fmt::Debug for Slice {
     }
 }
 
-/// Slices that are written or sent together, in order, by one vectored call.
+/// The buffers of one vectored write or send, in order.
 #[derive(Debug, Default)]
 pub struct Group {
     slices: Vec<Shared>,
-    /// Bytes at the front that were transferred already. A short write goes on behind them.
+    /// Leading bytes that short transfers have already consumed.
     skip: usize,
-    /// Bytes that were not transferred yet.
     len: usize,
 }
 
@@ -545,7 +532,7 @@ impl Group {
         self.slices.push(slice);
     }
 
-    /// Adds references to all slices of `other`, so that their memory stays.
+    /// Adds references to all slices of `other`, which keeps their memory alive.
     pub fn hold_all(&mut self, other: &Group) {
         other.slices.iter().for_each(|slice| self.push(slice.clone()));
     }
@@ -574,14 +561,14 @@ impl Group {
         })
     }
 
-    /// Counts the next `n` bytes as transferred.
+    /// Marks the next `n` bytes as transferred.
     pub fn advance(&mut self, n: usize) {
         assert!(n <= self.len, "advance {n} of {}", self.len);
         self.skip += n;
         self.len -= n;
     }
 
-    /// Drops every slice, but keeps the vector's capacity for the next group.
+    /// Drops all slices and keeps the vector's capacity.
     pub fn clear(&mut self) {
         self.slices.clear();
         self.skip = 0;

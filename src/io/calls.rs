@@ -1,7 +1,6 @@
-//! File ops as blocking system calls, which a worker thread or the caller itself runs.
+//! File ops as blocking system calls, run by a worker thread or inline.
 //!
-//! Socket ops are in `syscall::sockets`. A call never owns a buffer: it points into memory that the
-//! engine keeps.
+//! A call never owns a buffer: it points into memory that the engine keeps alive.
 
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use std::os::unix::fs::MetadataExt;
@@ -12,8 +11,7 @@ use super::op::{DirEntry, Errno, Op, OpenHow, Stat, WriteHow};
 use super::readahead;
 use super::sys::{self, errno_of};
 
-/// One blocking call. Its descriptors stay open, because the engine keeps the file open until the
-/// op is done.
+/// One blocking call. The engine keeps its descriptors open until the op completes.
 #[derive(Debug)]
 pub enum Call {
     Open {
@@ -71,17 +69,17 @@ pub enum Call {
     Hold(std::sync::mpsc::Receiver<()>),
 }
 
-/// The places of the bytes for a write that another thread carries out.
+/// The iovecs of a write that runs on a worker thread.
 #[derive(Debug)]
 pub struct Pieces(Vec<libc::iovec>);
 
-// SAFETY: the pointers lead into the chunks of a write's group, which is only read while the write
-// is in flight. The engine keeps the op until this call has answered: it takes a call back only if
-// no thread has begun it, and it ends its threads before it drops its ops.
+// SAFETY: the pointers refer to the op's buffers, which are immutable while it is in flight. The
+// engine keeps the op until the call has returned: it cancels only calls that have not started, and
+// joins its workers before it drops its ops.
 unsafe impl Send for Pieces {}
 
-/// Free room in a window that a worker thread fills. The engine keeps the op with its window until
-/// the worker has answered, or until the call was taken back before a worker began it.
+/// The spare capacity of a window that a worker thread reads into. The engine keeps the op and its
+/// window until the call has returned or was cancelled before it started.
 #[derive(Debug)]
 pub struct Room {
     at: *mut u8,
@@ -94,12 +92,12 @@ impl Room {
     }
 }
 
-// SAFETY: a `Room` is only an address. The engine moves the op that owns the memory into `pending`
-// and neither reads nor writes the memory there. `end_call` takes the op out after the one worker
-// that used the address has answered, and `Workers` joins its threads before `pending` is dropped.
+// SAFETY: a `Room` is only an address. The op that owns the memory stays untouched in `pending`
+// until `end_call`, which runs after the only worker that used the address has returned. `Workers`
+// joins its threads before `pending` is dropped.
 unsafe impl Send for Room {}
 
-/// The result of a call. An opened file has no slot in the engine's table yet.
+/// The result of a call. An opened file is not in the engine's file table yet.
 #[derive(Debug)]
 pub enum Answer {
     Nothing,
@@ -112,8 +110,7 @@ pub enum Answer {
 }
 
 impl Call {
-    /// Makes the call that carries out `op`. `None` for other kinds of ops: those on sockets,
-    /// reads, timers, and `Close`, which needs the table of files.
+    /// Builds the call for `op`. Returns `None` for socket ops, reads, timers and `Close`.
     pub fn of(op: &Op, files: &Files) -> Option<Result<Call, Errno>> {
         let call = match op {
             Op::Open { path, how } => Call::Open { path: path.clone(), how: *how },
@@ -154,7 +151,7 @@ impl Call {
         Some(Ok(call))
     }
 
-    /// True if the call may wait for the device, or for a lock whose holder waits for the device.
+    /// True if the call may block on the device, directly or through a lock.
     pub fn may_block(&self) -> bool {
         match self {
             Call::Open { how, .. } => how.create || how.truncate,
@@ -201,8 +198,7 @@ impl Call {
 }
 
 fn read(fd: RawFd, pos: u64, flags: i32, into: &Room) -> Result<u32, Errno> {
-    // SAFETY: as explained at `Room`, the memory stays until the answer is taken, and nobody else
-    // uses it until then.
+    // SAFETY: the memory is alive and exclusively ours until the call returns, see `Room`.
     let read = |flags| unsafe { sys::read_raw(fd, into.at, into.len, pos, flags) };
     if flags == libc::RWF_DONTCACHE {
         sys::read_exactly(fd, true);
@@ -225,7 +221,7 @@ fn list(path: &Path) -> Result<Vec<DirEntry>, Errno> {
     let mut entries = Vec::new();
     for entry in std::fs::read_dir(path).map_err(|e| errno_of(&e))? {
         let entry = entry.map_err(|e| errno_of(&e))?;
-        // The entry was deleted between the two calls, so leave it out.
+        // The entry was deleted meanwhile.
         let Ok(kind) = entry.file_type() else { continue };
         let name = entry.file_name().to_string_lossy().into_owned();
         entries.push(DirEntry { name, is_dir: kind.is_dir() });

@@ -1,31 +1,26 @@
-//! Reads how much memory and processor time the control groups of this process allow.
-//!
-//! A container or a service unit often gets less than the machine has, and no other call tells.
+//! Reads the memory and CPU limits of this process's cgroups (v1 and v2).
 
 use std::path::{Path, PathBuf};
 
-/// The limits of this process; `None` means no limit. The smallest limit counts, from the process's
-/// own group up to the root.
+/// The tightest limits from the process's cgroup up to the root. `None` means unlimited.
 #[derive(Copy, Clone, Debug, Default, PartialEq)]
 pub struct Quota {
     pub memory_bytes: Option<u64>,
-    /// Processor time in cores: 0.5 is half a core.
+    /// CPU quota in cores: 0.5 is half a core.
     pub cores: Option<f64>,
 }
 
-/// From this number of bytes on, a limit means "no limit". Version 1 of the interface says that
-/// with a number close to 2^63.
+/// cgroup v1 reports "unlimited" as a number close to 2^63.
 const V1_UNLIMITED: u64 = 1 << 60;
 
 impl Quota {
-    /// Reads the limits that hold for this process now.
+    /// Reads the current limits.
     pub fn read() -> Quota {
         let groups = std::fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
         Quota::of(&groups, Path::new("/sys/fs/cgroup"))
     }
 
-    /// `groups` is the text of `/proc/self/cgroup`, and `root` is the directory where the groups
-    /// are mounted.
+    /// `groups` is the content of `/proc/self/cgroup`, `root` the cgroup mount point.
     fn of(groups: &str, root: &Path) -> Quota {
         let mut quota = Quota::default();
         for line in groups.lines() {
@@ -37,7 +32,7 @@ impl Quota {
                 }
                 continue;
             }
-            // Version 1 mounts each controller by itself or several together, as in `cpu,cpuacct`.
+            // cgroup v1 mounts controllers separately or together, as in `cpu,cpuacct`.
             let trees = controllers.split(',').chain([controllers]);
             for group in trees.flat_map(|name| ancestors(&root.join(name), path)) {
                 quota.lower(v1(&group));
@@ -53,16 +48,15 @@ impl Quota {
     }
 }
 
-/// The memory of the whole machine, if `/proc` tells it.
+/// `MemTotal` from `/proc/meminfo`.
 pub(crate) fn machine_memory_bytes() -> Option<u64> {
     let info = std::fs::read_to_string("/proc/meminfo").ok()?;
     let total = info.lines().find_map(|line| line.strip_prefix("MemTotal:"))?;
     total.trim().strip_suffix(" kB")?.parse::<u64>().ok().map(|kib| kib << 10)
 }
 
-/// The directories of a group and of all groups above it. In a container, `path` may be one of the
-/// host's, which does not exist here. The mount itself is the container's own group then, and it is
-/// the last entry.
+/// The directories of a cgroup and its ancestors. In a container, `path` may be a host path that
+/// does not exist; the last entry, the mount point, is then the container's own cgroup.
 fn ancestors(tree: &Path, path: &str) -> Vec<PathBuf> {
     let group = tree.join(path.trim_start_matches('/'));
     group.ancestors().take_while(|dir| dir.starts_with(tree)).map(Path::to_path_buf).collect()
@@ -78,8 +72,8 @@ fn cores(quota: &str, period: &str) -> Option<f64> {
 }
 
 fn v2(group: &Path) -> Quota {
-    // The text "max" is no number and means no limit. Above `memory.high` the kernel slows the
-    // group down, so that counts as a limit, too.
+    // "max" does not parse and means unlimited. The kernel throttles above `memory.high`, so that
+    // counts as a limit too.
     let limits = ["memory.max", "memory.high"];
     let limits = limits.iter().filter_map(|name| text(group, name)?.trim().parse::<u64>().ok());
     let cpu = text(group, "cpu.max").unwrap_or_default();

@@ -1,6 +1,5 @@
-//! Tests of the engines where the ring is forbidden or limited. They run this test binary again as
-//! a child process that may not call io_uring_setup, or may lock only little memory, or may write
-//! only small files.
+//! Tests the engines where io_uring is forbidden or limited. Each test runs this binary again in a
+//! child process under a seccomp filter, RLIMIT_MEMLOCK or RLIMIT_FSIZE.
 
 use std::io;
 use std::os::unix::process::CommandExt;
@@ -47,7 +46,7 @@ fn refuse_rings_above(entries: u32, errno: libc::c_int) -> io::Result<()> {
         step(answer, 0, 0, libc::SECCOMP_RET_ALLOW),
     ];
     let program = libc::sock_fprog { len: filter.len() as u16, filter: filter.as_mut_ptr() };
-    // SAFETY: the first call takes no memory. The second one copies `program` and the filter that
+    // SAFETY: the first call takes no pointers. The second one copies `program` and the filter that
     // it names, which are locals that outlive it.
     let done = unsafe {
         let program: *const libc::sock_fprog = &program;
@@ -61,8 +60,8 @@ fn refuse_rings_above(entries: u32, errno: libc::c_int) -> io::Result<()> {
 fn limit_memlock(bytes: u64) -> io::Result<()> {
     const CAP_IPC_LOCK: libc::c_ulong = 14;
     let limit = libc::rlimit64 { rlim_cur: bytes, rlim_max: bytes };
-    // SAFETY: `limit` is a local that the call reads. This prctl call takes no memory. It fails for
-    // a plain user, which is harmless: such a user does not have the capability.
+    // SAFETY: `limit` is a local that the call reads. The prctl call takes no pointers; it
+    // fails harmlessly for an unprivileged user, who lacks the capability anyway.
     let done = unsafe {
         libc::prctl(libc::PR_CAPBSET_DROP, CAP_IPC_LOCK, 0, 0, 0);
         libc::setrlimit64(libc::RLIMIT_MEMLOCK, &limit)
@@ -76,7 +75,7 @@ const FILE_MAX: u64 = 4096;
 /// Limits files to [`FILE_MAX`] bytes: a write across that limit is short, and the next one fails.
 fn limit_file_size() -> io::Result<()> {
     let limit = libc::rlimit64 { rlim_cur: FILE_MAX, rlim_max: FILE_MAX };
-    // SAFETY: `limit` is a local that the call reads, and ignoring a signal takes no memory. If
+    // SAFETY: `limit` is a local that the call reads, and ignoring a signal takes no pointers. If
     // SIGXFSZ were not ignored, it would end the child instead of failing the write.
     let done = unsafe {
         libc::signal(libc::SIGXFSZ, libc::SIG_IGN);
@@ -143,8 +142,8 @@ fn every_test_of_io_passes_where_the_ring_is_forbidden() {
     assert!(!text.contains(" 0 passed"), "{text}");
 }
 
-/// Only some kernels count rings as locked memory. The filter refuses rings as those kernels do, so
-/// that the fallback is tested on all of them.
+/// Only some kernels charge rings to RLIMIT_MEMLOCK. The filter imitates them, so that the fallback
+/// is tested on every kernel.
 #[test]
 fn little_locked_memory_makes_a_smaller_ring_none_makes_a_message() {
     if ring_is_possible() {

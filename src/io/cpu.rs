@@ -1,8 +1,4 @@
-//! Measures the processor time that was used, how often a thread slept, and how much of a file the
-//! page cache holds.
-//!
-//! Most of this is for programs that use the crate. The engines look at the page cache with
-//! `residency.rs`.
+//! CPU time and context switches, from getrusage(2), and page cache statistics of a file.
 
 use std::fs::File;
 use std::mem::MaybeUninit;
@@ -25,13 +21,13 @@ impl CpuTime {
         self.user.plus(self.system)
     }
 
-    /// The time that was used between `earlier` and this reading.
+    /// The CPU time used since `earlier`.
     pub fn since(self, earlier: CpuTime) -> CpuTime {
         CpuTime { user: self.user.since(earlier.user), system: self.system.since(earlier.system) }
     }
 }
 
-/// Processor time of all threads of this process, including the kernel's workers for its rings.
+/// CPU time of all threads of this process, including io_uring's kernel workers.
 pub fn process_time() -> CpuTime {
     time_of(libc::RUSAGE_SELF)
 }
@@ -40,7 +36,7 @@ pub fn thread_time() -> CpuTime {
     time_of(libc::RUSAGE_THREAD)
 }
 
-/// Number of times that the calling thread gave its core up because it had to wait.
+/// Voluntary context switches of the calling thread.
 pub fn thread_sleeps() -> u64 {
     usage(libc::RUSAGE_THREAD).ru_nvcsw as u64
 }
@@ -61,13 +57,12 @@ fn usage(who: libc::c_int) -> libc::rusage {
     }
 }
 
-/// Counts the pages of a range of a file, and those that the page cache holds.
+/// The number of pages in a file range, and how many of them are in the page cache.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Residency {
     pub pages: u64,
     pub resident: u64,
-    /// Resident pages that are not written back yet. `None` where the kernel does not tell
-    /// (mincore).
+    /// Resident pages that are dirty or under write-back. `None` without cachestat(2).
     pub dirty: Option<u64>,
 }
 
@@ -90,7 +85,7 @@ pub fn residency(file: &File, pos: u64, len: u64) -> Result<Residency, Errno> {
 }
 
 fn page_size() -> u64 {
-    // SAFETY: sysconf(3) takes no memory; _SC_PAGESIZE is always known.
+    // SAFETY: sysconf(3) takes no pointers; _SC_PAGESIZE is always known.
     unsafe { libc::sysconf(libc::_SC_PAGESIZE) as u64 }
 }
 
@@ -131,8 +126,8 @@ fn cachestat(file: &File, off: u64, len: u64) -> Result<(u64, u64), Errno> {
     }
 }
 
-/// Counts cached pages with mincore(2), over a mapping that is never read. The kernel answers
-/// truthfully only if this process may write the file.
+/// Counts cached pages with mincore(2). The result is accurate only if this process may write the
+/// file.
 fn mincore(file: &File, off: u64, len: u64) -> Result<u64, Errno> {
     let size = file.metadata().map_err(|error| super::sys::errno_of(&error))?.len();
     let len = len.min(size.saturating_sub(off)) as usize;
@@ -140,8 +135,7 @@ fn mincore(file: &File, off: u64, len: u64) -> Result<u64, Errno> {
         return Ok(0);
     }
     let mut map = memmap2::MmapOptions::new();
-    // SAFETY: the mapping is never read, only asked about. So it does not matter if the file
-    // changes or shrinks meanwhile.
+    // SAFETY: the mapping is never read, so the file may change or shrink meanwhile.
     let map = unsafe { map.offset(off).len(len).map(file) };
     let map = map.map_err(|error| super::sys::errno_of(&error))?;
     let mut pages = vec![0u8; len.div_ceil(page_size() as usize)];

@@ -1,5 +1,4 @@
-//! Chooses the engine by the setting `--engine auto|uring|syscall` and by what the machine allows,
-//! and says why. It does not build the engine.
+//! Resolves `--engine auto|uring|syscall` against the kernel's features.
 
 use std::fmt;
 use std::str::FromStr;
@@ -8,11 +7,11 @@ use serde::Serialize;
 
 use super::probe::Features;
 
-/// The engine that the user asks for.
+/// The value of `--engine`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Default, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum EngineKind {
-    /// Takes io_uring where it works, otherwise plain system calls.
+    /// io_uring where it works, otherwise plain system calls.
     #[default]
     Auto,
     Uring,
@@ -35,7 +34,7 @@ impl fmt::Display for EngineKind {
     }
 }
 
-/// The error for a setting that names no engine.
+/// The error for an unknown engine name.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 #[error("unknown engine '{0}': use auto, uring or syscall")]
 pub struct UnknownEngine(pub String);
@@ -56,7 +55,7 @@ impl FromStr for EngineKind {
 pub struct Chosen {
     pub kind: EngineKind,
     pub why: String,
-    /// True if `auto` could not have the ring. `why` is then a warning that says what helps.
+    /// True if `auto` could not use io_uring. `why` is then a warning with a remedy.
     pub is_fallback: bool,
 }
 

@@ -1,7 +1,4 @@
-//! Turns ops into submission entries of io_uring.
-//!
-//! An entry often points at more than the op's buffers, such as a path or a list of buffers.
-//! [`Parts`] keeps that memory in place until the last completion.
+//! Builds the submission queue entries (SQEs) for ops.
 
 use std::ffi::CString;
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
@@ -13,8 +10,8 @@ use super::op::{Errno, FileId, Op, OpenHow, Stat};
 use super::pipes::Passage;
 use super::sys;
 
-/// The memory that an entry points at, beside the op's own buffers. Each part is boxed or owns its
-/// heap memory, so the kernel's pointers stay right when a `Parts` is moved.
+/// Per-op state besides the op's buffers, kept until the last CQE. Memory that an SQE points to is
+/// on the heap, so it does not move with this value.
 pub enum Parts {
     None,
     Vector(Vector),
@@ -22,21 +19,19 @@ pub enum Parts {
     Path(CString),
     Paths(CString, CString),
     Stat(CString, Box<libc::statx>),
-    /// A directory that was opened only to flush it.
+    /// A directory opened for fsync.
     Dir(OwnedFd),
-    /// A descriptor that the ring closes. It is ours again only if the ring did not close it.
+    /// A descriptor that the ring closes. Ownership returns only if the SQE is cancelled.
     Closing(RawFd),
-    /// Marks a read whose pages leave the page cache again (RWF_DONTCACHE). It is taken away where
-    /// the file system cannot do that.
+    /// Marks a read with RWF_DONTCACHE. Removed if the file system rejects the flag.
     Once,
-    /// The position where a read-ahead goes on, because the kernel did only a part of it.
+    /// The position at which a partial read-ahead continues.
     Ahead(u64),
-    /// The pipe that a splice uses.
+    /// The pipe of a splice.
     Passage(Passage),
 }
 
-/// The iovecs of a vectored op, and the message header that names them. They are used again, so
-/// only the first vectored ops allocate memory.
+/// The iovecs and msghdr of a vectored op. They are recycled to avoid allocations.
 pub struct Vector(Box<Message>);
 
 struct Message {
@@ -44,7 +39,7 @@ struct Message {
     header: libc::msghdr,
 }
 
-/// The memory where the kernel puts the address of an accepted peer.
+/// Receives the peer address of an accept.
 pub struct Peer {
     pub storage: libc::sockaddr_storage,
     len: libc::socklen_t,
@@ -63,14 +58,14 @@ impl Vector {
     }
 }
 
-/// Names a file in an entry: by its slot in the ring's fixed table, or by its descriptor.
+/// The file of an SQE: a slot in the fixed file table, or a plain descriptor.
 #[derive(Copy, Clone)]
 pub enum Target {
     Fixed(u32),
     Fd(RawFd),
 }
 
-/// Builds an entry for either kind of [`Target`].
+/// Builds an SQE for either kind of [`Target`].
 macro_rules! on {
     ($target:expr, |$fd:ident| $build:expr) => {
         match $target {
@@ -88,8 +83,7 @@ macro_rules! on {
 
 const CWD: types::Fd = types::Fd(libc::AT_FDCWD);
 
-/// Prepares what the op's entry points at. This is done once, also when the entry is submitted
-/// again. `vectors` holds spare ones for reuse.
+/// Prepares the op's state once; resubmissions reuse it. `vectors` is the free list.
 pub fn prepare(op: &Op, vectors: &mut Vec<Vector>) -> Result<Parts, Errno> {
     Ok(match op {
         Op::Accept { .. } => {
@@ -118,7 +112,7 @@ pub fn prepare(op: &Op, vectors: &mut Vec<Vector>) -> Result<Parts, Errno> {
 /// The index of the only registered buffer.
 const ARENA: u16 = 0;
 
-/// Builds the entry for a read or write whose memory is registered. `None` for every other op.
+/// Builds READ_FIXED or WRITE_FIXED if the op's buffer lies in the registered arena.
 pub fn on_arena(op: &mut Op, target: Target, arena: &Arena) -> Option<squeue::Entry> {
     match op {
         Op::Read { pos, max, into, .. } => {
@@ -143,8 +137,8 @@ pub fn on_arena(op: &mut Op, target: Target, arena: &Arena) -> Option<squeue::En
     }
 }
 
-/// Builds a send that does not copy the bytes. It completes twice: with the result, and when the
-/// kernel no longer reads the memory.
+/// Builds a zero-copy send. It yields two CQEs: the result, and a notification when the kernel has
+/// released the buffers.
 pub fn by_reference(
     op: &Op,
     parts: &Parts,
@@ -163,14 +157,13 @@ pub fn by_reference(
     on!(target, |fd| opcode::SendZc::new(fd, at, len).flags(flags).buf_index(index).build())
 }
 
-/// Returns the position where a read-ahead goes on, and how many bytes are left from there.
+/// Returns the position and length of the rest of a read-ahead.
 fn left_ahead(parts: &Parts, pos: u64, len: u32) -> (u64, libc::off_t) {
     let from = if let Parts::Ahead(from) = parts { *from } else { pos };
     (from, (pos + u64::from(len) - from) as libc::off_t)
 }
 
-/// Builds the entry for an op on one open file. For a sendfile or splice, that is a poll which
-/// waits until the socket has room.
+/// Builds the SQE for an op on an open file. For sendfile and splice, that is a POLLOUT poll.
 pub fn on_file(op: &mut Op, parts: &mut Parts, target: Target) -> squeue::Entry {
     match (op, parts) {
         (Op::Accept { .. }, Parts::Peer(peer)) => {
@@ -227,8 +220,7 @@ pub fn on_file(op: &mut Op, parts: &mut Parts, target: Target) -> squeue::Entry 
             on!(target, |fd| opcode::Fsync::new(fd).flags(flags).build())
         }
         (Op::SyncRange { pos, len, .. }, _) => {
-            // The entry has room for lengths below 4 GiB. 0 means "to the end of the file", and
-            // that does no harm: this op is only a hint.
+            // The SQE's length has 32 bits. 0 means "to end of file", which is harmless for a hint.
             let (len, flags) = (u32::try_from(*len).unwrap_or(0), libc::SYNC_FILE_RANGE_WRITE);
             on!(target, |fd| opcode::SyncFileRange::new(fd, len).offset(*pos).flags(flags).build())
         }
@@ -242,7 +234,7 @@ pub fn on_file(op: &mut Op, parts: &mut Parts, target: Target) -> squeue::Entry 
     }
 }
 
-/// Builds the entry for an op that names its file or directory by path.
+/// Builds the SQE for an op on a path.
 pub fn on_path(op: &Op, parts: &mut Parts) -> squeue::Entry {
     match (op, parts) {
         (Op::Open { how, .. }, Parts::Path(path)) => open_entry(path, *how),
@@ -273,13 +265,13 @@ fn open_entry(path: &CString, how: OpenHow) -> squeue::Entry {
     opcode::OpenAt::new(CWD, path.as_ptr()).flags(sys::open_flags(how)).mode(sys::FILE_MODE).build()
 }
 
-/// Closes a regular file on a worker thread, because the last close of a deleted file frees its
-/// blocks and may take long.
+/// Closes a regular file on an io-wq worker: the last close of a deleted file frees its blocks,
+/// which can be slow.
 pub fn close(fd: RawFd) -> squeue::Entry {
     opcode::Close::new(types::Fd(fd)).build().flags(squeue::Flags::ASYNC)
 }
 
-/// True for ops that need a worker thread in every kernel.
+/// True for ops that every kernel punts to an io-wq worker.
 pub fn is_punted(op: &Op) -> bool {
     match op {
         Op::Open { how, .. } => how.create || how.truncate,
@@ -299,7 +291,7 @@ pub fn is_punted(op: &Op) -> bool {
     }
 }
 
-/// The kernel's number for the op's entry; `None` if the ring has no such entry.
+/// The op's opcode, or `None` if this engine runs the op as a system call.
 pub fn opcode_of(op: &Op) -> Option<u8> {
     Some(match op {
         Op::Accept { .. } => opcode::Accept::CODE,
@@ -368,7 +360,7 @@ pub fn stat_of(buffer: &libc::statx) -> Stat {
     }
 }
 
-/// Takes ownership of a descriptor that a completion brought.
+/// Takes ownership of a descriptor returned in a CQE.
 pub fn own(fd: u32) -> OwnedFd {
     // SAFETY: called once for each completed accept or open, with the descriptor that the kernel
     // installed for this op. Nothing else owns it.

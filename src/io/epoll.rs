@@ -1,15 +1,15 @@
-//! Tells the syscall engine which sockets are ready, by epoll(7) in edge-triggered mode. Each
-//! socket is registered once, and no further call is needed to watch it again.
+//! Socket readiness for the syscall engine, with edge-triggered epoll(7). Each socket is registered
+//! once and never rearmed.
 
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
 use std::time::Duration;
 
 use super::op::{Errno, FileId};
 
-/// Most events that one wait returns. The next wait returns the rest.
+/// Maximum number of events per wait.
 const EVENTS_MAX: usize = 256;
 
-/// The event data of the engine's own eventfd. No file may have it, which `watch` asserts.
+/// The event data of the engine's eventfd.
 const WAKE: u64 = u64::MAX;
 
 pub struct Epoll {
@@ -18,20 +18,20 @@ pub struct Epoll {
     has_pwait2: bool,
 }
 
-/// One event: a socket became ready, or the engine was woken.
+/// A readiness event of a socket, or a wake-up.
 #[derive(Copy, Clone, Debug)]
 pub struct Ready {
     /// `None` for the engine's own eventfd.
     pub file: Option<FileId>,
     pub readable: bool,
     pub writable: bool,
-    /// One side ended the connection, or the socket failed. It stays ready from now on.
+    /// The connection was shut down or has failed. The socket stays ready from now on.
     pub hangup: bool,
 }
 
 impl Epoll {
     pub fn new() -> Result<Epoll, Errno> {
-        // SAFETY: epoll_create1(2) takes no memory.
+        // SAFETY: epoll_create1(2) takes no pointers.
         let raw = unsafe { libc::epoll_create1(libc::EPOLL_CLOEXEC) };
         if raw < 0 {
             return Err(Errno::last());
@@ -42,7 +42,7 @@ impl Epoll {
         Ok(Epoll { fd, events, has_pwait2: true })
     }
 
-    /// Watches a socket for reading and writing. Closing the socket ends that.
+    /// Registers a socket for reading and writing, until it is closed.
     pub fn watch(&self, socket: RawFd, file: FileId) -> Result<(), Errno> {
         let edges = libc::EPOLLIN | libc::EPOLLOUT | libc::EPOLLRDHUP | libc::EPOLLET;
         let data = u64::from(file.generation) << 32 | u64::from(file.slot);
@@ -63,8 +63,7 @@ impl Epoll {
         }
     }
 
-    /// Waits for events and returns their number. It waits for at most `timeout`, or without a
-    /// limit if that is `None`. A signal ends the wait early.
+    /// Waits for events, a signal or `timeout`, and returns the number of events.
     pub fn wait(&mut self, timeout: Option<Duration>) -> Result<usize, Errno> {
         self.events.clear();
         let n = match self.has_pwait2 {
@@ -72,14 +71,14 @@ impl Epoll {
             false => self.wait_ms(timeout),
         };
         if n >= 0 {
-            // SAFETY: the kernel has filled the first `n` entries. There are at most EVENTS_MAX,
-            // and `new` reserved room for that many.
+            // SAFETY: the kernel has filled the first `n` entries, and `n` <= EVENTS_MAX <=
+            // capacity.
             unsafe { self.events.set_len(n as usize) };
             return Ok(n as usize);
         }
         match Errno::last() {
             Errno::EINTR => Ok(0),
-            // Kernels before 5.11 do not have this call, and older seccomp profiles forbid it.
+            // epoll_pwait2 is missing before Linux 5.11, and older seccomp profiles forbid it.
             Errno(libc::ENOSYS | libc::EPERM) if self.has_pwait2 => {
                 self.has_pwait2 = false;
                 self.wait(timeout)
@@ -95,9 +94,9 @@ impl Epoll {
         });
         let spec = spec.as_ref().map_or(std::ptr::null(), |spec| spec as *const libc::timespec);
         let (fd, at) = (self.fd.as_raw_fd(), self.events.as_mut_ptr());
-        // SAFETY: `at` has room for EVENTS_MAX events (reserved in `new`), `spec` is null or
-        // points at a local that outlives the call, and no signal mask is passed. The raw call is
-        // used because not every C library wraps it; its last argument is the kernel's sigset size.
+        // SAFETY: `at` has capacity for EVENTS_MAX events, `spec` is null or points to a local that
+        // outlives the call, and no signal mask is passed. Not every libc wraps this call; its last
+        // argument is the kernel's sigset size.
         let n = unsafe {
             let (no_mask, mask_len) = (std::ptr::null::<libc::sigset_t>(), 8usize);
             libc::syscall(libc::SYS_epoll_pwait2, fd, at, EVENTS_MAX, spec, no_mask, mask_len)
@@ -108,7 +107,7 @@ impl Epoll {
     fn wait_ms(&mut self, timeout: Option<Duration>) -> libc::c_int {
         let ms = timeout.map_or(-1, |t| t.as_micros().div_ceil(1000).min(i32::MAX as u128) as i32);
         let (fd, at) = (self.fd.as_raw_fd(), self.events.as_mut_ptr());
-        // SAFETY: `at` has room for EVENTS_MAX events, reserved in `new`.
+        // SAFETY: `at` has capacity for EVENTS_MAX events, reserved in `new`.
         unsafe { libc::epoll_wait(fd, at, EVENTS_MAX as libc::c_int, ms) }
     }
 

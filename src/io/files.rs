@@ -1,15 +1,12 @@
-//! The table of an engine's open files. It finds the descriptor for a [`FileId`] and counts the ops
-//! on each file.
+//! An engine's file table: maps a [`FileId`] to its descriptor and counts the ops in flight on it.
 //!
-//! A closed file keeps its slot until the last op on it is done. The ring looks a fixed slot up
-//! only when it starts an entry, so a slot that is reused earlier could send an old op to a new
-//! file.
+//! A closed file keeps its slot until its last op completes. io_uring resolves a fixed file only
+//! when it issues the SQE, so reusing the slot earlier could direct an old op to a new file.
 
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
 use super::op::{Errno, FileId};
 
-/// The kind of an open file, as far as an engine must know it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// Buffered file.
@@ -36,7 +33,7 @@ struct Open {
     kind: Kind,
     /// Number of ops in flight on this file.
     held: u32,
-    /// `Close` was submitted, so new ops do not find this file.
+    /// `Close` was submitted: new ops get EBADF.
     closed: bool,
 }
 
@@ -69,7 +66,7 @@ impl Files {
         slot.open.as_ref().filter(|open| slot.generation == id.generation && !open.closed)
     }
 
-    /// The descriptor of an open file. EBADF if the id is outdated or was closed.
+    /// The descriptor of an open file. EBADF if the id is stale or closed.
     pub fn fd(&self, id: FileId) -> Result<RawFd, Errno> {
         self.find(id).map(|open| open.fd.as_raw_fd()).ok_or(Errno::EBADF)
     }
@@ -78,20 +75,20 @@ impl Files {
         self.find(id).map(|open| open.kind).ok_or(Errno::EBADF)
     }
 
-    /// The descriptor of a file on which an op is in flight, even if the file was closed meanwhile.
+    /// The descriptor of a file with an op in flight, even if the file was closed meanwhile.
     pub fn held_fd(&self, id: FileId) -> RawFd {
         let slot = &self.slots[id.slot as usize];
         assert_eq!(slot.generation, id.generation, "a held file keeps its slot");
         slot.open.as_ref().expect("a held file stays open").fd.as_raw_fd()
     }
 
-    /// The descriptor in a slot, whichever file that is.
+    /// The descriptor in a slot, of any generation.
     pub fn raw(&self, slot: u32) -> Option<RawFd> {
         let open = self.slots.get(slot as usize)?.open.as_ref();
         open.map(|open| open.fd.as_raw_fd())
     }
 
-    /// True if the file of this id still has its slot, closed or not.
+    /// True if the file still occupies its slot, closed or not.
     pub fn is_current(&self, id: FileId) -> bool {
         let slot = self.slots.get(id.slot as usize);
         slot.is_some_and(|slot| slot.generation == id.generation && slot.open.is_some())
@@ -103,8 +100,7 @@ impl Files {
         open.held += 1;
     }
 
-    /// Ends one [`Files::hold`]. If the file was closed and this was the last op on it, the caller
-    /// gets the descriptor.
+    /// Ends one [`Files::hold`]. Returns the descriptor after the last op on a closed file.
     pub fn release(&mut self, id: FileId) -> Option<(OwnedFd, Kind)> {
         let slot = &mut self.slots[id.slot as usize];
         assert_eq!(slot.generation, id.generation, "a held file keeps its slot");
@@ -114,8 +110,8 @@ impl Files {
         (open.closed && open.held == 0).then(|| self.take(id.slot))
     }
 
-    /// Closes a file for new ops. If no op holds it, the caller gets the descriptor; otherwise the
-    /// last [`Files::release`] returns it.
+    /// Closes a file for new ops. Returns the descriptor if no op holds it; otherwise the last
+    /// [`Files::release`] does.
     pub fn close(&mut self, id: FileId) -> Result<Option<(OwnedFd, Kind)>, Errno> {
         self.find(id).ok_or(Errno::EBADF)?;
         let open = self.slots[id.slot as usize].open.as_mut().expect("found above");

@@ -1,12 +1,10 @@
-//! Limits the address space and the memory that the allocator keeps for itself.
+//! Tunes glibc's malloc to limit address space and retained memory.
 
-/// Lets all threads take memory from one heap. Otherwise glibc reserves 64 MiB of address space for
-/// each thread that allocates. That counts against `ulimit -v` and is too much for a thread that
-/// only waits. Call this before threads are started.
+/// Limits glibc to one malloc arena. Otherwise it reserves 64 MiB of address space per allocating
+/// thread, which counts against `ulimit -v`. Call this before spawning threads.
 pub fn share() {
     #[cfg(target_env = "gnu")]
-    // SAFETY: mallopt(3) takes two numbers and changes how malloc makes heaps from now on. If it
-    // refuses, nothing changes.
+    // SAFETY: mallopt(3) takes no pointers, and a failed call changes nothing.
     unsafe {
         libc::mallopt(libc::M_ARENA_MAX, 1);
     }
@@ -16,8 +14,7 @@ pub fn share() {
 /// threshold to the largest block that was freed, and then keeps twice that in each thread's arena.
 pub(crate) fn return_freed_memory() {
     #[cfg(target_env = "gnu")]
-    // SAFETY: mallopt(3) takes two numbers and changes how malloc serves later calls. If it
-    // refuses, nothing changes.
+    // SAFETY: mallopt(3) takes no pointers, and a failed call changes nothing.
     unsafe {
         libc::mallopt(libc::M_MMAP_THRESHOLD, 256 << 10);
         libc::mallopt(libc::M_TRIM_THRESHOLD, 512 << 10);

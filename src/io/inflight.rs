@@ -1,7 +1,7 @@
-//! The table of an engine's ops in flight, which finds the state of an op by its token.
+//! A slab of an engine's in-flight ops, indexed by token.
 //!
-//! A token is an index and a generation, and the ring's user_data is the token. So a completion
-//! that comes late, after the index was reused, finds nothing.
+//! A token is an index and a generation, and serves as the SQE's user_data. A late CQE for a reused
+//! index therefore finds nothing.
 
 use super::op::Token;
 
@@ -34,10 +34,7 @@ impl<T> Inflight<T> {
         self.entries.len() - self.free.len()
     }
 
-    /// Stores the state of an op and returns the op's token.
-    ///
-    /// # Panics
-    /// When the table is full. Ask [`Inflight::is_full`] first.
+    /// Stores an op's state and returns its token. Panics if the slab is full.
     pub fn insert(&mut self, value: T) -> Token {
         assert!(!self.is_full(), "insert into a full slab");
         let index = self.free.pop().unwrap_or_else(|| {
@@ -69,8 +66,7 @@ impl<T> Inflight<T> {
     }
 }
 
-/// The top bit of a token is always 0. User_data with that bit set belongs to entries of the engine
-/// itself.
+/// Keeps a token's top bit clear: user_data with that bit marks the engine's internal SQEs.
 const GENERATION_MASK: u32 = u32::MAX >> 1;
 
 fn index_of(token: Token) -> usize {

@@ -1,5 +1,4 @@
-//! Finds out which kernel runs, why it refuses a ring and what helps, and the resource limits of
-//! this process.
+//! The kernel's version, its io_uring restrictions, and this process's resource limits.
 
 use std::fmt;
 
@@ -7,8 +6,7 @@ use serde::Serialize;
 
 use super::op::Errno;
 
-/// A kernel's version. Distributions add features to old versions, so it only decides where the
-/// kernel itself cannot be asked.
+/// A kernel version. Distributions backport features, so use it only where probing is impossible.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct Version {
     pub major: u32,
@@ -46,7 +44,7 @@ pub fn running() -> Version {
     Version::parse(&release()).unwrap_or(Version::new(0, 0))
 }
 
-/// The settings that can forbid a ring to this process, whatever the kernel's version.
+/// The settings that can forbid io_uring to this process.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Gate {
     /// The sysctl kernel.io_uring_disabled: 0 allows io_uring to all, 1 to a group, 2 to nobody.
@@ -67,7 +65,7 @@ impl Gate {
         }
     }
 
-    /// Says why io_uring_setup failed with `errno`, and what helps.
+    /// Explains why io_uring_setup failed with `errno`, and how to fix that.
     pub fn explain(&self, errno: Errno) -> String {
         let seccomp = "a seccomp profile forbids io_uring (the default of Docker 25 and later, \
                        containerd 2 and Kubernetes RuntimeDefault): run with a profile that \
@@ -100,7 +98,7 @@ pub struct Limit {
     pub hard: Option<u64>,
 }
 
-/// Reads a limit of this process.
+/// Calls getrlimit(2).
 pub fn limit(resource: libc::__rlimit_resource_t) -> Limit {
     let mut raw = libc::rlimit64 { rlim_cur: 0, rlim_max: 0 };
     // SAFETY: `raw` is a local of the type the call fills.
@@ -113,7 +111,7 @@ pub fn memlock() -> Limit {
     limit(libc::RLIMIT_MEMLOCK)
 }
 
-/// The limit on the heap and all other private memory (`ulimit -d`).
+/// RLIMIT_DATA (`ulimit -d`): the limit on the heap and other private mappings.
 pub(crate) fn data_limit() -> Limit {
     limit(libc::RLIMIT_DATA)
 }

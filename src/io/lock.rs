@@ -1,14 +1,11 @@
-//! Locks a data directory by its file `.lock`, so that no second server and no Kafka broker uses
-//! it.
+//! Locks a data directory through its `.lock` file, against other servers and Kafka brokers.
 //!
-//! Kafka removes the file when it stops. ringlog leaves it there, empty, as a killed broker does,
-//! because removing it is not safe. Another process may have opened the file and not locked it yet.
-//! A third one would then make a new file, and both would hold a lock. A broker may still remove
-//! the file that is being locked here, and then the lock is taken again on the new file.
+//! Kafka unlinks the file when it stops. ringlog does not, because that is racy: a process that has
+//! already opened the old file and one that creates a new file could both get a lock. If a broker
+//! unlinks the file while ringlog is locking it, ringlog locks the new file.
 //!
-//! Kafka takes a POSIX record lock. ringlog takes an open-file-description lock. That conflicts
-//! with Kafka's lock, and also with a second one of this same process, which a POSIX lock would
-//! not.
+//! Kafka takes a POSIX record lock, ringlog an open file description (OFD) lock. That conflicts
+//! with Kafka's lock and, unlike a POSIX lock, also with a second lock in the same process.
 
 use std::fs::{File, OpenOptions};
 use std::os::fd::AsRawFd;
@@ -21,17 +18,15 @@ use super::sys::errno_of;
 
 pub const LOCK_FILE: &str = ".lock";
 
-/// Number of times that a taken lock is tried again. A killed server can hold its files for a
-/// moment longer, until the kernel has ended its ring.
+/// Retries of a held lock. A killed server keeps its files until the kernel has torn down its ring.
 const TRIES: u32 = 5;
-/// The pause before each further try.
 const TRY_EVERY: Duration = Duration::from_millis(50);
 
-/// Says what to do if the file system has no file locks.
+/// The behaviour on a file system without file locks.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum WithoutLocks {
     Refuse,
-    /// Go on without a lock. The operator makes sure that only one server runs.
+    /// Continue unlocked. The operator ensures that only one server runs.
     Proceed,
 }
 
@@ -72,8 +67,7 @@ impl DirLock {
                 OpenOptions::new().read(true).write(true).create(true).truncate(false).open(&path);
             let file = opened.map_err(|error| failed(errno_of(&error)))?;
             match lock_patiently(&file) {
-                // A broker removes its lock file when it stops. A lock on a removed file keeps
-                // nobody out, so open the new file.
+                // A stopping broker has unlinked the file, so this lock excludes nobody: reopen.
                 Ok(()) if !is_named(&file, &path) => {}
                 Ok(()) => return Ok(DirLock { file, is_locked: true }),
                 Err(Errno::EAGAIN | Errno::EACCES) => {
@@ -93,18 +87,18 @@ impl DirLock {
         }
     }
 
-    /// False if the file system has no locks and the operator chose to go on without.
+    /// False if the file system has no locks and [`WithoutLocks::Proceed`] was given.
     pub fn is_locked(&self) -> bool {
         self.is_locked
     }
 
-    /// The lock file, which stays open as long as this exists.
+    /// The open lock file.
     pub fn file(&self) -> &File {
         &self.file
     }
 }
 
-/// True if `path` still leads to the open file.
+/// True if `path` still refers to the open file.
 fn is_named(file: &File, path: &Path) -> bool {
     let (Ok(open), Ok(named)) = (file.metadata(), std::fs::metadata(path)) else { return false };
     (open.st_dev(), open.st_ino()) == (named.st_dev(), named.st_ino())
@@ -128,7 +122,7 @@ fn lock_patiently(file: &File) -> Result<(), Errno> {
     }
 }
 
-/// A request for an exclusive lock of the whole file.
+/// An exclusive lock on the whole file.
 fn whole() -> libc::flock {
     libc::flock {
         l_type: libc::F_WRLCK as libc::c_short,
@@ -148,9 +142,8 @@ fn set_lock(file: &File) -> Result<(), Errno> {
     }
 }
 
-/// Finds the process that holds the lock, if that is possible. The kernel names the owner of a
-/// POSIX lock. An open-file-description lock is only visible among the open files of its owner, so
-/// all processes are searched.
+/// Finds the pid that holds the lock. F_OFD_GETLK reports it for a POSIX lock; an OFD lock shows
+/// only in its owner's fdinfo, so all processes are searched.
 fn holder_of(file: &File) -> Option<u32> {
     let mut lock = whole();
     // SAFETY: `lock` is a local of the type the command reads and fills.
@@ -165,8 +158,7 @@ fn holder_of(file: &File) -> Option<u32> {
         .find(|pid| holds_lock_on(*pid, inode))
 }
 
-/// Looks for a line such as `lock: 1: OFDLCK ADVISORY WRITE -1 fe:00:<inode> 0 EOF` at the open
-/// files of a process.
+/// Searches a process's fdinfo for `lock: 1: OFDLCK ADVISORY WRITE -1 fe:00:<inode> 0 EOF`.
 fn holds_lock_on(pid: u32, inode: u64) -> bool {
     let infos = std::fs::read_dir(format!("/proc/{pid}/fdinfo")).into_iter().flatten().flatten();
     let ours = format!(":{inode} ");

@@ -1,21 +1,19 @@
-//! Allocates the memory of the buffer pool. It is zeroed, aligned for direct I/O, and goes back to
-//! the system when it is dropped.
+//! The pool's allocations: zeroed, aligned for O_DIRECT, and freed on drop.
 
 use std::ptr::NonNull;
 use std::rc::Rc;
 
 use super::buffers::CHUNK_ALIGN;
 
-/// Smallest allocation that gets a mapping of its own, in bytes. The allocator would keep such
-/// memory for itself after it is freed, and would write zeros to every page.
+/// Allocations from this size on use mmap(2). malloc would retain them after free, and would touch
+/// every page to zero it.
 const MAPPED_BYTES_MIN: usize = 64 << 10;
 
-/// One zeroed allocation, or a part of an arena. Its bytes are used only through the ranges of
-/// [`Window`](super::buffers::Window) and [`Slice`](super::buffers::Slice), which never overlap.
+/// One zeroed allocation, or a part of an arena. Accessed only through disjoint windows and slices.
 pub(super) struct Memory {
     pub ptr: NonNull<u8>,
     pub len: usize,
-    /// The arena that this is a part of. It owns the bytes then.
+    /// The arena that owns the bytes, if this is a part of one.
     arena: Option<Rc<Memory>>,
 }
 
@@ -36,13 +34,12 @@ impl Memory {
         Memory { ptr, len, arena: None }
     }
 
-    /// The length, or 0 for a part of an arena: dropping such a part frees nothing.
+    /// The bytes that dropping this frees: 0 for a part of an arena.
     pub fn own_len(&self) -> usize {
         if self.arena.is_none() { self.len } else { 0 }
     }
 
-    /// Makes a part of an arena: `len` bytes at `at`. The caller must give each range away only
-    /// once.
+    /// Returns `len` bytes of an arena at `at`. The caller must hand out each range only once.
     pub fn part(arena: &Rc<Memory>, at: usize, len: usize) -> Memory {
         assert!(at + len <= arena.len, "a part past the arena's end");
         // SAFETY: `at` was checked above to lie inside the arena's allocation.
@@ -51,7 +48,7 @@ impl Memory {
     }
 }
 
-/// Maps new pages, which are all zero. Returns null if there is no memory.
+/// Maps anonymous zero pages. Returns null on failure.
 fn map(len: usize) -> *mut u8 {
     let (access, how) =
         (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_PRIVATE | libc::MAP_ANONYMOUS);

@@ -1,18 +1,17 @@
-//! The only part that talks to the kernel: callers submit an [`Op`] and get a [`Done`] back.
+//! The kernel interface: callers submit an [`Op`] to an engine and reap a [`Done`].
 //!
-//! Three engines carry ops out: `uring` (io_uring), `syscall` (plain system calls) and `sim` (the
-//! simulator for tests). All io_uring code and all `unsafe` code of the crate is here. Nothing here
-//! knows Kafka's format, the protocol or a flush policy.
+//! The engines are [`uring`] (io_uring), [`syscall`] (epoll and plain system calls) and [`sim`] (a
+//! deterministic simulator). All `unsafe` code of the crate is in this module. It knows nothing of
+//! Kafka's format, the protocols or flush policies.
 //!
-//! Every engine keeps these promises, and the same tests check each one:
-//! - The engine owns an op's buffers from `submit` until the op's `Done`, which gives the whole op
-//!   back. If the network still reads the memory then, the engine keeps it until that ends.
-//! - A refused submit gives the op back with its buffers, and nothing has happened.
-//! - Each accepted op gets exactly one `Done`, in any order, also after `Cancel`.
-//! - A transfer may be shorter than asked. That is a result, not an error: the submitter goes on
-//!   from there.
-//! - Two ops in flight at once may run in either order. If the order matters, submit the second one
-//!   only after the `Done` of the first.
+//! All engines keep one contract, checked by the same tests:
+//! - The engine owns an op's buffers from `submit` until the completion, which returns the op. If
+//!   the network stack still references the memory then, the engine keeps it alive.
+//! - A rejected submit returns the op and has no effect.
+//! - Each accepted op completes exactly once, also after `Cancel`.
+//! - A short transfer is a result, not an error: the submitter continues from there.
+//! - Ops in flight together may run and complete in any order. To order two ops, submit the second
+//!   after the first has completed.
 #![allow(unsafe_code)]
 
 pub mod affinity;

@@ -1,5 +1,4 @@
-//! Defines the ops that engines carry out, their outcomes, and the trait [`Io`] that all engines
-//! implement.
+//! The ops that engines run, their results and their errors.
 
 use std::fmt;
 use std::net::SocketAddr;
@@ -9,25 +8,23 @@ use std::sync::Arc;
 use super::buffers::{Group, Window};
 use crate::types::{Micros, WallMs};
 
-/// Names an open file, socket or listener of one engine. The generation changes whenever the slot
-/// is reused, so an old id gets EBADF and never reaches the slot's next file.
+/// Identifies an open file, socket or listener of one engine. The generation changes when the slot
+/// is reused, so a stale id gets EBADF.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct FileId {
     pub slot: u32,
     pub generation: u32,
 }
 
-/// A number that the submitter chooses. The engine does not read it and returns it in [`Done`].
+/// An opaque value of the submitter, returned in [`Done`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Tag(pub u64);
 
-/// Names an accepted op, for [`Op::Cancel`]. The token of a finished op is harmless: it matches no
-/// other op.
+/// Identifies an accepted op for [`Op::Cancel`]. The token of a completed op matches no other op.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Token(pub u64);
 
-/// Options of [`Op::Open`]. O_APPEND is never used, because Linux would then ignore the position of
-/// each write.
+/// Options of [`Op::Open`]. There is no O_APPEND: Linux would ignore the position of each write.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Default)]
 pub struct OpenHow {
     pub write: bool,
@@ -35,76 +32,70 @@ pub struct OpenHow {
     pub create: bool,
     /// With `create`: fails with EEXIST if the file exists.
     pub exclusive: bool,
-    /// Cuts the file to length 0.
+    /// Truncates the file to length 0.
     pub truncate: bool,
     /// Opens with O_DIRECT, so positions, lengths and memory must be aligned to
     /// [`DIRECT_BLOCK`](super::buffers::DIRECT_BLOCK).
     pub direct: bool,
 }
 
-/// The kind of a write. With every kind, the bytes are in the file when the write completes.
+/// The kind of a write. With every kind, reads see the data once the write has completed.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Default)]
 pub enum WriteHow {
     #[default]
     Plain,
-    /// When the write completes, its bytes and all that is needed to find them again are on the
-    /// disk (RWF_DSYNC). Earlier writes are not covered.
+    /// RWF_DSYNC: the data and its metadata are durable on completion. Earlier writes are not.
     Durable,
-    /// Nobody waits for this write, so it never blocks the submitting thread.
+    /// A background write, such as zero-fill. It never blocks the submitting thread.
     Ahead,
 }
 
-/// One request to the kernel. Its buffers travel inside and come back in [`Done`]. In the comments
-/// below, the arrow names the [`Outcome`] of a success.
+/// One request to the kernel. It owns its buffers and is returned in [`Done`]. An arrow below names
+/// the [`Outcome`] of a success.
 #[derive(Debug)]
 pub enum Op {
-    /// Takes a new connection -> [`Outcome::Accepted`]. The new socket is non-blocking and has
-    /// TCP_NODELAY.
+    /// Accepts a connection -> `Accepted`. The socket is non-blocking and has TCP_NODELAY.
     Accept {
         listener: FileId,
     },
-    /// Receives into the free room of `into` -> [`Outcome::Bytes`]; 0 means that the peer closed.
+    /// Receives into the spare capacity of `into` -> `Bytes`; 0 means end of stream.
     Recv {
         socket: FileId,
         into: Window,
     },
-    /// Sends what is left of `bufs` -> `Bytes`, possibly fewer than asked. `more` sets MSG_MORE,
-    /// which says that more bytes follow at once.
+    /// Sends the rest of `bufs` -> `Bytes`, possibly short. `more` sets MSG_MORE.
     Send {
         socket: FileId,
         bufs: Group,
         more: bool,
     },
-    /// Like `Send`, but as a zero-copy send where the kernel can do that. It then reads the memory
-    /// until the peer has the bytes, which may be after the `Done`. The engine holds the memory
-    /// until then, up to a limit.
+    /// Like `Send`, but zero-copy where the kernel supports it. The kernel references the memory
+    /// until the peer has acknowledged it; the engine keeps it alive that long, up to a limit.
     SendZc {
         socket: FileId,
         bufs: Group,
         more: bool,
     },
-    /// Sends a range of a file with sendfile(2) -> `Bytes`, possibly fewer than asked. Waits while
-    /// the socket is full. Use it only for ranges in the page cache (see [`Io::is_resident`]):
-    /// for others, the call blocks until the disk has answered.
+    /// Sends a file range with sendfile(2) -> `Bytes`, possibly short. Waits while the socket is
+    /// full. Blocks the thread on a page cache miss, so check [`Io::is_resident`] first.
     Sendfile {
         socket: FileId,
         file: FileId,
         pos: u64,
         len: u32,
     },
-    /// Like `Sendfile`, but through a pipe of the engine, and at most as much as the pipe holds.
+    /// Like `Sendfile`, but with splice(2) through a pipe, and at most the pipe's capacity.
     Splice {
         socket: FileId,
         file: FileId,
         pos: u64,
         len: u32,
     },
-    /// Ends the connection in both directions (shutdown(2)), so pending receives and sends finish
-    /// -> `Nothing`
+    /// shutdown(2) in both directions, which ends pending receives and sends -> `Nothing`
     Shutdown {
         socket: FileId,
     },
-    /// Opens a file -> [`Outcome::File`]
+    /// Opens a file -> `File`
     Open {
         path: PathBuf,
         how: OpenHow,
@@ -113,61 +104,53 @@ pub enum Op {
     Close {
         file: FileId,
     },
-    /// Reads at most `max` bytes into the free room of `into` -> `Bytes`. A read that reaches the
-    /// end of the file brings fewer bytes, and one that begins there brings 0.
+    /// Reads at most `max` bytes into `into` -> `Bytes`; short or 0 at end of file.
     Read {
         file: FileId,
         pos: u64,
         max: u32,
         into: Window,
     },
-    /// Like `Read`, for bytes that nobody else is expected to read soon. Where the kernel can do it
-    /// (since 6.14), the pages that this read brings into the page cache are dropped again, and
-    /// nothing is read ahead.
+    /// Like `Read`, but with RWF_DONTCACHE (Linux 6.14) and without read-ahead, so that a scan does
+    /// not pollute the page cache.
     ReadOnce {
         file: FileId,
         pos: u64,
         max: u32,
         into: Window,
     },
-    /// Asks the kernel to start reading a range into the page cache -> `Nothing`. This is only a
-    /// hint.
+    /// A hint to read a range into the page cache (POSIX_FADV_WILLNEED) -> `Nothing`
     ReadAhead {
         file: FileId,
         pos: u64,
         len: u32,
     },
-    /// Writes what is left of `bufs` at `pos` -> `Bytes`, possibly fewer than asked.
+    /// Writes the rest of `bufs` at `pos` -> `Bytes`, possibly short.
     Write {
         file: FileId,
         pos: u64,
         bufs: Group,
         how: WriteHow,
     },
-    /// Reserves disk blocks for the range (fallocate(2)) -> `Nothing`. A shorter file grows to the
-    /// range's end. Space that was never written reads as zeros.
+    /// fallocate(2) -> `Nothing`. Extends a shorter file; unwritten extents read as zeros.
     Allocate {
         file: FileId,
         pos: u64,
         len: u64,
     },
-    /// Flushes the file's data (fdatasync(2)) -> `Nothing`. After an error, everything not yet
-    /// flushed may be lost. Never retry: the kernel may have marked the pages clean, and a second
-    /// flush would then succeed without writing them.
+    /// fdatasync(2) -> `Nothing`. After an error, all unflushed data may be lost. Never retry: the
+    /// kernel may have marked the pages clean, so a second call would succeed without writing them.
     Fdatasync {
         file: FileId,
     },
-    /// Flushes everything that is dirty on the file system that holds `file`, names included
-    /// (syncfs(2)) -> `Nothing`.
+    /// syncfs(2): flushes all data and metadata of the file system that holds `file` -> `Nothing`.
     ///
-    /// An error may come from any file there. The kernel reports it once to each open file, and
-    /// perhaps never to a file that is opened later. So use one file for all calls, and open it
-    /// before the writes that rely on it.
+    /// An error may stem from any file there. The kernel reports it once per open file, and perhaps
+    /// never to a file opened later. So use one file for all calls, and open it before the writes.
     SyncFs {
         file: FileId,
     },
-    /// Asks the kernel to start writing a range back -> `Nothing`. This is only a hint and makes
-    /// nothing durable.
+    /// Starts write-back of a range (sync_file_range(2)) -> `Nothing`. Makes nothing durable.
     SyncRange {
         file: FileId,
         pos: u64,
@@ -182,12 +165,11 @@ pub enum Op {
         file: FileId,
         len: u64,
     },
-    /// Asks for the length of an open file -> [`Outcome::Len`]
+    /// The length of an open file -> `Len`
     Len {
         file: FileId,
     },
-    /// Makes the names durable that were created, renamed or removed in this directory (fsync(2))
-    /// -> `Nothing`
+    /// fsync(2) of a directory: makes its creates, renames and unlinks durable -> `Nothing`
     SyncDir {
         path: PathBuf,
     },
@@ -206,21 +188,20 @@ pub enum Op {
     RemoveDir {
         path: PathBuf,
     },
-    /// Lists a directory, without `.` and `..` and in no particular order -> [`Outcome::Entries`]
+    /// Lists a directory, unordered and without `.` and `..` -> `Entries`
     List {
         path: PathBuf,
     },
-    /// Asks for the length, kind and modification time of a path -> [`Outcome::Stat`]
+    /// The length, type and modification time of a path -> `Stat`
     Stat {
         path: PathBuf,
     },
-    /// Completes when the monotonic clock reaches `at` -> `Nothing`, or ECANCELED if it was
-    /// cancelled.
+    /// Completes when the monotonic clock reaches `at` -> `Nothing`
     Timeout {
         at: Micros,
     },
-    /// Asks that an op end early -> `Nothing`, or ENOENT if it was not found. The op itself still
-    /// completes exactly once: with its result, or with ECANCELED.
+    /// Tries to cancel an op -> `Nothing`, or ENOENT if it is not in flight. The target still
+    /// completes exactly once: with its result or with ECANCELED.
     Cancel {
         token: Token,
     },
@@ -257,10 +238,10 @@ pub struct Stat {
     pub modified_ms: WallMs,
 }
 
-/// A finished op: the submitter's tag, the op with all its buffers, and its result.
+/// A completed op, with its tag, its buffers and its result.
 ///
-/// After a receive or a read, the filled part of the window has grown. After a write or a send, the
-/// group has NOT advanced: the submitter does that, and submits the rest if the transfer was short.
+/// A receive or read has grown its window. A write or send has NOT advanced its buffers: the
+/// submitter does that, and resubmits the rest of a short transfer.
 #[derive(Debug)]
 pub struct Done {
     pub tag: Tag,
@@ -268,14 +249,13 @@ pub struct Done {
     pub result: Result<Outcome, Errno>,
 }
 
-/// An op that the engine did not take, because its queue is full. Reap completions, then submit it
-/// again.
+/// An op that was rejected because the engine's queue is full. Reap, then submit it again.
 #[derive(Debug)]
 pub struct Refused {
     pub op: Op,
 }
 
-/// An error number of the kernel, always positive.
+/// A positive errno value.
 #[derive(Copy, Clone, PartialEq, Eq, Hash)]
 pub struct Errno(pub i32);
 
@@ -290,12 +270,10 @@ impl Errno {
     pub const EDQUOT: Errno = Errno(libc::EDQUOT);
     pub const ECANCELED: Errno = Errno(libc::ECANCELED);
     pub const EINVAL: Errno = Errno(libc::EINVAL);
-    /// The file would exceed a size limit: that of this process (`ulimit -f`) or that of the file
-    /// system.
+    /// The file would exceed RLIMIT_FSIZE (`ulimit -f`) or the file system's limit.
     pub const EFBIG: Errno = Errno(libc::EFBIG);
     pub const EACCES: Errno = Errno(libc::EACCES);
-    /// The kernel's "no such device or address". [`Op::Open`] also returns it for a path that is
-    /// not a regular file.
+    /// "No such device or address". [`Op::Open`] also returns it for a non-regular file.
     pub const ENXIO: Errno = Errno(libc::ENXIO);
     pub const ENOTDIR: Errno = Errno(libc::ENOTDIR);
 
@@ -304,32 +282,30 @@ impl Errno {
         Errno(std::io::Error::last_os_error().raw_os_error().unwrap_or(libc::EIO))
     }
 
-    /// True if the disk or a quota is full. A partition survives this error of a write: it takes
-    /// the append back and goes on when there is space again.
+    /// True for ENOSPC and EDQUOT. A partition survives such a write error: it rolls the append
+    /// back and resumes when there is space.
     pub fn is_no_space(self) -> bool {
         self == Errno::ENOSPC || self == Errno::EDQUOT
     }
 
-    /// True if this process or the whole system has too many open files. The disk is not at fault.
+    /// True for EMFILE and ENFILE.
     pub fn is_no_descriptors(self) -> bool {
         self == Errno(libc::EMFILE) || self == Errno(libc::ENFILE)
     }
 
-    /// True if a limit of this process or machine was reached (open files, memory). Nothing is lost
-    /// and the op can be tried again later. Do not ask this about a flush: after any error, its
-    /// pages may be lost.
+    /// True for EMFILE, ENFILE and ENOMEM: no data is lost, and the op can be retried later. This
+    /// does not hold for a sync, whose pages may be lost after any error.
     pub fn is_of_process(self) -> bool {
         self.is_no_descriptors() || self == Errno(libc::ENOMEM)
     }
 
-    /// True if the same op can simply be submitted again.
+    /// True for EINTR and EAGAIN: the op can be resubmitted at once.
     pub fn is_transient(self) -> bool {
         self == Errno::EINTR || self == Errno::EAGAIN
     }
 }
 
-/// Turns the result field of a completion into a count or an error. The kernel gives errors there
-/// as negative numbers.
+/// Converts the result field of a CQE, in which errors are negative.
 pub fn check(res: i32) -> Result<u32, Errno> {
     u32::try_from(res).map_err(|_| Errno(res.checked_neg().unwrap_or(libc::EIO)))
 }
@@ -358,10 +334,10 @@ impl From<Errno> for std::io::Error {
     }
 }
 
-/// Says how long [`Io::reap`] may sleep while nothing completes.
+/// The longest that [`Io::reap`] may sleep while nothing completes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Wait {
-    /// Does not sleep, and returns what has completed already.
+    /// Does not sleep.
     No,
     /// Sleeps until a completion, a wake-up or this time.
     Until(Micros),
@@ -369,8 +345,7 @@ pub enum Wait {
     Forever,
 }
 
-/// Wakes a sleeping [`Io::reap`] from any thread. No wake-up is lost, but `reap` may also wake
-/// without one.
+/// Wakes a sleeping [`Io::reap`] from any thread. Wake-ups are never lost, but may be spurious.
 #[derive(Clone)]
 pub struct Waker(pub Arc<dyn Fn() + Send + Sync>);
 
@@ -391,15 +366,13 @@ impl fmt::Debug for Waker {
 pub struct IoCounters {
     /// Ops that the engine accepted.
     pub submitted: u64,
-    /// System calls that entered the kernel to submit or to wait (io_uring_enter, epoll_wait).
+    /// System calls to submit or wait (io_uring_enter, epoll_wait).
     pub enters: u64,
-    /// System calls made for one op each: all those of the syscall engine, and those that the ring
-    /// engine makes itself instead of using the ring.
+    /// System calls made on the engine's thread for a single op.
     pub calls: u64,
-    /// Ops that were known to need a worker thread: one of the kernel's for the ring engine, one of
-    /// the engine's own for the syscall engine.
+    /// Ops known to need a worker thread, io-wq or the engine's own.
     pub punted: u64,
-    /// Zero-copy sends that were submitted. The kernel may have copied some of them all the same.
+    /// Zero-copy sends submitted. The kernel may still have copied some.
     pub by_reference: u64,
     /// Overflows of the completion queue that the kernel reported.
     pub cq_overflows: u64,
@@ -407,32 +380,26 @@ pub struct IoCounters {
     pub refused: u64,
 }
 
-/// Ops that are not waiting for a peer (files, an accept, cancels) and always find room beside
-/// those that are. See [`Io::sockets_max`].
+/// Queue slots reserved for file ops, accepts and cancels. See [`Io::sockets_max`].
 pub(super) const OTHER_OPS_MIN: usize = 64;
 
-/// An engine, which carries ops out. Each thread has its own.
+/// An I/O engine. Each thread has its own.
 pub trait Io {
-    /// Takes `op`, or gives it back when the queue is full. The kernel may see it only at the next
-    /// `reap`, which submits all queued ops with one call.
+    /// Queues `op`, or returns it if the queue is full. The kernel may not see the op until the
+    /// next `reap`, which submits the whole batch with one system call.
     fn submit(&mut self, op: Op, tag: Tag) -> Result<Token, Refused>;
 
-    /// Carries out the ops that the engine has kept for this thread, such as buffered writes.
-    /// `reap` does that too. Call this first if their time must not count as a wait.
-    ///
-    /// # Errors
-    /// Only when the engine itself is broken.
+    /// Runs the ops deferred to this thread, such as buffered writes. `reap` does so too; call this
+    /// first to keep their time out of the measured wait. Fails only if the engine is broken.
     fn do_postponed(&mut self) -> Result<(), Errno> {
         Ok(())
     }
 
-    /// Submits what is queued, waits as `wait` says, and appends every finished op to `done`.
-    ///
-    /// # Errors
-    /// Only when the engine itself is broken. Errors of ops come in [`Done`].
+    /// Submits the queued ops, waits as `wait` allows, and appends all completions to `done`. Fails
+    /// only if the engine is broken; the errors of ops are in their completions.
     fn reap(&mut self, wait: Wait, done: &mut Vec<Done>) -> Result<(), Errno>;
 
-    /// Number of ops that were accepted and have not come back as [`Done`].
+    /// Number of ops that were accepted and not reaped yet.
     fn in_flight(&self) -> usize;
 
     /// Reads the monotonic clock.
@@ -441,41 +408,36 @@ pub trait Io {
     /// Reads the wall clock.
     fn wall_ms(&self) -> WallMs;
 
-    /// True if the page cache holds the whole range, so that sending it from the file does not wait
-    /// for the disk. This check does not wait either.
+    /// True if the whole range is in the page cache. Never blocks.
     fn is_resident(&mut self, file: FileId, pos: u64, len: u32) -> bool;
 
-    /// Reads `max` bytes into the window at once, if the page cache has all of them. False means
-    /// that nothing was read: an [`Op::Read`] then waits for the disk or reports the error.
+    /// Reads `max` bytes synchronously if all are in the page cache. Otherwise reads nothing and
+    /// returns false; the caller then submits an [`Op::Read`].
     fn read_cached(&mut self, file: FileId, pos: u64, max: u32, into: &mut Window) -> bool;
 
-    /// Processor time that the calling thread has used.
+    /// CPU time of the calling thread.
     fn thread_time(&self) -> Micros;
 
-    /// Number of times that the calling thread went to sleep, and had to be woken. Not for the hot
-    /// path.
+    /// Voluntary context switches of the calling thread. Not for the hot path.
     fn sleeps(&self) -> u64 {
         0
     }
 
-    /// Opens a listening TCP socket and returns its address. For port 0 the kernel chooses a free
-    /// port. Not for the hot path.
+    /// Opens a listening TCP socket and returns its bound address. Not for the hot path.
     fn listen(&mut self, addr: SocketAddr) -> Result<(FileId, SocketAddr), Errno>;
 
-    /// The descriptor of a socket, if the kernel has one for it.
+    /// The descriptor of a socket. `None` in the simulator.
     #[doc(hidden)]
     fn socket_fd(&self, _socket: FileId) -> Option<std::os::fd::RawFd> {
         None
     }
 
-    /// The address on this machine that a socket's peer has connected to, if it is known. Not for
-    /// the hot path.
+    /// The local address of a connected socket, if known. Not for the hot path.
     fn own_address(&self, socket: FileId) -> Option<SocketAddr> {
         super::sys::own_address(self.socket_fd(socket)?)
     }
 
-    /// Gives the connections of a listener a send buffer and a receive buffer of `bytes` each,
-    /// without autotuning.
+    /// Fixes the send and receive buffers of a listener's future connections at `bytes` each.
     fn restrict_socket_buffers(&self, listener: FileId, bytes: usize) {
         if let Some(listener) = self.socket_fd(listener) {
             super::sys::restrict_socket_buffers(listener, bytes);
@@ -493,20 +455,18 @@ pub trait Io {
 
     fn counters(&self) -> IoCounters;
 
-    /// Largest number of sockets that may be open at once. Each of them may wait for its peer with
-    /// one receive and one send, and ops on files must still find room. With more sockets, silent
-    /// peers could fill the engine for ever.
+    /// Maximum number of open sockets. Each may have a receive and a send pending indefinitely, so
+    /// with more sockets, idle peers could fill the queue and starve file ops.
     fn sockets_max(&self) -> usize {
         usize::MAX
     }
 
-    /// Bytes that this process may still write on the file system of `dir`; `None` if that is not
-    /// known.
+    /// Free space that this process may use on the file system of `dir`, if known.
     fn usable_bytes(&self, dir: &Path) -> Option<u64> {
         super::volume::space(dir).ok().map(|space| space.usable_bytes)
     }
 
-    /// Short name of the engine for results: `uring`, `syscall` or `sim`.
+    /// The engine's name: `uring`, `syscall` or `sim`.
     fn name(&self) -> &'static str;
 }
 

@@ -1,13 +1,11 @@
-//! The pipes of an engine, through which splice(2) moves bytes from a file to a socket. They are
-//! made when they are needed, up to a limit, and kept for reuse.
+//! A bounded pool of pipes for splice(2) from a file to a socket, created on demand.
 
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
 use super::op::Errno;
 use super::sys;
 
-/// Wanted size of a pipe, in bytes. By default a process without privileges may have no larger one.
-/// The kernel gives a smaller one if the user has many.
+/// Requested pipe capacity: the default of fs.pipe-max-size. The kernel may grant less.
 const PIPE_BYTES: u32 = 1 << 20;
 
 struct Pipe {
@@ -16,17 +14,16 @@ struct Pipe {
     room: u32,
 }
 
-/// The pipes that are not in use, and the number of all.
 pub struct Pipes {
     spare: Vec<Pipe>,
     made: usize,
     made_max: usize,
 }
 
-/// A pipe that one splice is using.
+/// A pipe in use by one splice.
 pub struct Passage {
     pipe: Pipe,
-    /// Bytes that left the file and are not at the socket yet.
+    /// Bytes that are in the pipe.
     inside: u32,
     /// Bytes that reached the socket.
     through: u32,
@@ -37,8 +34,7 @@ impl Pipes {
         Pipes { spare: Vec::with_capacity(made_max), made: 0, made_max }
     }
 
-    /// Returns a free pipe. `None` if all are in use or the system gives no more; the engine then
-    /// uses sendfile(2), which does the same.
+    /// Returns a free pipe. On `None`, the engine falls back to sendfile(2).
     pub fn take(&mut self) -> Option<Passage> {
         let pipe = match self.spare.pop() {
             Some(pipe) => pipe,
@@ -52,7 +48,7 @@ impl Pipes {
         Some(Passage { pipe, inside: 0, through: 0 })
     }
 
-    /// Takes a pipe back. If it still holds bytes of an unfinished splice, it is closed.
+    /// Returns a pipe to the pool, or closes it if it still holds data.
     pub fn put(&mut self, passage: Passage) {
         match passage.inside {
             0 => self.spare.push(passage.pipe),
@@ -70,26 +66,23 @@ impl Passage {
         self.pipe.entry.as_raw_fd()
     }
 
-    /// Number of bytes to let into the pipe at once, for a range of `len` bytes.
     fn fit(&self, len: u32) -> u32 {
         len.min(self.pipe.room)
     }
 
-    /// Counts bytes that went to the socket.
     fn let_out(&mut self, bytes: u32) {
         assert!(bytes <= self.inside, "{bytes} left a pipe that held {}", self.inside);
         self.inside -= bytes;
         self.through += bytes;
     }
 
-    /// The result of a splice that an error ended. If bytes have reached the socket, their number
-    /// counts, and not the error.
+    /// The result of a failed splice: a short transfer if any bytes were sent, else the error.
     pub fn ended(&self, errno: Errno) -> Result<u32, Errno> {
         if self.through > 0 { Ok(self.through) } else { Err(errno) }
     }
 
-    /// Carries out the whole splice by system calls, as far as the socket has room. On EAGAIN, the
-    /// rest waits in the pipe for the next call.
+    /// Splices until the range is sent or the socket is full. On EAGAIN, the rest stays in the pipe
+    /// for the next call.
     pub fn carry(&mut self, socket: RawFd, file: RawFd, pos: u64, len: u32) -> Result<u32, Errno> {
         if self.inside == 0 {
             self.inside = sys::splice(file, Some(pos), self.entry(), self.fit(len))?;

@@ -1,5 +1,4 @@
-//! Worker threads for calls that block, such as flushes and work on directories. A thread starts
-//! only when it is needed, and there is a limit on their number.
+//! A bounded pool of worker threads for blocking calls. Threads are spawned on demand.
 
 use std::collections::VecDeque;
 use std::sync::mpsc::{Receiver, Sender, channel};
@@ -67,7 +66,7 @@ impl Workers {
         self.shared.ready.notify_one();
     }
 
-    /// Starts one more thread. If that fails, the other threads or the caller do its work.
+    /// If spawning fails, the other workers or the caller run the call.
     fn start_one(&mut self) {
         let shared = Arc::clone(&self.shared);
         let sender = self.sender.clone();
@@ -76,8 +75,7 @@ impl Workers {
         self.threads.extend(spawned.ok());
     }
 
-    /// Takes back a call that no thread has begun. A close is never taken back: it does no harm,
-    /// and its caller relies on it.
+    /// Cancels a call that has not started. A close is never cancelled: its caller relies on it.
     pub fn cancel(&mut self, token: Token) -> bool {
         let mut queue = self.shared.lock();
         let is_it = |(t, call): &(Token, Call)| *t == token && !matches!(call, Call::Close(_));
@@ -86,7 +84,6 @@ impl Workers {
         true
     }
 
-    /// Returns one finished call, if there is one.
     pub fn collect(&mut self) -> Option<Finished> {
         self.answers.try_recv().ok()
     }
@@ -113,13 +110,12 @@ fn work(shared: &Shared, sender: &Sender<Finished>) {
 }
 
 impl Drop for Workers {
-    /// Waits for the threads, which first run all calls that are still queued. So no requested
-    /// flush is lost.
+    /// Joins the workers, which first run all queued calls, so no requested sync is skipped.
     fn drop(&mut self) {
         self.shared.lock().stop = true;
         self.shared.ready.notify_all();
         for thread in self.threads.drain(..) {
-            // A worker that panicked has ended as well, so the error does not matter here.
+            // A worker that panicked has exited too.
             let _ = thread.join();
         }
     }

@@ -1,15 +1,13 @@
-//! Finds out what this kernel and this process can do, by asking and by trying.
+//! Probes the kernel and data directories, for `ringlog probe` and the server's start-up.
 //!
-//! [`Features`] is about the kernel, [`dir`] about a data directory. [`paths`] lists how each
-//! operation is carried out. [`sending`], [`flush`] and [`growing`] measure what the ways cost.
-//! [`render`] prints the report. Nothing is chosen here: `engine` and `server` do that.
+//! [`Features`] describes the kernel, [`dir`] a data directory. [`paths`] lists how each operation
+//! runs, [`sending`] benchmarks the send paths, and [`render`] prints the report.
 
 pub mod dir;
 pub mod figures;
-// The server does not use this measurement. It stays because version 0.2.0 exported it.
+// The server does not use these two benchmarks. They stay because version 0.2.0 exported them.
 #[doc(hidden)]
 pub mod flush;
-// The server does not use this measurement. It stays because version 0.2.0 exported it.
 #[doc(hidden)]
 pub mod growing;
 pub mod journal;
@@ -35,7 +33,6 @@ pub use dir::DirFacts;
 pub use figures::Figures;
 pub use paths::OpPath;
 
-/// Number of fixed files that the probe asks for.
 const PROBE_FILES: u32 = 16;
 
 /// The features of the kernel, and the limits of this process.
@@ -58,16 +55,14 @@ pub struct Report {
     /// The engine that `--engine auto` chooses here.
     pub engine: Chosen,
     pub dir: Option<DirFacts>,
-    /// The way in which each operation is carried out. Empty without a directory.
+    /// The mechanism of each operation. Empty without a directory.
     pub paths: Vec<OpPath>,
-    /// The speed of each way to send fetched bytes. `None` without a directory, or if it could not
-    /// be measured.
+    /// The throughput of each send path. `None` without a directory or if the benchmark failed.
     pub sending: Option<Rates>,
 }
 
 impl Report {
-    /// Probes the kernel, and a directory if there is one. Fails only if the directory cannot be
-    /// examined.
+    /// Probes the kernel and, if given, a directory. Fails only if that cannot be examined.
     pub fn probe(dir: Option<&Path>) -> Result<Report, Errno> {
         let features = Features::probe();
         let engine = engine::choose(EngineKind::Auto, &features).expect("auto always has one");
@@ -80,23 +75,22 @@ impl Report {
 
 #[derive(Clone, Debug, Serialize)]
 pub struct UringFacts {
-    /// The reason why there is no ring, and what helps. `None` if the ring works.
+    /// The reason why io_uring is unavailable, with a remedy. `None` if it works.
     pub refused: Option<String>,
     /// The sysctl kernel.io_uring_disabled. `None` if the kernel does not have it.
     pub sysctl: Option<u32>,
     /// True if a seccomp filter applies to this process.
     pub seccomp: bool,
-    /// The set-up flags that the kernel accepted.
+    /// The io_uring_setup flags that the kernel accepted.
     pub flags: Vec<&'static str>,
     pub fixed_files: bool,
     pub registered_ring: bool,
-    /// The opcodes that are used here and that the kernel has. Those that it lacks are in the next
-    /// field.
+    /// The opcodes that ringlog uses and the kernel supports.
     pub opcodes: Vec<&'static str>,
     pub opcodes_missing: Vec<&'static str>,
 }
 
-/// The opcodes that the ring engine and the experiments use.
+/// The opcodes that the io_uring engine and the benchmarks use.
 const OPCODES: [(&str, u8); 24] = [
     ("ACCEPT", opcode::Accept::CODE),
     ("RECV", opcode::Recv::CODE),
@@ -125,7 +119,7 @@ const OPCODES: [(&str, u8); 24] = [
 ];
 
 impl Features {
-    /// Asks the kernel. This makes a small ring and drops it again.
+    /// Probes the kernel by creating a small ring.
     pub fn probe() -> Features {
         let kernel = kernel::release();
         Features {
@@ -146,7 +140,7 @@ impl Features {
         self.io_uring.opcodes.contains(&name)
     }
 
-    /// True if the kernel is so old that its ring is never tried.
+    /// True if the kernel is too old for ringlog to try io_uring.
     pub fn is_too_old(&self) -> bool {
         self.version < KERNEL_MIN
     }
@@ -165,7 +159,7 @@ impl UringFacts {
             opcodes: Vec::new(),
             opcodes_missing: Vec::new(),
         };
-        // Zeros leave the kernel's own limits on worker threads.
+        // Zeros keep the kernel's default io-wq limits.
         let ring = match Ring::new(Size::of(ENTRIES_MIN), PROBE_FILES, [0, 0]) {
             Ok(ring) => ring,
             Err(error) => {

@@ -1,9 +1,8 @@
-//! Brings a whole range of a file into the page cache.
+//! Reads a whole file range ahead into the page cache.
 //!
-//! For each request to read ahead, Linux reads only one window, however much was asked for
-//! (`force_page_cache_readahead`). Since 4.10, that is the larger of the device's `read_ahead_kb`
-//! and `max_sectors_kb`. So the rest is requested again, from where the last request stopped.
-//! cachestat(2) (since 6.5) tells where that is.
+//! Linux caps each POSIX_FADV_WILLNEED at the larger of the device's `read_ahead_kb` and
+//! `max_sectors_kb` (`force_page_cache_readahead`, since 4.10). So the advice is repeated from
+//! where the last one stopped, which cachestat(2) (since 6.5) reveals.
 
 use std::os::fd::RawFd;
 
@@ -11,11 +10,10 @@ use super::op::Errno;
 use super::residency::is_cached;
 use super::sys;
 
-/// Distance between two requests without cachestat(2), in bytes. Common windows are at least that
-/// large.
+/// Step size without cachestat(2). Common read-ahead windows are at least this large.
 const WINDOW_MIN: u64 = 128 << 10;
 
-/// Starts to read the range, with as many requests as that takes.
+/// Starts read-ahead of the range, with as many calls as needed.
 pub fn start(fd: RawFd, pos: u64, len: u32) -> Result<(), Errno> {
     let (mut from, end) = (pos, pos + u64::from(len));
     while from < end {
@@ -28,9 +26,8 @@ pub fn start(fd: RawFd, pos: u64, len: u32) -> Result<(), Errno> {
     Ok(())
 }
 
-/// Finds where the next request has to begin, after one for `from..end`. `None` if no other request
-/// is needed, because everything is cached or being read. Also `None` if the last request brought
-/// nothing, since another one would not either.
+/// Returns where to continue after advising `from..end`. `None` if the range is cached or being
+/// read, or if the last call made no progress.
 pub fn left_out(fd: RawFd, from: u64, end: u64) -> Option<u64> {
     if from >= end {
         return None;
@@ -41,7 +38,7 @@ pub fn left_out(fd: RawFd, from: u64, end: u64) -> Option<u64> {
         Ok(false) => {}
         Err(_) => return Some(from + WINDOW_MIN).filter(|next| *next < end),
     }
-    // Pages are read from the front, so this searches for the first one that is missing.
+    // Pages are read in order, so a binary search finds the first missing one.
     let (mut there, mut missing) = (from / page, (end - 1) / page);
     while there < missing {
         let middle = there + (missing - there) / 2;

@@ -1,5 +1,4 @@
-//! Finds out whether a range of a file is in the page cache, and reads bytes that are. It never
-//! waits for the disk and starts no read-ahead.
+//! Page cache residency checks and cache-only reads. Neither blocks on the disk.
 
 use std::os::fd::RawFd;
 
@@ -8,8 +7,7 @@ use super::files::{Files, Kind};
 use super::op::{Errno, FileId};
 use super::sys;
 
-/// Distance between the bytes that are tried without cachestat(2). Read-ahead usually brings in
-/// that much at once.
+/// Sampling distance without cachestat(2): the usual read-ahead window.
 const LOOK_EVERY: u64 = 128 << 10;
 
 /// The number of cachestat(2), the same on every architecture. `libc` does not have it everywhere.
@@ -42,8 +40,8 @@ impl Residency {
         Residency { has_cachestat: true }
     }
 
-    /// True if the page cache holds the whole range. cachestat(2) also counts pages that are still
-    /// being read, so the last byte is tried as well: reads end more or less in order.
+    /// True if the whole range is cached. cachestat(2) also counts pages under read I/O, so the
+    /// last byte is probed too: reads complete roughly in order.
     pub fn holds(&mut self, fd: RawFd, pos: u64, len: u64) -> bool {
         if len == 0 {
             return true;
@@ -52,9 +50,9 @@ impl Residency {
         if self.has_cachestat {
             match is_cached(fd, pos, len) {
                 Ok(false) => return false,
-                // If reads that must not wait are not supported, the file system is one in memory.
+                // A file system without RWF_NOWAIT is taken to be in memory.
                 Ok(true) => return is_there(fd, last).unwrap_or(true),
-                // The kernel is too old for the call, or forbids it to this process.
+                // The kernel lacks cachestat(2) or forbids it.
                 Err(_) => self.has_cachestat = false,
             }
         }
@@ -63,8 +61,7 @@ impl Residency {
     }
 }
 
-/// True if every page of the range is in the page cache or being read into it. An error means that
-/// the kernel is older than 6.5 or forbids the call to this process.
+/// True if every page of the range is cached or being read. Fails without cachestat(2).
 pub fn is_cached(fd: RawFd, pos: u64, len: u64) -> Result<bool, Errno> {
     let page = sys::page_bytes();
     let pages = (pos + len - 1) / page - pos / page + 1;
@@ -81,7 +78,7 @@ fn cached_pages(fd: RawFd, pos: u64, len: u64) -> Result<u64, Errno> {
     if found == 0 { Ok(pages.cached) } else { Err(Errno::last()) }
 }
 
-/// Does [`Io::read_cached`](super::Io::read_cached) for the engines that work on real files.
+/// Implements `Io::read_cached` with RWF_NOWAIT.
 pub fn read(files: &Files, file: FileId, pos: u64, max: u32, into: &mut Window) -> bool {
     let Ok((fd, Kind::File)) = files.fd(file).and_then(|fd| Ok((fd, files.kind(file)?))) else {
         return false;
@@ -96,7 +93,7 @@ pub fn read(files: &Files, file: FileId, pos: u64, max: u32, into: &mut Window) 
     has_all
 }
 
-/// Tries to read the byte at `pos` without waiting. `None` if this file system cannot say.
+/// Probes the byte at `pos` with RWF_NOWAIT. `None` if the file system lacks that flag.
 fn is_there(fd: RawFd, pos: u64) -> Option<bool> {
     match sys::read_flagged(fd, &mut [0], pos, libc::RWF_NOWAIT) {
         Ok(n) => Some(n == 1),

@@ -1,7 +1,5 @@
-//! One io_uring instance: entries go in, the kernel is entered, and completions come out.
-//!
-//! This layer does not know what an entry is for. The engine in `uring.rs` does, and owns the
-//! memory that entries point at.
+//! A thin wrapper around one io_uring instance. It does not interpret SQEs; the engine does, and
+//! owns the memory they point to.
 
 use std::os::fd::{AsRawFd, RawFd};
 use std::time::Duration;
@@ -12,9 +10,8 @@ use super::kernel::{self, Version};
 use super::op::Errno;
 use super::setup::{self, Flags, SetupError, Size};
 
-/// The first kernel on which the ring gets a table of fixed files. Older ones freed a closed
-/// socket's slot late, because any long receive on the same ring held that up. The peer then saw
-/// the close late, and a listener's port stayed taken.
+/// Fixed files are used from this kernel on. On older ones, any pending receive on the ring delayed
+/// the release of a closed socket: the peer saw the close late, and a listener's port stayed bound.
 const FIXED_FILES_SINCE: Version = Version::new(6, 13);
 
 // Constants of <linux/io_uring.h> that the `io_uring` crate does not export.
@@ -49,14 +46,14 @@ struct RsrcUpdate {
     data: u64,
 }
 
-/// A copy of a completion entry.
+/// A copy of a completion queue entry.
 #[derive(Copy, Clone, Debug)]
 pub struct Completion {
     pub user_data: u64,
     pub result: i32,
-    /// More completions of the same entry will follow.
+    /// IORING_CQE_F_MORE: another CQE for the same SQE will follow.
     pub more: bool,
-    /// This is not a result. It says that the kernel no longer reads the memory that a send used.
+    /// IORING_CQE_F_NOTIF: the kernel has released the buffers of a zero-copy send.
     pub is_notice: bool,
 }
 
@@ -64,25 +61,22 @@ pub struct Ring {
     uring: IoUring,
     flags: Flags,
     probe: Probe,
-    /// Names the ring when the kernel is entered: its registered index, or else its descriptor. A
-    /// bit of `enter_flags` says which of them it is.
+    /// The ring's registered index if `enter_flags` has ENTER_REGISTERED_RING, else its descriptor.
     enter_fd: i32,
     enter_flags: u32,
-    /// Slots in the table of fixed files; 0 if there is no table.
+    /// Size of the fixed file table; 0 if there is none.
     fixed_files: u32,
 }
 
 impl Ring {
-    /// The calling thread becomes the ring's only submitter. `files_max` limits the table of fixed
-    /// files. `iowq_max` limits the kernel's worker threads: first those for files, then those for
-    /// sockets.
+    /// Creates a ring that only the calling thread may submit to. `files_max` limits the fixed file
+    /// table, `iowq_max` the bounded (file) and unbounded (socket) io-wq workers.
     pub fn new(size: Size, files_max: u32, iowq_max: [u32; 2]) -> Result<Ring, SetupError> {
         let setup::Made { uring, flags } = setup::make_sized(size)?;
         let mut probe = Probe::new();
-        // If the kernel does not tell its opcodes, none counts as supported, and the engine makes
-        // plain system calls instead.
+        // If probing fails, no opcode counts as supported and the engine uses system calls.
         let _ = uring.submitter().register_probe(&mut probe);
-        // Older kernels refuse this and keep their own limits.
+        // Older kernels reject this and keep their default limits.
         let mut workers = iowq_max;
         let _ = uring.submitter().register_iowq_max_workers(&mut workers);
         let fixed_files = match kernel::running() >= FIXED_FILES_SINCE {
@@ -96,7 +90,7 @@ impl Ring {
             enter_flags: ENTER_GETEVENTS
                 | ENTER_EXT_ARG
                 | if registered.is_some() { ENTER_REGISTERED_RING } else { 0 }
-                // Otherwise the kernel counts a sleeping ring as a wait for the disk (iowait).
+                // Otherwise the kernel accounts an idle ring as iowait.
                 | if no_iowait { ENTER_NO_IOWAIT } else { 0 },
             uring,
             flags,
@@ -125,36 +119,36 @@ impl Ring {
         self.fixed_files
     }
 
-    /// True if the ring has a registered index, which is faster to enter than a descriptor.
+    /// True if the ring's descriptor is registered, which makes io_uring_enter cheaper.
     pub fn is_registered(&self) -> bool {
         self.enter_flags & ENTER_REGISTERED_RING != 0
     }
 
-    /// Puts a file into the table of fixed files. False if there is no place for it.
+    /// Registers a fixed file. Returns false if the table has no such slot.
     pub fn fix_file(&self, slot: u32, fd: RawFd) -> bool {
         slot < self.fixed_files && self.uring.submitter().register_files_update(slot, &[fd]).is_ok()
     }
 
-    /// Takes a file out of the table, so that closing its descriptor closes the file.
+    /// Unregisters a fixed file, so that closing its descriptor closes the file.
     pub fn unfix_file(&self, slot: u32) {
         let removed = self.uring.submitter().register_files_update(slot, &[-1]);
         assert!(removed.is_ok(), "slot {slot} of the fixed table cannot be emptied: {removed:?}");
     }
 
-    /// Empties the whole table now. The kernel would do that only some time after the ring's end,
-    /// and a listener's port would stay taken until then.
+    /// Unregisters all fixed files. Ring teardown is asynchronous and would keep a listener's port
+    /// bound for a while.
     pub fn unfix_all(&mut self) {
         if self.fixed_files > 0 {
             self.fixed_files = 0;
-            // If this fails, the kernel does it at the ring's end.
+            // On failure, the kernel releases the files at teardown.
             let _ = self.uring.submitter().unregister_files();
         }
     }
 
-    /// Registers one range of memory, as buffer 0.
+    /// Registers a memory range as fixed buffer 0.
     ///
     /// # Safety
-    /// The memory must stay until the ring is dropped.
+    /// The memory must outlive the ring.
     pub unsafe fn register_buffer(&self, at: *mut u8, len: usize) -> Result<(), Errno> {
         let range = libc::iovec { iov_base: at.cast(), iov_len: len };
         // SAFETY: the caller promises that the memory stays.
@@ -162,27 +156,27 @@ impl Ring {
         registered.map_err(|error| super::sys::errno_of(&error))
     }
 
-    /// Queues an entry. Returns false if the submission queue is full.
+    /// Queues an SQE. Returns false if the submission queue is full.
     ///
     /// # Safety
-    /// Everything that the entry points at must stay valid and in place until its completion.
+    /// All memory that the SQE points to must stay valid and in place until its last CQE.
     pub unsafe fn push(&mut self, entry: &squeue::Entry) -> bool {
         // SAFETY: the caller promises that the entry's memory stays.
         unsafe { self.uring.submission().push(entry) }.is_ok()
     }
 
-    /// True if entries wait to be submitted.
+    /// True if the submission queue is not empty.
     pub fn has_entries(&mut self) -> bool {
         !self.uring.submission().is_empty()
     }
 
-    /// True if completions are there that only arrive when the kernel is entered.
+    /// True if task work or overflowed CQEs are pending, which only io_uring_enter delivers.
     pub fn holds_completions(&mut self) -> bool {
         let queue = self.uring.submission();
         queue.taskrun() || queue.cq_overflow()
     }
 
-    /// True if a completion is there or can be had by entering the kernel.
+    /// True if a CQE is ready or pending.
     pub fn has_news(&mut self) -> bool {
         !self.uring.completion().is_empty() || self.holds_completions()
     }
@@ -191,12 +185,12 @@ impl Ring {
         self.uring.submission().cq_overflow()
     }
 
-    /// Submits what is queued. Work that the kernel has kept for this thread is not done yet.
+    /// Submits the queued SQEs without running deferred task work.
     pub fn submit(&mut self) -> Result<(), Errno> {
         self.enter_with(self.enter_flags & !ENTER_GETEVENTS, 0, None)
     }
 
-    /// Submits what is queued and waits for `min` completions, for at most `timeout`.
+    /// Submits the queued SQEs and waits for `min` CQEs, for at most `timeout`.
     pub fn enter(&mut self, min: u32, timeout: Option<Duration>) -> Result<(), Errno> {
         self.enter_with(self.enter_flags, min, timeout)
     }
@@ -224,15 +218,14 @@ impl Ring {
             return Ok(());
         }
         match Errno::last() {
-            // A signal came; or the time is up; or completions must be taken out first (overflow);
-            // or the kernel has no memory for requests. Entries that were not submitted stay
+            // A signal, the timeout, a CQ overflow, or no kernel memory. Unsubmitted SQEs stay
             // queued.
             Errno(libc::EINTR | libc::ETIME | libc::EBUSY | libc::EAGAIN) => Ok(()),
             errno => Err(errno),
         }
     }
 
-    /// Moves all completions that have arrived into `into`.
+    /// Moves all ready CQEs into `into`.
     pub fn take(&mut self, into: &mut Vec<Completion>) {
         into.extend(self.uring.completion().map(|cqe| Completion {
             user_data: cqe.user_data(),
@@ -243,8 +236,7 @@ impl Ring {
     }
 }
 
-/// Registers an empty table of fixed files, as large as the limits allow. Returns its number of
-/// slots, or 0 if the kernel refuses.
+/// Registers a sparse fixed file table within RLIMIT_NOFILE. Returns its size, or 0 on failure.
 fn fixed_table(uring: &IoUring, files_max: u32) -> u32 {
     let nofile = kernel::nofile().soft.unwrap_or(u64::from(u32::MAX));
     let slots = u64::from(files_max).min(nofile) as u32;
@@ -254,8 +246,8 @@ fn fixed_table(uring: &IoUring, files_max: u32) -> u32 {
     }
 }
 
-/// Registers the ring's descriptor, so that the kernel need not look it up on each enter. `None` if
-/// the kernel does not support that, or if this thread's table is full.
+/// Registers the ring's descriptor, which saves a lookup per io_uring_enter. `None` if that is
+/// unsupported or this thread's table is full.
 fn register_ring_fd(fd: RawFd) -> Option<i32> {
     let mut update = RsrcUpdate { offset: u32::MAX, resv: 0, data: fd as u64 };
     update_ring_fds(fd, REGISTER_RING_FDS, &mut update).then_some(update.offset as i32)
@@ -272,7 +264,7 @@ fn update_ring_fds(fd: RawFd, action: libc::c_uint, update: &mut RsrcUpdate) -> 
 }
 
 impl Drop for Ring {
-    /// Gives up the registered index, which would keep the ring alive until the thread ends.
+    /// Unregisters the descriptor, which would otherwise keep the ring alive until the thread ends.
     fn drop(&mut self) {
         if self.is_registered() {
             let mut update = RsrcUpdate { offset: self.enter_fd as u32, resv: 0, data: 0 };
@@ -287,7 +279,7 @@ mod tests {
 
     #[test]
     fn a_dropped_ring_leaves_its_place_in_the_threads_table() {
-        // The kernel's table has 16 places for each thread.
+        // The kernel's table has 16 slots per thread.
         let registered: Vec<bool> = (0..40)
             .filter_map(|_| Ring::new(Size::of(setup::ENTRIES_MIN), 0, [0, 0]).ok())
             .map(|ring| ring.is_registered())

@@ -1,7 +1,6 @@
-//! The ways in which bytes of a file can reach a socket, and figures that say how fast each one is
-//! on this machine.
+//! The send paths from a file to a socket, and their throughput on this machine.
 //!
-//! `probe::sending` measures the figures, and each shard chooses a way.
+//! `probe::sending` measures the throughput, and each shard chooses a path.
 
 use std::fmt;
 
@@ -10,13 +9,13 @@ use serde::{Deserialize, Serialize};
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[repr(usize)]
 pub enum SendPath {
-    /// Reads the bytes into memory behind the reply's header, and sends both with one call.
+    /// Reads the data into a buffer after the response header, and sends both with one call.
     Send,
-    /// Like `Send`, but the kernel sends from that memory without copying it.
+    /// Like `Send`, but with a zero-copy send of that buffer.
     SendZc,
-    /// Sends the header, and then the bytes with sendfile(2).
+    /// Sends the header, then the data with sendfile(2).
     Sendfile,
-    /// Sends the header, and then the bytes by splices through a pipe.
+    /// Sends the header, then the data with splice(2) through a pipe.
     Splice,
 }
 
@@ -33,19 +32,17 @@ impl SendPath {
         }
     }
 
-    /// True if the socket takes the pages of the page cache themselves. Such a call waits for the
-    /// disk if a page is missing there.
+    /// True if the path sends straight from the page cache, and so blocks on a cache miss.
     pub fn is_by_page(self) -> bool {
         matches!(self, SendPath::Sendfile | SendPath::Splice)
     }
 }
 
-/// Sizes of replies that are measured, in bytes. Each one stands for the sizes around it, and the
-/// last one also for all larger replies. 1 MiB is measured because copying it takes more than four
-/// times as long as 256 KiB, which still fit a core's cache.
+/// The response sizes that are benchmarked, one per size class. 1 MiB has its own class because
+/// copying it takes more than four times as long as 256 KiB, which fits a core's cache.
 pub const SIZES: [u32; 3] = [16 << 10, 256 << 10, 1 << 20];
 
-/// The index in [`SIZES`] of the size that stands for a reply of `bytes`.
+/// The index in [`SIZES`] of the size class of a response of `bytes`.
 pub fn size_class(bytes: u64) -> usize {
     match bytes {
         0..0x1_0000 => 0,
@@ -54,15 +51,11 @@ pub fn size_class(bytes: u64) -> usize {
     }
 }
 
-/// A way counts as faster only if it leads by more than this many percent. Figures from a few
-/// milliseconds are not more exact than that.
+/// The lead, in percent, that a path needs to count as faster. Smaller differences are noise.
 const LEAD: u32 = 10;
 
-/// Speeds for one size of reply, in MB per second of processor time, over loopback and from the
-/// page cache. 0 means that it was not measured.
-///
-/// There is no figure for `send-zc`, because the loopback copies its bytes anyway. A measurement
-/// here would say nothing about a network.
+/// Throughput for one response size, in MB per CPU second, from the page cache over loopback. 0
+/// means not measured. `send-zc` is missing because loopback copies its data anyway.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Rate {
@@ -73,9 +66,8 @@ pub struct Rate {
 }
 
 impl Rate {
-    /// The way to begin with. Small replies are copied unless that is clearly slower, large ones
-    /// only if it is clearly faster: the measured file stays in the processor's cache, and a log
-    /// does not.
+    /// The initial send path. Small responses are copied unless that is clearly slower, large ones
+    /// only if it is clearly faster: the benchmark's file stays in the CPU cache, a log does not.
     pub fn best(&self) -> SendPath {
         let leads = |one, other| u64::from(one) * 100 > u64::from(other) * u64::from(100 + LEAD);
         let (by_page, rate) = match leads(self.splice, self.sendfile) {

@@ -1,5 +1,4 @@
-//! Makes a ring: finds the set-up flags that this kernel accepts, and a size that fits the limit on
-//! locked memory.
+//! Creates a ring with the setup flags that the kernel accepts and a size within RLIMIT_MEMLOCK.
 
 use std::fmt;
 
@@ -11,18 +10,16 @@ use super::op::Errno;
 /// The oldest kernel whose io_uring is used. 6.1 brought DEFER_TASKRUN and reliable cancellation.
 pub const KERNEL_MIN: Version = Version::new(6, 1);
 
-/// Entries of the smallest submission queue that is worth having.
+/// Minimum length of the submission queue.
 pub const ENTRIES_MIN: u32 = 64;
 
-/// Completion entries for each submission entry, unless the caller wants more. It takes more
-/// because ops that were submitted earlier are still in flight.
+/// Default CQ entries per SQ entry. Ops from earlier submissions are still in flight.
 const CQ_FACTOR: u32 = 4;
 
-/// Entries of the longest completion queue that the kernel accepts (IORING_MAX_CQ_ENTRIES,
-/// unchanged since 5.5).
+/// IORING_MAX_CQ_ENTRIES, unchanged since Linux 5.5.
 const COMPLETIONS_MAX: u32 = 65_536;
 
-/// A set-up flag that is not necessary: a ring also works without it.
+/// An optional io_uring_setup flag.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Flag {
     NoSqarray,
@@ -34,7 +31,7 @@ pub enum Flag {
 }
 
 impl Flag {
-    /// All flags, newest first. They are given up in this order.
+    /// All flags, newest first: the order in which they are dropped.
     pub const ALL: [Flag; 6] = [
         Flag::NoSqarray,
         Flag::DeferTaskrun,
@@ -71,7 +68,7 @@ impl Flag {
     }
 }
 
-/// A set of [`Flag`]s. The kernel does not accept every combination, see `allowed`.
+/// A set of [`Flag`]s.
 #[derive(Copy, Clone, PartialEq, Eq, Default)]
 pub struct Flags(u8);
 
@@ -92,8 +89,7 @@ impl Flags {
         Flags(self.0 & !flag.bit())
     }
 
-    /// Leaves out flags that the kernel refuses together. DEFER_TASKRUN needs SINGLE_ISSUER, and
-    /// COOP_TASKRUN is only of use where DEFER_TASKRUN is missing.
+    /// Removes invalid combinations: DEFER_TASKRUN needs SINGLE_ISSUER and supersedes COOP_TASKRUN.
     fn allowed(self) -> Flags {
         let mut flags = self;
         if !flags.has(Flag::SingleIssuer) {
@@ -116,11 +112,10 @@ impl fmt::Debug for Flags {
     }
 }
 
-/// Finds a set of flags that `try_setup` accepts, and returns what its last success gave.
+/// Negotiates the flags that `try_setup` accepts, and returns its last successful result.
 ///
-/// It begins with all flags, and gives up the newest ones one by one as long as the answer is
-/// EINVAL. Then it offers each of them again alone, so that one refused flag does not cost the
-/// others.
+/// Starts with all flags and drops the newest while the result is EINVAL. Then retries each dropped
+/// flag, so that one rejected flag does not cost the others.
 pub fn settle<R>(
     mut try_setup: impl FnMut(Flags) -> Result<R, Errno>,
 ) -> Result<(R, Flags), Errno> {
@@ -142,7 +137,7 @@ pub fn settle<R>(
         }
     }
     let (mut ring, mut flags) = settled.ok_or(Errno::EINVAL)?;
-    // The set-up worked without the flag that was given up last, so that one was the refused one.
+    // The flag dropped last is the one that the kernel rejected.
     dropped.pop();
     for flag in dropped.into_iter().rev() {
         let more = flags.with(flag);
@@ -156,7 +151,7 @@ pub fn settle<R>(
     Ok((ring, flags.allowed()))
 }
 
-/// The reason why there is no ring.
+/// The reason why a ring could not be created.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum SetupError {
     #[error("Linux {running} is too old: ringlog uses io_uring from Linux {KERNEL_MIN} on")]
@@ -169,7 +164,6 @@ pub enum SetupError {
     Failed(Errno),
 }
 
-/// Says what the limit is, how much is needed, and where to raise the limit.
 fn memlock_text(limit: Option<u64>, need: u64) -> String {
     let limit = limit.map_or("unlimited".to_string(), |bytes| format!("{} KiB", bytes >> 10));
     format!(
@@ -182,7 +176,7 @@ fn memlock_text(limit: Option<u64>, need: u64) -> String {
     )
 }
 
-/// The warning that `bytes` of buffers could not be registered. The ring works without that.
+/// The warning for `bytes` of buffers that could not be registered. The ring still works.
 pub fn buffers_text(bytes: usize, errno: Errno) -> String {
     let limit = kernel::memlock().soft;
     let limit = limit.map_or("unlimited".to_string(), |bytes| format!("{} KiB", bytes >> 10));
@@ -198,17 +192,17 @@ pub fn buffers_text(bytes: usize, errno: Errno) -> String {
 pub struct Size {
     /// Entries of the submission queue.
     pub entries: u32,
-    /// Entries of the completion queue. They limit the number of ops in flight.
+    /// Entries of the completion queue, which bound the number of ops in flight.
     pub completions: u32,
 }
 
 impl Size {
-    /// The size with the usual completion queue for this many submission entries.
+    /// The default size for this many submission entries.
     pub fn of(entries: u32) -> Size {
         Size::with_completions(entries, 0)
     }
 
-    /// A size with at least `completions` completion entries, as far as the kernel accepts that.
+    /// A size with at least `completions` completion entries, up to the kernel's maximum.
     pub fn with_completions(entries: u32, completions: u32) -> Size {
         let entries = entries.clamp(ENTRIES_MIN, COMPLETIONS_MAX / CQ_FACTOR).next_power_of_two();
         let least = entries * CQ_FACTOR;
@@ -216,7 +210,7 @@ impl Size {
         Size { entries, completions }
     }
 
-    /// Memory that the kernel counts against the limit on locked memory, in bytes.
+    /// Bytes that the kernel charges to RLIMIT_MEMLOCK.
     pub fn bytes(self) -> u64 {
         let (sqe, cqe, page) = (64, 16, 4096);
         let submission = u64::from(self.entries) * sqe;
@@ -224,8 +218,7 @@ impl Size {
         submission.next_multiple_of(page) + completion.next_multiple_of(page)
     }
 
-    /// The next smaller size, which has half of the queue that takes more memory. `None` if this is
-    /// the smallest.
+    /// Halves the queue that takes more memory. `None` at the minimum size.
     fn smaller(self) -> Option<Size> {
         let Size { entries, completions } = self;
         if completions > entries * CQ_FACTOR {
@@ -237,8 +230,7 @@ impl Size {
         }
     }
 
-    /// The largest size, from this one down, that takes at most `bytes`. The smallest size of all
-    /// if none does.
+    /// Shrinks this size until it takes at most `bytes` or is the minimum.
     pub fn within(self, bytes: u64) -> Size {
         let sizes = std::iter::successors(Some(self), |size| size.smaller());
         sizes
@@ -260,8 +252,7 @@ pub struct Made {
 
 fn build(size: Size, flags: Flags) -> Result<IoUring, Errno> {
     let mut builder = IoUring::builder();
-    // Children do not inherit the ring's memory. After a fork, writes could otherwise go to a copy
-    // that the kernel does not see.
+    // Keeps the ring's mappings out of forked children, where copy-on-write could divert writes.
     builder.dontfork();
     if flags.has(Flag::CqSize) {
         builder.setup_cqsize(size.completions);
@@ -284,7 +275,7 @@ fn build(size: Size, flags: Flags) -> Result<IoUring, Errno> {
     builder.build(size.entries).map_err(|error| super::sys::errno_of(&error))
 }
 
-/// Tries smaller and smaller sizes as long as memory is missing.
+/// Retries with smaller sizes while the result is ENOMEM.
 fn shrink<R>(size: Size, mut try_size: impl FnMut(Size) -> Result<R, Errno>) -> Result<R, Errno> {
     let mut size = size;
     loop {
@@ -295,8 +286,7 @@ fn shrink<R>(size: Size, mut try_size: impl FnMut(Size) -> Result<R, Errno>) -> 
     }
 }
 
-/// Makes a ring for the calling thread, with `entries` submission entries or fewer. Only this
-/// thread may use it (SINGLE_ISSUER).
+/// Creates a ring with at most `entries` submission entries, for the calling thread only.
 pub fn make(entries: u32) -> Result<Made, SetupError> {
     make_sized(Size::of(entries))
 }

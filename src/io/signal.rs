@@ -1,7 +1,5 @@
-//! Handles signals and limits that would otherwise end the process.
-//!
-//! A request to stop (SIGTERM, SIGINT, SIGHUP) becomes a call on a separate thread. The limits on
-//! open files and on the size of files only make single calls fail.
+//! Signal handling: SIGTERM, SIGINT and SIGHUP become a callback on a dedicated thread, and SIGXFSZ
+//! becomes EFBIG. Also raises soft resource limits.
 
 use std::fmt;
 use std::os::fd::{IntoRawFd, RawFd};
@@ -11,25 +9,23 @@ use super::kernel::{self, Limit};
 use super::op::Errno;
 use super::sys;
 
-/// The last signal that asked this process to stop.
+/// The last stop signal.
 static LAST: AtomicI32 = AtomicI32::new(0);
-/// Number of such signals so far.
+/// Number of stop signals so far.
 static COUNT: AtomicU32 = AtomicU32::new(0);
 
-/// The eventfd that the signal handler writes to. It is never closed, because the handler may run
-/// at any time.
+/// The eventfd that the handler writes to. Never closed, because the handler may run at any time.
 static EVENT: AtomicI32 = AtomicI32::new(-1);
 
 /// The signals that ask a process to stop.
 pub const STOPS: [libc::c_int; 3] = [libc::SIGTERM, libc::SIGINT, libc::SIGHUP];
 
-/// A request to stop.
+/// A received stop signal.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Stop {
     /// SIGTERM, SIGINT or SIGHUP.
     pub signal: i32,
-    /// 1 for the first request, 2 for the next one, and so on. Whoever asks twice does not want to
-    /// wait.
+    /// 1 for the first signal, 2 for the second, and so on. A repeat asks for an immediate exit.
     pub nth: u32,
 }
 
@@ -43,12 +39,10 @@ impl fmt::Display for Stop {
     }
 }
 
-/// Calls `on_stop` for each SIGTERM, SIGINT or SIGHUP from now on. The call runs on a separate
-/// thread and may do anything, such as set a flag or wake the shards. This can be set up once in a
-/// process's life; after that it fails with EEXIST.
+/// Calls `on_stop` for each SIGTERM, SIGINT or SIGHUP, on a dedicated thread, so the callback need
+/// not be async-signal-safe. A second registration fails with EEXIST.
 ///
-/// SIGHUP comes when the terminal is closed in which the process was started. If it is ignored, as
-/// under nohup(1), it stays ignored.
+/// SIGHUP stays ignored if it is already, as under nohup(1).
 pub fn on_stop(on_stop: impl Fn(Stop) + Send + 'static) -> Result<(), Errno> {
     let event = sys::eventfd(false)?.into_raw_fd();
     if EVENT.compare_exchange(-1, event, Ordering::SeqCst, Ordering::SeqCst).is_err() {
@@ -64,8 +58,7 @@ pub fn on_stop(on_stop: impl Fn(Stop) + Send + 'static) -> Result<(), Errno> {
     if is_ignored(libc::SIGHUP) { Ok(()) } else { install(libc::SIGHUP) }
 }
 
-/// True if a signal is ignored now. Some are ignored from the start, in a process started by
-/// nohup(1) or in the background of a script.
+/// True if the signal's disposition is SIG_IGN, as under nohup(1) or in a script's background job.
 pub fn is_ignored(signal: libc::c_int) -> bool {
     let mut now = std::mem::MaybeUninit::<libc::sigaction>::zeroed();
     // SAFETY: a null action changes nothing. `now` is a local of the type that the call fills, and
@@ -77,13 +70,11 @@ pub fn is_ignored(signal: libc::c_int) -> bool {
     now.sa_sigaction == libc::SIG_IGN
 }
 
-/// Lets a write beyond the limit on the size of files (`ulimit -f`) fail with EFBIG from now on,
-/// instead of ending the process by SIGXFSZ. Also raises the soft limit to the hard one, and
-/// returns the limit that then holds.
+/// Ignores SIGXFSZ, so that a write beyond RLIMIT_FSIZE (`ulimit -f`) fails with EFBIG. Also raises
+/// the soft limit to the hard one, and returns the resulting limit.
 pub fn survive_file_size_limit() -> Limit {
-    // SAFETY: ignoring a signal takes no memory and runs no code.
+    // SAFETY: ignoring a signal takes no pointers and runs no code.
     unsafe { libc::signal(libc::SIGXFSZ, libc::SIG_IGN) };
-    // If raising it fails, the old limit stays.
     raise(libc::RLIMIT_FSIZE).unwrap_or_else(|_| kernel::limit(libc::RLIMIT_FSIZE))
 }
 
@@ -103,8 +94,7 @@ fn watch(event: RawFd, on_stop: &dyn Fn(Stop)) {
     }
 }
 
-/// The signal handler. It does only what is allowed there: it changes two atomics, calls write(2)
-/// once, and restores errno.
+/// The signal handler. Async-signal-safe: it updates two atomics, calls write(2), restores errno.
 extern "C" fn handle(signal: libc::c_int) {
     // SAFETY: __errno_location gives this thread's errno, valid for the thread's life.
     let errno = unsafe { libc::__errno_location() };
@@ -123,19 +113,17 @@ fn install(signal: libc::c_int) -> Result<(), Errno> {
     let action = unsafe { action.assume_init_mut() };
     action.sa_sigaction = handle as *const () as usize;
     action.sa_flags = libc::SA_RESTART;
-    // SAFETY: `action` is a local. Its handler is an extern "C" function with one argument, as is
-    // right without SA_SIGINFO, and does only what a handler may do.
+    // SAFETY: `action` is a local. Its handler is async-signal-safe and has the one-argument
+    // signature required without SA_SIGINFO.
     match unsafe { libc::sigaction(signal, action, std::ptr::null_mut()) } {
         0 => Ok(()),
         _ => Err(Errno::last()),
     }
 }
 
-/// Ends the process by a signal, as if the signal had not been handled. A shell that waits for the
-/// process then learns about the signal.
+/// Terminates the process with the signal's default action, so that a parent shell sees the signal.
 pub fn end_by(signal: i32) -> ! {
-    // SAFETY: every signal may have the handler SIG_DFL, and neither call takes memory. If one of
-    // them fails, the process ends below.
+    // SAFETY: neither call takes a pointer. If one of them fails, the process exits below.
     unsafe {
         libc::signal(signal, libc::SIG_DFL);
         libc::raise(signal);
@@ -143,8 +131,7 @@ pub fn end_by(signal: i32) -> ! {
     std::process::exit(128 + signal)
 }
 
-/// Raises the soft limit on open files to the hard one, because a server with many partitions needs
-/// many. Returns the limit that then holds.
+/// Raises the soft RLIMIT_NOFILE to the hard limit, and returns the resulting limit.
 pub fn raise_nofile() -> Result<Limit, Errno> {
     raise(libc::RLIMIT_NOFILE)
 }
@@ -170,7 +157,7 @@ mod tests {
         let (sender, stops) = channel();
         on_stop(move |stop| sender.send(stop).unwrap()).unwrap();
         for nth in 1..=2 {
-            // SAFETY: raise(3) takes no memory; the handler above is installed for SIGTERM.
+            // SAFETY: raise(3) takes no pointers; the handler above is installed for SIGTERM.
             assert_eq!(unsafe { libc::raise(libc::SIGTERM) }, 0);
             let stop = stops.recv_timeout(Duration::from_secs(30)).unwrap();
             assert_eq!(stop, Stop { signal: libc::SIGTERM, nth });

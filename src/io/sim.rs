@@ -1,11 +1,9 @@
-//! The simulator: an engine for tests, with files in memory, a virtual clock and random decisions
-//! from a seed.
+//! The deterministic simulator: an engine with in-memory files, a virtual clock and seeded faults.
 //!
-//! [`World`] is a simulated machine that the test controls, and [`SimIo`] is the engine of one
-//! thread on it. Everything happens that real disks and kernels may do, also the worst, but nothing
-//! that they promise not to do: see `sim/file.rs` for data, `sim/tree.rs` for names, and
-//! `sim/machine.rs` for order and time. The same seed and the same calls always give the same
-//! result.
+//! [`World`] is the simulated machine that a test controls, and [`SimIo`] the engine of one thread
+//! on it. It does whatever real disks and kernels are allowed to do, and nothing they rule out: see
+//! `file.rs` for data, `tree.rs` for directory entries and `machine` for ordering and time. The
+//! same seed and calls always give the same result.
 #![forbid(unsafe_code)]
 
 mod errors;
@@ -37,7 +35,7 @@ pub use file::SECTOR_BYTES;
 pub use net::SOCKET_BYTES;
 pub use prng::Prng;
 
-/// A simulated machine. Its clones are the same machine.
+/// A handle to a simulated machine. Clones share the machine.
 #[derive(Clone)]
 pub struct World(Rc<RefCell<Machine>>);
 
@@ -46,7 +44,7 @@ impl World {
         World(Rc::new(RefCell::new(Machine::new(seed))))
     }
 
-    /// Makes an engine of the running process. If there are several, they are its threads.
+    /// Creates an engine in the running process. Several engines model its threads.
     pub fn engine(&self) -> SimIo {
         let engine = self.0.borrow_mut().new_engine();
         SimIo { machine: self.0.clone(), engine }
@@ -56,7 +54,7 @@ impl World {
         self.0.borrow().now
     }
 
-    /// Moves the clock forward. Everything that is due by then happens.
+    /// Advances the clock and runs all events that are due.
     pub fn advance(&self, by: Micros) {
         let at = self.now().plus(by);
         self.0.borrow_mut().advance_to(at);
@@ -67,33 +65,31 @@ impl World {
         self.0.borrow().wall_ms()
     }
 
-    /// Sets the wall clock, which then goes on together with the virtual one.
+    /// Sets the wall clock, which then advances with the virtual clock.
     pub fn set_wall_ms(&self, ms: WallMs) {
         let mut machine = self.0.borrow_mut();
         machine.wall_offset_ms += ms - machine.wall_ms();
     }
 
-    /// Kills the process (kill -9). Each op in flight has happened, or a part of it, or nothing.
-    /// The page cache stays. The engines of the process are dead: they refuse every op, and `reap`
-    /// gives EBADF.
+    /// Kills the process (kill -9); the page cache survives. Each op in flight takes effect fully,
+    /// partly or not at all. The process's engines then reject all ops, and `reap` returns EBADF.
     pub fn kill(&self) {
         self.0.borrow_mut().kill();
     }
 
-    /// Kills the process and cuts the power. What was not durable is kept or lost at random.
+    /// Kills the process and cuts the power. Changes that are not durable survive at random.
     pub fn power_cut(&self) {
         self.0.borrow_mut().power_cut();
     }
 
-    /// Number of steps that have completed so far: creates, writes, truncates, flushes and changes
-    /// of names. A crash test goes through these numbers and cuts the power at each one.
+    /// Number of completed steps: creates, writes, truncates, syncs, renames and unlinks. A crash
+    /// test cuts the power after each one.
     pub fn ops(&self) -> u64 {
         self.0.borrow().steps
     }
 
-    /// Lets `n` more steps happen and hands out their completions. Then nothing of this process
-    /// completes any more, until `kill` or `power_cut`. A `reap` gives nothing meanwhile. It moves
-    /// the clock as far as it may, and fails with ECANCELED if it would sleep for ever.
+    /// Freezes the process after `n` more steps, until `kill` or `power_cut`. A frozen `reap` only
+    /// advances the clock, and fails with ECANCELED if it would sleep forever.
     pub fn cut_after(&self, n: u64) {
         self.0.borrow_mut().stop_after(n);
     }
@@ -106,9 +102,9 @@ impl World {
         configure(&mut self.0.borrow_mut().faults);
     }
 
-    /// Lets the kernel's own write-back of a file fail now: its dirty pages are lost and count as
-    /// clean. Each descriptor that is open gets the error once, at its next flush. One that is
-    /// opened later never gets it, which is why a descriptor must be flushed before it is closed.
+    /// Fails the background write-back of a file: its dirty pages are lost but marked clean. Each
+    /// open descriptor gets the error once, at its next sync. One opened later never does, which is
+    /// why a descriptor must be synced before it is closed.
     ///
     /// # Panics
     /// When there is no such file.
@@ -126,20 +122,19 @@ impl World {
         (!is_dir).then(|| machine.tree.file(inode).bytes().to_vec())
     }
 
-    /// The bytes of a file that are sure to be there after a power cut now. `None` if its name is
-    /// not.
+    /// The content of a file that is certain to survive a power cut. `None` if its name may not.
     pub fn durable_file(&self, path: impl AsRef<Path>) -> Option<Vec<u8>> {
         self.0.borrow().tree.durable_file(path.as_ref())
     }
 
-    /// Adds a file, and the directories above it, as if it had always been there.
+    /// Creates a file and its parent directories, durably and without an op.
     pub fn write_file_durably(&self, path: impl AsRef<Path>, bytes: impl Into<Vec<u8>>) {
         let mut machine = self.0.borrow_mut();
         let now = machine.wall_ms();
         machine.tree.plant_file(path.as_ref(), bytes.into(), now);
     }
 
-    /// Adds a directory, and those above it, as if it had always been there.
+    /// Creates a directory and its parents, durably and without an op.
     pub fn make_dir_durably(&self, path: impl AsRef<Path>) {
         let mut machine = self.0.borrow_mut();
         let now = machine.wall_ms();
@@ -159,7 +154,7 @@ impl World {
         SimSocket { machine: self.0.clone(), conn }
     }
 
-    /// The names that are in a directory now, sorted. None if the directory is missing.
+    /// The sorted names in a directory. Empty if the directory is missing.
     pub fn list(&self, dir: impl AsRef<Path>) -> Vec<String> {
         let entries = self.0.borrow().tree.list(dir.as_ref()).unwrap_or_default();
         entries.into_iter().map(|entry| entry.name).collect()
@@ -173,13 +168,12 @@ pub struct SimSocket {
 }
 
 impl SimSocket {
-    /// Sends all bytes. If the connection has too little room, the rest follows as the process
-    /// reads.
+    /// Sends all bytes. Those that do not fit the socket buffer follow as the process reads.
     pub fn send(&self, bytes: &[u8]) {
         self.act(|machine, conn| machine.net.peer_send(conn, bytes));
     }
 
-    /// Number of bytes for which the connection has no room yet.
+    /// Number of bytes that do not fit the socket buffer yet.
     pub fn unsent(&self) -> usize {
         self.machine.borrow().net.peer_unsent(self.conn)
     }
@@ -189,12 +183,12 @@ impl SimSocket {
         self.act(|machine, conn| machine.net.peer_recv(conn))
     }
 
-    /// True if the process has closed its end and everything that it sent was received.
+    /// True if the process has closed its end and all its data was received.
     pub fn at_end(&self) -> bool {
         self.machine.borrow().net.peer_at_end(self.conn)
     }
 
-    /// Closes the connection in the normal way: the process reads what was sent, and then the end.
+    /// Closes the connection gracefully: the process reads the pending data, then end of stream.
     pub fn close(&self) {
         self.act(|machine, conn| machine.net.peer_close(conn, false));
     }
@@ -214,7 +208,7 @@ impl SimSocket {
 
 impl Drop for SimSocket {
     fn drop(&mut self) {
-        // After a panic inside the machine, it is still borrowed here.
+        // The machine is still borrowed if it has panicked.
         if let Ok(mut machine) = self.machine.try_borrow_mut() {
             machine.net.peer_close(self.conn, false);
             machine.rouse_socket(self.conn);
@@ -230,7 +224,7 @@ pub struct SimIo {
 
 impl Drop for SimIo {
     fn drop(&mut self) {
-        // After a panic inside the machine, it is still borrowed here.
+        // The machine is still borrowed if it has panicked.
         if let Ok(mut machine) = self.machine.try_borrow_mut()
             && machine.is_alive(self.engine)
         {
@@ -265,7 +259,7 @@ impl Io for SimIo {
         machine.faults.is_resident && machine.engines[self.engine].table.get(file).is_ok()
     }
 
-    /// Only even positions count as cached, so that tests also read in the other way.
+    /// Only even positions count as cached, so that tests also cover the asynchronous read path.
     fn read_cached(&mut self, file: FileId, pos: u64, max: u32, into: &mut Window) -> bool {
         pos.is_multiple_of(2)
             && self.machine.borrow().read_cached(self.engine, file, pos, max, into)

@@ -1,5 +1,4 @@
-//! Thin wrappers around system calls, which return an [`Errno`] when a call fails. They keep no
-//! state and decide nothing.
+//! Thin, stateless wrappers around system calls. They return an [`Errno`] on failure.
 
 use std::ffi::CString;
 use std::mem::MaybeUninit;
@@ -12,10 +11,9 @@ use super::buffers::Group;
 use super::op::{Errno, OpenHow, WriteHow};
 use crate::types::{Micros, WallMs};
 
-/// Most slices that one vectored call takes (the kernel's UIO_MAXIOV).
+/// Maximum number of iovecs per call (UIO_MAXIOV).
 pub const IOV_MAX: usize = 1024;
 
-/// Connections that the kernel keeps for a listener until they are accepted.
 const BACKLOG: i32 = 1024;
 
 /// The mode of new files, before the umask.
@@ -24,7 +22,7 @@ pub const FILE_MODE: libc::mode_t = 0o644;
 /// The mode of new directories, before the umask. `std::fs::create_dir` uses the same.
 pub const DIR_MODE: libc::mode_t = 0o777;
 
-/// Checks what a call returned: a negative number means that errno holds the error.
+/// Converts a return value: if it is negative, errno holds the error.
 fn check_call<T: TryInto<u64>>(returned: T) -> Result<u64, Errno> {
     returned.try_into().map_err(|_| Errno::last())
 }
@@ -36,7 +34,6 @@ fn check_fd(returned: libc::c_int) -> Result<OwnedFd, Errno> {
     Ok(unsafe { OwnedFd::from_raw_fd(returned) })
 }
 
-/// Turns an error of `std` into the kernel's error number.
 pub fn errno_of(error: &std::io::Error) -> Errno {
     Errno(error.raw_os_error().unwrap_or(libc::EINVAL))
 }
@@ -46,9 +43,7 @@ pub fn c_path(path: &Path) -> Result<CString, Errno> {
     CString::new(path.as_os_str().as_bytes()).map_err(|_| Errno::EINVAL)
 }
 
-/// The flags of open(2) for `how`. O_APPEND is never among them, because Linux would then ignore
-/// the position of each write. O_NONBLOCK is set so that the call does not hang on a FIFO;
-/// [`as_file`] takes it away again.
+/// The open(2) flags for `how`. O_NONBLOCK prevents a hang on a FIFO; [`as_file`] clears it.
 pub fn open_flags(how: OpenHow) -> libc::c_int {
     let mut flags = libc::O_CLOEXEC | libc::O_NONBLOCK;
     flags |= if how.write { libc::O_RDWR } else { libc::O_RDONLY };
@@ -69,18 +64,17 @@ pub fn open(path: &Path, how: OpenHow) -> Result<OwnedFd, Errno> {
     open_raw(path, open_flags(how)).and_then(as_file)
 }
 
-/// Checks that a file opened with [`open_flags`] is a regular one. A directory gives EISDIR.
-/// Everything else gives ENXIO, the kernel's error for a FIFO that nobody reads.
+/// Checks that a file opened with [`open_flags`] is regular: EISDIR for a directory, else ENXIO.
 pub fn as_file(fd: OwnedFd) -> Result<OwnedFd, Errno> {
     match stat(fd.as_raw_fd())?.st_mode & libc::S_IFMT {
         libc::S_IFREG => {}
         libc::S_IFDIR => return Err(Errno(libc::EISDIR)),
         _ => return Err(Errno::ENXIO),
     }
-    // SAFETY: fcntl(2) with these two commands takes no memory.
+    // SAFETY: fcntl(2) with these two commands takes no pointers.
     let flags = unsafe { libc::fcntl(fd.as_raw_fd(), libc::F_GETFL) };
     check_call(flags)?;
-    // On a file with O_NONBLOCK, the ring gives EAGAIN instead of waiting for the device.
+    // With O_NONBLOCK, io_uring returns EAGAIN instead of waiting for the device.
     let flags = flags & !libc::O_NONBLOCK;
     // SAFETY: as above.
     check_call(unsafe { libc::fcntl(fd.as_raw_fd(), libc::F_SETFL, flags) })?;
@@ -104,16 +98,16 @@ pub fn read_at(fd: RawFd, buf: &mut [u8], pos: u64) -> Result<u32, Errno> {
     check_call(n).map(|n| n as u32)
 }
 
-/// Reads with flags for this one call (preadv2(2)).
+/// preadv2(2) with RWF_* flags.
 pub fn read_flagged(fd: RawFd, buf: &mut [u8], pos: u64, flags: i32) -> Result<u32, Errno> {
     // SAFETY: `buf` is writable for its length and borrowed for the whole call.
     unsafe { read_raw(fd, buf.as_mut_ptr(), buf.len(), pos, flags) }
 }
 
-/// Like [`read_flagged`], for memory that is given by its address.
+/// Like [`read_flagged`], for a raw buffer.
 ///
 /// # Safety
-/// `len` bytes at `at` are writable, and nobody else uses them during the call.
+/// `len` bytes at `at` must be writable and not accessed otherwise during the call.
 pub unsafe fn read_raw(
     fd: RawFd,
     at: *mut u8,
@@ -122,19 +116,18 @@ pub unsafe fn read_raw(
     flags: i32,
 ) -> Result<u32, Errno> {
     let room = libc::iovec { iov_base: at.cast(), iov_len: len.min(i32::MAX as usize) };
-    // SAFETY: `room` is a local that outlives the call. The caller promises that its memory is
-    // writable and not used by others.
+    // SAFETY: the iovec is a local, and the caller guarantees exclusive access to its memory.
     let n = unsafe { libc::preadv2(fd, &room, 1, pos as i64, flags) };
     check_call(n).map(|n| n as u32)
 }
 
 pub fn page_bytes() -> u64 {
-    // SAFETY: sysconf(3) takes no memory.
+    // SAFETY: sysconf(3) takes no pointers.
     check_call(unsafe { libc::sysconf(libc::_SC_PAGESIZE) }).unwrap_or(4096)
 }
 
-/// Lists what is left of `bufs` as iovecs, at most [`IOV_MAX`] of them. They point into the group's
-/// chunks, so they are valid until the group is dropped or cleared.
+/// Lists the rest of `bufs` as at most [`IOV_MAX`] iovecs, valid until `bufs` is dropped or
+/// cleared.
 pub fn gather(bufs: &Group, into: &mut Vec<libc::iovec>) {
     into.clear();
     into.extend(bufs.remaining().take(IOV_MAX).map(|slice| libc::iovec {
@@ -143,7 +136,7 @@ pub fn gather(bufs: &Group, into: &mut Vec<libc::iovec>) {
     }));
 }
 
-/// Writes what is left of `bufs` at `pos`. `scratch` is only there to save an allocation.
+/// Writes the rest of `bufs` at `pos`. `scratch` saves an allocation.
 pub fn write_at(
     fd: RawFd,
     bufs: &Group,
@@ -151,22 +144,21 @@ pub fn write_at(
     scratch: &mut Vec<libc::iovec>,
 ) -> Result<u32, Errno> {
     gather(bufs, scratch);
-    // SAFETY: the iovecs in `scratch` were gathered from `bufs` above, which is borrowed, and so
-    // unchanged, for the whole call.
+    // SAFETY: the iovecs point into `bufs`, which is borrowed for the whole call.
     let written = unsafe { write_pieces(fd, scratch, pos, WriteHow::Plain) };
     scratch.clear();
     written
 }
 
-/// The flags for `how`, both of pwritev2(2) and of the ring's write entries.
+/// The RWF_* flags for `how`, for pwritev2(2) and write SQEs.
 pub fn write_flags(how: WriteHow) -> libc::c_int {
     if how == WriteHow::Durable { libc::RWF_DSYNC } else { 0 }
 }
 
-/// Writes `pieces` at `pos`, one behind the other.
+/// pwritev2(2).
 ///
 /// # Safety
-/// The iovecs point at memory that is readable and that nobody writes to during the call.
+/// The iovecs must point to readable memory that is not modified during the call.
 pub unsafe fn write_pieces(
     fd: RawFd,
     pieces: &[libc::iovec],
@@ -174,16 +166,14 @@ pub unsafe fn write_pieces(
     how: WriteHow,
 ) -> Result<u32, Errno> {
     let (at, count, flags) = (pieces.as_ptr(), pieces.len() as libc::c_int, write_flags(how));
-    // SAFETY: the caller promises that the memory is readable and unchanged, and a write only
-    // reads.
+    // SAFETY: the caller guarantees that the memory is readable and unchanged.
     let n = unsafe { libc::pwritev2(fd, at, count, pos as i64, flags) };
     check_call(n).map(|n| n as u32)
 }
 
-/// Reserves disk blocks for the range, and makes a shorter file reach the range's end
-/// (fallocate(2)).
+/// fallocate(2) in mode 0, which extends a shorter file.
 pub fn allocate(fd: RawFd, pos: u64, len: u64) -> Result<(), Errno> {
-    // SAFETY: fallocate(2) takes no memory.
+    // SAFETY: fallocate(2) takes no pointers.
     check_call(unsafe { libc::fallocate64(fd, 0, pos as i64, len as i64) }).map(drop)
 }
 
@@ -194,12 +184,12 @@ pub fn recv(fd: RawFd, buf: &mut [u8]) -> Result<u32, Errno> {
     check_call(n).map(|n| n as u32)
 }
 
-/// The flags of every send. A broken connection gives an error, not a signal.
+/// The flags of every send. A broken connection gives EPIPE, not SIGPIPE.
 pub fn send_flags(more: bool) -> libc::c_int {
     libc::MSG_NOSIGNAL | if more { libc::MSG_MORE } else { 0 }
 }
 
-/// A message header that names `iovecs` and nothing else.
+/// A msghdr with only `iovecs`.
 pub fn message_of(iovecs: &mut [libc::iovec]) -> libc::msghdr {
     // SAFETY: all-zero is a valid msghdr: null pointers with zero lengths.
     let mut message: libc::msghdr = unsafe { MaybeUninit::zeroed().assume_init() };
@@ -208,7 +198,7 @@ pub fn message_of(iovecs: &mut [libc::iovec]) -> libc::msghdr {
     message
 }
 
-/// Sends what is left of `bufs` without waiting. EAGAIN if the socket is full.
+/// Sends the rest of `bufs` without blocking.
 pub fn send(
     fd: RawFd,
     bufs: &Group,
@@ -217,15 +207,14 @@ pub fn send(
 ) -> Result<u32, Errno> {
     gather(bufs, scratch);
     let message = message_of(scratch);
-    // SAFETY: `message` points at the iovecs in `scratch`, gathered above from `bufs`, which is
-    // borrowed for the whole call; a send only reads them.
+    // SAFETY: `message` points to the iovecs in `scratch`, and those into `bufs`, which is borrowed
+    // for the whole call.
     let n = unsafe { libc::sendmsg(fd, &message, send_flags(more) | libc::MSG_DONTWAIT) };
     scratch.clear();
     check_call(n).map(|n| n as u32)
 }
 
-/// Sends a range of a file (sendfile(2)). EAGAIN if the socket, which must be non-blocking, is
-/// full.
+/// sendfile(2). The socket must be non-blocking.
 pub fn sendfile(socket: RawFd, file: RawFd, pos: u64, len: u32) -> Result<u32, Errno> {
     let mut at = pos as i64;
     // SAFETY: `at` is a local that outlives the call; the kernel reads and writes it only.
@@ -233,8 +222,7 @@ pub fn sendfile(socket: RawFd, file: RawFd, pos: u64, len: u32) -> Result<u32, E
     check_call(n).map(|n| n as u32)
 }
 
-/// Moves bytes into a pipe or out of one (splice(2)). `pos` is needed if they come from a file.
-/// This does not wait for a socket: EAGAIN if it is full.
+/// Non-blocking splice(2). `pos` is required if `from` is a file.
 pub fn splice(from: RawFd, pos: Option<u64>, to: RawFd, len: u32) -> Result<u32, Errno> {
     let mut at = pos.unwrap_or(0) as i64;
     let at: *mut i64 = if pos.is_some() { &mut at } else { std::ptr::null_mut() };
@@ -244,15 +232,13 @@ pub fn splice(from: RawFd, pos: Option<u64>, to: RawFd, len: u32) -> Result<u32,
     check_call(n).map(|n| n as u32)
 }
 
-/// Makes a pipe. Returns its reading end, its writing end and its size, which is `wanted` bytes or
-/// what the kernel allowed.
+/// Creates a pipe. Returns its read end, its write end and the capacity that the kernel granted.
 pub fn pipe(wanted: u32) -> Result<(OwnedFd, OwnedFd, u32), Errno> {
     let mut ends = [0; 2];
-    // SAFETY: `ends` is a local with room for the two descriptors.
+    // SAFETY: `ends` is a local array of two ints.
     check_call(unsafe { libc::pipe2(ends.as_mut_ptr(), libc::O_CLOEXEC | libc::O_NONBLOCK) })?;
     let (exit, entry) = (check_fd(ends[0])?, check_fd(ends[1])?);
-    // SAFETY: fcntl(2) with these two commands takes no memory. If it refuses, the size stays as it
-    // was.
+    // SAFETY: fcntl(2) with these two commands takes no pointers. On failure the size is unchanged.
     let size = unsafe {
         libc::fcntl(entry.as_raw_fd(), libc::F_SETPIPE_SZ, wanted as libc::c_int);
         libc::fcntl(entry.as_raw_fd(), libc::F_GETPIPE_SZ)
@@ -260,20 +246,18 @@ pub fn pipe(wanted: u32) -> Result<(OwnedFd, OwnedFd, u32), Errno> {
     Ok((exit, entry, check_call(size)? as u32))
 }
 
-/// Reads the address that the kernel wrote into a storage. `None` if it is neither IPv4 nor IPv6.
+/// Decodes an IPv4 or IPv6 socket address.
 pub fn peer_of(storage: &libc::sockaddr_storage) -> Option<SocketAddr> {
     let at: *const libc::sockaddr_storage = storage;
     match i32::from(storage.ss_family) {
         libc::AF_INET => {
-            // SAFETY: the family says the storage, large and aligned enough for any address,
-            // holds a sockaddr_in.
+            // SAFETY: the storage fits any address, and its family says it is a sockaddr_in.
             let v4 = unsafe { at.cast::<libc::sockaddr_in>().read() };
             let ip = Ipv4Addr::from(u32::from_be(v4.sin_addr.s_addr));
             Some(SocketAddr::V4(SocketAddrV4::new(ip, u16::from_be(v4.sin_port))))
         }
         libc::AF_INET6 => {
-            // SAFETY: the family says the storage, large and aligned enough for any address,
-            // holds a sockaddr_in6.
+            // SAFETY: the storage fits any address, and its family says it is a sockaddr_in6.
             let v6 = unsafe { at.cast::<libc::sockaddr_in6>().read() };
             let ip = Ipv6Addr::from(v6.sin6_addr.s6_addr);
             let port = u16::from_be(v6.sin6_port);
@@ -283,13 +267,11 @@ pub fn peer_of(storage: &libc::sockaddr_storage) -> Option<SocketAddr> {
     }
 }
 
-/// An empty storage for the address of an accepted peer.
 pub fn empty_address() -> libc::sockaddr_storage {
     // SAFETY: all-zero is a valid sockaddr_storage of family AF_UNSPEC.
     unsafe { MaybeUninit::zeroed().assume_init() }
 }
 
-/// An empty buffer for the result of statx(2).
 pub fn empty_statx() -> libc::statx {
     // SAFETY: statx is plain integers: all-zero is a valid one.
     unsafe { MaybeUninit::zeroed().assume_init() }
@@ -308,13 +290,10 @@ pub fn accept(listener: RawFd) -> Result<(OwnedFd, Option<SocketAddr>), Errno> {
     Ok((socket, peer_of(&storage)))
 }
 
-/// Sets up a new connection. Returns true if its peer is on this machine, which means that the peer
+/// Sets the options of a new connection, ignoring failures. Returns true if the peer is local: it
 /// has a loopback address or the same address as this end.
 ///
-/// TCP_NODELAY lets a reply leave at once, without waiting until the peer has acknowledged the last
-/// one. Within this machine the congestion control is `reno`, because BBR, a common default, slows
-/// down even the loopback. If the kernel refuses an option, or the socket is not TCP (in tests),
-/// nothing changes.
+/// Local connections use `reno`, because BBR, a common default, throttles even loopback.
 pub fn set_up_connection(socket: RawFd, peer: Option<SocketAddr>) -> bool {
     let on: libc::c_int = 1;
     set_tcp_option(socket, libc::TCP_NODELAY, &on.to_ne_bytes());
@@ -329,8 +308,7 @@ pub fn set_up_connection(socket: RawFd, peer: Option<SocketAddr>) -> bool {
     is_near
 }
 
-/// Turns on TCP keepalive, which accepted sockets inherit from their listener. The kernel then ends
-/// an idle connection two minutes after the last sign of its peer.
+/// Enables TCP keepalive, which accepted sockets inherit. Dead peers are dropped after two minutes.
 fn enable_keepalive(listener: RawFd) {
     let on: libc::c_int = 1;
     set_option(listener, libc::SOL_SOCKET, libc::SO_KEEPALIVE, &on.to_ne_bytes());
@@ -340,17 +318,16 @@ fn enable_keepalive(listener: RawFd) {
     set_tcp_option(listener, libc::TCP_KEEPCNT, &probes.to_ne_bytes());
 }
 
-/// Fixes the buffers of a listener's future connections. A receive buffer must be small before the
-/// handshake: if it shrinks below the advertised window, segments are dropped and the peer backs
-/// off for seconds.
+/// Fixes the buffer sizes of a listener's future connections. This must precede the handshake: if a
+/// receive buffer shrinks below the advertised window, the peer backs off for seconds.
 pub(crate) fn restrict_socket_buffers(listener: RawFd, bytes: usize) {
-    // Loopback's segments have 64 KiB, and TCP stalls if a buffer holds only one or two segments.
+    // Loopback's MSS is 64 KiB, and TCP stalls if a buffer holds only one or two segments.
     let ethernet_segment_bytes: libc::c_int = 1460;
     set_tcp_option(listener, libc::TCP_MAXSEG, &ethernet_segment_bytes.to_ne_bytes());
     set_socket_buffers(listener, bytes);
 }
 
-/// The receive window follows up to 64 KiB, because the handshake has chosen no window scaling.
+/// The receive window grows to 64 KiB at most, because the handshake chose no window scaling.
 pub(crate) fn enlarge_socket_buffers(socket: RawFd, bytes: usize) {
     set_socket_buffers(socket, bytes);
     let window_bytes = libc::c_int::try_from(bytes / 2).unwrap_or(libc::c_int::MAX);
@@ -359,7 +336,7 @@ pub(crate) fn enlarge_socket_buffers(socket: RawFd, bytes: usize) {
 
 /// Sets SO_SNDBUF and SO_RCVBUF so that each buffer takes at most `bytes` of kernel memory.
 fn set_socket_buffers(socket: RawFd, bytes: usize) {
-    // The kernel doubles the value, to allow for its own bookkeeping.
+    // The kernel doubles the value to allow for its own overhead.
     let value = libc::c_int::try_from(bytes / 2).unwrap_or(libc::c_int::MAX).to_ne_bytes();
     set_option(socket, libc::SOL_SOCKET, libc::SO_SNDBUF, &value);
     set_option(socket, libc::SOL_SOCKET, libc::SO_RCVBUF, &value);
@@ -384,32 +361,30 @@ pub fn own_address(socket: RawFd) -> Option<SocketAddr> {
     check_call(told).ok().and_then(|_| peer_of(&storage))
 }
 
-/// Makes a listening TCP socket on `addr`, and returns it with the address that it got.
-/// `nonblocking` is what the engine needs.
+/// Creates a listening TCP socket and returns it with its bound address.
 pub fn listen(addr: SocketAddr, nonblocking: bool) -> Result<(OwnedFd, SocketAddr), Errno> {
     let listener = TcpListener::bind(addr).map_err(|e| errno_of(&e))?;
     listener.set_nonblocking(nonblocking).map_err(|e| errno_of(&e))?;
     enable_keepalive(listener.as_raw_fd());
     let bound = listener.local_addr().map_err(|e| errno_of(&e))?;
-    // SAFETY: listen(2) takes no memory; on a listening socket it only changes the backlog.
+    // SAFETY: listen(2) takes no pointers; on a listening socket it only changes the backlog.
     check_call(unsafe { libc::listen(listener.as_raw_fd(), BACKLOG) })?;
     Ok((listener.into(), bound))
 }
 
 pub fn shutdown(socket: RawFd) -> Result<(), Errno> {
-    // SAFETY: shutdown(2) takes no memory.
+    // SAFETY: shutdown(2) takes no pointers.
     check_call(unsafe { libc::shutdown(socket, libc::SHUT_RDWR) }).map(drop)
 }
 
-/// Prepares to close a socket while the kernel still sends from our memory. The peer gets all bytes
-/// and then the end of the stream. If it does not take them within `patience`, the kernel ends the
-/// connection.
+/// Prepares to close a socket with zero-copy sends outstanding: sends FIN after the pending data,
+/// and lets the kernel abort the connection after `patience` (TCP_USER_TIMEOUT).
 pub fn part_from(socket: RawFd, patience: std::time::Duration) {
     let limit = patience.as_millis() as libc::c_uint;
     let value: *const libc::c_uint = &limit;
     let len = size_of::<libc::c_uint>() as libc::socklen_t;
     // SAFETY: `value` points at a local int of `len` bytes that outlives the call; shutdown(2)
-    // takes no memory.
+    // takes no pointers.
     unsafe {
         let (level, name) = (libc::IPPROTO_TCP, libc::TCP_USER_TIMEOUT);
         libc::setsockopt(socket, level, name, value.cast(), len);
@@ -417,7 +392,7 @@ pub fn part_from(socket: RawFd, patience: std::time::Duration) {
     }
 }
 
-/// Ends a TCP connection at once. Bytes that were not sent are dropped, and their memory is free.
+/// Aborts a TCP connection. Unsent data is dropped and its buffers are released.
 pub fn break_off(socket: RawFd) {
     let nobody = empty_address();
     let address: *const libc::sockaddr_storage = &nobody;
@@ -428,39 +403,35 @@ pub fn break_off(socket: RawFd) {
 }
 
 pub fn fdatasync(fd: RawFd) -> Result<(), Errno> {
-    // SAFETY: fdatasync(2) takes no memory.
+    // SAFETY: fdatasync(2) takes no pointers.
     check_call(unsafe { libc::fdatasync(fd) }).map(drop)
 }
 
 pub fn fsync(fd: RawFd) -> Result<(), Errno> {
-    // SAFETY: fsync(2) takes no memory.
+    // SAFETY: fsync(2) takes no pointers.
     check_call(unsafe { libc::fsync(fd) }).map(drop)
 }
 
-/// Writes back everything that is dirty on a file system, and waits for it.
-///
-/// A flush of the file follows, because syncfs(2) may miss a failure. If an error has made the file
-/// system read-only, nothing is left to write back, and older kernels then report success (ext4).
-/// The flush fails there.
+/// syncfs(2), then fdatasync(2). If an error has made an ext4 read-only, syncfs on older kernels
+/// finds nothing to write and reports success, but fdatasync fails.
 pub fn sync_fs(fd: RawFd) -> Result<(), Errno> {
-    // SAFETY: syncfs(2) takes no memory.
+    // SAFETY: syncfs(2) takes no pointers.
     check_call(unsafe { libc::syncfs(fd) })?;
     fdatasync(fd)
 }
 
-/// Starts to write a range back, and does not wait for it.
+/// Starts write-back of a range without waiting.
 pub fn sync_range(fd: RawFd, pos: u64, len: u64) -> Result<(), Errno> {
-    // SAFETY: sync_file_range(2) takes no memory.
+    // SAFETY: sync_file_range(2) takes no pointers.
     check_call(unsafe {
         libc::sync_file_range(fd, pos as i64, len as i64, libc::SYNC_FILE_RANGE_WRITE)
     })
     .map(drop)
 }
 
-/// Tells the kernel how a range of a file will be used. A length of 0 reaches to the end of the
-/// file.
+/// posix_fadvise(2). A length of 0 extends to the end of the file.
 pub fn advise(fd: RawFd, pos: u64, len: u64, advice: i32) -> Result<(), Errno> {
-    // SAFETY: posix_fadvise(2) takes no memory. It returns the error number itself.
+    // SAFETY: posix_fadvise(2) takes no pointers. It returns the error number itself.
     match unsafe { libc::posix_fadvise64(fd, pos as i64, len as i64, advice) } {
         0 => Ok(()),
         errno => Err(Errno(errno)),
@@ -472,17 +443,15 @@ pub fn drop_cache(fd: RawFd) -> Result<(), Errno> {
     advise(fd, 0, 0, libc::POSIX_FADV_DONTNEED)
 }
 
-/// With `exactly`, reads through this descriptor fetch only what they ask for. Without it, the
-/// kernel reads ahead as usual.
+/// Disables or restores read-ahead for a descriptor.
 pub fn read_exactly(fd: RawFd, exactly: bool) {
     let advice = if exactly { libc::POSIX_FADV_RANDOM } else { libc::POSIX_FADV_NORMAL };
-    // A file system that ignores this advice reads ahead by its own rules.
     let _ = advise(fd, 0, 0, advice);
 }
 
 pub fn truncate(fd: RawFd, len: u64) -> Result<(), Errno> {
     let len = i64::try_from(len).map_err(|_| Errno(libc::EFBIG))?;
-    // SAFETY: ftruncate(2) takes no memory.
+    // SAFETY: ftruncate(2) takes no pointers.
     check_call(unsafe { libc::ftruncate64(fd, len) }).map(drop)
 }
 
@@ -498,8 +467,7 @@ fn stat(fd: RawFd) -> Result<libc::stat64, Errno> {
     Ok(unsafe { stat.assume_init() })
 }
 
-/// Closes a descriptor and returns the error of close(2). The descriptor is gone even after an
-/// error.
+/// Closes a descriptor and returns the error of close(2). The descriptor is closed either way.
 pub fn close(fd: OwnedFd) -> Result<(), Errno> {
     use std::os::fd::IntoRawFd;
     // SAFETY: ownership of the descriptor was taken from `fd`, so it is closed once.
@@ -508,19 +476,19 @@ pub fn close(fd: OwnedFd) -> Result<(), Errno> {
 
 pub fn eventfd(nonblocking: bool) -> Result<OwnedFd, Errno> {
     let flags = libc::EFD_CLOEXEC | if nonblocking { libc::EFD_NONBLOCK } else { 0 };
-    // SAFETY: eventfd(2) takes no memory.
+    // SAFETY: eventfd(2) takes no pointers.
     check_fd(unsafe { libc::eventfd(0, flags) })
 }
 
-/// Adds 1 to an eventfd, which wakes whoever reads or polls it. Signal handlers may call this.
+/// Adds 1 to an eventfd. Async-signal-safe.
 pub fn eventfd_add(fd: RawFd) {
     let one = 1u64.to_ne_bytes();
-    // SAFETY: `one` is a local of eight readable bytes. The only failure, EAGAIN at u64::MAX - 1,
-    // leaves the descriptor readable, which is all that is wanted.
+    // SAFETY: `one` is a local of eight bytes. The only failure, EAGAIN on overflow, leaves the
+    // eventfd readable.
     unsafe { libc::write(fd, one.as_ptr().cast(), one.len()) };
 }
 
-/// Takes the count out of an eventfd. A non-blocking one gives EAGAIN if the count is 0.
+/// Reads and resets an eventfd's counter.
 pub fn eventfd_take(fd: RawFd) -> Result<u64, Errno> {
     let mut count = [0u8; 8];
     // SAFETY: `count` is a local of eight writable bytes.
@@ -533,7 +501,7 @@ pub fn now() -> Micros {
     clock(libc::CLOCK_MONOTONIC)
 }
 
-/// Processor time that the calling thread has used.
+/// CPU time of the calling thread.
 pub fn thread_time() -> Micros {
     clock(libc::CLOCK_THREAD_CPUTIME_ID)
 }
@@ -545,8 +513,7 @@ fn clock(which: libc::clockid_t) -> Micros {
     Micros(time.tv_sec as u64 * 1_000_000 + time.tv_nsec as u64 / 1000)
 }
 
-/// Time to sleep until `at`, at most an hour; after that, the sleeper looks again. Kernels add a
-/// timeout to their clock, and some do not check that sum for overflow.
+/// The timeout until `at`, capped at an hour: some kernels overflow when adding it to their clock.
 pub fn until(at: Micros, now: Micros) -> std::time::Duration {
     const SLEEP_MAX: Micros = Micros(3_600_000_000);
     std::time::Duration::from_micros(at.since(now).min(SLEEP_MAX).0)

@@ -1,12 +1,10 @@
-//! The engine on plain system calls. It runs where io_uring is forbidden, and shows in comparisons
-//! what io_uring gains.
+//! The engine on epoll and plain system calls: the fallback where io_uring is unavailable, and the
+//! baseline that io_uring is benchmarked against.
 //!
-//! An op on a socket is tried at once. If it would have to wait, it is tried again when epoll says
-//! that the socket is ready. Buffered writes run on the calling thread, and so do reads of bytes
-//! that are in memory. Calls that may block for long run on a few worker threads.
+//! A socket op is tried at once, and retried on readiness after EAGAIN. Buffered writes and cached
+//! reads run on the calling thread. Calls that may block run on worker threads.
 //!
-//! Callers keep at most one receive and one send (or sendfile) in flight on each socket, because
-//! the order of two would not be defined. Accepts may queue up.
+//! Callers keep at most one receive and one send in flight per socket. Accepts may queue up.
 
 mod reads;
 mod sockets;
@@ -38,14 +36,11 @@ pub(super) use sockets::trivial;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct SyscallOptions {
-    /// Largest number of ops in flight, including finished ones that were not handed out yet. With
-    /// that many, `submit` refuses.
+    /// Maximum number of ops in flight, including completions that were not reaped yet.
     pub ops_max: usize,
-    /// Number of worker threads for blocking calls. With 0, `submit` runs them itself, as tools and
-    /// the control thread want it.
+    /// Maximum number of worker threads. With 0, `submit` runs blocking calls inline.
     pub workers_max: usize,
-    /// Number of pipes for splices, each of which takes two descriptors. Without a free pipe, a
-    /// splice becomes a sendfile(2).
+    /// Maximum number of splice pipes, two descriptors each. Beyond it, splices use sendfile(2).
     pub pipes_max: usize,
 }
 
@@ -56,20 +51,20 @@ impl Default for SyscallOptions {
 }
 
 impl SyscallOptions {
-    /// Options with room for `sockets` that all wait for their peers.
+    /// Options for `sockets` connections that each have a receive and a send pending.
     pub fn for_sockets(sockets: usize) -> Self {
         let ops = sockets.saturating_mul(2).saturating_add(OTHER_OPS_MIN);
         let least = SyscallOptions::default();
         SyscallOptions { ops_max: ops.max(least.ops_max), ..least }
     }
 
-    /// Options with which everything runs on the calling thread.
+    /// Options that run everything on the calling thread.
     pub fn inline() -> Self {
         SyscallOptions { workers_max: 0, ..SyscallOptions::default() }
     }
 }
 
-/// The token of an op that was answered at once. It matches no op.
+/// The token of an op that completed during `submit`. It matches no op.
 const ANSWERED: Token = Token(u64::MAX);
 
 struct Pending {
@@ -87,7 +82,7 @@ enum Place {
 }
 
 pub struct SyscallIo {
-    /// The first field is dropped first: these threads use descriptors of `files`.
+    /// Declared first so that it is dropped first: the workers use descriptors of `files`.
     workers: Workers,
     files: Files,
     sockets: Vec<Readiness>,
@@ -131,8 +126,8 @@ impl SyscallIo {
         self.ready.push_back(Done { tag, op, result });
     }
 
-    /// Closes a descriptor. For a file, a worker does that, because the last close of a deleted
-    /// file frees its blocks and may take long. Returns true if a worker will answer.
+    /// Closes a descriptor, and returns true if a worker does it. The last close of a deleted file
+    /// frees its blocks, which can be slow.
     fn close_fd(&mut self, token: Token, fd: OwnedFd, kind: Kind) -> bool {
         if kind.is_socket() || self.workers.are_inline() {
             self.counters.calls += 1;
@@ -246,8 +241,8 @@ impl SyscallIo {
         Ok(Outcome::Nothing)
     }
 
-    /// Ends an op after a worker has answered, or after the call was taken back from the workers.
-    /// Closes that the engine started itself (see `release`) have no op.
+    /// Completes an op whose call has returned or was cancelled. Deferred closes (`release`) have
+    /// no op.
     fn end_call(&mut self, token: Token, result: Result<Answer, Errno>) {
         let Some(Pending { op, tag, .. }) = self.pending.remove(token) else { return };
         if let Some(file) = file_of_call(&op) {
@@ -317,7 +312,7 @@ impl Io for SyscallIo {
             | Op::Sendfile { socket, .. }
             | Op::Splice { socket, .. } => self.start_writer(socket, op, tag),
             Op::Read { .. } | Op::ReadOnce { .. } => self.start_read(op, tag),
-            // These writes may wait for the device, so the workers do them.
+            // These writes may block on the device.
             Op::Write { how, ref bufs, .. } if how != WriteHow::Plain && !bufs.is_empty() => {
                 self.start_call(op, tag)
             }

@@ -1,7 +1,5 @@
-//! The deadlines of `Op::Timeout`, earliest first.
-//!
-//! A cancelled timer stays in the heap until it is due, or until most of the heap is cancelled
-//! timers. That does no harm, because its token matches no op any more.
+//! A min-heap of the deadlines of `Op::Timeout`. Cancelled timers are removed lazily; their tokens
+//! match no op.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -9,8 +7,7 @@ use std::collections::BinaryHeap;
 use super::op::Token;
 use crate::types::Micros;
 
-/// Number of cancelled timers that are always tolerated. With more of them, the heap is rebuilt
-/// once they are the majority.
+/// The heap is rebuilt when cancelled timers exceed this number and are the majority.
 const DEAD_MAX: usize = 64;
 
 #[derive(Default)]
@@ -24,7 +21,7 @@ impl Timers {
         self.heap.push(Reverse((at, token.0)));
     }
 
-    /// Counts one more cancelled timer. `is_live` says whether a token still belongs to an op.
+    /// Counts a cancelled timer. `is_live` tells whether a token still belongs to an op.
     pub fn cancelled(&mut self, is_live: impl Fn(Token) -> bool) {
         self.cancelled += 1;
         if self.cancelled > DEAD_MAX && self.cancelled * 2 > self.heap.len() {
@@ -33,13 +30,12 @@ impl Timers {
         }
     }
 
-    /// The earliest deadline. It may belong to a cancelled timer, and the engine then wakes for
-    /// nothing.
+    /// The earliest deadline. That of a cancelled timer causes a spurious wake-up.
     pub fn next(&self) -> Option<Micros> {
         self.heap.peek().map(|Reverse((at, _))| *at)
     }
 
-    /// Removes one timer whose deadline has come, and returns its token.
+    /// Removes one expired timer and returns its token.
     pub fn pop_due(&mut self, now: Micros) -> Option<Token> {
         if self.next()? > now {
             return None;

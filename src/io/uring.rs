@@ -1,11 +1,10 @@
-//! The engine on io_uring: ops become submission entries, and completions become [`Done`]s.
+//! The io_uring engine: ops become SQEs, and CQEs become [`Done`]s.
 //!
-//! The engine owns every op in flight, with all memory that its entry points at, until the last
-//! completion. It reuses a file's slot only when no entry can name it any more. `order.rs` says
-//! when the ops of a turn reach the kernel.
+//! The engine owns each op and all memory that its SQE points to until the last CQE. It reuses a
+//! file slot only when no SQE can refer to it. `order.rs` defines the order of submission.
 //!
-//! Some ops have no entry (such as sendfile, shutdown and list) and are system calls here. So are
-//! splices and buffered writes, where the ring would hand them to a worker thread.
+//! Ops without an opcode (sendfile, shutdown, list) run as system calls. So do splices and buffered
+//! writes where io_uring would punt them to an io-wq worker.
 
 mod busy_poll;
 mod closing;
@@ -46,29 +45,28 @@ use complete::kind_of;
 use room::sockets_for_ops;
 use sending::{HEAD_BYTES_MAX, Pins};
 
-/// The way in which buffered writes are done.
+/// The mechanism for buffered writes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum WritePath {
-    /// By the ring. This is right where the file system writes without blocking (XFS, btrfs).
+    /// An SQE. Best where the file system has non-blocking buffered writes (XFS, btrfs).
     Ring,
-    /// By pwritev2(2) on this thread. On ext4 and others, the ring hands each write to a worker
-    /// thread, which is 20 to 40 times slower.
+    /// pwritev2(2) on the engine's thread. On ext4 and others, io_uring punts each buffered write
+    /// to an io-wq worker, which is 20 to 40 times slower.
     Direct,
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct UringOptions {
-    /// Wanted length of the submission queue. It gets shorter if there is too little locked memory.
+    /// Requested length of the submission queue. RLIMIT_MEMLOCK may shorten it.
     pub entries: u32,
-    /// Slots in the ring's table of fixed files. Files beyond them use plain descriptors.
+    /// Size of the fixed file table. Further files use plain descriptors.
     pub fixed_files_max: u32,
-    /// Limits for the kernel's worker threads of this ring: for files, and for sockets.
+    /// Limits on this ring's io-wq workers: bounded (files) and unbounded (sockets).
     pub iowq_max: [u32; 2],
     pub write_path: WritePath,
-    /// Bytes that zero-copy sends may hold after their answer. Beyond that, sends copy.
+    /// Maximum bytes pinned by zero-copy sends. Beyond it, sends copy.
     pub pinned_bytes_max: usize,
-    /// Number of pipes for splices, each of which takes two descriptors. Without a free pipe, a
-    /// splice becomes a sendfile(2).
+    /// Maximum number of splice pipes, two descriptors each. Beyond it, splices use sendfile(2).
     pub pipes_max: usize,
 }
 
@@ -85,25 +83,24 @@ impl Default for UringOptions {
     }
 }
 
-/// Marks the user_data of the engine's own entries. Tokens are smaller numbers.
+/// Marks the user_data of the engine's internal SQEs. Tokens never have this bit.
 const OWN: u64 = 1 << 63;
 const WAKE: u64 = OWN | 1;
 const CANCEL_ALL: u64 = OWN | 2;
 
-/// The tag of closes that the engine starts itself. They give no `Done`, so nobody sees it.
+/// The tag of deferred closes, which are never reported to the submitter.
 const UNHEARD_TAG: Tag = Tag(0);
 
-/// The token of an op that was answered at once. It matches no op.
+/// The token of an op that completed during `submit`. It matches no op.
 const ANSWERED: Token = Token(u64::MAX);
 
-/// Completion entries that are kept free for the engine's own entries.
+/// CQ entries reserved for the engine's internal SQEs.
 const OWN_ENTRIES: u32 = 8;
 
-/// Number of times that an op is repeated before its error is handed out, if the kernel only says
-/// "not now" (ENOMEM for no reason before 6.14, EAGAIN from a worker).
+/// Maximum retries after a transient error (spurious ENOMEM before Linux 6.14, EAGAIN from io-wq).
 const TRIES_MAX: u8 = 16;
 
-/// Longest single wait for completions while the engine is being dropped.
+/// Timeout of each wait for CQEs while the engine is dropped.
 const DRAIN_WAIT: Duration = Duration::from_millis(100);
 
 struct Slot {
@@ -111,10 +108,10 @@ struct Slot {
     tag: Tag,
     parts: Parts,
     cancelled: bool,
-    /// This op gives no `Done` any more. It is a close that the engine started itself, or a send
-    /// that was answered while the kernel still reads its memory.
+    /// True if no completion is owed to the submitter: for a deferred close, or for a zero-copy
+    /// send that was completed and awaits its notification.
     unheard: bool,
-    /// Bytes of a zero-copy send, until the kernel says that it no longer reads them.
+    /// Bytes of a zero-copy send whose notification is outstanding.
     pinned: Option<usize>,
     tries: u8,
 }
@@ -126,36 +123,35 @@ impl Slot {
 }
 
 pub struct UringIo {
-    /// The first field, so that it is dropped before any memory that the kernel knows.
+    /// Declared first so that it is dropped before any memory that the kernel references.
     ring: Ring,
-    /// Runs calls that have no entry and take long. Dropped before the files that it works on.
+    /// Runs slow calls without an opcode. Dropped before the files it uses.
     workers: Workers,
-    /// Calls that the worker has not finished.
     called: usize,
     arena: Option<Arena>,
     fixed_transfers: u64,
     files: Files,
-    /// For each slot of `files`, whether it is in the ring's table of fixed files.
+    /// Per slot of `files`, whether the file is registered as a fixed file.
     fixed: Vec<bool>,
     slots: Inflight<Slot>,
-    /// Slots whose op the kernel has or will get.
+    /// Slots whose op is submitted or queued for submission.
     kernel_ops: usize,
     /// Slots that are `unheard`.
     unheard: usize,
     ready: VecDeque<Done>,
-    /// Receives that enter the queue behind all other entries of their turn.
+    /// Receives, which are submitted last in each event-loop iteration.
     receives: VecDeque<squeue::Entry>,
-    /// Buffered writes that this thread does at the end of the turn.
+    /// Buffered writes that this thread runs at the end of the iteration.
     writes: VecDeque<Token>,
-    /// The last turn did not ask the kernel for completions, so this one does.
+    /// True if the previous `reap` postponed its receives and fetched no CQEs; the next one must.
     held_back: bool,
     busy_poll: BusyPoll,
     timers: Timers,
     wake: Arc<Wake>,
-    /// The kernel writes the eventfd's count here. It is boxed, so it stays in place.
+    /// Receives the eventfd's counter. Boxed for a stable address.
     wake_count: Box<[u8; 8]>,
     wake_armed: bool,
-    /// Entries that found the queue full. They go first in the next turn.
+    /// SQEs that found the submission queue full. They are submitted first next time.
     deferred: VecDeque<squeue::Entry>,
     vectors: Vec<Vector>,
     iovecs: Vec<libc::iovec>,
@@ -164,26 +160,25 @@ pub struct UringIo {
     write_path: WritePath,
     ops_max: usize,
     pins: Pins,
-    /// True if this kernel has zero-copy sends.
     has_send_zc: bool,
     pipes: Pipes,
     residency: Residency,
 }
 
 impl UringIo {
-    /// Makes a ring for the calling thread. Only this thread may use it.
+    /// Creates an engine that only the calling thread may use.
     pub fn new(options: UringOptions) -> Result<UringIo, SetupError> {
         UringIo::with_size(options, Size::of(options.entries))
     }
 
     fn with_size(options: UringOptions, size: Size) -> Result<UringIo, SetupError> {
         let ring = Ring::new(size, options.fixed_files_max, options.iowq_max)?;
-        // Each op in flight has at most one completion to come. A zero-copy send has two, and
-        // `is_full` counts it twice. So the completion queue cannot overflow.
+        // Each op in flight has one CQE to come, except zero-copy sends, which `is_full` counts
+        // twice. So the completion queue cannot overflow.
         let ops_max = (ring.cq_entries() - OWN_ENTRIES) as usize;
         let codes = [opcode::SendZc::CODE, opcode::SendMsgZc::CODE];
         let has_send_zc = codes.iter().all(|code| ring.supports(*code));
-        // The eventfd is blocking: on a non-blocking one, the ring's read would fail at once.
+        // The eventfd is blocking: io_uring would fail a read of a non-blocking one at once.
         let wake = Wake::new(false).map_err(SetupError::Failed)?;
         let mut io = UringIo {
             ring,
@@ -221,21 +216,19 @@ impl UringIo {
         Ok(io)
     }
 
-    /// From now on, the thread looks for completions for some microseconds before it sleeps, where
-    /// they come one by one and soon after each other. This shortens each exchange with a lone
-    /// client, and takes more of this core.
+    /// Enables adaptive busy polling: the thread spins briefly before it sleeps if completions
+    /// arrive singly and in quick succession. This trades CPU time for a lone client's latency.
     pub fn poll_busily(&mut self) {
         self.busy_poll.turn_on();
     }
 
-    /// The set-up flags that the kernel accepted.
+    /// The io_uring_setup flags that the kernel accepted.
     pub fn flags(&self) -> Flags {
         self.ring.flags()
     }
 
-    /// Registers a pool's arena, so that the kernel need not look up the pages for each direct
-    /// transfer. If it refuses, mostly because locked memory is short, the error is a line for the
-    /// log, and everything works without.
+    /// Registers a pool's arena as a fixed buffer for direct I/O. The error, usually from
+    /// RLIMIT_MEMLOCK, is a warning to log: the engine works without the registration.
     pub fn register_arena(&mut self, arena: &Arena) -> Result<(), String> {
         assert!(self.arena.is_none(), "one arena a ring");
         // SAFETY: `self.arena` keeps the memory, and is dropped after `self.ring`.
@@ -245,12 +238,12 @@ impl UringIo {
         Ok(())
     }
 
-    /// Number of transfers that used registered memory.
+    /// Number of transfers that used the fixed buffer.
     pub fn fixed_transfers(&self) -> u64 {
         self.fixed_transfers
     }
 
-    /// Length of the submission queue, which may be shorter than the wanted one.
+    /// Actual length of the submission queue.
     pub fn entries(&self) -> u32 {
         self.ring.sq_entries()
     }
@@ -264,27 +257,24 @@ impl UringIo {
         self.push(entry);
     }
 
-    /// Queues an entry behind those that wait already. The memory that it points at is in `slots`
-    /// or `wake_count`, and stays there until its completion is taken.
+    /// Queues an SQE after any deferred ones. Its memory must be in `slots` or `wake_count`.
     fn push(&mut self, entry: squeue::Entry) {
         if !self.deferred.is_empty() || !self.push_now(&entry) {
             self.deferred.push_back(entry);
         }
     }
 
-    /// Puts an entry into the submission queue. If that is full, the kernel first takes what is in
-    /// it.
+    /// Pushes an SQE to the submission queue, submitting first if the queue is full.
     fn push_now(&mut self, entry: &squeue::Entry) -> bool {
-        // SAFETY: the memory that an entry points at outlives it. An op and its parts are put into
-        // `slots` before the entry is pushed, and leave only after the completion (in `end`, or in
-        // `unpin` for zero-copy sends). The engine's own entries point at `wake_count` or at
-        // nothing. `drop` waits for all completions before it frees any of these.
+        // SAFETY: an SQE's memory outlives it. An op and its state enter `slots` before the SQE is
+        // pushed and leave after the last CQE (in `end`, or `unpin` for zero-copy sends). Internal
+        // SQEs point to `wake_count` or to nothing. `drop` waits for all CQEs before freeing these.
         let pushed = unsafe { self.ring.push(entry) };
         if pushed {
             return true;
         }
         self.counters.enters += 1;
-        // If this fails, the next reap fails as well and reports the error.
+        // On failure, the next reap fails too and reports the error.
         let _ = self.ring.enter(0, None);
         // SAFETY: as above. This is the same entry, which was not queued.
         unsafe { self.ring.push(entry) }
@@ -327,7 +317,7 @@ impl UringIo {
         }
     }
 
-    /// Takes a slot out of the ring's table, after `Files` has given up its descriptor.
+    /// Unregisters a fixed file after `Files` has released its descriptor.
     fn unfix(&mut self, slot: u32) {
         if std::mem::take(&mut self.fixed[slot as usize]) {
             self.ring.unfix_file(slot);
@@ -352,7 +342,7 @@ impl UringIo {
         let entry = match file {
             Some(file) => {
                 let target = self.target(file);
-                // Buffered transfers copy the bytes, so registered memory would not help them.
+                // Buffered transfers copy their data, so a fixed buffer gains nothing.
                 let is_direct = self.files.kind(file) == Ok(Kind::DirectFile);
                 let arena = self.arena.as_ref().filter(|_| is_direct);
                 let fixed = arena.and_then(|arena| entries::on_arena(&mut op, target, arena));
@@ -383,7 +373,7 @@ impl UringIo {
         token
     }
 
-    /// Submits an op's entry again. The op is still in its slot.
+    /// Resubmits the SQE of an op that is still in its slot.
     fn resubmit(&mut self, token: Token) {
         let slot = self.slots.get(token).expect("resubmit of an op in flight");
         let target = entries::file_of(&slot.op).map(|file| self.target(file));
@@ -395,15 +385,15 @@ impl UringIo {
         self.push(entry.user_data(token.0));
     }
 
-    /// True if this thread does the write itself, because the ring would hand it to a worker. Not
-    /// for writes that wait for the device, or that nobody waits for.
+    /// True if the write runs as pwritev2(2) on this thread. Direct, RWF_DSYNC and background
+    /// writes never do.
     fn writes_directly(&self, file: FileId, how: WriteHow) -> bool {
         self.write_path == WritePath::Direct
             && how == WriteHow::Plain
             && self.files.kind(file) != Ok(Kind::DirectFile)
     }
 
-    /// Carries out an op that has no entry in this kernel, by a system call.
+    /// Runs an op without a supported opcode as a system call.
     fn start_call(&mut self, op: Op, tag: Tag) -> Token {
         let call = Call::of(&op, &self.files).expect("every other op is handled in submit");
         self.counters.calls += 1;
@@ -432,10 +422,10 @@ impl UringIo {
             return self.answer(op, tag, Ok(Outcome::Nothing));
         }
         if matches!(slot.op, Op::Close { .. } | Op::SyncFs { .. }) {
-            // These run to their end: a close that stops half way would lose the descriptor.
+            // Never cancelled: an interrupted close would leak the descriptor.
             return self.answer(op, tag, Ok(Outcome::Nothing));
         }
-        // The kernel finds only entries that came before the cancel.
+        // ASYNC_CANCEL finds only SQEs that were submitted before it.
         self.queue_receives();
         let entry = opcode::AsyncCancel::new(token.0).build();
         self.insert_and_push(op, tag, Parts::None, entry)
@@ -462,7 +452,7 @@ impl UringIo {
 impl Drop for UringIo {
     fn drop(&mut self) {
         if self.quiesce().is_err() {
-            // The ring is broken, and the kernel may still write. So this memory is never freed.
+            // The ring is broken and the kernel may still write to this memory, so leak it.
             let slots = std::mem::replace(&mut self.slots, Inflight::new(1));
             std::mem::forget(slots);
             Box::leak(std::mem::take(&mut self.wake_count));
@@ -572,7 +562,7 @@ impl Io for UringIo {
     }
 
     fn listen(&mut self, addr: SocketAddr) -> Result<(FileId, SocketAddr), Errno> {
-        // The listener is blocking: kernels before 6.10 give EAGAIN for a non-blocking one.
+        // The listener is blocking: kernels before 6.10 return EAGAIN for a non-blocking one.
         let (listener, bound) = sys::listen(addr, false)?;
         Ok((self.add_file(listener, Kind::Listener), bound))
     }

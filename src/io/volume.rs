@@ -1,4 +1,4 @@
-//! Asks the kernel how large a directory's file system is, and how much space is left there.
+//! The size and free space of a file system, from statvfs(3).
 
 use std::ffi::CString;
 use std::os::unix::ffi::OsStrExt;
@@ -9,7 +9,7 @@ use super::op::Errno;
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Space {
     pub total_bytes: u64,
-    /// Bytes that a process without privileges may still use.
+    /// Bytes available to unprivileged processes.
     pub usable_bytes: u64,
 }
 

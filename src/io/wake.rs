@@ -1,8 +1,7 @@
 //! Wakes a sleeping engine from any thread, through an eventfd.
 //!
-//! The ring's own message (MSG_RING) would not do: signal handling, the control thread and worker
-//! threads have no ring to send it from. An eventfd also works for both engines. If the engine is
-//! awake, a wake-up costs only one atomic swap.
+//! IORING_OP_MSG_RING would need a ring on the waking thread, which the signal, control and worker
+//! threads lack. If the engine is awake, a wake-up costs one atomic swap.
 
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use std::sync::Arc;
@@ -21,7 +20,7 @@ pub struct Wake {
 }
 
 impl Wake {
-    /// The ring needs a blocking eventfd, and epoll a non-blocking one.
+    /// io_uring needs a blocking eventfd, epoll a non-blocking one.
     pub fn new(nonblocking: bool) -> Result<Arc<Wake>, Errno> {
         Ok(Arc::new(Wake { event: sys::eventfd(nonblocking)?, state: AtomicU8::new(AWAKE) }))
     }
@@ -36,8 +35,8 @@ impl Wake {
         }
     }
 
-    /// Call this before a sleep. False means that a wake-up came since the last sleep, so do not
-    /// sleep. After true, call [`Wake::awake`] when the sleep is over.
+    /// Call before sleeping. False means that a wake-up is pending, so do not sleep. After true,
+    /// call [`Wake::awake`] when the sleep ends.
     pub fn may_sleep(&self) -> bool {
         let slept = self.state.compare_exchange(AWAKE, ASLEEP, Ordering::SeqCst, Ordering::SeqCst);
         if slept.is_err() {
@@ -46,7 +45,7 @@ impl Wake {
         slept.is_ok()
     }
 
-    /// Call this after a sleep. Returns true if a wake-up came.
+    /// Call after sleeping. Returns true if a wake-up arrived.
     pub fn awake(&self) -> bool {
         self.state.swap(AWAKE, Ordering::SeqCst) == WOKEN
     }

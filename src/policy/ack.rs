@@ -1,5 +1,4 @@
-//! Decides what the ack of an append waits for, and whether it may leave before the append is
-//! durable.
+//! Decides what an append's ack waits for, and whether the ack may precede the flush.
 
 use super::flush::FlushPolicy;
 use crate::types::{AckLevel, Micros};
@@ -7,14 +6,13 @@ use crate::types::{AckLevel, Micros};
 /// The event that the ack of an append waits for.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Answer {
-    /// Nothing: the ack leaves when the append is staged.
+    /// Nothing: the ack is sent once the append is staged.
     Staged,
     /// The append's write.
     Written,
-    /// The append's write, and room within the policy's limit.
+    /// The append's write, and the unflushed acks staying within the policy's bound.
     Bounded,
-    /// A flush that was submitted after the append's write had completed. An earlier one might not
-    /// cover it.
+    /// A flush submitted after the append's write completed. An earlier one might not cover it.
     Durable,
 }
 
@@ -29,16 +27,16 @@ pub fn answer(level: AckLevel, policy: FlushPolicy) -> Answer {
     }
 }
 
-/// Everything that acks would have promised ahead of the disk if this ack left now.
+/// The acked data that a power cut could lose, counting the ack being decided.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Exposure {
     pub bytes: u64,
     pub records: u64,
-    /// The time when the oldest ack that is not durable left, or `now` if there is none.
+    /// Send time of the oldest ack that is not durable, or `now` if there is none.
     pub oldest_ack: Micros,
 }
 
-/// True if an ack may leave before its flush.
+/// True if an ack may be sent before its flush.
 pub fn within_bound(policy: FlushPolicy, exposure: &Exposure, now: Micros) -> bool {
     match policy {
         FlushPolicy::Os => true,

@@ -1,7 +1,7 @@
-//! Decides whether more work is taken in. `log` and `shard` keep the sums.
+//! Admission control by bytes. `log` and `shard` keep the totals.
 
-/// True if `incoming` bytes may join the `held` ones under a limit. If nothing is held, everything
-/// fits: otherwise an item that is larger than the limit would wait for ever.
+/// True if `incoming` more bytes stay within `held_max`. An item always fits if nothing is held;
+/// otherwise one larger than the limit would wait forever.
 pub fn fits(held: u64, incoming: u64, held_max: u64) -> bool {
     held == 0 || held.saturating_add(incoming) <= held_max
 }

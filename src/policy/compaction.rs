@@ -1,26 +1,24 @@
-//! Decides which part of a log can be compacted, and whether that is worth it. The rules are
-//! Kafka's.
+//! Decides, by Kafka's rules, which range of a log is cleanable and whether compaction is due.
 
-/// A segment as far as these rules look at it.
+/// The properties of a closed segment that these rules use.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Segment {
     pub base: i64,
     pub bytes: u64,
-    /// Its greatest timestamp, in milliseconds since 1970; -1 if it has none.
+    /// The largest timestamp, in milliseconds since 1970; -1 if there is none.
     pub newest_ms: i64,
 }
 
 /// Settings of a compacted topic.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct CompactionConfig {
-    /// `min.cleanable.dirty.ratio`, in millionths: a log is compacted when a greater part of it has
-    /// not been.
+    /// `min.cleanable.dirty.ratio`, in millionths.
     pub dirty_millionths: u32,
-    /// `min.compaction.lag.ms`: younger records are left alone.
+    /// `min.compaction.lag.ms`: younger records are not compacted.
     pub lag_min_ms: i64,
-    /// `max.compaction.lag.ms`: older ones are compacted, however few they are.
+    /// `max.compaction.lag.ms`: older dirty records force a compaction, whatever the dirty ratio.
     pub lag_max_ms: i64,
-    /// `delete.retention.ms`: readers get this long to see that a key was deleted.
+    /// `delete.retention.ms`: the time for which tombstones are retained.
     pub delete_retention_ms: i64,
 }
 
@@ -35,38 +33,38 @@ impl Default for CompactionConfig {
     }
 }
 
-/// The offsets of a log.
+/// The offsets that bound the cleanable range.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Ends {
     pub start: i64,
     pub end: i64,
-    /// The oldest open transaction begins here.
+    /// The last stable offset: the start of the oldest open transaction.
     pub last_stable: i64,
-    /// The segment with this base offset still grows, or is not on the disk yet.
+    /// Base offset of the first segment that is active or not durable yet.
     pub growing: i64,
-    /// Everything before it has been compacted, if that is known.
+    /// The cleaner checkpoint, if known: all earlier offsets are compacted.
     pub clean_to: Option<i64>,
 }
 
-/// The part of a log that can be compacted now.
+/// The range of a log that can be compacted now.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Cleanable {
     pub first_dirty: i64,
-    /// Base offset of the first segment that stays as it is.
+    /// Base offset of the first uncleanable segment.
     pub end: i64,
     pub clean_bytes: u64,
     pub dirty_bytes: u64,
 }
 
 impl Cleanable {
-    /// The part of the log that has not been compacted, in millionths.
+    /// The dirty ratio, in millionths.
     pub fn dirty_millionths(&self) -> u32 {
         let all = u128::from(self.clean_bytes) + u128::from(self.dirty_bytes);
         let part = (u128::from(self.dirty_bytes) * 1_000_000).checked_div(all);
         part.map_or(0, |part| part as u32)
     }
 
-    /// `oldest_ms` is the time of the first record that was not compacted, if it has one.
+    /// True if compaction is due. `oldest_ms` is the timestamp of the first dirty record, if any.
     pub fn is_due(&self, config: &CompactionConfig, oldest_ms: Option<i64>, now_ms: i64) -> bool {
         let is_old =
             oldest_ms.is_some_and(|oldest| oldest < now_ms.saturating_sub(config.lag_max_ms));
@@ -74,7 +72,7 @@ impl Cleanable {
     }
 }
 
-/// Finds that part. `segments` are all closed ones, in order.
+/// Finds the cleanable range. `segments` are all closed segments, in order.
 pub fn cleanable(
     segments: &[Segment],
     ends: &Ends,

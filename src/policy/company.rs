@@ -1,33 +1,31 @@
-//! Decides whether a flush waits for the producers that the last one has answered.
+//! The adaptive group commit delay: holds a flush back for the producers that the last flush acked.
 //!
-//! Producers that wait for their acks send again as soon as these arrive. A flush that began at
-//! once would cover only those who were not answered, and the others would wait for the one after
-//! it: each ack would take two flushes. If the flush waits a moment, it covers them all. That pays
-//! if a flush takes much longer than the producers need to send again. Producers that don't wait
-//! for acks come no sooner for it, so the wait is given up where it fails.
+//! Synchronous producers send again as soon as they get their acks. A flush that started at once
+//! would miss those appends, so each ack would take two flushes. A short delay lets one flush cover
+//! all producers. That pays off if a flush takes much longer than the producers' round trip.
+//! Pipelining producers do not return sooner, so the delay backs off when it fails.
 
 use crate::types::Micros;
 
-/// A flush waits at most for this part of the time that flushes take.
+/// The delay is at most the mean flush latency divided by this.
 const WAIT_PART: u64 = 2;
-/// The wait has succeeded if this share of the producers came back, in percent.
+/// A delay has succeeded if this percentage of the acked producers has appended again.
 const ENOUGH: u64 = 75;
-/// Number of flushes that begin at once after a failed wait. Each further one doubles it, and a
-/// wait that succeeds halves it: that may have been chance.
+/// Number of undelayed flushes after a failed delay. A failure doubles it; a success only halves
+/// it, because it may have been chance.
 const PAUSE: std::ops::RangeInclusive<u32> = 2..=64;
 
-/// The last flush of one log, and the producers that it answered.
+/// The state of the group commit delay for one log or journal.
 #[derive(Debug)]
 pub struct Company {
-    /// Appends since the log was opened.
     appends: u64,
-    /// The flush under way began at this time.
+    /// Start time of the flush in flight.
     flush_began: Option<Micros>,
-    /// Mean time of the last flushes.
+    /// Moving average of the flush latency.
     flush_time: Micros,
-    /// The producers that the last flush has answered, unless the next one has begun.
+    /// The acks of the last flush, until the next flush starts.
     answered: Option<Answered>,
-    /// Flushes that still begin at once.
+    /// Remaining undelayed flushes.
     paused: u32,
     pause: u32,
 }
@@ -35,11 +33,11 @@ pub struct Company {
 #[derive(Copy, Clone, Debug)]
 struct Answered {
     acks: u64,
-    /// With this number of appends, all of them are back.
+    /// The value of `appends` at which all acked producers have appended again.
     back_at: u64,
-    /// The flush waits no longer than until this time.
+    /// The end of the delay.
     until: Micros,
-    /// True if a flush was held back for them.
+    /// True if a flush was delayed for these producers.
     was_awaited: bool,
 }
 
@@ -66,11 +64,11 @@ impl Company {
         (self.flush_began, self.answered) = (Some(now), None);
     }
 
-    /// A flush has ended, and this many producers get their acks now.
+    /// Records the end of a flush that releases `acks` acks.
     pub fn answered(&mut self, acks: u64, now: Micros) {
         if let Some(began) = self.flush_began.take() {
             let took = now.since(began).0;
-            // A single flush that stood still must not make the next ones wait long.
+            // The sample is capped, so that one stalled flush does not cause long delays.
             self.flush_time = Micros(match self.flush_time.0 {
                 0 => took,
                 mean => (3 * mean + took.min(2 * mean)).div_ceil(4),
@@ -81,8 +79,8 @@ impl Company {
             Some(Answered { acks, back_at: self.appends + acks, until, was_awaited: false });
     }
 
-    /// A flush is due. Gives the time until which it should wait for more appends; `None` if it
-    /// should begin now. `is_written`: it would cover everything that was appended.
+    /// Called when a flush is due. Returns the time until which to delay it, or `None` to start it
+    /// now. `is_written` is true if all staged appends are written, so the flush would cover them.
     pub fn wait_until(&mut self, is_written: bool, now: Micros) -> Option<Micros> {
         let answered = self.answered.as_mut()?;
         let Answered { acks, back_at, until, was_awaited } = *answered;
@@ -110,9 +108,8 @@ mod tests {
 
     const FLUSH_US: u64 = 1000;
 
-    /// Serves 16 producers for 2,000 flushes. Each appends `back_us` after its ack or, with
-    /// `every`, at fixed times. Gives the appends a flush, and the mean time from an append to its
-    /// ack.
+    /// Simulates 16 producers for 2,000 flushes. Each appends `back_us` after its ack or, with
+    /// `every`, at fixed intervals. Returns the appends per flush and the mean ack latency.
     fn serve(back_us: u64, every: Option<u64>) -> (f64, f64) {
         let mut company = Company::default();
         let mut next: Vec<u64> = (0..16).map(|at| 1 + at * 61).collect();
@@ -182,7 +179,7 @@ mod tests {
 
     #[test]
     fn nobody_waits_for_producers_that_do_not_come_back() {
-        // Those who come late fill the next flush.
+        // Late producers fill the next flush.
         let (acks, wait) = serve(900, None);
         assert!(acks > 7.5 && wait < 1600.0, "{acks} acks a flush, after {wait} us");
         // An append waits for half a flush on average, then for its own.

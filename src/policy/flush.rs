@@ -1,6 +1,6 @@
-//! The flush policies: their names, what each one promises, and whether a file must be flushed now.
+//! The flush policies: their syntax, their guarantees, and when a file must be flushed.
 //!
-//! `log::durable` does the flushes. `docs/durability.md` explains the promises.
+//! `log::durable` runs the flushes. `docs/durability.md` explains the guarantees.
 
 use std::fmt;
 use std::str::FromStr;
@@ -8,25 +8,25 @@ use std::str::FromStr;
 use super::units::{parse_size, parse_time, show_size, show_time};
 use crate::types::Micros;
 
-/// Says when written bytes are made durable, and which acks wait for that.
+/// Determines when written data is made durable, and whether acks wait for that.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum FlushPolicy {
-    /// The kernel writes back when it likes. A segment is flushed only when it rolls.
+    /// Write-back is left to the kernel. A segment is flushed only when it rolls.
     Os,
-    /// Acks leave before the flush, but at most this much time ahead of the disk.
+    /// Acks precede the flush by at most this time.
     Interval(Micros),
-    /// Acks leave before the flush, but at most this many bytes ahead of the disk.
+    /// Acks precede the flush by at most this many bytes.
     Bytes(u64),
-    /// Acks leave before the flush, but at most this many records ahead of the disk.
+    /// Acks precede the flush by at most this many records.
     Records(u64),
     /// Both limits at once, like Kafka's `flush.messages` and `flush.ms` together.
     RecordsOrInterval { records: u64, time: Micros },
-    /// One append is written and flushed, then the next one.
+    /// Each append is written and flushed before the next.
     Each,
-    /// One flush covers everything that was written when it was submitted. It waits for `linger`
-    /// after the oldest write, so that more writes can share it.
+    /// Group commit: one flush covers all writes completed before its submission. It starts
+    /// `linger` after the oldest unflushed write.
     Group { linger: Micros },
-    /// Each write is durable by itself when it completes, and several are in flight at once.
+    /// Each write uses RWF_DSYNC, and several are in flight at once.
     Dsync,
 }
 
@@ -49,7 +49,7 @@ impl FlushPolicy {
         }
     }
 
-    /// True if acks have to wait once a limit is reached.
+    /// True if acks are delayed once the unflushed data reaches a bound.
     pub fn is_bounded(self) -> bool {
         match self {
             FlushPolicy::Interval(_)
@@ -63,7 +63,7 @@ impl FlushPolicy {
         }
     }
 
-    /// True if one of the limits is a time. It counts from when the acks left.
+    /// True if one of the bounds is a time, which counts from the ack.
     pub fn bounds_time(self) -> bool {
         match self {
             FlushPolicy::Interval(_) | FlushPolicy::RecordsOrInterval { .. } => true,
@@ -76,7 +76,7 @@ impl FlushPolicy {
         }
     }
 
-    /// Says what an ack means and what a power cut may lose, for start lines and documents.
+    /// Describes what an ack means and what a power cut may lose, for logs and clients.
     pub fn promise(self) -> String {
         match self {
             FlushPolicy::Os => {
@@ -110,12 +110,11 @@ impl FlushPolicy {
         }
     }
 
-    /// The most bytes that can be written and not flushed. `unsettled_max` limits the bytes that
-    /// wait for an ack. `None` if there is no limit.
+    /// The maximum of written but unflushed bytes, or `None` if unbounded. `unsettled_max` bounds
+    /// the bytes that await an ack.
     ///
-    /// Recovery needs this when it meets a bad batch. If more bytes of valid batches follow, some
-    /// of them were flushed, and the bad one with them. So it was damaged later, and is not a write
-    /// that a crash cut short.
+    /// Recovery uses this to classify an invalid batch. If more valid bytes than this follow, the
+    /// batch had been flushed, so it is corruption and not a torn write.
     pub fn unflushed_max(self, unsettled_max: u64) -> Option<u64> {
         match self {
             FlushPolicy::Each | FlushPolicy::Group { .. } | FlushPolicy::Dsync => {
@@ -148,10 +147,9 @@ impl fmt::Display for FlushPolicy {
     }
 }
 
-/// Longest time that a flush may wait for more writes.
 const LINGER_MAX: Micros = Micros(1_000_000);
 
-/// The error for a text that names no flush policy.
+/// The error for an invalid flush policy.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "{0:?} is no flush policy: use os, interval:10ms, bytes:1MiB, records:1000, \
@@ -195,19 +193,18 @@ impl FromStr for FlushPolicy {
     }
 }
 
-/// The way in which a policy with durable acks makes writes durable.
+/// The system call that makes writes durable under a policy with durable acks.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Default)]
 pub enum FlushMethod {
-    /// Plain writes, and then a flush that covers all of them.
+    /// Plain writes, then one fdatasync for all of them.
     #[default]
     Fdatasync,
-    /// Each write is durable by itself (RWF_DSYNC). For buffered writes, only the policy `dsync`
-    /// does this.
+    /// RWF_DSYNC on each write. With buffered I/O, only the policy `dsync` does this.
     Dsync,
 }
 
 impl FlushMethod {
-    /// The method as the kernel calls it.
+    /// The kernel's name for the method.
     pub fn text(self) -> &'static str {
         match self {
             FlushMethod::Fdatasync => "fdatasync",
@@ -216,8 +213,7 @@ impl FlushMethod {
     }
 }
 
-/// True if each write is made durable by itself. A `linger` rules this out, because it is there to
-/// let writes share a flush.
+/// True if writes use RWF_DSYNC. A `linger` rules that out, since its purpose is a shared flush.
 pub fn writes_durably(policy: FlushPolicy, method: FlushMethod) -> bool {
     match policy {
         FlushPolicy::Dsync => true,
@@ -234,17 +230,16 @@ pub fn writes_durably(policy: FlushPolicy, method: FlushMethod) -> bool {
     }
 }
 
-/// The part of a file that is written and not flushed yet.
+/// The written but unflushed part of a file.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct FlushState {
-    /// Bytes that were written and that no finished flush covers.
+    /// Written bytes that no completed flush covers.
     pub unflushed_bytes: u64,
-    /// Records of which the same is true.
+    /// Written records that no completed flush covers.
     pub unflushed_records: u64,
-    /// The time when the oldest of them was written.
+    /// Completion time of the oldest unflushed write.
     pub oldest_written: Micros,
-    /// True if somebody waits for a flush: a durable ack, a request to flush, a roll, a close, or a
-    /// change of the policy.
+    /// True if a durable ack, a flush request, a roll, a close or a policy change awaits a flush.
     pub asked: bool,
     /// True if a flush of this file is in flight. There is at most one.
     pub in_flight: bool,
@@ -269,12 +264,11 @@ pub fn decide(policy: FlushPolicy, state: &FlushState, now: Micros) -> FlushDeci
         false => FlushDecision::At(state.oldest_written.plus(time)),
     };
     match policy {
-        // Their writes need no flush. Only a roll, a close, or a write that could not be made
-        // durable by itself asks for one.
+        // These policies flush only on request: for a roll, a close, or a write without RWF_DSYNC.
         FlushPolicy::Os | FlushPolicy::Dsync => when(false),
         FlushPolicy::Each => FlushDecision::Now,
         FlushPolicy::Group { linger } => from(linger),
-        // Flush half way to the limit, so that acks normally never reach it.
+        // Flush at half the bound, so that acks normally never wait.
         FlushPolicy::Bytes(bytes) => when(state.unflushed_bytes >= bytes.div_ceil(2)),
         FlushPolicy::Records(records) => when(state.unflushed_records >= records.div_ceil(2)),
         FlushPolicy::RecordsOrInterval { records, .. }

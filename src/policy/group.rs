@@ -1,8 +1,8 @@
-//! Decides which staged appends leave together in one write.
+//! Write coalescing: decides which staged appends share one vectored write.
 
 use super::flush::FlushPolicy;
 
-/// Most pieces that the kernel takes in one vectored write (UIO_MAXIOV).
+/// Maximum number of iovecs per write (UIO_MAXIOV).
 pub const SLICES_MAX: usize = 1024;
 
 /// The limits of one write.
@@ -12,8 +12,8 @@ pub struct GroupLimits {
     pub slices_max: usize,
 }
 
-/// True if a group that holds `bytes` in `slices` may take one more append of `next` bytes. The
-/// first append always fits.
+/// True if a write of `bytes` in `slices` may take another `next` bytes. The first append always
+/// fits.
 pub fn takes(
     policy: FlushPolicy,
     limits: &GroupLimits,
@@ -30,7 +30,7 @@ pub fn takes(
         && bytes.saturating_add(next) <= limits.bytes_max
 }
 
-/// True if the next write may leave. Under `each`, everything written before must be flushed first.
+/// True if the next write may be submitted. Under `each`, all earlier writes must be flushed first.
 pub fn may_write(
     policy: FlushPolicy,
     in_flight: usize,

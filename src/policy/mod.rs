@@ -1,7 +1,7 @@
-//! Decisions as pure functions of a state, a configuration and the time: when to write, flush,
-//! roll, ack or delete, and which shard owns a partition.
+//! Decisions as pure functions of state, configuration and time: when to write, flush, roll, ack or
+//! delete, and which shard owns a partition.
 //!
-//! There is no I/O here and no clock. `log` and `shard` carry the decisions out.
+//! This module does no I/O and reads no clock. `log` and `shard` act on its decisions.
 
 pub mod ack;
 pub mod admit;

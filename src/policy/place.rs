@@ -2,16 +2,15 @@
 
 use crate::types::ShardId;
 
-/// The shard that owns a partition. The partitions of a topic go to the shards in turn, so they
-/// spread evenly. The topic's name decides where they begin, so that small topics are not all on
-/// the first shard. The result is the same after a restart with the same number of shards.
+/// The shard that owns a partition. Partitions are assigned round-robin, starting at a hash of the
+/// topic name so that small topics spread too. Stable for a given number of shards.
 pub fn shard_of(topic: &str, partition: u32, shards: u16) -> ShardId {
     assert!(shards > 0, "a server has at least one shard");
     let shift = (fnv1a(topic.as_bytes()) + u64::from(partition)) % u64::from(shards);
     ShardId(u16::try_from(shift).expect("below a u16"))
 }
 
-/// Hashes bytes by FNV-1a. The result has 32 bits, so that the sum above cannot overflow.
+/// FNV-1a folded to 32 bits, so that adding the partition cannot overflow.
 fn fnv1a(bytes: &[u8]) -> u64 {
     let hash = bytes.iter().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
         (hash ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3)

@@ -1,34 +1,31 @@
-//! Decides by which method, and how far, a log's file is prepared behind its records
-//! (`--prealloc`). The log carries it out (`log::prealloc`).
+//! Chooses the preallocation method and window of a log (`--prealloc`), for `log::prealloc`.
 //!
-//! An append into blocks that were written before changes no metadata, so its flush is faster than
-//! that of a file that grows, on some disks by half. But to write zeros takes the disk as long as
-//! to write records, so before large flushes they cost more time than they save. Blocks that are
-//! only reserved (fallocate) save less, but direct writes into them run side by side. Direct writes
-//! that make a file longer run one after the other.
+//! Overwriting zero-filled blocks changes no metadata, which makes fdatasync up to twice as fast as
+//! on a growing file. But zeros cost as much bandwidth as records, so they lose with large flushes.
+//! fallocate saves less, but lets O_DIRECT writes run concurrently; writes that extend a file are
+//! serialised.
 
 use super::flush::FlushPolicy;
 
-/// The method that prepares space behind the records.
+/// The method that preallocates space after the end of the log.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Default)]
 pub enum Prealloc {
-    /// Zeros if acks wait for flushes or durable writes of fewer bytes than this. Otherwise
-    /// reserved blocks for direct writes, and nothing for others.
+    /// Zero-fill if acks are durable and flushes are smaller than `worth_below` bytes. Otherwise
+    /// fallocate for direct I/O, and nothing for buffered I/O.
     Auto { worth_below: u64 },
-    /// Nothing is prepared: the file grows with each append.
+    /// No preallocation: the file grows with each append.
     #[default]
     None,
-    /// Reserved blocks that were never written.
+    /// Unwritten extents, from fallocate(2).
     Fallocate,
-    /// Blocks of zeros.
+    /// Zero-filled blocks.
     Zero,
-    /// Blocks of zeros; the next segment's file is one that retention took away.
+    /// Zero-filled blocks; new segments reuse files that retention has deleted.
     Recycle,
 }
 
 impl Prealloc {
-    /// The method for a log of which usually `flush_bytes` bytes become durable at once. It
-    /// is never `Auto`.
+    /// Resolves `Auto` for a log whose typical flush covers `flush_bytes`.
     pub fn under(self, policy: FlushPolicy, direct: bool, flush_bytes: u64) -> Prealloc {
         match self {
             Prealloc::Auto { worth_below }
@@ -46,7 +43,7 @@ impl Prealloc {
         if direct { Prealloc::Fallocate } else { Prealloc::None }
     }
 
-    /// The space that is prepared, in words.
+    /// Describes the method, for logs.
     pub fn text(self) -> &'static str {
         match self {
             Prealloc::Auto { .. } => "zeros or not (by the load)",
@@ -58,15 +55,14 @@ impl Prealloc {
     }
 }
 
-/// A log that takes fewer bytes in a second is idle: nothing is prepared for it.
+/// A log with fewer bytes per second is idle and gets no preallocation.
 const IDLE_BYTES: u64 = 16 << 10;
 pub const WINDOW_BYTES_MIN: u64 = 64 << 10;
 pub const WINDOW_BYTES_MAX: u64 = 64 << 20;
-/// The log needs one part in this many of a second to get through the window.
+/// The window holds one second of appends divided by this.
 const SHARE_OF_SECOND: u64 = 8;
 
-/// The number of bytes to have ready behind the records of a log that takes `per_second` bytes a
-/// second.
+/// The number of bytes to preallocate for a log that appends `per_second` bytes per second.
 pub fn window_bytes(per_second: u64) -> u64 {
     match per_second {
         0..IDLE_BYTES => 0,

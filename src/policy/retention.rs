@@ -1,23 +1,21 @@
-//! Decides which segments may be deleted, exactly as Kafka does. There are three passes: by the
-//! log's start, by size and by age. Each one takes segments from the front.
-//!
-//! `log::retention` deletes them.
+//! Decides which segments retention deletes, exactly as Kafka does: oldest first, by log start
+//! offset, then by size, then by age. `log::retention` deletes them.
 
 use crate::types::WallMs;
 
-/// Milliseconds that a timestamp may be ahead of the clock. A later one cannot be a real time:
-/// Kafka refuses such records by default. The age of the file counts then.
+/// The most that a valid timestamp may be ahead of the clock, as in Kafka's default. Beyond it,
+/// retention uses the file's mtime.
 pub const FUTURE_MS: i64 = 3_600_000;
 
-/// A segment as retention sees it, with everything that is staged.
+/// A segment as retention sees it, including staged appends.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Candidate {
-    /// The base offset of the next segment. For the last segment, the end of the log.
+    /// The next segment's base offset, or the log end offset for the last segment.
     pub end: i64,
     pub size: u64,
     /// The greatest timestamp in the segment, or -1 if there is none.
     pub newest: WallMs,
-    /// The time when the file was last changed. It is only known after [`Verdict::AskAge`].
+    /// The file's mtime. Only known after [`Verdict::AskAge`].
     pub modified: Option<WallMs>,
 }
 
@@ -25,9 +23,9 @@ pub struct Candidate {
 pub struct RetentionLimits {
     /// True if `cleanup.policy` contains `delete`.
     pub deletes: bool,
-    /// Longest time that records are kept, in milliseconds. Below 0, they are kept for ever.
+    /// `retention.ms`; negative means unlimited.
     pub retention_ms: i64,
-    /// Size that the log may have, in bytes. Below 0, there is no limit.
+    /// `retention.bytes`; negative means unlimited.
     pub retention_bytes: i64,
 }
 
@@ -39,7 +37,7 @@ pub struct LogState {
     pub now: WallMs,
 }
 
-/// Number of segments at the front that may be deleted, by the pass that took them.
+/// The number of leading segments to delete, by the rule that selected them.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub struct Doomed {
     pub by_start: usize,
@@ -56,17 +54,17 @@ impl Doomed {
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
     Doomed(Doomed),
-    /// The age of this segment's file must be known first.
+    /// The decision needs the mtime of the segment at this index.
     AskAge(usize),
 }
 
-/// True if a timestamp is so far ahead of the clock that it cannot be a real time.
+/// True if a timestamp is too far ahead of the clock to be valid.
 pub fn is_future(timestamp: WallMs, now: WallMs) -> bool {
     timestamp > now.saturating_add(FUTURE_MS)
 }
 
-/// Judges `count` segments in order. All of them may go, even the last one if it is not empty. A
-/// new segment must be started first then.
+/// Applies retention to `count` segments, oldest first. Even a non-empty active segment can expire;
+/// the caller must then roll first.
 pub fn judge(
     count: usize,
     candidate: impl Fn(usize) -> Candidate,

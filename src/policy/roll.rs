@@ -1,17 +1,16 @@
-//! Decides when the active segment ends and a new one begins, exactly as Kafka does.
-//! `log::partition` carries it out.
+//! Decides when the active segment rolls, exactly as Kafka does. `log::partition` rolls it.
 
 use crate::types::WallMs;
 
-/// Largest relative offset or position in a segment. On disk, both are an i32 that is not negative.
+/// Largest relative offset or position in a segment: the indexes store both as an i32.
 pub const COLUMN_MAX: u64 = i32::MAX as u64;
 
-/// The active segment, with everything that is staged.
+/// The active segment, including staged appends.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct RollState {
     pub base: i64,
     pub size: u64,
-    /// The greatest timestamp of the first batch. `None` if that is not a real time.
+    /// The greatest timestamp of the first batch, if that is a valid time.
     pub first_timestamp: Option<WallMs>,
     /// The time when this process created or opened the segment.
     pub created: WallMs,
@@ -24,8 +23,7 @@ pub struct RollState {
 pub struct RollLimits {
     pub segment_bytes: u64,
     pub segment_ms: i64,
-    /// Taken off `segment_ms`, so that not all segments roll at once. [`draw_jitter`] chooses it
-    /// for each segment.
+    /// Subtracted from `segment_ms`, so that segments do not all roll at once. See [`draw_jitter`].
     pub jitter_ms: i64,
 }
 
@@ -48,8 +46,8 @@ pub enum RollReason {
     OffsetRange,
 }
 
-/// Says whether the segment must roll before this append, and why. An empty segment takes every
-/// append, unless the offset is too far from its base.
+/// Returns the reason if the segment must roll before this append. An empty segment rolls only if
+/// the relative offset would overflow.
 pub fn roll(state: &RollState, limits: &RollLimits, incoming: &Incoming) -> Option<RollReason> {
     let relative = incoming.last_offset.checked_sub(state.base);
     if relative.is_none_or(|r| u64::try_from(r).is_ok_and(|r| r > COLUMN_MAX)) {
@@ -72,9 +70,8 @@ pub fn roll(state: &RollState, limits: &RollLimits, incoming: &Incoming) -> Opti
     state.index_full.then_some(RollReason::IndexFull)
 }
 
-/// Chooses the time that a segment takes off its `segment_ms`. It is random, and below both
-/// `jitter_ms` and `segment_ms`. `seed` must differ between the segments of a server, or they would
-/// all roll at once.
+/// Draws a segment's roll jitter, below both `jitter_ms` and `segment_ms`. `seed` must differ
+/// between the segments of a server.
 pub fn draw_jitter(seed: u64, jitter_ms: i64, segment_ms: i64) -> i64 {
     let bound = jitter_ms.min(segment_ms);
     if bound <= 0 {

@@ -1,62 +1,57 @@
-//! Decides which of two ways to keep, by short trials while appends go on. It is told after each
-//! flush how long the acks had waited for it. Its owner knows what the two ways are.
+//! Chooses between two write methods by short online trials, from the ack latency of each flush.
 //!
 //! ```text
-//! run after run by the best way -> one run by the rival
-//!   -> acks came clearly sooner: once more, and then the rival is the best way
-//!   -> else: the next trial, after a longer pause
+//! runs of the best method -> one run of the rival
+//!   -> clearly lower latency, twice in a row: the rival becomes the best method
+//!   -> otherwise: the next trial, after a longer pause
 //! ```
-//! The mean wait of an ack is the right measure for any load: of producers that wait for their acks
-//! it is the inverse of the rate, and of producers that do not, it is what they notice.
+//! Mean ack latency suits any load: for synchronous producers it is the inverse of the throughput.
 
 use std::ops::RangeInclusive;
 
 use crate::types::Micros;
 
-/// Number of runs between two trials: the first pause and the longest one. Each trial that the
-/// rival loses doubles the pause.
+/// Number of runs between two trials: initial and maximum. Each lost trial doubles it.
 const RUNS_BETWEEN: RangeInclusive<u32> = 16..=512;
-/// A rival has lost when its acks have waited longer than they would have by the best way, by this
-/// share of a run. So even with the shortest pause, trials cost a steady load less than 2 %.
+/// A rival loses early once its excess latency reaches this share of a run's total. So even at the
+/// shortest pause, trials cost a steady load less than 2 %.
 const LOSS_MAX: f64 = 0.25;
-/// The first flushes after a change don't count: they still cover appends of the other way.
+/// Warm-up flushes after a switch, which still cover appends of the other method.
 const SETTLING_FLUSHES: u32 = 8;
-/// A run has at least this many flushes and bytes, and takes this long. Zeros are written ahead for
-/// many appends at once, and a few flushes wait for them: a run has about 16 of these.
+/// Minimum length of a run. Zero-fill delays only a few flushes; a run includes about 16 of those.
 const RUN_FLUSHES: u32 = 64;
 const RUN_BYTES: u64 = 1 << 20;
 const RUN_TIME: Micros = Micros(1_000_000);
-/// A run that takes longer says more about other things that happen meanwhile.
+/// A longer run is dominated by other activity and is discarded.
 const RUN_TIME_MAX: Micros = Micros(60_000_000);
-/// Lead that a rival needs, as a share of its own wait, and as a multiple of the standard error.
+/// The lead that a rival needs: relative to its own latency, and in standard errors.
 const LEAD: f64 = 0.05;
 const LEAD_IN_ERRORS: f64 = 2.0;
-/// Number of trials in a row that a rival has to win.
+/// Number of consecutive trials that a rival must win.
 const WINS: u8 = 2;
-/// The load is another one if its flushes have this many times the bytes, or its rate is this many
-/// times as high, or the other way round.
+/// The load has changed if its flush size or its rate differs by this factor.
 const OTHER_LOAD: f64 = 2.0;
 
 /// Acks that one flush released.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub struct Released {
     pub acks: u64,
-    /// The sum of the times that they had waited since their appends were staged.
+    /// The sum of their latencies since the appends were staged.
     pub waited: Micros,
     /// Bytes that became durable.
     pub bytes: u64,
 }
 
-/// The end of a trial, with the mean wait of an ack by the best way and by its rival.
+/// The result of a trial, with the mean ack latency of both methods.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Verdict {
-    /// The rival is the best way from now on.
+    /// True if the rival replaces the best method.
     pub is_rival_better: bool,
     pub best_wait: Micros,
     pub rival_wait: Micros,
 }
 
-/// Flushes in a row by one way, as sums over their acks.
+/// Totals over consecutive flushes with one method.
 #[derive(Copy, Clone, Debug, Default)]
 struct Run {
     begun: Micros,
@@ -65,7 +60,7 @@ struct Run {
     bytes: u64,
     acks: f64,
     waited: f64,
-    /// Sums of squares and products, for the standard error of the mean wait.
+    /// Sums of squares and products, for the standard error of the mean latency.
     acks_squared: f64,
     waited_squared: f64,
     acks_by_waited: f64,
@@ -92,8 +87,8 @@ impl Run {
         self.waited / self.acks.max(1.0)
     }
 
-    /// The square of the standard error of the mean wait. The acks of one flush wait for the same
-    /// thing, so only flushes count as independent.
+    /// The squared standard error of the mean latency. The acks of one flush are correlated, so
+    /// only flushes count as independent samples.
     fn error_squared(&self) -> f64 {
         let mean = self.mean_wait();
         let spread = self.waited_squared - 2.0 * mean * self.acks_by_waited
@@ -107,7 +102,7 @@ impl Run {
         lead > LEAD * self.mean_wait() && lead > LEAD_IN_ERRORS * error
     }
 
-    /// Both runs are of one way, but the load was another one.
+    /// True if the load differs between two runs of the same method.
     fn has_other_load(&self, other: &Run) -> bool {
         let flush_bytes = |run: &Run| run.bytes as f64 / f64::from(run.flushes.max(1));
         let rate = |run: &Run| run.acks / run.took.0.max(1) as f64;
@@ -120,12 +115,12 @@ impl Run {
 #[derive(Debug)]
 pub struct Trials {
     tries_rival: bool,
-    /// Flushes that still pass before the run begins.
+    /// Remaining warm-up flushes.
     settling: u32,
     run: Run,
-    /// The last run of the best way before the rival had its turn.
+    /// The last run of the best method before the rival's run.
     best: Option<Run>,
-    /// Runs of the best way since then.
+    /// Runs of the best method since then.
     runs: u32,
     /// Number of runs before the next trial.
     pause: u32,
@@ -147,13 +142,13 @@ impl Default for Trials {
 }
 
 impl Trials {
-    /// The rival has its turn: appends go its way.
+    /// True while appends should use the rival method.
     pub fn tries_rival(&self) -> bool {
         self.tries_rival
     }
 
-    /// Takes the acks that a flush released. `is_typical`: they waited for what their way does, and
-    /// not for what the other way left behind, or for other work. Gives the end of a trial.
+    /// Records the acks that a flush released, and returns the result if a trial has ended.
+    /// `is_typical` is false if their latency was caused by the other method or by unrelated work.
     pub fn released(
         &mut self,
         released: &Released,
@@ -180,7 +175,7 @@ impl Trials {
         }
     }
 
-    /// Ends a run of the best way when it is full, and begins a trial when that is due.
+    /// Ends a full run of the best method, and starts a trial if one is due.
     fn judge_load(&mut self, now: Micros) {
         if !self.run.is_full() {
             return;
@@ -196,7 +191,7 @@ impl Trials {
         }
     }
 
-    /// The rival's run ends with as many acks as the best way's had, or when too much is lost.
+    /// Ends the rival's run when it has as many acks as the best method's run, or has lost early.
     fn judge_rival(&mut self, best: &Run) -> Option<Verdict> {
         let run = self.run;
         let lost = run.waited - run.acks * best.mean_wait();
@@ -239,8 +234,7 @@ mod tests {
         now: Micros,
         producers: u64,
         bytes: u64,
-        /// Mean time of a flush by either way, in microseconds. They are swapped when the rival
-        /// becomes the best way.
+        /// Mean flush latency of each method. The two are swapped when the rival wins.
         best_us: u64,
         rival_us: u64,
         is_typical: bool,
@@ -268,7 +262,7 @@ mod tests {
             let by_rival = self.trials.tries_rival();
             self.flushes_by_rival += u32::from(by_rival);
             let mean = if by_rival { self.rival_us } else { self.best_us };
-            // Now and then the device is busy with something else for long.
+            // The device stalls occasionally.
             let stall = if self.dice.per_mille(3) { 20 * mean } else { 0 };
             let took = mean / 2 + self.dice.below(mean) + stall;
             self.now = self.now.plus(Micros(took));

@@ -1,24 +1,22 @@
-//! Reads and shows sizes and times as people type them: `64KiB`, `10ms`. Each setting checks its
-//! own limits.
+//! Parses and formats sizes and durations such as `64KiB` and `10ms`.
 
 use crate::types::Micros;
 
-/// Reads a size such as `1MiB`, `64KiB`, `10MB` or `4096`. `None` if the text is no size, or if it
-/// is too large.
+/// Parses a size such as `1MiB`, `10MB` or `4096`. `None` if it is invalid or too large.
 pub fn parse_size(text: &str) -> Option<u64> {
     let size: Result<bytesize::ByteSize, _> = text.trim().parse();
     size.ok().map(|size| size.as_u64())
 }
 
-/// Reads a time such as `50us`, `10ms`, `2s` or `1min`. `None` if the unit is missing, or if it is
-/// not a whole number of microseconds.
+/// Parses a duration such as `50us` or `1min`. `None` without a unit or with fractional
+/// microseconds.
 pub fn parse_time(text: &str) -> Option<Micros> {
     let time = humantime::parse_duration(text.trim()).ok()?;
     let is_whole = time.subsec_nanos().is_multiple_of(1000);
     is_whole.then(|| u64::try_from(time.as_micros()).ok().map(Micros)).flatten()
 }
 
-/// The shortest text that is exact.
+/// Formats a size in the largest unit that is exact.
 pub fn show_size(bytes: u64) -> String {
     for (unit, factor) in [("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)] {
         if bytes != 0 && bytes.is_multiple_of(factor) {
@@ -28,7 +26,7 @@ pub fn show_size(bytes: u64) -> String {
     bytes.to_string()
 }
 
-/// The shortest text that is exact.
+/// Formats a duration in the largest unit that is exact.
 pub fn show_time(time: Micros) -> String {
     for (unit, factor) in [("s", 1_000_000), ("ms", 1_000)] {
         if time.0 != 0 && time.0.is_multiple_of(factor) {

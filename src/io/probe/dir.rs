@@ -1,5 +1,5 @@
-//! Examines a data directory: its file system and device, whether flushed bytes survive a power cut
-//! there, and whether direct I/O works.
+//! Probes a data directory: its file system and device, whether a sync is durable there, and
+//! whether O_DIRECT works.
 
 use std::fs::{File, OpenOptions};
 use std::os::fd::{AsFd, AsRawFd};
@@ -20,12 +20,11 @@ use crate::io::setup::{ENTRIES_MIN, Size};
 use crate::io::sys;
 use crate::io::uring::WritePath;
 
-/// Alignment that ringlog uses for direct I/O, in bytes, even if the device accepts less.
+/// Alignment that ringlog uses for O_DIRECT, even if the device accepts less.
 pub const DIRECT_ALIGN: u32 = 4096;
 
-/// Number of buffered writes that are tried on the ring.
+/// Number of buffered writes in the io_uring test.
 const TRIAL_WRITES: u64 = 16;
-/// Length of each of these writes, in bytes.
 const TRIAL_BYTES: usize = 4096;
 
 #[derive(Clone, Debug, Serialize)]
@@ -35,13 +34,12 @@ pub struct DirFacts {
     pub source: String,
     pub mount_point: PathBuf,
     pub options: Vec<String>,
-    /// True if an ext4 has a journal. `None` for other file systems, or if that is not known.
+    /// True if an ext4 has a journal. `None` for other file systems, or if unknown.
     pub has_journal: Option<bool>,
     pub durable: Verdict,
     pub direct: Direct,
     pub inline_writes: InlineWrites,
-    /// True if this file system never overwrites blocks. Zeros written ahead of the records gain
-    /// nothing there.
+    /// True for a copy-on-write file system, where zero-fill preallocation gains nothing.
     pub copies_on_write: bool,
     pub device: Option<Device>,
 }
@@ -58,20 +56,19 @@ pub struct Direct {
     /// True if an aligned O_DIRECT write of one block worked here.
     pub works: bool,
     pub why: String,
-    /// Alignment of memory, and in the next field of file positions, as statx(STATX_DIOALIGN)
-    /// reports it, in bytes. `None` if it reports nothing.
+    /// Required alignment of buffers and, below, of file offsets, from STATX_DIOALIGN.
     pub memory_align: Option<u32>,
     pub offset_align: Option<u32>,
 }
 
-/// Says whether the ring does buffered writes on the submitting thread, or hands them to a worker.
+/// Tells whether io_uring runs buffered writes inline or punts them to an io-wq worker.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct InlineWrites {
     pub inline: bool,
     pub why: String,
 }
 
-/// A block device as sysfs describes it. What sysfs does not say is `None`.
+/// A block device as described in sysfs. Missing attributes are `None`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Device {
     pub name: String,
@@ -88,8 +85,8 @@ pub struct Device {
 }
 
 impl DirFacts {
-    /// Says whether `--flush-method auto` chooses the journal here. It gains only where overwriting
-    /// a block changes no metadata, and where a flush reaches a device.
+    /// Tells whether `--flush-method auto` chooses the journal here. The journal pays off only if
+    /// overwrites change no metadata and a sync reaches a device.
     pub(crate) fn suits_journal(&self) -> Verdict {
         let (holds, why) = match self.fs.as_str() {
             _ if !self.durable.holds => (false, "a flush is not durable here".to_owned()),
@@ -102,8 +99,7 @@ impl DirFacts {
         Verdict { holds, why }
     }
 
-    /// Examines `dir`, which must exist. It uses trial files that lose their names as soon as they
-    /// are open.
+    /// Probes `dir`, which must exist, with temporary files that are unlinked once open.
     pub fn probe(dir: &Path) -> Result<DirFacts, Errno> {
         let path = dir.canonicalize().map_err(|error| sys::errno_of(&error))?;
         let meta = std::fs::metadata(&path).map_err(|error| sys::errno_of(&error))?;
@@ -132,7 +128,7 @@ impl DirFacts {
         })
     }
 
-    /// The way in which the ring engine should do buffered writes here.
+    /// The mechanism that the io_uring engine should use for buffered writes here.
     pub fn write_path(&self) -> WritePath {
         match self.inline_writes.inline {
             true => WritePath::Ring,
@@ -141,8 +137,8 @@ impl DirFacts {
     }
 }
 
-/// Says whether flushed bytes survive a power cut here. `forgets_lengths` means an ext4 without a
-/// journal on a kernel whose fdatasync(2) may leave out the file's length.
+/// Tells whether synced data survives a power cut. `forgets_lengths` marks an ext4 without a
+/// journal on a kernel whose fdatasync(2) may skip the file length.
 fn durable(mount: &Mount, forgets_lengths: bool) -> Verdict {
     let no = |why: String| Verdict { holds: false, why };
     let has = |option: &str| mount.options.iter().any(|known| known == option);
@@ -179,17 +175,15 @@ fn durable(mount: &Mount, forgets_lengths: bool) -> Verdict {
     }
 }
 
-/// The names of trial files begin with this. Such a file has a name only for an instant, but the
-/// process may be killed just then.
+/// Name prefix of temporary files. One stays behind only if the process dies before unlinking it.
 const TRIAL: &str = ".ringlog-probe-";
 
-/// A name for a trial file that no other file has.
+/// A unique name for a temporary file.
 pub(super) fn trial_path(dir: &Path) -> PathBuf {
     dir.join(format!("{TRIAL}{}-{}", std::process::id(), sys::now().0))
 }
 
-/// Removes trial files that a killed process left in a data directory. Those of another running
-/// process are left alone. Call this before this process makes any there.
+/// Removes the temporary files of dead processes. Call this before creating any in `dir`.
 pub fn remove_leftovers(dir: &Path) {
     for entry in std::fs::read_dir(dir).into_iter().flatten().flatten() {
         let name = entry.file_name();
@@ -197,24 +191,24 @@ pub fn remove_leftovers(dir: &Path) {
         let runs = maker != std::process::id() && Path::new(&format!("/proc/{maker}")).exists();
         let is_file = entry.file_type().is_ok_and(|kind| kind.is_file());
         if is_file && !runs {
-            // If this fails, the file stays there and does no harm.
+            // A leftover file does no harm.
             let _ = std::fs::remove_file(entry.path());
         }
     }
 }
 
-/// The id of the process that made a trial file with this name.
+/// The pid in the name of a temporary file.
 fn maker_of(name: &str) -> Option<u32> {
     let (maker, at) = name.strip_prefix(TRIAL)?.split_once('-')?;
     at.parse::<u64>().ok().and(maker.parse().ok())
 }
 
-/// Makes a file in `dir` and removes its name at once, so that it is gone when it is closed.
+/// Creates an unlinked temporary file in `dir`.
 pub(super) fn trial_file(dir: &Path, flags: i32) -> Result<File, Errno> {
     let path = trial_path(dir);
     let opened =
         OpenOptions::new().read(true).write(true).create_new(true).custom_flags(flags).open(&path);
-    // The file is created even if O_DIRECT is then refused, so its name is removed in any case.
+    // open(2) creates the file even if it then rejects O_DIRECT, so always unlink.
     let removed = std::fs::remove_file(&path);
     let file = opened.map_err(|error| sys::errno_of(&error))?;
     removed.map_err(|error| sys::errno_of(&error))?;
@@ -250,15 +244,14 @@ fn direct(dir: &Path) -> Direct {
     }
 }
 
-/// Says why ringlog's blocks do not fit a device that wants these alignments (of memory, and of
-/// file positions). `None` if they fit.
+/// Returns an explanation if the device needs a larger alignment than [`DIRECT_ALIGN`].
 fn too_coarse((memory, offset): (Option<u32>, Option<u32>)) -> Option<String> {
     let wanted = memory.max(offset).filter(|align| *align > DIRECT_ALIGN)?;
     Some(format!("the device needs an alignment of {wanted} bytes, ringlog uses {DIRECT_ALIGN}"))
 }
 
-/// The alignments of memory and of file positions, by STATX_DIOALIGN. Zero means that there is no
-/// direct I/O. It is left out here, because the trial write that follows will show that.
+/// The buffer and offset alignment from STATX_DIOALIGN. Zero (no direct I/O) becomes `None`: the
+/// test write will show that.
 fn dio_align(file: &File) -> (Option<u32>, Option<u32>) {
     let mut buffer = sys::empty_statx();
     let fd = file.as_fd().as_raw_fd();
@@ -275,14 +268,13 @@ fn dio_align(file: &File) -> (Option<u32>, Option<u32>) {
     (told(buffer.stx_dio_mem_align), told(buffer.stx_dio_offset_align))
 }
 
-/// Tries some writes, and checks whether the kernel started a worker thread for them. On XFS, a
-/// worker proves nothing: it gets the first write after each change of the file's timestamp.
+/// Submits some writes and checks whether an io-wq worker appears. On XFS a worker proves nothing:
+/// it handles the first write after each mtime change.
 fn inline_writes(dir: &Path, fs: &str) -> InlineWrites {
     let by_name = ["xfs", "btrfs"].contains(&fs);
     let verdict = |inline, why: &str| InlineWrites { inline, why: why.to_string() };
     let dir = dir.to_path_buf();
-    // This runs on a separate thread, because the kernel names a ring's workers after the ring's
-    // thread.
+    // Uses a new thread, because io-wq workers are named after the submitting thread.
     let tried = std::thread::scope(|scope| scope.spawn(|| try_inline(&dir)).join());
     match (tried, by_name) {
         (Ok(Ok(false)), _) => verdict(true, "tried: no worker thread was needed"),
@@ -293,7 +285,7 @@ fn inline_writes(dir: &Path, fs: &str) -> InlineWrites {
     }
 }
 
-/// Writes through a ring of the calling thread. Returns true if a worker thread appeared.
+/// Writes through a ring of the calling thread. Returns true if an io-wq worker appeared.
 fn try_inline(dir: &Path) -> Result<bool, Errno> {
     let file = trial_file(dir, 0)?;
     let mut ring = Ring::new(Size::of(ENTRIES_MIN), 0, [1, 1]).map_err(|_| Errno(libc::ENOSYS))?;
@@ -304,8 +296,8 @@ fn try_inline(dir: &Path) -> Result<bool, Errno> {
         let entry = opcode::Write::new(fd, bytes.as_ptr(), TRIAL_BYTES as u32)
             .offset(index * TRIAL_BYTES as u64)
             .build();
-        // SAFETY: `bytes` is not dropped or moved before the loop below has seen the completion. If
-        // the ring breaks, the memory is never freed.
+        // SAFETY: `bytes` stays in place until the loop below has seen the CQE, and is leaked if
+        // the ring fails.
         assert!(unsafe { ring.push(&entry) }, "an empty queue has room");
         while completions.is_empty() {
             if let Err(errno) = ring.enter(1, None) {
@@ -319,9 +311,9 @@ fn try_inline(dir: &Path) -> Result<bool, Errno> {
     Ok(has_worker())
 }
 
-/// The name of the kernel's workers for a ring of this thread. They are threads of this process.
+/// The thread name of this thread's io-wq workers.
 fn worker_name() -> String {
-    // SAFETY: gettid(2) takes no memory and cannot fail.
+    // SAFETY: gettid(2) takes no pointers and cannot fail.
     format!("iou-wrk-{}", unsafe { libc::gettid() })
 }
 
@@ -333,8 +325,8 @@ fn has_worker() -> bool {
         .any(|comm| comm.trim_end() == name)
 }
 
-/// Finds the disk by its device number. Some file systems have a number of their own (btrfs,
-/// overlay), and then the source of the mount leads to the disk.
+/// Finds the disk by device number, or by the mount source if the file system has an anonymous
+/// device number (btrfs, overlay).
 fn device_of(number: u64, source: &str) -> Option<Device> {
     let of_source = || std::fs::metadata(source).ok().map(|meta| meta.st_rdev());
     [Some(number), of_source()].into_iter().flatten().find_map(|number| {
@@ -371,7 +363,7 @@ fn read_device(disk: &Path) -> Device {
     }
 }
 
-/// Finds the active scheduler in the kernel's list: `none [mq-deadline] kyber` gives `mq-deadline`.
+/// Extracts `mq-deadline` from `none [mq-deadline] kyber`.
 fn active_scheduler(all: &str) -> &str {
     all.split_once('[').and_then(|(_, rest)| rest.split_once(']')).map_or(all, |(name, _)| name)
 }
@@ -424,8 +416,7 @@ mod tests {
         }
     }
 
-    /// The answer about direct I/O is the same as what a write finds, on this file system and on
-    /// tmpfs.
+    /// The reported O_DIRECT support matches an actual write, here and on tmpfs.
     #[test]
     fn direct_io_is_tried_in_each_directory() {
         let dir = tempfile::tempdir().unwrap();

@@ -1,8 +1,7 @@
-//! Combines several short measurements of this machine into one result, for settings that are
-//! `auto`.
+//! Combines repeated short benchmarks into one result, for settings that are `auto`.
 //!
-//! Other load on the machine spoils a measurement. So there are several turns with pauses between
-//! them. Their median counts, and their spread says whether it can be relied on.
+//! Other load disturbs a benchmark, so it runs in several trials. The result is their median, and
+//! their spread tells whether it is reliable.
 
 use std::fmt;
 
@@ -12,31 +11,31 @@ use super::flush::FlushCosts;
 use super::growing::GrowthCosts;
 use crate::io::sending::Rates;
 
-/// The figures that were measured on this machine. One is missing if no setting needs it, or if it
-/// could not be measured.
+/// The benchmark results for this machine. A field is `None` if it was not needed or not
+/// measurable.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Figures {
-    /// Speeds of the ways to send fetched bytes, for `--fetch-path auto`.
+    /// Throughput of the send paths, for `--fetch-path auto`.
     pub fetch: Option<Rates>,
-    /// Costs of the ways to make writes durable, for `--flush-method auto`.
+    /// Latency of the flush methods. The server does not measure this.
     pub flush: Option<FlushCosts>,
-    /// Costs of appends with and without zeros ahead of them, for `--prealloc auto`.
+    /// Latency of appends with and without zero-fill. The server does not measure this.
     pub growth: Option<GrowthCosts>,
 }
 
-/// The result of one kind of measurement.
+/// The result of one trial of a benchmark, as a list of values.
 pub trait Measured: Copy + fmt::Display {
     fn figures(&self) -> Vec<u64>;
 
-    /// The same measurement with other figures, in the order of [`Measured::figures`].
+    /// A copy with other values, in the order of [`Measured::figures`].
     fn with(&self, figures: &[u64]) -> Self;
 
-    /// False for figures that no machine gives, because the turns were too few or too disturbed.
+    /// False for implausible values, which mean that the trials were too few or disturbed.
     fn is_possible(&self) -> bool;
 }
 
-/// Combines the results of several turns, and says whether they agree. `None` if there are no
-/// turns, or if the result is impossible.
+/// Returns the median of the trials and whether they agree. `None` if there are no trials or the
+/// median is implausible.
 pub fn combine<T: Measured>(turns: &[T]) -> Option<(T, bool)> {
     let first = turns.first()?;
     let all: Vec<Vec<u64>> = turns.iter().map(Measured::figures).collect();
@@ -50,8 +49,7 @@ pub fn combine<T: Measured>(turns: &[T]) -> Option<(T, bool)> {
     together.is_possible().then(|| (together, agree.iter().all(|agree| *agree)))
 }
 
-/// Returns the median of sorted values, and whether the middle half of them lies within a factor of
-/// 1.5.
+/// Returns the median of sorted values, and whether their quartiles are within a factor of 1.5.
 fn spread(sorted: &[u64]) -> (u64, bool) {
     let (low, high) = (sorted[sorted.len() / 4], sorted[sorted.len() - 1 - sorted.len() / 4]);
     (sorted[sorted.len() / 2], high.saturating_mul(2) <= low.saturating_mul(3))

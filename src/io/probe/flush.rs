@@ -1,9 +1,7 @@
-//! Measures how long it takes in a directory to make writes durable: each by itself, or all by one
-//! flush. The trial uses the engine that will serve, and direct writes into a file that was written
-//! before.
+//! Benchmarks RWF_DSYNC writes against group commit, with O_DIRECT overwrites on the given engine.
 //!
-//! Devices differ by more than a factor of two, in both directions. One with a protected cache
-//! completes a durable write at once. On one without, it is faster if many writes share a flush.
+//! Either can win by more than a factor of two: a device with power-loss protection completes an
+//! RWF_DSYNC write at once, while others gain from sharing one cache flush.
 
 use std::fmt;
 use std::path::Path;
@@ -20,17 +18,16 @@ use crate::io::uring::{UringIo, UringOptions};
 use crate::io::{Outcome, blocking::Blocking};
 use crate::types::Micros;
 
-/// Length of each write, in bytes.
 const BLOCK_BYTES: usize = 16 << 10;
-/// Number of writes that are in flight at once.
+/// Queue depth.
 const TOGETHER: u64 = 8;
-/// Most rounds that each way gets.
+/// Maximum rounds per method.
 const ROUNDS: u64 = 8;
 /// No new round begins after this time.
 const TIME_MAX: Micros = Micros(40_000);
 
-/// Microseconds until eight writes of 16 KiB, all in flight at once, are on the disk. In the first
-/// field each write is durable by itself, and in the second one a flush follows them.
+/// Microseconds until eight concurrent 16 KiB writes are durable: with RWF_DSYNC each, and with one
+/// fdatasync.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FlushCosts {
     pub dsync_us: u64,
@@ -60,7 +57,7 @@ impl Measured for FlushCosts {
     }
 }
 
-/// Measures both ways, which takes some hundredths of a second.
+/// Measures both methods, in a few tens of milliseconds.
 pub fn measure(engine: EngineKind, dir: &Path) -> Result<FlushCosts, Errno> {
     match engine {
         EngineKind::Syscall => try_with(&mut SyscallIo::new(SyscallOptions::default())?, dir),
@@ -77,7 +74,7 @@ fn try_with<I: Io>(io: &mut I, dir: &Path) -> Result<FlushCosts, Errno> {
     let how = OpenHow { write: true, create: true, exclusive: true, truncate: false, direct: true };
     let mut b = Blocking::new(io, pool.clone());
     let opened = b.open(&path, how);
-    // The file is created even if O_DIRECT is then refused, so its name is removed in any case.
+    // open(2) creates the file even if it then rejects O_DIRECT, so always unlink.
     b.unlink(&path)?;
     let file = opened?;
     let mut round = |how| -> Result<u64, Errno> {
@@ -95,7 +92,7 @@ fn try_with<I: Io>(io: &mut I, dir: &Path) -> Result<FlushCosts, Errno> {
         Ok(io.now().since(began).0)
     };
     round(WriteHow::Plain)?; // not measured, because it makes the file longer
-    // The two ways take turns, so that other load on the machine hits both.
+    // The methods alternate, so that other load affects both.
     let (mut dsync, mut shared, mut took) = (Vec::new(), Vec::new(), 0);
     while (dsync.len() as u64) < ROUNDS && took < TIME_MAX.0 {
         dsync.push(round(WriteHow::Durable)?);

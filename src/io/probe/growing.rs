@@ -1,9 +1,8 @@
-//! Measures whether it pays to write zeros ahead of the records.
+//! Benchmarks whether zero-fill preallocation pays off, with buffered or direct appends.
 //!
-//! Where zeros were written before, a flush is faster, because it need not change the file's
-//! metadata. But the zeros take the disk as long as records of that length would. So they pay only
-//! if a flush is small enough, and on some disks never. The trial appends in the same way as the
-//! server will: through the page cache or past it.
+//! An fdatasync of preallocated blocks is faster, because it changes no metadata. But writing zeros
+//! costs as much as writing records, so they pay off only for small flushes, and on some disks
+//! never.
 
 use std::fmt;
 use std::fs::File;
@@ -21,36 +20,33 @@ use crate::io::op::Errno;
 use crate::io::sys;
 use crate::types::Micros;
 
-/// Length of a measured append, in bytes.
 const APPEND_BYTES: usize = 16 << 10;
-/// Length of the measured zeros, in bytes.
 const ZEROS_BYTES: usize = 1 << 20;
-/// Number of direct appends that are in flight at once.
+/// Queue depth of direct appends.
 const TOGETHER: usize = 8;
-/// Most rounds, each of which measures all three figures.
+/// Maximum number of rounds. Each measures all three costs.
 const ROUNDS: u64 = 8;
 /// No new round begins after this time.
 const TIME_MAX: Micros = Micros(30_000);
-/// Least possible time for 1 MiB, in microseconds. A device would have to take 50 GB a second.
+/// Minimum plausible time for 1 MiB: 50 GB/s.
 const ZEROS_US_MIN: u64 = 20;
 
-/// Microseconds until bytes are on the disk.
+/// Latencies until the data is durable, in microseconds.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GrowthCosts {
-    /// True if the appends went past the page cache.
+    /// True if the appends used O_DIRECT.
     pub direct: bool,
-    /// An append of 16 KiB at the end of a file. A direct one goes into blocks that were only
-    /// reserved, and this is its share of the time for eight that are in flight at once.
+    /// A 16 KiB append at end of file. With O_DIRECT: into fallocated blocks, and one eighth of the
+    /// time for eight concurrent appends.
     pub grows_us: u64,
-    /// The same append into zeros that were written before.
+    /// The same append into zero-filled blocks.
     pub ready_us: u64,
-    /// The time for 1 MiB of zeros, less that of an append.
+    /// Writing 1 MiB of zeros, less the time of an append.
     pub zeros_us: u64,
 }
 
 impl GrowthCosts {
-    /// The size of a flush, in bytes, for which zeros take the disk as long as they save. They pay
-    /// below it.
+    /// The break-even flush size in bytes: zero-fill pays off below it.
     pub fn worth_below(&self) -> u64 {
         let spared = self.grows_us.saturating_sub(self.ready_us);
         spared.saturating_mul(ZEROS_BYTES as u64) / self.zeros_us.max(1)
@@ -82,14 +78,13 @@ impl Measured for GrowthCosts {
     }
 }
 
-/// Measures all three figures, which takes some hundredths of a second. `direct` says that appends
-/// will go past the page cache.
+/// Measures all three costs, in a few tens of milliseconds. `direct` selects O_DIRECT.
 pub fn measure(dir: &Path, direct: bool) -> Result<GrowthCosts, Errno> {
     let flags = if direct { libc::O_DIRECT } else { 0 };
     let (growing, ready) = (trial_file(dir, flags)?, trial_file(dir, flags)?);
     let memory = vec![0; ZEROS_BYTES + DIRECT_BLOCK];
     let bytes = &memory[memory.as_ptr().align_offset(DIRECT_BLOCK)..];
-    // Direct appends are in flight together, and then share changes of the metadata.
+    // Direct appends run concurrently and share metadata updates.
     let together = if direct { TOGETHER } else { 1 };
     let round_bytes = (together * APPEND_BYTES) as u64;
     let timed = |file: &File, pos: u64, len: usize, times: usize| -> Result<u64, Errno> {
@@ -110,14 +105,13 @@ pub fn measure(dir: &Path, direct: bool) -> Result<GrowthCosts, Errno> {
     let (mut grows, mut within, mut zeros) = (Vec::new(), Vec::new(), Vec::new());
     let (mut end, began) = (0, sys::now());
     if direct {
-        // If the file system cannot reserve blocks, direct appends make the file grow, as they will
-        // in service.
+        // Without fallocate support, direct appends extend the file, as in the server.
         let len = ROUNDS * (round_bytes + ZEROS_BYTES as u64);
         let _ = sys::allocate(growing.as_raw_fd(), 0, len);
         timed(&growing, 0, DIRECT_BLOCK, 1)?;
         end = DIRECT_BLOCK as u64;
     }
-    // The three take turns, so that other load on the machine hits all of them.
+    // The three alternate, so that other load affects all of them.
     for round in 0..ROUNDS {
         let again = round * round_bytes % ZEROS_BYTES as u64;
         grows.push(timed(&growing, end, APPEND_BYTES, together)?);

@@ -1,18 +1,16 @@
-//! Finds out whether an ext4 keeps a journal, and what a flush means there if it does not.
+//! Detects whether an ext4 has a journal. Some cloud images omit it to save writes.
 //!
-//! mkfs can leave the journal out, as some cloud images do to save writes. Two promises depend on
-//! it: that syncfs(2) leaves nothing in the device's cache, and, on older kernels, that
-//! fdatasync(2) saves how long a file has become.
+//! Two guarantees depend on the journal: that syncfs(2) flushes the device cache last, and, on
+//! older kernels, that fdatasync(2) persists the file length.
 
 use std::path::{Path, PathBuf};
 
-/// Names of file systems that the kernel's ext4 driver serves.
+/// File system types handled by the ext4 driver.
 const DRIVEN_BY_EXT4: [&str; 3] = ["ext2", "ext3", "ext4"];
 
-/// The first release of each maintained series in which fdatasync(2) on an ext4 without a journal
-/// writes the block with the file's length and extents ("ext4: fix fsync(2) for nojournal mode").
-/// Before, if the kernel's own write-back had copied a new length into that block, it stayed in
-/// memory.
+/// The first release of each stable series with "ext4: fix fsync(2) for nojournal mode". Before it,
+/// fdatasync(2) skipped the inode block if background write-back had already copied the new length
+/// into it.
 const SYNCS_LENGTHS: [(u32, u32, u32); 5] =
     [(6, 6, 131), (6, 12, 80), (6, 18, 21), (6, 19, 11), (7, 0, 0)];
 
@@ -20,8 +18,8 @@ pub fn is_ext4(fs: &str) -> bool {
     DRIVEN_BY_EXT4.contains(&fs)
 }
 
-/// True if the ext4 on this device has a journal. `None` for other file systems, and if sysfs does
-/// not say (on an older kernel, or hidden from a container).
+/// True if the ext4 on this device has a journal. `None` for other file systems, or if sysfs does
+/// not tell (old kernel, container).
 pub fn is_kept(fs: &str, device: u64) -> Option<bool> {
     let number = format!("{}:{}", libc::major(device), libc::minor(device));
     let disk: PathBuf = Path::new("/sys/dev/block").join(number).canonicalize().ok()?;
@@ -30,8 +28,8 @@ pub fn is_kept(fs: &str, device: u64) -> Option<bool> {
     Some(text.trim() != "<none>")
 }
 
-/// True if this kernel's fdatasync(2) saves file lengths on an ext4 without a journal. A
-/// distribution may have the fix under an older number, and then this answer is too careful.
+/// True if this kernel's fdatasync(2) persists file lengths on an ext4 without a journal.
+/// Conservative: a distribution may have backported the fix.
 pub fn syncs_lengths_without(release: &str) -> bool {
     let mut numbers = release.split(|c: char| !c.is_ascii_digit()).map(|n| n.parse().ok());
     let mut next = || numbers.next().flatten().unwrap_or(0);

@@ -1,4 +1,4 @@
-//! Finds the mount that a directory lies on, in /proc/self/mountinfo.
+//! Parses /proc/self/mountinfo.
 
 use std::path::{Path, PathBuf};
 
@@ -11,8 +11,8 @@ pub struct Mount {
     pub options: Vec<String>,
 }
 
-/// The mount that holds `path`, which must be absolute and free of symlinks. That is the one with
-/// the longest mount point above the path. Of equal ones, the last covers the others.
+/// The mount that contains the canonical `path`: the longest matching mount point, and among equal
+/// ones the last, which hides the others.
 pub fn holding<'a>(mounts: &'a [Mount], path: &Path) -> Option<&'a Mount> {
     mounts
         .iter()
@@ -25,8 +25,7 @@ pub fn read() -> Vec<Mount> {
     text.lines().filter_map(parse_line).collect()
 }
 
-/// Reads a line such as
-/// `36 35 98:0 /root /point rw,noatime master:1 - ext4 /dev/sda1 rw,errors=continue`.
+/// Parses `36 35 98:0 /root /point rw,noatime master:1 - ext4 /dev/sda1 rw,errors=continue`.
 fn parse_line(line: &str) -> Option<Mount> {
     let (mount, fs) = line.split_once(" - ")?;
     let mut mount = mount.split(' ').skip(4);
@@ -47,7 +46,7 @@ fn parse_line(line: &str) -> Option<Mount> {
     })
 }
 
-/// Puts back space, tab, newline and backslash, which the file writes as three octal digits.
+/// Decodes the octal escapes of space, tab, newline and backslash.
 fn unescape(text: &str) -> String {
     let mut out = text.to_string();
     for (octal, plain) in [("\\040", " "), ("\\011", "\t"), ("\\012", "\n"), ("\\134", "\\")] {

@@ -1,6 +1,5 @@
-//! The table in `ringlog probe` that says how each operation is carried out, and why.
-//!
-//! It only describes what the engines do, and a test compares the two.
+//! The table in `ringlog probe` that shows how each operation runs, and why. It only describes the
+//! engines; a test compares the two.
 
 use serde::Serialize;
 
@@ -8,7 +7,7 @@ use super::Features;
 use super::dir::DirFacts;
 use crate::io::engine::EngineKind;
 
-/// The ways in which an operation can be carried out.
+/// The mechanism that runs an operation.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize)]
 pub enum Path {
     #[serde(rename = "ring, inline")]
@@ -49,7 +48,7 @@ fn row(operation: &'static str, path: Path, why: impl Into<String>) -> OpPath {
     OpPath { operation, path, why: why.into() }
 }
 
-/// The table for an engine in a directory. `Auto` counts as the ring.
+/// The table for an engine and a directory. `Auto` counts as io_uring.
 pub fn table(engine: EngineKind, features: &Features, dir: &DirFacts) -> Vec<OpPath> {
     match engine {
         EngineKind::Syscall => on_system_calls(),

@@ -1,4 +1,4 @@
-//! Prints the report of the probe as text, at most 80 columns wide.
+//! Renders the probe report as text of at most 80 columns.
 
 use std::fmt::Write;
 
@@ -6,7 +6,6 @@ use super::dir::{Device, DirFacts};
 use super::{Features, Report};
 use crate::io::kernel::Limit;
 
-/// Columns of a line.
 const WIDTH: usize = 80;
 /// Column where the values begin.
 const LABEL: usize = 18;
@@ -115,13 +114,11 @@ fn limit(limit: Limit, show: impl Fn(u64) -> String) -> String {
     format!("{} (hard limit {})", show(limit.soft), show(limit.hard))
 }
 
-/// Adds a label and its value.
 fn line(out: &mut String, label: &str, value: &str) {
     fold(out, format!("{label:<LABEL$}"), value);
 }
 
-/// Adds a value behind `head`. A long value is broken between words, and its other lines begin
-/// under the first one.
+/// Appends `head` and `value`, wrapping the value with a hanging indent.
 fn fold(out: &mut String, head: String, value: &str) {
     let indent = head.len();
     let mut row = head;

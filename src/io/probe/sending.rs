@@ -1,8 +1,8 @@
-//! Measures how much processor time each way to send a file's bytes takes on this machine.
+//! Benchmarks the CPU cost of each send path on this machine.
 //!
-//! Each way in turn sends a file from the page cache to a consumer, over loopback. Processor time
-//! counts, because other load disturbs it less than elapsed time, and the server may serve
-//! meanwhile. The figures say nothing about peers on other machines.
+//! Each path sends a cached file to a consumer over loopback. CPU time is measured rather than
+//! elapsed time, because other load, including the server's, disturbs it less. The results do not
+//! apply to remote peers.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -21,16 +21,15 @@ use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::io::uring::{UringIo, UringOptions};
 use crate::types::Micros;
 
-/// Processor time that one way gets for replies of one size.
+/// CPU time per path and response size.
 const TURN: Micros = Micros(8_000);
 
-/// Replies that are sent first and do not count, because the buffers of a new connection grow as it
-/// is used.
+/// Warm-up responses, which let the socket buffers autotune.
 const SETTLING_REPLIES: u32 = 60;
-/// Most processor time for these first replies.
+/// Maximum CPU time of the warm-up.
 const SETTLING_MAX: Micros = Micros(25_000);
 
-/// The ways that are tried, in the order of [`Rate`]'s figures.
+/// The paths that are measured, in the order of [`Rate`]'s fields.
 const WAYS: [SendPath; 3] = [SendPath::Send, SendPath::Sendfile, SendPath::Splice];
 
 #[derive(Copy, Clone, Default)]
@@ -40,13 +39,13 @@ struct Spent {
 }
 
 impl Spent {
-    /// Megabytes per second of processor time.
+    /// Megabytes per CPU second.
     fn rate(self) -> u32 {
         (self.bytes / self.us.max(1)) as u32
     }
 }
 
-/// Figures from here on are errors, in megabytes per second: no core is that fast.
+/// Rates from this many MB/s on are measurement errors.
 const RATE_MAX: u64 = 1_000_000;
 
 impl Measured for Rates {
@@ -68,12 +67,10 @@ impl Measured for Rates {
     }
 }
 
-/// Length of the header in front of each reply, in bytes. It is similar to a real one, and begins
-/// with the length of what follows.
+/// Length of the mock response header, which begins with the length of the body.
 const HEAD_LEN: usize = 64;
 
-/// Measures on the engine that will serve, which takes about 0.4 s. The calling thread only waits,
-/// because a ring belongs to the thread that made it.
+/// Benchmarks the given engine in about 0.4 s, on a new thread, since a ring is tied to its thread.
 pub fn measure(engine: EngineKind, dir: &Path) -> Result<Rates, Errno> {
     let tried = std::thread::scope(|scope| scope.spawn(|| on_engine(engine, dir)).join());
     tried.unwrap_or(Err(Errno::EIO))
@@ -110,20 +107,19 @@ fn on<I: Io>(io: &mut I, dir: &Path) -> Result<Rates, Errno> {
     });
     b.close(socket)?;
     b.close(listener)?;
-    // The consumer ends with the stream, and how it ended does not matter.
+    // The consumer exits at end of stream.
     let _ = reader.join();
     measured
 }
 
-/// Pins a thread as in service, where a shard keeps its core and a consumer works on another one,
-/// if there is one.
+/// Pins the thread, so that sender and consumer use different cores if there are several.
 fn pin(core: Option<usize>) {
-    // If the thread may not be pinned, it is measured wherever it runs.
+    // If pinning is not allowed, the benchmark runs unpinned.
     let _ = core.map(affinity::pin);
 }
 
-/// Reads one reply after another, and asks for the next one with a byte, as a consumer does. If the
-/// socket were always full, the pauses would not be the same as in service.
+/// Reads responses and requests each next one with a byte, as a consumer does. A socket that is
+/// always full would behave differently.
 fn consume(mut stream: TcpStream) {
     let most = SIZES.into_iter().max().unwrap_or_default() as usize;
     let (mut head, mut bytes) = ([0; HEAD_LEN], vec![0; most]);
@@ -141,8 +137,7 @@ fn consume(mut stream: TcpStream) {
     }
 }
 
-/// Makes a file for the largest reply, with its bytes in the page cache. Its name is removed, so it
-/// is gone when it is closed.
+/// Creates an unlinked, cached file of the largest response size.
 fn trial_file<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<FileId, Errno> {
     let path = trial_path(dir);
     let how = OpenHow { write: true, create: true, exclusive: true, ..OpenHow::default() };
@@ -174,7 +169,7 @@ impl<I: Io> Trial<'_, '_, I> {
         })))
     }
 
-    /// Lets one way send until it has used its processor time.
+    /// Warms one path up, then sends until its CPU time is used.
     fn turn(&mut self, way: SendPath, len: u32) -> Result<Spent, Errno> {
         let began = sys::thread_time();
         for _ in 0..SETTLING_REPLIES {
@@ -195,7 +190,7 @@ impl<I: Io> Trial<'_, '_, I> {
         }
     }
 
-    /// Sends a reply as a shard does, and waits until the consumer asks for the next one.
+    /// Sends a response as a shard does, and waits for the consumer's next request.
     fn reply(&mut self, way: SendPath, len: u32) -> Result<(), Errno> {
         self.send_reply(way, len)?;
         let into = self.pool.window(1).ok_or(Errno(libc::ENOMEM))?;
@@ -244,7 +239,7 @@ impl<I: Io> Trial<'_, '_, I> {
     }
 }
 
-/// The number of bytes that a transfer moved. None at all is an error.
+/// The number of bytes transferred. Zero is an error.
 fn moved(outcome: &Outcome) -> Result<u32, Errno> {
     match outcome {
         Outcome::Bytes(0) => Err(Errno::EIO),

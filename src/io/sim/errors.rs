@@ -1,14 +1,12 @@
-//! Write errors of a whole file system. As on Linux, each open file gets an error once.
-//!
-//! This copies the kernel's `errseq_t`: errors are counted, and each open file remembers how many
-//! it was told about. If somebody has seen an error, a file that is opened later never gets it.
+//! Write-back errors of a file system, modelled on Linux's `errseq_t`: each open file gets an error
+//! once, and a file opened after the error was reported never gets it.
 
 use std::cell::Cell;
 
 #[derive(Debug, Default)]
 pub struct WriteErrors {
     count: u64,
-    /// True if somebody was told about the last error.
+    /// True if the last error was reported.
     is_seen: bool,
 }
 
@@ -20,13 +18,12 @@ impl WriteErrors {
         }
     }
 
-    /// The count with which a file that is opened now begins.
+    /// The initial cursor of a file opened now.
     pub fn at_open(&self) -> Cell<u64> {
         Cell::new(if self.is_seen { self.count } else { 0 })
     }
 
-    /// Returns true if there is an error that this open file was not told about. It counts as told
-    /// now.
+    /// Advances a file's cursor. Returns true if the file had an unreported error.
     pub fn tell(&mut self, told: &Cell<u64>) -> bool {
         let is_new = told.replace(self.count) != self.count;
         self.is_seen |= is_new;

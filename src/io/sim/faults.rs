@@ -1,5 +1,4 @@
-//! Settings of a simulated world: its faults, delays and limits. A fault is planned for a certain
-//! op, or happens by chance.
+//! Fault injection, latencies and limits of the simulator. Faults are planned or random.
 
 use std::path::Path;
 
@@ -45,19 +44,18 @@ impl On {
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
     Fail(Errno),
-    /// A write or read moves at most this many bytes. 0 means that it makes no progress.
+    /// A write or read transfers at most this many bytes, possibly 0.
     Short(u32),
     /// The op succeeds, but this many microseconds later than usual.
     DelayUs(u64),
 }
 
-/// The order in which ops that are in flight together take effect.
+/// The order in which concurrent ops take effect.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Order {
-    /// One after the other, in the order of their submits. Only planned delays and ops that wait
-    /// for a socket can change that.
+    /// Submission order, except for planned delays and ops that wait on a socket.
     Fifo,
-    /// In a random order, by the seed.
+    /// A random order, determined by the seed.
     Shuffled,
 }
 
@@ -65,38 +63,36 @@ pub enum Order {
 struct Planned {
     on: On,
     path_part: String,
-    /// Number of matching ops that still pass before the fault happens.
+    /// Number of matching ops to let through first.
     skip: u32,
     effect: Effect,
 }
 
-/// The faults of a world. By default nothing fails, but ops take effect in a shuffled order.
+/// The fault settings of a world. By default nothing fails, but ops are reordered.
 #[derive(Clone, Debug)]
 pub struct Faults {
     pub order: Order,
-    /// Chance that a write moves only a part, in thousandths.
+    /// Probability of a short write.
     pub short_write_per_mille: u32,
-    /// Chance that a read moves only a part, in thousandths.
+    /// Probability of a short read.
     pub short_read_per_mille: u32,
-    /// Chance that a read or write does nothing and fails with EINTR, in thousandths.
+    /// Probability that a read or write fails with EINTR.
     pub eintr_per_mille: u32,
-    /// Chance that a read or write does nothing and fails with EAGAIN, in thousandths.
+    /// Probability that a read or write fails with EAGAIN.
     pub eagain_per_mille: u32,
-    /// Bytes by which files may still grow. `None` means that the disk never gets full. Shrinking
-    /// or deleting a file gives bytes back.
+    /// Free disk space; `None` means unlimited. Truncating or deleting a file returns its space.
     pub space_bytes: Option<u64>,
-    /// Usual time of a write, in microseconds.
+    /// Typical latency of a write.
     pub write_us: u64,
-    /// Usual time of a flush, in microseconds.
+    /// Typical latency of a sync.
     pub fdatasync_us: u64,
-    /// Usual time of every other op, in microseconds.
+    /// Typical latency of all other ops.
     pub other_us: u64,
-    /// Number of ops that an engine accepts before it refuses more.
+    /// Maximum number of ops in flight per engine.
     pub queue_max: usize,
-    /// The answer of `is_resident` for every file. False means that reads would wait for the disk.
+    /// The result of `is_resident` for every file.
     pub is_resident: bool,
-    /// Largest number of open files, sockets and listeners of one engine. Beyond it, ops fail with
-    /// EMFILE.
+    /// Maximum number of open files and sockets per engine. Beyond it, ops fail with EMFILE.
     pub files_max: usize,
     planned: Vec<Planned>,
     denied: Vec<String>,
@@ -124,11 +120,11 @@ impl Default for Faults {
 }
 
 impl Faults {
-    /// Plans `effect` for the `nth` op of this kind, counted from now (the first is 1), whose file
-    /// was opened by a path that contains `path_part`.
+    /// Plans `effect` for the `nth` op of this kind from now (the first is 1) whose path contains
+    /// `path_part`.
     ///
-    /// Several plans may wait for the same op. It takes the first of them, and the next op takes
-    /// the next one. So a series of plans with the same `nth` works as a script.
+    /// If several plans are due, each op consumes the oldest. A series of plans with the same `nth`
+    /// therefore works as a script.
     pub fn plan(&mut self, on: On, path_part: &str, nth: u32, effect: Effect) {
         assert!(nth > 0, "the first op is number 1");
         let path_part = path_part.to_owned();
@@ -143,22 +139,22 @@ impl Faults {
         self.plan(On::Fdatasync, path_part, nth, Effect::Fail(errno));
     }
 
-    /// Limits the next writes: each one moves at most the next of these numbers of bytes.
+    /// Limits each of the next writes to the corresponding number of bytes.
     pub fn script_writes(&mut self, path_part: &str, moved: &[u32]) {
         moved.iter().for_each(|&n| self.plan(On::Write, path_part, 1, Effect::Short(n)));
     }
 
-    /// Lets the `nth` fdatasync take `us` microseconds longer, and then succeed.
+    /// Delays the `nth` fdatasync by `us` microseconds.
     pub fn stall_fdatasync(&mut self, path_part: &str, nth: u32, us: u64) {
         self.plan(On::Fdatasync, path_part, nth, Effect::DelayUs(us));
     }
 
-    /// Lets opening or listing fail with EACCES if the path contains `path_part`.
+    /// Fails opens and listings with EACCES if the path contains `path_part`.
     pub fn deny(&mut self, path_part: &str) {
         self.denied.push(path_part.to_owned());
     }
 
-    /// Removes all plans and denials. Chances, delays and limits stay.
+    /// Removes all plans and denials. Probabilities, latencies and limits stay.
     pub fn forget_plans(&mut self) {
         self.planned.clear();
         self.denied.clear();
@@ -169,7 +165,7 @@ impl Faults {
         self.denied.iter().any(|part| path.contains(part.as_str()))
     }
 
-    /// Chooses the fault for this op, if any: a planned one that is due, otherwise one by chance.
+    /// Chooses the op's fault, if any: a planned one that is due, otherwise a random one.
     pub(super) fn draw(&mut self, op: &Op, path: &Path, prng: &mut Prng) -> Option<Effect> {
         let on = On::of(op)?;
         self.due(on, path).or_else(|| self.by_chance(op, prng))

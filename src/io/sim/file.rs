@@ -1,19 +1,19 @@
-//! A simulated file: what reads see, what the disk holds, and every change in between.
+//! A simulated file: its page cache, its disk image, and the changes between them.
 //!
-//! A change is durable when a flush that started after it has ended. Until then, a power cut keeps
-//! or loses it at random: each sector of each write by itself, and overlapping writes in any order.
-//! The size is decided apart from the data. Size without data reads as zeros, and data without size
-//! is gone.
+//! A change is durable once a sync that started after it has completed. Until then, a power cut
+//! keeps or loses each sector of each write independently, and applies overlapping writes in any
+//! order. The file length persists independently of the data: length without data reads as zeros,
+//! and data beyond the length is lost.
 
 use super::prng::Prng;
 
-/// The unit that a device writes as a whole or not at all, in bytes.
+/// The atomic write unit of the device.
 pub const SECTOR_BYTES: u64 = 512;
 
-/// The unit that the page cache keeps or drops, in bytes.
+/// The unit of the page cache.
 pub const PAGE_BYTES: usize = 4096;
 
-/// Largest simulated file, in bytes. Each one is in memory twice, so larger ones are not useful.
+/// Maximum size of a simulated file, which is held in memory twice.
 const FILE_BYTES_MAX: u64 = 1 << 32;
 
 #[derive(Debug)]
@@ -22,8 +22,8 @@ enum Change {
         pos: u64,
         bytes: Vec<u8>,
     },
-    /// The effect of a write on the size of the file. It is all that is left of the write after a
-    /// failed flush has marked its pages clean.
+    /// A write's effect on the file length: all that remains once a failed sync has marked its
+    /// pages clean.
     Extend {
         to: u64,
     },
@@ -34,20 +34,19 @@ enum Change {
 
 #[derive(Debug)]
 struct Pending {
-    /// The number of the change, in the order in which all changes of the file system took effect.
+    /// Position in the order of all changes to the file system.
     seq: u64,
     change: Change,
 }
 
 #[derive(Debug, Default)]
 pub struct FileData {
-    /// The bytes that reads see. Their number is the size of the file.
+    /// The content that buffered reads see.
     cache: Vec<u8>,
-    /// The blocks on the disk. They may reach beyond `disk_len`, and then those bytes are not part
-    /// of the file yet.
+    /// The blocks on disk. Bytes beyond `disk_len` are not part of the file yet.
     disk: Vec<u8>,
     disk_len: u64,
-    /// Changes that are not durable yet, in the order in which they took effect.
+    /// Changes that are not durable yet, oldest first.
     pending: Vec<Pending>,
 }
 
@@ -65,7 +64,7 @@ impl FileData {
         &self.cache
     }
 
-    /// The bytes that are on the disk whatever happens next, unless something overwrites them.
+    /// The content that survives any crash, unless it is overwritten.
     pub fn durable_bytes(&self) -> Vec<u8> {
         let mut bytes = self.disk.clone();
         bytes.resize(self.disk_len as usize, 0);
@@ -80,9 +79,8 @@ impl FileData {
         self.pending.push(Pending { seq, change: Change::Write { pos, bytes: bytes.to_vec() } });
     }
 
-    /// A write that is durable when it ends. Earlier writes to the same range may still reach the
-    /// disk later, but cannot change these bytes. If a truncation is not durable yet, it becomes
-    /// durable first.
+    /// An RWF_DSYNC write. Earlier writes to the range may reach the disk later, but cannot change
+    /// these bytes. A pending truncation becomes durable first.
     pub fn write_durably(&mut self, seq: u64, pos: u64, bytes: &[u8]) {
         if bytes.is_empty() {
             return;
@@ -111,8 +109,7 @@ impl FileData {
         self.pending.push(Pending { seq, change: Change::Truncate { len } });
     }
 
-    /// A flush that started at `until` has succeeded, so everything that took effect before is
-    /// durable.
+    /// Completes a sync that started at `until`: all earlier changes become durable.
     pub fn flush(&mut self, until: u64) {
         for Pending { change, .. } in self.take_before(until) {
             match change {
@@ -129,8 +126,8 @@ impl FileData {
         }
     }
 
-    /// A flush that started at `until` has failed. Its pages count as clean now, so no later flush
-    /// writes them, though some sectors may have reached the disk. The size is still undecided.
+    /// Fails a sync that started at `until`. Its pages are marked clean, so no later sync writes
+    /// them, though some sectors may have reached the disk. The file length stays pending.
     pub fn fail_flush(&mut self, until: u64, prng: &mut Prng) {
         let arrive = if prng.coin() { 0 } else { prng.chance() };
         let mut kept = Vec::new();
@@ -150,7 +147,7 @@ impl FileData {
         self.pending = kept;
     }
 
-    /// Cuts the power. The disk's state is a random one of all those that its promises allow.
+    /// Cuts the power: picks one of the disk states that the guarantees allow.
     pub fn cut(&mut self, prng: &mut Prng) {
         let pending = std::mem::take(&mut self.pending);
         let sizes = prng.share(pending.len());
@@ -179,14 +176,12 @@ impl FileData {
         self.cache.clone_from(&self.disk);
     }
 
-    /// Drops the clean pages. Reads then see what is on the disk, which a failed flush did not
-    /// reach.
+    /// Drops the clean pages, which exposes data that a failed sync did not write.
     pub fn drop_cache(&mut self) {
         self.cache = self.uncached();
     }
 
-    /// The bytes as a direct read gets them: dirty pages are written back first, and clean ones
-    /// come from the disk.
+    /// The content that an O_DIRECT read sees: dirty pages from the cache, clean ones from disk.
     pub fn uncached(&self) -> Vec<u8> {
         let mut view = self.disk.clone();
         let mut dirty = vec![false; self.cache.len().div_ceil(PAGE_BYTES)];
@@ -215,7 +210,7 @@ impl FileData {
     }
 }
 
-/// Writes `bytes` at `pos`. If the data ends before that, zeros fill the gap.
+/// Writes `bytes` at `pos`, zero-filling any gap.
 fn put(data: &mut Vec<u8>, pos: u64, bytes: &[u8]) {
     let end = pos.checked_add(bytes.len() as u64).filter(|&end| end <= FILE_BYTES_MAX);
     let end = end.unwrap_or_else(|| panic!("a simulated write at {pos} is out of bounds")) as usize;
@@ -225,7 +220,7 @@ fn put(data: &mut Vec<u8>, pos: u64, bytes: &[u8]) {
     data[pos as usize..end].copy_from_slice(bytes);
 }
 
-/// Writes the pieces that reach the disk, in a random order, since the device chooses it.
+/// Applies the surviving sectors in random order, as a device may.
 fn land(disk: &mut Vec<u8>, pieces: &mut Vec<(u64, &[u8])>, prng: &mut Prng) {
     prng.shuffle(pieces);
     pieces.drain(..).for_each(|(pos, piece)| put(disk, pos, piece));

@@ -1,9 +1,8 @@
-//! The simulated machine: its clock, its processes and the ops in flight. It decides when each op
-//! happens, and `perform.rs` what the op does.
+//! The simulated machine: clock, processes and ops in flight. This module schedules each op, and
+//! `perform.rs` applies it.
 //!
-//! An op takes effect at one instant between its submit and its `Done`, which the seed chooses. A
-//! flush has two such instants: it covers the changes that took effect before its start, and they
-//! are durable at its end.
+//! An op takes effect at one instant between submission and completion, chosen by the seed. A sync
+//! has two instants: it covers the changes before its start, and they are durable at its end.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
@@ -27,27 +26,27 @@ pub(super) struct Engine {
     pub(super) table: Table,
     ready: VecDeque<Done>,
     in_flight: usize,
-    /// The end of the last op, if ops run one after the other.
+    /// Completion time of the last op, in FIFO order.
     last_due: Micros,
     wake: Arc<AtomicBool>,
     counters: IoCounters,
 }
 
-/// An op between its submit and its `Done`.
+/// An op in flight.
 pub(super) struct Flight {
     pub engine: usize,
     tag: Tag,
     pub op: Op,
-    /// The file or socket that the op's id named at the submit. The op keeps it open.
+    /// The op's file or socket, resolved at submission and held open.
     pub open: Option<Rc<Open>>,
     /// The file that a sendfile or splice reads.
     pub source: Option<Rc<Open>>,
-    /// An error that was decided at the submit: the id was stale, or a fault was planned.
+    /// An error decided at submission: a stale id or an injected fault.
     pub refusal: Option<Errno>,
     pub short: Option<u32>,
-    /// For a flush: it covers the changes with numbers below this one.
+    /// A sync covers the changes with sequence numbers below this one.
     pub until: Option<u64>,
-    /// True if the op waits until something happens on its socket.
+    /// True if the op is parked on its socket.
     pub waiting: bool,
     pub cancelled: bool,
 }
@@ -134,7 +133,7 @@ impl Machine {
         self.engines[engine].wake.clone()
     }
 
-    /// Kills the process. Each op in flight has happened, or a part of it, or nothing.
+    /// Kills the process. Each op in flight takes effect fully, partly or not at all.
     pub fn kill(&mut self) {
         for engine in 0..self.engines.len() {
             if self.is_alive(engine) {
@@ -153,7 +152,7 @@ impl Machine {
         self.write_errors = WriteErrors::default();
     }
 
-    /// Lets the kernel's own write-back of a file's dirty pages fail.
+    /// Fails the background write-back of a file's dirty pages.
     pub fn fail_writeback(&mut self, inode: Inode) {
         let until = self.tree.seq();
         self.tree.file_mut(inode).fail_flush(until, &mut self.prng);
@@ -170,7 +169,7 @@ impl Machine {
         self.stopped = steps == 0;
     }
 
-    /// Ends one engine, with all that it had in flight.
+    /// Shuts one engine down and abandons its ops.
     pub fn retire(&mut self, engine: usize) {
         let mut tokens: Vec<u64> = self.flights.keys().copied().collect();
         tokens.retain(|token| self.flights[token].engine == engine);
@@ -185,7 +184,7 @@ impl Machine {
         gone.table.drain().into_iter().for_each(|open| self.release(open));
     }
 
-    /// Ends an op without a `Done`. It happened as a whole, in part, or not at all.
+    /// Ends an op without a completion. The op takes effect fully, partly or not at all.
     fn abandon(&mut self, mut flight: Flight) {
         if is_step(&flight.op) && self.prng.coin() {
             let file = flight.open.as_ref().and_then(|open| open.file());
@@ -256,7 +255,7 @@ impl Machine {
         }
     }
 
-    /// Chooses a fault for the op, and returns the delay that it adds, in microseconds.
+    /// Chooses a fault for the op, and returns the added delay in microseconds.
     fn draw_fault(&mut self, flight: &mut Flight) -> u64 {
         let file = flight.open.as_ref().and_then(|open| open.file());
         let path = file.map(|file| file.path.as_path()).or(path_of(&flight.op));
@@ -359,7 +358,7 @@ impl Machine {
         some
     }
 
-    /// Lets every event happen that is due, in the order of their times.
+    /// Runs all due events in time order.
     fn run_due(&mut self) {
         while let Some(event) = self.events.first_entry() {
             if event.key().0 > self.now || self.stopped {
@@ -400,7 +399,7 @@ impl Machine {
         self.push_event(at, token, Phase::Finish);
     }
 
-    /// Lets ops that wait for this connection try again soon, because something changed there.
+    /// Schedules a retry of the ops parked on this connection.
     pub fn rouse_socket(&mut self, conn: ConnId) {
         self.rouse(|open| matches!(open, Open::Socket(other) if *other == conn));
     }
@@ -428,7 +427,7 @@ impl Machine {
     }
 }
 
-/// True for ops that can change what is left after a power cut.
+/// True for ops that can change the state after a power cut.
 fn is_step(op: &Op) -> bool {
     match op {
         Op::Open { how, .. } => how.create || how.truncate,

@@ -1,6 +1,6 @@
-//! Simulated TCP: listeners, connections with limited buffers, and the peers' ends of them.
+//! Simulated TCP: listeners and connections with bounded buffers.
 //!
-//! Receives and sends that get a generator in `partial` may move only a part, as on any stream.
+//! Receives and sends that are given a generator in `partial` may be short.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -8,10 +8,10 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use super::prng::Prng;
 use crate::io::op::Errno;
 
-/// Bytes that a connection holds in each direction before the writer has to wait.
+/// Capacity of a connection in each direction.
 pub const SOCKET_BYTES: usize = 64 << 10;
 
-/// First port for listeners that asked for port 0.
+/// First port for listeners that bind port 0.
 const FREE_PORTS_FROM: u16 = 40_000;
 /// First port for the peers' ends of connections.
 const PEER_PORTS_FROM: u16 = 50_000;
@@ -47,8 +47,7 @@ struct Conn {
     peer: SocketAddr,
     to_process: Pipe,
     to_peer: Pipe,
-    /// Bytes that the peer has sent and that did not fit into the buffer. They follow when there is
-    /// room.
+    /// Data from the peer that does not fit the socket buffer yet.
     outbox: VecDeque<u8>,
     peer_closed: bool,
     /// One side has reset the connection, and everything in transit is lost.
@@ -93,7 +92,7 @@ impl Net {
         Ok((id, bound))
     }
 
-    /// Connects a peer. `None` if nobody listens there.
+    /// Connects a peer. `None` if nothing listens on the address.
     pub fn connect(&mut self, to: SocketAddr) -> Option<(ListenerId, ConnId)> {
         let id = ConnId(self.take_id());
         let (&listener, found) = self.listeners.iter_mut().find(|(_, one)| one.addr == to)?;
@@ -112,7 +111,7 @@ impl Net {
         Some((listener, id))
     }
 
-    // The process's side. `None` means that the call would have to wait.
+    // The process's side. `None` means that the call would block.
 
     pub fn accept(&mut self, id: ListenerId) -> Option<(ConnId, SocketAddr)> {
         let conn = self.listeners.get_mut(&id)?.backlog.pop_front()?;
@@ -157,11 +156,9 @@ impl Net {
         conn.to_peer.ended = true;
     }
 
-    /// The process has closed its end.
     pub fn close(&mut self, id: ConnId) {
         let conn = self.conn(id);
-        // As in TCP, closing with unread bytes resets the connection. Otherwise the peer reads to
-        // the end.
+        // As in TCP, closing with unread data resets the connection.
         conn.reset |= !conn.to_process.bytes.is_empty();
         conn.shut = true;
         conn.to_peer.ended = true;
@@ -184,7 +181,6 @@ impl Net {
         conn.refill();
     }
 
-    /// Number of the peer's bytes that did not fit into the buffer yet.
     pub fn peer_unsent(&self, id: ConnId) -> usize {
         self.conns[&id].outbox.len()
     }
@@ -193,7 +189,7 @@ impl Net {
         self.conn(id).to_peer.bytes.drain(..).collect()
     }
 
-    /// True if the process has closed its end and everything that it sent was read.
+    /// True if the process has closed its end and the peer has read all data.
     pub fn peer_at_end(&self, id: ConnId) -> bool {
         let conn = &self.conns[&id];
         conn.reset || (conn.to_peer.ended && conn.to_peer.bytes.is_empty())
@@ -211,7 +207,7 @@ impl Net {
     }
 }
 
-/// Returns `n`, or with a generator sometimes less, but never 0 if there is something.
+/// Returns `n` or, with a generator, sometimes a smaller positive number.
 fn some_of(n: usize, partial: Option<&mut Prng>) -> usize {
     let Some(prng) = partial else { return n };
     let less = prng.per_mille(250) && n > 1;

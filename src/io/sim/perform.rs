@@ -1,5 +1,4 @@
-//! Carries out each simulated op at the instant when it takes effect, with the same error numbers
-//! as the kernel. `machine.rs` chooses the instant.
+//! Applies each simulated op when it takes effect, with the kernel's error numbers.
 
 use std::borrow::Cow;
 use std::cell::Cell;
@@ -15,11 +14,11 @@ use super::tree::Inode;
 use crate::io::buffers::Window;
 use crate::io::op::{Errno, FileId, Op, OpenHow, Outcome, Token, WriteHow};
 
-/// Positions, lengths and memory of direct I/O must be multiples of this, in bytes.
+/// Required alignment of O_DIRECT positions, lengths and buffers.
 const DIRECT_ALIGN: usize = 512;
 
 impl Machine {
-    /// Carries the op out. `None` if it has to wait for its socket.
+    /// Applies the op. `None` if it would block on its socket.
     pub(super) fn perform(&mut self, flight: &mut Flight) -> Option<Result<Outcome, Errno>> {
         if let Some(errno) = flight.refusal {
             self.perform_failing(flight);
@@ -40,7 +39,7 @@ impl Machine {
         }
     }
 
-    /// Does the damage of a flush that fails: its pages count as clean from now on.
+    /// Applies the side effect of a failed sync: its pages are marked clean.
     fn perform_failing(&mut self, flight: &Flight) {
         if let Op::SyncFs { .. } = &flight.op {
             return self.tree.files().into_iter().for_each(|inode| self.fail_writeback(inode));
@@ -150,7 +149,7 @@ impl Machine {
             }
             Op::Len { .. } => return Ok(Outcome::Len(self.tree.file(inode).len())),
             Op::DropCache { .. } => self.tree.file_mut(inode).drop_cache(),
-            // A power cut decides about each sector anyway, so early write-back changes nothing.
+            // A power cut treats each sector independently, so early write-back changes nothing.
             Op::SyncRange { .. } | Op::ReadAhead { .. } => {}
             other => unreachable!("{other:?} is no file op"),
         }
@@ -293,7 +292,7 @@ impl Machine {
         }
     }
 
-    /// Cancels an op. One that waits ends now. Any other ends now or runs on, as the seed decides.
+    /// Cancels a parked op or a timer. For other ops, the seed decides whether the cancel wins.
     fn cancel(&mut self, engine: usize, token: Token) -> Result<(), Errno> {
         let coin = self.prng.coin();
         let found = self.flights.get_mut(&token.0).filter(|flight| flight.engine == engine);
@@ -305,7 +304,7 @@ impl Machine {
         Ok(())
     }
 
-    /// Drops one reference. When the last one goes, a socket or listener closes for its peers.
+    /// Drops one reference. The last one closes a socket or listener.
     pub(super) fn release(&mut self, open: Rc<Open>) {
         match Rc::into_inner(open) {
             Some(Open::Socket(conn)) => self.net.close(conn),

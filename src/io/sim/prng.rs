@@ -1,7 +1,6 @@
-//! The simulator's random numbers (SplitMix64). They depend only on the seed and are the same on
-//! every machine.
+//! A seeded random number generator (SplitMix64), the same on every machine.
 
-/// A generator of random numbers. The same seed always gives the same numbers.
+/// A deterministic random number generator.
 #[derive(Clone, Debug)]
 pub struct Prng(u64);
 
@@ -23,7 +22,7 @@ impl Prng {
         if bound == 0 { 0 } else { self.draw() % bound }
     }
 
-    /// True in `n` of 1000 cases.
+    /// True with a probability of `n` in 1000.
     pub fn per_mille(&mut self, n: u32) -> bool {
         n > 0 && self.below(1000) < u64::from(n)
     }
@@ -32,8 +31,7 @@ impl Prng {
         self.draw() & 1 == 1
     }
 
-    /// A count from 0 to `n`. Both ends are much more likely than the rest, because "nothing" and
-    /// "everything" find the most faults.
+    /// A number from 0 to `n`, biased towards both ends, which find the most bugs.
     pub fn share(&mut self, n: usize) -> usize {
         match self.below(4) {
             0 => 0,
@@ -42,8 +40,7 @@ impl Prng {
         }
     }
 
-    /// A chance, in thousandths, for a whole series of decisions: never, sometimes, often or
-    /// always.
+    /// A probability in thousandths for a series of decisions: 0, 250, 500, 750 or 1000.
     pub fn chance(&mut self) -> u32 {
         [0, 250, 500, 750, 1000][self.below(5) as usize]
     }

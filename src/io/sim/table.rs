@@ -1,4 +1,4 @@
-//! The open files, sockets and listeners of one simulated engine, by their ids.
+//! The file table of one simulated engine.
 
 use std::cell::Cell;
 use std::path::PathBuf;
@@ -8,17 +8,15 @@ use super::net::{ConnId, ListenerId};
 use super::tree::Inode;
 use crate::io::op::{Errno, FileId};
 
-/// An open file of a process, and how it was opened.
 #[derive(Debug)]
 pub struct OpenFile {
     pub inode: Inode,
     pub path: PathBuf,
     pub write: bool,
     pub direct: bool,
-    /// True if a write-back failed while the file was open. The next flush of the file reports
-    /// that, once.
+    /// True if write-back failed while the file was open. The next sync reports that once.
     pub write_error: Cell<bool>,
-    /// Number of write errors of the whole file system that syncfs(2) has reported to this file.
+    /// This file's cursor in the file system's error sequence, for syncfs(2).
     pub errors_told: Cell<u64>,
 }
 
@@ -54,7 +52,7 @@ impl Table {
         slot.and_then(|slot| slot.open.as_ref()).ok_or(Errno::EBADF)
     }
 
-    /// EMFILE if `files_max` slots are taken. Ask this before anything is created.
+    /// Returns EMFILE if `files_max` slots are taken. Call this before creating anything.
     pub fn check_room(&self, files_max: usize) -> Result<(), Errno> {
         let open = self.0.iter().filter(|slot| slot.open.is_some()).count();
         if open < files_max { Ok(()) } else { Err(Errno(libc::EMFILE)) }
@@ -82,7 +80,6 @@ impl Table {
         self.0.iter().filter_map(|slot| slot.open.as_ref()?.file())
     }
 
-    /// Empties the table, and returns everything that was open.
     pub fn drain(&mut self) -> Vec<Rc<Open>> {
         self.0.drain(..).filter_map(|slot| slot.open).collect()
     }

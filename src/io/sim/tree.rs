@@ -1,9 +1,8 @@
-//! The simulated file system: inodes, directories, and the names that a power cut takes.
+//! The simulated file system: inodes and directories, and their state after a power cut.
 //!
-//! A new name is durable when its directory was synced afterwards. A rename is one change, and
-//! becomes durable by a sync of the directory that it leads into. Until then, a power cut keeps or
-//! loses each change by itself, in any order. But a change of a name survives only if the earlier
-//! changes of the same name do.
+//! A directory entry is durable after an fsync of its directory. A rename is atomic, and durable
+//! after an fsync of the target directory. Until then, a power cut keeps or loses each change
+//! independently, except that a change survives only if all earlier changes to the same name do.
 
 use std::collections::BTreeMap;
 use std::path::{Component, Path};
@@ -19,7 +18,7 @@ pub struct Inode(u64);
 const ROOT: Inode = Inode(0);
 const NAME_BYTES_MAX: usize = 255;
 
-/// An entry of a directory: the directory, and the entry's name there.
+/// A directory entry: the directory and the name.
 type Name = (Inode, String);
 type Names = BTreeMap<String, Inode>;
 
@@ -90,7 +89,7 @@ impl Tree {
         }
     }
 
-    /// Changes from now on get this number or a higher one.
+    /// The sequence number of the next change.
     pub fn seq(&self) -> u64 {
         self.next_seq
     }
@@ -165,7 +164,7 @@ impl Tree {
         inode
     }
 
-    // Changes of names.
+    // Directory operations.
 
     fn record(&mut self, change: NameChange) {
         match &change {
@@ -271,7 +270,7 @@ impl Tree {
         Ok(replaced)
     }
 
-    /// A sync of the directory that started at `until` has succeeded.
+    /// Completes a directory fsync that started at `until`.
     pub fn sync_dir(&mut self, dir: Inode, until: u64) {
         let mut covered: Vec<bool> = self
             .names
@@ -296,13 +295,13 @@ impl Tree {
         }
     }
 
-    /// All regular files, also those that are only open and have no name.
+    /// All regular files, including unlinked ones.
     pub fn files(&self) -> Vec<Inode> {
         let is_file = |node: &Node| matches!(node, Node::File(_));
         self.entries.iter().filter(|(_, one)| is_file(&one.node)).map(|(at, _)| *at).collect()
     }
 
-    /// Makes all data and all names durable that changed before `until`.
+    /// Makes all data and directory changes before `until` durable.
     pub fn sync_all(&mut self, until: u64) {
         for entry in self.entries.values_mut() {
             if let Node::File(file) = &mut entry.node {
@@ -336,7 +335,7 @@ impl Tree {
         }
     }
 
-    /// Cuts the power: names and data become what the disk may hold.
+    /// Cuts the power: picks a state of directories and files that the guarantees allow.
     pub fn cut(&mut self, prng: &mut Prng) {
         let names = std::mem::take(&mut self.names);
         let chance = prng.chance();
@@ -427,9 +426,10 @@ impl Tree {
         self.dir(inode).map(|_| inode)
     }
 
-    // Functions for tests. They work without an op, and what they change is durable at once.
+    // Test set-up and inspection. These functions need no op, and their changes are durable at
+    // once.
 
-    /// The bytes of a file that are sure to be there after a power cut. `None` if its name is not.
+    /// The content of a file that is certain to survive a power cut. `None` if its name may not.
     pub fn durable_file(&self, path: &Path) -> Option<Vec<u8>> {
         let mut here = ROOT;
         for name in components(path).ok()? {
@@ -475,8 +475,7 @@ impl Tree {
         inode
     }
 
-    /// Makes the pending changes of one name durable, and for simplicity those of its whole
-    /// directory.
+    /// Makes the pending changes to a name durable, by syncing its whole directory.
     fn sync_name(&mut self, dir: Inode, name: &str) {
         let concerned = |change: &NameChange| change.names().any(|at| at.0 == dir && at.1 == name);
         if self.names.iter().any(|pending| concerned(&pending.change)) {
@@ -485,7 +484,7 @@ impl Tree {
     }
 }
 
-/// The names in a path, from the root. Relative paths start there, too.
+/// The components of a path. Relative paths start at the root.
 fn components(path: &Path) -> Result<Vec<String>, Errno> {
     let mut names = Vec::new();
     for component in path.components() {

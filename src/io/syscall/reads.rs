@@ -1,5 +1,4 @@
-//! The reads of the syscall engine. Bytes that are in the page cache are read at once. For the
-//! others, a worker waits for the disk.
+//! File reads of the syscall engine: inline on a page cache hit, on a worker thread on a miss.
 
 use super::{ANSWERED, Pending, Place, SyscallIo};
 use crate::io::buffers::Window;
@@ -8,7 +7,6 @@ use crate::io::files::Kind;
 use crate::io::op::{Errno, Op, Outcome, Tag, Token};
 use crate::io::sys;
 
-/// The window that a read fills.
 pub(super) fn window_of(op: &mut Op) -> &mut Window {
     match op {
         Op::Read { into, .. } | Op::ReadOnce { into, .. } => into,
@@ -37,10 +35,10 @@ impl SyscallIo {
         let now = match (self.workers.are_inline(), kind) {
             (true, _) => sys::read_at(fd, room, pos),
             (false, Kind::DirectFile) => Err(Errno::EAGAIN),
-            // Trying would start to read the missing bytes, and leave them in the page cache.
+            // RWF_NOWAIT would start read-ahead, and those pages would stay cached.
             (false, _) if flags == libc::RWF_DONTCACHE => Err(Errno::EAGAIN),
             (false, _) => match sys::read_flagged(fd, room, pos, libc::RWF_NOWAIT) {
-                // Only a part is in the page cache, unless the file ends here.
+                // A short read before end of file means that only a part is cached.
                 Ok(n) if (n as usize) < len && !ends_at(fd, pos + u64::from(n)) => {
                     Err(Errno::EAGAIN)
                 }

@@ -1,5 +1,5 @@
-//! The sockets of the syscall engine. An op is tried at once. If it would have to wait (EAGAIN), it
-//! is parked and tried again when epoll says that the socket is ready.
+//! Socket ops of the syscall engine. An op is tried at once, parked on EAGAIN, and retried when
+//! epoll reports the socket ready.
 
 use std::collections::VecDeque;
 use std::os::fd::{AsRawFd, OwnedFd};
@@ -13,7 +13,7 @@ use crate::io::pipes::Passage;
 use crate::io::sys;
 use crate::types::Micros;
 
-/// The state of a socket: what epoll has said about it, and the ops that wait until it is ready.
+/// A socket's readiness and its parked ops.
 #[derive(Default)]
 pub(super) struct Readiness {
     readable: bool,
@@ -33,7 +33,7 @@ impl SyscallIo {
         if self.sockets.len() <= slot {
             self.sockets.resize_with(slot + 1, Readiness::default);
         }
-        // A new socket counts as ready, until the first attempt shows that it is not.
+        // A new socket counts as ready until an attempt returns EAGAIN.
         let state = &mut self.sockets[slot];
         assert!(state.readers.is_empty() && state.writer.is_none(), "slot {slot} is not free");
         (state.readable, state.writable, state.hangup) = (true, true, false);
@@ -45,7 +45,7 @@ impl SyscallIo {
         Ok(id)
     }
 
-    /// Tries a socket op once. EAGAIN means that it would have to wait.
+    /// Tries a socket op once, without blocking.
     fn attempt(&mut self, op: &mut Op) -> Result<Outcome, Errno> {
         self.counters.calls += 1;
         match op {
@@ -54,9 +54,8 @@ impl SyscallIo {
                 let n = sys::recv(fd, into.spare_mut())?;
                 into.grow(n as usize);
                 let state = &mut self.sockets[socket.slot as usize];
-                // A short read has emptied the socket, and epoll will report the next byte. After a
-                // hang-up epoll reports nothing more, so the end of the stream must be read without
-                // waiting.
+                // A short read has drained the socket, and epoll will report new data. After a
+                // hang-up there is no further edge, so the socket stays readable.
                 state.readable = n as usize == room || state.hangup;
                 Ok(Outcome::Bytes(n))
             }
@@ -139,8 +138,8 @@ impl SyscallIo {
         token
     }
 
-    /// Checks a socket op and keeps its files open for it. If the op cannot run, or there is
-    /// nothing to do, this answers it and returns `None`.
+    /// Validates a socket op and holds its files open. Completes an invalid or empty op and returns
+    /// `None`.
     fn hold_sockets(&mut self, op: Op, tag: Tag, socket: FileId, kind: Kind) -> Option<Op> {
         let source = source_of(&op);
         let checked = self.files.kind(socket).and_then(|found| {
@@ -173,7 +172,7 @@ impl SyscallIo {
             && let Some(passage) = self.sockets[socket.slot as usize].passage.take()
         {
             if let Err(errno) = result {
-                // The splice was cancelled after a part of it was sent.
+                // A splice that was cancelled midway reports the bytes already sent.
                 result = passage.ended(errno).map(Outcome::Bytes);
             }
             self.pipes.put(passage);
@@ -186,8 +185,7 @@ impl SyscallIo {
         ANSWERED
     }
 
-    /// Ends an op's hold on a file. Closes the file if `Close` came meanwhile and this was the last
-    /// hold.
+    /// Ends an op's hold on a file, and performs a deferred close after the last hold.
     pub(super) fn release(&mut self, file: FileId) {
         if let Some((fd, kind)) = self.files.release(file) {
             self.close_fd(ANSWERED, fd, kind);
@@ -200,7 +198,7 @@ impl SyscallIo {
         self.end_socket_op(op, tag, result);
     }
 
-    /// Tries a parked op again. Returns true if it is done now.
+    /// Retries a parked op. Returns true if it has completed.
     fn retry(&mut self, token: Token) -> bool {
         // The op is taken out of the table for the attempt, which borrows the whole engine.
         let placeholder = Op::Timeout { at: Micros::NEVER };
@@ -219,7 +217,7 @@ impl SyscallIo {
         let slot = file.slot as usize;
         while self.sockets[slot].readable {
             let Some(&token) = self.sockets[slot].readers.front() else { return };
-            // It leaves the queue first, because the last op on a closed file frees the slot.
+            // Dequeue first: the last op on a closed file frees the slot.
             self.sockets[slot].readers.pop_front();
             if !self.retry(token) {
                 self.sockets[slot].readers.push_front(token);
@@ -245,7 +243,7 @@ impl SyscallIo {
         for index in 0..count {
             let ready = self.epoll.ready(index);
             let Some(file) = ready.file else {
-                // An error here does no harm: the count was taken already.
+                // An error only means that the counter was already reset.
                 let _ = sys::eventfd_take(self.wake.fd());
                 woken = true;
                 continue;
@@ -260,7 +258,7 @@ impl SyscallIo {
             if ready.readable {
                 self.on_readable(file);
             }
-            // The first half may have ended the last op on a closed file.
+            // The reader may have been the last op on a closed file.
             if ready.writable && self.files.is_current(file) {
                 self.on_writable(file);
             }
@@ -269,11 +267,10 @@ impl SyscallIo {
     }
 }
 
-/// Answers ops that need no system call, because there is nothing to send or write. A receive
-/// without any room is an error.
+/// The result of an op that needs no system call: an empty transfer.
 pub(in crate::io) fn trivial(op: &Op) -> Result<Option<Outcome>, Errno> {
     match op {
-        // The result would be 0, which means the end of the stream.
+        // A receive into an empty buffer would return 0, which means end of stream.
         Op::Recv { into, .. } if into.room() == 0 => Err(Errno::EINVAL),
         Op::Send { bufs, .. } | Op::SendZc { bufs, .. } | Op::Write { bufs, .. }
             if bufs.is_empty() =>

@@ -1,42 +1,38 @@
-//! Decides when the engine looks for the next completion again and again, instead of sleeping.
+//! Adaptive busy polling: decides when to spin on the completion queue instead of sleeping.
 //!
-//! To wake a thread takes the kernel a few microseconds, and on virtual machines some tens. A
-//! producer that sends one request at a time pays that for each of them. So if completions have
-//! come soon after each other, one by one, the next one is worth a short look-out.
+//! Waking a thread takes a few microseconds, or tens in a virtual machine, and a producer with one
+//! request in flight pays that on every request. So the engine spins briefly if completions have
+//! been arriving singly and in quick succession.
 
 use crate::types::Micros;
 
-/// Longest look-out for a completion.
+/// Maximum duration of a spin.
 pub(super) const LOOK_MAX: Micros = Micros(50);
 
-/// If two readings of the clock during a look-out are further apart than this, another thread or
-/// the host had the core meanwhile.
+/// A larger gap between two clock readings in a spin means that the thread was preempted.
 pub(super) const GAP_MAX: Micros = Micros(15);
 
-/// With more completions between two sleeps, several connections are busy. Their requests are
-/// better collected by a sleep, and then served together.
+/// More completions between two sleeps mean several busy connections, which gain from batching.
 const ONE_BY_ONE_MAX: usize = 3;
 
-/// Number of short sleeps in a row before the first look-out, and the most after failed ones.
+/// Consecutive short sleeps required before a spin: initially, and at most after backoff.
 const SHORT_SLEEPS: std::ops::RangeInclusive<u32> = 16..=256;
 
-/// The end of a look-out.
+/// The result of a spin.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum Look {
     Found,
-    /// Nothing came in time.
     Nothing,
-    /// Somebody else had the core.
     Displaced,
 }
 
 #[derive(Debug)]
 pub(super) struct BusyPoll {
     is_on: bool,
-    /// Completions since the last sleep or look-out.
+    /// Completions since the last sleep or spin.
     collected: usize,
     short_sleeps: u32,
-    /// Number of short sleeps that are needed before the next look-out.
+    /// Short sleeps required before the next spin.
     needed: u32,
 }
 
@@ -58,7 +54,7 @@ impl BusyPoll {
         self.collected += completions;
     }
 
-    /// The thread has nothing to do. True if a look-out is likely to find something.
+    /// Called when the thread is idle. True if a spin is likely to find a completion.
     pub fn is_worth_it(&mut self) -> bool {
         let one_by_one = std::mem::take(&mut self.collected) <= ONE_BY_ONE_MAX;
         if !one_by_one {
@@ -67,7 +63,6 @@ impl BusyPoll {
         self.is_on && self.short_sleeps >= self.needed
     }
 
-    /// The thread slept for this long.
     pub fn slept(&mut self, time: Micros) {
         self.short_sleeps = if time <= LOOK_MAX { self.short_sleeps.saturating_add(1) } else { 0 };
     }
@@ -88,7 +83,7 @@ impl BusyPoll {
 mod tests {
     use super::*;
 
-    /// Goes through a number of waits that would each take `time`. Gives the number of look-outs.
+    /// Simulates `waits` waits of `time` each, and returns the number of spins.
     fn wait(poll: &mut BusyPoll, waits: u32, time: u64, completions: usize, look: Look) -> u32 {
         let mut looks = 0;
         for _ in 0..waits {

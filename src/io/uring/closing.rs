@@ -1,5 +1,5 @@
-//! Closes the files of the ring engine. A file leaves the ring's table of fixed files first, then
-//! its descriptor is closed. If ops still use the file, the last of them closes it.
+//! Closes files in the io_uring engine: first the fixed file slot, then the descriptor. With ops in
+//! flight on the file, the close is deferred until the last one completes.
 
 use std::os::fd::IntoRawFd;
 use std::time::Duration;
@@ -9,8 +9,7 @@ use crate::io::entries::{self, Parts};
 use crate::io::op::{Errno, FileId, Op, Outcome, Tag, Token};
 use crate::io::sys;
 
-/// Time for a peer to take the remaining bytes, if its socket is closed while the kernel still
-/// sends them from our memory.
+/// Time for the peer of a closed socket to acknowledge outstanding zero-copy sends.
 const PEER_PATIENCE: Duration = Duration::from_secs(5);
 
 impl UringIo {
@@ -37,8 +36,7 @@ impl UringIo {
         self.insert_and_push(op, tag, Parts::Closing(raw), entries::close(raw))
     }
 
-    /// Ends an op's hold on a file. Closes the file if `Close` came meanwhile and this was the last
-    /// hold.
+    /// Ends an op's hold on a file, and performs a deferred close after the last hold.
     pub(super) fn release(&mut self, file: FileId) {
         let Some((fd, kind)) = self.files.release(file) else { return };
         self.unfix(file.slot);
@@ -50,14 +48,14 @@ impl UringIo {
         self.counters.punted += 1;
         let raw = fd.into_raw_fd();
         let op = Op::Close { file };
-        // There is room, because the op that held the file has left its slot.
+        // A slot is free, because the op that held the file has just left it.
         let token = self.insert_and_push(op, UNHEARD_TAG, Parts::Closing(raw), entries::close(raw));
         self.slots.get_mut(token).expect("inserted above").unheard = true;
         self.unheard += 1;
     }
 }
 
-/// The result of a close. If the entry was cancelled before it ran, the descriptor is closed here.
+/// The result of a close. If its SQE was cancelled, the descriptor is closed here.
 pub(super) fn closed(raw: i32, result: Result<u32, Errno>) -> Result<Outcome, Errno> {
     match result {
         Err(Errno::ECANCELED) => sys::close(entries::own(raw as u32)),

@@ -1,5 +1,5 @@
-//! Handles the completions of the ring engine. It turns results into [`Outcome`]s, repeats entries
-//! that the kernel could not carry out yet, and waits for all of them when the engine ends.
+//! Handles CQEs: converts results to [`Outcome`]s, retries transient failures, and drains the ring
+//! when the engine is dropped.
 
 use std::os::fd::AsRawFd;
 
@@ -22,8 +22,7 @@ pub(super) fn kind_of(op: &Op) -> Kind {
 }
 
 impl UringIo {
-    /// Starts a read whose pages leave the page cache again. Read-ahead is turned off for it, so
-    /// that only the wanted bytes come in.
+    /// Starts an RWF_DONTCACHE read, with read-ahead disabled.
     pub(super) fn start_read_once(&mut self, file: FileId, op: Op, tag: Tag) -> Token {
         if let Ok(fd) = self.files.fd(file) {
             sys::read_exactly(fd, true);
@@ -31,7 +30,7 @@ impl UringIo {
         self.start_entry(op, tag)
     }
 
-    /// Handles everything that the kernel has finished.
+    /// Handles all ready CQEs and finished worker calls.
     pub(super) fn drain(&mut self) {
         let mut completions = std::mem::take(&mut self.completions);
         self.ring.take(&mut completions);
@@ -59,7 +58,7 @@ impl UringIo {
     }
 
     fn complete_op(&mut self, token: Token, result: Result<u32, Errno>) {
-        // The token of an op that is already done finds nothing.
+        // The token is stale if the op has already completed.
         let Some(slot) = self.slots.get_mut(token) else { return };
         match (&slot.op, result) {
             (Op::Sendfile { .. } | Op::Splice { .. }, Ok(_)) => self.send_pages(token),
@@ -142,7 +141,7 @@ impl UringIo {
             | Parts::Dir(_) => None,
         };
         let n = match (&op, result) {
-            // EALREADY: the op was found, but it is too late to stop it. It will still complete.
+            // EALREADY: the target is already running and will still complete.
             (Op::Cancel { .. }, Err(Errno(libc::EALREADY))) => 0,
             (_, result) => result?,
         };
@@ -169,16 +168,15 @@ impl UringIo {
         })
     }
 
-    /// Waits until the kernel uses none of our memory: cancels all entries and takes every
-    /// completion. Descriptors that still arrive are closed when the table is dropped. Peers that
-    /// do not take what is sent from our memory are cut off.
+    /// Cancels all SQEs and reaps their CQEs, so that the kernel references none of the engine's
+    /// memory. Aborts connections whose zero-copy sends stay unacknowledged.
     pub(super) fn quiesce(&mut self) -> Result<(), Errno> {
         self.do_writes();
         self.queue_receives();
         let begun = sys::now();
         let mut is_cancelled = false;
         while self.kernel_ops > 0 || self.wake_armed || !self.deferred.is_empty() {
-            // A cancel does not free memory that is held until the peer has the bytes.
+            // Cancelling does not release the buffers of a zero-copy send.
             if !is_cancelled || self.wake_armed || self.kernel_ops > self.pins.sends {
                 let all = types::CancelBuilder::any().all();
                 let entry = opcode::AsyncCancel2::new(all).build().user_data(CANCEL_ALL);
@@ -210,17 +208,17 @@ impl UringIo {
     }
 }
 
-/// Time for peers to take what is sent from our memory when the engine ends. Then they are cut off.
+/// Time for peers to acknowledge zero-copy sends when the engine is dropped.
 const LAST_PATIENCE: Micros = Micros(1_000_000);
 
-/// True if the same entry is tried again after this error, without telling the submitter. A flush
-/// never is: after an error, the kernel may have marked its pages clean.
+/// True if the engine retries the op itself after this error. A sync is never retried: the kernel
+/// may have marked its pages clean.
 fn is_repeated(op: &Op, errno: Errno) -> bool {
     match op {
         Op::Recv { .. } | Op::Send { .. } | Op::Accept { .. } => {
             matches!(errno, Errno::EAGAIN | Errno::EINTR | Errno(libc::ENOMEM))
         }
-        // The first attempt is a zero-copy send, and later ones copy.
+        // Only the first attempt is zero-copy; retries copy.
         Op::SendZc { .. } => matches!(
             errno,
             Errno::EAGAIN | Errno::EINTR | Errno(libc::ENOMEM | libc::EOPNOTSUPP | libc::ENOBUFS)

@@ -1,11 +1,11 @@
-//! The order in which the ops of a turn reach the kernel:
+//! The order in which the ops of one event-loop iteration reach the kernel:
 //!
-//! 1. Entries that start work elsewhere: answers, flushes, transfers of the disk.
-//! 2. Buffered writes that this thread does itself.
+//! 1. SQEs that start work elsewhere: sends, syncs, disk transfers.
+//! 2. Buffered writes that run on this thread.
 //! 3. Receives.
 //!
-//! Writes and receives copy bytes on this thread, which can take milliseconds. In this order,
-//! clients and the disk work meanwhile, and do not wait behind those copies.
+//! Writes and receives copy data on this thread, which can take milliseconds. In this order,
+//! clients and the disk work in parallel with those copies.
 
 use io_uring::squeue;
 
@@ -15,7 +15,7 @@ use crate::io::op::{Errno, FileId, Op, Tag, Token};
 use crate::io::sys;
 
 impl UringIo {
-    /// Keeps a receive out of the queue until the kernel is asked for completions.
+    /// Holds a receive back until the engine next fetches CQEs.
     pub(super) fn postpone_receive(&mut self, entry: squeue::Entry) {
         if self.receives.len() == self.receives.capacity() {
             self.queue_receives();
@@ -29,7 +29,7 @@ impl UringIo {
         }
     }
 
-    /// Keeps a buffered write for the end of the turn. Its file stays open until then.
+    /// Defers a buffered write to the end of the iteration, and holds its file open.
     pub(super) fn postpone_write(&mut self, file: FileId, op: Op, tag: Tag) -> Token {
         if let Err(errno) = self.files.fd(file) {
             return self.answer(op, tag, Err(errno));
@@ -53,7 +53,7 @@ impl UringIo {
         }
     }
 
-    /// Submits the queued entries. Postponed receives stay out, and no completions are asked for.
+    /// Submits the queued SQEs, but not the postponed receives, and fetches no CQEs.
     pub(super) fn submit_without_receiving(&mut self) -> Result<(), Errno> {
         self.flush_deferred();
         if !self.ring.has_entries() {

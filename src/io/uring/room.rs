@@ -1,14 +1,12 @@
-//! Calculates how long a ring must be for a number of sockets, and how many sockets fit into a
-//! ring.
+//! Sizes a ring for a number of sockets, and the reverse.
 
 use super::sending::PART_OF_OPS;
 use super::{OWN_ENTRIES, UringIo, UringOptions};
 use crate::io::op::OTHER_OPS_MIN;
 use crate::io::setup::{SetupError, Size};
 
-/// Number of ops that `sockets` can hold at once. Each socket has a receive and a send. There are
-/// also zero-copy sends that were answered while the kernel still reads their memory. These count
-/// twice (see `is_full`), and `Pins` limits them to a part of all ops.
+/// Ops that `sockets` can occupy: a receive and a send each, plus zero-copy sends that await their
+/// notification. Those count twice (see `is_full`), and `Pins` limits their share.
 fn ops_for_sockets(sockets: usize) -> usize {
     let ops = sockets.saturating_mul(2).saturating_add(OTHER_OPS_MIN);
     ops.saturating_mul(PART_OF_OPS).div_ceil(PART_OF_OPS - 2)
@@ -20,9 +18,8 @@ pub(super) fn sockets_for_ops(ops: usize) -> usize {
 }
 
 impl UringIo {
-    /// Makes a ring that is long enough for `sockets` which all wait for their peers. If the kernel
-    /// or `locked_bytes` of memory do not allow that, it is shorter: [`crate::io::Io::sockets_max`]
-    /// says how many sockets it has room for.
+    /// Creates an engine for `sockets` connections. The kernel or `locked_bytes` may force a
+    /// smaller ring; [`crate::io::Io::sockets_max`] gives the actual limit.
     pub fn for_sockets(
         options: UringOptions,
         sockets: usize,

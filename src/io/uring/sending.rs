@@ -1,8 +1,7 @@
-//! The sends of the ring engine that are more than one entry: zero-copy sends, sendfile, and
-//! splices through a pipe.
+//! Sends that take more than one SQE or CQE: zero-copy sends, sendfile and splice.
 //!
-//! After a zero-copy send was answered, the network may still read its memory. That memory is held
-//! here, within limits.
+//! A zero-copy send completes before the kernel releases its buffers. This module keeps them alive
+//! until the notification, within limits.
 
 use super::UringIo;
 use crate::io::buffers::Group;
@@ -10,25 +9,25 @@ use crate::io::entries::{self, Parts};
 use crate::io::op::{Errno, FileId, Op, Outcome, Tag, Token};
 use crate::io::sys;
 
-/// Bytes of one socket that zero-copy sends may hold after their answer. Beyond that, sends copy.
+/// Maximum bytes pinned per socket. Beyond it, sends copy.
 const SOCKET_BYTES_MAX: usize = 4 << 20;
 
-/// Largest send that is treated as the header of a reply, in bytes.
+/// Largest MSG_MORE send that is treated as a response header.
 pub(super) const HEAD_BYTES_MAX: usize = 1 << 10;
 
-/// One op in this many may be a zero-copy send whose memory is still held.
+/// At most one op in this many may be a pinned zero-copy send.
 pub(super) const PART_OF_OPS: usize = 8;
 
-/// Counts the memory that the kernel still reads for zero-copy sends.
+/// Accounts for the memory that zero-copy sends have pinned.
 pub(super) struct Pins {
-    /// Bytes for each socket, by its slot.
+    /// Pinned bytes by socket slot.
     of_sockets: Vec<usize>,
     bytes: usize,
     bytes_max: usize,
-    /// Zero-copy sends whose memory the kernel has not given back yet.
+    /// Zero-copy sends whose notification is outstanding.
     pub sends: usize,
     sends_max: usize,
-    /// Empty groups that are kept for their capacity.
+    /// Empty buffer lists, kept for their capacity.
     spare: Vec<Group>,
 }
 
@@ -70,7 +69,7 @@ impl Pins {
         self.sends -= 1;
     }
 
-    /// Slots of the sockets for which memory is held.
+    /// Slots of the sockets with pinned memory.
     pub fn sockets(&self) -> impl Iterator<Item = u32> {
         let held = (0..).zip(&self.of_sockets);
         held.filter_map(|(slot, bytes)| (*bytes > 0).then_some(slot))
@@ -78,9 +77,8 @@ impl Pins {
 }
 
 impl UringIo {
-    /// Starts a zero-copy send. Its slot holds the memory until the kernel says that it no longer
-    /// reads it. Beyond the limits, or if the kernel refuses (ENOMEM, EOPNOTSUPP), the bytes are
-    /// copied as in any send.
+    /// Starts a zero-copy send. Falls back to a copying send beyond the limits, or if the kernel
+    /// rejects it (ENOMEM, EOPNOTSUPP).
     pub(super) fn start_send_zc(&mut self, op: Op, tag: Tag) -> Token {
         let Op::SendZc { socket, bufs, .. } = &op else { unreachable!("only sends by reference") };
         let (socket, bytes) = (*socket, bufs.len());
@@ -103,8 +101,8 @@ impl UringIo {
         token
     }
 
-    /// Answers a send whose memory the kernel still reads. The op goes back to the submitter. The
-    /// slot stays until the kernel's notice, with references of its own to every chunk.
+    /// Completes a send whose buffers are still pinned. The op returns to the submitter; the slot
+    /// keeps its own references to the buffers until the notification.
     pub(super) fn answer_pinned(&mut self, token: Token, result: Result<u32, Errno>) {
         let mut held = self.pins.spare.pop().unwrap_or_default();
         let slot = self.slots.get_mut(token).expect("answered once");
@@ -121,7 +119,7 @@ impl UringIo {
         self.finish(op, tag, result.map(Outcome::Bytes));
     }
 
-    /// Notes that the kernel no longer reads a send's memory, or that it never began to.
+    /// Releases a send's buffers, which the kernel no longer references.
     pub(super) fn unpin(&mut self, token: Token) {
         let Some(slot) = self.slots.get_mut(token) else { return };
         let Some(bytes) = slot.pinned.take() else { return };
@@ -129,7 +127,7 @@ impl UringIo {
         let socket = *socket;
         self.pins.remove(socket, bytes);
         if !slot.unheard {
-            // The send was not answered yet, so its op still needs the slot.
+            // The send has not completed yet, so its op still needs the slot.
             return;
         }
         let slot = self.slots.remove(token).expect("found above");
@@ -142,18 +140,17 @@ impl UringIo {
         self.release(socket);
     }
 
-    /// A zero-copy send that completed without announcing a notice (`more`) holds no memory.
+    /// A zero-copy send whose CQE lacks IORING_CQE_F_MORE gets no notification: unpin it now.
     pub(super) fn unpin_refused(&mut self, token: Token, more: bool) {
         let slot = self.slots.get(token);
-        // A repeated send copies, and the notice for its first attempt is still to come.
+        // A retry copies, and the notification of the first attempt is still to come.
         if !more && slot.is_some_and(|slot| slot.pinned.is_some() && slot.tries == 0) {
             self.unpin(token);
         }
     }
 
-    /// Sends the header of a reply whose body comes from the file's own pages. This is a system
-    /// call, because an entry would delay the first page by a turn. The socket keeps the header
-    /// back until the pages come.
+    /// Sends the header of a sendfile or splice response as a system call, because an SQE would
+    /// delay the body by one iteration. MSG_MORE corks the header until the body follows.
     pub(super) fn start_head(&mut self, op: Op, tag: Tag) -> Token {
         let Op::Send { socket, bufs, more } = &op else { unreachable!("only sends") };
         let fd = self.files.fd(*socket);
@@ -166,8 +163,8 @@ impl UringIo {
         }
     }
 
-    /// Starts a sendfile or a splice by system calls. If the socket is full, an entry polls until
-    /// it has room. The ring's own splices are slower: it hands each one to a worker thread.
+    /// Starts a sendfile or splice as system calls, with a POLLOUT SQE while the socket is full.
+    /// IORING_OP_SPLICE is slower, because it always runs on an io-wq worker.
     pub(super) fn start_pages(&mut self, op: Op, tag: Tag) -> Token {
         let (Op::Sendfile { socket, file, .. } | Op::Splice { socket, file, .. }) = op else {
             unreachable!("only ops that send a file")
@@ -186,7 +183,7 @@ impl UringIo {
         token
     }
 
-    /// Sends as much as the socket takes: through the op's pipe, or by sendfile(2) if it has none.
+    /// Sends until the socket is full: through the op's pipe, or with sendfile(2) if it has none.
     pub(super) fn send_pages(&mut self, token: Token) {
         let slot = self.slots.get_mut(token).expect("checked by the caller");
         let (Op::Sendfile { socket, file, pos, len } | Op::Splice { socket, file, pos, len }) =

@@ -1,5 +1,4 @@
-//! Enters the kernel at the end of a turn: to submit what is queued, and to wait for a completion
-//! if there is nothing else to do.
+//! Calls io_uring_enter at the end of an event-loop iteration, to submit and, if idle, to wait.
 
 use std::time::Duration;
 
@@ -10,7 +9,7 @@ use crate::io::sys;
 use crate::types::Micros;
 
 impl UringIo {
-    /// Submits all entries, and waits for `min` completions.
+    /// Submits all SQEs and waits for `min` CQEs.
     pub(super) fn enter(&mut self, min: u32, timeout: Option<Duration>) -> Result<(), Errno> {
         self.queue_receives();
         self.flush_deferred();
@@ -24,9 +23,9 @@ impl UringIo {
         !self.deferred.is_empty() || !self.receives.is_empty() || self.ring.has_entries()
     }
 
-    /// Submits what is queued without a sleep. If the caller gets results of direct calls in this
-    /// turn anyway, receives wait for the next one. The answers to those results then leave first,
-    /// and in the same system call.
+    /// Submits without sleeping. If synchronous results are already ready, receives are postponed
+    /// by one iteration, so that the responses to those results leave first, in the same system
+    /// call.
     pub(super) fn submit_soon(&mut self) -> Result<(), Errno> {
         self.held_back = !self.held_back && !self.ready.is_empty();
         if self.held_back {
@@ -62,7 +61,7 @@ impl UringIo {
         entered
     }
 
-    /// Looks for the next completion for a while, and sleeps if none comes.
+    /// Spins for the next CQE, and sleeps if none arrives.
     fn look_out(&mut self, until: Option<Micros>) -> Result<(), Errno> {
         if self.has_unsubmitted() {
             self.enter(0, None)?;

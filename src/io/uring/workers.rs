@@ -1,4 +1,4 @@
-//! Runs calls that have no entry in a ring and take long (syncfs) on a thread of their own.
+//! Runs syncfs(2), which is slow and has no opcode, on a worker thread.
 
 use super::{Slot, UringIo};
 use crate::io::calls::Call;
@@ -19,7 +19,7 @@ impl UringIo {
         token
     }
 
-    /// Takes the results of calls that the worker has finished.
+    /// Completes the ops whose calls have returned.
     pub(super) fn collect_calls(&mut self) {
         while self.called > 0
             && let Some((token, result)) = self.workers.collect()
