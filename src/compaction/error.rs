@@ -18,10 +18,10 @@ pub enum Error {
     NoRoom { path: PathBuf },
     /// The new segments are in use, but some still have their `.swap` names. Recovery completes the
     /// renames; until then, nothing may touch the files.
-    #[error("the new segments get their names at the next start: {0}")]
+    #[error("cannot rename the new segments; the next start will do it: {0}")]
     Unnamed(Box<Error>),
     /// Segments were deleted, the topic's settings changed, or the partition is closing.
-    #[error("the log has changed meanwhile")]
+    #[error("the log changed during the pass")]
     Changed,
     #[error("stopped")]
     Stopped,

@@ -60,7 +60,7 @@ impl Source {
                     let short = usize::try_from(left).unwrap_or(usize::MAX).min(HEADER_LEN);
                     let need = if need <= HEADER_LEN { short } else { need };
                     if have >= need || need as u64 > left || need > BATCH_BYTES_MAX {
-                        return Err(self.damaged(&format!("a batch that claims {need} bytes")));
+                        return Err(self.damaged(&format!("invalid batch length of {need} bytes")));
                     }
                     if need > self.batch_bytes_max {
                         return Err(self.unreadable(TOO_LARGE));
@@ -112,11 +112,7 @@ impl Source {
                 break;
             }
         }
-        if self.window.len() < need {
-            Err(self.damaged(&"the file ends too early"))
-        } else {
-            Ok(())
-        }
+        if self.window.len() < need { Err(self.damaged(&"unexpected end of file")) } else { Ok(()) }
     }
 
     pub fn close<I: Io>(self, b: &mut Blocking<'_, I>) -> Result<(), Error> {

@@ -76,7 +76,7 @@ pub fn survey<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Survey, Erro
             continue;
         }
         let path = dir.join(file.to_string());
-        let len = b.stat(&path).map_err(Error::io("looking at", &path))?.len;
+        let len = b.stat(&path).map_err(Error::io("inspecting", &path))?.len;
         let empty = OldSegment { base: file.offset, len: 0, index_len: 0, time_index_len: 0 };
         let segment = files.entry(file.offset).or_insert(empty);
         match file.kind {

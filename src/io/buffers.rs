@@ -406,7 +406,7 @@ impl Window {
 
 impl std::fmt::Debug for Window {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "Window({} bytes, {} room)", self.len(), self.room())
+        write!(f, "Window({} bytes, {} spare)", self.len(), self.room())
     }
 }
 

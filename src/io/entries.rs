@@ -151,7 +151,7 @@ pub fn by_reference(
         let message: *const libc::msghdr = &vector.0.header;
         return on!(target, |fd| opcode::SendMsgZc::new(fd, message).flags(flags as u32).build());
     }
-    let only = bufs.remaining().next().expect("empty sends are answered at once");
+    let only = bufs.remaining().next().expect("empty sends complete in submit");
     let (at, len) = (only.as_ptr(), len_of(only.len()));
     let index = arena.filter(|arena| arena.contains(only)).map(|_| ARENA);
     on!(target, |fd| opcode::SendZc::new(fd, at, len).flags(flags).buf_index(index).build())
@@ -184,7 +184,7 @@ pub fn on_file(op: &mut Op, parts: &mut Parts, target: Target) -> squeue::Entry 
             on!(target, |fd| opcode::SendMsg::new(fd, message).flags(flags as u32).build())
         }
         (Op::Send { bufs, more, .. } | Op::SendZc { bufs, more, .. }, _) => {
-            let only = bufs.remaining().next().expect("empty sends are answered at once");
+            let only = bufs.remaining().next().expect("empty sends complete in submit");
             let (at, len, flags) = (only.as_ptr(), len_of(only.len()), sys::send_flags(*more));
             on!(target, |fd| opcode::Send::new(fd, at, len).flags(flags).build())
         }
@@ -208,7 +208,7 @@ pub fn on_file(op: &mut Op, parts: &mut Parts, target: Target) -> squeue::Entry 
             on!(target, |fd| entry(opcode::Writev::new(fd, at, count)))
         }
         (Op::Write { pos, bufs, how, .. }, _) => {
-            let only = bufs.remaining().next().expect("empty writes are answered at once");
+            let only = bufs.remaining().next().expect("empty writes complete in submit");
             let (at, len, flags) = (only.as_ptr(), len_of(only.len()), sys::write_flags(*how));
             on!(target, |fd| opcode::Write::new(fd, at, len).offset(*pos).rw_flags(flags).build())
         }

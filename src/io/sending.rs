@@ -94,7 +94,7 @@ impl fmt::Display for Rates {
             write!(f, "{lead}{size} KiB by {} (", best.name())?;
             write!(f, "send {send}, sendfile {sendfile}, splice {splice})")?;
         }
-        write!(f, "; all in MB per second of processor time")
+        write!(f, "; all in MB per CPU second")
     }
 }
 

@@ -154,7 +154,7 @@ pub fn settle<R>(
 /// The reason why a ring could not be created.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum SetupError {
-    #[error("Linux {running} is too old: ringlog uses io_uring from Linux {KERNEL_MIN} on")]
+    #[error("Linux {running} is too old: the io_uring engine needs Linux {KERNEL_MIN} or later")]
     TooOld { running: Version },
     #[error("{why}")]
     Forbidden { why: String },
@@ -167,7 +167,7 @@ pub enum SetupError {
 fn memlock_text(limit: Option<u64>, need: u64) -> String {
     let limit = limit.map_or("unlimited".to_string(), |bytes| format!("{} KiB", bytes >> 10));
     format!(
-        "no memory for a ring: the locked-memory limit is {limit}, shared by all processes of \
+        "no memory for io_uring: the locked-memory limit is {limit}, shared by all processes of \
          this user, and the smallest ring needs {} KiB more. Raise it: shell: ulimit -l \
          unlimited; systemd: LimitMEMLOCK=infinity in the unit; Docker: --ulimit memlock=-1:-1; \
          Kubernetes: LimitMEMLOCK of the node's container runtime, or add the capability \
@@ -181,8 +181,8 @@ pub fn buffers_text(bytes: usize, errno: Errno) -> String {
     let limit = kernel::memlock().soft;
     let limit = limit.map_or("unlimited".to_string(), |bytes| format!("{} KiB", bytes >> 10));
     format!(
-        "direct I/O costs more CPU, because the kernel refused {} KiB of locked memory for \
-         buffers ({errno}); the limit is {limit} (ulimit -l; systemd: LimitMEMLOCK)",
+        "cannot register {} KiB of buffers with io_uring ({errno}), so direct I/O costs more CPU; \
+         raise the locked-memory limit of {limit} (ulimit -l; systemd: LimitMEMLOCK)",
         bytes >> 10
     )
 }

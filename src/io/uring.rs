@@ -230,7 +230,7 @@ impl UringIo {
     /// Registers a pool's arena as a fixed buffer for direct I/O. The error, usually from
     /// RLIMIT_MEMLOCK, is a warning to log: the engine works without the registration.
     pub fn register_arena(&mut self, arena: &Arena) -> Result<(), String> {
-        assert!(self.arena.is_none(), "one arena a ring");
+        assert!(self.arena.is_none(), "one arena per ring");
         // SAFETY: `self.arena` keeps the memory, and is dropped after `self.ring`.
         let registered = unsafe { self.ring.register_buffer(arena.as_ptr(), arena.len()) };
         registered.map_err(|errno| setup::buffers_text(arena.len(), errno))?;

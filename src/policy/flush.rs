@@ -100,12 +100,14 @@ impl FlushPolicy {
                      was acked more than {time} before"
                 )
             }
-            FlushPolicy::Each => "acks after its own flush; a power cut loses nothing".to_string(),
+            FlushPolicy::Each => {
+                "acks after one flush per append; a power cut loses nothing".to_string()
+            }
             FlushPolicy::Group { .. } => {
-                "acks after a shared flush; a power cut loses nothing".to_string()
+                "acks after a group commit; a power cut loses nothing".to_string()
             }
             FlushPolicy::Dsync => {
-                "acks after its own durable write; a power cut loses nothing".to_string()
+                "acks after an RWF_DSYNC write; a power cut loses nothing".to_string()
             }
         }
     }
@@ -152,7 +154,7 @@ const LINGER_MAX: Micros = Micros(1_000_000);
 /// The error for an invalid flush policy.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "{0:?} is no flush policy: use os, interval:10ms, bytes:1MiB, records:1000, \
+    "{0:?} is not a flush policy: use os, interval:10ms, bytes:1MiB, records:1000, \
      records:1000,interval:10ms, each, group, group:50us (at most a second) or dsync"
 )]
 pub struct PolicyError(String);

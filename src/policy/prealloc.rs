@@ -46,11 +46,11 @@ impl Prealloc {
     /// Describes the method, for logs.
     pub fn text(self) -> &'static str {
         match self {
-            Prealloc::Auto { .. } => "zeros or not (by the load)",
+            Prealloc::Auto { .. } => "zero-fill, depending on the load",
             Prealloc::None => "nothing",
-            Prealloc::Fallocate => "reserved blocks",
-            Prealloc::Zero => "zeros",
-            Prealloc::Recycle => "zeros in files that retention took away",
+            Prealloc::Fallocate => "fallocate",
+            Prealloc::Zero => "zero-fill",
+            Prealloc::Recycle => "zero-fill in recycled segment files",
         }
     }
 }

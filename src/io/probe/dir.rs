@@ -89,7 +89,7 @@ impl DirFacts {
     /// overwrites change no metadata and a sync reaches a device.
     pub(crate) fn suits_journal(&self) -> Verdict {
         let (holds, why) = match self.fs.as_str() {
-            _ if !self.durable.holds => (false, "a flush is not durable here".to_owned()),
+            _ if !self.durable.holds => (false, "fdatasync is not durable here".to_owned()),
             _ if self.copies_on_write => (false, format!("{} copies on write", self.fs)),
             fs if fs == "xfs" || journal::is_ext4(fs) => {
                 (true, format!("{fs} overwrites in place"))
@@ -148,23 +148,23 @@ fn durable(mount: &Mount, forgets_lengths: bool) -> Verdict {
             no(format!("{fs} keeps files in memory: a power cut or restart loses all of them"))
         }
         "overlay" if has("volatile") => {
-            no("overlay is mounted with 'volatile': it ignores every flush".to_string())
+            no("overlay is mounted with 'volatile': it ignores fdatasync".to_string())
         }
         "nfs" | "nfs4" | "cifs" | "smb3" | "smbfs" | "ceph" | "9p" | "afs" | "glusterfs"
         | "virtiofs" | "fuseblk" => no(format!(
-            "{fs} is a network or shared file system: only the other side knows whether a flush \
-             reaches a disk"
+            "{fs} is a network or shared file system: whether fdatasync reaches a disk depends \
+             on its server"
         )),
         _ if fs == "fuse" || fs.starts_with("fuse.") => {
-            no(format!("{fs} runs in user space: only that program knows whether a flush works"))
+            no(format!("{fs} runs in user space: whether fdatasync works depends on its daemon"))
         }
         _ if has("nobarrier") || has("barrier=0") => {
             no("mounted without barriers: the device's cache is never flushed".to_string())
         }
         _ if has("ro") => no("mounted read-only".to_string()),
         _ if forgets_lengths => no(format!(
-            "this {fs} has no journal, and before Linux 7.0 (6.18.21, 6.12.80, 6.6.131) a flush \
-             may not save the new length of a file"
+            "this {fs} has no journal, and before Linux 7.0 (6.18.21, 6.12.80, 6.6.131) fdatasync \
+             may not persist the length of a file"
         )),
         "overlay" => Verdict {
             holds: true,
@@ -277,11 +277,11 @@ fn inline_writes(dir: &Path, fs: &str) -> InlineWrites {
     // Uses a new thread, because io-wq workers are named after the submitting thread.
     let tried = std::thread::scope(|scope| scope.spawn(|| try_inline(&dir)).join());
     match (tried, by_name) {
-        (Ok(Ok(false)), _) => verdict(true, "tried: no worker thread was needed"),
-        (Ok(Ok(true)), true) => verdict(true, "known: only timestamps need a worker thread"),
-        (Ok(Ok(true)), false) => verdict(false, "tried: the ring needs a worker thread"),
-        (_, true) => verdict(true, "not tried; this file system is known to need no worker thread"),
-        (_, false) => verdict(false, "not tried; this file system may need a worker thread"),
+        (Ok(Ok(false)), _) => verdict(true, "tested: io_uring needed no worker thread"),
+        (Ok(Ok(true)), true) => verdict(true, "known: only mtime updates need a worker thread"),
+        (Ok(Ok(true)), false) => verdict(false, "tested: io_uring needs a worker thread"),
+        (_, true) => verdict(true, "not tested; this file system needs no worker thread"),
+        (_, false) => verdict(false, "not tested; this file system may need a worker thread"),
     }
 }
 

@@ -37,8 +37,8 @@ pub struct FlushCosts {
 impl fmt::Display for FlushCosts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let FlushCosts { dsync_us, fdatasync_us } = self;
-        write!(f, "{TOGETHER} writes are durable after {dsync_us} us if each is so by itself, ")?;
-        write!(f, "and after {fdatasync_us} us if they share a flush")
+        write!(f, "{TOGETHER} writes are durable after {dsync_us} us with RWF_DSYNC, ")?;
+        write!(f, "and after {fdatasync_us} us with one fdatasync")
     }
 }
 

@@ -57,7 +57,7 @@ pub fn table(engine: EngineKind, features: &Features, dir: &DirFacts) -> Vec<OpP
 }
 
 fn on_ring(features: &Features, dir: &DirFacts) -> Vec<OpPath> {
-    let worker = "the kernel always hands it to a worker thread";
+    let worker = "always runs on an io-wq worker";
     let write = match dir.inline_writes.inline {
         true => row("write, buffered", Path::RingInline, &dir.inline_writes.why),
         false => {
@@ -65,31 +65,27 @@ fn on_ring(features: &Features, dir: &DirFacts) -> Vec<OpPath> {
         }
     };
     let direct = match dir.direct.works {
-        true => row("write, direct", Path::RingInline, "extending the file takes a worker"),
-        false => row("write, direct", Path::Direct, format!("not here: {}", dir.direct.why)),
+        true => row("write, direct", Path::RingInline, "extending the file needs an io-wq worker"),
+        false => row("write, direct", Path::Direct, format!("unavailable: {}", dir.direct.why)),
     };
     let truncate = match features.has_opcode("FTRUNCATE") {
         true => row("truncate", Path::RingWorker, worker),
-        false => row("truncate", Path::Direct, "the ring can do this only since Linux 6.9"),
+        false => row("truncate", Path::Direct, "the opcode needs Linux 6.9"),
     };
     vec![
-        row("accept", Path::RingInline, "the ring itself waits for a connection"),
-        row("receive, send", Path::RingInline, "the ring itself waits until the socket is ready"),
-        row("sendfile", Path::Direct, "the ring only waits while the socket is full"),
-        row("splice", Path::Direct, "the ring would hand it to a worker thread"),
-        row("read", Path::RingInline, "the ring itself waits for the disk"),
+        row("accept", Path::RingInline, "io_uring polls the listener"),
+        row("receive, send", Path::RingInline, "io_uring polls the socket"),
+        row("sendfile", Path::Direct, "io_uring only polls a full socket"),
+        row("splice", Path::Direct, "the opcode would run on an io-wq worker"),
+        row("read", Path::RingInline, "asynchronous on a page cache miss"),
         row("read ahead", Path::RingWorker, worker),
         write,
         direct,
         row("flush (fdatasync)", Path::RingWorker, worker),
-        row(
-            "journal commit",
-            Path::RingInline,
-            "a direct write with RWF_DSYNC into written blocks",
-        ),
-        row("flush of many (syncfs)", Path::Pool, "the ring cannot do this"),
+        row("journal commit", Path::RingInline, "an O_DIRECT overwrite with RWF_DSYNC"),
+        row("flush of many (syncfs)", Path::Pool, "io_uring has no such opcode"),
         row("start write-back", Path::RingWorker, worker),
-        row("open, existing", Path::RingInline, "if its name is cached; otherwise a worker"),
+        row("open, existing", Path::RingInline, "on a dentry cache hit; otherwise an io-wq worker"),
         row("open, creating", Path::RingWorker, worker),
         row("close, file", Path::RingWorker, "closing a deleted file may take long"),
         row("close, socket", Path::Direct, "a short call"),
@@ -98,27 +94,27 @@ fn on_ring(features: &Features, dir: &DirFacts) -> Vec<OpPath> {
         row("rename, unlink, mkdir", Path::RingWorker, worker),
         row("sync directory", Path::RingWorker, worker),
         row("stat", Path::RingWorker, worker),
-        row("list, file length", Path::Direct, "the ring cannot do this"),
+        row("list, file length", Path::Direct, "io_uring has no such opcode"),
         row("timeout", Path::Timer, "all timeouts share one wait"),
     ]
 }
 
 fn on_system_calls() -> Vec<OpPath> {
-    let blocks = "it may take long, so a few threads do it";
+    let blocks = "may block, so a worker thread runs it";
     vec![
         row("accept", Path::Epoll, "tried at once, and again when the socket is ready"),
         row("receive, send", Path::Epoll, "tried at once, and again when the socket is ready"),
         row("sendfile", Path::Epoll, "tried at once, and again when the socket is ready"),
         row("splice", Path::Epoll, "two calls, tried again when the socket is ready"),
-        row("read", Path::Direct, "a thread of the pool reads what is not cached"),
+        row("read", Path::Direct, "a worker thread handles page cache misses"),
         row("read ahead", Path::Pool, blocks),
-        row("write, buffered", Path::Direct, "may wait while the kernel slows writers down"),
-        row("write, direct", Path::Direct, "waits for the device"),
+        row("write, buffered", Path::Direct, "may block on dirty page throttling"),
+        row("write, direct", Path::Direct, "blocks on the device"),
         row("flush (fdatasync)", Path::Pool, blocks),
         row("journal commit", Path::Pool, blocks),
         row("flush of many (syncfs)", Path::Pool, blocks),
         row("start write-back", Path::Pool, blocks),
-        row("open, existing", Path::Direct, "a short call if its name is cached"),
+        row("open, existing", Path::Direct, "a short call on a dentry cache hit"),
         row("open, creating", Path::Pool, blocks),
         row("close, file", Path::Pool, "closing a deleted file may take long"),
         row("close, socket", Path::Direct, "a short call"),

@@ -20,7 +20,7 @@ pub fn render(report: &Report) -> String {
         out.push('\n');
         directory(&mut out, dir);
         if let Some(rates) = &report.sending {
-            line(&mut out, "replies leave", &rates.to_string());
+            line(&mut out, "send paths", &rates.to_string());
         }
         out.push('\n');
     }
@@ -38,11 +38,11 @@ fn kernel(out: &mut String, features: &Features) {
         Some(why) => line(out, "io_uring", &format!("refused: {why}")),
     }
     if ring.refused.is_none() {
-        line(out, "set-up flags", &ring.flags.join(" "));
+        line(out, "setup flags", &ring.flags.join(" "));
         let yes_no = |yes| if yes { "yes" } else { "no" };
         line(out, "fixed files", yes_no(ring.fixed_files));
         line(out, "registered ring", yes_no(ring.registered_ring));
-        line(out, "operations", &ring.opcodes.join(" "));
+        line(out, "opcodes", &ring.opcodes.join(" "));
         if !ring.opcodes_missing.is_empty() {
             line(out, "not supported", &ring.opcodes_missing.join(" "));
         }
@@ -61,7 +61,7 @@ fn directory(out: &mut String, dir: &DirFacts) {
     if let Some(has_journal) = dir.has_journal {
         line(out, "ext4 journal", if has_journal { "yes" } else { "none" });
     }
-    let holds = if dir.durable.holds { "can hold" } else { "CANNOT HOLD" };
+    let holds = if dir.durable.holds { "yes" } else { "NOT GUARANTEED" };
     line(out, "durable", &format!("{holds}: {}", dir.durable.why));
     let works = if dir.direct.works { "works" } else { "does not work" };
     line(out, "direct I/O", &format!("{works}: {}", dir.direct.why));
@@ -72,7 +72,7 @@ fn directory(out: &mut String, dir: &DirFacts) {
     let method = if journal.holds { "journal for several partitions" } else { "fdatasync" };
     line(out, "flush method", &format!("{method}: {}", journal.why));
     if dir.copies_on_write {
-        line(out, "zero-fill", "of no use: this file system copies on write");
+        line(out, "zero-fill", "no gain on a copy-on-write file system");
     }
     match &dir.device {
         Some(disk) => device(out, disk),

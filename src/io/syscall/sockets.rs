@@ -106,7 +106,7 @@ impl SyscallIo {
         };
         let state = &self.sockets[file.slot as usize];
         let alone = state.readers.is_empty();
-        assert!(alone || wanted == Kind::Listener, "one receive in flight a socket");
+        assert!(alone || wanted == Kind::Listener, "one receive in flight per socket");
         if alone && state.readable {
             match self.attempt_through_signals(&mut op) {
                 Err(Errno::EAGAIN) => self.sockets[file.slot as usize].readable = false,
@@ -125,7 +125,7 @@ impl SyscallIo {
             None => return ANSWERED,
         };
         let state = &self.sockets[socket.slot as usize];
-        assert!(state.writer.is_none(), "one send in flight a socket");
+        assert!(state.writer.is_none(), "one send in flight per socket");
         if state.writable {
             match self.attempt_through_signals(&mut op) {
                 Err(Errno::EAGAIN) => self.sockets[socket.slot as usize].writable = false,

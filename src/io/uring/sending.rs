@@ -80,7 +80,7 @@ impl UringIo {
     /// Starts a zero-copy send. Falls back to a copying send beyond the limits, or if the kernel
     /// rejects it (ENOMEM, EOPNOTSUPP).
     pub(super) fn start_send_zc(&mut self, op: Op, tag: Tag) -> Token {
-        let Op::SendZc { socket, bufs, .. } = &op else { unreachable!("only sends by reference") };
+        let Op::SendZc { socket, bufs, .. } = &op else { unreachable!("only zero-copy sends") };
         let (socket, bytes) = (*socket, bufs.len());
         if bytes == 0 || !self.has_send_zc || !self.pins.have_room(socket) {
             return self.start_entry(op, tag);
