@@ -108,7 +108,7 @@ pub fn relative_offset(base_offset: i64, offset: i64) -> Option<u32> {
 pub enum IndexFault {
     #[error("its length of {len} bytes is not a multiple of {entry_len}, the length of an entry")]
     Length { len: usize, entry_len: usize },
-    #[error("entry {entry} does not lie behind the one before it")]
+    #[error("entry {entry} is out of order")]
     Order { entry: usize },
     #[error("entry {entry} points beyond the log's {log_len} bytes")]
     BeyondLog { entry: usize, log_len: u64 },

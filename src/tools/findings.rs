@@ -123,7 +123,7 @@ impl Kind {
     pub fn next_step(self, dir: &str) -> String {
         match self {
             Kind::TornTail => {
-                "if a server is running here, a batch may just be on its way: run this again; if \
+                "if a server is running here, it may be writing this batch: run this again; if \
                  not, start the server, then see `ringlog cuts list`"
                     .to_owned()
             }
@@ -144,12 +144,12 @@ impl Kind {
                 "none: the server repairs this when it starts after an unclean stop".to_owned()
             }
             Kind::Metadata => {
-                "put a sound copy in its place, or remove it: ringlog then writes a new one when \
+                "put a valid copy in its place, or remove it: ringlog then writes a new one when \
                  it starts"
                     .to_owned()
             }
             Kind::Checkpoint | Kind::OwnFile => {
-                "put a sound copy in its place; if there is none, start the server: its error says \
+                "put a valid copy in its place; if there is none, start the server: its error says \
                  what else to do, and what that costs"
                     .to_owned()
             }

@@ -123,7 +123,7 @@ fn scan_headers(
     while pos < log.size()? {
         headers += 1;
         let Some(header) = header_at(log, pos)? else {
-            end = "bytes that are no batch";
+            end = "an invalid batch";
             break;
         };
         if header.last_offset() >= target {

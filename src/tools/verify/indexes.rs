@@ -250,7 +250,7 @@ impl Aborted {
         for (number, entry) in txn_index::entries(&bytes).enumerate() {
             match entry {
                 Ok(entry) if entries.last().is_some_and(|l| l.last_offset >= entry.last_offset) => {
-                    faults.push(format!("entry {number} does not lie behind the one before it"));
+                    faults.push(format!("entry {number} is out of order"));
                 }
                 Ok(entry) => entries.push(entry),
                 Err(error) => faults.push(format!("entry {number}: {error}")),

@@ -118,7 +118,7 @@ fn data_dir(dir: &Path, watch: &mut dyn Watch) -> io::Result<()> {
                 MetaProperties::parse(bytes).map(drop).map_err(|error| error.to_string())
             });
         } else if name.starts_with(TRIAL) {
-            let text = "left over from a test of the disk; harmless, the next start removes it";
+            let text = "left over from a disk probe; harmless, the next start removes it";
             watch.note(&path, text.to_owned());
         } else if NodeFile::parse(&name) == Some(NodeFile::Bootstrap) {
             batches(&path, watch);

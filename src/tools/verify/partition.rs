@@ -92,7 +92,7 @@ fn names(listing: &Listing, watch: &mut dyn Watch) {
     for (path, _) in &listing.deleted {
         let is_prepared = path.ends_with(deleted_name(i64::MAX, FileKind::Log));
         let text = match is_prepared {
-            true => "prepared for the next segment",
+            true => "preallocated for the next segment",
             false => "deleted; its space will soon be free",
         };
         watch.note(path, text.to_owned());

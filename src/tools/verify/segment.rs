@@ -206,7 +206,7 @@ impl Check<'_> {
 
     fn damage(&mut self, pending: &Pending, next: Option<i64>) {
         let bytes = pending.end_pos - pending.pos;
-        let fault = format!("{bytes} bytes are not a sound batch: {}", pending.why);
+        let fault = format!("{bytes} bytes are not a valid batch: {}", pending.why);
         let finding = Finding::new(Kind::Damage, &self.path, fault).at(pending.pos);
         self.watch.finding(finding.offsets(pending.first, next));
     }
@@ -226,10 +226,10 @@ impl Check<'_> {
             return self.damage(&pending, self.place.next_base);
         }
         if pending.zeros {
-            let text = format!("{bytes} bytes of zeros, prepared for later batches");
+            let text = format!("{bytes} bytes of zeros, preallocated for later batches");
             return self.watch.note(&self.path, text);
         }
-        let fault = format!("the last {bytes} bytes are not a sound batch: {}", pending.why);
+        let fault = format!("the last {bytes} bytes are not a valid batch: {}", pending.why);
         let finding = Finding::new(Kind::TornTail, &self.path, fault).at(pending.pos);
         self.watch.finding(finding.offsets(pending.first, None));
     }
