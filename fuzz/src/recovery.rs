@@ -26,7 +26,7 @@ struct ServedBatch {
     bytes: Vec<u8>,
 }
 
-/// The first three bytes of an input, which stand before the files. [`pack`] makes such an input.
+/// The three bytes that precede the files in an input. [`pack`] builds such an input.
 pub struct Head {
     /// Bit 0 means that the server was stopped cleanly, bit 1 that wrong CRCs are corrected first,
     /// and bit 2 that segments are small.
@@ -235,8 +235,7 @@ fn served(driver: &mut Driver) -> Served {
     served
 }
 
-/// Reads the batch that holds this offset, or the next one behind it. If there is none, returns the
-/// log's answer.
+/// Reads the batch at or after this offset, or else returns the lookup's result.
 fn first_at(driver: &mut Driver, at: Offset) -> Result<ServedBatch, Located> {
     let range = match driver.locate(at, FETCH_BYTES).expect("no power cut") {
         Located::Range(range) => range,

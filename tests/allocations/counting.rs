@@ -1,5 +1,4 @@
-//! An allocator that counts how many bytes the calling thread holds and how often it asks for more.
-//! It counts only in test programs that declare this module.
+//! A global allocator that counts the calling thread's live bytes and allocations.
 
 #![expect(unsafe_code, reason = "an allocator that counts cannot be written without")]
 
@@ -42,7 +41,7 @@ unsafe impl GlobalAlloc for Counting {
 #[global_allocator]
 static ALLOCATOR: Counting = Counting;
 
-/// Memory that a piece of work asked of the allocator.
+/// The allocations of a measured closure.
 pub struct Asked {
     /// The most bytes held at one time, beyond what was held before the work began.
     pub peak_bytes: isize,

@@ -117,7 +117,7 @@ fn an_uncompressed_batch_is_checked_without_an_allocation() {
 }
 
 /// A record that declares the greatest possible length for itself and for its value, so that
-/// reading it goes on to the end of the data.
+/// reading it continues to the end of the data.
 const ENDLESS: [u8; 14] = [0xfe, 0xff, 0xff, 0xff, 0x0f, 0, 0, 0, 1, 0xfe, 0xff, 0xff, 0xff, 0x0f];
 
 /// At most a megabyte that expands to very much: one endless record of zeros. With gzip and zstd it
@@ -159,9 +159,9 @@ fn batches_that_expand_too_much_are_refused_in_bounded_memory() {
     }
 }
 
-/// A broker may have stored such a batch. `dump` then stops at its limit, and a lookup by time goes
-/// on after the batch. One record is held whole, so memory grows up to the limit: 256 MiB for
-/// `dump`, 64 MiB for a lookup. A vector that doubles its size takes up to three times as much.
+/// A broker may have stored such a batch. `dump` then stops at its limit, and a lookup by time
+/// continues after the batch. One record is held whole, so memory grows up to the limit: 256 MiB
+/// for `dump`, 64 MiB for a lookup. A vector that doubles its size takes up to three times as much.
 #[test]
 fn stored_batches_that_expand_too_much_cost_bounded_memory() {
     for codec in [Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd] {

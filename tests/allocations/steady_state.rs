@@ -44,7 +44,7 @@ fn round(driver: &mut Driver, hands: &mut Hands) {
 /// This is a single test, because all tests of a process share one count.
 #[test]
 fn nothing_is_allocated_in_the_steady_state() {
-    // An index entry for each batch would make a vector grow now and then. So index entries are
+    // An index entry for each batch would make a vector grow occasionally. So index entries are
     // rare here, as in real logs.
     let buffered = LogConfig { index_interval_bytes: 1 << 30, ..LogConfig::default() };
     let flush = "dsync".parse().unwrap();

@@ -1,5 +1,5 @@
-//! A topic whose partitions lie on two disks, one of which is away: commands go on with the
-//! partitions that are there, and say which are missing.
+//! A topic on two disks, one of them offline: commands continue with the available partitions, and
+//! name the missing ones.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::PathBuf;
@@ -103,8 +103,8 @@ fn lines_without_a_key_go_to_the_partitions_that_take_them() {
     assert_eq!(read.lines().count(), 3200);
 }
 
-/// Records with equal keys must stay in one partition. So the run ends at the first key whose
-/// partition is away, and prints the command that goes on later.
+/// Equal keys must stay in one partition. So the run stops at the first key whose partition is
+/// offline, and prints the command to resume.
 #[test]
 fn a_key_whose_partition_is_away_ends_the_run_and_says_how_to_go_on() {
     let mut disks = TwoDisks::without_the_second();

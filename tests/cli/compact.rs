@@ -1,4 +1,4 @@
-//! `ringlog compact --dry-run`: foretells what a broker's cleaner has left of the same logs.
+//! `ringlog compact --dry-run` predicts the result of a broker's cleaner on the same logs.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -47,7 +47,7 @@ fn a_dry_run_foretells_the_bytes_and_the_fate_of_each_record() {
             })
             .map(|entry| entry.metadata().expect("a file").len())
             .sum();
-        // Some times are stored as the distance to a deadline, which depends on today's date.
+        // Some timestamps are stored relative to the delete horizon, which depends on today's date.
         let foretold = told["bytes_left"].as_u64().expect("a number");
         assert!(foretold.abs_diff(left) <= 16, "{topic}: {left} bytes are left; {told}");
         assert!(told["bytes"].as_u64() > Some(left), "{topic}: {told}");

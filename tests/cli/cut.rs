@@ -1,4 +1,4 @@
-//! A reader at the command line, and a log that lost records while it was read.
+//! `ringlog consume` on a log that is truncated or damaged while it is read.
 
 use std::io::{BufRead, BufReader, Read};
 use std::process::Stdio;
@@ -26,13 +26,12 @@ fn ten_batches() -> (Server, u64) {
 }
 
 /// After the crash the file is shorter, as if the power had gone before its end was flushed. A
-/// reader that follows the log across the restart says what is lost and ends. If it went on, it
+/// reader that follows the log across the restart says what is lost and ends. If it continued, it
 /// would skip new records that have taken the lost offsets.
 #[test]
 fn a_reader_that_follows_says_which_records_a_crash_took() {
     let (mut server, kept) = ten_batches();
-    // Under a policy that flushes first, readers see only records that no crash can take. So the
-    // topic gets another one.
+    // Under a durable policy, readers never see records that a crash can lose, so use another one.
     server.ok(&["topic", "alter", "t", "--config", "flush.policy=os"]);
     let mut reading = server
         .command(&["consume", "t", "--follow"])

@@ -1,4 +1,4 @@
-//! `ringlog explore`: the picture of a partition, and lookups compared with the batches themselves.
+//! `ringlog explore`: the partition summary, and lookups compared with the batches.
 
 use std::fs;
 use std::path::Path;

@@ -1,5 +1,4 @@
-//! A command that is interrupted says how far it got, and prints the command that goes on from
-//! there.
+//! An interrupted command reports its progress, and prints the command to resume.
 
 use std::io::{Read, Write};
 use std::os::unix::process::ExitStatusExt;
@@ -57,7 +56,7 @@ fn an_interrupted_producer_sends_what_it_has_read_and_says_how_to_go_on() {
 }
 
 /// The server is gone, and the producer keeps trying to reach it. A second signal ends it at once,
-/// and it still says how to go on.
+/// and it still says how to continue.
 #[test]
 fn a_second_signal_ends_a_producer_that_waits_for_its_server() {
     let mut server = Server::start();

@@ -1,4 +1,4 @@
-//! A producer whose server is killed goes on where the log ends, or says from which line to go on.
+//! A producer whose server is killed resumes at the log end, or reports the line to resume from.
 
 use std::io::Write;
 use std::process::{Child, Stdio};

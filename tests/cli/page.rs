@@ -1,4 +1,4 @@
-//! `ringlog explore --html`: what is on the page. Browsers draw it from the data inside.
+//! `ringlog explore --html`: the data embedded in the page.
 
 use std::fs;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! Commands whose output nobody reads any more, as when `head` has enough or a pager was left.
+//! Commands whose output pipe is closed early (EPIPE), as by `head` or a pager.
 
 use std::process::{Command, Stdio};
 

@@ -185,7 +185,7 @@ fn each_fault_is_reported_with_its_effect_and_next_step() {
 /// If a file keeps the server from starting, `verify` says so first.
 #[test]
 fn verify_finds_what_keeps_the_server_from_starting() {
-    // Other checkpoints are left out: after a clean stop, the server makes them anew.
+    // Other checkpoints are left out: after a clean stop, the server regenerates them.
     let names = [
         "log-start-offset-checkpoint",
         "meta.properties",

@@ -1,6 +1,6 @@
-//! Crash tests with idempotent producers: the same random run is stopped after every single step,
-//! and the producers send again what was not acked. Each record is in the log exactly once, and
-//! those of a producer are in order, wherever and however often the run was stopped.
+//! Crash tests with idempotent producers. A seeded run is crashed after every step, and the
+//! producers resend their unacked batches. Each record must be in the log exactly once, in its
+//! producer's order.
 //!
 //! `RINGLOG_SEED=n` replays one seed.
 
@@ -18,8 +18,7 @@ const PIPELINE: usize = 8;
 /// A producer on another machine, which does not crash.
 struct Sender {
     id: i64,
-    /// The first sequence number. For one producer, the numbers pass their greatest value and begin
-    /// again at 0.
+    /// The first sequence number. One producer starts near the wrap-around.
     begin: i32,
     acked: usize,
     /// Batches sent since the last start, in order. `None` if the server has said that the batch is
@@ -32,8 +31,7 @@ impl Sender {
         let values: Vec<String> =
             (0..2).map(|record| format!("{} {}", self.id, 2 * number + record)).collect();
         let values: Vec<&[u8]> = values.iter().map(|value| value.as_bytes()).collect();
-        // The records have old times, as those of an archive have. The producer must not count as
-        // silent for that.
+        // Old timestamps, as in a backfill, must not expire the producer.
         sequenced(self.id, 0, self.sequence(number), &values, 1000)
     }
 

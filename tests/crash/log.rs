@@ -1,11 +1,10 @@
-//! Crash tests of a log: the same random work is stopped after every single step of the simulated
-//! machine. Then the log is recovered from what is left, and checked.
+//! Crash tests of one log. A seeded workload is crashed after every step of the simulated machine,
+//! and the log is then recovered and checked.
 //!
-//! Under each policy, nothing that was acked as durable is lost. Nothing is served twice, or
-//! without having been sent. Readers of a policy that flushes first never see a record that
-//! vanishes. A policy with a bound loses no more than that. The log takes new records, and a clean
-//! restart agrees with it. `RINGLOG_SEED=n` replays one seed, and `scripts/crash_sweep.sh` tries
-//! new ones.
+//! Under every policy, no durably acked record is lost, and none is duplicated or invented. Under a
+//! durable policy, no record that a reader saw is lost. A bounded policy loses at most its bound.
+//! The recovered log accepts appends and survives a clean restart. `RINGLOG_SEED=n` replays one
+//! seed, and `scripts/crash_sweep.sh` tries new ones.
 
 use std::path::Path;
 
@@ -25,7 +24,7 @@ use ringlog::types::{AckLevel, Micros};
 /// The time of the record at offset 0, in milliseconds. The time of record n is n more.
 const FIRST_TIME: i64 = 1000;
 
-/// The ways to stop the machine or the process.
+/// The kinds of crash.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 enum Cut {
     Power,
@@ -50,10 +49,10 @@ struct Plan {
     /// True if the server has recorded how many bytes may be unflushed, and these are fewer than a
     /// segment's.
     window: bool,
-    /// The way in which space is prepared ahead of the records, whether writes go past the page
-    /// cache, and the flush method. Records are larger if this is set.
+    /// The preallocation method, whether to use O_DIRECT, and the flush method. If set, records are
+    /// larger.
     ahead: Option<(Prealloc, bool, FlushMethod)>,
-    /// True if the log changes the way in which it writes again and again.
+    /// True if the log keeps switching its write method.
     changes_way: bool,
     /// True if the topic's settings change between appends, and every start has others.
     alters: bool,
@@ -80,7 +79,7 @@ impl Plan {
         self.ahead.is_some_and(|(prealloc, ..)| prealloc == Prealloc::Recycle)
     }
 
-    /// A retired file takes a while until a new segment uses it.
+    /// Recycling needs more rounds, until a new segment reuses a deleted file.
     fn rounds(&self) -> u32 {
         if self.recycles() { 20 } else { 6 }
     }
@@ -168,11 +167,11 @@ fn altered(config: LogConfig, dice: &mut Prng) -> LogConfig {
     }
 }
 
-/// Everything that clients know of the log.
+/// The model: everything that clients have observed of the log.
 #[derive(Clone, Debug, Default)]
 struct History {
     created: bool,
-    /// The values by offset, as they were last given out.
+    /// The value last assigned to each offset.
     values: Vec<Vec<u8>>,
     /// The length of the log up to the end of each value, in bytes.
     bytes: Vec<u64>,
@@ -181,7 +180,7 @@ struct History {
     acked: i64,
     /// Acks at the policy's own level: the end offset, and the time.
     policy_acks: Vec<(i64, Micros)>,
-    /// The highest offset that readers saw while the policy promised that it stays.
+    /// The highest offset that readers saw under a durable policy.
     visible: i64,
     epoch: i32,
     /// The log start after the last acked deletion of records, and the highest one that was ever
@@ -190,12 +189,12 @@ struct History {
     start_max: i64,
     /// True if an append or a flush was refused or failed.
     failed: bool,
-    /// Number of segments in files that retention had taken away before.
+    /// Number of segments that reuse a recycled file.
     recycled: u64,
 }
 
 impl History {
-    /// Forgets all offsets from `end` on, as if they had never been given out.
+    /// Forgets all offsets from `end` on.
     fn truncate(&mut self, end: i64) {
         self.values.truncate(end as usize);
         self.bytes.truncate(end as usize);
@@ -203,7 +202,7 @@ impl History {
         self.acked = self.acked.min(end);
     }
 
-    /// Notes all new acks. Fails if one says that the partition has failed.
+    /// Records the new acks. Fails if one reports a failed partition.
     fn note(&mut self, driver: &mut Driver, promises: bool) -> Result<(), Stopped> {
         for ack in driver.acks.drain(..) {
             if ack.result.is_err() {
@@ -242,7 +241,7 @@ fn live(world: &World, plan: &Plan, seed: u64, history: &mut History) -> Result<
     for part in 0..2 {
         let mut driver = plan.start(world, config.clone()).map_err(|_| Stopped)?;
         if plan.alters {
-            // Without a checkpoint, recovery knows only today's settings of the log.
+            // Without a checkpoint, recovery knows only the log's current settings.
             driver.checkpoint()?;
         }
         append_some(&mut driver, plan, &mut dice, history, config.flush)?;
@@ -468,8 +467,7 @@ fn check_times(driver: &mut Driver, (start, end): (i64, i64), what: &str) {
     assert_eq!(driver.by_time(When::Max).unwrap(), newest, "{what}: the newest");
 }
 
-/// There is no file of a segment that is gone and none that waits to be removed, and every snapshot
-/// can be read.
+/// Checks that no file of a deleted segment remains, and that every snapshot parses.
 fn check_names(driver: &Driver, what: &str) {
     let names = driver.world.list(log_dir());
     let files: Vec<SegmentFile> =
@@ -492,7 +490,7 @@ fn check_names(driver: &Driver, what: &str) {
     }
 }
 
-/// The lost records with an ack at the policy's own level are no more than the policy allows.
+/// Checks that the loss of records acked at the policy's level is within the policy's bound.
 fn check_bound(plan: &Plan, history: &History, end: i64, what: &str) {
     if plan.then.is_some() {
         return;
@@ -517,7 +515,7 @@ fn check_bound(plan: &Plan, history: &History, end: i64, what: &str) {
     }
 }
 
-/// The log takes new records, and two clean restarts agree with it.
+/// Checks that the log accepts appends and survives two clean restarts.
 fn go_on(mut driver: Driver, plan: &Plan, history: &mut History, what: &str) {
     let world = driver.world.clone();
     for i in 0..3 {
@@ -543,7 +541,7 @@ fn go_on(mut driver: Driver, plan: &Plan, history: &mut History, what: &str) {
     }
 }
 
-/// Stops the same work after each of its steps. Returns the number of steps.
+/// Crashes the same workload after each of its steps. Returns the number of steps.
 fn sweep(plan: &Plan, seed: u64) -> usize {
     let mut ready_bytes = 0;
     let steps = {
@@ -615,8 +613,8 @@ fn sweep_all(plans: &[Plan]) {
     }
 }
 
-/// The n-th write or flush of the log fails, for every n. Then the process is killed. The page
-/// cache still shows the bytes that failed, and recovery must not believe it.
+/// Fails the n-th write or flush, for every n, and then kills the process. The page cache still has
+/// the failed bytes, and recovery must not trust it.
 fn fail_each(plan: &Plan, seed: u64, on: On) -> u32 {
     for n in 2.. {
         let what = format!("{plan:?} seed {seed} {on:?} {n} fails");
@@ -689,9 +687,9 @@ fn recovery_does_not_judge_old_bytes_by_new_settings() {
     sweep_all(&["group", "os"].map(plan));
 }
 
-/// The server has recorded how many bytes may be unflushed. In most runs, more bytes than that
-/// follow the torn batch. Recovery must still take them for a torn tail and not for damage. That
-/// holds in whatever order the writes reached the disk, and also while the policy changes.
+/// The server has recorded a bound on unflushed bytes. In most runs more than that follows the torn
+/// batch, and recovery must still classify it as a torn tail, not as damage: for any write order on
+/// the disk, and during a policy change.
 #[test]
 fn a_recorded_window_makes_no_torn_tail_look_like_damage() {
     sweep_all(&[
@@ -731,7 +729,7 @@ fn fail_removals(plan: &Plan, seed: u64, on: On) {
 
 const AHEAD: [Prealloc; 3] = [Prealloc::None, Prealloc::Fallocate, Prealloc::Zero];
 
-/// Writes past the page cache lose nothing, however space is prepared ahead of them.
+/// O_DIRECT writes lose nothing, with any preallocation method.
 #[test]
 fn direct_appends_lose_nothing() {
     for prealloc in AHEAD {
@@ -743,7 +741,7 @@ fn direct_appends_lose_nothing() {
     }
 }
 
-/// Plain writes and durable ones, with space ahead of them or without, follow each other.
+/// Plain and RWF_DSYNC writes alternate, with and without preallocation.
 #[test]
 fn a_log_that_changes_its_way_of_writing_loses_nothing() {
     for (policy, direct) in [("group", true), ("each", true), ("group", false)] {
@@ -764,13 +762,12 @@ fn space_made_ready_is_never_taken_for_records() {
         let plan = |policy| Plan::with_ahead(policy, prealloc, false, FlushMethod::Fdatasync);
         sweep_all(&["group", "each", "dsync", "os", "bytes:3000"].map(plan));
     }
-    // Space is prepared for some appends and not for others.
+    // Only some appends get preallocated space.
     let auto = Prealloc::Auto { worth_below: 2000 };
     sweep_all(&[Plan::with_ahead("group", auto, false, FlushMethod::Fdatasync)]);
 }
 
-/// Files that retention took away are used again for later segments. Their old records never appear
-/// again, wherever the run is stopped.
+/// Segments reuse the files of deleted ones. No crash may resurrect their old records.
 #[test]
 fn recycled_files_bring_no_old_records_back() {
     for (policy, method) in [

@@ -49,7 +49,7 @@ fn logs(topic: &str) -> Vec<(i64, Vec<u8>)> {
     files("clean", topic).into_iter().filter(of_kind).map(|file| (file.1.offset, file.2)).collect()
 }
 
-/// All batches of a log that is sound to its last byte.
+/// All batches of a log that is valid to its last byte.
 fn batches(log: &[u8]) -> Vec<batch::Found<'_>> {
     let mut scan = batch::scan(log);
     let found: Vec<_> = scan.by_ref().collect();

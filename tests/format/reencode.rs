@@ -141,7 +141,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 200, ..ProptestConfig::default() })]
 
     /// Any batch is changed from any codec to any other, with both kinds of time. All records and
-    /// the header's other fields are kept, and the result is a sound batch.
+    /// the header's other fields are kept, and the result is a valid batch.
     #[test]
     fn nothing_is_lost_on_the_way_to_another_codec(
         records in proptest::collection::vec(some_record(), 1..40),

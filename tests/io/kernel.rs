@@ -1,5 +1,5 @@
-//! Both engines over real files and sockets: what only a real kernel can show. The contract that
-//! all engines share is tested in `tests/io/contract`.
+//! Both engines on real files and sockets, for behaviour that the simulator cannot show. Their
+//! shared contract is tested in `tests/io/contract`.
 
 use std::io::{Read, Write as _};
 use std::net::{SocketAddr, TcpStream};
@@ -359,8 +359,8 @@ fn timers_cancels_and_wakes() {
     }
 }
 
-/// The append of a lone producer: its bytes are written by a direct call, then the answer leaves
-/// together with the next receive.
+/// A single producer's append: an inline write, then the ack and the next receive in one
+/// io_uring_enter.
 #[test]
 fn a_direct_write_costs_no_enter_of_its_own() {
     let Some(mut rig) = ring_with_direct_writes() else { return };
@@ -390,14 +390,14 @@ fn a_direct_write_costs_no_enter_of_its_own() {
     }
 }
 
-/// A ring whose own thread does buffered writes; `None` where io_uring is forbidden.
+/// Creates a ring whose buffered writes are inline system calls. `None` without io_uring.
 fn ring_with_direct_writes() -> Option<Rig> {
     let options = UringOptions { write_path: WritePath::Direct, ..UringOptions::default() };
     let ring = UringIo::new(options).inspect_err(|error| println!("skipped: {error}")).ok()?;
     Some(Rig { io: Boxed(Box::new(ring)), pool: Pool::new(1 << 20) })
 }
 
-/// A shard hands over receives, then writes, then answers. The engine reverses that order.
+/// A shard queues receives, then writes, then sends. The engine submits them in reverse order.
 #[test]
 fn an_answer_waits_neither_for_the_writes_nor_for_the_receives_of_its_turn() {
     let Some(mut rig) = ring_with_direct_writes() else { return };
@@ -423,8 +423,7 @@ fn an_answer_waits_neither_for_the_writes_nor_for_the_receives_of_its_turn() {
     assert_eq!(std::fs::read(&path).unwrap(), b"batchbatch");
 }
 
-/// A lone client's requests are looked out for instead of slept for. Timers and wake-ups from other
-/// threads must still come through.
+/// While the ring busy-polls, timers and wake-ups from other threads must still arrive.
 #[test]
 fn a_ring_that_polls_busily_misses_nothing() {
     let mut io = match UringIo::new(UringOptions::default()) {
@@ -441,7 +440,7 @@ fn a_ring_that_polls_busily_misses_nothing() {
         for at in 0..3000 {
             peer.read_exact(&mut byte).unwrap();
             if at % 1000 == 999 {
-                // Nothing comes for a while but a wake-up.
+                // For a while, the only event is a wake-up.
                 std::thread::sleep(std::time::Duration::from_millis(5));
                 waker.wake();
                 std::thread::sleep(std::time::Duration::from_millis(5));
@@ -474,7 +473,7 @@ fn a_ring_that_polls_busily_misses_nothing() {
     assert!(rig.io.now() >= at);
 }
 
-/// Results of direct calls must not keep the queue waiting for ever.
+/// Completions of inline system calls must not starve the submission queue.
 #[test]
 fn entries_leave_although_every_turn_has_results() {
     for mut rig in rigs() {

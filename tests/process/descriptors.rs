@@ -180,7 +180,7 @@ fn no_byte_arrives_after_the_end() {
     let path = dir.path().join("f");
     std::fs::write(&path, vec![0xff; LEN as usize]).unwrap();
     std::fs::File::open(&path).unwrap().sync_all().unwrap();
-    // The pool has room for one buffer of this size, and not for two.
+    // The pool holds exactly one buffer of this size.
     let pool = Pool::new(LEN as usize * 3 / 2);
     for round in 0..10 {
         let mut io = UringIo::new(UringOptions::default()).unwrap();

@@ -1,5 +1,5 @@
-//! Hostile bytes over real sockets: the server answers or closes the connection, goes on, and does
-//! not grow. This test runs alone because it measures the memory of the process.
+//! Hostile bytes over real sockets: the server answers or closes the connection, continues, and
+//! does not grow. This test runs alone because it measures the memory of the process.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};

@@ -1,5 +1,4 @@
-//! The real binary on systems that allow it little, with each engine, and what it says about itself
-//! when it starts.
+//! The real binary in restricted environments, with each engine, and its startup log.
 
 use std::path::Path;
 use std::process::Command;
@@ -44,7 +43,7 @@ fn topic_defaults_of_the_settings_file_hold() {
 }
 
 /// The program that reads the server's log may end, or the disk with it may be full. The server
-/// goes on and stops in good order.
+/// continues and shuts down cleanly.
 #[test]
 fn a_log_that_nobody_takes_stops_no_server() {
     let dir = tempfile::tempdir().unwrap();

@@ -1,5 +1,5 @@
-//! Real servers: every way to send a log's bytes to a socket gives the file's own bytes, on every
-//! engine, whether they are cached or not.
+//! Every send path (send, SEND_ZC, sendfile, splice) delivers the file's bytes, on every engine of
+//! a real server, with a hot or a cold page cache.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -23,7 +23,7 @@ use ringlog::server::{Running, start};
 use ringlog::tools::findings::{Finding, Watch};
 use ringlog::types::{Handle, ShardId};
 
-/// The file in which a server keeps what it has measured.
+/// The server's calibration file.
 const MEASURED: &str = "data/ringlog-measured.toml";
 const VALUES: usize = 60;
 const VALUE_BYTES: usize = 100_000;
@@ -202,8 +202,7 @@ fn cached_bytes(dir: &Path) -> usize {
     cached
 }
 
-/// True if this kernel (from Linux 6.14 on) and this file system can read without leaving anything
-/// in the page cache.
+/// Returns true if the kernel (6.14 or later) and the file system support RWF_DONTCACHE.
 fn can_leave_nothing(dir: &Path) -> bool {
     chill(dir);
     let mut io = SyscallIo::new(SyscallOptions::default()).unwrap();
@@ -243,7 +242,7 @@ fn cold_reads_that_spare_the_cache_leave_next_to_nothing_in_it() {
     }
 }
 
-/// Waits until the server has written down new measurements, which differ from `before`.
+/// Waits until the server has persisted new measurements, which differ from `before`.
 fn measured(dir: &Path, before: &str) -> String {
     for _ in 0..6_000 {
         let text = std::fs::read_to_string(dir.join(MEASURED)).unwrap_or_default();
@@ -255,7 +254,7 @@ fn measured(dir: &Path, before: &str) -> String {
     panic!("nothing was measured within a minute; the file still says {before:?}");
 }
 
-/// The first start answers clients before it has measured the machine, and durable acks go on
+/// The first start answers clients before it has measured the machine, and durable acks continue
 /// meanwhile.
 #[test]
 fn a_first_start_serves_while_it_measures() {
@@ -288,11 +287,9 @@ fn what_auto_measured_is_remembered_until_the_machine_changes() {
         server.stop().unwrap();
         text
     };
-    // The `again` line lists figures that other programs disturbed, and the next start would
-    // measure those anew. This test is not about that, so the line is removed.
+    // The `again` line lists disturbed measurements, which the next start would repeat. Remove it.
     let first = with_lines(&anew(false, ""), "again = ", "");
-    // No measurement gives this figure. If it is still there later, the server has not measured
-    // again.
+    // No measurement gives this value, so it survives only if the server does not recalibrate.
     let planted = with_lines(&first, "splice = ", "splice = 1");
     std::fs::write(&file, &planted).unwrap();
     let server = begin(false);
@@ -322,8 +319,8 @@ fn with_autotune_off_nothing_is_measured() {
     assert!(!dir.path().join(MEASURED).exists());
 }
 
-/// A server that is killed while it tries the disk leaves a file. `verify` says what it is, and the
-/// next start removes it.
+/// A server killed during the disk probe leaves a file. `verify` explains it, and the next start
+/// removes it.
 #[test]
 fn what_a_killed_trial_of_the_disk_left_does_no_harm() {
     let dir = tempfile::tempdir().unwrap();

@@ -1,5 +1,5 @@
-//! Thousands of idle connections: the shard still answers other clients, refuses connections at
-//! once when it has no room, and stops when told to.
+//! With thousands of idle connections, a shard still serves other clients, refuses connections at
+//! its limit, and shuts down.
 
 use crate::support::confine;
 use std::io::Read;
@@ -39,7 +39,7 @@ fn thousands_of_idle_connections_leave_the_server_to_others() {
     }
 }
 
-/// With little locked memory the ring is small, so it has room for fewer connections.
+/// With little locked memory the ring is small, and supports fewer connections.
 #[test]
 fn idle_connections_cannot_fill_the_ring_of_a_small_locked_memory_limit() {
     let dir = tempfile::tempdir().unwrap();

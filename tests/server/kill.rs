@@ -1,5 +1,5 @@
 //! The real binary is killed with SIGKILL at random moments and started again on the same files.
-//! Every acked record is there, once and in order, and the log goes on after it. Power cuts are
+//! Every acked record is there, once and in order, and the log continues after it. Power cuts are
 //! tested in `tests/crash`.
 
 use std::io::{BufRead, BufReader};
@@ -212,8 +212,8 @@ fn acked_records_survive_kill_after_kill_on_every_engine() {
     }
 }
 
-/// Before the kill, readers got these records from the server's memory. Afterwards they get them
-/// from the disk.
+/// With O_DIRECT, readers got these records from memory before the kill, and from the disk after
+/// it.
 #[test]
 fn acked_records_survive_kill_after_kill_past_the_page_cache() {
     let dsync = ["--io", "direct", "--flush", "dsync"];

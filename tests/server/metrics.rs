@@ -140,7 +140,7 @@ fn the_page_tells_what_each_shard_did() {
     }
 }
 
-/// A counter that falls looks like a restart of the server, and the next rate like a flood.
+/// A decreasing counter looks like a server restart, and makes the next rate spike.
 #[test]
 fn what_a_deleted_topic_did_stays_counted() {
     let server = Server::start();
@@ -165,8 +165,7 @@ fn what_a_deleted_topic_did_stays_counted() {
     assert_eq!(of(&after, "files_open"), 0.0, "{after}");
 }
 
-/// The page shows what is wrong to an operator who is woken at night: which disk is away, and how
-/// many requests are refused.
+/// The metrics show which disk is offline, and how many requests are refused.
 #[test]
 fn the_page_says_what_is_wrong() {
     let home = tempfile::tempdir().unwrap();
@@ -195,7 +194,7 @@ fn the_page_says_what_is_wrong() {
     for partition in 0..2 {
         let place = client.partition("t", partition).unwrap();
         let mut connection = client.open(place.shard).unwrap();
-        // These bytes are no batch, so every partition refuses them.
+        // These bytes are not a valid batch, so every partition refuses them.
         let request = ProduceRequest { handle: place.handle, ack: AckLevel::None, batches: b"no" };
         connection.call(&request).expect_err("refused");
     }

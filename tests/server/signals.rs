@@ -1,5 +1,5 @@
-//! Signals that would end the process by default. When the terminal closes, the server stops in
-//! good order. When a file has reached its size limit, only that append fails.
+//! Signals that would end the process by default. When the terminal closes, the server shuts down
+//! cleanly. When a file has reached its size limit, only that append fails.
 
 use std::process::Command;
 

@@ -21,8 +21,8 @@ pub const TOPICS: [(&str, i64); 8] = [
 ];
 const DAY_MS: i64 = 24 * 3600 * 1000;
 
-/// All batches of a log by segment, as text. What may differ is left out: the delete horizon, and
-/// with it the checksum, and the length of compressed bytes.
+/// Renders all batches of a log as text, by segment. Omits the fields that may differ: the delete
+/// horizon, the checksum that covers it, and the compressed length.
 pub fn batches(files: &BTreeMap<String, Vec<u8>>) -> Vec<String> {
     let mut lines = Vec::new();
     let mut unpacker = Unpacker::new(1 << 24);

@@ -1,5 +1,4 @@
-//! Starts a program under tighter limits: without io_uring, with little locked memory, with short
-//! files, or with signals ignored.
+//! Restricts a child process: a seccomp filter against io_uring, rlimits, signal dispositions.
 
 #![expect(unsafe_code, reason = "what a child may do is taken away between fork and exec")]
 

@@ -1,5 +1,4 @@
-//! A small shard for tests: it drives one log over the simulated machine, and uses public functions
-//! only.
+//! A minimal event loop that drives one log on the simulated machine, through its public API.
 
 use std::path::{Path, PathBuf};
 
@@ -48,7 +47,7 @@ pub fn sequenced(id: i64, epoch: i16, sequence: i32, values: &[&[u8]], timestamp
     builder.finish(Codec::None, None).unwrap().to_vec()
 }
 
-/// The simulated machine stopped before what a test waited for had happened.
+/// The simulated machine crashed before the awaited event.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Stopped;
 
@@ -199,8 +198,7 @@ impl Driver {
         }
     }
 
-    /// One turn: submits, waits, and hands completions to the log. Fails when the simulated machine
-    /// has stopped.
+    /// Runs one iteration: submits, waits, and delivers completions. Fails after a simulated crash.
     pub fn tick(&mut self) -> Result<(), Stopped> {
         self.submit();
         let wait = match (self.log.has_work(), self.log.next_deadline()) {
@@ -212,13 +210,13 @@ impl Driver {
         self.reap(wait)
     }
 
-    /// One turn that does not wait.
+    /// Runs one iteration without waiting.
     pub fn poll(&mut self) -> Result<(), Stopped> {
         self.submit();
         self.reap(Wait::No)
     }
 
-    /// Appends as a producer does that tries again while there is no space, memory or descriptor.
+    /// Appends, and retries while disk space, memory or file descriptors are exhausted.
     pub fn append_retrying(&mut self, bytes: &[u8], level: AckLevel) -> Ack {
         for _ in 0..20 {
             match self.append(bytes, level) {
@@ -251,7 +249,7 @@ impl Driver {
         }
     }
 
-    /// Runs turns until the log has nothing in flight and nothing to do before its next deadline.
+    /// Runs until the log has no I/O in flight and is idle until its next deadline.
     pub fn settle(&mut self) -> Result<(), Stopped> {
         for _ in 0..100_000 {
             self.tick()?;
@@ -297,8 +295,7 @@ impl Driver {
         Ok(self.ack_of(waiter).unwrap())
     }
 
-    /// Stops the process in good order: closes the log, writes the checkpoints, then the clean
-    /// marker.
+    /// Shuts down cleanly: closes the log, writes the checkpoints, then the clean-shutdown marker.
     pub fn stop(mut self) -> Result<(), Stopped> {
         self.log.close(self.io.now());
         self.tick_until(|d| d.log.is_closed())?;
@@ -311,8 +308,7 @@ impl Driver {
         DataDir::new(DATA).write_clean_marker(&mut b).map_err(|_| Stopped)
     }
 
-    /// Writes the recovery point and the log start to the checkpoint files, as a server does now
-    /// and then.
+    /// Checkpoints the recovery point and the log start, as a server does periodically.
     pub fn checkpoint(&mut self) -> Result<(), Stopped> {
         let key = (TOPIC.to_string(), 0);
         let points = [(key.clone(), self.log.recovery_point())].into();
@@ -451,7 +447,7 @@ impl Driver {
         }
     }
 
-    /// The aborted transactions that end at `from` or behind it.
+    /// Returns the aborted transactions that end at or after `from`.
     pub fn aborted(&mut self, from: Offset) -> Result<Result<AbortedList, LostIndex>, Stopped> {
         self.finish_aborted(AbortedLookup::new(from))
     }

@@ -1,4 +1,4 @@
-//! Makes Kafka's requests for the topic `t`, and takes their responses apart.
+//! Encodes Kafka requests for the topic `t`, and decodes their responses.
 
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{Ask, Head, Records};
@@ -12,7 +12,7 @@ pub fn response<R: Ask>(version: i16, frame: &[u8]) -> R::Response {
     head::<R>(version).read_response(frame).unwrap().try_into().ok().unwrap()
 }
 
-/// Each API has a correlation id of its own, so responses that change places are noticed.
+/// Each API has its own correlation id, so that reordered responses are detected.
 fn head<R: Ask>(version: i16) -> Head {
     Head { api: R::API, version, correlation: 100 + R::API as i32 }
 }

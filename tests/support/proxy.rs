@@ -1,4 +1,4 @@
-//! A proxy before a real server, for tests in which connections break anywhere.
+//! A TCP proxy in front of a real server, which can break connections at any byte.
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};

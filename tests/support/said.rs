@@ -1,4 +1,4 @@
-//! Captures what a piece of work writes to the log.
+//! Captures the `tracing` output of a closure.
 
 use std::cell::RefCell;
 use std::io::Write;
@@ -9,11 +9,11 @@ use tracing_subscriber::filter::{LevelFilter, dynamic_filter_fn};
 use tracing_subscriber::layer::{Layer as _, SubscriberExt as _};
 
 thread_local! {
-    /// The level that this thread captures, and what it has captured. Nothing outside of `said`.
+    /// This thread's capture level and captured text. `None` outside a capture.
     static CAPTURED: RefCell<Option<(Level, Vec<u8>)>> = const { RefCell::new(None) };
 }
 
-/// Appends to what the writing thread captures.
+/// A writer that appends to the current thread's capture.
 struct Captured;
 
 impl Write for Captured {
@@ -31,8 +31,8 @@ impl Write for Captured {
     }
 }
 
-/// One subscriber serves all threads. With one for each `said`, `tracing` can remember that nobody
-/// wants a line: it asks the thread that comes to the line first, and that may be another test's.
+/// Installs one global subscriber. With scoped ones, `tracing` could cache a callsite as disabled
+/// because another test's thread reached it first.
 fn subscribe() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
@@ -48,7 +48,7 @@ fn subscribe() {
         tracing::subscriber::set_global_default(tracing_subscriber::registry().with(lines))
             .expect("nothing else in this program subscribes");
     });
-    // A thread that came to a line just before the subscriber was there may have noted "nobody".
+    // A callsite reached before the subscriber existed may be cached as disabled.
     tracing::callsite::rebuild_interest_cache();
 }
 

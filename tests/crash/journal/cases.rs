@@ -1,4 +1,4 @@
-//! Single situations of the journal and its replay.
+//! Targeted cases for the journal and its replay.
 
 use ringlog::format::checksum::crc32c;
 use ringlog::io::Errno;

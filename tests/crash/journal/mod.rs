@@ -232,8 +232,8 @@ fn no_power_cut_loses_or_doubles_a_record_that_the_journal_has_acked() {
     assert!(is_varied && durable_acks > power_cuts, "these runs test little");
 }
 
-/// A kill between the creation of the data directory and the sync of its parent left a directory
-/// that every later power cut could take, with all acked records.
+/// A kill between mkdir and the fsync of the parent must not leave a data directory that a later
+/// power cut can lose.
 #[test]
 fn a_data_directory_is_durable_even_if_its_first_start_was_killed() {
     for seed in 0..20 {
@@ -248,7 +248,7 @@ fn a_data_directory_is_durable_even_if_its_first_start_was_killed() {
     }
 }
 
-/// A start must not remove directories on the strength of a deletion that is not durable yet.
+/// A start must not remove directories for a deletion that is not durable yet.
 #[test]
 fn an_interrupted_deletion_leaves_the_topic_whole_or_gone() {
     for seed in 0..120 {

@@ -153,7 +153,7 @@ impl Server {
             if is_done(self) {
                 return Ok(());
             }
-            // Some errors are waited out for a second.
+            // Some errors are retried only after a second.
             self.world.advance(Micros(if steps < 1000 { 0 } else { 10_000 }));
             self.step()?;
         }

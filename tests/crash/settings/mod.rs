@@ -110,7 +110,7 @@ impl Simulation<'_> {
         stop
     }
 
-    /// Does one thing that clients do, or that time brings.
+    /// Performs one random client action, or advances the clock.
     fn act(&mut self, process: &mut Process) -> Result<(), Crashed> {
         let model = &mut self.model;
         match self.prng.below(24) {
@@ -159,7 +159,7 @@ impl Simulation<'_> {
     }
 
     /// Runs one round of the cleaner. Whenever it waits or has copied a batch, the other threads
-    /// run, and now and then a client acts.
+    /// run, and occasionally a client acts.
     fn run_cleaner(&mut self, process: &mut Process) -> Result<(), Crashed> {
         let (mut cleaner, mut io) =
             (process.control.simulated_cleaner(process.to_control(), 8 << 20), self.world.engine());
@@ -201,8 +201,8 @@ impl Watch for Findings {
     fn progress(&mut self, _: u64) {}
 }
 
-/// Runs `ringlog verify` on a copy of the data directory. After a kill it may find only the write
-/// or the exchange of segments that was under way.
+/// Runs `ringlog verify` on a copy of the data directory. After a kill it may report only the
+/// interrupted write or segment swap.
 fn verify(world: &World, stop: Stop) {
     fn copy(world: &World, from: &Path, to: &Path) {
         for name in world.list(from) {

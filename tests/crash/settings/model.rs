@@ -1,8 +1,7 @@
-//! Says which records a log must have.
+//! The model of which records a log must retain.
 //!
-//! Every acked record must stay, until settings that are in force allow its removal: at the moment
-//! when the cleaner asks to exchange its segment, or at any moment for retention. Settings of an
-//! earlier or a later time allow nothing.
+//! An acked record must stay until the settings in force allow its removal: for compaction, at the
+//! moment when the cleaner requests the segment swap; for retention, at any moment.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
@@ -24,7 +23,7 @@ pub struct Record {
     pub time_ms: i64,
 }
 
-/// All that a consumer gets, by offset.
+/// The records that a consumer reads, by offset.
 #[derive(Debug, Default)]
 pub struct Contents {
     pub start: i64,
@@ -45,7 +44,7 @@ struct Append {
     is_promised_durable: bool,
 }
 
-/// Something that allows removals. It is applied when the offsets of all appends are known.
+/// An event that permits removals. It is applied once the offsets of all appends are known.
 enum Permission {
     Exchange {
         offsets: Range<i64>,
@@ -110,7 +109,7 @@ impl Model {
         self.round_began_ms = now_ms;
     }
 
-    /// The cleaner asks to exchange the segments with these offsets.
+    /// Records the cleaner's request to swap the segments with these offsets.
     pub fn exchange_asked(&mut self, offsets: Range<i64>, active_base: i64, now_ms: i64) {
         let round_began_ms = self.round_began_ms;
         self.permit(Permission::Exchange { offsets, active_base, round_began_ms }, now_ms);
@@ -152,8 +151,8 @@ impl Model {
         self.log.extend(records.into_iter().map(entry));
     }
 
-    /// Learns what a restart has made of the log's end. Appends without an ack may be there. A
-    /// power cut may have taken records that were not durable, but only from the end.
+    /// Adopts the recovered log end. Unacked appends may have survived, and a power cut may have
+    /// lost a suffix of records that were not durable.
     pub fn recover(&mut self, found: &Contents, after_power_cut: bool) {
         let end_min = if after_power_cut { self.durable_end } else { self.end() };
         assert!(found.end >= end_min, "acked up to {end_min}, and the log ends at {}", found.end);

@@ -1,5 +1,5 @@
-//! The surroundings of a test that runs on every engine: the engine itself, a directory, and peers
-//! for its sockets. `Rig` checks that each operation completes exactly once.
+//! The fixture for tests that run on every engine: the engine, a directory, and socket peers. `Rig`
+//! checks that each operation completes exactly once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{ErrorKind, Read, Write};
@@ -33,13 +33,13 @@ pub trait Peer {
     fn at_end(&mut self) -> bool;
 }
 
-/// One kind of engine and its surroundings.
+/// A fixture for one kind of engine.
 pub trait Bed: Sized {
     type Engine: Io;
     /// True if other threads can wake the engine.
     const THREADS: bool;
-    /// The surroundings to run each test in. There are none if this machine cannot run the engine;
-    /// then a line on stdout says why.
+    /// Returns the fixtures to run each test in: none, with a line on stdout, if the engine is
+    /// unavailable.
     fn make() -> impl Iterator<Item = Self>;
     /// An engine that refuses more than `queue_max` operations at a time.
     fn engine(&self, queue_max: usize) -> Self::Engine;
@@ -151,8 +151,8 @@ pub struct Uring(tempfile::TempDir);
 /// The ring, with buffered writes going through it, too.
 pub struct UringWrites(tempfile::TempDir);
 
-/// A ring with room for this many operations in flight. `None`, with a line on stdout, if this
-/// machine has no io_uring.
+/// Creates a ring for this many operations in flight. `None`, with a line on stdout, without
+/// io_uring.
 fn ring(ops: usize, write_path: WritePath) -> Option<UringIo> {
     let entries = (ops / 4).max(1) as u32;
     match UringIo::new(UringOptions { entries, write_path, ..UringOptions::default() }) {

@@ -116,7 +116,7 @@ pub fn reads_end_at_the_end_of_the_file<B: Bed>(bed: B) {
     rig.settled();
 }
 
-/// Reads that leave the page cache as they found it, and requests to read ahead.
+/// RWF_DONTCACHE reads, and readahead requests.
 pub fn reads_that_spare_the_cache_and_those_ahead_of_it<B: Bed>(bed: B) {
     let mut rig = Rig::new(bed);
     let file = rig.create("f");

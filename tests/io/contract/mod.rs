@@ -1,6 +1,5 @@
-//! The contract that every I/O engine keeps: one set of tests, run on each engine. What only the
-//! simulated machine can show is in `tests/sim/world`, and what only the kernel can show in
-//! `tests/io/kernel.rs`.
+//! The contract of the I/O engines: one set of tests, run on each. Simulator-only tests are in
+//! `tests/sim/world`, and kernel-only tests in `tests/io/kernel.rs`.
 
 mod bed;
 mod files;

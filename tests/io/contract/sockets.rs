@@ -167,8 +167,8 @@ pub fn files_are_sent_by_range_and_stop_at_their_end<B: Bed>(bed: B) {
     rig.settled();
 }
 
-/// Sending by reference works like `Send` on every engine: the same bytes arrive, the operation
-/// comes back whole, and its memory is given back in the end.
+/// A zero-copy send behaves like `Send` on every engine: the same bytes arrive, and the operation
+/// returns its buffers.
 pub fn sends_by_reference_and_gets_its_memory_back<B: Bed>(bed: B) {
     let mut rig = Rig::new(bed);
     let (socket, mut peer) = rig.connection();

@@ -62,7 +62,7 @@ fn raw(client: &mut Client, topic: &str, isolation: Isolation, max_bytes: u32) -
     Consumer::new(client, topic, 0, Start::Earliest, options).unwrap()
 }
 
-/// Reads up to `end`. Errors stand among the lines, and reading goes on after them.
+/// Reads up to `end`. Errors stand among the lines, and reading continues after them.
 fn read_to(consumer: &mut Consumer, end: i64) -> Vec<Result<String, Error>> {
     let mut read = Vec::new();
     while consumer.position() < end {
@@ -133,8 +133,8 @@ fn remove_indexes(dir: &Path) {
     }
 }
 
-/// Files that vanish while the server runs are named, and nothing is handed out that may have been
-/// aborted. The consumer goes on once they are back.
+/// If transaction indexes vanish at run time, the error names them and no possibly aborted record
+/// is returned. The consumer resumes once they are back.
 #[test]
 fn a_consumer_says_which_index_was_lost() {
     let (server, dir) = serve_copy("1-before", |_| {});
@@ -175,7 +175,7 @@ fn a_consumer_says_which_index_was_lost() {
 
 /// If the files were gone before the server started, only the markers in the log say what was
 /// aborted. A consumer that has handed out aborted records by then says so, and the command that it
-/// names makes the files anew.
+/// names regenerates the files.
 #[test]
 fn a_hole_in_the_servers_list_never_goes_unnoticed() {
     let topic = TOPICS[0];
@@ -206,8 +206,8 @@ fn a_hole_in_the_servers_list_never_goes_unnoticed() {
     server.stop().unwrap();
 }
 
-/// A transaction that a broker left open stays so. Readers of committed records end before it, also
-/// when more records follow, and those who begin with the latest record begin there.
+/// A transaction that a broker left open stays open. `read_committed` consumers stop before it,
+/// even if more records follow, and "latest" means its start.
 #[test]
 fn readers_of_committed_records_end_before_an_open_transaction() {
     let dir = tempfile::tempdir().unwrap();
@@ -241,8 +241,8 @@ fn readers_of_committed_records_end_before_an_open_transaction() {
     server.stop().unwrap();
 }
 
-/// A server of an earlier version cannot say what was aborted. Readers of committed records get an
-/// error in place of records that may have been, and all other records as ever.
+/// An older server cannot list aborted transactions. `read_committed` consumers get an error for
+/// transactional batches, and all other records as usual.
 #[test]
 fn an_old_server_gives_readers_of_committed_records_nothing_doubtful() {
     let mut log = Log::default();

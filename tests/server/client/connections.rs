@@ -134,7 +134,7 @@ fn trickling_answers_survive_any_number_of_timeouts() {
     }
 }
 
-/// Polls that do not wait still bring the answer in the end.
+/// Non-blocking polls eventually deliver the response.
 #[test]
 fn glances_bring_answers() {
     for transport in transports() {
@@ -370,8 +370,9 @@ fn dropping_a_connection_with_a_read_in_flight_ends() {
 }
 
 mod model {
-    //! Compares the client's protocol state machine with a simple queue. Whatever is asked, given
-    //! up or cut into pieces, each awaited answer arrives once, in order, and with its own body.
+    //! Compares the client's protocol state machine with a queue. For any sequence of requests,
+    //! cancellations and fragments, each awaited response arrives once, in order, with its own
+    //! body.
 
     use std::collections::VecDeque;
 

@@ -1,5 +1,5 @@
-//! The leader epoch that `ringlog consume` keeps with its place, by which a later run finds out
-//! whether a crash has cut the log.
+//! `ringlog consume` commits the leader epoch with its offset, so that a later run detects
+//! truncation.
 
 use ringlog_client::blocking::Client;
 use ringlog_kafka::messages::OffsetFetchRequest;

@@ -1,6 +1,6 @@
-//! The server is killed with SIGKILL again and again, under a producer and a consumer that go on by
-//! themselves. Every record that was acked as durable is read exactly once, and those of each key
-//! in order.
+//! The server is killed with SIGKILL again and again, under a producer and a consumer that continue
+//! by themselves. Every record that was acked as durable is read exactly once, and those of each
+//! key in order.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

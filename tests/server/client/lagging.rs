@@ -30,7 +30,7 @@ fn start(dir: &tempfile::TempDir, shards: usize, partitions: u32) -> Server {
 fn partitions_of_one_shard_take_turns_while_all_of_them_lag() {
     let dir = tempfile::tempdir().unwrap();
     let server = start(&dir, 2, 3);
-    // A fetch has room for only one of these batches.
+    // Only one of these batches fits into a fetch.
     let batches = batch_of(&[&"x".repeat(600_000)], Codec::None).repeat(8);
     (0..3).for_each(|partition| append(&server, partition, &batches));
     let client = Client::connect(&server.addresses[0]).unwrap();

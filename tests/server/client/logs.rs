@@ -98,7 +98,7 @@ fn a_refused_batch_is_told_apart() {
 }
 
 /// The connection breaks in the middle of a response. The error names exactly the unacked records,
-/// nothing is sent again, and the end of the log shows where to go on.
+/// nothing is sent again, and the end of the log shows where to continue.
 #[test]
 fn a_lost_connection_names_the_unacked() {
     for transport in transports() {
@@ -172,7 +172,7 @@ fn moved_partitions_are_found_again() {
         log.lock().unwrap().owner = 0;
         assert_eq!(client.list_offsets("t", 0, special::EARLIEST).unwrap().0, 0);
         assert_eq!(client.partition("t", 0).unwrap().shard, ShardId(0));
-        // The topic is deleted and created anew. The client asks by name, so it gets the new one.
+        // The topic is deleted and re-created. The client asks by name, so it gets the new one.
         log.lock().unwrap().generation = 2;
         assert_eq!(client.list_offsets("t", 0, special::EARLIEST).unwrap().0, 0);
         let error = client.list_offsets("unknown", 0, special::LATEST).unwrap_err();
@@ -253,7 +253,7 @@ fn a_consumer_follows_the_end() {
 }
 
 /// If the offset is outside the log, the error carries the valid range. The consumer's options
-/// decide whether to fail or to go on from one of its ends.
+/// decide whether to fail or to continue from one of its ends.
 #[test]
 fn out_of_range_positions() {
     let mut log = Log { start: 100, ..Log::default() };
@@ -282,7 +282,7 @@ fn out_of_range_positions() {
     assert!(at_end.poll(|_| {}).unwrap().at_end(), "the end itself is in range");
 }
 
-/// A damaged batch stops the consumer after the last sound record, however often it polls.
+/// A damaged batch stops the consumer after the last valid record, however often it polls.
 #[test]
 fn damage_is_reported_where_it_is() {
     let mut log = Log::default();
@@ -304,8 +304,8 @@ fn damage_is_reported_where_it_is() {
     assert_eq!((seen, consumer.position()), (2, 2));
 }
 
-/// A consumer opens a new connection when it loses one. If the topic was deleted and created anew,
-/// it does not read on as if it were the old one.
+/// A consumer opens a new connection when it loses one. If the topic was deleted and re-created, it
+/// does not read on as if it were the old one.
 #[test]
 fn consumers_reopen() {
     for transport in transports() {

@@ -52,7 +52,7 @@ fn read(client: &Client, topic: &str, isolation: Isolation) -> Vec<String> {
 fn a_brokers_topics_are_compacted_as_the_broker_does_it() {
     let dir = tempfile::tempdir().unwrap();
     copy_dir(&golden("compaction/1-before"), dir.path());
-    // Producers count as silent by the last write to their file, too.
+    // Producer expiry also depends on the segment's mtime.
     for (topic, _) in TOPICS {
         for entry in fs::read_dir(dir.path().join(format!("{topic}-0"))).unwrap() {
             let file = fs::File::options().append(true).open(entry.unwrap().path()).unwrap();
@@ -101,8 +101,8 @@ fn a_brokers_topics_are_compacted_as_the_broker_does_it() {
     }
 }
 
-/// Each value is a number that only grows. Whoever reads up to the end must find for each key the
-/// newest value that was acked before, whatever compaction does meanwhile.
+/// Values only increase. A reader that reaches the end must see at least the last acked value of
+/// each key, whatever compaction does meanwhile.
 #[test]
 fn readers_miss_nothing_while_segments_are_exchanged() {
     const KEYS: u64 = 40;

@@ -1,4 +1,4 @@
-//! Which log the cleaner works on: all get their turn, and none after its policy has changed.
+//! The cleaner's scheduling: no log starves, and none is compacted after its policy has changed.
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};

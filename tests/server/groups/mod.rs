@@ -49,7 +49,8 @@ fn data_dir(served: &Served) -> PathBuf {
 fn restarted(served: Served, change: impl FnOnce(PathBuf)) -> Served {
     let data = data_dir(&served);
     served.server.kill();
-    // Its replay would undo the change. Appends that come one by one are written through.
+    // A journal replay would undo the change. Sequential appends are write-through, so nothing is
+    // lost.
     let _ = std::fs::remove_dir_all(data.join("ringlog-journal"));
     change(data);
     Served::on(served.dir, served.flags)

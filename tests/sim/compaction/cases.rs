@@ -1,4 +1,4 @@
-//! Cases that have gone wrong in other logs, and the bounds of a pass.
+//! Compaction bugs known from other logs, and the limits of a pass.
 
 use ringlog::format::batch::Codec;
 use ringlog::format::stored;
@@ -40,7 +40,7 @@ fn a_tombstone_stays_for_its_full_time_from_its_first_pass_on() {
     assert!(times.collect::<Vec<_>>().contains(&(T + 2)), "records keep their times");
 }
 
-/// A consumer may read the old value until the pass whose key map has room for the tombstone.
+/// A consumer may read the old value until a pass's offset map includes the tombstone.
 #[test]
 fn a_tombstones_time_does_not_run_while_the_old_value_is_there() {
     let mut log = Log::new(Codec::None);
@@ -55,8 +55,8 @@ fn a_tombstones_time_does_not_run_while_the_old_value_is_there() {
     assert_eq!(of_a, [(71, ("a".into(), None))]);
 }
 
-/// All records of the last closed segment are outdated. If the segment behind it is lost, the log
-/// must still end where it did: otherwise offsets would be given twice.
+/// All records of the last closed segment are superseded. If the next segment is lost, the log end
+/// must not move back, or offsets would be reused.
 #[test]
 fn the_last_batch_of_a_pass_stays_if_need_be_without_records() {
     let mut log = Log::new(Codec::None);

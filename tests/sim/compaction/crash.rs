@@ -59,7 +59,7 @@ fn a_power_cut_at_any_step_leaves_the_old_log_or_the_new_one() {
             world.power_cut();
             assert_eq!(restart(&world, &log), log.end(), "seed {seed}, step {step}");
             let left = records(&world);
-            // Groups of segments are exchanged one after the other, so it may also be between.
+            // Groups of segments are swapped one at a time, so the log may be a mix of old and new.
             for record in &new {
                 assert!(left.contains(record), "seed {seed}, step {step}: {record:?} is lost");
             }

@@ -21,7 +21,7 @@ pub fn pair(key: &str, value: &str) -> Pair {
     (key.into(), Some(value.into()))
 }
 
-/// Closed segments and one that still grows, each a list of batches.
+/// Closed segments and an active one, each a list of batches.
 pub struct Log {
     pub codec: Codec,
     segments: Vec<(i64, Vec<u8>)>,
@@ -76,7 +76,7 @@ impl Log {
         }
     }
 
-    /// Base offset of the segment that still grows.
+    /// Base offset of the active segment.
     pub fn growing(&self) -> i64 {
         self.segments.last().unwrap().0
     }

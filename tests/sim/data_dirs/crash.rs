@@ -1,9 +1,9 @@
-//! The control thread's crash test: the simulated machine stops after every single step of
-//! creating, changing and deleting topics and of writing checkpoints.
+//! Crash tests of the control thread: the simulated machine stops after every step of creating,
+//! altering and deleting topics and of writing checkpoints.
 //!
-//! After any cut, a topic whose creation was acked is there with its id and settings, and a deleted
-//! one does not come back. The order that was under way has happened or not, never half.
-//! Checkpoints are old or new, and every directory is online. `RINGLOG_SEED=n` replays one seed.
+//! After any crash, a topic whose creation was acked exists with its id and settings, and a deleted
+//! one stays deleted. The request in flight is atomic. Each checkpoint is old or new, and every
+//! directory is online. `RINGLOG_SEED=n` replays one seed.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -45,15 +45,14 @@ enum Order {
 #[derive(Default)]
 struct History {
     topics: BTreeMap<&'static str, Known>,
-    /// The topic of the order that has no answer yet, and what the topic is like if the order was
-    /// carried out.
+    /// The topic of the request in flight, and its state if the request took effect.
     under_way: Option<(&'static str, Option<Known>)>,
     /// High watermarks that a checkpoint may show.
     marks: Vec<i64>,
 }
 
 impl History {
-    /// Sends an order and waits for its answer. Only then does its result count.
+    /// Sends a request and waits for the response before it records the result.
     fn act(&mut self, server: &mut Server, order: &Order, n: usize) -> Result<(), Stopped> {
         let retention = format!("{}", 100_000 + n);
         let (name, after) = match order {

@@ -99,7 +99,7 @@ impl Server {
         Ok(server)
     }
 
-    /// Carries messages to the shard until none is left.
+    /// Delivers messages to the shard until none is left.
     pub fn pump(&mut self) {
         while let Ok(message) = self.inbox.try_recv() {
             self.take(message);

@@ -112,7 +112,7 @@ fn directories_have_one_cluster_and_node_and_each_an_id_of_its_own() {
     plant("/b", &all[0]);
     let why = refusal(&world, &ABC);
     assert!(why.contains("directory.id of /a"), "a copy: {why}");
-    // An identity file of an old broker is completed in the way of a new broker.
+    // An old broker's meta.properties is upgraded as a new broker would do it.
     let old = MetaProperties { version: 0, directory_id: None, ..all[1].clone() };
     plant("/b", &old);
     drop(Server::start(&world, &ABC).unwrap());
@@ -283,7 +283,7 @@ fn topics_that_exist_and_names_that_none_may_have_are_refused() {
     assert_eq!(server.create("t", 1, &[]).unwrap_err().0, ErrorCode::TopicAlreadyExists);
     let (code, _) = server.create("a/b", 1, &[]).unwrap_err();
     assert_eq!(code, ErrorCode::InvalidTopicException);
-    // The longest topic name leaves room for the suffix that marks a deleted directory.
+    // Even the longest topic name can take the `-delete` suffix.
     let long = "n".repeat(249);
     server.create(&long, 1, &[]).unwrap();
     server.delete(&long).unwrap();

@@ -1,5 +1,4 @@
-//! Readers of committed records are told which transactions were aborted: all of them, whatever the
-//! log looks like, or that it cannot be told.
+//! `read_committed` readers get the complete list of aborted transactions, or an error.
 
 use std::path::PathBuf;
 
@@ -149,8 +148,8 @@ fn a_lost_index_is_named_and_nothing_is_invented() {
     }
 }
 
-/// Retention removes the segment whose index a lookup is about to open or has open. The lookup goes
-/// on with the segments that are left.
+/// Retention removes the segment whose index a lookup is about to open or has open. The lookup
+/// continues with the segments that are left.
 #[test]
 fn a_lookup_goes_on_when_its_segment_is_deleted() {
     for is_open in [false, true] {

@@ -61,8 +61,7 @@ fn a_lookup_by_time_right_after_a_roll_finds_what_readers_see() {
     assert_eq!(driver.by_time(When::AtOrAfter(11)).unwrap(), None);
 }
 
-/// Writing zeros ahead takes the disk as long as writing records. Before large flushes that only
-/// costs time.
+/// Zero-fill costs as much bandwidth as the records, so it does not pay before large flushes.
 #[test]
 fn zeros_lie_ahead_of_small_flushes_and_not_of_large_ones() {
     let mut log = Ahead::of(&world(2), false);
@@ -71,7 +70,7 @@ fn zeros_lie_ahead_of_small_flushes_and_not_of_large_ones() {
     assert!(log.after(4000, 50) >= 32 << 10, "small ones have it again");
 }
 
-/// Direct writes can run side by side only within blocks that the file already has.
+/// O_DIRECT writes run concurrently only within allocated blocks.
 #[test]
 fn direct_appends_of_any_size_find_blocks_until_the_log_is_closed() {
     let world = world(3);

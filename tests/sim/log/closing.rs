@@ -13,7 +13,7 @@ fn with(flush: &str) -> LogConfig {
     LogConfig { flush: flush.parse().unwrap(), ..LogConfig::default() }
 }
 
-/// Small segments, so that the log rolls now and then, with entries in their indexes.
+/// Small segments, so that the log rolls occasionally, with entries in their indexes.
 fn rolling(flush: &str) -> LogConfig {
     LogConfig { segment_bytes: 2_000, index_interval_bytes: 100, ..with(flush) }
 }
@@ -79,9 +79,8 @@ fn first_log() -> std::path::PathBuf {
     log_dir().join("00000000000000000000.log")
 }
 
-/// The kernel could not write the log's bytes back, and reports that only to descriptors that were
-/// open at the time. So the log must flush through its descriptor before it closes it. Here the log
-/// is closed.
+/// A write-back error is reported only to descriptors that were open at the time. So a log must
+/// fdatasync a descriptor before it closes it. This test closes the whole log.
 #[test]
 fn closing_a_log_reports_bytes_that_the_kernel_lost() {
     for seed in 0..20 {

@@ -61,7 +61,7 @@ fn listed(world: &World) -> Vec<DamageRow> {
     damage::parse(&list).unwrap()
 }
 
-/// Offsets at which a fetch gets an error. The error must name an offset at which reading goes on
+/// Offsets at which a fetch gets an error. The error must name an offset at which reading continues
 /// at once.
 fn lost(driver: &mut Driver) -> Vec<i64> {
     let mut lost = Vec::new();
@@ -114,7 +114,7 @@ fn a_bad_header_that_a_fetch_meets_is_reported_counted_and_remembered() {
     }
 }
 
-/// A lookup by time finds the first sound record that is not older.
+/// A lookup by time finds the first valid record that is not older.
 fn check_times(driver: &mut Driver, gone: std::ops::Range<i64>) {
     for at in 0..40 {
         let first = if gone.contains(&at) { gone.end } else { at };

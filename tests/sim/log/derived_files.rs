@@ -159,8 +159,8 @@ fn all_is_there(driver: &mut Driver, written: &Written, what: &str) {
     let first = times.iter().position(|time| time == newest).unwrap();
     let found = driver.by_time(When::Max).unwrap();
     assert_eq!(found, Some((offset(first as i64), *newest)), "{what}: the newest");
-    // The simulated clock goes on from start to start, so retention gets the time when the log was
-    // stopped.
+    // The simulated clock continues from start to start, so retention gets the time when the log
+    // was stopped.
     driver.log.retain(written.stopped);
     driver.settle().unwrap();
     assert_eq!(driver.log.log_start(), offset(0), "{what}: retention took fresh records");

@@ -449,7 +449,7 @@ fn changing_the_policy_never_hides_records_from_readers() {
     assert_eq!(driver.log.policy(), FlushPolicy::default());
 }
 
-/// Space comes and goes at random while appends, rolls and flushes go on.
+/// Space comes and goes at random while appends, rolls and flushes continue.
 fn run_without_space(seed: u64) {
     let mut dice = Prng::new(seed);
     let world = world(seed);

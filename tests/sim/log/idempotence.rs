@@ -1,8 +1,8 @@
-//! Idempotent producers and one log: which batches are new, repeated or refused, when a repeated
-//! one is acked, and what a failed write, a restart or a long silence changes.
+//! Idempotent producers and one log: which batches are new, duplicate or refused, when a duplicate
+//! is acked, and the effects of failed writes, restarts and producer expiry.
 //!
-//! A simple model keeps every accepted batch in a list, and the log must always agree with it.
-//! `RINGLOG_SEED=n` replays one seed.
+//! The log must always agree with a model that lists every accepted batch. `RINGLOG_SEED=n` replays
+//! one seed.
 
 use std::collections::BTreeMap;
 
@@ -184,7 +184,7 @@ fn one_life(driver: &mut Driver, model: &mut Model, dice: &mut Prng) {
         }
         check_acks(driver, &mut ends);
     }
-    // Time has to pass now: the last flush may wait a moment for more producers.
+    // The clock must advance, because the last flush may be in its group commit delay.
     driver.tick_until(|driver| driver.acks.len() >= ends.len()).unwrap();
     driver.rest().unwrap();
     check_acks(driver, &mut ends);
@@ -473,8 +473,8 @@ fn a_producer_silent_beyond_its_expiry_may_go_on() {
     }
 }
 
-/// The age of a producer does not come from its records' times, because it may load an old archive.
-/// A start goes by the time when a segment was written.
+/// Producer expiry ignores record timestamps, which may be old in a backfill. Recovery uses the
+/// segment's mtime.
 #[test]
 fn a_start_forgets_whose_segment_was_written_long_ago() {
     let (world, driver) = fresh(&small());

@@ -1,5 +1,5 @@
 //! Logs in the two formats before record batches (magic 0 and 1), and logs that begin in one of
-//! them and go on with batches. They are opened, searched, served unchanged, appended to and
+//! them and continue with batches. They are opened, searched, served unchanged, appended to and
 //! recovered.
 
 use std::path::PathBuf;
@@ -129,7 +129,7 @@ fn a_log_goes_on_in_the_new_format() {
     }
 }
 
-/// A log that was cut off anywhere keeps its whole messages. The rest is kept aside.
+/// A log that was cut off anywhere keeps its whole messages. The rest is saved in a side file.
 #[test]
 fn a_torn_tail_of_old_messages_is_cut_to_whole_ones() {
     for set in LEGACY_SETS {

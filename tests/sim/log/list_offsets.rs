@@ -1,5 +1,5 @@
-//! Answers about offsets in logs that a broker wrote are the same as Kafka's. Readers of committed
-//! records see nothing of transactions that never ended.
+//! Answers about offsets in logs that a broker wrote are the same as Kafka's. `read_committed`
+//! readers see nothing of transactions that never ended.
 
 use std::fs;
 use std::path::PathBuf;
@@ -129,8 +129,8 @@ fn ends(driver: &mut Driver, view: View) -> Vec<Option<i64>> {
     ends
 }
 
-/// Readers of committed records stop at the first open transaction, and learn which was aborted.
-/// That is so after a restart, too, and without the `.txnindex` file, which is written anew.
+/// `read_committed` readers stop at the first open transaction, and learn which was aborted. That
+/// is so after a restart, too, and without the `.txnindex` file, which is rebuilt.
 #[test]
 fn readers_of_committed_records_stop_before_open_transactions() {
     let world = world(1);
@@ -171,8 +171,7 @@ fn readers_of_committed_records_stop_before_open_transactions() {
     }
 }
 
-/// New records follow a transaction that never ended, but readers of committed records do not get
-/// them.
+/// New records follow a transaction that never ended, but `read_committed` readers do not get them.
 #[test]
 fn appends_behind_an_open_transaction_are_not_stable() {
     let world = world(1);
@@ -186,7 +185,7 @@ fn appends_behind_an_open_transaction_are_not_stable() {
 }
 
 /// The index of aborted transactions has the same bytes as the broker's, whether it is kept or
-/// written anew.
+/// rebuilt.
 #[test]
 fn aborted_transactions_are_indexed_as_the_broker_does_it() {
     let topic = "gold-transactions";

@@ -1,8 +1,8 @@
-//! The same appends, lookups and completions always lead to the same operations.
+//! A log is deterministic: the same appends, lookups and completions yield the same I/O operations.
 //!
-//! A log takes bytes and completions and gives operations, so two versions of it can be compared
-//! by what they ask for. `RINGLOG_DIGESTS=1` prints one digest a seed: a change that only moves
-//! code leaves all of them as they are (`cargo test --test sim log::operations -- --nocapture`).
+//! So two versions of the code can be compared by those operations. `RINGLOG_DIGESTS=1` prints one
+//! digest per seed, which a pure refactoring leaves unchanged (`cargo test --test sim
+//! log::operations -- --nocapture`).
 
 use std::collections::{BTreeSet, HashSet};
 use std::fmt::Debug;
@@ -21,7 +21,7 @@ const STEPS: u32 = 160;
 /// The process has too many files open.
 const EMFILE: i32 = 24;
 
-/// FNV-1a over everything that a log asks for and answers.
+/// An FNV-1a hash of a log's operations and results.
 struct Digest(u64);
 
 impl Digest {
@@ -48,12 +48,12 @@ struct Run {
     digest: Digest,
     sink: OpSink,
     sequence: i32,
-    /// Everybody who has to be answered.
+    /// The waiters without an ack.
     waiting: HashSet<Waiter>,
 }
 
 impl Run {
-    /// Hands out what the log plans, and takes what has completed by then.
+    /// Submits the planned operations, and delivers the completions so far.
     fn turn(&mut self, pause: u64) {
         for _ in 0..8 {
             let now = self.driver.io.now();
@@ -161,12 +161,12 @@ impl Run {
         }
     }
 
-    /// Goes on until the log wants nothing more: then nothing is staged, and nobody waits.
+    /// Runs until the log is idle: nothing is staged, and no waiter is left.
     fn rest(&mut self, seed: u64) {
         let is_quiet = |driver: &Driver| !driver.log.has_work() && driver.io.in_flight() == 0;
         for turn in 0..2000 {
             self.turn(10_000);
-            // A step that is tried again now and then may have ended just now.
+            // A periodically retried step may have just finished.
             if turn > 300 && is_quiet(&self.driver) {
                 break;
             }
@@ -177,7 +177,7 @@ impl Run {
         assert!(self.waiting.is_empty(), "seed {seed}: {:?} wait for ever", self.waiting);
     }
 
-    /// A graceful end; everything that can be asked of the log goes into the digest.
+    /// Closes the log cleanly, and adds its observable state to the digest.
     fn close(mut self) -> (u64, LogCounters) {
         let now = self.driver.io.now();
         self.driver.log.close(now);
@@ -230,7 +230,7 @@ fn some_config(dice: &mut Prng) -> LogConfig {
     }
 }
 
-/// Plans a fault now and then: an operation that fails, or a disk that gets full.
+/// Plans a fault occasionally: an operation that fails, or a disk that gets full.
 fn trouble(world: &World, dice: &mut Prng) {
     let nth = 2 + dice.below(20) as u32;
     let errno = [Errno::EIO, Errno::EINTR, Errno(EMFILE), Errno::ENOSPC][dice.below(4) as usize];

@@ -1,4 +1,4 @@
-//! The beginning of the log moves: retention, deleted records, removed files, and rolls on request.
+//! The log start offset advances: retention, deleted records, file removal, and requested rolls.
 
 use crate::support::said::warnings;
 use crate::support::{Driver, batch, log_dir, offset, world};
@@ -372,7 +372,7 @@ fn flushing_a_segment_while_it_is_deleted_is_harmless() {
         }
         let one = batch(&[&[7; 50]], Codec::None, 1);
         driver.append_acked(&one, AckLevel::Written).unwrap().result.unwrap();
-        // The records are deleted first, so nobody can miss what the flush may lose.
+        // The records are deleted first, so the flush cannot lose anything that is still readable.
         delete(&mut driver, -1).unwrap();
         driver.log.roll(driver.io.wall_ms()).unwrap();
         driver.log.retain(driver.io.wall_ms());

@@ -177,7 +177,7 @@ fn a_split_that_was_not_whole_is_undone() {
     assert_eq!(driver.log.segment_count(), 4);
 }
 
-/// The name of a new segment alone is no reason to remove the old ones: its batches must be sound.
+/// The name of a new segment alone is no reason to remove the old ones: its batches must be valid.
 #[test]
 fn a_new_segment_that_is_not_sound_replaces_nothing() {
     let mut files = compaction().swap_remove(7);
@@ -223,7 +223,7 @@ fn a_segment_with_offsets_too_far_apart_for_its_index_is_served() {
         let entries: Vec<_> = index::offset_entries(&index).map(|e| e.relative_offset).collect();
         assert_eq!(entries, [7, (FAR - 1) as u32]);
     }
-    // If no later segment leaves room for such an offset, the offset is damage.
+    // Unless a later segment's base allows such an offset, it is damage.
     let (path, bytes) = files.pop_last().unwrap();
     let world = plant(&files);
     let driver = Driver::open_with(&world, world.engine(), params(config)).unwrap();

@@ -7,7 +7,7 @@ use ringlog::types::AckLevel;
 use crate::support::said::warnings;
 use crate::support::{Driver, batch, offset, world};
 
-/// A broker that restarts now and then leaves such indexes, too: it counts the interval anew.
+/// A broker that restarts occasionally leaves such indexes, too: it counts the interval anew.
 #[test]
 fn indexes_from_other_settings_are_no_fault() {
     let today =

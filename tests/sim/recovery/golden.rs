@@ -248,7 +248,8 @@ fn torn_ends_at_the_brokers_byte_or_a_better_one() {
             files("torn-recovered", topic).into_iter().find(|(n, _)| n == name).unwrap();
         let log = world.read_file(log_dir().join(name)).unwrap();
         if topic == "gold-snappy" {
-            // The tail is zeros, as a broker that preallocates leaves it. So nothing is kept aside.
+            // The tail is zeros, as a broker that preallocates leaves it. So nothing is saved in a
+            // side file.
             assert_eq!((log.len(), driver.report.cuts.len()), (broker.len(), 0));
             assert_eq!(driver.report.ready_bytes, (torn.len() - log.len()) as u64);
             find_all(&mut driver, topic);

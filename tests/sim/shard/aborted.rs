@@ -1,4 +1,4 @@
-//! Readers of committed records ask a shard which transactions were aborted.
+//! `read_committed` readers ask a shard which transactions were aborted.
 
 use ringlog::errors::ErrorCode;
 use ringlog::format::name::{FileKind, file_name};

@@ -1,5 +1,4 @@
-//! A reader that has read records which a crash then took is told so. Readers that have not are not
-//! disturbed.
+//! Truncation detection: only a reader that has read records lost in a crash gets an error.
 
 use ringlog::errors::ErrorCode;
 use ringlog::format::batch as format;
@@ -83,7 +82,7 @@ fn a_reader_is_told_which_records_a_power_cut_took() {
             }
         }
         cuts += i32::from(kept < 10);
-        // The reader goes on at the offset that it was told, and gets records of the new epoch.
+        // The reader continues at the offset that it was told, and gets records of the new epoch.
         let new = told(&mut server, &mut wire, kept, old).expect("as told");
         assert!(new > old);
         assert_eq!(epoch_end(&mut server, &mut wire, new), (new, kept + 5));

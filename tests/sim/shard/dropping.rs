@@ -133,7 +133,7 @@ fn error_of(server: &mut SimShard, wire: &mut Wire) -> (i16, String) {
 }
 
 /// The directory of one partition fails while requests wait for that partition. These and all later
-/// requests are refused with the reason. The other partition goes on.
+/// requests are refused with the reason. The other partition continues.
 #[test]
 fn a_partition_of_a_failed_directory_answers_why_and_others_go_on() {
     let setup = Setup { partitions: 2, ..Setup::default() }.flush("group");

@@ -39,8 +39,8 @@ fn a_flood_does_not_starve_a_trickle() {
     assert!(beside <= 3 * alone, "{beside} steps beside a flood, {alone} alone");
 }
 
-/// Each append of the crowd needs a flush of its own, and the disk does one after the other. The
-/// small producer waits for those that the disk has already, and not for all.
+/// Each append of the large producer needs its own fdatasync, and the disk runs them serially. The
+/// small producer waits only for those already submitted.
 #[test]
 fn a_producer_with_many_partitions_does_not_hold_up_the_flushes_of_others() {
     const CROWD: usize = 60;

@@ -1,5 +1,5 @@
-//! Every way to send a log's bytes to a socket gives the same replies, whether the bytes are cached
-//! or not. Slow disks and slow readers hold up nobody else.
+//! Every send path gives the same replies, with a hot or a cold page cache. Slow disks and slow
+//! readers delay no other client.
 
 use ringlog::io::sending::SendPath;
 use ringlog::io::sim::{Effect, On};
@@ -100,8 +100,7 @@ fn cold_readers_wait_for_the_disk_and_nobody_else_does() {
             faults.is_resident = false;
             (0..12).for_each(|_| faults.plan(On::Read, "t-0", 1, Effect::DelayUs(1_000_000)));
         });
-        // Twelve readers want more than the shard reads from the disk at once, so some have to wait
-        // for their turn.
+        // Twelve readers exceed the shard's cold-read budget, so some are queued.
         let mut cold: Vec<Wire> = (0..12).map(|_| server.connect()).collect();
         for reader in &mut cold {
             reader.send(&ask(&[part(old, 7, 4 << 20)], 4 << 20, 1, 0));
@@ -118,8 +117,8 @@ fn cold_readers_wait_for_the_disk_and_nobody_else_does() {
             assert_eq!(lens(&tail), [more.len()]);
         }
         assert!(server.world.now().since(began) < Micros(5_000), "{path:?}: someone waited");
-        // Half of the readers leave while they are served or wait. Their shares of the disk must
-        // come back.
+        // Half of the readers disconnect while served or queued. Their cold-read budget must be
+        // released.
         cold.truncate(6);
         for reader in &mut cold {
             assert_eq!(lens(&server.response(reader)), [4 * big.len()], "{path:?}");

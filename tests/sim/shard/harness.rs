@@ -216,7 +216,7 @@ impl SimShard {
         self.turns(4);
     }
 
-    /// Runs turns that do not sleep: all that is due happens, and the clock stands still.
+    /// Runs event-loop iterations without sleeping, so the clock stands still.
     pub fn turns(&mut self, count: usize) {
         for _ in 0..count {
             if self.world.stopped() {
@@ -229,7 +229,7 @@ impl SimShard {
         }
     }
 
-    /// Lets virtual time pass in small steps, with turns in between.
+    /// Advances virtual time in small steps, and runs the event loop in between.
     pub fn run_us(&mut self, us: u64) {
         let end = self.world.now().plus(Micros(us));
         while self.world.now() < end && !self.world.stopped() {

@@ -53,7 +53,7 @@ fn all_paths() -> [Setup; 5] {
 }
 
 /// As in Kafka, the first non-empty partition gives its whole first batch, even past every limit.
-/// Otherwise a consumer with a small limit could never go on.
+/// Otherwise a consumer with a small limit could never continue.
 #[test]
 fn the_first_batch_comes_whole_past_every_limit() {
     for setup in all_paths() {
@@ -214,7 +214,7 @@ fn readers_do_not_see_what_a_crash_can_still_take() {
 }
 
 /// Under a policy that does not flush first, a counter shows how many acked bytes a crash could
-/// take.
+/// lose.
 #[test]
 fn a_counter_shows_how_much_a_crash_could_take() {
     let mut server = SimShard::create(SEED, &Setup::default().flush("os"));
@@ -261,8 +261,7 @@ fn acks_and_flushes(clients: usize) -> (u64, u64) {
     (acked, server.counters().flushes - before)
 }
 
-/// All requests that wait for a flush share one. With more clients there are more acks, but not
-/// more flushes.
+/// Group commit: more clients get more acks from the same number of flushes.
 #[test]
 fn one_flush_serves_many_waiters() {
     let (alone, flushes_alone) = acks_and_flushes(1);
@@ -396,7 +395,7 @@ fn refused_batches_append_nothing() {
 }
 
 /// A failed flush fails the requests that wait for it and all later appends to that partition.
-/// Reads go on, and so do other partitions.
+/// Reads continue, and so do other partitions.
 #[test]
 fn a_failed_flush_stops_appends_to_its_partition_only() {
     let mut server = SimShard::create(SEED, &Setup { partitions: 2, ..Setup::default() });
@@ -417,7 +416,7 @@ fn a_failed_flush_stops_appends_to_its_partition_only() {
     assert_eq!((parsed.parts[0].head.error, parsed.parts[0].head.high_watermark), (0, 1));
 }
 
-/// A connection that sends faster than the disk writes is slowed down. No request is refused or
+/// A connection that sends faster than the disk writes gets backpressure. No request is refused or
 /// lost.
 #[test]
 fn a_full_partition_slows_its_connection_down() {

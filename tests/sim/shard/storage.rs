@@ -1,5 +1,4 @@
-//! Partitions in trouble, beside others that must not notice: damaged or unreadable files, full
-//! disks, failed flushes.
+//! Fault isolation between partitions: damaged or unreadable files, full disks, failed flushes.
 
 use ringlog::errors::ErrorCode;
 use ringlog::io::Errno;
@@ -102,7 +101,7 @@ fn started_on_a_full_disk_appends_wait_for_space_and_reads_work() {
         assert_eq!(read(&mut server, &mut wire, handle).1, one.len(), "fetch works");
         let error = produce_error(&mut server, &mut wire, handle);
         assert_eq!(error, ErrorCode::KafkaStorageError.code());
-        // The shard tries again now and then. Finding the disk still full must not stop it from
+        // The shard tries again occasionally. Finding the disk still full must not stop it from
         // trying.
         server.run_us(3_000_000);
     }
@@ -245,9 +244,8 @@ fn produce_to_all(server: &mut SimShard, wire: &mut Wire, one: &[u8]) -> Vec<usi
     answers.filter(|(_, error)| *error != 0).map(|(at, _)| at).collect()
 }
 
-/// One flush of the whole file system serves many logs. When it fails, each log is flushed by
-/// itself, and only the one that lost bytes refuses appends. A power cut then takes nothing that
-/// was acked.
+/// One syncfs serves many logs. If it fails, each log falls back to fdatasync, and only the one
+/// that lost bytes refuses appends. A power cut then loses nothing that was acked.
 #[test]
 fn many_logs_are_flushed_at_once_and_only_the_one_that_failed_refuses() {
     const FAILED: usize = 42;
@@ -280,9 +278,8 @@ fn many_logs_are_flushed_at_once_and_only_the_one_that_failed_refuses() {
     }
 }
 
-/// The kernel reports an error of the whole file system only once. So a log whose bytes were lost
-/// during the flush of other logs must still refuse them when its own turn comes, although a flush
-/// for all would succeed by then.
+/// syncfs reports an error only once. So a log whose bytes were lost during a syncfs for other logs
+/// must still fail its own flush, although a second syncfs would succeed.
 #[test]
 fn a_log_that_lost_bytes_before_it_asked_for_a_flush_refuses_them() {
     const LOGS: usize = 300;
@@ -311,7 +308,7 @@ fn a_log_that_lost_bytes_before_it_asked_for_a_flush_refuses_them() {
     assert_eq!(refused, [LOGS - 1]);
     let failed = server.counters().flushes_together;
     assert!(failed > together, "no flush for many was tried");
-    // Once every log has been flushed by itself, one flush may serve many again.
+    // Once every log has had its own fdatasync, syncfs may be used again.
     while server.counters().flushes_together == failed {
         assert_eq!(produce_to_all(&mut server, &mut wire, &one), [LOGS - 1]);
     }
@@ -341,8 +338,8 @@ fn files_of_deleted_segments_go_at_once_when_a_disk_is_full() {
     assert_eq!(deleted(&server), 0);
 }
 
-/// Deleted records are acked once the control thread has written down the new start of the log. If
-/// it could not, the shard asks it again after a second, although the log has nothing else to do.
+/// Deleted records are acked once the control thread has persisted the new start of the log. If it
+/// could not, the shard asks it again after a second, although the log has nothing else to do.
 #[test]
 fn a_log_start_that_could_not_be_written_is_written_later() {
     let mut server = SimShard::create(SEED, &Setup::default());

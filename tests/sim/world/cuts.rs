@@ -1,4 +1,4 @@
-//! Power cuts on the simulated machine: what they may take, and what they must leave.
+//! Power cuts on the simulated machine: which data they may lose, and which must survive.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -143,7 +143,7 @@ fn changes_of_one_name_stand_on_each_other() {
         },
         |world| ["/d/a", "/d/b"].map(|path| text(world.read_file(path)).unwrap_or_default()),
     );
-    // The second `a` never appears without the rename that made room for it, and one file never has
+    // The second `a` never appears without the rename that freed its name, and one file never has
     // both names.
     let possible = [["", ""], ["1", ""], ["", "1"], ["2", "1"]];
     assert_eq!(found, set(possible.map(|files| files.map(String::from))));

@@ -1,4 +1,4 @@
-//! Faults that a test plans, random faults, and limits.
+//! Injected faults, random faults, and resource limits.
 
 use std::path::Path;
 
@@ -103,7 +103,7 @@ fn a_stalled_flush_holds_nothing_else_up() {
     }
 }
 
-/// On a full disk, a write takes up the space that is left and then fails. Reads go on, and
+/// On a full disk, a write takes up the space that is left and then fails. Reads continue, and
 /// truncating or deleting gives space back.
 #[test]
 fn a_full_disk_fills_up_fails_and_recovers() {

@@ -1,5 +1,4 @@
-//! The client's end of tests against the fake server: clients over each transport, and a fake
-//! server that answers from one log.
+//! Helpers for tests against the fake server: a client for each transport, and a one-log server.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;

@@ -1,5 +1,5 @@
-//! A fake server: it speaks the protocol over blocking sockets and does what a test tells it to, so
-//! that tests of the client meet answers that a real server gives rarely or never.
+//! A scriptable fake server on blocking sockets, for responses that a real one rarely or never
+//! sends.
 
 pub mod ends;
 
@@ -65,7 +65,7 @@ pub fn start_shards(
     addresses.iter().map(SocketAddr::to_string).collect()
 }
 
-/// A port of this machine on which nobody listens, as long as this value lives.
+/// A local port that refuses connections while this value lives.
 #[allow(dead_code, reason = "each test file uses its part of this")]
 pub struct ClosedPort {
     pub address: String,
@@ -97,8 +97,8 @@ impl Peer {
         }
     }
 
-    /// Reads the next request that is not part of opening a connection. It answers those on the
-    /// way: hello, and the request for the metadata of no topic, which tells the server's identity.
+    /// Reads the next request after the handshake, and answers the handshake's own: hello, and the
+    /// empty metadata request that identifies the server.
     pub fn next_after_hello(&mut self) -> Option<(RequestHeader, Vec<u8>)> {
         loop {
             let (header, body) = self.next()?;
@@ -164,8 +164,7 @@ pub struct Log {
     /// Batches with their offsets, back to back, by shard.
     pub bytes: HashMap<u16, Vec<u8>>,
     pub start: i64,
-    /// Generation of the topic. A test raises it to act as if the topic were deleted and created
-    /// anew.
+    /// The topic's generation. Raise it to simulate that the topic was deleted and re-created.
     pub generation: u32,
     /// The shard that owns the first partition.
     pub owner: u16,

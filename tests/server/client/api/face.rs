@@ -1,7 +1,7 @@
 //! Both APIs of the client library behind the same functions, so that one list of scenarios can run
 //! through both.
 
-/// Makes the functions of a face. `$wait` is empty, or `.await` as a token list.
+/// Defines the wrappers for one API. `$wait` is empty, or `.await` as a token list.
 macro_rules! face {
     ($api:path, ($($wait:tt)*)) => {
         use ringlog_client::{

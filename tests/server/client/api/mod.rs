@@ -33,7 +33,7 @@ fn topic() -> String {
     format!("t{}", NEXT.fetch_add(1, Ordering::Relaxed))
 }
 
-/// A recv that is given up loses nothing, however often that happens.
+/// A cancelled recv loses no record.
 #[test]
 fn a_wait_for_a_record_can_be_given_up() {
     use ringlog_client::Client;

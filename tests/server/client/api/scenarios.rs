@@ -265,8 +265,8 @@ fn broken_connections_lose_nothing_and_repeat_nothing() {
     });
 }
 
-/// An error tells the truth about its records: those that never left are not in the log, and those
-/// whose acks were lost may be. The producer then goes on with the next record.
+/// An error reports each record's fate correctly: unsent records are not in the log, and those
+/// whose acks were lost may be. The producer then continues.
 #[test]
 fn the_fate_of_failed_records_is_never_wrong() {
     run(async {
@@ -302,7 +302,7 @@ fn the_fate_of_failed_records_is_never_wrong() {
     });
 }
 
-/// A topic that was replaced must not be read on as if it were the old one.
+/// A consumer must not continue in a re-created topic as if it were the old one.
 #[test]
 fn a_replaced_topic_is_an_error() {
     run(async {
@@ -344,7 +344,7 @@ fn damaged_records_are_skipped_on_request_and_named() {
     });
 }
 
-/// The server says by the leader epoch that a crash has taken what this consumer had read.
+/// The leader epoch reveals that a crash has lost records that this consumer had read.
 #[test]
 fn a_log_that_was_cut_is_an_error() {
     run(async {

@@ -16,7 +16,7 @@ use super::{at_point, config, damaged, file, lost, open, plant, side_files, stor
 use crate::support::said::{said, warnings, with};
 use crate::support::{Driver, batch, log_dir, offset, params, sequenced, world};
 
-/// A torn tail is found although the indexes are sound. One warning names the partition and the
+/// A torn tail is found although the indexes are valid. One warning names the partition and the
 /// number of bytes, and the indexes match the log again afterwards.
 #[test]
 fn a_torn_tail_is_found_despite_sound_indexes_with_one_warning() {
@@ -46,7 +46,7 @@ fn a_torn_tail_is_found_despite_sound_indexes_with_one_warning() {
     }
 }
 
-/// If a tear makes later segments useless, their bytes are kept aside, too.
+/// If a tear makes later segments useless, their bytes are saved in a side file, too.
 #[test]
 fn a_cut_keeps_every_byte_aside_under_a_name_that_says_why() {
     let world = world(1);
@@ -63,8 +63,8 @@ fn a_cut_keeps_every_byte_aside_under_a_name_that_says_why() {
     assert_eq!(found, [(0, CutReason::Order, tail), (2, CutReason::Behind, later)]);
 }
 
-/// If the cut bytes do not fit below the limit of the side files, nothing is cut. The partition is
-/// read-only until there is room.
+/// If the tail would exceed the limit of the side files, nothing is truncated, and the partition
+/// stays read-only until it fits.
 #[test]
 fn what_does_not_fit_below_the_bound_is_not_cut() {
     let torn = stored(1, 0, &[b"torn"]);
@@ -87,8 +87,7 @@ fn what_does_not_fit_below_the_bound_is_not_cut() {
         assert_eq!(world.list(log_dir()), before, "everything is in place");
         world.kill();
     }
-    // There is room for all of it now, as if somebody had looked at the older side files and
-    // removed them.
+    // Now it fits, as if an operator had removed the older side files.
     let roomy = LogConfig { cut_bytes_max: 1000, ..config() };
     let driver = open(&world, params(roomy));
     assert!(!driver.report.read_only);
@@ -122,7 +121,7 @@ fn a_log_that_shrank_says_so_and_begins_a_new_epoch() {
     }
 }
 
-/// A segment with base offset 100 has four offset indexes in turn. (a) is sound and stays as it is.
+/// A segment with base offset 100 has four offset indexes in turn. (a) is valid and stays as it is.
 /// (b) is cut off within an entry, (c) is out of order, and (d) points past the end of the log:
 /// each is rebuilt with one warning.
 #[test]
@@ -180,7 +179,8 @@ fn leader_epochs_are_rebuilt_from_the_batches() {
 }
 
 /// A log that ends before its own start offset begins again at that offset, with an error in the
-/// server's log. Its old epochs and producers no longer count, and its bytes are kept aside.
+/// server's log. Its old epochs and producers no longer count, and its bytes are saved in a side
+/// file.
 #[test]
 fn a_log_that_ends_before_its_start_begins_again_and_keeps_its_bytes_aside() {
     let world = world(1);

@@ -116,7 +116,7 @@ fn a_wrong_base_offset_stays_damage() {
     }
 }
 
-/// Gaps between offsets are allowed, so a base offset that is too high looks sound at first. The
+/// Gaps between offsets are allowed, so a base offset that is too high looks valid at first. The
 /// batches after it show the mistake.
 #[test]
 fn a_base_offset_that_is_too_high_costs_one_batch() {
@@ -159,7 +159,7 @@ fn a_batch_inside_a_damaged_one_is_not_taken_for_the_next() {
 
 /// A sealed segment's index and the base offsets in it may have become wrong, because no checksum
 /// covers them. A reader still gets the right batches, or is told which offsets are lost and where
-/// to go on.
+/// to continue.
 #[test]
 fn a_reader_never_gets_the_wrong_batch() {
     let world = world(1);
@@ -301,7 +301,7 @@ fn damage_is_forgotten_with_its_segment() {
 }
 
 /// The header of a batch is damaged after the log was closed. The error covers the offsets up to
-/// the next batch in the index, and reading goes on there.
+/// the next batch in the index, and reading continues there.
 #[test]
 fn a_damaged_header_costs_no_more_than_up_to_the_next_indexed_batch() {
     let world = world(1);

@@ -8,7 +8,7 @@ use super::{Broker, Key, SEED, Setup};
 
 const MEMORY_BYTES: usize = 4 << 20;
 
-/// One partition that exists, and others that only take room in a session.
+/// One real partition, and others that only take up session memory.
 fn small_broker(keys: i32) -> (Broker, Vec<Key>) {
     let mut broker = Broker::new(SEED, Setup { memory_bytes: MEMORY_BYTES, ..Setup::default() });
     let first = broker.add_partitions("t", 1)[0];
