@@ -8,7 +8,7 @@ use std::ops::RangeInclusive;
 use crate::field::{Field, Malformed, Reader};
 use crate::messages::*;
 
-/// Stands for the first flexible version of a message that has none.
+/// The first flexible version of a message that has none.
 pub const NEVER: i16 = i16::MAX;
 
 /// A request, with its API and the type of its response.
@@ -18,7 +18,7 @@ pub trait Ask: Into<Request> {
 }
 
 impl ApiKey {
-    /// True for the requests that a group's coordinator answers.
+    /// True for the requests that the group coordinator handles.
     pub fn is_about_groups(self) -> bool {
         use ApiKey::*;
         matches!(self, JoinGroup | SyncGroup | Heartbeat | LeaveGroup)
@@ -64,7 +64,7 @@ macro_rules! apis {
     };
 }
 
-/// Connects [`Request`] or [`Response`] with the messages that it holds.
+/// Implements the conversions between [`Request`] or [`Response`] and their messages.
 macro_rules! bodies {
     ($any:ident: $($api:ident $message:ident)+) => {
         impl $any {

@@ -1,6 +1,6 @@
-//! Kafka's error numbers, as far as the listener and the command line name them.
+//! The Kafka error codes that the Kafka listener and the command line use.
 
-/// An error number on the wire. The default is 0, which means no error.
+/// An error code. The default is 0, no error.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub struct Code(pub i16);
 
@@ -68,7 +68,7 @@ codes! {
 }
 
 impl Code {
-    /// The number that reports this result.
+    /// The result's error code, or `NONE`.
     pub fn of<T>(result: Result<T, Code>) -> Code {
         result.err().unwrap_or(Code::NONE)
     }

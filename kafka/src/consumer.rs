@@ -1,12 +1,12 @@
-//! The messages that the consumers of a group send to each other through its coordinator. Newer
-//! versions only add fields at the end, so the fields of version 0 can be read from all of them.
+//! Kafka's embedded consumer protocol, which group members exchange through the coordinator. Newer
+//! versions only append fields, so all can be read as version 0.
 
 use crate::api::NEVER;
 use crate::field::{Field, Reader, read_versioned, versioned};
 use crate::messages::TopicPartitions;
 use crate::{ITEMS_MAX, Malformed};
 
-/// The protocol type of groups whose members send these messages. Connect's workers have another.
+/// The protocol type of consumer groups, as opposed to Kafka Connect's.
 pub const PROTOCOL_TYPE: &str = "consumer";
 
 table! {
@@ -15,7 +15,7 @@ table! {
         topics: Vec<String>,
         user_data: Option<Vec<u8>>,
     }
-    /// The partitions that the group's leader gives to a member.
+    /// The partitions that the group leader assigns to a member.
     Assignment {
         assigned_partitions: Vec<TopicPartitions>,
         user_data: Option<Vec<u8>>,
@@ -40,7 +40,7 @@ impl Subscription {
 }
 
 impl Assignment {
-    /// A member that the leader has not named gets no bytes, which means no partitions.
+    /// Empty bytes, which a member gets if the leader omitted it, mean no partitions.
     pub fn parse(bytes: &[u8]) -> Result<Assignment, Malformed> {
         if bytes.is_empty() { Ok(Assignment::default()) } else { read_versioned(bytes, NEVER) }
     }

@@ -1,22 +1,22 @@
-//! Reads and writes single fields: numbers, strings, bytes and lists.
+//! Reads and writes single fields: integers, strings, bytes and arrays.
 //!
-//! Each API has a version from which on it is *flexible*: lengths are then varints of the length
-//! plus one, and each struct ends with a list of tagged fields.
+//! In an API's *flexible* versions (KIP-482), lengths are varints of the length plus one, and each
+//! struct ends with tagged fields.
 
 use std::ops::{Range, RangeBounds};
 
 use crate::Code;
 use crate::messages::Cursor;
 
-/// Most items in all lists of one request together. An item of one byte may take a hundred in
-/// memory, so the length of the frame alone is too weak a bound.
+/// The most array elements in one request. The frame length is too weak a bound, because a one-byte
+/// element may take a hundred bytes in memory.
 pub const ITEMS_MAX: usize = 200_000;
 const STRING_BYTES_MAX: usize = i16::MAX as usize;
 
 pub type TopicId = [u8; 16];
 
-/// The place of record batches. They are never copied here: a reader tells where in the frame they
-/// lie, and a writer leaves a gap for them.
+/// The location of record batches, which are never copied here: a reader reports their range in the
+/// frame, and a writer leaves a gap.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub struct Records {
     pub at: usize,
@@ -63,7 +63,7 @@ pub trait Field {
     fn write(&self, to: &mut Writer);
 }
 
-/// The size of a length in versions that are not flexible.
+/// The size of a length prefix in non-flexible versions.
 #[derive(Copy, Clone)]
 pub enum Width {
     Short,
@@ -100,7 +100,7 @@ impl<'a> Reader<'a> {
         T::read(self)
     }
 
-    /// Calls `read` for each tagged field. A field that it does not read is skipped.
+    /// Calls `read` for each tagged field. Unread fields are skipped.
     pub fn tagged(&mut self, read: ReadTagged<'_>) -> Result<(), Malformed> {
         if !self.is_flexible {
             return Ok(());
@@ -146,7 +146,7 @@ impl<'a> Reader<'a> {
         Err(self.fault("has a varint of more than five bytes"))
     }
 
-    /// Reads a length or a count, whose bytes or items need not follow. `None` stands for null.
+    /// Reads a length or count without checking it against the remaining bytes. `None` is null.
     pub fn announced(
         &mut self,
         name: &'static str,
@@ -160,7 +160,7 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// Reads a length or a count that the rest of the frame can hold.
+    /// Reads a length or count, and checks it against the remaining bytes.
     fn length(&mut self, width: Width) -> Result<Option<usize>, Malformed> {
         match self.announced(self.field, width)? {
             Some(length) if length > self.rest.len() => {
@@ -232,7 +232,7 @@ impl Writer {
     }
 }
 
-/// Fields of a fixed size, each with its conversions from bytes and to bytes.
+/// Implements [`Field`] for fixed-size types, given their conversions from and to bytes.
 macro_rules! fixed {
     ($($kind:ty: $read:expr, $write:expr;)+) => {$(
         impl Field for $kind {
@@ -258,7 +258,7 @@ fixed! {
     [u8; 16]: std::convert::identity, std::convert::identity;
 }
 
-/// A field that begins with its length. Such a field may be null where the table says `Option`.
+/// A length-prefixed field. It is nullable where the table says `Option`.
 pub trait Counted: Sized {
     const WIDTH: Width;
     fn read_behind(length: usize, from: &mut Reader<'_>) -> Result<Self, Malformed>;
@@ -291,7 +291,7 @@ impl<T: Counted> Field for Option<T> {
 impl Counted for String {
     const WIDTH: Width = Width::Short;
 
-    /// Bytes that are not UTF-8 are replaced, as a broker replaces them.
+    /// Invalid UTF-8 is replaced, as in a Kafka broker.
     fn read_behind(length: usize, from: &mut Reader<'_>) -> Result<String, Malformed> {
         let text = String::from_utf8_lossy(from.take(length.min(STRING_BYTES_MAX + 1))?);
         match text.len() {
@@ -300,7 +300,7 @@ impl Counted for String {
         }
     }
 
-    /// A text that is too long is cut. That happens only to error messages that quote a long name.
+    /// Truncates an overlong string, which only error messages that quote a long name can be.
     fn write_with_length(&self, to: &mut Writer) {
         let (text, _) = self.split_at(self.floor_char_boundary(STRING_BYTES_MAX));
         to.length(Self::WIDTH, Some(text.len()));
@@ -327,7 +327,7 @@ impl<T: Field> Counted for Vec<T> {
     fn read_behind(count: usize, from: &mut Reader<'_>) -> Result<Self, Malformed> {
         let left = from.items_left.checked_sub(count);
         from.items_left = left.ok_or(from.fault("has more items than one request may have"))?;
-        // Most lists have one item, and a vector that grows by itself begins with room for four.
+        // Most arrays have one element, and a growing `Vec` would start with a capacity of four.
         let mut items = Vec::with_capacity(count.min(1));
         for _ in 0..count {
             items.push(T::read(from)?);
@@ -342,7 +342,7 @@ impl<T: Field> Counted for Vec<T> {
 }
 
 impl Field for Records {
-    /// Null is read as no batches.
+    /// Null is read as empty.
     fn read(from: &mut Reader<'_>) -> Result<Records, Malformed> {
         let len = from.length(Width::Long)?.unwrap_or(0);
         let at = from.pos;
@@ -357,7 +357,7 @@ impl Field for Records {
     }
 }
 
-/// This is the only struct that may be null. A byte before it says whether it is there.
+/// The only nullable struct. A marker byte precedes it.
 impl Field for Option<Cursor> {
     fn read(from: &mut Reader<'_>) -> Result<Self, Malformed> {
         (i8::read(from)? >= 0).then(|| Cursor::read(from)).transpose()
@@ -369,7 +369,7 @@ impl Field for Option<Cursor> {
     }
 }
 
-/// Writes a value behind its version, as Kafka keeps messages inside records and other messages.
+/// Writes a value prefixed by its version, as Kafka embeds messages in records and other messages.
 pub fn versioned(version: i16, is_flexible: bool, value: &dyn Field) -> Vec<u8> {
     let mut to = Writer::default();
     version.write(&mut to);
@@ -378,7 +378,7 @@ pub fn versioned(version: i16, is_flexible: bool, value: &dyn Field) -> Vec<u8> 
     to.finish().bytes
 }
 
-/// Reads what [`versioned`] wrote.
+/// The inverse of [`versioned`].
 pub fn read_versioned<T: Field>(bytes: &[u8], flexible_from: i16) -> Result<T, Malformed> {
     let mut from = Reader::new(bytes, ITEMS_MAX);
     let version = from.field("version")?;

@@ -1,9 +1,9 @@
-//! Whole frames: the length, the header, and a request or a response behind them.
+//! Whole frames: length prefix, header, and request or response body.
 
 use crate::api::{ApiKey, Request, Response};
 use crate::field::{Encoded, Field, ITEMS_MAX, Malformed, Reader, Writer};
 
-/// Bytes that a frame has room for at first. Most responses fit.
+/// The initial capacity of a frame's buffer. Most responses fit.
 const FIRST_ROOM: usize = 128;
 
 /// The part of a request's header that its response depends on.
@@ -21,7 +21,7 @@ pub struct Received {
     pub request: Request,
 }
 
-/// The reason why a frame is no request that can be served.
+/// Why a request frame cannot be served.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unserved {
     #[error("this is not a Kafka request: {0}")]
@@ -38,8 +38,8 @@ pub enum Unserved {
 }
 
 impl Received {
-    /// Reads a request frame, from its length on. Bytes behind the request are ignored: a broker
-    /// ignores them, and librdkafka sends some.
+    /// Parses a request frame, including its length prefix. Trailing bytes are ignored as in a
+    /// broker, because librdkafka sends some.
     pub fn read(frame: &[u8]) -> Result<Received, Unserved> {
         Received::read_bounded(frame, ITEMS_MAX)
     }
@@ -55,12 +55,12 @@ impl Received {
     }
 }
 
-/// Reads the length and the header of a request, and returns its head and its client id.
+/// Reads a request's length prefix and header. Returns the head and the client id.
 pub(crate) fn read_header(from: &mut Reader<'_>) -> Result<(Head, String), Unserved> {
     from.field::<i32>("the length")?;
     let (key, version) = (from.field("the API key")?, from.field("the version")?);
     let correlation = from.field("the correlation id")?;
-    // This string has a length of two bytes in flexible versions, too.
+    // The client id has a two-byte length even in flexible versions.
     let client_id = from.field::<Option<String>>("the client id")?.unwrap_or_default();
     let Some(api) = ApiKey::from_wire(key) else {
         return Err(Unserved::Api { key, client_id });
@@ -84,7 +84,7 @@ impl Head {
         self.frame(&[&key, &self.version, &self.correlation, &client_id], true, request.body())
     }
 
-    /// Reads the response frame to this request, from its length on.
+    /// Parses the response frame to this request, including its length prefix.
     pub fn read_response(self, frame: &[u8]) -> Result<Response, Malformed> {
         let mut from = Reader::new(frame, usize::MAX);
         from.field::<i32>("the length")?;
@@ -103,8 +103,7 @@ impl Head {
         self.version >= self.api.flexible_from()
     }
 
-    /// The response to ApiVersions always has the oldest header, because the client does not know
-    /// yet which versions the server has.
+    /// The ApiVersions response always has header v0, because versions are not negotiated yet.
     fn response_has_tags(self) -> bool {
         self.api != ApiKey::ApiVersions
     }

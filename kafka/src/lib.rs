@@ -1,12 +1,10 @@
-//! The Kafka protocol as bytes and values, without I/O. This crate is a part of the ringlog server;
-//! its API may change with any version.
+//! A codec for the Kafka protocol, without I/O. This crate is internal to the ringlog server; its
+//! API may change with any version.
 //!
-//! [`messages`] has one line for each field, and both directions come from that line. A server
-//! calls [`Received::read`] and [`Head::respond`], a client [`Head::request`] and
-//! [`Head::read_response`].
+//! [`messages`] declares each field once, for both directions. A server calls [`Received::read`]
+//! and [`Head::respond`], a client [`Head::request`] and [`Head::read_response`].
 //!
-//! Received bytes may be hostile. They never cause a panic, and memory is taken only for what has
-//! been read, never for what a count announces.
+//! Input is untrusted. It never causes a panic, or an allocation by a declared count.
 #![deny(clippy::indexing_slicing, clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 #[macro_use]

@@ -1,18 +1,18 @@
-//! Reads a Produce request batch by batch while its bytes arrive, so that a server need not hold
-//! the whole request.
+//! Parses a Produce request incrementally, one partition at a time, so that the server need not
+//! buffer the whole request.
 
 use crate::api::ApiKey;
 use crate::field::{Malformed, Reader, Records, TopicId, Width};
 use crate::frame::{Head, Unserved, read_header};
 use crate::messages::{PartitionProduceData, ProduceRequest, TopicProduceData};
 
-/// Most bytes between two batches. The longest strings of a header fit.
+/// The most bytes between two partitions' records. A header with maximal strings fits.
 const FIELDS_BYTES_MAX: usize = 128 << 10;
 
-/// The position in a Produce request that is being read.
+/// The state of an incremental parse of a Produce request.
 #[derive(Clone, Debug)]
 pub struct ProduceStream {
-    /// Bytes of the frame that no step has covered yet.
+    /// Bytes of the frame that no step has consumed yet.
     bytes_left: usize,
     items_left: usize,
     /// The request's head and its `acks`, from the first step on.
@@ -26,8 +26,8 @@ pub struct ProduceStream {
 #[derive(Clone, Debug)]
 pub struct ProduceStep {
     pub head: Head,
-    /// A request for one partition, whose records are the payload. That of the last step has no
-    /// topic, and its payload is the meaningless rest of the frame.
+    /// A single-partition request whose records are the payload. In the last step it has no topic,
+    /// and the payload is the frame's trailing bytes.
     pub request: ProduceRequest,
     pub fields_len: usize,
     pub payload_len: usize,
@@ -52,8 +52,8 @@ impl ProduceStream {
         }
     }
 
-    /// Reads the next step from `received`, which begins behind the payload of the step before.
-    /// `None` means that more bytes are needed, and nothing has changed.
+    /// Parses the next step from `received`, which starts after the previous step's payload. `None`
+    /// means that more bytes are needed; the state is then unchanged.
     pub fn next(&mut self, received: &[u8]) -> Result<Option<ProduceStep>, Unserved> {
         let needed = self.bytes_left.min(FIELDS_BYTES_MAX);
         let mut after = self.clone();
@@ -62,7 +62,7 @@ impl ProduceStream {
                 *self = after;
                 Ok(Some(step))
             }
-            // A field that is malformed cannot be told from one that has not arrived yet.
+            // A malformed field is indistinguishable from one that has not arrived yet.
             Err(Unserved::Header(_) | Unserved::Body { .. }) if received.len() < needed => Ok(None),
             Err(unserved) => Err(unserved),
         }
@@ -81,7 +81,7 @@ impl ProduceStream {
     fn body(&mut self, head: Head, from: &mut Reader<'_>) -> Result<ProduceStep, Malformed> {
         let acks = match self.header {
             Some((_, acks)) => {
-                // These tagged fields end the partition of the step before.
+                // These tagged fields end the previous step's partition.
                 from.tagged(&mut |_, _| Ok(()))?;
                 acks
             }
@@ -106,7 +106,7 @@ impl ProduceStream {
         Ok(ProduceStep { head, request, fields_len, payload_len })
     }
 
-    /// Reads up to the records of the next partition. `None` means that there is none.
+    /// Reads up to the next partition's records. Returns `None` after the last partition.
     fn partition(&mut self, from: &mut Reader<'_>) -> Result<Option<TopicProduceData>, Malformed> {
         while self.partitions_left == 0 {
             if self.topic.take().is_some() {

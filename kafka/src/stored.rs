@@ -1,5 +1,5 @@
-//! The records in which groups and their offsets are kept. They are a broker's, so each of the two
-//! can go on with the other's groups.
+//! The records of `__consumer_offsets`, in a Kafka broker's format, so that either server can take
+//! over the other's groups.
 
 use crate::api::NEVER;
 use crate::field::{Field, Reader, read_versioned, versioned};
@@ -8,12 +8,12 @@ use crate::{ITEMS_MAX, Malformed, TopicId};
 /// The compacted topic that holds these records.
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
-/// The number before a key tells its kind. Old brokers wrote 0 before the keys of offsets.
+/// A key's version prefix gives its kind. Old brokers wrote 0 for offset keys.
 const OFFSET_KEY: u8 = 1;
 const GROUP_KEY: u8 = 2;
 /// Both kinds of values are flexible from this version on, and are written in it.
 const VALUE_VERSION: i16 = 4;
-/// Only this version of an offset has an expiry time, so a broker writes it for such offsets.
+/// Only this version has an expiry time, so a broker uses it for offsets that have one.
 const EXPIRING_OFFSET_VERSION: i16 = 1;
 
 table! {
@@ -58,7 +58,7 @@ pub enum Stored {
 }
 
 impl Stored {
-    /// Gives `None` for a broker's records about kinds of groups that ringlog does not have.
+    /// Returns `None` for records of group types that ringlog does not support.
     pub fn parse(key: &[u8], value: Option<&[u8]>) -> Result<Option<Stored>, Malformed> {
         Stored::parse_within(key, value, ITEMS_MAX)
     }
@@ -111,8 +111,7 @@ impl Stored {
     }
 }
 
-/// The partition of the topic that holds a group's records. As in a broker, it follows from Java's
-/// hash code of the group's name.
+/// The partition that holds a group's records: Java's `hashCode` of the group id, as in a broker.
 pub fn partition_of(group: &str, partitions: usize) -> usize {
     let step = |hash: i32, unit| hash.wrapping_mul(31).wrapping_add(i32::from(unit));
     let hash = group.encode_utf16().fold(0, step);

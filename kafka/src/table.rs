@@ -1,13 +1,13 @@
-//! The macro that makes a struct, its reader and its writer from a list of fields.
+//! The macro that generates a struct, its reader and its writer from a list of fields.
 
-/// Expands to its first argument. Behind an argument that may be missing stands the fallback.
+/// Expands to its first argument, so that an optional argument can be followed by a fallback.
 macro_rules! first {
     ($first:expr $(, $rest:expr)*) => {
         $first
     };
 }
 
-/// [`crate::messages`] explains the lines.
+/// [`crate::messages`] explains the syntax.
 macro_rules! table {
     ($($(#[$doc:meta])* $name:ident {
         $($field:ident: $kind:ty $([$versions:expr $(, tag $tag:literal)?])? $(= $usual:expr)?,)+

@@ -1,4 +1,4 @@
-//! Holds the codec against `frames.txt`, which Kafka's own Java classes wrote.
+//! Checks the codec against `frames.txt`, which Kafka's own Java classes wrote.
 
 use ringlog_kafka::messages::DeleteGroupsRequest;
 use ringlog_kafka::{ApiKey, Head, ITEMS_MAX, Received};

@@ -1,6 +1,4 @@
-//! The error numbers that clients may see: Kafka's where Kafka has one, ringlog's own from 1000 up.
-//! Here are only numbers, names and texts; which error a request gets is decided in
-//! `format::validate`, `shard` and `server`.
+//! The error codes that clients may see: Kafka's where it has one, ringlog's own from 1000 up.
 
 macro_rules! error_codes {
     ($($(#[$doc:meta])* $variant:ident = $code:literal, $name:literal, $message:literal;)+) => {
@@ -20,7 +18,7 @@ macro_rules! error_codes {
                 match self { $(ErrorCode::$variant => $name,)+ }
             }
 
-            /// A short explanation for people.
+            /// A short human-readable description.
             pub const fn message(self) -> &'static str {
                 match self { $(ErrorCode::$variant => $message,)+ }
             }

@@ -10,7 +10,7 @@ pub struct Offset(i64);
 impl Offset {
     pub const ZERO: Offset = Offset(0);
 
-    /// Returns `None` for a negative number, because offsets from outside may be anything.
+    /// Returns `None` for a negative number.
     #[inline]
     pub fn new(raw: i64) -> Option<Offset> {
         (raw >= 0).then_some(Offset(raw))
@@ -56,8 +56,7 @@ impl fmt::Debug for Offset {
     }
 }
 
-/// A time in microseconds on a monotonic clock. Where the clock starts is arbitrary; the simulator
-/// has a virtual clock.
+/// Microseconds on a monotonic clock with an arbitrary origin. The simulator's clock is virtual.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Micros(pub u64);
 
@@ -84,9 +83,8 @@ impl Micros {
 /// Milliseconds since 1970, as in Kafka's records; -1 means "no timestamp".
 pub type WallMs = i64;
 
-/// A partition's number on the wire. The low bits are an index into the catalogue. The high bits
-/// are a generation: they tell a deleted topic's partition from a new one at the same index, so
-/// that an old handle is refused.
+/// A partition's id on the wire. The low bits index the server's catalogue. The high bits are a
+/// generation, so that a stale handle is rejected after the index is reused.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Handle(pub u32);
 
@@ -100,19 +98,16 @@ impl fmt::Display for ShardId {
     }
 }
 
-/// The point that a produce request waits for before it is acked. The response says which one was
-/// reached.
+/// The durability that a produce request waits for. The response names the level reached.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum AckLevel {
-    /// The server has accepted the batch and given it offsets, and nothing more.
+    /// The server has accepted the batch and assigned its offsets.
     None,
-    /// The write has completed: the records survive a crash of the process, but not a power cut.
+    /// The write has completed: the records survive a process crash, but not a power loss.
     Written,
-    /// A flush that was submitted after the write completed has succeeded: the records survive a
-    /// power cut.
+    /// The records are flushed to stable storage and survive a power loss.
     Durable,
-    /// The ack waits for what the partition's flush policy promises. Only requests have this level;
-    /// a response names one of the others.
+    /// The level that the topic's flush policy guarantees. Valid only in requests.
     Policy,
 }
 

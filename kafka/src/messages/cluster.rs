@@ -1,4 +1,4 @@
-//! The messages by which clients learn what a server speaks and where its partitions are.
+//! The messages for version negotiation and cluster metadata.
 
 use super::NodeEndpoint;
 use crate::{Code, TopicId};

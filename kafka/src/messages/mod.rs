@@ -1,9 +1,8 @@
-//! The fields of all requests and responses, under the names that Kafka's protocol guide gives
-//! them. The guide also says what each one means.
+//! All requests and responses, with the field names of Kafka's protocol guide.
 //!
-//! A line is `name: type [versions, tag N] = default`. Without versions, all have the field. A
-//! field that a version does not have is not written, and is read as its default. `Option` marks
-//! what may be null.
+//! A line is `name: type [versions, tag N] = default`. Without a range, the field is in all
+//! versions. Outside its range it is not written, and reads as its default. `Option` means
+//! nullable.
 
 mod admin;
 mod cluster;

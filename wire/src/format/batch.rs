@@ -1,8 +1,8 @@
 //! The 61-byte header of a Kafka record batch (magic 2): layout, parsing, checks, and the fields
 //! that the server changes in place.
 //!
-//! The records behind the header are decoded in `record`, and `validate` decides what a client may
-//! send. `stored` also reads the two older message formats, into the same [`BatchHeader`].
+//! `record` decodes the records, `validate` checks produced batches, and `stored` also reads the
+//! two legacy formats into a [`BatchHeader`].
 
 use super::checksum::crc32c;
 use super::sequence::sequence_add;
@@ -99,7 +99,7 @@ impl Codec {
     }
 }
 
-/// Tells whether the records carry the producer's time or the time of the append.
+/// Whether the records carry the producer's timestamps or the append time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum TimestampType {
     /// Messages of magic 0 have no timestamps.
@@ -118,7 +118,7 @@ impl TimestampType {
     }
 }
 
-/// The attributes field of a batch, with the bits that have no meaning yet.
+/// The attributes field of a batch, including unassigned bits.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct Attributes(pub i16);
 
@@ -178,7 +178,7 @@ impl Attributes {
     }
 }
 
-/// The reason why some bytes are not a complete and valid batch.
+/// Why a byte range is not a complete, valid batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum BatchError {
     #[error("only {have} of {need} bytes are there")]
@@ -195,10 +195,10 @@ pub enum BatchError {
     Count { records_count: i32, last_offset_delta: i32 },
 }
 
-/// A parsed batch header. Its `batch_length` is at least 49, and timestamps are in ms since 1970.
+/// A parsed batch header. `batch_length` is at least 49, and timestamps are in ms since 1970.
 ///
-/// `stored` also describes a message of magic 0 or 1 with this type. Fields that such a message
-/// does not have are -1 there, and its one offset, that of its last record, is the `base_offset`.
+/// `stored` also uses this type for messages of magic 0 and 1. Fields that they lack are -1, and
+/// `base_offset` is the message's only offset, that of its last record.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct BatchHeader {
     pub magic: i8,
@@ -391,13 +391,13 @@ pub fn write_header(batch: &mut [u8], header: &BatchHeader) -> Result<(), BatchE
     Ok(())
 }
 
-/// The bytes of the batch that `bytes` begins with, without what follows it.
+/// Returns the batch at the start of `bytes`, without trailing bytes.
 pub(super) fn whole<'a>(bytes: &'a [u8], header: &BatchHeader) -> Result<&'a [u8], BatchError> {
     let need = header.total_len();
     bytes.get(..need).ok_or(BatchError::NeedMore { have: bytes.len(), need })
 }
 
-/// Checks that the batch at the start of `bytes` is complete and that its CRC is right.
+/// Checks that the batch at the start of `bytes` is complete and matches its CRC.
 pub(super) fn check_crc(bytes: &[u8], header: &BatchHeader) -> Result<(), BatchError> {
     let computed = crc32c(whole(bytes, header)?.get(ATTRIBUTES..).unwrap_or_default());
     if computed != header.crc {
@@ -406,15 +406,15 @@ pub(super) fn check_crc(bytes: &[u8], header: &BatchHeader) -> Result<(), BatchE
     Ok(())
 }
 
-/// Parses the batch at the start of `bytes` and checks that it is complete and its CRC is right.
+/// Parses the batch at the start of `bytes` and checks its length and CRC.
 pub fn verify(bytes: &[u8]) -> Result<BatchHeader, BatchError> {
     let header = parse_header(bytes)?;
     check_crc(bytes, &header)?;
     Ok(header)
 }
 
-/// Does what `verify` does, and also refuses impossible counts. Readers of a log use this: a valid
-/// CRC does not mean that the numbers are sane, because whoever wrote them computed the CRC, too.
+/// Like `verify`, and also rejects impossible counts. Log readers need this, because a buggy writer
+/// computes a valid CRC over wrong fields.
 pub fn verify_stored(bytes: &[u8]) -> Result<BatchHeader, BatchError> {
     let header = verify(bytes)?;
     if !counts_possible(&header) {
@@ -426,8 +426,8 @@ pub fn verify_stored(bytes: &[u8]) -> Result<BatchHeader, BatchError> {
     Ok(header)
 }
 
-/// Tells whether the batch can hold as many records and offsets as it declares. It may have fewer
-/// records than offsets, because compaction removes records, but never more.
+/// True if the batch can hold the records and offsets that it declares. After compaction it may
+/// have fewer records than offsets, but never more.
 pub fn counts_possible(header: &BatchHeader) -> bool {
     if header.is_legacy() {
         return (0..i64::MAX).contains(&header.base_offset);
@@ -455,8 +455,8 @@ pub fn assign(batch: &mut [u8], base_offset: i64, leader_epoch: i32) -> Result<(
     Ok(())
 }
 
-/// Sets the maximum timestamp and its type, and computes the CRC anew. As in Kafka, this clears
-/// the attribute bits that have no meaning.
+/// Sets the maximum timestamp and its type, and recomputes the CRC. As in Kafka, this clears the
+/// unassigned attribute bits.
 pub fn set_max_timestamp(
     batch: &mut [u8],
     timestamp_type: TimestampType,
@@ -470,14 +470,14 @@ pub fn set_max_timestamp(
     reseal(batch)
 }
 
-/// Computes the CRC anew after a change of the bytes that it covers. `batch` is exactly one batch.
+/// Recomputes the CRC. `batch` is exactly one batch.
 pub fn reseal(batch: &mut [u8]) -> Result<(), BatchError> {
     let crc = crc32c(batch.get(ATTRIBUTES..).unwrap_or_default());
     put::<CRC, 4>(head_of(batch)?, crc.to_be_bytes());
     Ok(())
 }
 
-/// Sets the fields of an idempotent producer in a finished batch, and computes the CRC anew.
+/// Sets the idempotent producer's fields in a finished batch, and recomputes the CRC.
 pub fn set_producer(
     batch: &mut [u8],
     producer_id: i64,
@@ -512,15 +512,15 @@ impl<'a> Found<'a> {
     }
 }
 
-/// The reason why a scan ended, and the position where it did.
+/// Why and where a scan ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Stop {
     /// The slice ends exactly where a batch ends.
     End { pos: usize },
-    /// The slice ends inside the batch at `pos`: of its `need` bytes only `have` are there. `need`
-    /// is 61 if too little of the header is there to know the length.
+    /// The slice has only `have` of the `need` bytes of the batch at `pos`. `need` is 61 if the
+    /// length field is cut off.
     Incomplete { pos: usize, have: usize, need: usize },
-    /// The bytes at `pos` are not a batch, or are one of a format that this scan does not read.
+    /// The bytes at `pos` are not a batch, or have a format that this scan does not read.
     Bad { pos: usize, error: BatchError },
 }
 
@@ -533,7 +533,7 @@ impl Stop {
     }
 }
 
-/// Iterates over the batches in a slice. After the last one, `stop` tells why there are no more.
+/// Iterates over the batches in a slice. `stop` then says why the scan ended.
 #[derive(Clone, Debug)]
 pub struct Scan<'a> {
     bytes: &'a [u8],
@@ -542,8 +542,8 @@ pub struct Scan<'a> {
     parse: fn(&[u8]) -> Result<BatchHeader, BatchError>,
 }
 
-/// Begins a scan at the first byte of `bytes`, where a batch must begin. It ends at the first
-/// message that is not of magic 2; `stored::scan` reads the older formats, too.
+/// Scans `bytes`, which must start at a batch boundary. The scan ends at the first message that is
+/// not magic 2; `stored::scan` also reads the legacy formats.
 pub fn scan(bytes: &[u8]) -> Scan<'_> {
     scan_with(bytes, parse_header)
 }
@@ -556,7 +556,7 @@ pub(super) fn scan_with(
 }
 
 impl Scan<'_> {
-    /// The reason why the scan ended, or None while it goes on.
+    /// Why the scan ended, or None if it has not.
     pub fn stop(&self) -> Option<Stop> {
         self.stop
     }

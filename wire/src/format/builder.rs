@@ -1,5 +1,4 @@
-//! Builds record batches as a producer sends them: base offset 0 and leader epoch -1. The client,
-//! the load generator, the tests and `reencode` use it.
+//! Builds record batches as a producer sends them: base offset 0 and leader epoch -1.
 
 use std::io;
 
@@ -16,11 +15,10 @@ const RECORD_OVERHEAD_MAX: usize = 21;
 /// A record header to write: its key, and its value or null.
 pub type NewHeader<'a> = (&'a [u8], Option<&'a [u8]>);
 
-/// Collects records and turns them into one batch. `reset` keeps the buffers, so that a builder
-/// can make many batches without new allocations.
+/// Builds one batch at a time. `reset` keeps the buffers, so later batches need no allocation.
 #[derive(Debug)]
 pub struct BatchBuilder {
-    /// Room for the header, then the records, not compressed.
+    /// Space for the header, then the uncompressed records.
     plain: Vec<u8>,
     /// The header, then the compressed records. Unused without compression.
     packed: Vec<u8>,
@@ -86,7 +84,7 @@ impl BatchBuilder {
         self.plain.capacity() + self.packed.capacity()
     }
 
-    /// Length of the batch in bytes if it is not compressed.
+    /// Length of the uncompressed batch, in bytes.
     pub fn plain_len(&self) -> usize {
         self.plain.len()
     }
@@ -166,8 +164,8 @@ impl BatchBuilder {
         Ok(bytes)
     }
 
-    /// Like `finish`, but gives the batch away, and removes the records. `memory` takes the place
-    /// of the buffer that goes with the batch; its bytes are not used.
+    /// Like `finish`, but returns the batch's buffer and resets the builder. `memory` is cleared
+    /// and replaces that buffer.
     pub fn finish_into(
         &mut self,
         codec: Codec,

@@ -1,8 +1,7 @@
 //! CRC-32C, the checksum of record batches and producer snapshots.
 //!
-//! This is the only file that uses the crates which compute it, so they are easy to replace. The
-//! feature `crc-fast` chooses the one that is faster on large batches. `ringlog-bench checksum`
-//! compares them.
+//! The feature `crc-fast` selects an implementation that is faster on large batches. `ringlog-bench
+//! checksum` compares the two.
 
 #[cfg(feature = "crc-fast")]
 mod engine {
@@ -60,7 +59,7 @@ pub fn crc32c(bytes: &[u8]) -> u32 {
     engine::whole(bytes)
 }
 
-/// Computes the CRC-32C of data that comes in several slices.
+/// An incremental CRC-32C.
 #[derive(Clone, Copy, Debug)]
 pub struct Crc32c(engine::Running);
 
@@ -123,7 +122,7 @@ mod tests {
         ) {
             let want = bitwise(&bytes);
             prop_assert_eq!(crc32c(&bytes), want);
-            // An independent implementation by somebody else.
+            // The `crc32c` crate is an independent implementation.
             prop_assert_eq!(::crc32c::crc32c(&bytes), want);
             let (left, right) = bytes.split_at(cut.index(bytes.len() + 1));
             let mut crc = Crc32c::new();

@@ -1,8 +1,8 @@
-//! Compression and decompression of record batches: gzip, snappy, lz4 and zstd, framed as in Kafka.
+//! Compression of record batches: gzip, snappy, lz4 and zstd, framed as in Kafka.
 //!
-//! A small batch could expand to gigabytes, or declare that it does. So memory is never allocated
-//! by a declared size alone: a block's buffer is bounded by what its compressed bytes can expand
-//! to, zstd's window by [`ZSTD_WINDOW_LOG_MAX`], and the output by the caller's `bytes_max`.
+//! To withstand decompression bombs, no allocation trusts a declared size: a block buffer is
+//! bounded by the codec's maximum expansion, zstd's window by [`ZSTD_WINDOW_LOG_MAX`], and the
+//! output by the caller's `bytes_max`.
 
 use std::io::{self, Read, Write};
 
@@ -20,7 +20,7 @@ pub use super::zstd::ZSTD_WINDOW_LOG_MAX;
 /// A block buffer that has grown beyond this many bytes is freed before the next batch.
 const BLOCK_KEPT_MAX: usize = 1 << 20;
 
-/// The reason why a compressed payload cannot be read.
+/// Why a compressed payload cannot be read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum CodecError {
     #[error("unknown compression codec {id}")]
@@ -37,8 +37,7 @@ impl From<CodecError> for io::Error {
     }
 }
 
-/// Buffers for decompression that are used again for the next batch. Each shard or reader needs
-/// only one.
+/// Decompression buffers, reused across batches. A shard or reader needs only one.
 #[derive(Default)]
 pub struct Workspace {
     block: Vec<u8>,
@@ -57,8 +56,7 @@ impl std::fmt::Debug for Workspace {
     }
 }
 
-/// Reads the decompressed bytes of one payload. It fails as soon as there are more than
-/// `bytes_max` of them.
+/// Streams the decompressed bytes of one payload, and fails beyond `bytes_max`.
 pub struct Decoder<'a> {
     codec: Codec,
     stream: Stream<'a>,
@@ -109,8 +107,7 @@ impl<'a> Decoder<'a> {
         Ok(Decoder { codec, stream, bytes_max, produced: 0 })
     }
 
-    /// Reads some of the next bytes into `out` and returns how many. 0 means the end of the
-    /// payload, unless `out` is empty.
+    /// Reads into `out` and returns the byte count. 0 means end of payload, unless `out` is empty.
     pub fn read_some(&mut self, out: &mut [u8]) -> Result<usize, CodecError> {
         let broken = |_| CodecError::Broken { codec: self.codec };
         let len = match &mut self.stream {

@@ -1,8 +1,5 @@
-//! A gzip reader that accepts what Kafka's accepts: several members, one after the other, and then
-//! any other bytes, which are ignored.
-//!
-//! `flate2` decompresses the members. Its own reader for several members is not used, because it
-//! fails if other bytes follow them.
+//! A gzip reader that, like Kafka's, accepts concatenated members and ignores trailing bytes.
+//! `flate2`'s own multi-member reader fails on trailing bytes.
 
 use std::io::Read;
 
@@ -32,7 +29,7 @@ impl<'a> GzipReader<'a> {
             if len > 0 || out.is_empty() {
                 return Ok(len);
             }
-            // At its end, `flate2` has checked the member's checksum and length.
+            // `flate2` has verified the member's checksum and length by now.
             let rest: &'a [u8] = member.get_ref();
             self.member = rest.starts_with(&MAGIC).then(|| Box::new(GzDecoder::new(rest)));
         }

@@ -19,9 +19,9 @@ const LENGTH_MIN_V1: i32 = 22;
 /// Position of the key's length field in each format, in bytes from the start of the message.
 const BODY_V0: usize = 18;
 const BODY_V1: usize = 26;
-/// Number of bytes that are enough to read the header of a message. No message is shorter.
+/// Length of the shortest message, which is enough to read any message's header.
 pub(super) const HEADER_LEN_MIN: usize = LENGTH_PREFIX + LENGTH_MIN_V0 as usize;
-/// Position of the first byte that the checksum covers. It covers all the bytes behind it, too.
+/// The checksum covers the bytes from this position to the end of the message.
 pub(super) const CRC_FROM: usize = MAGIC;
 
 /// The attribute bits that each format defines: 0 to 2 are the codec, and 3 is append time (magic 1
@@ -66,8 +66,8 @@ pub(super) fn parse_header(
     })
 }
 
-/// Tells whether the message has only known attribute bits, a codec of its time, and a key that
-/// fits into it. See `stored::plausible`.
+/// True if the attribute bits and the codec exist in this format, and the key fits the message. See
+/// `stored::plausible`.
 pub(super) fn plausible(bytes: &[u8], header: &BatchHeader) -> bool {
     let (body, mask) = match header.magic {
         MAGIC_V0 => (BODY_V0, ATTRIBUTES_V0),
@@ -90,8 +90,8 @@ pub(super) fn checksum(message: &[u8]) -> u32 {
 /// The key and the value of a message; None stands for null.
 pub(super) type Body<'a> = (Option<&'a [u8]>, Option<&'a [u8]>);
 
-/// Returns the key and value of one complete message, or None if their lengths point beyond its
-/// end. Bytes behind the value are ignored, as in Kafka.
+/// Returns the key and value of a complete message, or None if they overrun it. Trailing bytes are
+/// ignored, as in Kafka.
 pub(super) fn body<'a>(message: &'a [u8], magic: i8) -> Option<Body<'a>> {
     let rest = message.get(if magic == MAGIC_V0 { BODY_V0 } else { BODY_V1 }..)?;
     let (key, rest) = field(rest)?;
@@ -99,7 +99,7 @@ pub(super) fn body<'a>(message: &'a [u8], magic: i8) -> Option<Body<'a>> {
     Some((key, value))
 }
 
-/// Splits off a field with its length before it. Any negative length means null.
+/// Splits off a length-prefixed field. Any negative length means null.
 fn field(bytes: &[u8]) -> Option<(Option<&[u8]>, &[u8])> {
     let (len, rest) = bytes.split_first_chunk::<4>()?;
     match usize::try_from(i32::from_be_bytes(*len)) {

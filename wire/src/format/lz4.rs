@@ -1,8 +1,8 @@
 //! LZ4 frames as Kafka reads and writes them. Blocks must be independent, and the header checksum
-//! must be right, except in messages of magic 0, for which Kafka computed a wrong one.
+//! must match, except in magic 0, where Kafka computed it wrongly.
 //!
-//! `lz4_flex` decompresses the blocks. Its own frame reader is not used, because it accepts linked
-//! blocks, and frames that were cut off at the end of a block.
+//! `lz4_flex` decompresses the blocks. Its frame reader is not used, because it accepts linked
+//! blocks and frames truncated at a block boundary.
 
 use std::io::{self, Read};
 
@@ -18,7 +18,7 @@ const BLOCK_LEN: usize = 64 * 1024;
 const END_MARK: [u8; 4] = [0; 4];
 /// This bit in a block's size field means that the block is not compressed.
 const STORED_BIT: u32 = 1 << 31;
-/// Bytes that one compressed byte can expand to, at most.
+/// The maximum expansion ratio of an LZ4 block.
 const EXPANSION_MAX: usize = 255;
 
 const VERSION_MASK: u8 = 0b1100_0000;
@@ -45,7 +45,7 @@ pub(super) struct Lz4Reader<'a> {
 enum Ready<'a> {
     /// A range of `Lz4Reader::block`.
     Inflated { begin: usize, end: usize },
-    /// A part of the payload, where the block was not compressed.
+    /// An uncompressed block, borrowed from the payload.
     Stored(&'a [u8]),
 }
 
@@ -56,8 +56,7 @@ fn take<const N: usize>(rest: &mut &[u8]) -> Result<[u8; N], CodecError> {
 }
 
 impl<'a> Lz4Reader<'a> {
-    /// Reads the frame's header. `check_header` says whether its checksum must be right; it must be
-    /// false for messages of magic 0.
+    /// Reads the frame header. `check_header` verifies its checksum, and must be false for magic 0.
     pub(super) fn new(
         payload: &'a [u8],
         check_header: bool,
@@ -123,7 +122,7 @@ impl<'a> Lz4Reader<'a> {
         }
     }
 
-    /// Reads the next block, or the end mark. Bytes behind the end mark are ignored, as in Kafka.
+    /// Reads the next block or the end mark. Trailing bytes are ignored, as in Kafka.
     fn next_block(&mut self) -> Result<(), CodecError> {
         let size = u32::from_le_bytes(take::<4>(&mut self.rest)?);
         if size == 0 {

@@ -1,9 +1,8 @@
-//! Kafka's record batches: the records that producers send, and those that a log's files hold.
+//! Kafka's record batches, as producers send them and as segments store them.
 //!
-//! Everything here turns bytes into values and back, without I/O and without a clock. The bytes may
-//! be hostile. So nothing here panics on them, or allocates memory only because a number in them
-//! asks for it, and work is bounded by their length (for compressed data, by a limit that the
-//! caller sets).
+//! No function here does I/O or reads a clock. Input is untrusted: it never causes a panic or an
+//! allocation by a declared size, and work is bounded by its length (for compressed data, by the
+//! caller's limit).
 
 #![cfg_attr(not(test), deny(clippy::indexing_slicing, clippy::unwrap_used))]
 

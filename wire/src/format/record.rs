@@ -1,12 +1,10 @@
-//! The records inside a batch: a quick check for produce requests (`walk`), and full decoding for
-//! readers (`records`). Both need decompressed bytes.
-//!
-//! To read a batch as it is stored, perhaps compressed, use `unpack`.
+//! The records inside a decompressed batch: a fast check for produce requests (`walk`), and full
+//! decoding for readers (`records`). `unpack` reads batches as they are stored.
 
 use super::batch::{BatchHeader, NO_TIMESTAMP, TimestampType};
 use super::varint::{self, VarintError};
 
-/// A fault in a record, or in the number of records.
+/// A defect in a record, or in the record count.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum RecordFault {
     #[error("the data ends inside it")]
@@ -38,7 +36,7 @@ impl From<VarintError> for RecordFault {
     }
 }
 
-/// A fault, and the record that has it, counted from 0 in its batch.
+/// A defect, and the index of its record in the batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("record {index}: {fault}")]
 pub struct RecordError<F: std::error::Error = RecordFault> {
@@ -46,7 +44,7 @@ pub struct RecordError<F: std::error::Error = RecordFault> {
     pub fault: F,
 }
 
-/// The result of a walk over the records of a batch.
+/// The timestamps and null keys that `walk` found in a batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Walked {
     /// The greatest timestamp of a record in ms since 1970, or -1 if none has a timestamp.
@@ -59,7 +57,7 @@ pub struct Walked {
     pub first_null_key: Option<i32>,
 }
 
-/// The bytes that a walk reads: a slice, or a stream that is decompressed on the way.
+/// The input of a walk: a slice, or a decompressing stream.
 pub(super) trait Source {
     type Error: std::error::Error + From<RecordFault>;
     fn varint(&mut self) -> Result<i32, Self::Error>;
@@ -67,7 +65,6 @@ pub(super) trait Source {
     fn skip(&mut self, len: u64) -> Result<(), Self::Error>;
     /// Number of bytes that were read or skipped so far.
     fn taken(&self) -> u64;
-    /// Returns true if no bytes are left.
     fn at_end(&mut self) -> Result<bool, Self::Error>;
 }
 
@@ -119,8 +116,8 @@ impl Source for SliceSource<'_> {
     }
 }
 
-/// Checks the `count` records of an uncompressed batch: their lengths must be exact, their offset
-/// deltas 0, 1, 2 and so on, and no bytes may be left behind the last one. Allocates nothing.
+/// Checks the `count` records of an uncompressed batch: exact lengths, consecutive offset deltas
+/// from 0, and no trailing bytes. Does not allocate.
 #[inline]
 pub fn walk(records: &[u8], count: i32, base_timestamp: i64) -> Result<Walked, RecordError> {
     walk_source(&mut SliceSource { rest: records, len: records.len() }, count, base_timestamp)
@@ -166,8 +163,7 @@ struct Seen {
     key_is_null: bool,
 }
 
-/// Checks one record. A field that reaches beyond the record's end is only noticed at the end,
-/// where the record's length does not match.
+/// Checks one record. A field that overruns the record shows as a length mismatch at the end.
 #[inline(always)]
 fn walk_record<S: Source>(source: &mut S, index: i32) -> Result<Seen, S::Error> {
     let length = source.varint()?;
@@ -195,8 +191,8 @@ fn walk_record<S: Source>(source: &mut S, index: i32) -> Result<Seen, S::Error> 
     Ok(Seen { timestamp_delta, key_is_null: key_len < 0 })
 }
 
-/// Checks the headers of a record. `room` is the number of bytes that the record still has. A
-/// header needs at least one of them, so a greater `count` is refused at once.
+/// Checks a record's headers. Each takes at least one of the record's `remaining` bytes, so a
+/// greater `count` is rejected up front.
 fn walk_headers<S: Source>(source: &mut S, count: i32, room: u64) -> Result<(), S::Error> {
     if count < 0 || count as u64 > room {
         return Err(RecordFault::HeaderCount { count, room }.into());
@@ -210,8 +206,7 @@ fn walk_headers<S: Source>(source: &mut S, count: i32, room: u64) -> Result<(), 
     Ok(())
 }
 
-/// One record, borrowed from its batch. A null key or value is None, which is not the same as an
-/// empty one.
+/// One record, borrowed from its batch. A null key or value is None, which differs from empty.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Record<'a> {
     pub offset: i64,
@@ -223,8 +218,7 @@ pub struct Record<'a> {
     pub headers: Headers<'a>,
 }
 
-/// Iterates over the headers of a record, in their order. The same key may occur several times.
-/// The headers were checked when the record was decoded.
+/// Iterates over a record's headers, which were validated with the record. Keys may repeat.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Headers<'a> {
     rest: &'a [u8],
@@ -258,7 +252,7 @@ impl<'a> Iterator for Headers<'a> {
     }
 }
 
-/// Reads one field after the other from a slice.
+/// A cursor over the fields of a record.
 struct Reader<'a> {
     rest: &'a [u8],
 }
@@ -284,7 +278,7 @@ impl<'a> Reader<'a> {
         Ok(value)
     }
 
-    /// Reads a length and as many bytes. Any negative length means null.
+    /// Reads a length-prefixed field. Any negative length means null.
     fn bytes(&mut self) -> Result<Option<&'a [u8]>, RecordFault> {
         match usize::try_from(self.varint()?) {
             Ok(len) => self.take(len).map(Some),
@@ -320,8 +314,8 @@ pub struct Records<'a> {
     done: bool,
 }
 
-/// Decodes `payload`, the decompressed records of the batch with this header. Offsets may be
-/// missing between them, because compaction removes records.
+/// Decodes the decompressed records of the batch with this header. Compaction may have left gaps
+/// between their offsets.
 #[inline]
 pub fn records<'a>(payload: &'a [u8], header: &BatchHeader) -> Records<'a> {
     Records { rest: payload, header: *header, index: 0, done: false }

@@ -1,7 +1,7 @@
-//! Compresses a producer's batch anew if the topic's `compression.type` asks for another codec.
+//! Recompresses a produced batch if the topic's `compression.type` names another codec.
 //!
-//! As in Kafka, the new batch keeps the producer's id, epoch and sequence, the transactional bit,
-//! and all records with their timestamps. Its base timestamp is that of the first record.
+//! As in Kafka, the new batch keeps the producer id, epoch and sequence, the transactional bit, and
+//! all records with their timestamps. Its base timestamp is that of the first record.
 
 use super::batch::{self, Attributes, Codec, RECORDS, TimestampType};
 use super::builder::{BatchBuilder, NewHeader};
@@ -20,13 +20,12 @@ pub struct Target {
     pub level: Option<i32>,
 }
 
-/// Tells whether any of the batches has another codec than the topic's. A batch with the right
-/// codec is stored as it is, even if the producer used another level.
+/// True if any batch has another codec than the topic's. The compression level is not compared.
 pub fn differs(batches: &[u8], target: Target) -> bool {
     batch::scan(batches).any(|found| found.header.codec() != Some(target.codec))
 }
 
-/// Compresses batches anew. Each shard has one of these and uses its buffers again.
+/// Recompresses batches. Each shard has one and reuses its buffers.
 #[derive(Debug, Default)]
 pub struct Reencoder {
     sent: Vec<u8>,
@@ -37,8 +36,8 @@ pub struct Reencoder {
 impl Reencoder {
     /// Checks one batch as `check_produce` does, and appends it to `out` in the topic's codec.
     ///
-    /// The batch may not exceed `max.message.bytes`, neither as it was sent, which is checked
-    /// before it is decompressed, nor as it will be stored. On an error, `out` is unchanged.
+    /// `max.message.bytes` applies both before decompression and after recompression. On an error,
+    /// `out` is unchanged.
     pub fn reencode(
         &mut self,
         sent: &[u8],
@@ -49,7 +48,7 @@ impl Reencoder {
     ) -> Result<Checked, Refused> {
         self.sent.clear();
         self.sent.extend_from_slice(sent);
-        // All records are read below anyway, so they are checked even if the server is set not to.
+        // Recompression reads every record anyway, so the check is always deep.
         let limits = Limits { depth: Depth::Deep, ..*limits };
         let checked = check_produce(&mut self.sent, &limits, scratch)?;
         if checked.header.codec() == Some(target.codec) {
@@ -78,11 +77,11 @@ impl Reencoder {
             .map_err(Refused::Codec)?;
         self.builder.reset();
         self.builder.producer(header.producer_id, header.producer_epoch, header.base_sequence);
-        // As in Kafka, attribute bits without a meaning are not copied.
+        // As in Kafka, unassigned attribute bits are not copied.
         let kept = Attributes(0).with_transactional(header.is_transactional());
         self.builder.attributes(kept);
-        // `check_produce` may have set append time in the header. It would replace the timestamps
-        // of the records, which are to be copied as the producer sent them.
+        // `check_produce` may have set LogAppendTime, which would override the producer's
+        // timestamps while the records are copied.
         let attributes = header.attributes.with_timestamp_type(TimestampType::CreateTime);
         let as_sent = batch::BatchHeader { attributes, ..*header };
         copy_records(&self.plain, &as_sent, &mut self.builder)?;

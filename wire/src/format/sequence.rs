@@ -1,4 +1,4 @@
-//! Arithmetic for the sequence numbers of idempotent producers, which go on with 0 after i32::MAX.
+//! Arithmetic on the sequence numbers of idempotent producers, which wrap from i32::MAX to 0.
 
 /// Returns `sequence + delta`, where i32::MAX is followed by 0.
 #[inline]

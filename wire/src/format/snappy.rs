@@ -1,7 +1,5 @@
-//! Snappy as Kafka's clients write it: blocks in the framing of the Java library (xerial's
-//! snappy-java), or a single raw block. This is not the official snappy framing.
-//!
-//! The crate `snap` compresses and decompresses the blocks.
+//! Snappy as Kafka's clients write it: xerial (snappy-java) framing or a single raw block, not the
+//! official snappy framing. The `snap` crate handles the blocks.
 
 use std::io::{self, Read};
 
@@ -13,7 +11,7 @@ const VERSION: i32 = 1;
 const HEADER_LEN: usize = 16;
 /// Uncompressed bytes in each block that is written here.
 const BLOCK_LEN: usize = 32 * 1024;
-/// Bytes that one compressed byte can expand to, at most. (3 bytes can stand for 64.)
+/// The maximum expansion ratio of a block: 3 bytes can encode 64.
 const EXPANSION_MAX: u64 = 22;
 
 const BROKEN: CodecError = CodecError::Broken { codec: Codec::Snappy };
@@ -56,8 +54,7 @@ impl<'a> SnappyReader<'a> {
         Ok(len)
     }
 
-    /// Returns the next compressed block. There may be another header before it, where somebody has
-    /// joined several streams.
+    /// Returns the next compressed block, skipping the headers of concatenated streams.
     fn next_block(&mut self) -> Result<Option<&'a [u8]>, CodecError> {
         if self.raw {
             let all = std::mem::take(&mut self.rest);
@@ -81,8 +78,7 @@ impl<'a> SnappyReader<'a> {
         Ok(Some(block))
     }
 
-    /// Decompresses a block. A declared size that its bytes cannot expand to is refused before any
-    /// memory is allocated.
+    /// Decompresses a block. An impossible declared size is rejected before allocating.
     fn inflate(&mut self, compressed: &[u8]) -> Result<(), CodecError> {
         let declared = snap::raw::decompress_len(compressed).map_err(|_| BROKEN)?;
         if declared as u64 > self.bytes_max {

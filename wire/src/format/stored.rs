@@ -1,8 +1,6 @@
-//! Reads everything that a `.log` may hold: record batches (magic 2), and the messages of magic 0
-//! and 1 that old brokers wrote. One file may have all of them.
-//!
-//! Batches that clients send are parsed with `batch` instead, because the old formats are refused
-//! there.
+//! Reads everything that a `.log` file may hold, in any mix: record batches (magic 2) and legacy
+//! messages (magic 0 and 1). Produce requests are parsed by `batch`, which rejects the legacy
+//! formats.
 
 use super::batch::{
     self, ATTRIBUTES, BatchError, BatchHeader, LEGACY_LENGTH_MIN, MAGIC_V0, MAGIC_V1,
@@ -43,7 +41,7 @@ pub(super) fn checksum_of(bytes: &[u8], header: &BatchHeader) -> u32 {
     }
 }
 
-/// Computes the checksum of a batch or message that is read in several pieces.
+/// An incremental checksum of a batch or legacy message.
 #[derive(Debug)]
 pub enum Checksum {
     Batch(Box<Crc32c>),
@@ -82,8 +80,7 @@ impl Checksum {
     }
 }
 
-/// Parses the batch or message at the start of `bytes`, and checks that it is complete and its
-/// checksum is right.
+/// Parses the batch or message at the start of `bytes`, and checks its length and checksum.
 #[inline]
 pub fn verify(bytes: &[u8]) -> Result<BatchHeader, BatchError> {
     let header = parse_header(bytes)?;
@@ -94,14 +91,14 @@ pub fn verify(bytes: &[u8]) -> Result<BatchHeader, BatchError> {
     Ok(header)
 }
 
-/// Begins a scan over batches and messages of any magic.
+/// Scans batches and messages of any magic.
 #[inline]
 pub fn scan(bytes: &[u8]) -> batch::Scan<'_> {
     batch::scan_with(bytes, parse_header)
 }
 
-/// Tells whether this header may be a real one. A search for the next batch behind damaged bytes
-/// tries every position, so it calls this first and only then computes a checksum, which is slow.
+/// A cheap test of whether this header may be real. Resynchronizing after corruption tries every
+/// position, and computes a checksum only if this passes.
 #[inline]
 pub fn plausible(bytes: &[u8], header: &BatchHeader) -> bool {
     let bits_known = match header.is_legacy() {

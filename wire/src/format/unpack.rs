@@ -1,7 +1,5 @@
-//! Reads the records of a stored batch one by one: of any magic, with any codec.
-//!
-//! Memory is bounded even for a batch that expands to gigabytes. Only a window of the decompressed
-//! bytes is held, with room for the current record.
+//! Streams the records of a stored batch of any magic and codec. Only a window of the decompressed
+//! bytes, large enough for the current record, is kept in memory.
 
 use super::batch::{
     BatchError, BatchHeader, Codec, Found, MAGIC_V0, MAGIC_V1, RECORDS, TimestampType,
@@ -16,10 +14,10 @@ use super::varint;
 const STEP_BYTES: usize = 64 << 10;
 /// A window that has grown beyond this many bytes is freed before the next batch.
 const WINDOW_KEPT_MAX: usize = 1 << 20;
-/// Length of the offset and the size field that stand before each message of a set, in bytes.
+/// Length of the offset and size fields before each message of a message set.
 const ENTRY_HEAD: usize = 12;
 
-/// A fault in a message of magic 0 or 1, or in the compressed set of messages that is its value.
+/// A defect in a legacy message, or in the compressed message set that is its value.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum MessageFault {
     #[error("{0}")]
@@ -36,7 +34,7 @@ pub enum MessageFault {
     Offsets { wrapper: i64, inner: i64 },
 }
 
-/// The reason why the records of a batch, or the rest of them, cannot be read.
+/// Why the remaining records of a batch cannot be read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum UnpackFault {
     #[error(transparent)]
@@ -53,22 +51,21 @@ impl From<varint::VarintError> for UnpackFault {
     }
 }
 
-/// The fault, and the record that has it, counted from 0 in its batch.
+/// A defect, and the index of its record in the batch.
 pub type UnpackError = RecordError<UnpackFault>;
 
-/// A record, with the checksum that each message of magic 0 and 1 has of its own.
+/// A record, with its own checksum if it is a legacy message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Unpacked<'a> {
     pub record: Record<'a>,
-    /// The stored checksum of the message, and whether it is right. None for magic 2, where only
-    /// the batch has a checksum.
+    /// The stored checksum and whether it matches. None for magic 2, which has one per batch.
     pub own_crc: Option<(u32, bool)>,
 }
 
-/// Opens batches, one after the other, and uses its buffers again for each.
+/// Opens batches one at a time, and reuses its buffers.
 #[derive(Debug)]
 pub struct Unpacker {
-    /// Bytes that one batch may expand to. A batch with more is an error.
+    /// The maximum decompressed size of a batch.
     bytes_max: u64,
     workspace: Workspace,
     window: Vec<u8>,
@@ -137,9 +134,8 @@ impl Unpacker {
         Ok(Bytes::Stream { decoder, window: &mut self.window, begin: 0, end: 0 })
     }
 
-    /// Finds the offset to which the offsets inside a compressed set of magic 1 are relative. The
-    /// outer message has the absolute offset of the last one inside, so the whole set is
-    /// decompressed once to find the relative offset of that one.
+    /// Finds the base of the relative offsets in a compressed set of magic 1. The wrapper has the
+    /// absolute offset of the last inner message, so this takes an extra decompression pass.
     fn relative_to(
         &mut self,
         codec: Codec,
@@ -155,7 +151,7 @@ impl Unpacker {
             last = Some(offset);
         }
         let (wrapper, inner) = (header.base_offset, last.ok_or(MessageFault::Empty)?);
-        // Some producers (librdkafka) wrote 0 there. The offsets inside are then absolute.
+        // Old librdkafka wrote 0 as the wrapper's offset. The inner offsets are then absolute.
         match wrapper.checked_sub(inner) {
             _ if wrapper == 0 => Ok(0),
             Some(base) if base >= 0 => Ok(base),
@@ -169,7 +165,7 @@ fn at<F: Into<UnpackFault>>(index: i32) -> impl FnOnce(F) -> UnpackError {
 }
 
 enum Layout<'a> {
-    /// One message that is not compressed, or None after it was returned.
+    /// An uncompressed message, or None once it was returned.
     Message(Option<&'a [u8]>),
     /// A compressed set of messages.
     Messages {
@@ -277,9 +273,9 @@ fn message<'a>(
 
 /// The decompressed bytes of a batch.
 enum Bytes<'a> {
-    /// All the bytes, where they are not compressed.
+    /// The payload of an uncompressed batch.
     Plain(&'a [u8]),
-    /// A decoder, and the window with the bytes that it has produced last.
+    /// A decoder and the window of its latest output.
     Stream {
         decoder: Decoder<'a>,
         window: &'a mut Vec<u8>,
@@ -290,7 +286,7 @@ enum Bytes<'a> {
 }
 
 impl Bytes<'_> {
-    /// Returns the next bytes without moving on: at least `want` of them, or all that are left.
+    /// Peeks at the next `want` bytes or more, or at all that remain.
     fn ahead(&mut self, want: usize) -> Result<&[u8], CodecError> {
         match self {
             Bytes::Plain(rest) => Ok(rest),
@@ -337,8 +333,7 @@ impl Bytes<'_> {
         })
     }
 
-    /// Reads the offset and the size of the next message in a set, without moving on. None at the
-    /// end of the set.
+    /// Peeks at the offset and size of the next message in a set. None at the end of the set.
     fn entry_head(&mut self) -> Result<Option<(i64, usize)>, UnpackFault> {
         let Some(head) = self.ahead(ENTRY_HEAD)?.first_chunk::<ENTRY_HEAD>() else {
             return Ok(None);

@@ -1,8 +1,7 @@
-//! Checks a producer's batch before it is appended, in the same order and with the same error codes
-//! as Kafka.
+//! Validates a produced batch, in the same order and with the same error codes as Kafka.
 //!
-//! A batch is changed only where Kafka changes it, too: to correct its maximum timestamp, or to set
-//! append time. Sequence numbers are checked later, in `log::producers`.
+//! As in Kafka, the batch is changed only to correct its maximum timestamp or to set the append
+//! time. `log::producers` checks sequence numbers later.
 
 use super::batch::{
     self, ATTRIBUTES, BatchError, BatchHeader, Codec, NO_TIMESTAMP, RECORDS, TimestampType,
@@ -12,7 +11,7 @@ use super::record::{self, RecordError, RecordFault, Source, Walked};
 use super::varint;
 use crate::errors::ErrorCode;
 
-/// The choice whether compressed batches are decompressed to check their records.
+/// Whether compressed batches are decompressed to check their records.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Depth {
     /// Every record is checked, as in Kafka.
@@ -21,14 +20,13 @@ pub enum Depth {
     Records,
 }
 
-/// The limits that the topic and the server's configuration set, and the current time.
+/// The topic's and the server's limits for a batch, and the current time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Limits {
     /// The setting `max.message.bytes`: length of the whole stored batch, with its header.
     pub message_bytes_max: usize,
     pub depth: Depth,
-    /// Bytes that one compressed batch may expand to. Without this limit, a small batch could keep
-    /// the server busy with gigabytes.
+    /// The maximum decompressed size of a batch, which guards against decompression bombs.
     pub decompressed_bytes_max: u64,
     /// The current time in ms since 1970.
     pub now_ms: i64,
@@ -42,14 +40,14 @@ pub struct Limits {
     pub key_required: bool,
 }
 
-/// Buffers to check compressed batches with, used again for each batch.
+/// Buffers for checking compressed batches, reused across batches.
 #[derive(Debug)]
 pub struct Scratch {
     window: Box<[u8]>,
     pub(super) workspace: Workspace,
 }
 
-/// Number of decompressed bytes that are held at a time.
+/// Size of the decompression window, in bytes.
 const WINDOW_LEN: usize = 64 * 1024;
 
 impl Scratch {
@@ -65,10 +63,10 @@ impl Default for Scratch {
     }
 }
 
-/// The result for a batch that may be appended.
+/// A batch that passed validation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Checked {
-    /// The header, with the changes that were made to it.
+    /// The header after corrections.
     pub header: BatchHeader,
     /// Offset delta of the first record with the maximum timestamp. It is that of the last record
     /// if the records were not read, or if all have the same append time.
@@ -77,7 +75,7 @@ pub struct Checked {
     pub rewritten: bool,
 }
 
-/// The reason why a batch is refused.
+/// Why a batch was rejected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum Refused {
     #[error("not a valid record batch: {0}")]
@@ -88,7 +86,7 @@ pub enum Refused {
     BaseOffset(i64),
     #[error("the batch has {len} bytes, max.message.bytes allows {max}")]
     TooLarge { len: usize, max: usize },
-    /// The batch is small enough as it was sent, but not in the topic's own codec.
+    /// The batch exceeds the limit only after recompression.
     #[error(
         "with compression.type {} the batch has {len} bytes, max.message.bytes allows {max}",
         codec.name()
@@ -129,11 +127,10 @@ impl Refused {
             Refused::TooLarge { .. } | Refused::StoredTooLarge { .. } => ErrorCode::MessageTooLarge,
             Refused::Compress { .. } => ErrorCode::UnknownServerError,
             Refused::AppendTimeBit | Refused::Timestamp { .. } => ErrorCode::InvalidTimestamp,
-            // Kafka has no such limit and so no error for it. With this code, a producer splits its
-            // batch and sends the parts, which is the right thing to do.
+            // Kafka has no such limit. This code makes a producer split the batch and retry.
             Refused::Codec(CodecError::TooLarge { .. }) => ErrorCode::MessageTooLarge,
-            // Kafka answers these two with UNKNOWN_SERVER_ERROR. But the batch is at fault and not
-            // the server, so the code says that. Producers retry neither.
+            // Kafka returns UNKNOWN_SERVER_ERROR for these two, although the batch is at fault.
+            // Producers retry neither code.
             Refused::Codec(CodecError::Unknown { .. }) => ErrorCode::UnsupportedCompressionType,
             Refused::Codec(CodecError::Broken { .. }) => ErrorCode::InvalidRecord,
             Refused::NoBatch(_)
@@ -180,7 +177,7 @@ pub fn check_produce(
     settle(bytes, header, TimestampType::CreateTime, &walked)
 }
 
-/// Checks that the bytes are one complete batch, not too large, with a right CRC.
+/// Checks that the bytes are exactly one batch, within the size limit, with a matching CRC.
 fn check_envelope(bytes: &[u8], limits: &Limits) -> Result<BatchHeader, Refused> {
     let header = batch::parse_header(bytes).map_err(|error| match error {
         BatchError::NeedMore { .. } | BatchError::Legacy { .. } => Refused::NoBatch(error),
@@ -203,7 +200,6 @@ fn check_envelope(bytes: &[u8], limits: &Limits) -> Result<BatchHeader, Refused>
     Ok(header)
 }
 
-/// Checks the header's fields. This comes before the records are read.
 fn check_header(header: &BatchHeader) -> Result<(), Refused> {
     let (records_count, last_offset_delta) = (header.records_count, header.last_offset_delta);
     if records_count <= 0 || i64::from(last_offset_delta) + 1 != i64::from(records_count) {
@@ -215,8 +211,7 @@ fn check_header(header: &BatchHeader) -> Result<(), Refused> {
     if header.has_producer() && header.base_sequence < 0 {
         return Err(Refused::NoSequence { producer_id: header.producer_id });
     }
-    // Only the server may say that it set the timestamps. (Kafka lets a producer set this bit if
-    // the topic uses create time.)
+    // Only the server may set LogAppendTime. (Kafka accepts the bit on CreateTime topics.)
     match header.timestamp_type() {
         TimestampType::LogAppendTime => Err(Refused::AppendTimeBit),
         TimestampType::CreateTime | TimestampType::NoTimestamp => Ok(()),
@@ -247,8 +242,8 @@ fn check_times(walked: &Walked, limits: &Limits) -> Result<(), Refused> {
     Ok(())
 }
 
-/// Corrects the maximum timestamp and its type in the header. A wrong one would mislead the time
-/// index, and retention with it.
+/// Corrects the header's maximum timestamp and its type, on which the time index and retention
+/// rely.
 fn settle(
     bytes: &mut [u8],
     header: BatchHeader,
@@ -293,7 +288,7 @@ fn walk_compressed(
     })
 }
 
-/// A fault in the compressed data, or in the records that come out of it.
+/// A defect in the compressed data or in the decompressed records.
 #[derive(Debug, thiserror::Error)]
 enum StreamFault {
     #[error(transparent)]
@@ -302,7 +297,7 @@ enum StreamFault {
     Codec(#[from] CodecError),
 }
 
-/// Decompresses a batch for `record::walk_source`, one window after the other.
+/// Decompresses a batch for `record::walk_source`, a window at a time.
 struct StreamSource<'a> {
     decoder: Decoder<'a>,
     window: &'a mut [u8],
@@ -314,7 +309,7 @@ struct StreamSource<'a> {
 }
 
 impl StreamSource<'_> {
-    /// Returns the next bytes without moving on: at least `want` of them, or all that are left.
+    /// Peeks at the next `want` bytes or more, or at all that remain.
     fn ahead(&mut self, want: usize) -> Result<&[u8], CodecError> {
         while self.end - self.begin < want {
             if self.fill()? == 0 {

@@ -3,7 +3,7 @@
 //! An i32 has at most 5 bytes and an i64 at most 10. As in Kafka, an encoding may be longer than
 //! necessary, and bits of the last byte that do not fit the integer are dropped.
 
-/// The reason why a varint cannot be read.
+/// Why a varint cannot be read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum VarintError {
     #[error("the bytes end inside a varint")]

@@ -1,11 +1,10 @@
-//! zstd. By default the crate `ruzstd` reads and writes it, so that clients need no C compiler. The
-//! feature `zstd` chooses the C library, which is faster and has all levels; the server uses it.
+//! zstd, by the pure-Rust `ruzstd` so that clients need no C compiler, or with the feature `zstd`
+//! by the C library, which is faster and has all levels. The server uses the C library.
 
 pub use engine::{Context, ZstdReader, compress};
 
-/// The largest window that a zstd frame may ask for, as a power of two: 128 MiB. This is zstd's own
-/// default limit, and no compression level needs more. Only the part of the window that is filled
-/// with data uses memory.
+/// The largest accepted zstd window, as a power of two: 128 MiB, zstd's default limit and enough
+/// for every level. Only the filled part of the window uses memory.
 pub const ZSTD_WINDOW_LOG_MAX: u32 = 27;
 
 #[cfg(feature = "zstd")]
@@ -23,7 +22,7 @@ mod engine {
 
     const BROKEN: CodecError = CodecError::Broken { codec: Codec::Zstd };
 
-    /// Memory for decompression that is used again for the next batch.
+    /// A decompression context, reused across batches.
     #[derive(Default)]
     pub struct Context(Option<DCtx<'static>>);
 
@@ -73,8 +72,8 @@ mod engine {
 
     const BROKEN: CodecError = CodecError::Broken { codec: Codec::Zstd };
 
-    /// Nothing is kept for the next batch: a decoder that is used again reserves the whole window
-    /// that a frame asks for, before there is data for it.
+    /// Nothing is reused, because a reused decoder would allocate the whole declared window up
+    /// front.
     #[derive(Default)]
     pub struct Context;
 

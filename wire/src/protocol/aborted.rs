@@ -1,32 +1,29 @@
-//! The messages of "aborted transactions" (api 16). A reader of committed records learns from them
-//! which records to leave out. ringlog has no transactions of its own, but logs that a Kafka broker
-//! wrote may contain some.
+//! "Aborted transactions" (api 16), which tells a read-committed consumer which records to drop.
+//! ringlog has no transactions, but logs written by a Kafka broker may contain some.
 
 use super::api::{Api, Message, Request};
 use super::cursor::{Reader, WireError, Writer};
 use crate::types::{Handle, Offset};
 
-/// Asks for the aborted transactions that end at `from` or behind it.
+/// Lists the aborted transactions that end at or after `from`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct AbortedRequest {
     pub handle: Handle,
     pub from: Offset,
 }
 
-/// Aborted transactions, in the order of their ends. The answer is final: what is listed stays
-/// aborted, and no other transaction becomes so below `known_to`.
+/// Aborted transactions, ordered by their last offset. The list is final below `known_to`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AbortedResponse {
-    /// A request from this offset on returns the transactions that follow.
+    /// The `from` of the request for the next page.
     pub next: Offset,
-    /// The list is complete for records below this offset: each of them that was aborted, and whose
-    /// transaction ends at `from` or behind it, belongs to a listed transaction.
+    /// Every aborted record below this offset, whose transaction ends at or after `from`, belongs
+    /// to a listed transaction.
     pub known_to: Offset,
     pub transactions: Vec<AbortedTransaction>,
 }
 
-/// An aborted transaction of one producer. All its transactional records from `first` to `last` are
-/// part of it.
+/// An aborted transaction: the producer's transactional records from `first` to `last`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct AbortedTransaction {
     pub producer_id: i64,

@@ -1,5 +1,4 @@
-//! The kinds of requests (apis), the headers of requests and responses, and the encoding of whole
-//! frames. The bodies are in the other files of this folder.
+//! The apis, the request and response headers, and the encoding of whole frames.
 //!
 //! ```text
 //! request   u32 length | u8 api | u8 version | u16 flags | u32 correlation | body
@@ -13,11 +12,10 @@ use crate::errors::ErrorCode;
 
 /// Position of the body in a frame, in bytes: it follows the length prefix and the header.
 pub const BODY_AT: usize = PREFIX + HEADER;
-/// The greatest length of a request other than produce, in bytes behind the prefix. Even the
-/// largest possible fetch is shorter.
+/// The maximum length of a request other than produce, without the prefix. Any fetch fits.
 pub const CONTROL_BYTES_MAX: u32 = 2 << 20;
 
-/// The kinds of requests. Their order gives their numbers on the wire.
+/// The request types. The discriminant is the number on the wire.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Api {
     Hello,
@@ -63,8 +61,7 @@ impl Api {
         Api::Groups,
     ];
 
-    /// The apis of version 0.1.0. The type of this list has its length, so it cannot grow: use
-    /// [`Self::EVERY`].
+    /// The apis of version 0.1.0. The array's length is part of its type, so use [`Self::EVERY`].
     pub const ALL: [Api; 16] = match Api::EVERY.first_chunk() {
         Some(first) => *first,
         None => [Api::Hello; 16], // there are more than 16
@@ -75,7 +72,7 @@ impl Api {
         self as u8
     }
 
-    /// Finds the api with this number on the wire. None if there is none.
+    /// The api with this number on the wire, if any.
     #[inline]
     pub fn from_wire(raw: u8) -> Option<Api> {
         Api::EVERY.iter().copied().find(|api| api.to_wire() == raw)
@@ -104,7 +101,7 @@ impl Api {
         }
     }
 
-    /// The greatest value that the length prefix of such a request may have, in bytes.
+    /// The maximum length prefix of a request of this api.
     #[inline]
     pub fn request_bytes_max(self, frame_bytes_max: u32) -> u32 {
         match self {
@@ -126,14 +123,14 @@ pub struct RequestHeader {
     pub correlation: u32,
 }
 
-/// The answer to a request that is refused.
+/// The error response to a rejected request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refusal {
     pub header: RequestHeader,
     pub code: ErrorCode,
     pub detail: Detail,
     pub message: String,
-    /// True if the server must close the connection after the answer.
+    /// True if the server must close the connection after the response.
     pub close: bool,
 }
 
@@ -151,7 +148,7 @@ impl RequestHeader {
         Ok((header, reader.rest()))
     }
 
-    /// Returns the api if the server can serve this request, and otherwise the refusal to send.
+    /// Returns the api if the request can be served, and otherwise the error response.
     pub fn admit(&self, body_len: usize) -> Result<Api, Refusal> {
         let Some(api) = Api::from_wire(self.api) else {
             return Err(self.unknown_api());
@@ -186,7 +183,7 @@ impl RequestHeader {
         self.refuse(ErrorCode::InvalidRequest, Detail::None, message, true)
     }
 
-    /// Makes a refusal of this request, for any reason.
+    /// Builds an error response to this request.
     #[inline]
     pub fn refuse(&self, code: ErrorCode, detail: Detail, message: String, close: bool) -> Refusal {
         Refusal { header: *self, code, detail, message, close }
@@ -207,8 +204,7 @@ impl Refusal {
 pub struct ResponseHeader {
     pub api: u8,
     pub version: u8,
-    /// The error's number, or 0. It is not an `ErrorCode`, because a newer server may send numbers
-    /// that this build does not know.
+    /// The error code, or 0. It is a plain number, because a newer server may send unknown codes.
     pub error: i16,
     pub correlation: u32,
 }
@@ -231,10 +227,10 @@ impl ResponseHeader {
         self.error == ErrorCode::None.code()
     }
 
-    /// Makes the length prefix and the header of a response with a body of `body_len` bytes.
+    /// Builds the length prefix and header for a body of `body_len` bytes.
     ///
     /// # Panics
-    /// Panics if the body does not fit the 32-bit length. The server's answers are always shorter.
+    /// Panics if the body does not fit the 32-bit length. The server's responses always do.
     #[inline]
     pub fn head(&self, body_len: usize) -> [u8; BODY_AT] {
         let length = u32::try_from(HEADER + body_len).unwrap_or(u32::MAX);
@@ -251,8 +247,7 @@ impl ResponseHeader {
 /// The body of a request or a response.
 pub trait Message<'a>: Sized {
     fn parse(body: &'a [u8]) -> Result<Self, WireError>;
-    /// Appends the body to `out`, without a header. After an error, the caller must remove the part
-    /// that was appended.
+    /// Appends the body to `out`, without a header. After an error, the caller must truncate `out`.
     fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError>;
 }
 
@@ -277,8 +272,7 @@ pub fn encode_request<'a, R: Request<'a>>(
     })
 }
 
-/// Appends a whole response frame without an error code to `out`. If it cannot be encoded, `out` is
-/// unchanged.
+/// Appends a successful response frame to `out`. On an error, `out` is unchanged.
 #[inline]
 pub fn encode_response<'a, M: Message<'a>>(
     api: Api,
@@ -294,8 +288,7 @@ pub fn encode_response<'a, M: Message<'a>>(
     })
 }
 
-/// Appends a frame to `out`: room for the length prefix, then what `content` appends, and at last
-/// the length itself.
+/// Appends a frame to `out`, and backfills its length prefix after `content` has run.
 pub(super) fn framed(
     out: &mut Vec<u8>,
     content: impl FnOnce(&mut Vec<u8>) -> Result<(), WireError>,

@@ -5,7 +5,7 @@
 
 use crate::types::{AckLevel, Offset};
 
-/// A fault in a body, with the name of the field that has it.
+/// A malformed body, with the name of the offending field.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum WireError {
     #[error("{field}: {want} bytes expected, but only {got} are left")]
@@ -22,7 +22,7 @@ pub enum WireError {
     TooLong { field: &'static str, len: usize, max: usize },
 }
 
-/// Reads one field after the other from a slice. Each method takes the field's name for errors.
+/// A cursor over the fields of a body. Each method takes the field's name, for errors.
 #[derive(Clone, Debug)]
 pub struct Reader<'a> {
     rest: &'a [u8],
@@ -105,7 +105,7 @@ impl<'a> Reader<'a> {
         self.array(field)
     }
 
-    /// Reads 0 or 1. Other values are an error, so that a later version can give them a meaning.
+    /// Reads 0 or 1. Other values are reserved, and an error.
     #[inline]
     pub fn bool(&mut self, field: &'static str) -> Result<bool, WireError> {
         match self.u8(field)? {
@@ -115,7 +115,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads bytes that have no meaning yet. They must be 0, so that a later version can use them.
+    /// Reads reserved bytes, which must be 0.
     #[inline]
     pub fn reserved<const N: usize>(&mut self, field: &'static str) -> Result<(), WireError> {
         match self.array::<N>(field)?.into_iter().find(|&byte| byte != 0) {
@@ -159,8 +159,8 @@ impl<'a> Reader<'a> {
         self.take(field, usize::try_from(len).unwrap_or(usize::MAX))
     }
 
-    /// Reads a list. Each element has at least `bytes_min` bytes, so a count that cannot fit into
-    /// the bytes that are left is an error, and no memory is allocated for it.
+    /// Reads a list of elements of at least `bytes_min` bytes. A count that cannot fit into the
+    /// remaining bytes is rejected before allocating.
     #[inline]
     pub fn list<T>(
         &mut self,
@@ -177,8 +177,7 @@ impl<'a> Reader<'a> {
         Ok(list)
     }
 
-    /// Checks that `count` elements of at least `bytes_min` bytes fit into the bytes that are left,
-    /// and returns the count.
+    /// Returns `count` if that many elements of `bytes_min` bytes fit into the remaining bytes.
     #[inline]
     pub fn fits(
         &self,
@@ -193,7 +192,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Checks that no bytes are left. If there are any, the two sides disagree about the fields.
+    /// Fails if there are trailing bytes.
     #[inline]
     pub fn end(self, message: &'static str) -> Result<(), WireError> {
         match self.rest.len() {
@@ -304,13 +303,13 @@ impl<'a> Writer<'a> {
     }
 }
 
-/// Builds a part of a message with exactly `N` bytes on the stack, without an allocation.
+/// Builds exactly `N` bytes of a message on the stack.
 pub struct Head<const N: usize> {
     bytes: [u8; N],
     len: usize,
 }
 
-// These methods are always inlined, so that the compiler writes each field directly to its place.
+// Inlining turns each `put` into a direct store.
 impl<const N: usize> Head<N> {
     #[inline(always)]
     pub fn new() -> Head<N> {
@@ -331,8 +330,7 @@ impl<const N: usize> Head<N> {
     /// Returns the bytes.
     ///
     /// # Panics
-    /// Panics if the fields do not have `N` bytes together. That is a mistake in the calling code
-    /// and does not depend on input.
+    /// Panics unless the fields add up to `N` bytes, which does not depend on input.
     #[inline(always)]
     pub fn done(self) -> [u8; N] {
         assert!(self.len == N, "a head of {N} bytes was given {}", self.len);

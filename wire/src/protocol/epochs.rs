@@ -1,5 +1,4 @@
-//! The messages of "end offset for epoch" (api 13). A reader learns from it how far the records of
-//! a leader epoch reach, and so whether records that it has read are still in the log.
+//! "End offset for epoch" (api 13), with which a consumer detects log truncation.
 
 use super::api::{Api, Message, Request};
 use super::cursor::{Reader, WireError, Writer};
@@ -11,12 +10,12 @@ pub struct EpochEndRequest {
     pub epoch: i32,
 }
 
-/// The answer. Both fields are -1 if the requested epoch is newer than all that the log has.
+/// Both fields are -1 if the requested epoch is newer than any in the log.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct EpochEndResponse {
     /// The requested epoch or, if the log does not have it, the greatest one before it.
     pub epoch: i32,
-    /// The offset behind the last record of that epoch.
+    /// The offset after the last record of that epoch.
     pub end: i64,
 }
 

@@ -1,12 +1,12 @@
-//! The body of an error response, which is the same for every api: a message for people, and then
-//! details with which a client can go on. The error codes are in [`crate::errors`].
+//! The body of an error response, the same for every api: a message, then details that help the
+//! client recover. The codes are in [`crate::errors`].
 //!
 //! ```text
 //! string message | detail, which depends on the error code:
 //! NOT_OWNER            u16 shard that owns the partition
 //! OFFSET_OUT_OF_RANGE  i64 log start | i64 high watermark
 //! OUT_OF_ORDER_SEQUENCE_NUMBER  i16 producer epoch | i32 sequence that is expected next
-//! CORRUPT_MESSAGE      i64 first lost offset | i64 first offset behind the damage (fetch only)
+//! CORRUPT_MESSAGE      i64 first lost offset | i64 first offset after the damage (fetch only)
 //! FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH
 //!                      i32 epoch | i64 end offset up to which reader and log agree
 //! UNSUPPORTED_VERSION  u8 lowest | u8 highest version served (lowest > highest: none)
@@ -17,10 +17,10 @@ use super::cursor::{Reader, WireError, Writer};
 use crate::errors::ErrorCode;
 use crate::types::ShardId;
 
-/// The greatest length of an error message in bytes. Longer ones are cut between two characters.
+/// Longer error messages are truncated, at a character boundary.
 pub const MESSAGE_BYTES_MAX: usize = 1024;
 
-/// Details of an error that tell a client how to go on.
+/// Details of an error that help a client recover.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Detail {
     None,
@@ -31,18 +31,18 @@ pub enum Detail {
         start: i64,
         high_watermark: i64,
     },
-    /// The offsets from `first` up to `next` are damaged on the disk. A reader can go on at `next`.
+    /// The offsets `first..next` are corrupt on disk. A consumer can continue at `next`.
     Damage {
         first: i64,
         next: i64,
     },
-    /// The reader has read records that this log does not have, or no longer. Before the offset
-    /// `end`, which is in `epoch`, the log has the same records that the reader has read.
+    /// The log was truncated below the consumer's position. The two agree up to the offset `end`,
+    /// which is in `epoch`.
     Diverged {
         epoch: i32,
         end: i64,
     },
-    /// The versions of the api that the server has.
+    /// The supported versions of the api.
     Versions {
         min: u8,
         max: u8,
@@ -61,8 +61,8 @@ pub struct ErrorBody<'a> {
 }
 
 impl<'a> ErrorBody<'a> {
-    /// Parses the body of a response with the error `code`. An empty body has no message. A newer
-    /// server may send details that this build does not know; they are ignored.
+    /// Parses the body of a response with the error `code`. An empty body has no message. Unknown
+    /// details from a newer server are ignored.
     pub fn parse(code: i16, body: &'a [u8]) -> Result<ErrorBody<'a>, WireError> {
         if body.is_empty() {
             return Ok(ErrorBody { message: "", detail: Detail::None });

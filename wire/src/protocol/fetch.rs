@@ -1,7 +1,7 @@
-//! The messages of fetch (api 7), which reads record batches.
+//! Fetch (api 7), which reads record batches.
 //!
-//! Each part of a response is a head of fixed size and bytes of a segment. So the server can send
-//! the bytes from the file without a copy. [`Progress`] parses a response while it arrives.
+//! Each part of a response is a fixed-size head followed by segment bytes, so the server can send
+//! them zero-copy. [`Progress`] parses a response incrementally.
 //!
 //! ```text
 //! request   u32 max bytes | u32 min bytes | u32 max wait ms | u8 isolation | u8 reserved, zero
@@ -23,18 +23,16 @@ const PART: usize = 4 + 8 + 4 + 4;
 // Even a request with the greatest possible number of parts is within the limit.
 const _: () = assert!(16 + u16::MAX as usize * PART <= CONTROL_BYTES_MAX as usize);
 
-/// The choice whether a consumer gets records of transactions that are open or were aborted. It is
-/// the same as Kafka's `isolation.level`. ringlog has no transactions of its own, but logs that a
-/// Kafka broker wrote may contain some.
+/// Kafka's `isolation.level`: whether a consumer gets records of open or aborted transactions.
+/// ringlog has no transactions, but logs written by a Kafka broker may contain some.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub enum Isolation {
     /// The consumer gets all records.
     #[default]
     ReadUncommitted,
-    /// The consumer gets the records before the oldest open transaction, and among them none that
-    /// were aborted.
+    /// The consumer gets only committed records below the last stable offset.
     ///
-    /// The server stops before the open transaction. The client leaves out what was aborted: see
+    /// The server stops at that offset, and the client drops aborted records: see
     /// [`super::aborted`].
     ReadCommitted,
 }
@@ -58,17 +56,15 @@ impl Isolation {
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct FetchPart {
     pub handle: Handle,
-    /// The offset to read from. It may be negative or too large; the partition then answers with
-    /// the valid range.
+    /// The offset to read from. If it is out of range, the response has the valid range.
     pub offset: i64,
-    /// Leader epoch of the last batch that the reader has read, or -1 if it does not know. With it,
-    /// the server can tell the reader that records which it has read were cut from the log.
+    /// Leader epoch of the last batch consumed, or -1. The server uses it to detect truncation.
     pub last_epoch: i32,
-    /// Bytes to return for this partition, at most. A first batch is always returned whole.
+    /// The most bytes to return for this partition. A first batch is always returned whole.
     pub max_bytes: u32,
 }
 
-/// The parts of a request. The server decodes them one by one from the frame and allocates nothing.
+/// The parts of a request. The server decodes them lazily, without allocating.
 #[derive(Copy, Clone, Debug)]
 pub enum Parts<'a> {
     /// The parts of a received request, still encoded.
@@ -80,34 +76,34 @@ pub enum Parts<'a> {
 /// A request to read several partitions of one shard.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct FetchRequest<'a> {
-    /// Bytes to return for all parts together, at most. A first batch is always returned whole.
+    /// The most bytes to return in total. A first batch is always returned whole.
     pub max_bytes: u32,
-    /// The server waits until there are at least this many bytes, but no longer than `max_wait_ms`.
+    /// The server waits up to `max_wait_ms` for this many bytes (long poll).
     pub min_bytes: u32,
     pub max_wait_ms: u32,
     pub isolation: Isolation,
     pub parts: Parts<'a>,
 }
 
-/// The head of a response's part, which stands before its bytes.
+/// The fixed-size head of a response's part.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct PartHead {
     pub handle: Handle,
-    /// The error's number, or 0. With an error, the bytes behind the head are an
-    /// [`super::error::ErrorBody`], which may be empty.
+    /// The error code, or 0. With an error, the part's bytes are an [`super::error::ErrorBody`],
+    /// which may be empty.
     pub error: i16,
-    /// First offset that can be read, or -1 if it is not known.
+    /// The log start offset, or -1 if unknown.
     pub start: i64,
-    /// Offset behind the last record that can be read, or -1 if it is not known.
+    /// The high watermark, or -1 if unknown.
     pub high_watermark: i64,
-    /// Number of bytes behind the head.
+    /// Number of bytes after the head.
     pub len: u32,
 }
 
-/// A part of a response with its bytes, which are record batches.
+/// A part of a response, with its record batches.
 ///
-/// The last batch may be incomplete. But the first batch of the response is always whole, whatever
-/// the limits are, so that a reader can go on behind a batch that is larger than its limits.
+/// The last batch may be truncated. The first batch of the response is always whole, so that a
+/// batch larger than the consumer's limits cannot block it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct PartData<'a> {
     pub head: PartHead,
@@ -119,8 +115,8 @@ pub struct FetchResponse<'a> {
     pub parts: Vec<PartData<'a>>,
 }
 
-/// Makes the beginning of a response frame with `count` parts. `parts_len` is the length of all
-/// parts in bytes, heads included.
+/// Builds the start of a response frame with `count` parts of `parts_len` bytes in total, heads
+/// included.
 pub fn frame_head(correlation: u32, count: u16, parts_len: usize) -> [u8; FRAME_HEAD] {
     let header =
         ResponseHeader { api: Api::Fetch.to_wire(), version: VERSION, error: 0, correlation };
@@ -278,8 +274,7 @@ fn short(field: &'static str, len: usize) -> Result<u16, WireError> {
     u16::try_from(len).map_err(|_| WireError::TooLong { field, len, max: usize::from(u16::MAX) })
 }
 
-/// Parses the body of a response while it arrives, in pieces of any size. It copies and keeps none
-/// of the bytes.
+/// An incremental, zero-copy parser of a response body that arrives in pieces of any size.
 #[derive(Clone, Debug)]
 pub struct Progress {
     /// Number of body bytes that are not parsed yet.
@@ -307,14 +302,14 @@ pub enum Event<'a> {
 }
 
 impl Progress {
-    /// Begins a response. `body_len` is the length of its body, which the frame's prefix tells.
+    /// Starts a response whose body has `body_len` bytes, according to the frame's prefix.
     #[inline]
     pub fn new(body_len: usize) -> Progress {
         Progress { body_left: body_len, stage: Stage::Count }
     }
 
-    /// Returns the next event in `input`, and the number of bytes that it has used. The caller must
-    /// remove these before the next call.
+    /// Returns the number of bytes consumed from `input`, and the next event. The caller must
+    /// remove those bytes before the next call.
     pub fn next<'a>(&mut self, input: &'a [u8]) -> Result<(usize, Event<'a>), WireError> {
         let mut used = 0;
         loop {

@@ -1,14 +1,13 @@
-//! Finds frames in a stream of received bytes. A frame is a length prefix and as many bytes.
+//! Splits a byte stream into length-prefixed frames.
 //!
-//! The prefix is checked as soon as it is complete, so no memory is allocated for a frame that is
-//! too long. A client that speaks another protocol, such as HTTP, is recognized by its first bytes
-//! and named in the error.
+//! The prefix is checked as soon as it is complete, so an oversized frame allocates nothing. Other
+//! protocols, such as HTTP, are recognized by their first bytes and named in the error.
 
 use std::fmt;
 
 /// Length of the prefix, in bytes.
 pub const PREFIX: usize = 4;
-/// Length of the header behind the prefix, in bytes. No valid prefix is smaller.
+/// Length of the header after the prefix, in bytes. No valid frame is shorter.
 pub const HEADER: usize = 8;
 /// The highest limit that can be configured, in bytes (256 MiB). The first four bytes of TLS, HTTP
 /// and SSH are greater when read as a length, so they are never taken for a valid prefix.
@@ -16,7 +15,7 @@ pub const FRAME_BYTES_CEILING: u32 = 1 << 28;
 /// The limit if none is configured, in bytes (64 MiB).
 pub const FRAME_BYTES_DEFAULT: u32 = 64 << 20;
 
-/// A complete frame: the bytes behind the prefix, which are at least [`HEADER`] many.
+/// A complete frame without its prefix: at least [`HEADER`] bytes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Frame<'a> {
     pub content: &'a [u8],
@@ -30,12 +29,11 @@ impl Frame<'_> {
     }
 }
 
-/// The result of a look for the next frame.
+/// The result of scanning for the next frame.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Scan<'a> {
     Frame(Frame<'a>),
-    /// The frame is not complete. This many bytes are missing, or more if even the prefix is not
-    /// complete.
+    /// At least this many more bytes are needed.
     NeedMore(usize),
 }
 
@@ -59,8 +57,7 @@ impl fmt::Display for Foreign {
     }
 }
 
-/// The reason why a prefix is refused. The connection must be closed then, because nobody knows
-/// where the next frame begins.
+/// Why a prefix was rejected. Framing is lost, so the connection must be closed.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     #[error("a frame of {length} bytes; the limit is {max}")]
@@ -71,8 +68,7 @@ pub enum FrameError {
     Foreign(Foreign),
 }
 
-/// Looks for the next request in `received`. `bytes_max` is the greatest length that its prefix may
-/// have.
+/// Scans `received` for the next request, whose length prefix may be at most `bytes_max`.
 #[inline]
 pub fn scan_request(received: &[u8], bytes_max: u32) -> Result<Scan<'_>, FrameError> {
     if looks_like_kafka(received) {
@@ -81,8 +77,7 @@ pub fn scan_request(received: &[u8], bytes_max: u32) -> Result<Scan<'_>, FrameEr
     scan(received, bytes_max)
 }
 
-/// Looks for the next response in `received`. `bytes_max` is the greatest length that its prefix
-/// may have.
+/// Scans `received` for the next response, whose length prefix may be at most `bytes_max`.
 #[inline]
 pub fn scan_response(received: &[u8], bytes_max: u32) -> Result<Scan<'_>, FrameError> {
     scan(received, bytes_max)
@@ -115,7 +110,6 @@ pub fn judge(prefix: [u8; PREFIX], bytes_max: u32) -> Result<usize, FrameError> 
     if len < HEADER { Err(FrameError::TooShort { length }) } else { Ok(len) }
 }
 
-/// Recognizes another protocol by its first bytes.
 fn foreign(prefix: [u8; PREFIX]) -> Option<Foreign> {
     const HTTP: [&[u8; PREFIX]; 11] = [
         b"GET ", b"POST", b"PUT ", b"HEAD", b"DELE", b"OPTI", b"PATC", b"CONN", b"TRAC", b"PRI ",

@@ -1,10 +1,10 @@
-//! The messages of "groups" (api 17). Their bodies are whole frames of the Kafka protocol, so that
-//! clients of both protocols can be members of one consumer group.
+//! "Groups" (api 17), which tunnels Kafka frames, so that clients of both protocols can share a
+//! consumer group.
 
 use super::api::{Api, Message, Request};
 use super::cursor::WireError;
 
-/// A Kafka request about a group, or its response, from the length on.
+/// A Kafka group request or response, including its length prefix.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct GroupsFrame<'a>(pub &'a [u8]);
 

@@ -1,5 +1,4 @@
-//! The messages of hello (api 0), which a client sends first. The answer has the server's limits
-//! and the addresses of its shards.
+//! Hello (api 0), the handshake. The response has the server's limits and its shards' addresses.
 
 use std::fmt;
 
@@ -17,8 +16,8 @@ pub mod features {
     pub const ABORTED_TRANSACTIONS: u64 = 4;
     /// The server has "groups", which members of consumer groups need.
     pub const GROUPS: u64 = 8;
-    /// These bits are no features, but a random number that the server draws when it starts. It
-    /// tells a server from one with a copy of its data directory. Versions up to 0.2.0 send 0.
+    /// A random number drawn at startup, which distinguishes a server from one that runs on a copy
+    /// of its data directory. Versions up to 0.2.0 send 0.
     pub const RUN_ID: u64 = 0xffff_ffff << 32;
 }
 
@@ -26,7 +25,7 @@ pub mod features {
 pub struct HelloRequest<'a> {
     /// The client's name and version for the server's log, such as "ringlog-cli 0.1.0".
     pub client: &'a str,
-    /// Reserved for authentication. No server looks at it yet.
+    /// Reserved for authentication. Servers ignore it.
     pub token: Option<&'a str>,
 }
 
@@ -43,12 +42,11 @@ impl fmt::Debug for HelloRequest<'_> {
 /// The server's limits for requests.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// The greatest length of a request, in bytes behind its prefix.
+    /// The maximum length of a request, without its prefix.
     pub frame_bytes_max: u32,
-    /// Requests that a connection may have in flight. At this number the server stops reading from
-    /// it until it has answered some.
+    /// The most in-flight requests per connection. At this limit the server pauses reading.
     pub in_flight_max: u32,
-    /// The greatest `max_bytes` of a fetch. The server reduces a higher one to this.
+    /// The server caps a fetch's `max_bytes` at this.
     pub fetch_bytes_max: u32,
 }
 
@@ -73,7 +71,7 @@ pub struct HelloResponse<'a> {
     pub flush_policy: &'a str,
     /// The ack level that this policy guarantees.
     pub policy_level: AckLevel,
-    /// A text that says which records a power cut can take under this policy.
+    /// Describes which records a power loss can take under this policy.
     pub promise: &'a str,
     /// The shard that serves this connection.
     pub shard: ShardId,

@@ -1,5 +1,4 @@
-//! The messages of "describe log dirs" (api 14), which lists the server's data directories with the
-//! partitions in them and their sizes.
+//! "Describe log dirs" (api 14), which lists the data directories and their partitions.
 
 use super::api::{Api, Message, Request};
 use super::cursor::{Reader, WireError, Writer};
@@ -21,13 +20,13 @@ pub struct LogDir<'a> {
     pub path: &'a str,
     /// The `directory.id` of its `meta.properties`, or zeros if that could not be read.
     pub id: [u8; 16],
-    /// 0 if the directory is online, otherwise Kafka's number of the error.
+    /// 0 if the directory is online, otherwise a Kafka error code.
     pub error: i16,
-    /// The reason for the error in words.
+    /// The error message.
     pub why: &'a str,
     /// Size of the file system in bytes, or -1 if it is not known.
     pub total_bytes: i64,
-    /// Bytes of the file system that the server can still use, or -1 if this is not known.
+    /// Available bytes of the file system, or -1 if unknown.
     pub usable_bytes: i64,
     pub topics: Vec<DirTopic<'a>>,
 }
@@ -43,8 +42,7 @@ pub struct DirPartition {
     pub index: u32,
     /// Size of all `.log` files of the partition, in bytes.
     pub bytes: u64,
-    /// Number of offsets from the high watermark to the log's end, or -1 if the partition is
-    /// offline.
+    /// The log end offset minus the high watermark, or -1 if the partition is offline.
     pub lag: i64,
 }
 

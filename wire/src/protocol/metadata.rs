@@ -1,5 +1,4 @@
-//! The messages of metadata (api 1). A client uses it to find the partitions of a topic, their
-//! handles, and the shards that own them.
+//! Metadata (api 1), which lists a topic's partitions with their handles and owning shards.
 
 use super::api::{Api, Message, Request};
 use super::cursor::{Reader, WireError, Writer};
@@ -16,11 +15,11 @@ pub struct PartitionMeta {
     pub index: u32,
     pub handle: Handle,
     pub shard: ShardId,
-    /// First offset that can be read, or -1 if another shard owns the partition.
+    /// The log start offset, or -1 if another shard owns the partition.
     pub start: i64,
-    /// Offset behind the last record that can be read, or -1 if another shard owns the partition.
+    /// The high watermark, or -1 if another shard owns the partition.
     pub high_watermark: i64,
-    /// 0, or the number of the error for which the partition cannot be used, such as a failed disk.
+    /// An error code if the partition is unavailable, for example after a disk failure; else 0.
     pub error: i16,
 }
 
@@ -29,8 +28,7 @@ pub struct TopicMeta<'a> {
     pub name: &'a str,
     /// The topic's UUID, or zeros if there is no such topic.
     pub id: [u8; 16],
-    /// 0, or the number of the error. There is an entry for each requested name, even if no such
-    /// topic exists.
+    /// The error code, or 0. Every requested name gets an entry, even if the topic does not exist.
     pub error: i16,
     pub partitions: Vec<PartitionMeta>,
 }

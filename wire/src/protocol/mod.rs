@@ -1,16 +1,14 @@
-//! The wire protocol that `docs/protocol.md` specifies. Client and server use the same types.
-//!
-//! Everything here turns bytes into messages and back, without I/O. Record batches are opaque
-//! slices; `format` reads them.
+//! The native protocol of `docs/protocol.md`, for client and server, without I/O. Record batches
+//! are opaque slices here; `format` reads them.
 //!
 //! To receive a request, [`frame::scan_request`] finds the frame, [`api::RequestHeader::admit`]
-//! accepts or refuses its header, and [`Message::parse`] reads the body. To send, there are
-//! [`api::encode_request`], [`api::encode_response`] and [`error::encode_error`]. Produce and fetch
-//! responses are the most frequent, so they are made on the stack, without a buffer
-//! ([`produce::response_frame`], [`fetch::frame_head`], [`fetch::part_head`]).
+//! checks its header, and [`Message::parse`] reads the body. [`api::encode_request`],
+//! [`api::encode_response`] and [`error::encode_error`] encode frames. Produce and fetch responses
+//! are built on the stack ([`produce::response_frame`], [`fetch::frame_head`],
+//! [`fetch::part_head`]).
 //!
-//! Received bytes may be hostile. They never cause a panic, and a list gets memory only after its
-//! count was compared with the bytes that are left ([`cursor::Reader::list`]).
+//! Input is untrusted. It never causes a panic, and a list is allocated only after its count was
+//! checked against the remaining bytes ([`cursor::Reader::list`]).
 #![deny(clippy::indexing_slicing, clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 pub mod aborted;

@@ -1,24 +1,21 @@
-//! The messages of five small apis: list offsets (8), init producer (9), flush (10), delete records
-//! (11) and roll (15).
+//! List offsets (api 8), init producer (9), flush (10), delete records (11) and roll (15).
 
 use super::api::{Api, Message, Request};
 use super::cursor::{Reader, WireError, Writer};
 use super::fetch::Isolation;
 use crate::types::{Handle, Offset, WallMs};
 
-/// Values of [`ListOffsetsRequest::timestamp`] that do not stand for a time. They are Kafka's.
+/// Kafka's sentinel values of [`ListOffsetsRequest::timestamp`].
 pub mod special {
-    /// Asks for the end of what a consumer can read: the high watermark or, if it reads only
-    /// committed records, the last stable offset.
+    /// The high watermark or, with read committed, the last stable offset.
     pub const LATEST: i64 = -1;
-    /// Asks for the log start.
+    /// The log start offset.
     pub const EARLIEST: i64 = -2;
-    /// Asks for the first record with the greatest timestamp.
+    /// The first record with the greatest timestamp.
     pub const MAX_TIMESTAMP: i64 = -3;
-    /// Asks for the first offset on the local disk. ringlog has no remote storage, so this is the
-    /// log start.
+    /// The first local offset. Without tiered storage this is the log start offset.
     pub const EARLIEST_LOCAL: i64 = -4;
-    /// Asks for the last offset in remote storage. The answer is always -1.
+    /// The last offset in remote storage: always -1.
     pub const LATEST_TIERED: i64 = -5;
 }
 
@@ -48,8 +45,8 @@ pub struct ListOffsetsResponse {
 pub struct InitProducerRequest<'a> {
     pub transactional_id: Option<&'a str>,
     pub timeout_ms: u32,
-    /// The producer's id, if it has one and wants a higher epoch for it. With -1 here and in
-    /// `epoch`, it asks for a new id.
+    /// An existing producer id whose epoch is to be bumped. -1 here and in `epoch` requests a new
+    /// id.
     pub producer_id: i64,
     pub epoch: i16,
 }
@@ -67,15 +64,14 @@ pub struct FlushRequest {
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct FlushResponse {
-    /// All records below this offset are durable. These are at least the ones that were written
-    /// when the request arrived.
+    /// All records below this offset are durable, including all written before the request arrived.
     pub durable: Offset,
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct DeleteRecordsRequest {
     pub handle: Handle,
-    /// The new log start. The records below it are deleted. -1 means the high watermark.
+    /// The new log start offset. -1 means the high watermark.
     pub before: i64,
 }
 
@@ -84,7 +80,7 @@ pub struct DeleteRecordsResponse {
     pub start: Offset,
 }
 
-/// A request to begin a new segment.
+/// Rolls the active segment.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct RollRequest {
     pub handle: Handle,

@@ -1,4 +1,4 @@
-//! The messages of produce (api 6), which appends record batches to a partition.
+//! Produce (api 6), which appends record batches to a partition.
 //!
 //! ```text
 //! request   u32 handle | u8 ack level | 3 reserved, zero | batches to the end of the frame
@@ -25,7 +25,7 @@ const _: () = assert!(RESPONSE_FRAME == 37);
 pub struct ProduceRequest<'a> {
     pub handle: Handle,
     pub ack: AckLevel,
-    /// One or more record batches, one directly behind the other.
+    /// One or more concatenated record batches.
     pub batches: &'a [u8],
 }
 
@@ -40,11 +40,10 @@ pub struct ProduceResponse {
     pub log_start: Offset,
 }
 
-/// Makes the part of a request frame that stands before its batches.
+/// Builds the part of a request frame that precedes its batches.
 ///
 /// # Panics
-/// Panics if the batches do not fit the 32-bit length. The client keeps them below the server's
-/// limit, which is much lower.
+/// Panics if the batches do not fit the 32-bit length. The server's frame limit is much lower.
 pub fn request_head(
     handle: Handle,
     ack: AckLevel,
@@ -62,7 +61,7 @@ pub fn request_head(
         .done()
 }
 
-/// Makes a whole response frame, without an allocation.
+/// Builds a whole response frame on the stack.
 pub fn response_frame(correlation: u32, response: &ProduceResponse) -> [u8; RESPONSE_FRAME] {
     let header =
         ResponseHeader { api: Api::Produce.to_wire(), version: VERSION, error: 0, correlation };

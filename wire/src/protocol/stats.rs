@@ -1,4 +1,4 @@
-//! The messages of stats (api 12): the server's counters, histograms and busiest partitions.
+//! Stats (api 12): the server's counters, histograms and busiest partitions.
 
 use super::api::{Api, Message, Request};
 use super::cursor::{Reader, WireError, Writer};
@@ -8,7 +8,7 @@ use crate::types::ShardId;
 pub mod flags {
     pub const COUNTERS: u32 = 1;
     pub const HISTOGRAMS: u32 = 2;
-    /// Asks only for the shard of this connection. Without this bit, the answer merges all shards.
+    /// Reports only this connection's shard, instead of merging all shards.
     pub const THIS_SHARD: u32 = 4;
     /// Set if the request has a `partitions_max`. The encoder sets it, not the caller.
     pub(super) const PARTITIONS: u32 = 8;
@@ -21,7 +21,7 @@ pub const PARTITIONS_MAX: u16 = 1024;
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub struct StatsRequest {
     pub flags: u32,
-    /// Asks for the busiest partitions, and says how many at most.
+    /// If set, the response lists up to this many of the busiest partitions.
     pub partitions_max: Option<u16>,
 }
 
@@ -46,11 +46,11 @@ pub struct Busy<'a> {
     pub topic: &'a str,
     pub partition: u32,
     pub shard: ShardId,
-    /// End of the records that have an offset, whether written or not.
+    /// End offset of the accepted records, written or not.
     pub staged: i64,
-    /// End of the records that are written, perhaps only to the kernel's cache.
+    /// End offset of the written records, which may be only in the page cache.
     pub written: i64,
-    /// End of the records that are flushed to the disk.
+    /// End offset of the durable records.
     pub durable: i64,
     /// Bytes of record batches that producers have sent.
     pub bytes_in: u64,
@@ -60,16 +60,16 @@ pub struct Busy<'a> {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Busiest<'a> {
-    /// Number of all partitions, of which `partitions` lists only some.
+    /// The total number of partitions.
     pub of: u32,
-    /// The busiest partitions, in falling order.
+    /// The busiest partitions, in descending order.
     pub partitions: Vec<Busy<'a>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StatsResponse<'a> {
     pub uptime_ms: u64,
-    /// Number of shards whose figures are merged here.
+    /// Number of shards whose metrics are merged here.
     pub shards: u16,
     pub counters: Vec<Counter<'a>>,
     pub histograms: Vec<Histogram<'a>>,

@@ -1,5 +1,4 @@
-//! The messages that create, delete, describe and alter a topic (apis 2 to 5). Names and settings
-//! are checked in `server`.
+//! Create, delete, describe and alter topic (apis 2 to 5). The server validates names and configs.
 
 use super::api::{Api, Message, Request};
 use super::cursor::{Reader, WireError, Writer};
@@ -26,8 +25,7 @@ pub struct CreateResponse<'a> {
     pub notices: Notices<'a>,
 }
 
-/// Remarks about the topic's settings, one sentence each. For example, a setting may have no effect
-/// in ringlog.
+/// Warnings about a topic's config, one sentence each, such as a key that has no effect.
 pub type Notices<'a> = Vec<&'a str>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,7 +33,7 @@ pub struct DeleteRequest<'a> {
     pub name: &'a str,
 }
 
-/// The answer to a deletion, which has an empty body.
+/// The response has an empty body.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct DeleteResponse;
 
@@ -44,8 +42,7 @@ pub struct DescribeRequest<'a> {
     pub name: &'a str,
 }
 
-/// The place where a setting's value comes from. A topic's own value overrides the server's, and
-/// that one overrides the default.
+/// The origin of a config value. Topic overrides server, which overrides the default.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum ConfigSource {
     Default,
@@ -93,15 +90,15 @@ pub struct PartitionInfo<'a> {
     pub index: u32,
     pub handle: Handle,
     pub shard: ShardId,
-    /// First offset that can be read.
+    /// The log start offset.
     pub start: i64,
-    /// End of the records that can be read.
+    /// End offset of the records that consumers can read.
     pub high_watermark: i64,
-    /// End of the records that have an offset, whether written or not.
+    /// End offset of the accepted records, written or not.
     pub staged: i64,
-    /// End of the records that are written, perhaps only to the kernel's cache.
+    /// End offset of the written records, which may be only in the page cache.
     pub written: i64,
-    /// End of the records that are flushed to the disk.
+    /// End offset of the durable records.
     pub durable: i64,
     pub leader_epoch: i32,
     /// Size of the partition's `.log` files, in bytes.
@@ -124,8 +121,7 @@ pub struct DescribeResponse<'a> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AlterRequest<'a> {
     pub name: &'a str,
-    /// Pairs of a setting's name and its new value. `None` removes the topic's own value. Other
-    /// settings do not change.
+    /// Config keys and their new values. `None` removes the topic's override.
     pub changes: Vec<(&'a str, Option<&'a str>)>,
 }
 
