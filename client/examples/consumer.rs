@@ -1,5 +1,5 @@
-//! Counts the records of each key, and remembers how far it has read: started again, it goes on
-//! there. The counts and the positions are written together, so that each record counts once.
+//! Counts the records of each key, and resumes from saved positions after a restart. Counts and
+//! positions are saved atomically, so each record counts exactly once.
 //!
 //! `cargo run --example consumer -- 127.0.0.1:7440 counts.txt`
 
@@ -61,7 +61,7 @@ fn load(file: &str) -> Result<Counts, Box<dyn std::error::Error>> {
     Ok(counts)
 }
 
-/// Replaces the file in one step, so that a crash leaves either the old one or the new one.
+/// Replaces the file atomically, so that a crash leaves either the old or the new one.
 fn save(file: &str, counts: &Counts) -> io::Result<()> {
     let mut text = String::new();
     for Position { partition, offset, epoch } in &counts.positions {

@@ -1,8 +1,7 @@
-//! Follows a log file into a topic, and counts its lines by their first word. Anything that writes
-//! lines to a file can be counted, today by this program and tomorrow by another one.
+//! Tails a log file into a topic, and counts its lines by their first word.
 //!
-//! Each line is in the topic once, however often this program is stopped: a record says at which
-//! position of the file its line ends, and the next run goes on behind the last one.
+//! Each line is stored exactly once across restarts: a record header holds the file position at
+//! which the line ends, and the next run resumes from the last one.
 //!
 //! `cargo run --example follow_log -- 127.0.0.1:7440 /var/log/syslog`
 
@@ -68,14 +67,14 @@ fn follow(client: &Client, path: &str) -> Result<(), Failure> {
             drop(producer.queue(Record::new(text).header(ENDS_AT, &ends_at))?);
             line.clear();
         } else {
-            // The end, perhaps in the middle of a line. What was queued must not wait for more.
+            // End of file, perhaps in mid-line. Flush, so that queued records do not wait for more.
             producer.flush()?;
             thread::sleep(Duration::from_millis(100));
         }
     }
 }
 
-/// The position in the file behind the last line that the topic has.
+/// The file position after the last line in the topic.
 fn resume(client: &Client) -> Result<u64, Failure> {
     let end = client.offset_at(TOPIC, 0, &Start::Latest)?;
     if end == 0 {

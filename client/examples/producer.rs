@@ -1,4 +1,4 @@
-//! Sends a hundred thousand records, and looks at the ack of each.
+//! Sends 100,000 records and checks the ack of each.
 //!
 //! `cargo run --example producer -- 127.0.0.1:7440`
 
@@ -17,7 +17,7 @@ fn main() -> ringlog_client::Result<()> {
     let appended = producer.send(("kitchen", "20.5"))?;
     println!("the first is at offset {:?} of partition {}", appended.offset, appended.partition);
 
-    // Many records: `queue` waits only while the buffer is full, and the acks are looked at later.
+    // Many records: `queue` waits only while the buffer is full, and the acks are checked later.
     let began = Instant::now();
     let mut deliveries = Vec::new();
     for number in 0..100_000 {

@@ -1,8 +1,8 @@
 //! The blocking API: the same as the async one, without a runtime.
 //!
-//! It has no thread of its own, so it works only while it is called. In particular, records that
-//! were queued leave for certain only with [`Producer::flush`], which dropping the producer calls
-//! too. It also works inside async programs, where it blocks the thread as any other call does.
+//! It has no background thread, so it makes progress only during calls. In particular, only
+//! [`Producer::flush`], or dropping the producer, guarantees that queued records are sent. Inside
+//! an async program it blocks the thread like any other blocking call.
 
 use std::future::{Future, poll_fn};
 use std::ops::Range;
@@ -25,7 +25,7 @@ use crate::raw::ServerInfo;
 use crate::raw::admin::{Altered, Stats, TopicDescription};
 use crate::record::{Appended, AsRecord, ConsumerRecord, Position, Start};
 
-/// An ack takes longer than this, so that looking for it more often would only cost system calls.
+/// Acks take longer than this, so polling more often would only cost system calls.
 const LOOK_EVERY: Duration = Duration::from_micros(20);
 
 /// A client of one server. Clones share their connections.
@@ -34,7 +34,7 @@ pub struct Client {
     calls: Arc<Mutex<Calls>>,
 }
 
-/// The connections for single requests, and the way to wait for them.
+/// The session for single requests, and its executor.
 struct Calls {
     session: Session<Polled>,
     waiter: Waiter,
@@ -50,9 +50,8 @@ fn waiter() -> Result<(Waiter, Polled)> {
 }
 
 impl Client {
-    /// Connects to a server; the address may be that of any of its shards. If nobody listens there,
-    /// that is an error at once. To wait for a server, use
-    /// [`wait_for_server`](ClientBuilder::wait_for_server).
+    /// Connects to a server, at the address of any shard. Fails at once if nothing listens there,
+    /// unless [`wait_for_server`](ClientBuilder::wait_for_server) is used.
     pub fn connect(address: &str) -> Result<Client> {
         Client::builder().connect(address)
     }
@@ -61,7 +60,7 @@ impl Client {
         ClientBuilder::new()
     }
 
-    /// Runs a call to its end. `about` is for the error, in case it fails.
+    /// Runs a request to completion. `about` is the subject of its error.
     fn call<T>(
         &self,
         about: About<'_>,
@@ -73,17 +72,17 @@ impl Client {
         done.map_err(|cause| Error::because(cause, Fate::Unknown, about))
     }
 
-    /// Begins to make a producer for a topic.
+    /// Returns a builder for a producer.
     pub fn producer(&self, topic: &str) -> ProducerBuilder<Client> {
         ProducerBuilder::new(self.clone(), topic)
     }
 
-    /// Begins to make a consumer of a topic.
+    /// Returns a builder for a consumer.
     pub fn consumer(&self, topic: &str) -> ConsumerBuilder<Client> {
         ConsumerBuilder::new(self.clone(), topic)
     }
 
-    /// Creates a topic, unless there is one with this name: that is left as it is. `configs` are
+    /// Creates a topic unless it exists; an existing topic is left unchanged. `configs` are
     /// settings such as `("flush.policy", "group")`.
     pub fn ensure_topic(
         &self,
@@ -96,7 +95,7 @@ impl Client {
         })
     }
 
-    /// Creates a topic. Returns the server's hints about its settings.
+    /// Creates a topic. Returns the server's notices about its settings.
     pub fn create_topic(
         &self,
         name: &str,
@@ -121,12 +120,12 @@ impl Client {
         self.call(About::Topic(name), async |session| session.describe_topic(name).await)
     }
 
-    /// The names of all topics, in order, with the number of their partitions.
+    /// All topic names in order, with their partition counts.
     pub fn topics(&self) -> Result<Vec<(String, u32)>> {
         self.call(About::Server, async |session| session.topic_names().await)
     }
 
-    /// The offset at which a consumer of this partition would begin.
+    /// Resolves a start position to an offset in this partition.
     pub fn offset_at(&self, topic: &str, partition: u32, start: &Start) -> Result<i64> {
         match Find::of(start, partition) {
             Ok(offset) => Ok(offset),
@@ -136,7 +135,7 @@ impl Client {
         }
     }
 
-    /// Deletes the records of a partition before an offset. Returns where the log starts now.
+    /// Deletes a partition's records before an offset. Returns the new log start offset.
     pub fn delete_records(&self, topic: &str, partition: u32, before: i64) -> Result<i64> {
         self.call(About::Partition(topic, partition), async |session| {
             session.delete_records(topic, partition, before).await
@@ -150,7 +149,7 @@ impl Client {
         })
     }
 
-    /// The server's description of itself: its version, its I/O engine and its flush policy.
+    /// The server's version, I/O engine and flush policy.
     pub fn info(&self) -> ServerInfo {
         self.calls.lock().unwrap_or_else(PoisonError::into_inner).session.info().clone()
     }
@@ -162,7 +161,7 @@ impl Client {
 }
 
 impl ClientBuilder<Client> {
-    /// Connects to a server; the address may be that of any of its shards.
+    /// Connects to a server, at the address of any shard.
     pub fn connect(&self, address: &str) -> Result<Client> {
         let (mut waiter, net) = waiter()?;
         let session = waiter.wait(self.session(net, address))?;
@@ -171,7 +170,7 @@ impl ClientBuilder<Client> {
 }
 
 impl ProducerBuilder<Client> {
-    /// Finds the topic, and begins to write to it.
+    /// Looks up the topic and opens the producer.
     pub fn open(self) -> Result<Producer> {
         let (own, net) = waiter()?;
         let mut calls = self.client.calls.lock().unwrap_or_else(PoisonError::into_inner);
@@ -185,7 +184,7 @@ impl ProducerBuilder<Client> {
 }
 
 impl ConsumerBuilder<Client> {
-    /// Finds the topic, and the offsets at which to begin.
+    /// Looks up the topic and the start offsets.
     pub fn open(self) -> Result<Consumer> {
         let (own, net) = waiter()?;
         let mut calls = self.client.calls.lock().unwrap_or_else(PoisonError::into_inner);
@@ -196,41 +195,38 @@ impl ConsumerBuilder<Client> {
     }
 }
 
-/// Sends records to a topic. Each thread opens its own.
+/// Sends records to a topic. Each thread opens its own producer.
 ///
-/// It sends records again after a lost connection or a restart of the server, and each is stored
-/// once. Records of one key stay in order.
+/// By default it is idempotent: it resends after a lost connection or a server restart, and each
+/// record is stored once. Records with the same key stay in order.
 ///
-/// Dropping it sends what is queued, for at most the time-out of a request. Call [`Self::flush`]
-/// before, to see errors.
+/// Dropping it sends the queued records, for at most one request timeout. Call [`Self::flush`]
+/// first to see errors.
 pub struct Producer {
     buffer: Arc<Buffer>,
     task: Sender,
     waiter: Waiter,
     net: Polled,
-    /// The time at which [`Self::queue`] last looked for acks.
+    /// The time at which [`Self::queue`] last polled for acks.
     looked: Instant,
-    /// The longest wait when the producer is dropped.
     patience: Duration,
 }
 
-/// The result of a queued record, once it is there: pass it to [`Producer::wait`]. If it is
-/// dropped, the record is sent all the same, and [`Producer::flush`] returns the error if there is
-/// one.
+/// The pending result of a queued record: pass it to [`Producer::wait`]. If it is dropped, the
+/// record is still sent, and [`Producer::flush`] returns any error.
 #[must_use = "pass it to `wait` to know whether the record is stored; or drop it, and call `flush`"]
 #[derive(Debug)]
 pub struct Delivery(Pending);
 
 impl Producer {
-    /// Sends a record and waits for its ack. To send many, use [`Self::queue`]: waiting for each
-    /// one is slow.
+    /// Sends a record and waits for its ack. For throughput, use [`Self::queue`].
     pub fn send(&mut self, record: impl AsRecord) -> Result<Appended> {
         let delivery = self.queue(record)?;
         self.wait(delivery)
     }
 
     /// Queues a record, and waits only while the buffer is full. Pass the [`Delivery`] to
-    /// [`Self::wait`] to know that it is stored, or drop it and call [`Self::flush`] later.
+    /// [`Self::wait`] for the ack, or drop it and call [`Self::flush`] later.
     pub fn queue(&mut self, record: impl AsRecord) -> Result<Delivery> {
         let added = match self.buffer.try_add(&record.as_record())? {
             Some(added) => added,
@@ -286,11 +282,10 @@ impl Drop for Producer {
     }
 }
 
-/// Reads records from a topic, those of each partition in order. It can also be used as an
-/// iterator.
+/// Reads records from a topic, in order within each partition. It is also an iterator.
 ///
-/// It connects again by itself. If records that it has read are lost, or the topic was replaced,
-/// that is an error and never goes unnoticed.
+/// It reconnects automatically. Truncation of records that it has read, and replacement of the
+/// topic, are always reported as errors.
 pub struct Consumer {
     reader: Reader,
     waiter: Waiter,
@@ -299,9 +294,8 @@ pub struct Consumer {
 }
 
 impl Consumer {
-    /// The next record. It waits for one at the end of the log; with
-    /// [`stop_at_end`](ConsumerBuilder::stop_at_end) it then returns `None`. After an error, the
-    /// next call tries to go on.
+    /// Returns the next record. At the end of the log it waits, or returns `None` with
+    /// [`stop_at_end`](ConsumerBuilder::stop_at_end). After an error, the next call retries.
     pub fn recv(&mut self) -> Result<Option<ConsumerRecord>> {
         if let Some(record) = self.reader.next() {
             return Ok(Some(record));
@@ -310,7 +304,7 @@ impl Consumer {
         self.waiter.wait(poll_fn(|cx| reader.poll_next(cx)))
     }
 
-    /// Like [`Self::recv`], but also returns `None` if no record comes in this time.
+    /// Like [`Self::recv`], but also returns `None` on timeout.
     pub fn recv_within(&mut self, time: Duration) -> Result<Option<ConsumerRecord>> {
         if let Some(record) = self.reader.next() {
             return Ok(Some(record));
@@ -322,20 +316,20 @@ impl Consumer {
         }))
     }
 
-    /// The place in each partition up to which it was read. Store it beside your results, and go on
-    /// from there with [`Start::Positions`].
+    /// The position in each partition. Store it with your results, and resume with
+    /// [`Start::Positions`].
     pub fn positions(&self) -> Vec<Position> {
         self.reader.positions().to_vec()
     }
 
-    /// The offsets of damaged records that [`skip_damage`](ConsumerBuilder::skip_damage) has passed
-    /// over since the last call, with their partitions.
+    /// The partitions and offsets that [`skip_damage`](ConsumerBuilder::skip_damage) has skipped
+    /// since the last call.
     pub fn skipped(&mut self) -> Vec<(u32, Range<i64>)> {
         self.reader.take_skipped()
     }
 }
 
-/// Ends after the last record, if the consumer stops at the end, and after an error.
+/// Iteration ends after an error, or after the last record if the consumer stops at the end.
 impl Iterator for Consumer {
     type Item = Result<ConsumerRecord>;
 

@@ -1,5 +1,5 @@
-//! The choices for clients, producers and consumers. They are the same for both APIs: only
-//! `connect` and `open` differ, which stand with each API.
+//! Builders for clients, producers and consumers, shared by both APIs. Each API adds its own
+//! `connect` and `open`.
 
 use std::marker::PhantomData;
 use std::sync::Arc;
@@ -17,10 +17,10 @@ use ringlog_wire::format::batch::Codec;
 use ringlog_wire::protocol::fetch::Isolation;
 use ringlog_wire::types::AckLevel;
 
-/// Time between two attempts to find a server that is not there yet.
+/// Retry interval while waiting for a server to start.
 const LOOK_AGAIN: Duration = Duration::from_millis(50);
 
-/// Makes a client with other settings than the usual ones. It comes from `Client::builder`.
+/// Configures a client. Created by `Client::builder`.
 #[derive(Clone, Debug)]
 pub struct ClientBuilder<C> {
     settings: Settings,
@@ -38,39 +38,40 @@ impl<C> ClientBuilder<C> {
         ClientBuilder { settings, wait: Duration::ZERO, client: PhantomData }
     }
 
-    /// A name for the server's log.
+    /// The client name shown in the server's log.
     pub fn name(mut self, name: &str) -> Self {
         name.clone_into(&mut self.settings.options.client_name);
         self
     }
 
-    /// The token that the server asks for, if it does.
+    /// The authentication token, if the server requires one.
     pub fn token(mut self, token: &str) -> Self {
         self.settings.options.token = Some(token.to_owned());
         self
     }
 
-    /// Time that the server gets to answer a request; 30 s by default.
+    /// The timeout of a request; 30 s by default.
     pub fn request_timeout(mut self, time: Duration) -> Self {
         self.settings.options.request_timeout = time;
         self
     }
 
-    /// Time for which producers and consumers try to connect again when the server is gone; 30 s by
-    /// default. Then they report an error.
+    /// How long producers and consumers try to reconnect before they return an error; 30 s by
+    /// default.
     pub fn reconnect(mut self, time: Duration) -> Self {
         self.settings.reconnect = time;
         self
     }
 
-    /// Waits this long for a server that does not listen yet. By default that is an error at once.
+    /// Waits this long for the server to start listening. By default a refused connection fails at
+    /// once.
     pub fn wait_for_server(mut self, time: Duration) -> Self {
         self.wait = time;
         self
     }
 
-    /// Calls `tell` with a message for the user if a server accepts a connection, but says nothing
-    /// for three seconds. The client then waits on, because a busy server may still answer.
+    /// Calls `tell` with a warning if a server accepts the connection but stays silent for three
+    /// seconds. The client keeps waiting, because a busy server may still respond.
     pub fn tell(mut self, tell: fn(&str)) -> Self {
         self.settings.tell = tell;
         self
@@ -91,7 +92,7 @@ impl<C> ClientBuilder<C> {
     }
 }
 
-/// Makes a producer. It comes from `Client::producer`.
+/// Configures a producer. Created by `Client::producer`.
 #[derive(Clone)]
 pub struct ProducerBuilder<C> {
     pub(crate) client: C,
@@ -104,41 +105,39 @@ impl<C> ProducerBuilder<C> {
         ProducerBuilder { client, topic: topic.to_owned(), choices: Default::default() }
     }
 
-    /// The level that each ack waits for. The default is [`AckLevel::Policy`]: what the topic
-    /// promises.
+    /// The level that each ack waits for. The default is [`AckLevel::Policy`]: the topic's flush
+    /// policy.
     pub fn acks(mut self, level: AckLevel) -> Self {
         self.choices.rules.ack = level;
         self
     }
 
-    /// Compresses the records; by default they are not.
+    /// The compression codec; none by default.
     pub fn compression(mut self, codec: Codec) -> Self {
         self.choices.rules.codec = codec;
         self
     }
 
-    /// Chooses the partitions of records with keys. The default is the rule of Kafka's Java client.
+    /// The partitioner for keyed records. The default matches Kafka's Java client.
     pub fn partitioner(mut self, partitioner: impl Partitioner + 'static) -> Self {
         self.choices.partitioner = Some(Arc::new(partitioner));
         self
     }
 
-    /// Size of a full batch before compression; 64 KiB by default. Records wait for more of them
-    /// only while an earlier batch of their partition is on the way.
+    /// Maximum batch size before compression; 64 KiB by default.
     pub fn batch_bytes(mut self, bytes: usize) -> Self {
         self.choices.limits.batch_bytes = bytes;
         self
     }
 
-    /// The most bytes of records without an ack; 32 MiB by default. `queue` waits while the buffer
-    /// is full.
+    /// Maximum bytes of unacked records; 32 MiB by default. `queue` waits while the buffer is full.
     pub fn buffer_bytes(mut self, bytes: usize) -> Self {
         self.choices.limits.buffer_bytes = bytes;
         self
     }
 }
 
-/// Makes a consumer. It comes from `Client::consumer`.
+/// Configures a consumer. Created by `Client::consumer`.
 #[derive(Clone)]
 pub struct ConsumerBuilder<C> {
     pub(crate) client: C,
@@ -151,39 +150,37 @@ impl<C> ConsumerBuilder<C> {
         ConsumerBuilder { client, topic: topic.to_owned(), choices: Default::default() }
     }
 
-    /// The place at which to begin. The default is [`Start::Earliest`].
+    /// The start position. The default is [`Start::Earliest`].
     pub fn from(mut self, start: Start) -> Self {
         self.choices.start = start;
         self
     }
 
-    /// Reads only these partitions. Without this, the consumer reads all, also those that are added
-    /// while it waits for new records: it finds them within seconds, and reads them from their
-    /// start.
+    /// Reads only these partitions. By default the consumer reads all. While it waits for new
+    /// records, it also discovers added partitions within seconds and reads them from their start.
     pub fn partitions(mut self, partitions: &[u32]) -> Self {
         self.choices.partitions = Some(partitions.to_vec());
         self
     }
 
-    /// Stops where the log ends now. Without this, the consumer waits for new records.
+    /// Stops at the current end of the log instead of waiting for new records.
     pub fn stop_at_end(mut self) -> Self {
         self.choices.stop_at_end = true;
         self
     }
 
-    /// Chooses what to do with records of transactions. ringlog has no transactions of its own, but
-    /// a log that comes from a Kafka broker may hold some.
+    /// Kafka's `isolation.level`. ringlog has no transactions of its own, but a log taken over from
+    /// a Kafka broker may contain some.
     ///
-    /// By default, all records are read. With [`Isolation::ReadCommitted`], the consumer leaves out
-    /// the records of transactions that were aborted, and stops before the first transaction that
-    /// is still open. This is Kafka's `isolation.level`.
+    /// By default all records are read. With [`Isolation::ReadCommitted`], the consumer omits
+    /// aborted records and stops at the first open transaction.
     pub fn isolation(mut self, level: Isolation) -> Self {
         self.choices.isolation = level;
         self
     }
 
-    /// Reads on behind records that are damaged on the server's disk. Otherwise they are an error.
-    /// [`skipped`](crate::blocking::Consumer::skipped) names them.
+    /// Skips records that are corrupt on the server's disk instead of failing.
+    /// [`skipped`](crate::blocking::Consumer::skipped) lists them.
     pub fn skip_damage(mut self) -> Self {
         self.choices.skip_damage = true;
         self

@@ -32,9 +32,8 @@ fn failed(about: About<'_>) -> impl FnOnce(Cause) -> Error + '_ {
 }
 
 impl Client {
-    /// Connects to a server; the address may be that of any of its shards. If nobody listens there,
-    /// that is an error at once. To wait for a server, use
-    /// [`wait_for_server`](ClientBuilder::wait_for_server).
+    /// Connects to a server, at the address of any shard. Fails at once if nothing listens there,
+    /// unless [`wait_for_server`](ClientBuilder::wait_for_server) is used.
     pub async fn connect(address: &str) -> Result<Client> {
         Client::builder().connect(address).await
     }
@@ -47,17 +46,17 @@ impl Client {
         self.session.lock().await
     }
 
-    /// Begins to make a producer for a topic.
+    /// Returns a builder for a producer.
     pub fn producer(&self, topic: &str) -> ProducerBuilder<Client> {
         ProducerBuilder::new(self.clone(), topic)
     }
 
-    /// Begins to make a consumer of a topic.
+    /// Returns a builder for a consumer.
     pub fn consumer(&self, topic: &str) -> ConsumerBuilder<Client> {
         ConsumerBuilder::new(self.clone(), topic)
     }
 
-    /// Creates a topic, unless there is one with this name: that is left as it is. `configs` are
+    /// Creates a topic unless it exists; an existing topic is left unchanged. `configs` are
     /// settings such as `("flush.policy", "group")`.
     pub async fn ensure_topic(
         &self,
@@ -69,7 +68,7 @@ impl Client {
         made.map_err(failed(About::Topic(name)))
     }
 
-    /// Creates a topic. Returns the server's hints about its settings.
+    /// Creates a topic. Returns the server's notices about its settings.
     pub async fn create_topic(
         &self,
         name: &str,
@@ -100,12 +99,12 @@ impl Client {
         described.map_err(failed(About::Topic(name)))
     }
 
-    /// The names of all topics, in order, with the number of their partitions.
+    /// All topic names in order, with their partition counts.
     pub async fn topics(&self) -> Result<Vec<(String, u32)>> {
         self.session().await.topic_names().await.map_err(failed(About::Server))
     }
 
-    /// The offset at which a consumer of this partition would begin.
+    /// Resolves a start position to an offset in this partition.
     pub async fn offset_at(&self, topic: &str, partition: u32, start: &Start) -> Result<i64> {
         let find = match Find::of(start, partition) {
             Ok(offset) => return Ok(offset),
@@ -115,7 +114,7 @@ impl Client {
         found.map_err(failed(About::Partition(topic, partition)))
     }
 
-    /// Deletes the records of a partition before an offset. Returns where the log starts now.
+    /// Deletes a partition's records before an offset. Returns the new log start offset.
     pub async fn delete_records(&self, topic: &str, partition: u32, before: i64) -> Result<i64> {
         let deleted = self.session().await.delete_records(topic, partition, before).await;
         deleted.map_err(failed(About::Partition(topic, partition)))
@@ -127,7 +126,7 @@ impl Client {
         flushed.map_err(failed(About::Partition(topic, partition)))
     }
 
-    /// The server's description of itself: its version, its I/O engine and its flush policy.
+    /// The server's version, I/O engine and flush policy.
     pub async fn info(&self) -> ServerInfo {
         self.session().await.info().clone()
     }
@@ -139,7 +138,7 @@ impl Client {
 }
 
 impl ClientBuilder<Client> {
-    /// Connects to a server; the address may be that of any of its shards.
+    /// Connects to a server, at the address of any shard.
     pub async fn connect(&self, address: &str) -> Result<Client> {
         let session = self.session(Tokio, address).await?;
         Ok(Client { session: Arc::new(Mutex::new(session)) })
@@ -147,7 +146,7 @@ impl ClientBuilder<Client> {
 }
 
 impl ProducerBuilder<Client> {
-    /// Finds the topic, and begins to write to it. This starts a task in the present runtime.
+    /// Looks up the topic and spawns the producer's task on the current runtime.
     pub async fn open(self) -> Result<Producer> {
         let mut session = self.client.session().await;
         let (buffer, task) =
@@ -158,7 +157,7 @@ impl ProducerBuilder<Client> {
 }
 
 impl ConsumerBuilder<Client> {
-    /// Finds the topic, and the offsets at which to begin.
+    /// Looks up the topic and the start offsets.
     pub async fn open(self) -> Result<Consumer> {
         let mut session = self.client.session().await;
         let reader = consume::open::open(&mut session, Tokio, &self.topic, &self.choices).await?;
@@ -166,16 +165,16 @@ impl ConsumerBuilder<Client> {
     }
 }
 
-/// Sends records to a topic. Clone it into other tasks: the clones share batches and connections.
+/// Sends records to a topic. Clones share batches and connections.
 ///
-/// It sends records again after a lost connection or a restart of the server, and each is stored
-/// once. Records of one key stay in order.
+/// By default it is idempotent: it resends after a lost connection or a server restart, and each
+/// record is stored once. Records with the same key stay in order.
 ///
-/// Queued records are sent even if the producer is dropped, but not once the runtime has ended:
-/// call [`Self::flush`] before that.
+/// Queued records are sent even if the producer is dropped, but not after the runtime has shut
+/// down: call [`Self::flush`] first.
 pub struct Producer {
     buffer: Arc<Buffer>,
-    /// The task has something to send since the last call of [`Self::queue`].
+    /// The last call of [`Self::queue`] gave the task something to send.
     has_woken_task: AtomicBool,
 }
 
@@ -184,17 +183,16 @@ impl Producer {
         Producer { buffer, has_woken_task: AtomicBool::new(false) }
     }
 
-    /// Sends a record and waits for its ack. To send many, use [`Self::queue`]: waiting for each
-    /// one is slow.
+    /// Sends a record and waits for its ack. For throughput, use [`Self::queue`].
     pub async fn send(&self, record: impl AsRecord) -> Result<Appended> {
         self.queue(record).await?.await
     }
 
-    /// Queues a record, and waits only while the buffer is full. The record leaves by itself. Await
-    /// the [`Delivery`] to know that it is stored, or drop it and call [`Self::flush`] later.
+    /// Queues a record for sending, and waits only while the buffer is full. Await the [`Delivery`]
+    /// for the ack, or drop it and call [`Self::flush`] later.
     pub async fn queue(&self, record: impl AsRecord) -> Result<Delivery> {
-        // Many calls in a row would otherwise keep the runtime from sending while they fill the
-        // buffer. Here nothing is queued yet, so a caller that gives up loses nothing.
+        // Without a yield, a loop of calls would starve the task until the buffer is full. Nothing
+        // is queued yet, so cancellation here is safe.
         if self.has_woken_task.load(Ordering::Relaxed) {
             self.has_woken_task.store(false, Ordering::Relaxed);
             tokio::task::yield_now().await;
@@ -206,7 +204,7 @@ impl Producer {
         Ok(added.delivery)
     }
 
-    /// Waits until all records that were queued before are acked. Returns the first error whose
+    /// Waits until all previously queued records are acked. Returns the first error whose
     /// [`Delivery`] was dropped.
     pub async fn flush(&self) -> Result<()> {
         let flush = self.buffer.begin_flush();
@@ -227,32 +225,31 @@ impl Drop for Producer {
     }
 }
 
-/// Reads records from a topic, those of each partition in order.
+/// Reads records from a topic, in order within each partition.
 ///
-/// It connects again by itself. If records that it has read are lost, or the topic was replaced,
-/// that is an error and never goes unnoticed.
+/// It reconnects automatically. Truncation of records that it has read, and replacement of the
+/// topic, are always reported as errors.
 pub struct Consumer {
     reader: Reader,
 }
 
 impl Consumer {
-    /// The next record. It waits for one at the end of the log; with
-    /// [`stop_at_end`](ConsumerBuilder::stop_at_end) it then returns `None`.
+    /// Returns the next record. At the end of the log it waits, or returns `None` with
+    /// [`stop_at_end`](ConsumerBuilder::stop_at_end).
     ///
-    /// If the wait is given up, for example in `select!`, no record is lost. After an error, the
-    /// next call tries to go on.
+    /// This method is cancel safe. After an error, the next call retries.
     pub async fn recv(&mut self) -> Result<Option<ConsumerRecord>> {
         poll_fn(|cx| self.reader.poll_next(cx)).await
     }
 
-    /// The place in each partition up to which it was read. Store it beside your results, and go on
-    /// from there with [`Start::Positions`].
+    /// The position in each partition. Store it with your results, and resume with
+    /// [`Start::Positions`].
     pub fn positions(&self) -> Vec<Position> {
         self.reader.positions().to_vec()
     }
 
-    /// The offsets of damaged records that [`skip_damage`](ConsumerBuilder::skip_damage) has passed
-    /// over since the last call, with their partitions.
+    /// The partitions and offsets that [`skip_damage`](ConsumerBuilder::skip_damage) has skipped
+    /// since the last call.
     pub fn skipped(&mut self) -> Vec<(u32, Range<i64>)> {
         self.reader.take_skipped()
     }

@@ -1,4 +1,4 @@
-//! Records as producers give them and as consumers get them, and the places of records in a topic.
+//! Produced and consumed records, and positions in a topic.
 
 use std::borrow::Cow;
 use std::time::SystemTime;
@@ -30,8 +30,7 @@ impl<'a> Record<'a> {
         Record { value: Some(value.as_ref()), ..Record::default() }
     }
 
-    /// A record without a value. In topics that keep the last value of each key, it deletes the
-    /// key.
+    /// A record with a null value. In a compacted topic it deletes the key.
     pub fn tombstone(key: &'a (impl AsRef<[u8]> + ?Sized)) -> Record<'a> {
         Record { key: Some(key.as_ref()), ..Record::default() }
     }
@@ -47,22 +46,22 @@ impl<'a> Record<'a> {
         self
     }
 
-    /// The time of the record, to the millisecond. By default it is the time of sending; records
-    /// that are sent in quick succession may then have the same one.
+    /// The record's timestamp, in millisecond precision. The default is the time of queueing;
+    /// records queued in quick succession may share one.
     pub fn time(mut self, time: SystemTime) -> Record<'a> {
         self.time = Some(time);
         self
     }
 
-    /// Sends the record to this partition, whatever its key is.
+    /// Sends the record to this partition, regardless of its key.
     pub fn partition(mut self, partition: u32) -> Record<'a> {
         self.partition = Some(partition);
         self
     }
 }
 
-/// A value that can be sent as a record: text or bytes, a pair of key and value, or a [`Record`].
-/// Implement it for your own types to send them as they are.
+/// A value that can be sent as a record: text, bytes, a key-value pair, or a [`Record`]. Implement
+/// it to send your own types directly.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` can't be sent as a record",
     note = "send text, bytes, a pair of key and value, or a `Record`"
@@ -107,19 +106,19 @@ macro_rules! as_value {
 
 as_value!(str, String, [u8], Vec<u8>, Bytes);
 
-/// A record that a consumer has read.
+/// A record returned by a consumer.
 ///
-/// Its bytes share the memory of the fetch that brought it, up to 1 MiB. To keep a few records for
-/// long, copy what you need.
+/// Its bytes share the buffer of the fetch response, up to 1 MiB. Copy them to keep a few records
+/// for long.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConsumerRecord {
     pub partition: u32,
     pub offset: i64,
-    /// A record without a time has the last millisecond before 1970, as Kafka's -1 says.
+    /// A record without a timestamp (Kafka's -1) has the last millisecond before 1970.
     pub time: SystemTime,
     pub key: Option<Bytes>,
     pub value: Option<Bytes>,
-    /// Names and values, in the order in which they were sent.
+    /// Names and values, in their original order.
     pub headers: Vec<(Bytes, Option<Bytes>)>,
 }
 
@@ -130,41 +129,40 @@ impl ConsumerRecord {
     }
 }
 
-/// The place of a record that is in the log.
+/// The location of a stored record.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Appended {
     pub partition: u32,
-    /// `None` if the record was stored just before a connection was lost, and the server no longer
-    /// knows where.
+    /// `None` if the record was stored just before a lost connection and the server no longer
+    /// remembers its offset.
     pub offset: Option<i64>,
-    /// The level that the ack has waited for. It says what the record survives.
+    /// The ack level reached, which tells what failures the record survives.
     pub level: AckLevel,
 }
 
-/// The place in a partition up to which a consumer has read it.
+/// A consumer's position in a partition.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Position {
     pub partition: u32,
-    /// The offset at which to go on.
+    /// The next offset to read.
     pub offset: i64,
-    /// Leader epoch of the record before it, or -1. By it the server notices if a crash has taken
-    /// records that were already read.
+    /// Leader epoch of the previous record, or -1. The server uses it to detect that a crash has
+    /// truncated records that were already read.
     pub epoch: i32,
 }
 
-/// The place at which a consumer begins.
+/// The start position of a consumer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Start {
     Earliest,
-    /// Only records that are sent from now on.
+    /// Only records appended from now on.
     Latest,
     /// The same offset in every partition.
     Offset(i64),
-    /// The first record with this time or a later one.
+    /// The first record with this timestamp or later.
     Time(SystemTime),
-    /// The places at which an earlier consumer has stopped, as
-    /// [`positions`](crate::blocking::Consumer::positions) gave it. Partitions that are not listed
-    /// begin with their earliest record.
+    /// The [`positions`](crate::blocking::Consumer::positions) of an earlier consumer. Unlisted
+    /// partitions start at their earliest record.
     Positions(Vec<Position>),
 }
 

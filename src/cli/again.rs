@@ -1,5 +1,4 @@
-//! Formats the running command with other flags. Users can copy that line to go on after an
-//! interruption.
+//! Formats the running command with changed flags, as a resume hint that users can copy.
 
 use std::ffi::OsString;
 
@@ -7,7 +6,7 @@ use std::ffi::OsString;
 /// those in `with` are added.
 pub fn command(without: &[&str], with: &[(&str, String)]) -> String {
     let mut arguments = std::env::args_os().map(OsString::into_string);
-    // A word that is not UTF-8 is shown as well as possible: it can't be copied from a terminal.
+    // Non-UTF-8 arguments are converted lossily: a terminal could not copy them anyway.
     let mut words: Vec<String> = arguments
         .by_ref()
         .map(|word| word.unwrap_or_else(|raw| raw.display().to_string()))

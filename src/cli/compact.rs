@@ -1,4 +1,4 @@
-//! `ringlog compact`: tells what a compaction of a partition would free, and why a record stays.
+//! `ringlog compact`: a dry run that shows what compaction would free, and why a record is kept.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -20,9 +20,9 @@ use crate::io::buffers::Pool;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::policy::compaction::{CompactionConfig, Ends, Segment, cleanable};
 
-/// Memory for keys, in bytes. The command runs once, so that they should all fit.
+/// Memory limit of the key map in bytes, large enough for a single pass.
 const MEMORY: usize = 4 << 30;
-/// A server forgets producers after this time, and need not keep their last batches.
+/// The default producer expiration. The last batch of an expired producer need not be kept.
 const PRODUCERS_LIVE_MS: i64 = 24 * 3600 * 1000;
 
 #[derive(Args, Debug)]
@@ -31,18 +31,17 @@ Examples:
   ringlog compact d/prices-0 --dry-run
   ringlog compact d/prices-0 --dry-run --offset 4711
 
-A server compacts the logs of topics with cleanup.policy=compact by itself. This
-command reads a log and changes nothing, so the server may be running. It looks
-at all closed segments, whatever the topic's settings say about the time to
-compact them.")]
+The server compacts topics with cleanup.policy=compact in the background. This
+command is read-only, so the server may be running. It considers all closed
+segments, regardless of the topic's dirty ratio and compaction lag.")]
 pub struct Compact {
     /// The directory of a partition.
     #[arg(value_name = "PARTITION_DIR", value_parser = directory)]
     dir: PathBuf,
-    /// Only tell what a compaction would do.
+    /// Only report what compaction would do.
     #[arg(long, required = true)]
     dry_run: bool,
-    /// Tell why the record with this offset stays or goes.
+    /// Explain why the record at this offset is kept or removed.
     #[arg(long, value_name = "OFFSET", value_parser = clap::value_parser!(i64).range(0..))]
     offset: Option<i64>,
     /// Print a JSON object.
@@ -78,7 +77,7 @@ pub fn run(args: &Compact) -> Result<(), Failure> {
     print_line(text.trim_end())
 }
 
-/// Carries out a pass that writes nothing.
+/// Runs a compaction pass that writes nothing.
 fn try_out<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
@@ -148,7 +147,7 @@ fn summary(dir: &Path, done: &Done, growing: i64) -> String {
     text + &lines(&rows) + "\n"
 }
 
-/// Says what becomes of one record.
+/// Explains why one record is kept or removed.
 fn answer(offset: i64, (growing, end): (i64, i64), answer: Option<Answer>) -> String {
     let Some(Answer { reason, newest, until_ms }) = answer else {
         return match offset {

@@ -1,5 +1,4 @@
-//! The `--server` flag of all commands that talk to a server, and the messages for the case that
-//! none answers.
+//! The `--server` flag, connection setup, and the advice printed when no server answers.
 
 use std::io::ErrorKind;
 use std::net::IpAddr;
@@ -12,10 +11,10 @@ use super::Failure;
 use super::output::remark;
 use crate::client::{Backoff, Client, Error, Options};
 
-/// The name under which the server's log shows this program.
+/// The client name in the server's log.
 const CLIENT_NAME: &str = concat!("ringlog ", env!("CARGO_PKG_VERSION"));
 
-/// Time that a server on this machine gets to begin listening.
+/// Time allowed for a local server to start listening.
 const STARTS_WITHIN: Duration = Duration::from_secs(2);
 
 const NAME_ANOTHER: &str = "Name another server with --server or RINGLOG_SERVER.";
@@ -25,7 +24,7 @@ const CLOSED: &str = "It accepted the connection and closed it without an answer
 
 #[derive(Args, Clone, Debug)]
 pub struct Server {
-    /// Address of the server. That of any shard will do.
+    /// Address of the server (of any shard).
     #[arg(
         long = "server",
         id = "server",
@@ -37,8 +36,7 @@ pub struct Server {
     pub address: String,
 }
 
-/// Checks that an address has the form HOST:PORT. A bare host would fail later, with a worse
-/// message.
+/// Requires HOST:PORT. A bare host would fail later with a less helpful message.
 fn address(text: &str) -> Result<String, String> {
     match text.rsplit_once(':') {
         Some((host, port)) if !host.is_empty() && port.parse::<u16>().is_ok() => Ok(text.into()),
@@ -46,8 +44,7 @@ fn address(text: &str) -> Result<String, String> {
     }
 }
 
-/// The message for a request that failed. The advice that the client library gives is left out,
-/// because it is for programmers.
+/// Converts a client error, dropping the library's advice, which addresses programmers.
 pub fn failed(error: ringlog_client::Error) -> Failure {
     error.cause().map_or_else(|| Failure(error.to_string()), |cause| Failure(cause.to_string()))
 }
@@ -60,18 +57,16 @@ impl Server {
             .map_err(|error| error.cause().map_or_else(|| failed(error.clone()), explain))
     }
 
-    /// Settings for a client that is not to be connected at once.
     pub fn builder(&self) -> ClientBuilder<blocking::Client> {
         blocking::Client::builder().name(CLIENT_NAME).tell(remark)
     }
 
-    /// Like [`Self::connect`], for commands that need what only [`crate::client`] has.
+    /// Like [`Self::connect`], for requests that only [`crate::client`] offers.
     pub fn connect_raw(&self) -> Result<Client, Failure> {
         self.connect_with(Backoff { attempts_max: 1, ..Backoff::default() })
     }
 
-    /// Connects, and repeats failed attempts as `backoff` says. The client reconnects in the same
-    /// way.
+    /// Connects with retries. The client also uses `backoff` to reconnect.
     pub fn connect_with(&self, backoff: Backoff) -> Result<Client, Failure> {
         self.dial(backoff).map_err(|error| explain(&error))
     }
@@ -84,8 +79,8 @@ impl Server {
         self.once_it_listens(dial, is_refused)
     }
 
-    /// Connects, and waits up to [`STARTS_WITHIN`] for a server on this machine to listen. It may
-    /// have been started a moment ago, by `ringlog serve &` in the line before.
+    /// Retries for up to [`STARTS_WITHIN`] if a local server refuses the connection: a script may
+    /// have started it one line earlier with `ringlog serve &`.
     fn once_it_listens<C, E>(
         &self,
         dial: impl Fn() -> Result<C, E>,
@@ -113,12 +108,12 @@ fn is_refused(error: &Error) -> bool {
     matches!(error, Error::Io { source, .. } if source.kind() == ErrorKind::ConnectionRefused)
 }
 
-/// Says why no server was reached, and what to do about it.
+/// Adds advice to a connection error.
 fn explain(error: &Error) -> Failure {
     let odd = match error {
         Error::Protocol { .. } => "That is not a ringlog server.",
         Error::TimedOut { .. } => {
-            "It accepted the connection and said nothing: it is stuck, or not a ringlog server."
+            "It accepted the connection but did not respond: it hangs, or is not a ringlog server."
         }
         Error::Closed { .. } => CLOSED,
         Error::Io { source, .. } if source.kind() == ErrorKind::ConnectionReset => CLOSED,

@@ -28,39 +28,39 @@ Examples:
   ringlog consume events --time -1h
   ringlog consume events --time 2026-01-01T00:00:00Z
 
-It prints the value of each record and a newline. Without --partition it reads
-all partitions, one after the other. It stops where the log ended when the
-command began; with --follow it goes on and prints new records as they come,
-also those of partitions that are added meanwhile.
+It prints each record's value and a newline. Without --partition it reads all
+partitions, one after the other, and stops at the offsets where they ended when
+the command started. With --follow it then prints new records as they arrive,
+including those of added partitions.
 
-A partition that the server can't serve is left out: standard error says why,
-and the exit code is 1. With --follow it is read as soon as it is back. After
-Ctrl-C, or if the server is gone, the command with which to go on is printed.
+An offline partition is left out: standard error says why, and the exit code is
+1. With --follow it is read as soon as it is back online. After Ctrl-C, or if
+the server is unreachable, the command to resume with is printed.
 
-With --group, commands that run at the same time share the partitions, also with
-Kafka's consumers. What was written to standard output counts as read, and is
-committed each second and at the end: after kill -9 some records come again. A
-pipe to `head` drops records that count as read, so use --count instead. A
-server that restarts is waited for, for 8 seconds.
+With --group, concurrent commands share the partitions, also with Kafka's
+consumers. Records count as read once written to standard output, and are
+committed every second and on exit, so kill -9 repeats some. A pipe to `head`
+discards committed records: use --count instead. The command waits 8 seconds for
+a server restart.
 
 With --json each line is an object with partition, offset, timestamp, key, value
-and headers. Bytes that are not UTF-8 are {\"base64\": \"..\"}; null is not the same
-as the empty string.")]
+and headers. Bytes that are not UTF-8 are {\"base64\": \"..\"}; null is distinct
+from the empty string.")]
 pub struct Consume {
     topic: String,
     /// Read only this partition.
     #[arg(long, value_name = "N")]
     partition: Option<u32>,
-    /// Go on where this consumer group is, and keep its progress on the server. --offset and --time
-    /// then count only for partitions in which the group has no offset yet.
+    /// Resume from this consumer group's offsets, and commit progress to it. --offset and --time
+    /// then apply only to partitions without a committed offset.
     #[arg(long, value_name = "NAME", conflicts_with_all = ["partition", "epoch"])]
     group: Option<String>,
-    /// Begin here: earliest, latest or an offset. 0:500,3:latest sets it for partitions 0 and 3
+    /// Start here: earliest, latest or an offset. 0:500,3:latest applies to partitions 0 and 3
     /// only.
     #[arg(long, default_value = "earliest", value_name = "WHERE", value_parser = begin)]
     offset: Begin,
-    /// Begin with the first record at this time or later: 2026-01-31T12:00+01:00, 2026-01-31, -1h,
-    /// or seconds or milliseconds since 1970.
+    /// Start at the first record with this timestamp or later: 2026-01-31T12:00+01:00, 2026-01-31,
+    /// -1h, or seconds or milliseconds since 1970.
     #[arg(long, value_name = "T", value_parser = when::time, allow_hyphen_values = true,
           conflicts_with = "offset")]
     time: Option<Moment>,
@@ -70,16 +70,16 @@ pub struct Consume {
     /// Wait for new records at the end of the log.
     #[arg(long)]
     follow: bool,
-    /// Leader epoch of the record before --offset. If a crash has taken that record from the log
-    /// since, reading ends with an error.
+    /// Leader epoch of the record before --offset. The command fails if a crash has since truncated
+    /// that record.
     #[arg(long, value_name = "E", requires = "offset", value_parser = offsets::epoch())]
     epoch: Option<i32>,
-    /// Skip records that are damaged on the disk, and print their offsets on standard error.
+    /// Skip records that are corrupt on disk, and print their offsets to standard error.
     #[arg(long)]
     skip_damage: bool,
-    /// Which records to read of transactions that a Kafka broker has left in the log.
-    /// read_uncommitted prints all. read_committed leaves out those that were aborted, and stops
-    /// before the first transaction that is still open.
+    /// Isolation level for transactions that a Kafka broker left in the log. read_uncommitted
+    /// prints all records. read_committed omits aborted ones and stops at the first open
+    /// transaction.
     #[arg(long, default_value = "read_uncommitted", value_name = "LEVEL",
           value_parser = isolation)]
     isolation: Isolation,

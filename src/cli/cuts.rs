@@ -1,5 +1,4 @@
-//! `ringlog cuts`: lists and removes the side files. In these the server's recovery keeps what it
-//! cuts out of a log.
+//! `ringlog cuts`: lists and removes the side files in which recovery saves truncated data.
 
 use std::path::PathBuf;
 
@@ -20,9 +19,9 @@ pub struct Cuts {
 
 #[derive(Subcommand, Debug)]
 enum Command {
-    /// List what was cut: from where, when and why.
+    /// List what was truncated: where, when and why.
     List(List),
-    /// Remove these files.
+    /// Remove the side files.
     Remove(Remove),
 }
 
@@ -32,10 +31,9 @@ Examples:
   ringlog cuts list d
   ringlog cuts list d/events-0 --json
 
-After a crash the server may have to cut broken bytes out of a log. It keeps
-them beside the log, in a file cut-<segment>-<position>-<reason>. To see what is
-in such a file, copy it to another directory as <segment>.log, and use `ringlog
-dump`.")]
+Crash recovery may have to truncate invalid bytes from a log. It saves them
+beside the log as cut-<segment>-<position>-<reason>. To inspect such a file,
+copy it to another directory as <segment>.log and run `ringlog dump`.")]
 struct List {
     /// A data directory, or the directory of one partition.
     #[arg(value_name = "DIR", value_parser = directory)]
@@ -51,7 +49,7 @@ Examples:
   ringlog cuts remove d/events-0
   ringlog cuts remove d --file d/events-0/cut-00000000000000000000-4096-short
 
-No server reads these files again. Remove them when you no longer need them.")]
+The server never reads these files. Remove them when you no longer need them.")]
 struct Remove {
     /// A data directory, or the directory of one partition.
     #[arg(value_name = "DIR", value_parser = directory)]

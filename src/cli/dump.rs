@@ -1,8 +1,7 @@
-//! `ringlog dump`: prints the files of a partition as `kafka-dump-log` does. It needs no server and
-//! changes nothing.
+//! `ringlog dump`: prints the files of a partition like `kafka-dump-log`. It is read-only and needs
+//! no server.
 //!
-//! This file has the flags and looks at the kind of each file. [`super::dump_log`],
-//! [`super::dump_index`] and [`super::dump_small`] print them.
+//! This file has the flags and dispatches by file name.
 
 use std::path::{Path, PathBuf};
 
@@ -27,17 +26,17 @@ Examples:
   ringlog dump big.log --offset-range 500000.. --max-bytes 1048576
 
 It reads .log, .checkpoint, .index, .timeindex, .txnindex, .snapshot and
-.journal files, the checkpoints of offsets and leader epochs, and the small text
-files beside them. It changes nothing, so the server may be running. An index is
-compared with the .log beside it. The flags of kafka-dump-log work, too: --files
-a,b, --print-data-log, --deep-iteration.
+.journal files, offset and leader-epoch checkpoints, and the small text files
+beside them. It is read-only, so the server may be running. An index is checked
+against its .log. The flags of kafka-dump-log work too: --files a,b,
+--print-data-log, --deep-iteration.
 
-With --json each line is an object, and \"type\" says what it describes. Bytes
-that are not UTF-8 are {\"base64\": \"..\"}; null is not the same as the empty
-string. A batch can be rebuilt from its line.
+With --json each line is an object with a \"type\". Bytes that are not UTF-8 are
+{\"base64\": \"..\"}; null is distinct from the empty string. A batch can be rebuilt
+from its line.
 
-Exit code 1 means that a file is damaged or cannot be read. The message says
-what is wrong and where, and the dump goes on after the damage.")]
+Exit code 1 means that a file is corrupt or unreadable. The message says what is
+wrong and where, and the dump continues after the corruption.")]
 pub struct Dump {
     /// Files of a partition or of a data directory.
     #[arg(required_unless_present = "list", value_name = "FILE")]
@@ -53,7 +52,7 @@ pub struct Dump {
     /// With --records: print only keys and values.
     #[arg(long)]
     pub skip_record_metadata: bool,
-    /// For an index: do only the checks that a broker does.
+    /// For an index: run only the broker's sanity checks.
     #[arg(long)]
     pub index_sanity_check: bool,
     /// For an index: compare it with its log, and print no entries.
@@ -62,9 +61,8 @@ pub struct Dump {
     /// For a .log: read at most N bytes, and print only whole batches.
     #[arg(long, value_name = "N")]
     pub max_bytes: Option<u64>,
-    /// For a .log: print only the batches with offsets from A up to, but not including, B. A.. has
-    /// no end, and ..B begins at the first offset. The index beside the log says where to begin
-    /// reading.
+    /// For a .log: print only batches with offsets from A (inclusive) to B (exclusive). Either
+    /// bound may be omitted. The offset index is used to seek.
     #[arg(long, value_name = "A..B", value_parser = offset_range)]
     pub offset_range: Option<OffsetRange>,
     /// Print JSON, one object a line.
@@ -72,7 +70,7 @@ pub struct Dump {
     pub json: bool,
 }
 
-/// Offsets from the first number up to, but not including, the second.
+/// A half-open range of offsets.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct OffsetRange(pub i64, pub i64);
 
@@ -105,21 +103,20 @@ pub fn run(args: &Dump) -> Result<(), Failure> {
 struct Dumper<'a> {
     args: &'a Dump,
     out: Output,
-    /// Lines for standard error. They are printed after all files.
+    /// Lines for standard error, printed after all files.
     remarks: Vec<String>,
-    /// Number of files that are damaged or cannot be read.
+    /// Number of corrupt or unreadable files.
     failed: u64,
     shown: Shown,
 }
 
-/// Remarks about a file. They are printed after all files.
+/// The diagnostics for one file.
 #[derive(Debug, Default)]
 pub struct Findings {
-    /// The faults of the file, in words. Empty if it is sound.
+    /// Empty if the file is valid.
     pub faults: Vec<String>,
-    /// Remarks that are no faults.
     pub notes: Vec<String>,
-    /// Lines that `kafka-dump-log` prints about the file, in its words.
+    /// Diagnostics in the exact wording of `kafka-dump-log`.
     pub kafkas: Vec<String>,
 }
 
@@ -127,12 +124,11 @@ pub struct Findings {
 #[derive(Clone, Copy)]
 enum Contents {
     Segment(SegmentFile),
-    /// Record batches that belong to no log, for example a snapshot of a Kafka controller.
+    /// Record batches outside a log, such as a KRaft snapshot.
     Batches(NodeFile),
     /// A checkpoint with offsets or leader epochs.
     Checkpoint,
     Journal,
-    /// Plain text.
     Text,
 }
 
@@ -156,7 +152,7 @@ impl Contents {
     }
 }
 
-/// Ends the message about a file that the dump can't read.
+/// Appended to the error for an unknown file name.
 const READS: &str = "dump reads .log, .checkpoint, .index, .timeindex, .txnindex, .snapshot, \
                      .journal and *-checkpoint, and knows them by these names";
 

@@ -1,5 +1,5 @@
-//! Prints index files for `ringlog dump`, and compares them with the log beside them. Its remarks
-//! are those of `kafka-dump-log`; `ringlog verify` says whether lookups still work.
+//! Prints index files for `ringlog dump` and checks them against their log, with the diagnostics of
+//! `kafka-dump-log`. `ringlog verify` tells whether lookups still work.
 
 use std::fs::File;
 use std::io;
@@ -15,21 +15,21 @@ use crate::tools::index_check::{Beside, TimeMismatch};
 use crate::tools::index_file::{Entries, Entry};
 use crate::tools::source;
 
-/// The most remarks of one kind that are listed. The others are only counted.
+/// Maximum number of mismatches listed per kind. The rest are counted.
 const LISTED_MAX: usize = 10_000;
 
-/// The faults of an index, sorted as `kafka-dump-log` lists them.
+/// The faults of an index, grouped as `kafka-dump-log` lists them.
 #[derive(Default)]
 pub struct IndexRemarks {
-    /// (offset in the index, in the log)
+    /// Pairs of indexed offset and log offset.
     mismatches: Vec<(i64, i64)>,
-    /// (time in the index, in the log)
+    /// Pairs of indexed timestamp and log timestamp.
     times: Vec<(i64, i64)>,
-    /// (time in the index, the one before it)
+    /// Pairs of indexed timestamp and its predecessor.
     out_of_order: Vec<(i64, i64)>,
-    /// (offset in the index, in the log)
+    /// Pairs of indexed offset and the log offset found instead.
     not_found: Vec<(i64, i64)>,
-    /// Number of remarks that were left out of these lists.
+    /// Number of mismatches omitted from these lists.
     unlisted: u64,
     faults: Vec<String>,
     /// There is no .log to compare the index with.
@@ -151,16 +151,15 @@ impl IndexDump<'_> {
         !self.args.index_sanity_check && !self.args.verify_index_only
     }
 
-    /// The absolute offset of an entry. The relative one is read as a signed number, as Kafka does,
-    /// although it is never negative in a sound index.
+    /// The absolute offset of an entry. Like Kafka, this reads the relative offset as signed,
+    /// although it is never negative in a valid index.
     fn offset(&self, relative: u32) -> i64 {
         self.file.offset.saturating_add(i64::from(relative.cast_signed()))
     }
 
     fn compare_offset(&mut self, entry: OffsetEntry) -> io::Result<()> {
         let Some(beside) = &self.beside else { return Ok(()) };
-        // An index that a server uses, but that has no entries yet, shows one unused slot, as with
-        // Kafka's tool. That is not a fault.
+        // An active index without entries shows one blank slot, as in Kafka's tool.
         let Some(log) = beside.offset_mismatch(entry)?.filter(|_| !entry.is_blank()) else {
             return Ok(());
         };
@@ -191,7 +190,7 @@ impl IndexDump<'_> {
         Ok(())
     }
 
-    /// Checks the order of the entries, and what follows the last one in the file.
+    /// Checks the order of the entries and the bytes after the last one.
     fn close<E: Entry>(&mut self, entries: &mut Entries<File, E>) -> io::Result<()> {
         let (unused, written) = entries.unused()?;
         let faults = &mut self.remarks.faults;

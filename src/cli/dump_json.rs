@@ -1,8 +1,7 @@
-//! `ringlog dump --json`: one JSON object a line, with its `type` first.
+//! `ringlog dump --json`: one JSON object per line, with its `type` first.
 //!
-//! A batch can be rebuilt from its line, except for its compression: the line has every field of
-//! the header and, with `--records`, all records. If the records can't be read, or the checksum is
-//! wrong, the line also has the raw bytes.
+//! A batch can be rebuilt from its line, except for compression: the line has every header field
+//! and, with `--records`, all records. A corrupt batch also includes its raw bytes.
 
 use serde::Serialize;
 use serde_json::json;
@@ -94,7 +93,7 @@ fn head<'a>(batch: &Batch<'_>) -> BatchJson<'a> {
     }
 }
 
-/// Writes a batch as one line. It has the records if `reader` is given.
+/// Writes a batch as one line, with its records if `reader` is given.
 pub fn batch(
     out: &mut Output,
     batch: &Batch<'_>,
@@ -125,8 +124,7 @@ pub fn batch(
     read
 }
 
-/// Writes the records with the timestamps that are stored. If consumers see the time of the append
-/// instead, that is added.
+/// Writes the records with their stored timestamps, plus the log append time if that applies.
 fn records(
     out: &mut Output,
     batch: &Batch<'_>,

@@ -1,5 +1,4 @@
-//! Prints a `.log` file for `ringlog dump`, one batch at a time. A server may be writing to the
-//! file meanwhile.
+//! Prints a `.log` file for `ringlog dump`, batch by batch. A server may be appending to it.
 
 use std::fmt;
 use std::fs::File;
@@ -19,8 +18,7 @@ use crate::tools::records::RecordReader;
 use crate::tools::source;
 use crate::tools::walk::{Bad, Batch, Item, Walk};
 
-/// The most gaps between offsets that are listed for a file. A compacted log may have one for each
-/// record.
+/// Maximum number of offset gaps listed per file. A compacted log may have one per record.
 const GAPS_LISTED_MAX: usize = 10_000;
 
 /// Totals over all logs that one command prints.
@@ -29,12 +27,11 @@ pub struct Shown {
     pub logs: u64,
     pub batches: u64,
     pub corrupt_batches: u64,
-    /// Number of records, as the headers of their batches say.
+    /// Number of records according to the batch headers.
     pub records: u64,
-    /// Number of compressed message sets of the old formats (magic 0 and 1). Their headers do not
-    /// say how many records they hold.
+    /// Number of compressed message sets (magic 0 and 1), whose headers have no record count.
     pub uncounted_sets: u64,
-    /// Number of records that were printed; `None` if records are not printed.
+    /// Number of records printed; `None` if records are not printed.
     pub shown: Option<u64>,
 }
 
@@ -55,15 +52,15 @@ impl fmt::Display for Shown {
 /// The faults and gaps of one log.
 #[derive(Default)]
 struct Tally {
-    /// Batches whose checksum or header is wrong.
+    /// Batches with an invalid CRC or header.
     corrupt_batches: u64,
     /// Other batches whose records cannot be read.
     broken_batches: u64,
-    /// Bytes between batches that belong to none.
+    /// Bytes between batches that do not parse.
     skipped_bytes: u64,
-    /// Bytes at the end that are not a whole batch.
+    /// Trailing bytes that are not a whole batch.
     tail_bytes: u64,
-    /// Gaps between the offsets of records: (offset, the next one).
+    /// Pairs of consecutive records' offsets that differ by more than 1.
     gaps: Vec<(i64, i64)>,
     gaps_unlisted: u64,
     last_record_offset: Option<i64>,
@@ -83,7 +80,7 @@ impl<'a> LogDump<'a> {
         LogDump { args, out, shown, reader, tally }
     }
 
-    /// Prints the file. `base_offset` is `None` if it is not a segment of a log, and has no index.
+    /// Prints the file. `base_offset` is `None` for a file that is not a segment and has no index.
     pub fn run(&mut self, path: &Path, base_offset: Option<i64>, findings: &mut Findings) {
         self.shown.logs += 1;
         if let Err(error) = self.walk(path, base_offset, findings) {
@@ -132,8 +129,7 @@ impl<'a> LogDump<'a> {
         Ok(())
     }
 
-    /// Finds the position of a batch that is not after the offset `first`. It uses the index beside
-    /// the log, so that a large log need not be read from its beginning.
+    /// Uses the offset index to find the position of a batch at or before offset `first`.
     fn begin(
         &mut self,
         path: &Path,

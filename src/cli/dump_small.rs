@@ -1,5 +1,5 @@
-//! Prints small files for `ringlog dump`: snapshots of producers, aborted transactions, checkpoints
-//! and texts. Each is read into memory as a whole.
+//! Prints the files that `ringlog dump` reads whole: producer snapshots, transaction indexes,
+//! checkpoints and text files.
 
 use std::io::Read;
 use std::path::Path;
@@ -13,7 +13,7 @@ use crate::format::name::FileKind;
 use crate::format::{snapshot, txn_index};
 use crate::tools::source;
 
-/// The largest file that is read, in bytes. No sound file of these kinds is larger.
+/// No valid file of these kinds is larger.
 const FILE_BYTES_MAX: u64 = 64 << 20;
 
 /// Prints a file and returns its faults.
@@ -39,7 +39,7 @@ pub fn print(
     .collect()
 }
 
-/// Prints a text file as it is, and returns an error if it can't be read.
+/// Prints a text file verbatim and returns its faults.
 pub fn text(path: &Path, json: bool, out: &mut Output) -> Vec<String> {
     let bytes = match read(path) {
         Ok(bytes) => bytes,
@@ -59,7 +59,7 @@ pub fn read(path: &Path) -> Result<Vec<u8>, String> {
         .and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes))
         .map_err(|error| error.to_string())?;
     if bytes.len() as u64 > FILE_BYTES_MAX {
-        return Err(format!("longer than {FILE_BYTES_MAX} bytes, as no such file is"));
+        return Err(format!("longer than {FILE_BYTES_MAX} bytes, too large for this kind of file"));
     }
     Ok(bytes)
 }

@@ -1,20 +1,18 @@
-//! Converts the input of `ringlog produce` to plain UTF-8 if it is UTF-16, as some Windows programs
-//! write it, or begins with a byte-order mark. All other bytes pass unchanged.
+//! Converts UTF-16 input of `ringlog produce` to UTF-8 and strips byte-order marks. All other input
+//! passes unchanged.
 //!
-//! A message on standard error says whenever something is changed, and also when the input looks as
-//! if it should be.
+//! Every conversion is reported on standard error, and so is input that seems to need one.
 
 use std::io::{self, Read};
 
-/// Bytes that one read asks for.
 const CHUNK_BYTES: usize = 256 << 10;
-/// If input begins like UTF-16, at most about this many bytes are read to find out if it is text.
+/// Approximate limit on the bytes sniffed to tell UTF-16 text from binary data.
 const JUDGED_BYTES_MAX: usize = 4 << 10;
 
 /// The values of `--encoding`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Encoding {
-    /// The first bytes of the input decide.
+    /// Detect the encoding from the first bytes.
     Auto,
     Bytes,
     Utf16 {
@@ -33,7 +31,8 @@ impl Encoding {
         }
     }
 
-    /// True if the length of a file is that of its lines, so that a progress bar can use it.
+    /// True if input starting with `first` is not transcoded, so that a progress bar can use the
+    /// file size.
     pub fn keeps_length(self, first: &[u8]) -> bool {
         match self {
             Encoding::Bytes => true,
@@ -47,7 +46,7 @@ impl Encoding {
 pub struct Text<R> {
     from: R,
     encoding: Encoding,
-    /// Converted bytes. Those from `at` on have not been read yet.
+    /// Converted bytes; `ready[at..]` is unread.
     ready: Vec<u8>,
     at: usize,
     utf16: Option<Utf16>,
@@ -61,7 +60,7 @@ impl<R: Read> Text<R> {
         Text { from, encoding, ready: Vec::new(), at: 0, utf16: None, is_begun: false, tell }
     }
 
-    /// Reads the first bytes and finds out what the input is.
+    /// Reads the first bytes and detects the encoding.
     fn begin(&mut self) -> io::Result<()> {
         self.is_begun = true;
         if self.encoding == Encoding::Bytes {
@@ -128,7 +127,7 @@ impl<R: Read> Read for Text<R> {
     }
 }
 
-/// True if more bytes are needed to find out what the input is.
+/// True if more bytes are needed to detect the encoding.
 fn is_open(first: &[u8]) -> bool {
     match first {
         [] | [0xef | 0xfe | 0xff] | [0xef, 0xbb] => true,
@@ -138,8 +137,7 @@ fn is_open(first: &[u8]) -> bool {
     }
 }
 
-/// Warns if lines do not end in a newline alone. Programs that read the records may not expect
-/// that.
+/// Warns about CR and CR LF line endings, which consumers may not expect.
 fn say_line_ends(first: &[u8], tell: fn(&str)) {
     let newline = memchr::memchr(b'\n', first);
     if newline.is_none() && first.iter().filter(|byte| **byte == b'\r').count() > 1 {
@@ -156,12 +154,11 @@ fn say_line_ends(first: &[u8], tell: fn(&str)) {
     }
 }
 
-/// Returns the position at which to begin with input that is not converted: after the UTF-8
-/// byte-order mark, if it has one. Warns if the input looks like UTF-16 after all, because its
-/// lines would be cut in the middle of characters.
+/// Returns the length of the UTF-8 byte-order mark to skip, if any. Warns if the input looks like
+/// UTF-16, whose lines would be split in the middle of characters.
 fn marked_or_not(first: &[u8], tell: fn(&str)) -> usize {
     if let Some(text) = first.strip_prefix(b"\xef\xbb\xbf") {
-        // An incomplete character at the end is no error: the first read may have ended there.
+        // The first read may end in the middle of a character.
         if std::str::from_utf8(text).is_err_and(|error| error.error_len().is_some()) {
             return 0;
         }
@@ -187,8 +184,7 @@ fn marked_or_not(first: &[u8], tell: fn(&str)) -> usize {
 }
 
 /// True if the bytes after a byte-order mark are UTF-16 text: valid characters, no NUL, and at
-/// least one ASCII character, for example a newline. Other input that begins like this is most
-/// likely binary. `None` means that more bytes are needed.
+/// least one ASCII character. Anything else is probably binary. `None` if more bytes are needed.
 fn is_text(bytes: &[u8], is_big_endian: bool) -> Option<bool> {
     let mut utf16 = Utf16 { is_big_endian, odd: None, high: None, position: 0 };
     let mut text = Vec::new();
@@ -198,14 +194,14 @@ fn is_text(bytes: &[u8], is_big_endian: bool) -> Option<bool> {
     text.iter().any(u8::is_ascii).then_some(true)
 }
 
-/// Decodes UTF-16 that comes in pieces, which may end anywhere.
+/// An incremental UTF-16 decoder. Its input may be split anywhere.
 struct Utf16 {
     is_big_endian: bool,
-    /// The first byte of a 16-bit unit whose second byte has not come yet.
+    /// The first byte of an incomplete code unit.
     odd: Option<u8>,
-    /// The first unit of a character that has two (a high surrogate).
+    /// A high surrogate that awaits its low surrogate.
     high: Option<u16>,
-    /// Number of input bytes that were decoded.
+    /// Input bytes decoded so far.
     position: u64,
 }
 
@@ -260,7 +256,7 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    /// Gives a few bytes at a time, as a pipe may.
+    /// Returns short reads, as a pipe may.
     struct Pieces<'a>(&'a [u8], usize);
 
     impl Read for Pieces<'_> {

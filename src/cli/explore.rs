@@ -1,5 +1,5 @@
-//! `ringlog explore`: shows what a partition consists of, and the steps of a lookup in it. The
-//! files are read by [`crate::tools`].
+//! `ringlog explore`: shows a partition's segments and indexes, and traces lookups.
+//! [`crate::tools`] reads the files.
 
 use std::fmt::Write;
 use std::path::PathBuf;
@@ -25,23 +25,22 @@ Examples:
   ringlog explore d/events-0 --json
   ringlog explore d/events-0 --html events.html
 
-The last one draws the partition as a page for a browser, with the steps of each
-lookup and the bytes of each batch. The others read file names, indexes and
-checkpoints, and only those parts of a log that a lookup needs. Nothing is
-changed, so the server may be running. What a running server has only in memory
-is not shown.")]
+--html draws the partition as a web page, with the steps of each lookup and the
+bytes of each batch. The other forms read only file names, indexes, checkpoints
+and the parts of the log that a lookup needs. The command is read-only, so the
+server may be running; its in-memory state is not shown.")]
 pub struct Explore {
     /// The directory of a partition.
     #[arg(value_name = "PARTITION_DIR", value_parser = directory)]
     dir: PathBuf,
-    /// Show the steps that lead to the batch with this offset.
+    /// Trace the lookup of this offset.
     #[arg(long, value_name = "OFFSET", value_parser = clap::value_parser!(i64).range(0..))]
     lookup: Option<i64>,
-    /// Show the steps that lead to the first record at this time or later: 2026-01-31T12:00+01:00,
-    /// -1h, or seconds or milliseconds since 1970.
+    /// Trace the lookup of the first record at this time or later: 2026-01-31T12:00+01:00, -1h, or
+    /// seconds or milliseconds since 1970.
     #[arg(long, value_name = "T", value_parser = when::time, allow_hyphen_values = true)]
     lookup_time: Option<when::Moment>,
-    /// Write a page to this file that shows the partition in a browser.
+    /// Write an HTML view of the partition to this file.
     #[arg(long, value_name = "FILE", conflicts_with = "json")]
     html: Option<PathBuf>,
     /// Print a JSON object.

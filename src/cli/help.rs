@@ -4,7 +4,6 @@ use clap::Command;
 
 use crate::text::wrap;
 
-/// Width of the help text, in columns.
 const COLUMNS: usize = 80;
 
 /// A heading, and the names of the commands below it.

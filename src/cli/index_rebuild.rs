@@ -1,7 +1,5 @@
-//! `ringlog index-rebuild`: recreates the indexes and snapshots of a partition from its log.
-//!
-//! It locks the data directory, so that no server runs meanwhile. [`crate::tools::rebuild`] does
-//! the work.
+//! `ringlog index-rebuild`: locks the data directory, then has [`crate::tools::rebuild`] rebuild a
+//! partition's indexes and producer snapshots from its log.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -22,9 +20,9 @@ use crate::tools::partition::{is_data_dir, read_small};
 use crate::tools::rebuild::{self, Change, Options};
 use crate::tools::verify;
 
-/// Bytes of log between two index entries, unless the topic sets `index.interval.bytes`.
+/// The default of `index.interval.bytes`.
 const INTERVAL_BYTES: u32 = 4096;
-/// The largest size of an index, in bytes, unless the topic sets `segment.index.bytes`.
+/// The default of `segment.index.bytes`.
 const INDEX_BYTES: u32 = 10 << 20;
 
 #[derive(Args, Debug)]
@@ -34,28 +32,25 @@ Examples:
   ringlog index-rebuild d/events-0
   ringlog index-rebuild d/events-0 --all --index-interval-bytes 512
 
-It recreates .index, .timeindex, .txnindex and .snapshot files in the way a
-broker's recovery does: those that `ringlog verify` finds wrong, or with --all
-every one. It never changes a log. Stop the server first. After an unclean stop
-the server does the same by itself, for the files that the stop may have
-damaged.")]
+It rebuilds .index, .timeindex, .txnindex and .snapshot files as a broker's
+recovery does: those that `ringlog verify` finds invalid, or every one with
+--all. It never modifies a log. Stop the server first. After an unclean shutdown
+the server does this automatically for the files at risk.")]
 pub struct IndexRebuild {
     /// The directory of a partition.
     #[arg(value_name = "PARTITION_DIR", value_parser = directory)]
     dir: PathBuf,
-    /// Recreate files that are sound, too.
+    /// Rebuild valid files too.
     #[arg(long)]
     all: bool,
-    /// Only say what would change.
+    /// Only report what would change.
     #[arg(long)]
     dry_run: bool,
-    /// Bytes of log between two index entries. Without this flag the topic's setting holds, or 4096
-    /// if it has none.
+    /// Bytes of log between index entries. Default: the topic's setting, or 4096.
     #[arg(long, value_name = "N",
         value_parser = clap::value_parser!(u32).range(..=i64::from(i32::MAX)))]
     index_interval_bytes: Option<u32>,
-    /// Largest size of an index, in bytes. Without this flag the topic's setting holds, or 10485760
-    /// if it has none.
+    /// Maximum index size in bytes. Default: the topic's setting, or 10485760.
     #[arg(long, value_name = "N",
         value_parser = clap::value_parser!(u32).range(4..=i64::from(i32::MAX)))]
     segment_index_bytes: Option<u32>,
@@ -87,8 +82,7 @@ pub fn run(args: &IndexRebuild) -> Result<(), Failure> {
     print_line(&format!("{}: files {done}: {}", args.dir.display(), changes.len()))
 }
 
-/// Reads the settings that the partition's topic has of its own. They are in the server's topic
-/// file; without that file there are none.
+/// Reads the topic's setting overrides from the server's topic file, if that exists.
 fn settings(dir: &Path) -> Result<BTreeMap<String, String>, Failure> {
     let root = dir.parent().unwrap_or(dir);
     let path = root.join(topics::FILE_NAME);
@@ -105,8 +99,7 @@ fn settings(dir: &Path) -> Result<BTreeMap<String, String>, Failure> {
     Ok(file.find(&topic).map(|topic| topic.configs.clone()).unwrap_or_default())
 }
 
-/// Locks the data directory that holds the partition. A partition outside a data directory needs no
-/// lock.
+/// Locks the data directory that contains the partition, if there is one.
 fn lock(dir: &Path) -> Result<Option<DirLock>, Failure> {
     let Some(root) = dir.parent().filter(|root| is_data_dir(root)) else { return Ok(None) };
     match DirLock::acquire(root, WithoutLocks::Refuse) {

@@ -1,8 +1,7 @@
-//! Formats a record as JSON from which it can be rebuilt exactly.
+//! Lossless JSON for records.
 //!
-//! Bytes that are valid UTF-8 become a string, others `{"base64": ".."}`. Null stays null, which
-//! differs from the empty string. Headers are a list in their order, because a name may occur
-//! twice.
+//! Valid UTF-8 becomes a string, other bytes `{"base64": ".."}`. Null is distinct from the empty
+//! string. Headers are an ordered list, because names may repeat.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -59,11 +58,11 @@ fn to_ms(time: SystemTime) -> i64 {
 /// A record as it is stored.
 pub struct StoredRecord<'a> {
     pub record: &'a Record<'a>,
-    /// The time of the append, if consumers see that instead of the record's own timestamp.
+    /// The log append time, if it overrides the record's timestamp.
     pub append_time: Option<i64>,
-    /// True for a control record, for example the end of a transaction.
+    /// True for a control record, such as a transaction marker.
     pub is_control: bool,
-    /// The record's own checksum, and whether it is right. Only the old formats have one.
+    /// The record's CRC and whether it matches. Only magic 0 and 1 have one.
     pub own_crc: Option<(u32, bool)>,
 }
 

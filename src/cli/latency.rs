@@ -1,11 +1,10 @@
-//! Turns a histogram that the server sent into a few percentiles.
+//! Computes percentiles from the server's latency histograms.
 
 use hdrhistogram::Histogram;
 use hdrhistogram::serialization::{DeserializeError, Deserializer};
 use serde::Serialize;
 
-/// A percentile is shown only if at least this many samples lie beyond it. With fewer, chance would
-/// decide its value.
+/// A percentile needs this many samples above it. With fewer, its value is noise.
 const BEYOND_MIN: u64 = 100;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -26,9 +25,9 @@ impl Latency {
         Ok(Latency::of(stage, unit, &decode(data)?, BEYOND_MIN))
     }
 
-    /// Computes the percentiles. One with fewer than `beyond_min` samples beyond it is `None`.
+    /// Computes the percentiles. One with fewer than `beyond_min` samples above it is `None`.
     pub fn of(stage: &str, unit: &str, histogram: &Histogram<u64>, beyond_min: u64) -> Latency {
-        // Thousandths are whole numbers, so the number of samples beyond is exact.
+        // Integer arithmetic keeps the count exact.
         let percentile = |permille: u64| {
             let beyond = u128::from(histogram.len()) * u128::from(1000 - permille) / 1000;
             let enough = beyond >= u128::from(beyond_min);

@@ -1,30 +1,26 @@
-//! Splits the input of `ringlog produce` into lines. A thread reads ahead into a few buffers, which
-//! are used again and again.
+//! Splits the input of `ringlog produce` into lines. A thread reads ahead into recycled buffers.
 
 use std::io::{self, Read};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, SyncSender, channel, sync_channel};
 use std::thread;
 use std::time::Instant;
 
-/// Size of a buffer, in bytes.
 const CHUNK_BYTES: usize = 256 << 10;
-/// One more than the number of buffers. One of them is being read into, one is being split into
-/// lines, and one waits.
+/// One more than the number of buffers: one is being filled, one is being split, and one is queued.
 const CHUNKS: usize = 4;
 
-/// The result of asking for a line.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Next<'a> {
     /// A line without its newline.
     Line(&'a [u8]),
-    /// No whole line came before the deadline.
+    /// No complete line arrived before the deadline.
     Waiting,
     End,
 }
 
 #[derive(Debug, thiserror::Error)]
 pub enum LineError {
-    #[error("line {number} is longer than {max} bytes, which is the most that a batch may hold")]
+    #[error("line {number} is longer than {max} bytes, the maximum for a batch")]
     TooLong { number: u64, max: usize },
     #[error("reading after line {number}: {source}")]
     Read { number: u64, source: io::Error },
@@ -36,13 +32,13 @@ pub struct Lines {
     full: Receiver<Chunk>,
     empty: Sender<Vec<u8>>,
     chunk: Vec<u8>,
-    /// Position in `chunk` at which the next line begins.
+    /// Start of the next line in `chunk`.
     at: usize,
-    /// The beginning of a line that goes on in the next chunk.
+    /// The start of a line that continues in the next chunk.
     carry: Vec<u8>,
-    /// The carry was returned as a line, and is to be cleared.
+    /// `carry` was returned as a line and must be cleared.
     carry_used: bool,
-    /// Number of the last line that was returned or skipped, counted from 1.
+    /// Number of the last line returned or skipped, counted from 1.
     number: u64,
     /// Lines before this one are skipped, however long they are.
     first: u64,
@@ -52,8 +48,7 @@ pub struct Lines {
 }
 
 impl Lines {
-    /// Starts a thread that reads `from`. The first line to return has the number `first`, counted
-    /// from 1.
+    /// Starts the read-ahead thread. Lines before number `first` (counted from 1) are skipped.
     pub fn new(from: impl Read + Send + 'static, line_bytes_max: usize, first: u64) -> Lines {
         let (full_sender, full) = sync_channel(CHUNKS);
         let (empty, empty_receiver) = channel();
@@ -76,13 +71,13 @@ impl Lines {
         }
     }
 
-    /// Number of bytes that were skipped before the first line.
+    /// Bytes skipped before the first line.
     pub fn bytes_passed(&self) -> u64 {
         self.bytes_passed
     }
 
-    /// Returns the next line. It waits for input until `deadline`, or for ever if there is none.
-    /// The last line of the input needs no newline.
+    /// Returns the next line, waiting for input until `deadline` if there is one. The last line of
+    /// the input needs no newline.
     pub fn next(&mut self, deadline: Option<Instant>) -> Result<Next<'_>, LineError> {
         if self.carry_used {
             self.carry.clear();
@@ -119,7 +114,7 @@ impl Lines {
         }
     }
 
-    /// Skips the part of the chunk that belongs to lines before the first one.
+    /// Skips the part of the chunk that precedes line `first`.
     fn pass_over(&mut self) {
         while self.number + 1 < self.first && self.at < self.chunk.len() {
             let rest = &self.chunk[self.at..];
@@ -131,7 +126,7 @@ impl Lines {
         }
     }
 
-    /// Checks that a line of the carry and `more` bytes is not too long to be sent.
+    /// Checks the length of a line that consists of `carry` and `more` bytes.
     fn check_len(&self, more: usize) -> Result<(), LineError> {
         if self.carry.len() + more > self.line_bytes_max {
             let (number, max) = (self.number + 1, self.line_bytes_max);
@@ -182,8 +177,7 @@ enum Refilled {
     Never,
 }
 
-/// Reads into empty buffers, and passes each on after a single read: lines from a slow pipe must
-/// not wait until a buffer is full.
+/// Passes each buffer on after a single `read`, so that lines from a slow pipe are not delayed.
 fn read_ahead(mut from: impl Read, empty: &Receiver<Vec<u8>>, full: &SyncSender<Chunk>) {
     while let Ok(mut chunk) = empty.recv() {
         chunk.resize(CHUNK_BYTES, 0);
@@ -211,7 +205,7 @@ mod tests {
     use proptest::prelude::*;
     use std::time::Duration;
 
-    /// A reader that returns few bytes at a time: as many as `steps` says, in turn.
+    /// A reader that returns short reads, with lengths that cycle through `steps`.
     struct Dribble {
         bytes: Vec<u8>,
         at: usize,
@@ -244,7 +238,7 @@ mod tests {
         Ok(all)
     }
 
-    /// Splits `bytes` into lines in the simplest way.
+    /// The reference implementation.
     fn expected(bytes: &[u8]) -> Vec<Vec<u8>> {
         let mut all: Vec<Vec<u8>> =
             bytes.split(|byte| *byte == b'\n').map(<[u8]>::to_vec).collect();

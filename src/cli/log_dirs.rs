@@ -27,7 +27,7 @@ struct Held<'a> {
     lag: Option<u64>,
 }
 
-/// Prints each directory as a JSON object on a line of its own.
+/// Prints one line of JSON per directory.
 pub fn print_json(dirs: &[LogDirDescription]) -> Result<(), Failure> {
     for dir in dirs {
         let partitions = dir.partitions.iter().map(|one| Held {

@@ -1,4 +1,4 @@
-//! The command line of `ringlog`. Each subcommand has a file of its own in this folder.
+//! The command line of `ringlog`. Each subcommand has its own file or folder.
 //!
 //! Exit codes: 0 for success, 1 for a failure, 2 for bad usage.
 
@@ -51,7 +51,7 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
-/// An append-log server on io_uring. It writes the same log files as a Kafka broker.
+/// A thread-per-core log server on io_uring that writes Kafka's log format.
 #[derive(Parser, Debug)]
 #[command(name = "ringlog", version, max_term_width = 80)]
 pub struct Cli {
@@ -67,9 +67,9 @@ enum Command {
     Topic(topic::Topic),
     /// Send the lines of a file or of standard input as records.
     Produce(produce::Produce),
-    /// Print records, up to the end of the log or as they come.
+    /// Print records, up to the end of the log or as they arrive.
     Consume(consume::Consume),
-    /// Find the offset for a time, or where the log begins or ends.
+    /// Look up an offset by time, or the start or end of the log.
     Offsets(offsets::Offsets),
     /// Show consumer groups: their members, offsets and lag.
     Groups(group::Groups),
@@ -79,17 +79,17 @@ enum Command {
     Top(top::Top),
     /// Print the contents of log files, as kafka-dump-log does.
     Dump(dump::Dump),
-    /// Show what a partition consists of, and the steps of a lookup in it.
+    /// Show a partition's segments and indexes, and trace a lookup.
     Explore(explore::Explore),
-    /// Check a data directory or a partition, and say what to do about damage.
+    /// Check a data directory or a partition for corruption.
     Verify(verify::Verify),
-    /// Tell what a compaction of a partition would free, and why a record stays.
+    /// Show what compacting a partition would free, and why a record is kept.
     Compact(compact::Compact),
-    /// Recreate the indexes of a partition from its log. The server must be stopped.
+    /// Rebuild the indexes of a partition from its log. The server must be stopped.
     IndexRebuild(index_rebuild::IndexRebuild),
-    /// List or remove the files with what recovery has cut out of logs.
+    /// List or remove the data that recovery truncated from logs.
     Cuts(cuts::Cuts),
-    /// Show what the kernel and a directory's disk allow, and what ringlog will use.
+    /// Show what the kernel and file system support, and what ringlog will use.
     Probe(probe::Probe),
     /// Print a completion script for a shell.
     Completions(shell::Completions),
@@ -101,20 +101,20 @@ enum Command {
 const GROUPS: &[help::Group] = &[
     ("Serve", &["serve", "probe"]),
     ("Topics and records", &["topic", "produce", "consume", "offsets", "groups"]),
-    ("Watch a server", &["top", "stats"]),
+    ("Monitor a server", &["top", "stats"]),
     (
-        "Look into files (no server needed)",
+        "Inspect files (no server needed)",
         &["verify", "explore", "dump", "compact", "cuts", "index-rebuild"],
     ),
-    ("For your shell", &["completions", "man"]),
+    ("Shell integration", &["completions", "man"]),
 ];
 
-/// The definition of the command line. Parsing, help, completions and manual pages all use it.
+/// The command-line definition shared by parsing, help, completions and manual pages.
 fn command_line() -> clap::Command {
     help::grouped(Cli::command(), GROUPS).mut_subcommand("serve", serve::arrange)
 }
 
-/// The message of a command that failed: what happened, to what, and what the user can do.
+/// The error message of a failed command: what happened, to what, and what to do.
 #[derive(Debug)]
 pub struct Failure(pub String);
 
@@ -167,9 +167,8 @@ pub fn main() -> ExitCode {
     }
 }
 
-/// Sends log lines to standard error. `RINGLOG_LOG=debug` shows more; it can also be set for single
-/// modules. On a terminal the lines have colours, unless `NO_COLOR` is set
-/// (<https://no-color.org>).
+/// Logs to standard error. `RINGLOG_LOG` sets the level, globally or per module. A terminal gets
+/// colours unless `NO_COLOR` is set (<https://no-color.org>).
 fn log_to_stderr() {
     use tracing_subscriber::EnvFilter;
     let filter = EnvFilter::try_from_env("RINGLOG_LOG").unwrap_or_else(|_| EnvFilter::new("info"));

@@ -1,4 +1,4 @@
-//! `ringlog offsets`: finds the offset of a time, of an end of the log, or of the end of a leader
+//! `ringlog offsets`: looks up an offset by time, the log's start or end, or the end of a leader
 //! epoch.
 
 use clap::Args;
@@ -19,14 +19,13 @@ Examples:
   ringlog offsets events --partition 0 --time earliest --json
   ringlog offsets events --epoch 3
 
-For a time, the answer is the first record at that time or later; for `max`, the
-record with the greatest timestamp. If there is no such record, the offset is
-`none` (null with --json). With --epoch the answer is the offset after the last
-record of that leader epoch. If it has no records, the last epoch before it that
-has some is used.")]
+For a time, the result is the first record at that time or later; for `max`, the
+record with the largest timestamp. If there is no such record, the offset is
+`none` (null with --json). With --epoch the result is the end offset of that
+leader epoch, or of the latest earlier epoch that has records.")]
 pub struct Offsets {
     topic: String,
-    /// Ask only for this partition.
+    /// Query only this partition.
     #[arg(long, value_name = "N")]
     partition: Option<u32>,
     /// earliest, latest, max, or a time: 2026-01-31T12:00+01:00, 2026-01-31, -1h, or seconds or
@@ -34,7 +33,7 @@ pub struct Offsets {
     #[arg(long, default_value = "latest", value_name = "T", value_parser = When::parse,
           allow_hyphen_values = true)]
     time: When,
-    /// Find the offset at which the records of this leader epoch end.
+    /// Find the end offset of this leader epoch.
     #[arg(long, value_name = "E", conflicts_with = "time", value_parser = epoch())]
     epoch: Option<i32>,
     /// Print one line of JSON for each partition.

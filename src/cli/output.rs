@@ -1,5 +1,4 @@
-//! Writes to standard output and standard error. A closed pipe is not a failure: its reader, `head`
-//! for example, has enough.
+//! Standard output and standard error. `EPIPE` is not a failure: the reader (`head`, say) is done.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -8,19 +7,18 @@ use std::os::fd::AsFd;
 use super::Failure;
 use crate::io::hangup;
 
-/// Size of the output buffer, in bytes. It is large because the output may be gigabytes.
+/// Large, because the output may be gigabytes.
 const BUFFER_BYTES: usize = 256 << 10;
 
-/// Standard output with a large buffer. The first error is kept until [`Output::finish`], so that
-/// loops need not check for it.
+/// Buffered standard output. The first error is deferred to [`Output::finish`], so loops need not
+/// check for it.
 pub struct Output {
     to: BufWriter<File>,
     error: Option<io::Error>,
 }
 
 impl Output {
-    /// Opens standard output without the line buffer of `std::io::stdout`, which writes each line
-    /// by itself.
+    /// Bypasses `std::io::stdout`, whose line buffering costs one `write` per line.
     pub fn stdout() -> Result<Output, Failure> {
         let descriptor = io::stdout().as_fd().try_clone_to_owned();
         let file = File::from(descriptor.map_err(|e| Failure(format!("standard output: {e}")))?);
@@ -38,26 +36,26 @@ impl Output {
         self.bytes(b"\n");
     }
 
-    /// Writes a value as JSON on one line, without a newline at its end.
+    /// Writes a value as single-line JSON, without a trailing newline.
     pub fn json(&mut self, value: &impl serde::Serialize) {
         if self.error.is_none() {
             self.error = serde_json::to_writer(&mut self.to, value).err().map(io::Error::from);
         }
     }
 
-    /// Writes out the buffer. Call this before waiting, and before printing on standard error.
+    /// Call this before blocking, and before printing to standard error.
     pub fn flush(&mut self) {
         if self.error.is_none() {
             self.error = self.to.flush().err();
         }
     }
 
-    /// True after a failed write: everything written from then on is lost.
+    /// True after a failed write. All later output is discarded.
     pub fn is_closed(&self) -> bool {
         self.error.is_some()
     }
 
-    /// Writes the rest of the buffer. Returns the first error, unless it was a closed pipe.
+    /// Flushes the buffer. Returns the first error other than `EPIPE`.
     pub fn finish(mut self) -> Result<(), Failure> {
         self.flush();
         let error = self.error.take();
@@ -71,9 +69,8 @@ impl Output {
     }
 }
 
-/// Makes the command end with success as soon as nobody reads its standard output any more. This is
-/// for commands that print until they are interrupted: they may wait for hours between two lines,
-/// and would notice the closed pipe only at the next one. `before` runs first.
+/// Runs `before` and exits with code 0 as soon as standard output loses its reader. Commands that
+/// print until interrupted need this: their next `write`, and so `EPIPE`, may be hours away.
 pub fn end_with_reader(before: impl FnOnce() + Send + 'static) -> Result<(), Failure> {
     let watched = io::stdout().as_fd().try_clone_to_owned()?;
     std::thread::Builder::new().name("reader".to_owned()).spawn(move || {
@@ -85,7 +82,7 @@ pub fn end_with_reader(before: impl FnOnce() + Send + 'static) -> Result<(), Fai
     Ok(())
 }
 
-/// Prints a line on standard output, for commands that print only a few.
+/// Prints one unbuffered line to standard output.
 pub fn print_line(line: &str) -> Result<(), Failure> {
     let mut out = io::stdout().lock();
     match writeln!(out, "{line}").and_then(|()| out.flush()) {
@@ -96,7 +93,7 @@ pub fn print_line(line: &str) -> Result<(), Failure> {
     }
 }
 
-/// Prints a line on standard error. If that fails, the command goes on.
+/// Prints a line to standard error, ignoring errors.
 pub fn remark(line: &str) {
     let _unread = io::stderr().write_all(format!("{line}\n").as_bytes());
 }

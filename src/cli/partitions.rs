@@ -1,8 +1,7 @@
-//! Chooses the partitions of a topic that a command works on.
+//! Selects the partitions that a command works on.
 //!
-//! A partition that the server can't serve, for example because its disk is away, is left out. It
-//! is named once on standard error, with the reason. The command does its work on the others, and
-//! then ends with exit code 1.
+//! An offline partition, for example one on a missing disk, is left out and reported once on
+//! standard error. The command processes the others and then exits with code 1.
 
 use std::collections::BTreeMap;
 
@@ -13,21 +12,20 @@ use crate::errors::ErrorCode;
 
 /// The partitions that a command works on.
 pub struct Chosen {
-    /// Partitions that the server serves, in order.
+    /// The online partitions, in order.
     pub served: Vec<u32>,
-    /// Number of all partitions of the topic.
+    /// The topic's partition count.
     pub count: u32,
     pub missing: Missing,
 }
 
-/// The partitions that are left out, with the reason for each.
+/// The offline partitions, with the reason for each.
 pub struct Missing {
     topic: String,
     reasons: BTreeMap<u32, String>,
 }
 
-/// Finds the partition that the user named, or all of the topic's. If a named one can't be served,
-/// the command fails.
+/// Selects the named partition, or all. Fails if a named partition is offline.
 pub fn chosen(client: &mut Client, topic: &str, partition: Option<u32>) -> Result<Chosen, Failure> {
     let metadata = client.refresh(Some(&[topic]))?;
     let Some(known) = metadata.topic(topic) else {
@@ -65,13 +63,13 @@ pub fn chosen(client: &mut Client, topic: &str, partition: Option<u32>) -> Resul
     Ok(Chosen { served, count: u32::try_from(count).unwrap_or(u32::MAX), missing })
 }
 
-/// The state of each partition, in the server's words. Empty if the server does not answer.
+/// The state of each partition as the server describes it. Empty if the request fails.
 pub fn states(client: &mut Client, topic: &str) -> BTreeMap<u32, String> {
     let described = client.describe_topic(topic).map(|topic| topic.partitions);
     described.unwrap_or_default().into_iter().map(|one| (one.index, one.state)).collect()
 }
 
-/// True if the error concerns only the storage of this partition, so that others may still answer.
+/// True for a storage error, which affects only one partition.
 pub fn is_away(error: &Error) -> bool {
     error.server_code() == Some(ErrorCode::KafkaStorageError)
 }
@@ -88,8 +86,8 @@ impl Chosen {
         self.missing.reasons.retain(|partition, _| to.contains(partition));
     }
 
-    /// Calls `ask` for one partition after the other, and `show` with each answer. A partition
-    /// whose storage fails meanwhile is left out, too.
+    /// Calls `ask` for each partition and `show` with each result. A partition that returns a
+    /// storage error is left out.
     pub fn each<T>(
         mut self,
         client: &mut Client,
@@ -112,7 +110,7 @@ impl Missing {
         self.reasons.is_empty()
     }
 
-    /// The reason why a partition is left out; `None` if it is not.
+    /// The reason why a partition is offline; `None` if it is online.
     pub fn why(&self, partition: u32) -> Option<&str> {
         self.reasons.get(&partition).map(String::as_str)
     }
@@ -121,20 +119,18 @@ impl Missing {
         self.reasons.keys().copied()
     }
 
-    /// Leaves out one more partition, and says so on standard error.
+    /// Marks a partition as offline and reports that on standard error.
     pub fn add(&mut self, partition: u32, why: &impl std::fmt::Display) {
         let reason = (partition, why.to_string());
         self.tell(&BTreeMap::from([reason.clone()]));
         self.reasons.extend([reason]);
     }
 
-    /// Takes a partition off the list, because it can be served again.
     pub fn remove(&mut self, partition: u32) {
         self.reasons.remove(&partition);
     }
 
-    /// Prints one line for each reason, not for each partition: when a data directory is away, many
-    /// partitions share the same reason.
+    /// Prints one line per reason: an offline data directory affects many partitions alike.
     fn tell(&self, reasons: &BTreeMap<u32, String>) {
         let mut by_reason: BTreeMap<&str, Vec<u32>> = BTreeMap::new();
         for (partition, why) in reasons {
@@ -148,8 +144,7 @@ impl Missing {
         }
     }
 
-    /// Returns a failure if any partition was left out. It has no message: the reasons were printed
-    /// before.
+    /// Fails if any partition is offline. The reasons have already been printed.
     pub fn end(&self) -> Result<(), Failure> {
         if self.is_empty() { Ok(()) } else { Err(Failure::told()) }
     }

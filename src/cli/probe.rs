@@ -1,5 +1,5 @@
-//! `ringlog probe`: shows what the kernel and the disk of a directory allow. [`crate::io::probe`]
-//! finds it out.
+//! `ringlog probe`: prints what the kernel and a directory's file system support, as detected by
+//! [`crate::io::probe`].
 
 use std::path::{Path, PathBuf};
 
@@ -19,8 +19,7 @@ Examples:
 
 With --dir it writes a temporary file there, and leaves nothing behind.")]
 pub struct Probe {
-    /// Look at this directory: a data directory, or an existing place for one. Repeat the flag for
-    /// more.
+    /// Probe this directory: a data directory, or its existing parent. Repeat the flag for more.
     #[arg(long, value_name = "D")]
     dir: Vec<PathBuf>,
     /// Print JSON, one line for each directory.

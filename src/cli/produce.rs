@@ -27,8 +27,7 @@ use crate::format::builder::BatchBuilder;
 use crate::policy::units::{parse_size, parse_time};
 use crate::types::AckLevel;
 
-/// If there are more partitions than this, the summary only counts those that were written. As JSON
-/// it always has the last offset of each.
+/// Above this many partitions, the text summary prints a count instead of the last offsets.
 const LAST_OFFSETS_MAX: usize = 64;
 
 #[derive(Args, Debug)]
@@ -39,18 +38,17 @@ Examples:
   printf 'kitchen:20.5\\nhall:19\\n' | ringlog produce readings --key-separator :
 
 Lines may contain any bytes. The newline is not sent, and the last line needs
-none. If the topic has several partitions, the key of a record chooses its
-partition, as with Kafka's producers. Without keys, whole batches go to the
-partitions in turn. Partitions that are added meanwhile are used within seconds.
+none. Keyed records are partitioned as by Kafka's producers; without keys, whole
+batches go to the partitions round-robin. Added partitions are used within
+seconds.
 
-If the connection is lost or the server restarts, the command reconnects and
-sends all unacked batches again. Every batch carries a producer id and sequence
-numbers, so none is stored twice. If reconnecting fails, the command ends with
-exit code 1. Then, and after Ctrl-C, it prints the command with which to go on.
-The last line of its output says what was acked.
+After a lost connection or a server restart, the command reconnects and resends
+all unacked batches. It is an idempotent producer, so none is stored twice. If
+reconnecting fails, it exits with code 1. Then, and after Ctrl-C, it prints the
+command to resume with. The last line of output says what was acked.
 
-With --no-idempotence the command can go on only if it is alone on one
-partition: it compares what it sent with the end of the log. Otherwise it ends
+With --no-idempotence the command can resume only as the sole writer of a single
+partition, by comparing what it sent with the log end offset. Otherwise it exits
 as described above.")]
 pub struct Produce {
     topic: String,
@@ -60,13 +58,12 @@ pub struct Produce {
     /// Send to this partition only.
     #[arg(long, value_name = "N")]
     partition: Option<u32>,
-    /// Use the text before the first S in a line as the record's key. '\t' is a tab, and '\x1f' the
-    /// byte with that number.
+    /// Use the text before the first S in a line as the record's key. '\t' is a tab, '\x1f' a byte
+    /// in hex.
     #[arg(long, value_name = "S", value_parser = separator)]
     key_separator: Option<Separator>,
-    /// Encoding of the input: auto, bytes, utf-16le or utf-16be. UTF-16 is sent as UTF-8. With
-    /// auto, a byte-order mark at the beginning tells the encoding; without one, the bytes are sent
-    /// unchanged.
+    /// Input encoding: auto, bytes, utf-16le or utf-16be. UTF-16 is converted to UTF-8. With auto,
+    /// a byte-order mark selects the encoding; without one, bytes are sent unchanged.
     #[arg(long, default_value = "auto", value_name = "E", value_parser = Encoding::parse)]
     encoding: Encoding,
     #[arg(long, default_value = "none", value_name = "CODEC", value_parser = codec,
@@ -76,17 +73,17 @@ pub struct Produce {
           help = "What each ack waits for: none, written, durable, or policy (the flush policy of \
                   the topic)")]
     acks: AckLevel,
-    /// Largest size of a batch before compression.
+    /// Maximum batch size before compression.
     #[arg(long, default_value = "256KiB", value_name = "SIZE", value_parser = size)]
     batch_bytes: usize,
-    /// Longest time that a batch waits for more lines.
+    /// Maximum time that a batch waits for more lines.
     #[arg(long, default_value = "5ms", value_name = "TIME", value_parser = time)]
     linger: Duration,
-    /// The most unacked batches for each partition. All partitions of a shard together may have 64.
+    /// Maximum unacked batches per partition. All partitions of a shard share a limit of 64.
     #[arg(long, default_value_t = 16, value_name = "N",
           value_parser = clap::value_parser!(u16).range(1..=1024))]
     in_flight: u16,
-    /// Begin with line N of the input.
+    /// Start at line N of the input.
     #[arg(long, default_value_t = 1, value_name = "N",
           value_parser = clap::value_parser!(u64).range(1..))]
     from_line: u64,
@@ -94,7 +91,7 @@ pub struct Produce {
     /// batches were stored.
     #[arg(long)]
     no_idempotence: bool,
-    /// Attempts to reconnect before giving up. An ack starts the count anew.
+    /// Reconnect attempts before giving up. An ack resets the count.
     #[arg(long, default_value_t = 30, value_name = "N")]
     retries: u32,
     /// Print the summary as a JSON object.
@@ -108,8 +105,7 @@ pub struct Produce {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Separator(Vec<u8>);
 
-/// Parses `--key-separator`. It reads `\t` and `\x1f` itself, because a shell passes `\t` on as it
-/// was typed, and some bytes cannot be typed at all.
+/// Parses `--key-separator`, including the escapes `\t` and `\x1f`, which shells pass on verbatim.
 fn separator(text: &str) -> Result<Separator, String> {
     let mut bytes = Vec::new();
     let mut rest = text.as_bytes();
@@ -228,14 +224,14 @@ fn batch_limit(args: &Produce, client: &mut Client, lanes: &Lanes) -> Result<usi
     let limit = lanes.batch_bytes_max().min(configured.unwrap_or(usize::MAX));
     if limit <= lone_record_overhead() {
         return Err(Failure(format!(
-            "topic {}: max.message.bytes {limit} leaves no room for a record",
+            "topic {}: max.message.bytes {limit} is too small for any record",
             args.topic
         )));
     }
     Ok(limit)
 }
 
-/// The most bytes that a batch with a single record needs in addition to its key and value.
+/// The maximum size of a one-record batch, excluding the key and value.
 fn lone_record_overhead() -> usize {
     HEADER_LEN + BatchBuilder::record_len_max(Some(&[]), Some(&[]), &[])
 }
@@ -251,7 +247,7 @@ fn settings(args: &Produce, limit: usize) -> Settings {
     }
 }
 
-/// A progress bar on standard error. It is invisible if that is not a terminal.
+/// A progress bar on standard error, hidden unless that is a terminal.
 fn progress(len: Option<u64>) -> ProgressBar {
     let (bar, template) = match len {
         Some(len) => {
@@ -272,7 +268,7 @@ struct Summary<'a> {
     records_acked: u64,
     bytes: u64,
     seconds: f64,
-    /// The weakest ack level that was reached; `None` without acks.
+    /// The weakest ack level reached; `None` without acks.
     level_met: Option<&'static str>,
     last_offsets: Vec<LastOffset>,
 }

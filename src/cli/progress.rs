@@ -1,4 +1,4 @@
-//! A progress bar for commands that read many bytes, and the words for how far they got.
+//! A progress bar for commands that scan many bytes.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -7,14 +7,13 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use super::render::bytes;
 
-/// The progress of a command. It appears on standard error if that is a terminal. All clones are
-/// the same bar.
+/// A progress bar on standard error, hidden unless that is a terminal. Clones share the bar.
 #[derive(Clone)]
 pub struct Progress {
     bar: ProgressBar,
     total: u64,
-    /// The bar knows this, too, but locks it while a line is printed beside it. If nobody reads
-    /// that line, an interrupted command could not say how far it got.
+    /// A copy of the bar's position. The bar stays locked while a print blocks on a full pipe, and
+    /// the signal handler must still be able to report progress.
     done: Arc<AtomicU64>,
 }
 
@@ -35,7 +34,7 @@ impl Progress {
         self.bar.inc(bytes);
     }
 
-    /// Takes the bar away while `print` prints lines.
+    /// Hides the bar while `print` runs.
     pub fn beside(&self, print: impl FnOnce()) {
         self.bar.suspend(print);
     }
@@ -44,7 +43,7 @@ impl Progress {
         self.bar.finish_and_clear();
     }
 
-    /// Says how far an interrupted command got. This never waits.
+    /// Describes how far an interrupted command got. Never blocks.
     pub fn how_far(&self) -> String {
         let done = self.done.load(Ordering::Relaxed);
         format!("stopped after {} of {}", bytes(done), bytes(self.total))

@@ -14,9 +14,8 @@ Examples:
   ringlog topic delete-records events --before 1000
   ringlog topic delete-records events --partition 0 --before end
 
-Records before the offset can no longer be read, even after a restart. The files
-of their segments are deleted in the next retention pass. `end` deletes all
-records that can be read now.")]
+This advances the log start offset durably. The next retention pass deletes the
+segments below it. `end` deletes all records up to the high watermark.")]
 pub struct DeleteRecords {
     topic: String,
     /// Delete only from this partition.
@@ -35,10 +34,10 @@ Examples:
   ringlog topic roll events
   ringlog topic roll events --partition 0
 
-An active segment that is empty is not ended.")]
+An empty active segment is not rolled.")]
 pub struct Roll {
     topic: String,
-    /// Only this partition.
+    /// Roll only this partition.
     #[arg(long, value_name = "N")]
     partition: Option<u32>,
     #[command(flatten)]

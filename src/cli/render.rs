@@ -1,7 +1,6 @@
-//! Formats tables and numbers for all commands.
+//! Formats tables and numbers.
 //!
-//! A row of a table is always one line, however long it gets: a name that is broken over two lines
-//! can't be copied or found by `grep`.
+//! Table rows never wrap: a name split over two lines can't be copied or found by `grep`.
 
 use comfy_table::presets::NOTHING;
 use comfy_table::{CellAlignment, ContentArrangement, Table};
@@ -15,7 +14,7 @@ pub fn table(header: &[&str]) -> Table {
     table
 }
 
-/// An empty table for words: all columns are left-aligned.
+/// An empty table for text: all columns are left-aligned.
 pub fn left_table(header: &[&str]) -> Table {
     let mut table = Table::new();
     table.load_style(NOTHING);
@@ -28,13 +27,13 @@ pub fn left_table(header: &[&str]) -> Table {
     table
 }
 
-/// The text of a table, without blanks at the ends of lines.
+/// Renders a table without trailing spaces.
 pub fn lines(table: &Table) -> String {
     let lines: Vec<String> = table.lines().map(|line| line.trim_end().to_owned()).collect();
     lines.join("\n")
 }
 
-/// Formats a number of bytes in a suitable unit (powers of 1000): `12.3 MB`.
+/// Formats a byte count with SI prefixes: `12.3 MB`.
 pub fn bytes(count: u64) -> String {
     const UNITS: [&str; 4] = ["kB", "MB", "GB", "TB"];
     if count < 1000 {
@@ -49,7 +48,7 @@ pub fn bytes(count: u64) -> String {
     format!("{scaled:.1} {}", UNITS[unit])
 }
 
-/// Formats numbers in rising order, with runs shortened: `0-3, 7`.
+/// Formats sorted numbers as ranges: `0-3, 7`.
 pub fn ranges(numbers: &[u32]) -> String {
     let runs = numbers.chunk_by(|a, b| a.checked_add(1) == Some(*b));
     let shown = runs.map(|run| match run {

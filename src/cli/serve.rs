@@ -1,5 +1,5 @@
-//! `ringlog serve`: runs the server, or only checks or prints its settings. The settings themselves
-//! are defined in [`crate::server::config`].
+//! `ringlog serve`: runs the server, or checks or prints its settings, which
+//! [`crate::server::config`] defines.
 
 use std::path::PathBuf;
 
@@ -11,12 +11,11 @@ use crate::io::affinity;
 use crate::server::RunError;
 use crate::server::config::{Config, ConfigError, Flags, Sources, sample};
 
-/// The flags that most people need, in the order of the help. All others are listed as "Advanced",
-/// and only with `--help`, not with `-h`.
+/// The common flags, in help order. The rest appear under "Advanced", and only with `--help`.
 const FIRST: [&str; 8] =
     ["data_dir", "listen", "kafka", "flush", "topic_default", "metrics", "config", "check"];
 
-/// The data directory in a printed settings file, if the user has named none.
+/// The default data directory in the output of `--print-config`.
 const SAMPLE_DIR: &str = "/var/lib/ringlog";
 
 #[derive(clap::Args, Debug)]
@@ -33,13 +32,13 @@ Examples:
   ringlog serve --data-dir d --print-config > ringlog.toml
   ringlog serve --config ringlog.toml --check")]
 pub struct Serve {
-    /// Read settings from this TOML file; --print-config makes one
+    /// Read settings from this TOML file; --print-config generates one
     #[arg(long, env = "RINGLOG_CONFIG", hide_env = true, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Only check the settings: print those that differ from the defaults, or all errors
+    /// Validate the settings and exit: print the non-default ones, or all errors
     #[arg(long)]
     check: bool,
-    /// Only print a settings file that explains every setting; flags given with it are set in it
+    /// Print a commented settings file that includes the given flags, and exit
     #[arg(long, conflicts_with = "check")]
     print_config: bool,
     #[command(flatten)]
@@ -76,14 +75,14 @@ impl Serve {
     }
 }
 
-/// Prints why a setting is wrong and ends the command with exit code 2 (bad usage). It does not
-/// matter if the setting came from a flag, a variable or the file.
+/// Reports an invalid setting and exits with code 2, whether it came from a flag, the environment
+/// or the file.
 fn refuse(why: &str) -> ! {
     remark(&format!("ringlog: {why}"));
     std::process::exit(2)
 }
 
-/// Returns the settings in force, and the defaults to compare them with.
+/// Returns the effective settings and the defaults.
 fn settled(sources: &Sources, is_sample: bool) -> Result<(Config, Config), ConfigError> {
     let cores = affinity::allowed_cores().unwrap_or_else(|_| vec![0]);
     let mut flags = sources.flags.clone();
@@ -91,20 +90,20 @@ fn settled(sources: &Sources, is_sample: bool) -> Result<(Config, Config), Confi
         flags.data_dir.get_or_insert_with(|| vec![SAMPLE_DIR.into()]);
     }
     let plain = Flags { data_dir: flags.data_dir.clone(), ..Flags::default() };
-    // A printed file may be used on another machine, so it must not depend on this one's memory.
+    // The file may be used elsewhere, so it must not depend on this machine's memory.
     if is_sample {
         return Ok((Config::resolve(flags, &cores)?, Config::resolve(plain, &cores)?));
     }
     Ok((Config::fitted(flags, &cores)?, Config::fitted(plain, &cores)?))
 }
 
-/// Prints the settings that differ from their defaults, and where each of them was set.
+/// Prints the non-default settings and the source of each.
 fn report(sources: &Sources, config: &Config, defaults: &Config) -> Result<(), Failure> {
     for contradiction in config.contradictions() {
         remark(&format!("warning: {contradiction}"));
     }
     let defaults = defaults.settings();
-    let mut lines = vec!["the settings are sound".to_owned()];
+    let mut lines = vec!["the settings are valid".to_owned()];
     for (key, value) in config.settings() {
         if key != "data-dir" && defaults.contains(&(key.clone(), value.clone())) {
             continue;
@@ -117,9 +116,8 @@ fn report(sources: &Sources, config: &Config, defaults: &Config) -> Result<(), F
     print_line(&lines.join("\n"))
 }
 
-/// Warns of environment variables whose names are almost those of settings, because a typing error
-/// would otherwise go unnoticed. Other names are ignored: Kubernetes, for example, sets some for a
-/// service that is called ringlog.
+/// Warns about environment variables that look like misspelled settings. Other names are ignored:
+/// Kubernetes, for example, sets several for a service called ringlog.
 fn unknown_variables() {
     let command = Serve::augment_args(Command::new("serve"));
     let known = command.get_arguments().filter_map(|arg| arg.get_env()?.to_str());

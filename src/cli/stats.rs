@@ -21,14 +21,14 @@ Examples:
   ringlog stats --watch 5
   ringlog stats --json | jq .counters
 
-Latencies are in microseconds and cover the time since the server's start. A
-percentile is shown only if at least 100 samples lie beyond it; otherwise there
-is `-` (null with --json). With --watch the rate of each counter is shown, too.")]
+Latencies are in microseconds, cumulative since the server started. A percentile
+needs at least 100 samples above it; otherwise it is `-` (null with --json).
+With --watch the rate of each counter is shown too.")]
 pub struct Stats {
     /// Repeat at this interval, until interrupted.
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..))]
     watch: Option<u64>,
-    /// Print JSON: one object on one line. With --watch there is one for each interval.
+    /// Print one line of JSON; with --watch, one per interval.
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -79,7 +79,7 @@ const DERIVED: [(&str, &str, &str); 9] = [
     ("partitions a journal commit", "journal_entries", "journal_commits"),
     ("enters a request", "io_enters", "requests"),
     ("sleeps a request", "sleeps", "requests"),
-    // The server's `--fetch-path auto` chooses by these four.
+    // `--fetch-path auto` chooses by these four.
     ("fetch by send, MB a second of its thread", "trial_bytes_send", "trial_us_send"),
     ("fetch by send-zc, MB a second of its thread", "trial_bytes_send_zc", "trial_us_send_zc"),
     ("fetch by sendfile, MB a second of its thread", "trial_bytes_sendfile", "trial_us_sendfile"),
@@ -90,7 +90,7 @@ fn counter(stats: &admin::Stats, name: &str) -> Option<u64> {
     stats.counters.iter().find(|(known, _)| known == name).map(|(_, value)| *value)
 }
 
-/// The ratios for which the server has both counters and the denominator is not 0.
+/// The ratios whose counters both exist and whose denominator is not 0.
 fn derived(stats: &admin::Stats) -> impl Iterator<Item = (&'static str, u64, u64)> + '_ {
     DERIVED.iter().filter_map(|(label, part, whole)| {
         let (part, whole) = (counter(stats, part)?, counter(stats, whole)?);
@@ -158,9 +158,9 @@ fn counters(stats: &admin::Stats, since: Option<(Duration, &admin::Stats)>) -> c
             .add_rows(stats.counters.iter().map(|(name, value)| [name.clone(), value.to_string()]));
         return table;
     };
-    let mut table = render::table(&["counter", "total", "a second"]);
+    let mut table = render::table(&["counter", "total", "per second"]);
     for (name, value) in &stats.counters {
-        // A server that was restarted counts from 0 again.
+        // Counters restart from 0 with the server.
         let added = value.saturating_sub(counter(before, name).unwrap_or(0));
         let rate = added as f64 / elapsed.as_secs_f64().max(f64::MIN_POSITIVE);
         table.add_row([name.clone(), value.to_string(), format!("{rate:.0}")]);

@@ -17,7 +17,7 @@ use crate::client::admin::{Config, PartitionDescription, TopicDescription};
 use crate::format::identity::render_uuid;
 use crate::protocol::topics::{ConfigSource, STATE_NAMES};
 
-/// The topics in which ringlog or a broker keeps state of its own, each with what it holds.
+/// The internal topics of ringlog and Kafka, with a description of their contents.
 const INTERNAL_TOPICS: [(&str, &str); 3] = [
     (OFFSETS_TOPIC, "the members and committed offsets of all consumer groups"),
     ("__transaction_state", "the state of all transactions"),
@@ -44,7 +44,7 @@ enum Order {
     Delete(Delete),
     /// Delete the records before an offset.
     DeleteRecords(records::DeleteRecords),
-    /// End the active segments and begin new ones.
+    /// Roll the active segments.
     Roll(records::Roll),
 }
 
@@ -60,7 +60,7 @@ struct Create {
     /// Number of partitions.
     #[arg(long, default_value_t = 1, value_name = "N")]
     partitions: u32,
-    /// Set this for the topic. Repeat the flag for more settings.
+    /// A topic setting. Repeat the flag for more.
     #[arg(long, value_name = "KEY=VALUE", value_parser = key_value)]
     config: Vec<(String, String)>,
     #[command(flatten)]
@@ -111,12 +111,11 @@ Examples:
   ringlog topic alter events --config segment.ms=3600000 --delete-config flush.policy")]
 struct Alter {
     name: String,
-    /// Set this for the topic. Repeat the flag for more settings.
+    /// A topic setting. Repeat the flag for more.
     #[arg(long, value_name = "KEY=VALUE", value_parser = key_value,
           required_unless_present = "delete_config")]
     config: Vec<(String, String)>,
-    /// Remove this setting from the topic, so that the server's default holds again. Repeat the
-    /// flag for more settings.
+    /// Reset this setting to the server's default. Repeat the flag for more.
     #[arg(long, value_name = "KEY")]
     delete_config: Vec<String>,
     #[command(flatten)]
@@ -165,7 +164,7 @@ fn create(args: &Create) -> Result<(), Failure> {
     print_line(&format!("created {}, partitions: {}, id: {id}", args.name, args.partitions))
 }
 
-/// Prints the server's hints on standard error, so that standard output has only the answer.
+/// Prints the server's notices to standard error, keeping standard output parseable.
 fn notes(notices: &[String]) {
     for notice in notices {
         remark(&format!("note: {notice}"));
@@ -177,8 +176,7 @@ fn internal_contents(topic: &str) -> Option<&'static str> {
     INTERNAL_TOPICS.iter().find(|(name, _)| *name == topic).map(|(_, contents)| *contents)
 }
 
-/// Warns before the records of an internal topic are deleted. A person at a terminal has to confirm
-/// it, a script does not.
+/// Warns before records of an internal topic are deleted, and asks for confirmation on a terminal.
 pub(super) fn confirm_deletion(topic: &str) -> Result<(), Failure> {
     let Some(contents) = internal_contents(topic) else { return Ok(()) };
     remark(&format!("warning: {topic} holds {contents}; what is deleted from it is lost for good"));
@@ -322,7 +320,7 @@ fn place(partition: &PartitionDescription) -> Place<'_> {
     }
 }
 
-/// Formats the settings: first those with a value of their own, then those at their defaults.
+/// Formats the settings: overrides first, then defaults.
 fn settings(configs: &[Config]) -> String {
     let (default, given): (Vec<&Config>, Vec<&Config>) =
         configs.iter().partition(|config| config.source == ConfigSource::Default);
@@ -387,7 +385,7 @@ fn state_and_reason(state: &str) -> (&str, Option<&str>) {
     }
 }
 
-/// The reasons for the states in the table. Each is printed once, even if many partitions share it.
+/// The reasons for the partition states, deduplicated.
 #[derive(Default)]
 struct Reasons<'a>(Vec<(&'a str, Vec<u32>)>);
 

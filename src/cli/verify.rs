@@ -1,5 +1,5 @@
-//! `ringlog verify`: checks a data directory or a partition, and says what to do about each fault.
-//! It repairs nothing. [`crate::tools::verify`] does the checks; this file prints the findings.
+//! `ringlog verify`: prints the findings of [`crate::tools::verify`] for a data directory or a
+//! partition, each with a remedy. It repairs nothing.
 
 use std::path::{Path, PathBuf};
 
@@ -24,13 +24,12 @@ Examples:
   ringlog verify d/events-0
   ringlog verify d --json | jq -r .path
 
-It reads every log from beginning to end and checks the checksums, the records
-and the order of offsets. Then it compares the indexes, snapshots, leader
-epochs, checkpoints and file names with the logs. It changes nothing, so the
-server may be running.
+It scans every log and checks CRCs, records and offset order. Then it checks the
+indexes, producer snapshots, leader epochs, checkpoints and file names against
+the logs. It is read-only, so the server may be running.
 
-Exit code 0 means that everything is sound, 1 that there are findings, 2 bad
-usage. Each finding says where it is, what its effect is, and what to do next.")]
+Exit codes: 0 if everything is valid, 1 for findings, 2 for bad usage. Each
+finding gives its location, its effect and a remedy.")]
 pub struct Verify {
     /// A data directory, or the directory of one partition.
     #[arg(value_name = "DIR", value_parser = directory)]
@@ -40,7 +39,7 @@ pub struct Verify {
     json: bool,
 }
 
-/// Parses the path of a directory. If there is none, the command ends with exit code 2 (bad usage).
+/// Parses the path of an existing directory. Anything else is a usage error (exit code 2).
 pub fn directory(text: &str) -> Result<PathBuf, String> {
     let path = PathBuf::from(text);
     match std::fs::metadata(&path) {
@@ -78,7 +77,7 @@ pub fn run(args: &Verify) -> Result<(), Failure> {
     }
 }
 
-/// Checks the files that only ringlog has. If one of them is damaged, the server does not start.
+/// Checks ringlog's own metadata files. The server does not start if one is corrupt.
 fn own_files(dir: &Path, watch: &mut dyn Watch) {
     let mut file = TopicFile::default();
     verify::text(&dir.join(topics::FILE_NAME), Kind::OwnFile, watch, |bytes| {
@@ -165,7 +164,7 @@ impl Teller {
     }
 }
 
-/// The directory to name in the command that is suggested as the next step.
+/// The directory to name in the suggested command.
 fn partition_of(finding: &Finding, dir: &str) -> String {
     match finding.path.parent() {
         Some(parent) if finding.kind != Kind::Foreign => parent.display().to_string(),
@@ -183,7 +182,7 @@ fn place(finding: &Finding) -> String {
     place.join(", ")
 }
 
-/// Formats a named text, wrapped to 80 columns: `  what    ...`. An empty text gives no line.
+/// Formats a labelled paragraph, wrapped to 80 columns. Empty text yields no line.
 fn paragraph(name: &str, text: &str) -> String {
     match text {
         "" => String::new(),

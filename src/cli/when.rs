@@ -1,23 +1,23 @@
-//! Reads times as people type them: a date, seconds or milliseconds since 1970, `now` or `-1h`.
+//! Parses time arguments: a date, seconds or milliseconds since 1970, `now` or `-1h`.
 //!
-//! If a text could mean two times, a message on standard error says how it was read.
+//! For ambiguous input, a note on standard error says how it was interpreted.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use super::output::remark;
 use crate::protocol::offsets::special;
 
-/// The message for a text that is not a time.
+/// The error for unparseable input.
 const FORMS: &str = "give a time like 2026-01-31T12:00:00Z, '2026-01-31 12:00+01:00' or \
                      2026-01-31, seconds or milliseconds since 1970, now, -1h or '1h ago'";
-/// Numbers from here up to [`MILLISECONDS_MIN`] are read as seconds. This one is a day in 1973.
+/// Numbers from here (March 1973) up to [`MILLISECONDS_MIN`] are seconds.
 const SECONDS_MIN: i64 = 100_000_000;
-/// Numbers from here on are read as milliseconds. This one is the first moment of 1971.
+/// Numbers from here (January 1971) on are milliseconds.
 const MILLISECONDS_MIN: i64 = 365 * 24 * 60 * 60 * 1000;
 /// 9999-12-31T23:59:59.999Z, the last time that RFC 3339 can write.
 const LAST_MS: i64 = 253_402_300_799_999;
 
-/// A point in time. It has a note if its text could also mean another one.
+/// A parsed time, with a note if the input was ambiguous.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Moment {
     ms: i64,
@@ -25,8 +25,7 @@ pub struct Moment {
 }
 
 impl Moment {
-    /// Returns the time in milliseconds since 1970. Prints the note on standard error, if there is
-    /// one.
+    /// Returns milliseconds since 1970, and prints the note if there is one.
     pub fn told(&self) -> i64 {
         if let Some(note) = &self.note {
             remark(note);
@@ -57,7 +56,7 @@ impl When {
         }
     }
 
-    /// The timestamp to put into a list-offsets request.
+    /// The timestamp for a ListOffsets request.
     pub fn to_wire(&self) -> i64 {
         match self {
             When::Earliest => special::EARLIEST,
@@ -68,7 +67,7 @@ impl When {
     }
 }
 
-/// Parses a time that the user typed just now on this machine.
+/// Parses a time relative to the local clock and time zone.
 pub fn time(text: &str) -> Result<Moment, String> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     read(text.trim(), now, is_utc_here())
@@ -91,8 +90,8 @@ fn read(text: &str, now: Duration, is_utc_here: bool) -> Result<Moment, String> 
     calendar(text, is_utc_here)
 }
 
-/// Reads a number as seconds or milliseconds since 1970. Its size tells which: present times have
-/// ten digits as seconds, and thirteen as milliseconds.
+/// Parses seconds or milliseconds since 1970, told apart by magnitude: current times have ten and
+/// thirteen digits.
 fn number(text: &str) -> Result<Moment, String> {
     let number: i64 = text.parse().map_err(|_| format!("{text} milliseconds are too many"))?;
     let (ms, note) = match number {
@@ -109,7 +108,7 @@ fn number(text: &str) -> Result<Moment, String> {
     Ok(Moment { ms, note })
 }
 
-/// Reads seconds with decimals, as `date +%s.%N` prints them.
+/// Parses fractional seconds, as printed by `date +%s.%N`.
 fn fraction(whole: &str, part: &str) -> Result<Moment, String> {
     let seconds = whole.parse().map_err(|_| format!("{whole} seconds are too many"))?;
     let nanos: String = part.chars().chain("000000000".chars()).take(9).collect();
@@ -117,8 +116,7 @@ fn fraction(whole: &str, part: &str) -> Result<Moment, String> {
     Ok(Moment { ms: rounded(since)?, note: None })
 }
 
-/// Reads `now`, `-1h`, `now-1h` or `1h ago`, and returns how long before now that is. `None` if the
-/// text has another form.
+/// Parses `now`, `-1h`, `now-1h` or `1h ago` as a duration before now. `None` for any other form.
 fn before_now(text: &str) -> Option<Result<Duration, String>> {
     if text == "now" {
         return Some(Ok(Duration::ZERO));
@@ -128,7 +126,7 @@ fn before_now(text: &str) -> Option<Result<Duration, String>> {
     Some(humantime::parse_duration(back.trim()).map_err(|_| FORMS.to_owned()))
 }
 
-/// Reads a date, or a date and a time, with or without a time zone.
+/// Parses a date, with an optional time and time zone.
 fn calendar(text: &str, is_utc_here: bool) -> Result<Moment, String> {
     let wrong = || FORMS.to_owned();
     let (date, rest) = text.split_at_checked("2026-01-31".len()).ok_or_else(wrong)?;
@@ -154,8 +152,8 @@ fn calendar(text: &str, is_utc_here: bool) -> Result<Moment, String> {
     Ok(Moment { ms, note })
 }
 
-/// Splits the time zone off a time, as minutes east of UTC. The inner `None` means that there is no
-/// zone, the outer one that it is wrong.
+/// Splits off the time zone, in minutes east of UTC. The inner `None` means no zone, the outer one
+/// an invalid zone.
 fn split_zone(rest: &str) -> Option<(&str, Option<i64>)> {
     for utc in ["Z", "z", "UTC"] {
         if let Some(clock) = rest.strip_suffix(utc) {
@@ -176,7 +174,7 @@ fn split_zone(rest: &str) -> Option<(&str, Option<i64>)> {
     is_zone.then_some((clock.trim_end(), Some(if offset.starts_with('-') { -east } else { east })))
 }
 
-/// True if this machine is set to UTC. Its users then mean UTC when they name no time zone.
+/// True if the local time zone is UTC, so that a time without a zone is unambiguous.
 fn is_utc_here() -> bool {
     let zone = std::env::var("TZ").ok().or_else(|| {
         let zone = std::fs::read_link("/etc/localtime").ok();
@@ -188,14 +186,13 @@ fn is_utc_here() -> bool {
     })
 }
 
-/// Converts to milliseconds, rounded up: a search must not find records from before the given time.
+/// Converts to milliseconds, rounding up so that a lookup never returns an earlier record.
 fn rounded(since: Duration) -> Result<i64, String> {
     let ms = since.as_millis() + u128::from(!since.subsec_nanos().is_multiple_of(1_000_000));
     i64::try_from(ms).map_err(|_| FORMS.to_owned())
 }
 
-/// Formats a record's timestamp as a date and time. Negative ones, and those after the year 9999,
-/// stay numbers.
+/// Formats a timestamp as RFC 3339, or as a number if it is negative or after the year 9999.
 pub fn show(ms: i64) -> String {
     match u64::try_from(ms) {
         Ok(since) if ms <= LAST_MS => {
@@ -250,7 +247,7 @@ mod tests {
         assert_eq!((show(-1), show(i64::MAX)), ("-1".to_owned(), i64::MAX.to_string()));
     }
 
-    /// Only numbers that would otherwise be a time in 1970 are read as seconds.
+    /// Only numbers that would otherwise fall in 1970 are seconds.
     #[test]
     fn numbers_of_other_lengths_stay_milliseconds() {
         for number in [0, 17, 99_999_999, MILLISECONDS_MIN, NOW, NOW * 1000, i64::MAX] {

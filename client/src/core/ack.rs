@@ -1,4 +1,4 @@
-//! The answers that a producer gets for its batches.
+//! The acks that a producer receives for its batches.
 
 use super::error::ServerError;
 use ringlog_wire::types::{AckLevel, Offset, WallMs};
@@ -15,21 +15,20 @@ pub struct Sent {
     pub bytes: usize,
 }
 
-/// The place of a stored batch in the log, and how safe it is.
+/// The offset and ack level of a stored batch.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Met {
-    /// Offset of its first record. `None` if it was stored before a connection was lost and the
-    /// server no longer remembers where.
+    /// The base offset. `None` if the batch was stored before a lost connection and the server no
+    /// longer remembers its offset.
     pub base: Option<Offset>,
-    /// The time that the server gave the records, in milliseconds since 1970; -1 if they keep their
-    /// own.
+    /// The log append time in milliseconds since 1970; -1 if the records keep their own timestamps.
     pub append_time: WallMs,
     /// The ack level that was reached.
     pub level_met: AckLevel,
     pub log_start: Offset,
 }
 
-/// The answer to a batch: stored, or refused. Acks of a partition come in the order of sending.
+/// The result of a batch: stored or rejected. A partition's acks arrive in send order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ack {
     pub sent: Sent,

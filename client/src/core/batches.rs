@@ -1,12 +1,12 @@
-//! Checks and decodes the record batches of a fetch response. The last batch may be incomplete,
-//! because a fetch ends at a number of bytes.
+//! Validates and decodes the record batches of a fetch response. The byte limit of a fetch may
+//! truncate the last batch.
 
 use ringlog_wire::format::batch::{BatchHeader, Codec, Found, MAGIC_V1, Stop};
 use ringlog_wire::format::record::Record;
 use ringlog_wire::format::stored;
 use ringlog_wire::format::unpack::Unpacker;
 
-/// Result of reading only the headers of a response's batches.
+/// The result of scanning only the batch headers of a response.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Walked {
     pub batches: u64,
@@ -18,32 +18,32 @@ pub struct Walked {
     pub cut: bool,
 }
 
-/// Result of handing out the records of a response.
+/// The result of decoding the records of a response.
 #[derive(Clone, Debug)]
 pub struct HandedOut {
     pub records: u64,
     pub bytes: u64,
-    /// The offset to go on at: the one after the last record, or after a batch without records.
+    /// The next offset to fetch: after the last record, or after a batch without records.
     pub position: i64,
-    /// Leader epoch of the last batch that was read to its end.
+    /// Leader epoch of the last fully decoded batch.
     pub epoch: Option<i32>,
-    /// The damaged batch at which this ended, if there was one.
+    /// The corrupt batch that stopped decoding, if any.
     pub fault: Option<BadBatch>,
 }
 
-/// A damaged batch.
+/// A corrupt batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BadBatch {
     /// A description of the fault, for the user.
     pub what: String,
-    /// The first offset after it, if that is known.
+    /// The first offset after the batch, if known.
     pub next: Option<i64>,
 }
 
-/// The number of compressed batches that one call may expand.
+/// The number of compressed batches that one call may decompress.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Expansion {
-    /// For callers that keep no records, so that their memory does not grow with the number.
+    /// For callers that keep no records, whose memory use does not depend on the count.
     AllBatches,
     OneBatch,
 }
@@ -59,7 +59,7 @@ impl Decoder {
         Decoder { check_crc, unpacker: Unpacker::new(batch_bytes_max) }
     }
 
-    /// Reads the headers only, up to the first batch that claims offsets at or after `end`.
+    /// Scans the headers, stopping at the first batch that claims offsets at or after `end`.
     pub fn walk(bytes: &[u8], end: i64) -> Result<Walked, String> {
         let mut scan = stored::scan(bytes);
         let mut walked = Walked { batches: 0, next: 0, epoch: -1, cut: false };
@@ -81,9 +81,8 @@ impl Decoder {
         }
     }
 
-    /// Calls `visit` for each record from `position` on, as far as the log goes (`end`). Control
-    /// batches (transaction markers) and batches that compaction emptied have no records for a
-    /// consumer; they only move the position.
+    /// Calls `visit` for each record in `range` (position, log end). Control batches and batches
+    /// emptied by compaction only advance the position.
     pub fn hand_out(
         &mut self,
         bytes: &[u8],
@@ -94,9 +93,9 @@ impl Decoder {
         self.hand_out_with_epochs(&mut { bytes }, range, Expansion::AllBatches, |_| false, visit)
     }
 
-    /// Like [`Self::hand_out`], and `visit` also gets the leader epoch of the record's batch.
-    /// Records of batches that are `left_out` only move the position. `rest` keeps the batches
-    /// that `expansion` leaves for another call, and is empty if there are none.
+    /// Like [`Self::hand_out`], also passing each record's leader epoch. Batches matched by
+    /// `left_out` only advance the position. On return, `rest` holds the batches that `expansion`
+    /// deferred.
     pub(crate) fn hand_out_with_epochs(
         &mut self,
         rest: &mut &[u8],
@@ -122,8 +121,8 @@ impl Decoder {
                 let has_records = !header.is_control() && !left_out(header);
                 if let Err(fault) = self.one(&found, has_records, &mut done, visit) {
                     let what = format!("batch at offset {}: {fault}", header.base_offset);
-                    // The damage may be in the header, so the next batch's first offset is the
-                    // better guide. (Old message sets name their last offset, so they don't help.)
+                    // The header itself may be corrupt, so prefer the next batch's base offset. A
+                    // legacy message set carries its last offset instead and is of no use here.
                     let behind = scan.next().filter(|b| b.crc_ok() && !b.header.is_legacy());
                     let next = behind.map_or(header.next_offset(), |b| b.header.base_offset);
                     let next = Some(next).filter(|next| *next > done.position);
@@ -168,15 +167,15 @@ impl Decoder {
     }
 }
 
-/// Describes a batch that claims offsets past the log's end. Its checksum may be right all the
-/// same: it does not cover the base offset.
+/// Describes a batch with offsets beyond the log end. Its CRC may still match, because it does not
+/// cover the base offset.
 fn past_end(header: &BatchHeader, end: i64) -> String {
     let (base, last) = (header.base_offset, header.last_offset());
     format!("a batch with offsets {base} to {last}, but the log ends at {end}")
 }
 
-/// True for an old compressed message set (magic 1) whose outer offset is 0. Its producer may
-/// have left that field empty, so the records inside may have higher offsets.
+/// True for a compressed magic 1 message set with wrapper offset 0. Its producer may have left that
+/// field unset, so the inner offsets may be higher.
 fn is_unnumbered(header: &BatchHeader) -> bool {
     header.magic == MAGIC_V1 && header.base_offset == 0 && header.codec() != Some(Codec::None)
 }

@@ -1,4 +1,4 @@
-//! The errors that a client returns. Their texts are meant to be shown to users.
+//! Low-level client errors. Their messages are meant for end users.
 
 use std::fmt;
 use std::io;
@@ -13,10 +13,10 @@ use ringlog_wire::protocol::{Api, WireError};
 pub enum Error {
     #[error("{address}: {action}: {source}")]
     Io { address: String, action: &'static str, source: io::Error },
-    /// The server closed the connection, or it was given up after an earlier error. Open a new one.
+    /// The server closed the connection, or an earlier error broke it. Open a new one.
     #[error("{address}: the connection is closed ({unanswered} requests unanswered)")]
     Closed { address: String, unanswered: usize },
-    /// No answer came in time. The connection stays usable: a late answer is skipped.
+    /// The request timed out. The connection stays usable: a late response is discarded.
     #[error("{address}: no answer to {} within {after:?}", api.name())]
     TimedOut { address: String, api: Api, after: Duration },
     #[error("{address}: {source}")]
@@ -29,13 +29,13 @@ pub enum Error {
     Full { in_flight: usize, max: usize },
     #[error("topic {topic} has no partition {partition}")]
     NoPartition { topic: String, partition: u32 },
-    /// A topic of this name exists, but its id is not the one that the client began with.
+    /// The topic's id has changed since the client first saw it.
     #[error("topic {topic} was deleted and created again")]
     TopicReplaced { topic: String },
     #[error("{topic}-{partition} at offset {offset}: {what}")]
     Records { topic: String, partition: u32, offset: i64, what: String },
-    /// Records that this consumer has read are no longer in the log: a crash took them before they
-    /// were durable. To go on, call `seek_in_epoch(end, epoch)`.
+    /// A crash truncated records that this consumer had read before they were durable. To continue,
+    /// call `seek_in_epoch(end, epoch)`.
     #[error(
         "{topic}-{partition} was cut: what was read at offsets {end} to {} in leader epoch \
          {last_epoch} was lost in a crash, and other records get these offsets; go on at offset \
@@ -61,29 +61,29 @@ impl Error {
         Error::Io { address: address.to_owned(), action, source }
     }
 
-    /// True if the connection is lost, so that a new one is needed.
+    /// True if the connection is lost and must be replaced.
     pub fn is_disconnect(&self) -> bool {
         matches!(self, Error::Io { .. } | Error::Closed { .. } | Error::Protocol { .. })
             && !self.is_wrong_server()
     }
 
-    /// True if a connection has reached another server or shard than it was meant for.
+    /// True if a connection reached the wrong server or shard.
     pub(crate) fn is_wrong_server(&self) -> bool {
         matches!(self, Error::Io { source, .. } if WrongServer::is_cause_of(source))
     }
 
-    /// True if the client's metadata is out of date: another shard owns the partition, or its
-    /// handle has changed. Refresh the metadata, then ask again.
+    /// True if the metadata is stale: the partition has a new owner or handle. Refresh it, then
+    /// retry.
     pub fn is_moved(&self) -> bool {
         matches!(self, Error::Server(error) if error.is_moved())
     }
 
-    /// True if the same request may succeed later, perhaps over a new connection.
+    /// True if the error is retriable, perhaps on a new connection.
     pub fn may_pass(&self) -> bool {
         self.is_disconnect() || matches!(self, Error::Server(error) if error.may_pass())
     }
 
-    /// True if a new connection may help, with new metadata, so that it is worth a try.
+    /// True if a new connection and fresh metadata may help.
     pub(crate) fn asks_to_reconnect(&self) -> bool {
         self.may_pass() || self.is_moved()
     }
@@ -96,8 +96,8 @@ impl Error {
     }
 }
 
-/// A connection has reached another server or shard than it was meant for. This travels inside
-/// [`Error::Io`], because a new variant would break programs that match all of them.
+/// A connection reached the wrong server or shard. This is wrapped in [`Error::Io`], because a new
+/// variant would break exhaustive matches.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct WrongServer(pub(crate) String);
@@ -112,11 +112,11 @@ impl WrongServer {
     }
 }
 
-/// An error that the server sent: for a whole request, or for one partition of a fetch.
+/// An error from the server, for a whole request or for one partition of a fetch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServerError {
     pub api: Api,
-    /// The error number as received. A newer server may send one that this version has no name for.
+    /// The raw error code. A newer server may send one that this version does not know.
     pub number: i16,
     pub message: String,
     pub detail: Detail,
@@ -141,7 +141,7 @@ impl ServerError {
         matches!(self.code(), Some(ErrorCode::ShuttingDown | ErrorCode::Overloaded))
     }
 
-    /// True if nothing was done, and the same request may succeed over a new connection.
+    /// True if the request had no effect and may succeed on a new connection.
     pub(crate) fn asks_to_reconnect(&self) -> bool {
         self.may_pass() || self.is_moved()
     }

@@ -1,5 +1,4 @@
-//! Producer ids and sequence numbers. With them the server recognises a batch that is sent a second
-//! time, so that it is stored only once. [`super::sending`] keeps the batches and sends them again.
+//! Producer ids, epochs and sequence numbers, by which the server deduplicates resent batches.
 
 use std::time::{Duration, Instant};
 
@@ -11,12 +10,12 @@ use ringlog_wire::format::sequence::sequence_add;
 use ringlog_wire::protocol::error::Detail;
 use ringlog_wire::protocol::offsets::{InitProducerRequest, InitProducerResponse};
 
-/// The most batches that an idempotent producer may have unacked in a partition. The server
-/// remembers this many, so after a lost connection it can recognise each of them.
+/// Maximum unacked batches per partition for an idempotent producer. The server remembers this
+/// many, so it can deduplicate all of them after a lost connection.
 pub const IDEMPOTENT_IN_FLIGHT_MAX: usize = 64;
 
-/// A stored batch shows for this long that the server knows its producer. The server forgets silent
-/// producers after `--producer-expiration`, which clients are not told; any useful value is longer.
+/// For this long, an ack proves that the server knows the producer. Clients are not told
+/// `--producer-expiration`, but any useful value is longer.
 const CONFIRMED_FOR: Duration = Duration::from_secs(5);
 
 /// The sequence numbers of a batch: one for each record.
@@ -33,20 +32,20 @@ pub(crate) struct Identity {
     id: i64,
     epoch: i16,
     next: i32,
-    /// The time at which the newest batch was sent that the server is known to have.
+    /// Send time of the newest batch that the server is known to have.
     confirmed_at: Option<Instant>,
 }
 
 impl Identity {
-    /// Begins with a new id or a new epoch. Either starts at sequence number 0.
+    /// A new id or epoch starts at sequence number 0.
     pub(crate) fn new(got: InitProducerResponse) -> Identity {
         Identity { id: got.producer_id, epoch: got.epoch, next: 0, confirmed_at: None }
     }
 
-    /// True if the server knows this producer in the partition, so that it refuses a batch behind a
-    /// gap. From an unknown producer it takes any sequence number: with two batches in flight it
-    /// could refuse the first and store the second, and [`Self::is_in_log`] would then be true of
-    /// the first (KAFKA-15591).
+    /// True if the server knows this producer and so rejects a batch after a gap. An unknown
+    /// producer may start at any sequence number: of two batches in flight, the server could reject
+    /// the first and store the second, and [`Self::is_in_log`] would then hold for the first
+    /// (KAFKA-15591).
     pub(crate) fn is_confirmed(&self, now: Instant) -> bool {
         self.confirmed_at.is_some_and(|at| now.saturating_duration_since(at) < CONFIRMED_FOR)
     }
@@ -55,38 +54,38 @@ impl Identity {
         self.confirmed_at = sent_at;
     }
 
-    /// The request for the next epoch, which is needed after a batch was refused.
+    /// The request for an epoch bump, which must follow a rejected batch.
     pub(crate) fn renewal(&self) -> InitProducerRequest<'static> {
         InitProducerRequest { producer_id: self.id, epoch: self.epoch, ..new_id() }
     }
 
-    /// Writes the id, the epoch and the next sequence number into a finished batch.
+    /// Writes the id, epoch and next sequence number into a sealed batch.
     ///
     /// # Panics
-    /// If the bytes are shorter than a batch's header.
+    /// If `batch` is shorter than a batch header.
     pub(crate) fn stamp(&self, batch: &mut [u8]) {
         let stamped = batch::set_producer(batch, self.id, self.epoch, self.next);
         stamped.expect("a finished batch has a header");
     }
 
-    /// Sets the id, the epoch and the next sequence number of a batch that is not finished yet.
+    /// Sets the id, epoch and next sequence number of a batch before it is sealed.
     pub(crate) fn mark(&self, batch: &mut BatchBuilder) {
         batch.producer(self.id, self.epoch, self.next);
     }
 
-    /// Takes the sequence numbers of a batch that was stamped or marked.
+    /// Consumes the sequence numbers of a stamped or marked batch.
     pub(crate) fn take(&mut self, records: u32) -> Sequences {
         let first = self.next;
         self.next = sequence_add(first, records.cast_signed());
         Sequences { first, records }
     }
 
-    /// True if a batch that was refused as out of order is in the log already. That happens when it
-    /// was sent over an earlier connection, and the server no longer remembers its offset.
+    /// True if a batch rejected as out of order is a duplicate: it was stored over an earlier
+    /// connection, and the server no longer remembers its offset.
     pub(crate) fn is_in_log(&self, sequences: Sequences, error: &ServerError) -> bool {
         let Detail::Sequence { epoch, next } = error.detail else { return false };
-        // The distance from the batch's first sequence number to the next that the server expects,
-        // modulo 2^31. If earlier records are missing, it is negative and wraps to the upper half.
+        // Distance from the batch's first sequence number to the one that the server expects,
+        // modulo 2^31. After a gap it is negative and wraps into the upper half.
         let ahead = next.wrapping_sub(sequences.first) & i32::MAX;
         error.code() == Some(ErrorCode::OutOfOrderSequenceNumber)
             && epoch == self.epoch

@@ -1,9 +1,8 @@
-//! The protocol of one connection, without its socket: it turns requests into bytes to send, and
-//! received bytes into answers. It does no I/O and knows no time-outs.
+//! The sans-IO protocol state of one connection: it encodes requests and decodes responses.
 //!
-//! The server answers in request order, so a queue of the unanswered requests is enough to match
-//! them. A request whose caller gave up stays in the queue, and its answer is skipped when it
-//! comes. So the connection stays usable after a time-out.
+//! The server responds in request order, so a FIFO queue matches responses to requests. An
+//! abandoned request stays in the queue and its response is discarded, which keeps the connection
+//! usable after a timeout.
 //!
 //! ```
 //! use ringlog_client::raw::machine::Machine;
@@ -31,31 +30,31 @@ use ringlog_wire::protocol::produce;
 use ringlog_wire::protocol::{Api, Request, WireError};
 use ringlog_wire::types::{AckLevel, Handle};
 
-/// The least free space that is offered for a read, in bytes.
+/// Minimum buffer space offered for a read.
 const READ_BYTES: usize = 64 << 10;
 
 /// Identifies a request on its connection.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Ticket(u32);
 
-/// The header of an answer. Its body is in [`Machine::body`] until the next call that receives
-/// bytes or takes an answer.
+/// A response header. The body stays in [`Machine::body`] until the next call that receives bytes
+/// or takes a response.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Answer {
     pub ticket: Ticket,
     pub api: Api,
-    /// The error number as received. If it is not 0, the body describes the error.
+    /// The raw error code. If it is not 0, the body describes the error.
     pub error: i16,
 }
 
-/// The server broke the protocol. Close the connection: what follows in it cannot be read.
+/// A protocol violation by the server. The connection must be closed.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MachineError {
     #[error("{0}")]
     Frame(#[from] FrameError),
     #[error("the server sent a response that cannot be read: {0}")]
     Wire(#[from] WireError),
-    #[error("the server sent response {got}, which nobody asked for")]
+    #[error("the server sent response {got}, which matches no request")]
     Unasked { got: u32 },
     #[error("the server sent response {got}, but response {want} is due")]
     Order { got: u32, want: u32 },
@@ -63,7 +62,7 @@ pub enum MachineError {
     Api { got: u8, want: u8 },
 }
 
-/// Why a request was not queued. The connection is as it was before.
+/// The reason why a request was not queued. The connection is unaffected.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SendError {
     #[error("{in_flight} requests are unanswered; the limit is {max}")]
@@ -90,14 +89,13 @@ pub struct Machine {
     /// `input[start..end]` holds the received bytes that are still needed.
     start: usize,
     end: usize,
-    /// Length of the answer that was handed out last, in bytes. It lies at `start` and is released
-    /// when the next answer is asked for.
+    /// Length of the last returned response. It lies at `start` until the next one is requested.
     held: usize,
-    /// Bytes that the frame being received still lacks, by its length prefix.
+    /// Bytes missing from the current frame, according to its length prefix.
     missing: usize,
 }
 
-/// Shows only the lengths of the buffers, because they hold the token and records.
+/// Omits the buffer contents, which include the token and records.
 impl fmt::Debug for Machine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Machine")
@@ -125,7 +123,7 @@ impl Machine {
         }
     }
 
-    /// Applies the limits that the server named in its answer to hello.
+    /// Applies the limits from the server's Hello response.
     pub fn limit(&mut self, in_flight_max: usize, request_bytes_max: u32) {
         self.in_flight_max = self.in_flight_max.min(in_flight_max.max(1));
         self.request_bytes_max = request_bytes_max;
@@ -140,7 +138,7 @@ impl Machine {
         self.in_flight_max
     }
 
-    /// The most bytes of batches that fit into one produce request.
+    /// Maximum bytes of batches in one produce request.
     pub fn batches_bytes_max(&self) -> usize {
         (self.request_bytes_max as usize).saturating_sub(produce::BATCHES_AT - frame::PREFIX)
     }
@@ -159,8 +157,8 @@ impl Machine {
         Ok(self.admit(ticket, R::API))
     }
 
-    /// Appends the head of a produce request to the output. The caller must send the batches right
-    /// after the output; this saves a copy.
+    /// Appends the header of a produce request to the output. The caller must send the batches
+    /// right after it, which saves a copy.
     pub fn produce(
         &mut self,
         handle: Handle,
@@ -192,14 +190,14 @@ impl Machine {
         ticket
     }
 
-    /// Gives up on a request. Its answer will be skipped when it comes.
+    /// Abandons a request: its response will be discarded.
     pub fn abandon(&mut self, ticket: Ticket) {
         if let Some(entry) = self.unanswered.iter_mut().find(|entry| entry.ticket == ticket) {
             entry.abandoned = true;
         }
     }
 
-    /// The kind of request that a ticket stands for; `None` once it is answered.
+    /// The API of an unanswered request; `None` once it is answered.
     pub fn api_of(&self, ticket: Ticket) -> Option<Api> {
         self.unanswered.iter().find(|entry| entry.ticket == ticket).map(|entry| entry.api)
     }
@@ -209,12 +207,12 @@ impl Machine {
         self.unanswered.iter().filter(|entry| !entry.abandoned).count()
     }
 
-    /// The bytes that wait to be sent. Report with [`Self::sent`] how many were.
+    /// The bytes waiting to be sent. Report progress with [`Self::sent`].
     pub fn output(&self) -> &[u8] {
         self.output.get(self.output_sent..).unwrap_or_default()
     }
 
-    /// Removes the first `len` bytes of the output: they were sent.
+    /// Removes `len` sent bytes from the output.
     pub fn sent(&mut self, len: usize) {
         self.output_sent += len;
         assert!(self.output_sent <= self.output.len(), "more sent than there was");
@@ -224,10 +222,10 @@ impl Machine {
         }
     }
 
-    /// Free space to receive into. Report with [`Self::received`] how much of it was used.
+    /// Buffer space to receive into. Report the bytes read with [`Self::received`].
     ///
-    /// The buffer at most doubles each time, as bytes arrive. It never trusts a length prefix,
-    /// which could claim gigabytes.
+    /// The buffer at most doubles per call. It is never sized by a length prefix, which could claim
+    /// gigabytes.
     pub fn room_to_receive(&mut self) -> &mut [u8] {
         if self.start == self.end {
             (self.start, self.end) = (0, 0);
@@ -243,14 +241,14 @@ impl Machine {
         self.input.get_mut(self.end..).unwrap_or_default()
     }
 
-    /// Takes the first `len` bytes of [`Self::room_to_receive`] as received.
+    /// Marks the first `len` bytes of [`Self::room_to_receive`] as received.
     pub fn received(&mut self, len: usize) {
         self.end += len;
         assert!(self.end <= self.input.len(), "more received than there was room");
         self.missing = self.missing.saturating_sub(len);
     }
 
-    /// Copies received bytes in. This is for transports that receive into buffers of their own.
+    /// Copies in received bytes, for transports with their own receive buffers.
     pub fn feed(&mut self, mut bytes: &[u8]) {
         while !bytes.is_empty() {
             let room = self.room_to_receive();
@@ -264,8 +262,8 @@ impl Machine {
         }
     }
 
-    /// The next complete answer, in request order; `None` if more bytes are needed. The body of the
-    /// answer before it is released. After an error nothing more can be read from this connection.
+    /// Returns the next complete response in request order, or `None` if more bytes are needed.
+    /// Releases the previous body. An error is fatal for the connection.
     pub fn next_answer(&mut self) -> Result<Option<Answer>, MachineError> {
         loop {
             self.start += std::mem::take(&mut self.held);
@@ -301,7 +299,7 @@ impl Machine {
         Ok(due)
     }
 
-    /// The body of the last answer.
+    /// The body of the last response.
     pub fn body(&self) -> &[u8] {
         self.input.get(self.start + BODY_AT..self.start + self.held).unwrap_or_default()
     }

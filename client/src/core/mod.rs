@@ -1,9 +1,9 @@
-//! The decisions of a client, without a socket, a clock or a thread. The modules `raw`, `produce`
-//! and `consume` carry them out, each in its own way.
+//! The sans-IO core of the client: no sockets, clocks or threads. `raw`, `produce` and `consume`
+//! drive it.
 //!
-//! [`machine`] is the protocol of one connection. [`sending`] is the sending side of a topic, with
-//! all its connections; read it first. [`reading`] is a place in a partition from
-//! which a consumer goes on, and [`transactions`] says which records it has to leave out.
+//! [`machine`] is the protocol state of one connection. [`sending`] is the producer's state
+//! machine; read it first. [`reading`] is a consumer's position in a partition, and
+//! [`transactions`] filters aborted records.
 
 pub mod ack;
 pub mod batches;

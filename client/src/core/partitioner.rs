@@ -1,7 +1,6 @@
-//! Chooses a record's partition by its key, as Kafka's own producers do.
+//! Kafka's default partitioner for keyed records.
 //!
-//! Programs that use both servers, or join topics by key, need a key to be in the same partition
-//! number everywhere. Records without a key may go to any partition: the producer chooses.
+//! Programs that use both servers, or join topics by key, need the same mapping everywhere.
 
 /// The partition for a key. `partitions` is the number of all the topic's partitions, offline ones
 /// included, so that a key keeps its partition while a disk is away. An empty key counts as a key.
@@ -24,7 +23,7 @@ pub fn murmur2(bytes: &[u8]) -> i32 {
     const SEED: u32 = 0x9747_b28c;
     const MULTIPLIER: u32 = 0x5bd1_e995;
     const SHIFT: u32 = 24;
-    // Java has the length as a 32-bit int. No key is longer than that.
+    // Java hashes the length as a 32-bit int, which fits any key.
     let mut hash = SEED ^ bytes.len() as u32;
     let (words, rest) = bytes.as_chunks::<4>();
     for word in words {

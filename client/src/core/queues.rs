@@ -1,5 +1,4 @@
-//! The state that [`Sending`](super::sending::Sending) keeps for each batch, each partition and
-//! each connection.
+//! The per-batch, per-partition and per-connection state of the producer's state machine.
 
 use std::collections::VecDeque;
 use std::time::Instant;
@@ -10,31 +9,30 @@ use super::identity::{Identity, Sequences};
 use ringlog_wire::protocol::metadata::PartitionMeta;
 use ringlog_wire::types::{Handle, ShardId};
 
-/// A batch that waits for its ack.
 pub(super) struct Unacked {
     /// Index of its partition in `Sending::parts`.
     pub(super) part: usize,
     pub(super) sent: Sent,
-    /// The batch itself, in case it has to be sent again. Empty without idempotence.
+    /// The encoded batch, kept for resending. Empty if the driver sent it directly.
     pub(super) bytes: Vec<u8>,
     pub(super) sequences: Option<Sequences>,
     pub(super) was_repeated: bool,
-    /// The time at which the batch was last sent; `None` before that.
+    /// Time of the last send; `None` before the first.
     pub(super) sent_at: Option<Instant>,
 }
 
-/// A request other than a batch, for the partition with this index.
+/// A flush or epoch bump for the partition with this index.
 #[derive(Copy, Clone)]
 pub(super) enum Errand {
     Flush(usize),
     Renew(usize),
 }
 
-/// The requests that a connection to one shard has to send, and those that wait for answers.
+/// The queued and unanswered requests for one shard.
 pub(super) struct Lane {
     pub(super) shard: ShardId,
     pub(super) batches: VecDeque<Unacked>,
-    /// The first `batches_sent` of `batches` were sent over the present connection.
+    /// This many `batches`, from the front, were sent on the current connection.
     pub(super) batches_sent: usize,
     pub(super) errands: VecDeque<Errand>,
     pub(super) errands_sent: usize,
@@ -55,19 +53,18 @@ pub(super) struct Part {
     pub(super) identity: Option<Identity>,
     /// Number of this partition's batches in `Lane::batches`.
     pub(super) unacked: usize,
-    /// Number of these batches that were sent over the present connection.
+    /// Number of those batches that were sent on the current connection.
     pub(super) in_flight: usize,
-    /// Batches that are in the log, but whose ack level is not known yet: the next ack of this
-    /// partition tells it. Refused batches after them wait here too, with their error, so that acks
-    /// come in the order of sending.
+    /// Duplicates that are in the log at an unknown ack level, which the partition's next ack
+    /// reveals. Rejected batches behind them wait here too, to keep acks in order.
     pub(super) held: Vec<(Unacked, Option<ServerError>)>,
-    /// Batches that were refused only because of one before them. They wait for a new epoch.
+    /// Batches rejected only because of an earlier gap. They wait for a new epoch.
     pub(super) again: VecDeque<Unacked>,
-    /// A batch was refused. Before the next one is sent, a new epoch must be requested.
+    /// A batch was rejected, so the next one needs a new epoch.
     pub(super) is_broken_off: bool,
-    /// A request for a flush or a new epoch is unanswered.
+    /// A flush or epoch bump is outstanding.
     pub(super) on_errand: bool,
-    /// Attempts to reconnect since the last ack.
+    /// Reconnect attempts since the last ack.
     pub(super) attempts: u32,
     pub(super) batches: u64,
     pub(super) records: u64,
@@ -92,17 +89,17 @@ impl Part {
         }
     }
 
-    /// True if this partition waits for any answer, so that a lost connection matters to it.
+    /// True if the partition awaits any response, so that a lost connection affects it.
     pub(super) fn waits(&self) -> bool {
         self.unacked > 0 || self.on_errand || !self.held.is_empty() || !self.again.is_empty()
     }
 
-    /// True if a batch may be sent before the one ahead of it is answered.
+    /// True if more than one batch may be in flight.
     pub(super) fn may_pipeline(&self, now: Instant) -> bool {
         self.identity.is_none_or(|identity| identity.is_confirmed(now))
     }
 
-    /// Notes that the server has this batch, and so knows the producer.
+    /// Notes that the server has stored this batch and therefore knows the producer.
     pub(super) fn confirm(&mut self, batch: &Unacked) {
         if let Some(identity) = &mut self.identity {
             identity.set_confirmed_at(batch.sent_at);

@@ -1,6 +1,5 @@
-//! A place in a partition's log from which a consumer reads on. [`Place`] takes the parts of fetch
-//! responses, hands out their records, and moves behind them. It finds records that were cut from
-//! the log, damaged batches, and answers that make no sense.
+//! A consumer's position in a partition. [`Place`] decodes fetch responses and advances past their
+//! records. It detects log truncation, corrupt batches and inconsistent responses.
 
 use super::batches::{Decoder, Expansion, Walked};
 use super::error::{Error, ServerError};
@@ -15,7 +14,7 @@ use ringlog_wire::protocol::fetch::{Isolation, PartData, PartHead};
 use ringlog_wire::protocol::hello::features::ABORTED_TRANSACTIONS;
 use ringlog_wire::types::Offset;
 
-/// The most empty answers in a row that are accepted although the log has more records.
+/// Maximum consecutive empty responses while the log has more records.
 const NOTHING_MAX: u32 = 10;
 
 /// The result of a poll.
@@ -24,27 +23,25 @@ pub struct Polled {
     pub records: u64,
     /// Bytes of the batches that were read, as stored (compressed).
     pub bytes: u64,
-    /// The offset at which the next poll goes on.
+    /// The offset at which the next poll continues.
     pub position: i64,
-    /// Consumers can read up to this offset, not including it.
+    /// The end of the readable log, exclusive.
     pub high_watermark: i64,
     pub log_start: i64,
-    /// Damaged offsets that were skipped: the first, and the first one after them.
+    /// The half-open range of corrupt offsets that were skipped.
     pub skipped: Option<(i64, i64)>,
 }
 
 impl Polled {
-    /// True if all records that were readable when the server answered have been handed out.
+    /// True if the consumer has reached the high watermark of the last response.
     pub fn at_end(&self) -> bool {
         self.position >= self.high_watermark
     }
 }
 
-/// The rules by which a consumer reads.
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct ReadingRules {
     pub(crate) isolation: Isolation,
-    /// If true, damaged batches are skipped.
     pub(crate) skip_damage: bool,
     pub(crate) expansion: Expansion,
 }
@@ -53,13 +50,13 @@ pub(crate) struct Place {
     topic: String,
     partition: u32,
     position: i64,
-    /// Leader epoch of the last batch that was read; -1 if unknown. It is sent with each fetch. If
-    /// a crash has cut that batch from the log, the server sees it by the epoch and says so.
+    /// Leader epoch of the last batch read; -1 if unknown. Each fetch carries it, so that the
+    /// server can detect truncation.
     epoch: i32,
     rules: ReadingRules,
-    /// The known transactions. It has no use for a reader of all records.
+    /// Used only with `ReadCommitted`.
     transactions: Transactions,
-    /// Number of empty answers in a row although the log has more records.
+    /// Consecutive empty responses while the log has more records.
     nothing_in_turn: u32,
 }
 
@@ -92,13 +89,13 @@ impl Place {
         self.epoch
     }
 
-    /// Goes on at `offset`. `epoch` is the leader epoch of the batch before it, or -1.
+    /// `epoch` is the leader epoch of the batch before `offset`, or -1.
     pub(crate) fn seek(&mut self, offset: i64, epoch: i32) {
         (self.position, self.epoch) = (offset, epoch);
         self.transactions = Transactions::from(offset);
     }
 
-    /// Reads the headers of the batches that came, to know where the next fetch begins.
+    /// Scans the batch headers to find where the next fetch starts.
     pub(crate) fn look_ahead(&mut self, part: &PartData<'_>) -> Result<Walked, Error> {
         let end = part.head.high_watermark;
         let walked = Decoder::walk(part.bytes, end).map_err(|what| self.bad(&what))?;
@@ -120,9 +117,9 @@ impl Place {
         Ok(walked)
     }
 
-    /// Says whether the records that came can be handed out. If not, the server has to list aborted
-    /// transactions first (see [`Self::missing_from`]), and the records have to be fetched again.
-    /// `server` has the server's name and its features, as hello told them.
+    /// True if the fetched records can be delivered. Otherwise the aborted transactions must be
+    /// listed (see [`Self::missing_from`]) and the records refetched. `server` is the name and
+    /// feature set from Hello.
     pub(crate) fn is_settled(
         &mut self,
         part: &PartData<'_>,
@@ -140,12 +137,12 @@ impl Place {
         }
     }
 
-    /// The offset from which the server has to list aborted transactions. `None` if it need not.
+    /// The offset from which aborted transactions must be listed, if any.
     pub(crate) fn missing_from(&self) -> Option<Offset> {
         self.transactions.missing_from()
     }
 
-    /// Takes the server's list of aborted transactions.
+    /// Adds the server's list of aborted transactions.
     pub(crate) fn learn(&mut self, answer: &AbortedResponse) -> Result<(), Error> {
         if self.transactions.learn(answer, self.position) {
             return Ok(());
@@ -154,8 +151,8 @@ impl Place {
         Err(self.bad(&format!("the server's list of aborted transactions ends at offset {end}")))
     }
 
-    /// Calls `visit` for each record, with the leader epoch of its batch, and moves behind them.
-    /// `part` keeps the batches that the rules leave for another call.
+    /// Calls `visit` with each record and its leader epoch, and advances the position. Batches that
+    /// the rules defer remain in `part`.
     pub(crate) fn hand_out(
         &mut self,
         decoder: &mut Decoder,
@@ -178,8 +175,8 @@ impl Place {
                 let skipped = self.skip(next, &part.head);
                 Ok(Polled { records: done.records, bytes: done.bytes, ..skipped })
             }
-            // Records before the fault are returned first. The next fetch begins at the fault, and
-            // the server's answer to it names the file, the bytes, and where to go on.
+            // Deliver the records before the fault first. The next fetch starts at the fault, and
+            // the server's error then names the file, the bytes and the next valid offset.
             None if fault.next.is_none() && self.position > asked => Ok(polled),
             None => Err(self.bad(&fault.what)),
         }
@@ -196,16 +193,14 @@ impl Place {
         }
     }
 
-    /// Goes on after damaged batches. A new leader epoch may have begun in them, so the epoch
-    /// counts as unknown.
+    /// Skips corrupt batches. They may contain a leader epoch change, so the epoch becomes unknown.
     fn skip(&mut self, next: i64, head: &PartHead) -> Polled {
         let from = self.position;
         self.seek(next, -1);
         Polled { skipped: Some((from, next)), ..self.nothing(head) }
     }
 
-    /// Takes a part with an error. The result is no error only if the records are damaged, and are
-    /// to be skipped.
+    /// Handles a partition's fetch error. Succeeds only for corruption that is to be skipped.
     pub(crate) fn refused(&mut self, part: &PartData<'_>) -> Result<Polled, Error> {
         let head = &part.head;
         let error = ServerError::read(Api::Fetch, head.error, part.bytes)?;
@@ -231,7 +226,7 @@ impl Place {
         }
     }
 
-    /// An error about the records at this place.
+    /// An error about the records at this position.
     pub(crate) fn bad(&self, what: &str) -> Error {
         Error::Records {
             topic: self.topic.clone(),
@@ -247,7 +242,7 @@ pub(crate) fn can_list(features: u64) -> bool {
     features & ABORTED_TRANSACTIONS != 0
 }
 
-/// The error of a server that is too old to list aborted transactions.
+/// The error for a server that is too old to list aborted transactions.
 fn cannot_tell(server: &str) -> Error {
     let message = format!(
         "{server} cannot tell which of these records were aborted; update the server, or read \
@@ -260,9 +255,9 @@ fn cannot_tell(server: &str) -> Error {
 fn told_late(late: &Unlisted) -> String {
     let Unlisted { producer_id, first, last } = late;
     format!(
-        "records of producer {producer_id} from offset {first} on were handed out, but the marker \
+        "records of producer {producer_id} from offset {first} on were delivered, but the marker \
          at offset {last} says that they were aborted. The server has lost a list of aborted \
-         transactions: to make it anew, stop the server and run `ringlog index-rebuild --all` on \
+         transactions: to rebuild it, stop the server and run `ringlog index-rebuild --all` on \
          the partition's directory"
     )
 }

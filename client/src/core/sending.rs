@@ -1,14 +1,13 @@
-//! The sending side of a topic: [`Sending`] takes finished batches and the server's answers, and
-//! says what each connection has to send next. It decides what happens after a lost connection,
-//! after a refused batch, and when a partition has moved to another shard.
+//! The producer's state machine. [`Sending`] takes sealed batches and responses, and decides what
+//! each connection sends next, including after a lost connection, a rejected batch, or a
+//! partition's move to another shard.
 //!
-//! A driver has the connections, one to each shard that owns some of the partitions. It repeats
-//! these steps: [`Sending::push`] a batch, send what [`Sending::next`] returns, and pass the
-//! answers to [`Sending::batch_answered`] and [`Sending::errand_answered`]. When a connection is
-//! lost, it calls [`Sending::lost`], connects again, and calls [`Sending::moved`].
+//! A driver owns one connection per shard. It calls [`Sending::push`], sends what [`Sending::next`]
+//! returns, and passes responses to [`Sending::batch_answered`] and [`Sending::errand_answered`].
+//! When a connection is lost, it calls [`Sending::lost`], reconnects, and calls [`Sending::moved`].
 //!
-//! An idempotent producer has only one batch of a partition in flight until the server has
-//! confirmed its identity there: see [`Identity::is_confirmed`].
+//! An idempotent producer keeps only one batch per partition in flight until the server has
+//! confirmed its producer id there: see [`Identity::is_confirmed`].
 
 use std::collections::VecDeque;
 use std::time::Instant;
@@ -24,13 +23,13 @@ use ringlog_wire::protocol::offsets::{FlushRequest, InitProducerRequest, InitPro
 use ringlog_wire::protocol::produce::ProduceResponse;
 use ringlog_wire::types::{AckLevel, Handle, Offset, ShardId};
 
-/// After a refused batch, the server also refuses all batches of the partition that were sent
-/// behind it. This says what becomes of those.
+/// Policy for the batches in flight behind a rejected one, which the server rejects as out of
+/// order.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum AfterRefusal {
-    /// They count as refused, too.
+    /// Report them as rejected too.
     Report,
-    /// They are sent again, under a new epoch.
+    /// Resend them under a new producer epoch.
     SendAgain,
 }
 
@@ -41,30 +40,29 @@ pub enum Next<'a> {
     Renew(InitProducerRequest<'static>),
 }
 
-/// A batch that was stored or refused.
+/// A batch that was acked or rejected.
 pub struct Done {
     pub sent: Sent,
     pub result: Result<Met, ServerError>,
-    /// The batch was also sent over an earlier connection. So it may be in the log although it was
-    /// refused now.
+    /// The batch was also sent on an earlier connection, so it may be in the log despite an error.
     pub was_repeated: bool,
 }
 
 pub struct Sending {
     after_refusal: AfterRefusal,
-    /// The identity with which each partition begins.
+    /// The initial producer state of each partition.
     first_identity: Option<Identity>,
     /// The partitions, in index order.
     parts: Vec<Part>,
     lanes: Vec<Lane>,
     done: VecDeque<Done>,
-    /// Buffers of acked batches, for the next ones.
+    /// Recycled buffers of acked batches.
     spare: Vec<Vec<u8>>,
 }
 
 impl Sending {
-    /// Begins to send to these partitions, which are in index order. Without an identity, batches
-    /// are not sent again. `room` is the number of unacked batches that a connection usually has.
+    /// `owners` must be in index order. Without an `identity`, batches must not be resent. `room`
+    /// is the expected number of unacked batches per connection.
     pub fn new(
         owners: &[PartitionMeta],
         identity: Option<Identity>,
@@ -77,14 +75,14 @@ impl Sending {
                 lanes.push(Lane::new(owner.shard, room));
             }
         }
-        // Two more than can be in flight: a call that sends two batches may first collect an ack
-        // for each, and then those of all that are in flight.
+        // A call that sends two batches may collect an ack for each before it collects those in
+        // flight, hence two extra slots.
         let done = VecDeque::with_capacity(room * lanes.len() + 2);
         let parts = owners.iter().map(|owner| Part::new(owner, identity)).collect();
         Sending { after_refusal, first_identity: identity, parts, lanes, done, spare: Vec::new() }
     }
 
-    /// Begins to send to one more partition, whose number is above all others.
+    /// Adds a partition whose number is above all others.
     pub fn add_partition(&mut self, owner: &PartitionMeta) {
         self.parts.push(Part::new(owner, self.first_identity));
         self.add_lane(owner.shard);
@@ -96,7 +94,7 @@ impl Sending {
         }
     }
 
-    /// Finds a partition by its number. The other functions take the index that this returns.
+    /// Maps a partition number to the index that the other methods take.
     pub fn position(&self, partition: u32) -> Option<usize> {
         self.parts.binary_search_by_key(&partition, |part| part.index).ok()
     }
@@ -130,21 +128,20 @@ impl Sending {
         lane.expect("each partition's shard has a lane")
     }
 
-    /// True if a shard owes no answer, and nothing waits to be sent to it.
+    /// True if a shard has no queued or unanswered requests.
     pub fn is_idle(&self, shard: ShardId) -> bool {
         let lane = self.lane(shard);
         lane.batches.is_empty() && lane.errands.is_empty()
     }
 
-    /// Number of requests to a shard that are unanswered or wait to be sent.
+    /// Number of queued and unanswered requests for a shard.
     pub fn load(&self, shard: ShardId) -> usize {
         let lane = self.lane(shard);
         lane.batches.len() + lane.errands.len()
     }
 
-    /// True if a batch may be pushed for a partition that may have `unacked_max` of them unacked.
-    /// After a refused batch this asks for the new epoch that is needed first, and returns false
-    /// until it has come.
+    /// True if the partition may take another batch under the limit `unacked_max`. After a
+    /// rejection, this requests a new producer epoch and returns false until it arrives.
     pub fn has_room(&mut self, part: usize, unacked_max: usize, now: Instant) -> bool {
         let known = &self.parts[part];
         if known.is_broken_off && !known.waits() {
@@ -155,33 +152,32 @@ impl Sending {
         !known.is_broken_off && known.unacked < unacked_max
     }
 
-    /// A buffer for a batch, from one that was acked if possible.
+    /// A buffer for a batch, recycled if possible.
     pub fn spare(&mut self) -> Vec<u8> {
         self.spare.pop().unwrap_or_default()
     }
 
-    /// Writes the producer's id and the next sequence number into a finished batch.
+    /// Writes the producer id, epoch and next sequence number into a sealed batch.
     pub fn stamp(&self, part: usize, batch: &mut [u8]) {
         if let Some(identity) = &self.parts[part].identity {
             identity.stamp(batch);
         }
     }
 
-    /// Like [`Self::stamp`], for a batch that is not finished. This saves a second checksum.
+    /// Like [`Self::stamp`], before the batch is sealed. This saves a second CRC pass.
     pub fn mark(&self, part: usize, batch: &mut BatchBuilder) {
         if let Some(identity) = &self.parts[part].identity {
             identity.mark(batch);
         }
     }
 
-    /// Takes a batch that was stamped or marked. It is kept until its ack.
+    /// Queues a stamped or marked batch, and keeps it until its ack.
     pub fn push(&mut self, part: usize, bytes: Vec<u8>, records: u32) -> Sent {
         let len = bytes.len();
         self.add(part, bytes, len, records)
     }
 
-    /// Counts a batch that the driver has sent by itself. It is not kept, so it can't be sent
-    /// again.
+    /// Counts a batch that the driver has already sent. Its bytes are not kept for resending.
     pub fn push_sent(&mut self, part: usize, len: usize, records: u32) {
         self.add(part, Vec::new(), len, records);
         self.parts[part].in_flight += 1;
@@ -200,7 +196,7 @@ impl Sending {
         sent
     }
 
-    /// The next request to send to a shard. Call [`Self::sent`] once it is on its way.
+    /// The next request for a shard. Call [`Self::sent`] once it is submitted.
     pub fn next(&self, shard: ShardId, now: Instant) -> Option<Next<'_>> {
         let lane = self.lane(shard);
         match lane.errands.get(lane.errands_sent) {
@@ -220,7 +216,7 @@ impl Sending {
         }
     }
 
-    /// Notes that the request which [`Self::next`] returned is on its way.
+    /// Marks the request from [`Self::next`] as in flight.
     pub fn sent(&mut self, shard: ShardId, now: Instant) {
         let lane = self.lane_mut(shard);
         if lane.errands_sent < lane.errands.len() {
@@ -241,8 +237,8 @@ impl Sending {
         last.map_or(&[], |batch| &batch.bytes)
     }
 
-    /// Takes the answer to the oldest unanswered batch of a shard. It returns an error if the batch
-    /// has to be sent again over a new connection.
+    /// Handles the response to a shard's oldest batch in flight. Returns an error if the batch must
+    /// be resent on a new connection.
     pub fn batch_answered(
         &mut self,
         shard: ShardId,
@@ -256,7 +252,7 @@ impl Sending {
         {
             return Err(error.clone());
         }
-        // Answers come in request order.
+        // Responses arrive in request order.
         let Some(batch) = lane.batches.pop_front() else { return Ok(()) };
         lane.batches_sent -= 1;
         let at = batch.part;
@@ -288,7 +284,7 @@ impl Sending {
             return part.held.push((batch, None));
         }
         part.is_broken_off = true;
-        // The first batch of an epoch has none before it, so the fault is its own.
+        // The first batch of an epoch has no predecessor, so its rejection is not caused by a gap.
         let is_gap = error.code() == Some(ErrorCode::OutOfOrderSequenceNumber)
             && sequences.first != 0
             || !part.again.is_empty();
@@ -301,8 +297,8 @@ impl Sending {
         }
     }
 
-    /// Makes a partition's unsent batches wait for the new epoch, if one before them does. Under
-    /// the old epoch a server that does not know the producer could store them, out of order.
+    /// Holds back a partition's unsent batches if an earlier one awaits a new epoch. Under the old
+    /// epoch, a server that does not know the producer could store them out of order.
     fn withdraw_behind_gap(&mut self, at: usize) {
         let part = &self.parts[at];
         if part.again.is_empty() || part.in_flight > 0 {
@@ -316,10 +312,10 @@ impl Sending {
         self.parts[at].unacked = 0;
     }
 
-    /// Asks for what a partition needs to go on, once all its batches are answered.
+    /// Queues the flush or epoch bump that a partition needs once none of its batches is in flight.
     ///
-    /// Batches whose ack level is not known need a flush: after it they are durable. While a later
-    /// batch is on the way, its ack will tell their level.
+    /// Duplicates have an unknown ack level. A later batch's ack would reveal it; without one, a
+    /// flush makes them durable.
     fn settle(&mut self, part: usize) {
         let known = &self.parts[part];
         if known.unacked > 0 || known.on_errand {
@@ -339,8 +335,8 @@ impl Sending {
         self.lane_mut(shard).errands.push_back(errand);
     }
 
-    /// Takes the answer to the oldest unanswered request of a shard that was not a batch: a new
-    /// epoch, or `None` after a flush. It returns the error if there is one.
+    /// Handles the response to a shard's oldest control request: a new epoch, or `None` for a
+    /// flush. Passes an error through.
     pub fn errand_answered(
         &mut self,
         shard: ShardId,
@@ -351,7 +347,7 @@ impl Sending {
             return Ok(());
         };
         lane.errands_sent -= 1;
-        // After such an error the request is still needed, and may be sent again.
+        // After a retriable error the request is still outstanding.
         self.parts[at].on_errand = answer.as_ref().is_err_and(ServerError::asks_to_reconnect);
         match answer? {
             Some(epoch) => self.renewed(at, epoch),
@@ -369,7 +365,7 @@ impl Sending {
         Ok(())
     }
 
-    /// Begins a new epoch, and sends the batches that have waited for it.
+    /// Starts a new epoch and requeues the batches that waited for it.
     fn renewed(&mut self, at: usize, epoch: InitProducerResponse) {
         let part = &mut self.parts[at];
         let mut identity = Identity::new(epoch);
@@ -386,8 +382,8 @@ impl Sending {
         self.lane_mut(shard).batches.append(&mut again);
     }
 
-    /// Acks the held batches of a partition with the level that a later batch has met. They are
-    /// before it in the log, so they have met that level too.
+    /// Acks a partition's held batches at the level of a later batch. They precede it in the log,
+    /// so they have reached that level too.
     fn release(&mut self, part: usize, later: &ProduceResponse) {
         let mut held = std::mem::take(&mut self.parts[part].held);
         for (batch, refused) in held.drain(..) {
@@ -405,24 +401,23 @@ impl Sending {
         }
     }
 
-    /// Number of batches that [`Self::take_done`] will give.
+    /// Number of batches that [`Self::take_done`] will return.
     pub fn done(&self) -> usize {
         self.done.len()
     }
 
-    /// Takes the batches that were stored or refused. Those of one partition come in the order of
-    /// sending.
+    /// Drains the completed batches, in send order within each partition.
     pub fn take_done(&mut self) -> impl Iterator<Item = Done> + '_ {
         self.done.drain(..)
     }
 
-    /// Takes the next of these batches.
+    /// Takes the next completed batch.
     pub fn next_done(&mut self) -> Option<Done> {
         self.done.pop_front()
     }
 
-    /// Counts an attempt to reconnect to a shard. Returns the number of attempts since the last
-    /// ack, or `None` if no partition waits for that shard.
+    /// Counts a reconnect attempt. Returns the attempts since the last ack, or `None` if no
+    /// partition is waiting for the shard.
     pub fn count_attempt(&mut self, shard: ShardId) -> Option<u32> {
         let waiting = self.parts.iter_mut().filter(|part| part.shard == shard && part.waits());
         waiting.fold(None, |most, part| {
@@ -431,7 +426,7 @@ impl Sending {
         })
     }
 
-    /// Notes that the connection to a shard is lost: everything unanswered has to be sent again.
+    /// Handles a lost connection: all unanswered requests must be resent.
     pub fn lost(&mut self, shard: ShardId) {
         let lane = self.lane_mut(shard);
         lane.batches.iter_mut().take(lane.batches_sent).for_each(|batch| batch.was_repeated = true);
@@ -456,9 +451,8 @@ impl Sending {
         }
     }
 
-    /// Moves the partitions of a shard, with their batches, to the shards that own them now. Call
-    /// it after [`Self::lost`], also if they are still where they were: their handles may have
-    /// changed.
+    /// Moves a shard's partitions and their batches to their current owners. Always call this after
+    /// [`Self::lost`]: handles may change even if owners do not.
     pub fn moved(&mut self, shard: ShardId, owners: &[PartitionMeta]) {
         let batches = std::mem::take(&mut self.lane_mut(shard).batches);
         let mut moved = Vec::with_capacity(owners.len());
@@ -478,9 +472,9 @@ impl Sending {
         moved.into_iter().for_each(|at| self.settle(at));
     }
 
-    /// Gives up on all batches, for example because no server answers. Returns them in the order of
-    /// sending within each partition, and for each whether it may be in the log. The next batch of
-    /// each partition begins a new epoch. All connections must be replaced.
+    /// Abandons all batches. Returns them in send order within each partition, with a flag for
+    /// those that may be in the log. Each partition's next batch starts a new epoch. All
+    /// connections must be replaced.
     pub fn give_up(&mut self) -> Vec<(Sent, bool)> {
         let shards: Vec<ShardId> = self.shards().collect();
         shards.into_iter().for_each(|shard| self.lost(shard));
@@ -496,7 +490,7 @@ impl Sending {
         given_up
     }
 
-    /// Batches without an ack, in the order of sending within each partition.
+    /// The unacked batches, in send order within each partition.
     pub fn unacked(&self) -> impl Iterator<Item = &Sent> {
         let held = self.parts.iter().flat_map(|part| &part.held).map(|(batch, _)| batch);
         let sent = self.lanes.iter().flat_map(|lane| &lane.batches);
@@ -504,7 +498,7 @@ impl Sending {
         held.chain(again).chain(sent).map(|batch| &batch.sent)
     }
 
-    /// Records that were pushed for all partitions, acked or not.
+    /// Number of records pushed, acked or not.
     pub fn records(&self) -> u64 {
         self.parts.iter().map(|part| part.records).sum()
     }

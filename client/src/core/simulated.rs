@@ -1,6 +1,5 @@
-//! [`Sending`] against a simulated server that refuses batches, forgets producers, loses
-//! connections and restarts. The result that it tells for each batch must be true, in whatever
-//! order these happen.
+//! Tests [`Sending`] against a simulated server that rejects batches, expires producers, drops
+//! connections and restarts. Every reported result must be true, in any interleaving.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
@@ -99,7 +98,7 @@ impl Log {
     }
 }
 
-/// The server refuses these batches for a reason of their own.
+/// The server rejects these batches regardless of their sequence numbers.
 fn is_bad(number: u64) -> bool {
     number % 17 == 3
 }
@@ -124,8 +123,7 @@ struct World {
     generation: u32,
     next: u64,
     now: Instant,
-    /// The result that was told for each batch: its offset if it is known, or whether it may be in
-    /// the log.
+    /// The reported result of each batch: its offset if known, or whether it may be in the log.
     told: BTreeMap<u64, Result<Option<i64>, bool>>,
     /// The numbers of the pushed batches of each partition, by their number in [`Sending`].
     pushed: Vec<Vec<u64>>,
@@ -173,7 +171,7 @@ impl World {
         self.asked.push_back(asked);
     }
 
-    /// The server carries out its next request.
+    /// The server executes its next request.
     fn serve(&mut self) {
         let answer = match self.asked.pop_front() {
             None => return,
@@ -219,7 +217,7 @@ impl World {
         assert!(self.told.insert(number, said).is_none(), "batch {number} was told twice");
     }
 
-    /// The connection breaks. The server may still carry out some requests that it has received.
+    /// The connection breaks. The server may still execute requests that it has received.
     fn cut(&mut self, dice: &mut Dice, restarts: bool) {
         for _ in 0..dice.below(4) {
             self.serve();

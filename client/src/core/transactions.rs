@@ -1,7 +1,7 @@
-//! Tells a reader of committed records which batches to leave out: those of aborted transactions.
+//! Filters aborted transactions for a `ReadCommitted` consumer.
 //!
-//! The server lists aborted transactions when it is asked. The reader asks only once a fetch has
-//! brought transactional batches, and keeps the answer while it reads on.
+//! The consumer requests the list of aborted transactions only after a fetch has returned
+//! transactional batches, and caches it.
 
 use std::collections::BTreeMap;
 
@@ -11,25 +11,23 @@ use ringlog_wire::format::stored;
 use ringlog_wire::protocol::aborted::AbortedResponse;
 use ringlog_wire::types::Offset;
 
-/// The transactions of a partition, as far as its reader knows them.
+/// The transactions of a partition that a consumer knows about.
 #[derive(Debug, Default)]
 pub(crate) struct Transactions {
-    /// The first offset of each aborted transaction, by its producer and the offset of its marker.
+    /// The first offset of each aborted transaction, keyed by producer id and marker offset.
     aborted: BTreeMap<(i64, i64), i64>,
     /// `aborted` is complete for records below this offset.
     known_to: i64,
-    /// The server has to list more from this offset on.
+    /// The offset at which the next list request starts.
     next: i64,
-    /// `aborted` has to be complete up to this offset, before the fetched records can be handed
-    /// out.
+    /// `aborted` must be complete up to this offset before the fetched records are delivered.
     needed_to: i64,
-    /// The first offset of each transaction whose end was not read yet, by its producer. Those that
-    /// are known to be aborted are not here.
+    /// The first offset of each open transaction that is not known to abort, by producer id.
     open: BTreeMap<i64, i64>,
 }
 
-/// A transaction that the server did not list, and whose marker says that it was aborted. Some of
-/// its records were handed out by then.
+/// A transaction that the server did not list but whose marker says abort. Some of its records have
+/// already been delivered.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Unlisted {
     pub(crate) producer_id: i64,
@@ -38,13 +36,11 @@ pub(crate) struct Unlisted {
 }
 
 impl Transactions {
-    /// Nothing is known yet. The reader begins at `position`.
     pub(crate) fn from(position: i64) -> Transactions {
         Transactions { next: position.max(0), ..Transactions::default() }
     }
 
-    /// Says whether it is known which of these batches were aborted. They lie before the log's
-    /// `end`.
+    /// True if the list of aborted transactions covers those of these batches that precede `end`.
     pub(crate) fn covers(&mut self, bytes: &[u8], end: i64) -> bool {
         let headers = stored::scan(bytes).map(|found| found.header);
         let in_question = headers.filter(|header| {
@@ -54,14 +50,14 @@ impl Transactions {
         self.needed_to <= self.known_to
     }
 
-    /// The offset from which the server has to list aborted transactions before the fetched records
-    /// can be handed out. `None` if enough is known.
+    /// The offset from which aborted transactions must be listed before the fetched records can be
+    /// delivered, if any.
     pub(crate) fn missing_from(&self) -> Option<Offset> {
         Offset::new(self.next).filter(|_| self.needed_to > self.known_to)
     }
 
-    /// Takes the server's answer. Returns false if it has nothing new. It would be in vain to ask
-    /// again then: the log may have changed, so the next request is a fetch.
+    /// Adds a response. Returns false if it has nothing new. Repeating the request would not help
+    /// then, but the log may have changed, so the next request is a fetch.
     pub(crate) fn learn(&mut self, answer: &AbortedResponse, position: i64) -> bool {
         let (next, known_to) = (answer.next.get(), answer.known_to.get());
         let is_new = next > self.next || known_to > self.known_to;
@@ -79,7 +75,6 @@ impl Transactions {
         is_new
     }
 
-    /// The offset up to which the list is complete.
     pub(crate) fn known_to(&self) -> i64 {
         self.known_to
     }
@@ -89,18 +84,17 @@ impl Transactions {
         if !header.is_transactional() {
             return false;
         }
-        // A producer has one transaction at a time, so only the first one that ends behind the
-        // batch can hold it.
+        // A producer has one transaction at a time, so only the first that ends after the batch can
+        // contain it.
         let (producer, base) = (header.producer_id, header.base_offset);
         let ends = self.aborted.range((producer, base)..=(producer, i64::MAX)).next();
         ends.is_some_and(|(_, first)| *first <= header.last_offset())
     }
 
-    /// Follows the transactions through batches that are about to be handed out from `position` on.
+    /// Tracks transactions through batches that are about to be delivered from `position` on.
     ///
-    /// If the server has lost its list, a marker is the first to say that a transaction was
-    /// aborted. Its records are then left out from here on. If some were handed out before,
-    /// this returns the transaction.
+    /// If the server has lost its list, only the marker reveals an abort, and the records are
+    /// filtered from then on. Returns the transaction if some were delivered earlier.
     pub(crate) fn follow(&mut self, bytes: &[u8], position: i64) -> Option<Unlisted> {
         let mut late = None;
         for found in stored::scan(bytes) {
@@ -127,7 +121,7 @@ impl Transactions {
     }
 }
 
-/// True for the marker that aborts a transaction. Its key has a version and the type 0.
+/// True for an abort marker, whose key is a version followed by type 0.
 fn is_abort(found: &Found<'_>) -> bool {
     let marker = records(found.payload(), &found.header).next();
     let key = marker.and_then(|marker| marker.ok()?.key);
@@ -167,14 +161,14 @@ mod tests {
         AbortedResponse { next: at(next), known_to: at(known_to), transactions }
     }
 
-    /// The batches of records that are left out, by their first offsets.
+    /// The base offsets of the filtered batches.
     fn left_out(transactions: &Transactions, bytes: &[u8]) -> Vec<i64> {
         let data = scan(bytes).map(|found| found.header).filter(|header| !header.is_control());
         let left_out = data.filter(|header| transactions.is_aborted(header));
         left_out.map(|header| header.base_offset).collect()
     }
 
-    /// The server is asked until its list reaches the last batch, however many answers that takes.
+    /// The list may take several responses to reach the last batch.
     #[test]
     fn the_server_is_asked_until_its_list_covers_the_batches() {
         let bytes = [batch(1, 10, None), batch(2, 12, None), batch(1, 14, Some(false))].concat();
@@ -193,8 +187,8 @@ mod tests {
         assert_eq!(transactions.missing_from(), None, "it is not asked again and again");
     }
 
-    /// Without the server's list, records of an aborted transaction are handed out only if its
-    /// marker comes in a later fetch. The reader is told then.
+    /// Without the server's list, aborted records are delivered only if their marker comes in a
+    /// later fetch, and the consumer then gets an error.
     #[test]
     fn a_hole_in_the_list_is_noticed() {
         let all = [batch(1, 0, None), batch(1, 2, None), batch(1, 4, Some(false))];

@@ -1,5 +1,5 @@
-//! The results of sent records. All records of a batch share one [`Outcome`]; a [`Delivery`] is
-//! that and the number of the record, so that a record costs no allocation.
+//! Delivery results. All records of a batch share one [`Outcome`], and a [`Delivery`] adds the
+//! record's index, so a record costs no allocation.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -11,22 +11,22 @@ use crate::error::{Error, Result};
 use crate::record::Appended;
 use ringlog_wire::types::AckLevel;
 
-/// The place of a batch that is in the log.
+/// The ack of a batch.
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct Stored {
-    /// The offset of its first record, if it is known.
+    /// The base offset, if known.
     pub(crate) base: Option<i64>,
     pub(crate) level: AckLevel,
 }
 
-/// The first error that nobody has been told yet.
+/// The first error that no caller has seen yet.
 pub(crate) type Untold = Arc<Mutex<Option<Error>>>;
 
-/// The result of a batch. It is read once for each record, so that takes no lock.
+/// The result of a batch. Reading it takes no lock, because that happens once per record.
 pub(crate) struct Outcome {
     result: OnceLock<Result<Stored>>,
     waiting: Mutex<Vec<Waker>>,
-    /// A delivery was dropped before it told its result. An error then goes to `untold`.
+    /// A delivery was dropped before it returned its result, so an error must go to `untold`.
     is_ignored: AtomicBool,
     untold: Untold,
 }
@@ -41,7 +41,7 @@ impl Outcome {
         })
     }
 
-    /// Tells all deliveries of the batch what became of it.
+    /// Sets the result and wakes the deliveries.
     pub(crate) fn finish(&self, result: Result<Stored>) {
         let _ = self.result.set(result); // a batch has one result, and the first one stands
         let waiting = std::mem::take(&mut *self.waiting());
@@ -56,8 +56,8 @@ impl Outcome {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Notes that a delivery was dropped. Whichever comes last, this or the result, reports an
-    /// error: each writes first and then looks for the other, with a fence in between.
+    /// Notes that a delivery was dropped. This races with `finish`: each side stores, fences, then
+    /// loads the other's flag, so at least one of them reports the error.
     fn ignore(&self) {
         if !self.is_ignored.load(Ordering::Relaxed) {
             self.is_ignored.store(true, Ordering::Relaxed);
@@ -66,7 +66,7 @@ impl Outcome {
         }
     }
 
-    /// Keeps the error, if there is one by now, for the next flush.
+    /// Saves the error, if there is one yet, for the next flush.
     fn report(&self) {
         if let Some(Err(error)) = self.result.get() {
             let mut untold = self.untold.lock().unwrap_or_else(PoisonError::into_inner);
@@ -79,7 +79,7 @@ impl Outcome {
             return Poll::Ready(result.clone());
         }
         let mut waiting = self.waiting();
-        // The result may have come just before the lock. Then nobody wakes this task any more.
+        // If the result arrived just before the lock was taken, no wake-up will follow.
         if let Some(result) = self.result.get() {
             return Poll::Ready(result.clone());
         }
@@ -90,13 +90,13 @@ impl Outcome {
     }
 }
 
-/// The result of a queued record, once it is there: await it. If it is dropped, the record is sent
-/// all the same, and [`Producer::flush`](crate::Producer::flush) returns the error if there is one.
+/// A future for the ack of a queued record. If it is dropped, the record is still sent, and
+/// [`Producer::flush`](crate::Producer::flush) returns any error.
 #[must_use = "await it to know whether the record is stored; or drop it, and call `flush` later"]
 pub struct Delivery {
     outcome: Arc<Outcome>,
     partition: u32,
-    /// Number of the record in its batch.
+    /// Index of the record in its batch.
     index: u32,
     is_told: bool,
 }

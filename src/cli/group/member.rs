@@ -1,8 +1,7 @@
-//! Makes `ringlog consume` a member of a consumer group, beside other such commands and Kafka's
-//! consumers.
+//! Consumer-group membership for `ringlog consume --group`, compatible with Kafka's consumers.
 //!
-//! A thread sends the heartbeats and commits what was written out, so a slow reader of the output
-//! does not cost the membership. When the group rebalances, it tells the command to stop reading.
+//! A background thread sends heartbeats and commits the printed offsets, so blocked output does not
+//! expire the session. It also tells the command to stop reading when the group rebalances.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,11 +20,11 @@ use crate::cli::consume::Progress;
 use crate::cli::output::remark;
 
 const HEARTBEAT_EVERY: Duration = Duration::from_secs(1);
-/// The partitions of a command that was killed go to others after this time.
+/// Session timeout: the partitions of a killed command are reassigned after this time.
 const SESSION_MS: i32 = 10_000;
-/// A command whose output is blocked has this time to take part in a rebalance.
+/// Rebalance timeout: a command with blocked output has this long to rejoin.
 const REBALANCE_MS: i32 = 60_000;
-/// The way of assigning partitions that the Java client and librdkafka have by default.
+/// The default assignor of the Java client and librdkafka.
 const ASSIGNOR: &str = "range";
 
 #[derive(Clone)]
@@ -34,24 +33,24 @@ pub struct Member {
     must_rejoin: Arc<AtomicBool>,
 }
 
-/// An order to the thread, with the way back for its result.
+/// A request to the background thread, with its reply channel.
 enum Order {
     Join(SyncSender<Result<Vec<u32>, Failure>>),
     Leave(SyncSender<Result<(), Failure>>),
 }
 
-/// The state of the thread.
+/// The state of the background thread.
 struct Session {
     link: Link,
     group: String,
     topic: String,
     progress: Progress,
-    /// Empty while the group does not know this member.
+    /// The member id; empty until the coordinator assigns one.
     id: String,
     generation: i32,
-    /// The number of the topic's partitions when this generation began.
+    /// The topic's partition count at the start of this generation.
     partitions: usize,
-    /// The places that the group has, of those in `progress`.
+    /// The committed positions of the assigned partitions.
     committed: BTreeMap<u32, (i64, i32)>,
 }
 
@@ -84,13 +83,13 @@ impl Member {
         self.must_rejoin.load(Ordering::Relaxed)
     }
 
-    /// Joins the next generation, and gives the partitions to read in it. The progress begins anew,
-    /// with the group's offsets in these partitions.
+    /// Joins the next generation and returns the assigned partitions. Resets the progress to their
+    /// committed offsets.
     pub fn join(&self) -> Result<Vec<u32>, Failure> {
         self.order(Order::Join)
     }
 
-    /// Commits, and gives the partitions to the other members at once.
+    /// Commits and leaves the group, which triggers a rebalance.
     pub fn leave(&self) -> Result<(), Failure> {
         self.order(Order::Leave)
     }
@@ -112,7 +111,7 @@ impl Session {
                 }
                 Ok(Order::Leave(done)) => drop(done.send(self.leave())),
                 Err(RecvTimeoutError::Timeout) if self.id.is_empty() => {}
-                // If an error lasts, the next attempt to join reports it.
+                // A persistent error is reported by the next join.
                 Err(RecvTimeoutError::Timeout) => {
                     must_rejoin.fetch_or(!self.beat().unwrap_or(false), Ordering::Relaxed);
                 }
@@ -144,7 +143,7 @@ impl Session {
         self.link.ask(LeaveGroupRequest { group_id, members, ..Default::default() }).map(drop)
     }
 
-    /// False: the member has to join again.
+    /// Commits and sends a heartbeat. Returns false if the member must rejoin.
     fn beat(&mut self) -> Result<bool, Failure> {
         self.commit()?;
         let heard = self.link.ask(HeartbeatRequest {
@@ -190,8 +189,7 @@ impl Session {
         Ok(Ok(own.map(|partition| partition as u32).collect()))
     }
 
-    /// Gives each reader of a topic an equal range of its partitions. Only the leader is told the
-    /// members, so the others assign nothing.
+    /// The range assignor. Only the leader receives `members`, so followers assign nothing.
     fn assign(
         &mut self,
         members: Vec<JoinGroupResponseMember>,
@@ -267,7 +265,7 @@ impl Session {
         match results.map(|one| one.error_code).find(|code| *code != Code::NONE) {
             None => {}
             Some(Code::UNKNOWN_MEMBER_ID | Code::ILLEGAL_GENERATION) => remark(&format!(
-                "group {:?} went on without this member, so its last records will be read again",
+                "group {:?} rebalanced without this member: its last records will be read again",
                 self.group
             )),
             Some(code) => return Err(self.refused(code)),
@@ -279,12 +277,12 @@ impl Session {
     fn refused(&self, code: Code) -> Failure {
         let why = match code {
             Code::INCONSISTENT_GROUP_PROTOCOL => {
-                "its members do not share partitions by the assignor `range`: take another group"
+                "its members do not use the `range` assignor: choose another group"
             }
             Code::INVALID_GROUP_ID => "a group's name has 1 to 1024 bytes",
             Code::UNKNOWN_TOPIC_OR_PARTITION => "its topic was deleted",
             Code::GROUP_MAX_SIZE_REACHED | Code::INVALID_COMMIT_OFFSET_SIZE => {
-                "the server has no room for more members and offsets: its log says what to do"
+                "the server has reached its limit of members or offsets: see its log"
             }
             _ => "the server refuses this member",
         };

@@ -1,6 +1,5 @@
-//! Consumer groups on the command line: `show` is `ringlog groups`, and `member` serves `ringlog
-//! consume --group`. Both send Kafka's requests within the own protocol, so they need no Kafka
-//! listener.
+//! The connection to the group coordinator, for `ringlog groups` and `ringlog consume --group`.
+//! Kafka's requests are tunnelled through the native protocol, so no Kafka listener is needed.
 
 mod member;
 mod show;
@@ -23,19 +22,19 @@ use crate::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta
 pub use member::Member;
 pub use show::{Groups, run};
 
-/// A request to join is answered when the slowest member has joined, too. Kafka's consumers may
-/// take five minutes for that.
+/// JoinGroup completes only when the slowest member has joined. Kafka's consumers may take five
+/// minutes.
 const JOINS_WITHIN: Duration = Duration::from_secs(330);
 const RECONNECT_EVERY: Duration = Duration::from_millis(200);
 
 /// Committed offsets with their leader epochs, by topic and partition.
 type Committed = BTreeMap<(String, u32), (i64, i32)>;
 
-/// The connection to the coordinator of the groups. It is opened again if the server restarts.
+/// A connection to the group coordinator that survives server restarts.
 struct Link {
     client: Client,
     connection: Connection,
-    /// Set from a failed request until the next one that succeeds.
+    /// Time of the first failure since the last successful request.
     lost_at: Option<Instant>,
 }
 
@@ -72,7 +71,7 @@ impl Link {
     }
 
     fn ask<R: Ask>(&mut self, request: R) -> Result<R::Response, Failure> {
-        // The later versions of these two name topics by their ids, and several groups at once.
+        // Later versions of these two identify topics by id and batch several groups.
         let version = match R::API {
             ApiKey::OffsetCommit | ApiKey::OffsetFetch => 7,
             api => *api.versions().end(),
@@ -85,7 +84,7 @@ impl Link {
         Ok(response.try_into().unwrap_or_else(|_| unreachable!("it was read as this API's")))
     }
 
-    /// The partitions of a topic; none if there is no such topic.
+    /// The partitions of a topic; empty if it does not exist.
     fn partitions(&mut self, topic: &str) -> Result<Vec<PartitionMeta>, Failure> {
         self.call(&MetadataRequest::Names(vec![topic]), self.connection.request_timeout())?;
         let response: MetadataResponse = self.connection.response()?;

@@ -20,10 +20,10 @@ Examples:
   ringlog groups billing
   ringlog groups billing --delete
 
-A group comes from `ringlog consume --group`, or from Kafka's consumers. Its
-offset in a partition is that of the next record that it will read. Its lag is
-the number of offsets from there to the end of the log. A partition in which it
-has no offset yet does not count, and an offset past the end has a lag of 0.")]
+Groups are created by `ringlog consume --group` and by Kafka's consumers. A
+committed offset is the next offset to read, and lag is its distance from the
+high watermark. Partitions without a committed offset do not count, and an
+offset past the end has a lag of 0.")]
 pub struct Groups {
     /// Show the members and offsets of this group.
     group: Option<String>,
@@ -54,13 +54,13 @@ struct GroupMember {
     host: String,
 }
 
-/// A partition of a topic that a group has offsets in, or that its members read.
+/// A partition of a topic that a group has committed to or is assigned.
 #[derive(Serialize)]
 struct Place {
     topic: String,
     partition: u32,
     offset: Option<i64>,
-    /// `None`: the partition is offline.
+    /// `None` if the partition is offline.
     end: Option<i64>,
     lag: Option<i64>,
     member: Option<String>,
@@ -152,7 +152,7 @@ fn describe(link: &mut Link, name: &str) -> Result<Option<Group>, Failure> {
     Ok(Some(Group { group, state, lag, members: members.collect(), partitions }))
 }
 
-/// Clients choose these names, and a terminal must not take them for commands.
+/// Escapes control characters: clients choose these names, and could inject terminal commands.
 fn shown(name: &str) -> String {
     let show = |c: char| if c.is_control() { c.escape_debug().to_string() } else { c.to_string() };
     name.chars().map(show).collect()
@@ -169,7 +169,7 @@ fn overview(groups: &[Group]) -> String {
     render::lines(&table)
 }
 
-/// Member ids are long, so the table of partitions names each member by a number.
+/// Member ids are long, so the partition table refers to members by number.
 fn details(Group { group, state, lag, members, partitions }: &Group) -> String {
     let mut text =
         format!("group {}: {state}, members: {}, lag: {lag}", shown(group), members.len());

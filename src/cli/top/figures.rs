@@ -1,5 +1,5 @@
-//! Computes what happened between two samples: rates, ratios and latencies. The fields of these
-//! types are what `ringlog top --json` prints, so programs rely on their names.
+//! Computes rates, ratios and latencies between two samples. The field names are the stable schema
+//! of `ringlog top --json`.
 
 use hdrhistogram::Histogram;
 use serde::Serialize;
@@ -8,8 +8,8 @@ use super::sample::{Sample, Shard};
 use crate::cli::latency::Latency;
 use crate::client::admin::BusyPartition;
 
-/// A percentile is shown only if at least this many samples lie beyond it. That is fewer than
-/// `ringlog stats` asks for, since an interval has few samples.
+/// A percentile needs this many samples above it: fewer than in `ringlog stats`, because an
+/// interval is short.
 const BEYOND_MIN: u64 = 10;
 
 #[derive(Debug, Serialize)]
@@ -20,7 +20,7 @@ pub struct Figures {
     pub total: Flow,
     pub latencies: Vec<Latency>,
     pub shards: Vec<ShardFigures>,
-    /// Number of all partitions that the server has.
+    /// The server's total partition count.
     pub partitions_known: u32,
     /// The busiest partitions.
     pub partitions: Vec<PartitionFigures>,
@@ -33,16 +33,16 @@ pub struct Flow {
     pub bytes_in_per_second: f64,
     pub produce_requests_per_second: f64,
     pub bytes_out_per_second: f64,
-    /// The part of `bytes_out_per_second` that was read from a disk.
+    /// The part of `bytes_out_per_second` that missed the page cache.
     pub bytes_out_cold_per_second: f64,
     pub fetch_requests_per_second: f64,
     pub flushes_per_second: f64,
     pub flush_waiters_per_second: f64,
     /// `None` if there was no flush.
     pub waiters_per_flush: Option<f64>,
-    /// Bytes of logs that were compacted, counted when a pass ends.
+    /// Counted when a compaction pass ends.
     pub compacted_bytes_per_second: f64,
-    /// Share of the time that the shards' threads did not sleep, from 0 to 1.
+    /// Fraction of time that the shard threads were not sleeping.
     pub busy: f64,
     pub records_unwritten: u64,
     pub records_unflushed: u64,
@@ -57,7 +57,7 @@ pub struct ShardFigures {
     pub latencies: Vec<Latency>,
 }
 
-/// The figures of a partition. The rates are `None` if the earlier sample did not have it.
+/// The metrics of a partition. Rates are `None` if the earlier sample lacks the partition.
 #[derive(Debug, Serialize)]
 pub struct PartitionFigures {
     pub topic: String,
@@ -76,7 +76,7 @@ impl Figures {
         let mut merged: Vec<(&str, &str, Histogram<u64>)> = Vec::new();
         let mut shards = Vec::new();
         for (at, shard) in now.shards.iter().enumerate() {
-            // A server that was restarted counts from 0 again.
+            // Counters restart from 0 with the server.
             let known = before.shards.get(at).filter(|known| known.uptime_ms <= shard.uptime_ms);
             let flow = Flow::between(known, shard);
             total.add(&flow);
@@ -88,7 +88,7 @@ impl Figures {
                 continue;
             }
             for ((.., sum), (.., more)) in merged.iter_mut().zip(&stages) {
-                // This fails only if the bounds of the histograms differ, and theirs are the same.
+                // This fails only for histograms with different bounds.
                 let _ = sum.add(more);
             }
         }
@@ -108,8 +108,7 @@ impl Figures {
     }
 }
 
-/// The time between two samples, in milliseconds. It is at least 1, because rates are divided by
-/// it.
+/// The time between two samples; at least 1 ms, because it is a divisor.
 fn interval_ms(before: Option<&Shard>, now: &Shard) -> u64 {
     let since = before.filter(|before| before.uptime_ms <= now.uptime_ms);
     (now.uptime_ms - since.map_or(0, |before| before.uptime_ms)).max(1)
@@ -193,8 +192,8 @@ fn partitions(before: &Sample, now: &Sample, max: u16) -> Vec<PartitionFigures> 
     };
     let seconds = interval_ms(Some(was), is) as f64 / 1000.0;
     let is_restarted = was.uptime_ms > is.uptime_ms;
-    // A partition that the earlier sample lacks was not busy enough to be listed, or did not exist.
-    // If all were listed, it did not exist, and its counters began at 0.
+    // A partition missing from the earlier sample was either too idle to be listed, or new. If that
+    // sample listed all partitions, it is new and its counters began at 0.
     let all_named = before.busiest.partitions.len() == before.busiest.of as usize;
     let mut found: Vec<_> = now
         .busiest
@@ -226,7 +225,7 @@ fn partitions(before: &Sample, now: &Sample, max: u16) -> Vec<PartitionFigures> 
             }
         })
         .collect();
-    // The server ranks partitions by the last seconds. The view ranks them by this interval.
+    // The server ranks partitions over its own window; rank them by this interval.
     let moved = |one: &PartitionFigures| {
         one.bytes_in_per_second.unwrap_or(0.0) + one.bytes_out_per_second.unwrap_or(0.0)
     };
@@ -241,8 +240,7 @@ mod tests {
     use crate::client::admin::BusiestPartitions;
     use crate::types::ShardId;
 
-    /// A sample of one shard. Each of the `records` was a request that took `took_us`. All of them
-    /// are in partition 0; the server has `of` partitions.
+    /// A sample of one shard with `records` requests of `took_us` each, all to partition 0 of `of`.
     fn sample(uptime_ms: u64, records: u64, took_us: u64, of: u32) -> Sample {
         let mut histogram = Histogram::new_with_bounds(1, 1 << 20, 3).expect("bounds");
         histogram.record_n(took_us, records).expect("in bounds");

@@ -1,7 +1,7 @@
-//! `ringlog top`: shows the server's present rates and latencies, as a live view or once.
+//! `ringlog top`: shows the server's current rates and latencies, live or once.
 //!
-//! The server counts and measures. `sample` asks it, `figures` compares two samples, `page` formats
-//! the text, and `screen` draws it on the terminal.
+//! `sample` reads the server's counters, `figures` subtracts two samples, `page` formats the
+//! result, and `screen` draws it.
 
 mod figures;
 mod page;
@@ -29,11 +29,11 @@ Examples:
   ringlog top --once | tail -12
   ringlog top --json | jq .total.records_in_per_second
 
-All figures are of the last interval. A percentile is shown only if at least 10
-samples lie beyond it; otherwise there is `-` (null with --json). `unwritten`
-records have an offset, but are not in the file yet. `unflushed` records are in
-the file, but not safe on the disk yet. `cold` is what fetches had to read from
-a disk. Press q, Escape or Ctrl-C to leave the live view.")]
+All metrics cover the last interval. A percentile needs at least 10 samples
+above it; otherwise it is `-` (null with --json). `unwritten` records have an
+offset but are not in the file yet. `unflushed` records are written but not
+durable yet. `cold` bytes missed the page cache. Press q, Escape or Ctrl-C to
+leave the live view.")]
 pub struct Top {
     /// Length of an interval, in seconds.
     #[arg(long, value_name = "SECONDS", default_value_t = 1)]
@@ -43,10 +43,10 @@ pub struct Top {
     #[arg(long, value_name = "N", default_value_t = 10)]
     #[arg(value_parser = clap::value_parser!(u16).range(..=i64::from(PARTITIONS_MAX)))]
     partitions: u16,
-    /// Print the figures of one interval and end. Without a terminal this is the default.
+    /// Print the metrics of one interval and exit. This is the default without a terminal.
     #[arg(long)]
     once: bool,
-    /// Print the figures of one interval as a JSON object, with all shards and stages.
+    /// Print the metrics of one interval as a JSON object, with all shards and stages.
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -72,7 +72,7 @@ pub fn run(args: &Top) -> Result<(), Failure> {
     }
 }
 
-/// Asks the server at regular times, and returns the figures of each interval.
+/// Samples the server periodically.
 struct Intervals {
     client: crate::client::Client,
     every: Duration,
@@ -90,7 +90,7 @@ impl Intervals {
         Ok(Intervals { client, every, partitions: args.partitions, last, next_at })
     }
 
-    /// Waits for the end of the interval and returns its figures.
+    /// Waits for the end of the interval and returns its metrics.
     fn next(&mut self) -> Result<Figures, Failure> {
         thread::sleep(self.next_at.saturating_duration_since(Instant::now()));
         self.next_at = Instant::now() + self.every;

@@ -1,4 +1,4 @@
-//! Formats the figures of an interval as lines of text, for the terminal and for pipes.
+//! Formats the metrics of an interval as lines of text.
 
 use std::time::Duration;
 
@@ -6,21 +6,19 @@ use super::figures::{Figures, Flow, PartitionFigures, ShardFigures};
 use crate::cli::latency::Latency;
 use crate::cli::render;
 
-/// The most shards that are listed. If there are more, these are the busiest.
+/// Only this many shards are listed, the busiest ones.
 const SHARDS_SHOWN: usize = 8;
-/// Columns that the figures beside a partition's name take.
+/// Width of the metrics beside a partition's name.
 const FIGURES_COLUMNS: usize = 62;
-/// The least width of a partition's name, in columns. Without it, the table would move from one
-/// interval to the next.
+/// Minimum width of a partition's name, which keeps the layout stable between intervals.
 const NAME_COLUMNS: usize = 18;
 
 pub struct Line {
     pub text: String,
-    /// True for a heading.
     pub is_head: bool,
 }
 
-/// The space for the text. In a pipe it has no limits, so no name is shortened there.
+/// The size of the output area. A pipe is unbounded, so its names are never shortened.
 #[derive(Clone, Copy)]
 pub struct Room {
     pub lines: usize,
@@ -31,8 +29,7 @@ impl Room {
     pub const ENDLESS: Room = Room { lines: usize::MAX, columns: usize::MAX };
 }
 
-/// Formats the figures to fit into `room`. If there are too few lines, partitions are left out
-/// first. If there are too few columns, the names of partitions are shortened.
+/// Formats the metrics to fit `room`, dropping partitions and shortening their names as needed.
 pub fn lines(figures: &Figures, room: Room) -> Vec<Line> {
     let height = room.lines;
     let mut lines = vec![head(&title(figures))];
@@ -99,7 +96,7 @@ fn flow(total: &Flow) -> Vec<String> {
             rate(total.produce_requests_per_second)
         ),
         format!(
-            "out      {}/s, of it cold {}/s, {} requests/s",
+            "out      {}/s, cold {}/s, {} requests/s",
             bytes(total.bytes_out_per_second),
             bytes(total.bytes_out_cold_per_second),
             rate(total.fetch_requests_per_second)
@@ -117,12 +114,12 @@ fn flow(total: &Flow) -> Vec<String> {
     ]
 }
 
-/// Pads a cell to the usual width, so that columns do not move from one interval to the next.
+/// Pads a cell, so that columns do not move between intervals.
 fn wide(text: impl std::fmt::Display) -> String {
     format!("{text:>8}")
 }
 
-/// The table of stages. Those without samples are left out.
+/// The table of stages that have samples.
 fn latencies(latencies: &[Latency]) -> comfy_table::Table {
     let mut table = render::table(&["stage, us", "count", "p50", "p99", "p99.9", "max"]);
     for latency in latencies.iter().filter(|latency| latency.count > 0) {
@@ -162,7 +159,7 @@ fn shards(all: &[ShardFigures]) -> comfy_table::Table {
     table
 }
 
-/// Shortens a name that is too long in its middle, because the partition's number is at its end.
+/// Elides the middle of a long name, because the partition number is at its end.
 fn cut_middle(name: &str, chars_max: usize) -> String {
     let count = name.chars().count();
     if count <= chars_max {

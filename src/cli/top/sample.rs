@@ -1,4 +1,4 @@
-//! Asks the server for everything that it has counted since its start, shard by shard.
+//! Reads the server's cumulative counters and histograms, shard by shard.
 
 use hdrhistogram::Histogram;
 
@@ -9,8 +9,7 @@ use crate::client::admin::BusiestPartitions;
 use crate::protocol::stats::{PARTITIONS_MAX, flags};
 use crate::types::ShardId;
 
-/// At least this many partitions are asked for, although fewer are shown. If one of them becomes
-/// busy, its earlier figures are then known.
+/// More partitions are sampled than shown, so that one that becomes busy already has a baseline.
 const PARTITIONS_MIN: u16 = 256;
 
 pub struct Sample {
@@ -21,7 +20,7 @@ pub struct Sample {
 }
 
 pub struct Shard {
-    /// Time since the server's start, in milliseconds. Rates are computed by this clock.
+    /// Rates are computed from this clock.
     pub uptime_ms: u64,
     pub counters: Vec<(String, u64)>,
     /// Name, unit and samples of each stage.

@@ -1,6 +1,6 @@
-//! Draws the live view on the terminal, and restores the terminal however the command ends.
+//! Draws the live view, and restores the terminal however the command exits.
 //!
-//! A thread asks the server meanwhile, so that keys work even while the server does not answer.
+//! A separate thread samples the server, so keys work even while the server hangs.
 
 use std::io::{Write, stdout};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -22,22 +22,21 @@ use super::page::{self, Line, Room};
 use crate::cli::Failure;
 use crate::io::signal;
 
-/// Time between two looks for new figures and signals.
+/// Polling interval for new metrics and signals.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
-/// Set once SIGTERM or SIGINT has come.
+/// Set by SIGTERM or SIGINT.
 static IS_STOPPED: AtomicBool = AtomicBool::new(false);
 
-/// Shows figures until a key or a signal ends the view. `ask` runs in a thread of its own and
-/// passes the figures of each interval to its argument, which returns false once the view has
-/// ended.
+/// Shows metrics until a key or a signal closes the view. `ask` runs in its own thread and passes
+/// each interval's metrics to its argument, which returns false once the view is closed.
 pub fn show(
     every: Duration,
     ask: impl FnOnce(&dyn Fn(Figures) -> bool) -> Result<(), Failure> + Send + 'static,
 ) -> Result<(), Failure> {
     signal::on_stop(|_| IS_STOPPED.store(true, Ordering::Relaxed))?;
     let (sender, figures) = sync_channel(1);
-    // The thread is never joined: it may be asking a server that never answers.
+    // The thread is never joined: it may be blocked on a hung server.
     thread::Builder::new().name("asks".to_owned()).spawn(move || {
         let done = ask(&|told| sender.send(Ok(told)).is_ok());
         if let Err(failure) = done {
@@ -59,7 +58,7 @@ fn watch(figures: &Receiver<Result<Figures, Failure>>) -> Result<(), Failure> {
             }
             Err(TryRecvError::Empty) => false,
             Err(TryRecvError::Disconnected) => {
-                return Err(Failure("the thread that asks the server has ended".to_owned()));
+                return Err(Failure("the sampling thread has exited".to_owned()));
             }
         };
         if poll(LOOK_EVERY)? {
@@ -88,7 +87,7 @@ fn ends(key: KeyEvent) -> bool {
     }
 }
 
-/// Draws all lines at once over the old ones, so that nothing flickers.
+/// Overwrites the old lines in one synchronized update, to avoid flicker.
 fn draw(lines: &[Line]) -> Result<(), Failure> {
     let (width, height) = size()?;
     let mut out = stdout().lock();
@@ -109,7 +108,7 @@ fn draw(lines: &[Line]) -> Result<(), Failure> {
     Ok(out.flush()?)
 }
 
-/// Holds the terminal for the live view. Dropping it restores the terminal.
+/// Guard for raw mode and the alternate screen. Dropping it restores the terminal.
 struct Taken;
 
 impl Taken {
