@@ -32,7 +32,7 @@ pub(super) fn adopt(file: &mut TopicFile, name: &str, id: Uuid, looks_compacted:
     if name == OFFSETS_TOPIC {
         tracing::info!("{adopting}. It holds the consumer groups");
     } else if looks_compacted {
-        tracing::info!("{adopting}. It was compacted, and gets {POLICY}=compact");
+        tracing::info!("{adopting}. It was compacted, so it gets {POLICY}=compact");
         topic.configs.insert(POLICY.to_owned(), "compact".to_owned());
         file.compaction_paused.insert(topic.id.clone());
     } else {
@@ -51,7 +51,7 @@ pub(super) fn pause_notice(file: &TopicFile, topic: &Topic) -> Option<String> {
         format!(
             "compaction is paused, because {POLICY}=compact was inferred from \
              cleaner-offset-checkpoint. To resume it: ringlog topic alter {} --config \
-             {POLICY}=compact (or =delete, if the topic is a plain log by now)",
+             {POLICY}=compact (or =delete, if the topic is no longer compacted)",
             topic.name
         )
     })

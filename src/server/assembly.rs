@@ -66,7 +66,7 @@ impl Homes {
         let (first, others) = paths.split_first().expect("the settings have a directory");
         let met = meet(b, first, false, lock)?;
         if let Met::Failed(why) = &met.met {
-            let why = format!("{why} (the list of topics is in this directory)");
+            let why = format!("{why} (this directory holds the topic file)");
             return Err(fault(first, why));
         }
         let read = read_topics(b, first)?;
@@ -213,7 +213,7 @@ fn meet<I: Io>(
     let met = match datadir::read_meta(b, path) {
         Ok(Some(meta)) => Met::Known(meta),
         Ok(None) if remembered => {
-            Met::Failed(format!("it has no meta.properties any more; {}", not_mounted(path)))
+            Met::Failed(format!("its meta.properties is missing; {}", not_mounted(path)))
         }
         Ok(None) => Met::New,
         Err(error) => {
@@ -262,7 +262,7 @@ fn read_topics<I: Io>(
     }
     topic_changes::replay(&mut file, &changes.unwrap_or_default()).map_err(|why| {
         let remedy = "remove that line, start the server, and check the settings of the topics \
-                      that were changed in the minute before it ended";
+                      that were changed in the minute before it stopped";
         fault(&path, format!("{why}; {remedy}"))
     })?;
     // Startup completes these deletions, so they must be durable first. After a `kill -9` they may
@@ -290,17 +290,17 @@ fn must_be_first<I: Io>(
         let topics = path.join(topics::FILE_NAME);
         if matches!(first.met, Met::New) {
             let why = format!(
-                "it is new, but {} is in use already. Name the directory first that was first \
-                 before (is its file system mounted?); new ones are named behind those in use",
+                "it is new, but {} is in use already. Keep the original first --data-dir first (is \
+                 its file system mounted?), and list new directories last",
                 path.display()
             );
             return Err(fault(&first.path, why));
         }
         if b.stat(&topics).is_ok() {
             let why = match has_none {
-                true => format!("name {} first: it has the list of topics", path.display()),
+                true => format!("list {} first: it holds the topic file", path.display()),
                 false => format!(
-                    "{} has a list of topics, too: move the older file away",
+                    "{} also has a topic file: move the older one away",
                     first.path.display()
                 ),
             };

@@ -451,7 +451,7 @@ mod tests {
         assert_eq!(config.flush, FlushPolicy::Each);
         for (given, hint) in [
             ("flush.policy=os", "flush.policy is given twice"),
-            ("flush.ms=5", "both say when to flush"),
+            ("flush.ms=5", "both set the flush policy"),
             ("retention.hours=5", "\"retention.ms\""),
             ("log.roll.ms=5", "\"segment.ms\""),
             ("segment.bytes=5", "1024"),

@@ -150,7 +150,7 @@ impl Home {
         if !others.is_empty() {
             let names: Vec<_> = others.iter().map(|path| path.display().to_string()).collect();
             tracing::warn!(
-                "these are not ringlog's and are left alone: {}. A Kafka broker would not start \
+                "ignoring unknown directories: {}. A Kafka broker would not start \
                  while they are in its data directory",
                 names.join(", ")
             );
@@ -197,7 +197,7 @@ impl Home {
     fn unless_full(&self, done: Result<(), DataDirError>) -> Result<(), DataDirError> {
         match done {
             Err(error) if error.is_no_space() => {
-                tracing::error!("{error}; the server goes on without this write");
+                tracing::error!("{error}; continuing without this write");
                 Ok(())
             }
             done => done,
@@ -433,7 +433,7 @@ pub fn make<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<(), DataDirEr
         }
         Ok(_) => return Err(io("using", path)(Errno::ENOTDIR)),
         Err(Errno::ENOENT) => {}
-        Err(errno) => return Err(io("looking at", path)(errno)),
+        Err(errno) => return Err(io("inspecting", path)(errno)),
     }
     make(b, parent)?;
     b.create_dir(path).map_err(io("creating", path))?;
@@ -484,7 +484,7 @@ pub fn random_id() -> Uuid {
 
 fn read_topic_id<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<Option<Uuid>, String> {
     let fault = |why: &dyn std::fmt::Display| {
-        format!("{}: {why}; put a sound copy in its place, or remove it", path.display())
+        format!("{}: {why}; restore a valid copy, or remove it", path.display())
     };
     match b.read_file(path, FILE_BYTES_MAX) {
         Ok(None) => Ok(None),

@@ -123,7 +123,7 @@ impl Homes {
     pub fn why_missing(&self, file: &TopicFile, topic: &Topic, index: u32) -> String {
         let Some(known) = file.place_of(topic, index) else {
             let why = "it is in no data directory. If another broker or disk has it, copy its \
-                       directory here and start again";
+                       directory here and restart";
             return why.to_string();
         };
         let path = known.path.display();
@@ -132,8 +132,8 @@ impl Homes {
                 format!("its data directory {path} is offline: {why}")
             }
             Some(dir) => format!(
-                "it was in {}, which does not hold it any more: put its directory back and start \
-                 again, or delete the topic",
+                "it was in {}, which no longer holds it: restore its directory and restart, or \
+                 delete the topic",
                 dir.path.display()
             ),
             None => format!("its data directory {path} is not named by --data-dir"),

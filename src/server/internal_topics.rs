@@ -59,7 +59,7 @@ impl<I: Io> Control<I> {
                 Arc::clone(&self.catalogue),
                 deleted.collect(),
             )
-            .map_err(|error| format!("starting the thread of the groups: {error}"))?;
+            .map_err(|error| format!("starting the group coordinator: {error}"))?;
             for shard in &self.shards {
                 shard.send(ToShard::Groups(groups.mailbox().clone()));
             }
@@ -104,7 +104,7 @@ impl<I: Io> Control<I> {
         if !changes.is_empty()
             && let Err((_, why)) = self.alter_topic(&entry, &changes, false)
         {
-            tracing::warn!("topic {} keeps the settings that it has: {why}", topic.name);
+            tracing::warn!("topic {} keeps its current settings: {why}", topic.name);
         }
         Ok(entry)
     }

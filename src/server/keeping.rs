@@ -68,7 +68,7 @@ impl<I: Io> Control<I> {
         for at in (0..self.homes.dirs().len()).filter(online).collect::<Vec<_>>() {
             let dir = self.homes.dirs()[at].path.clone();
             if let Err(errno) = reserve::keep(&mut self.blocking(), &dir) {
-                tracing::debug!("{}: no space is held in reserve: {errno}", dir.display());
+                tracing::debug!("{}: cannot reserve space: {errno}", dir.display());
             }
         }
     }
@@ -217,7 +217,7 @@ impl<I: Io> Control<I> {
         if self.homes.dirs()[at].failure().is_some() {
             return;
         }
-        let why = format!("{why}; mend it and restart the server");
+        let why = format!("{why}; fix it and restart the server");
         self.homes.fail(at, why.clone());
         let why =
             format!("its data directory {} failed: {why}", self.homes.dirs()[at].path.display());

@@ -60,9 +60,9 @@ impl Shares {
     /// The startup log line, for a server that found this many `partitions`.
     pub fn line(&self, partitions: usize) -> String {
         format!(
-            "open files: limit {}; each shard accepts {} connections and keeps at most {} log \
-             files open. The {partitions} partitions found need about one file each; files that \
-             are not in use are closed to make room, and opened again when they are needed",
+            "open files: limit {}; each shard accepts {} connections and keeps at most {} segment \
+             files open. The {partitions} partitions need about one file each; idle files are \
+             closed and reopened on demand",
             self.limit, self.connections_per_shard, self.files_per_shard
         )
     }

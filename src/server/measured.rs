@@ -109,7 +109,7 @@ impl Trials {
             }
         };
         let thread = std::thread::Builder::new().name("measure".to_string()).spawn(run);
-        let thread = thread.inspect_err(|error| tracing::warn!("nothing is measured: {error}"));
+        let thread = thread.inspect_err(|error| tracing::warn!("cannot calibrate: {error}"));
         Measuring { stop: Some(stop), thread: thread.ok() }
     }
 
@@ -129,7 +129,7 @@ impl Trials {
     fn save(&self) {
         let (again, machine) = (self.again.clone(), self.machine.clone());
         let text = toml::to_string(&File { again, machine, figures: self.figures });
-        let head = "# What ringlog measured here for its `auto` settings. Safe to delete.\n";
+        let head = "# Calibration results for `--fetch-path auto`. Safe to delete.\n";
         let text = format!("{head}{}", text.expect("plain values"));
         let path = self.dir.join(FILE_NAME);
         let saved = SyscallIo::new(SyscallOptions::inline()).and_then(|mut io| {
@@ -156,23 +156,19 @@ fn settle<T: Measured>(
             match measure() {
                 Ok(turn) => turns.push(turn),
                 Err(errno) => {
-                    tracing::warn!("fetch path auto: nothing could be measured: {errno}");
+                    tracing::warn!("fetch path auto: calibration failed: {errno}");
                     return Ok(None);
                 }
             }
         }
         if let Some((found, agree)) = combine(&turns) {
             if !agree {
-                tracing::debug!(
-                    "fetch path auto: measured beside other load; the next start repeats it"
-                );
+                tracing::debug!("fetch path auto: noisy calibration; the next start repeats it");
             }
             return Ok(Some((found, agree)));
         }
     }
-    tracing::warn!(
-        "fetch path auto: measuring gave impossible figures; the next start tries again"
-    );
+    tracing::warn!("fetch path auto: implausible calibration results; the next start tries again");
     Ok(None)
 }
 

@@ -87,7 +87,7 @@ impl ProducerIds {
 pub fn parse(bytes: &[u8]) -> Result<i64, String> {
     let text = std::str::from_utf8(bytes).map_err(|e| e.to_string())?;
     let file: File = toml::from_str(text).map_err(|e| e.message().to_string())?;
-    if file.next < 0 { Err(format!("next = {} is no id", file.next)) } else { Ok(file.next) }
+    if file.next < 0 { Err(format!("next = {} is negative", file.next)) } else { Ok(file.next) }
 }
 
 impl<I: Io> Control<I> {
@@ -98,7 +98,9 @@ impl<I: Io> Control<I> {
         let invalid = |why: String| (ErrorCode::InvalidRequest, why);
         let request = InitProducerRequest::parse(bytes).map_err(|e| invalid(e.to_string()))?;
         if request.transactional_id.is_some() {
-            return Err(invalid("transactions are not served: send no transactional id".into()));
+            return Err(invalid(
+                "transactions are not supported: omit the transactional id".into(),
+            ));
         }
         let response = match (request.producer_id, request.epoch) {
             (-1, -1) => self.new_producer()?,

@@ -249,8 +249,8 @@ impl<I: Io> Replay<'_, '_, I> {
 
     fn report_damage(&mut self, path: &Path, pos: u64) {
         tracing::error!(
-            "{}: the journal is damaged at byte {pos}. Acked records that a power cut kept from \
-             their segments may be lost; all others are replayed. Check the disk",
+            "{}: the journal is damaged at byte {pos}. Acked records that had not reached their \
+             segments before a power cut may be lost; all others are replayed. Check the disk",
             path.display()
         );
         self.damaged.insert(path.to_path_buf());
@@ -316,7 +316,7 @@ impl<I: Io> Replay<'_, '_, I> {
                 if logs.next().is_some_and(|first| first.offset > base) {
                     return Ok(None);
                 }
-                tracing::error!("{} is missing: restoring what the journal has", path.display());
+                tracing::error!("{} is missing: restoring it from the journal", path.display());
                 let file = self.b.open(path, OpenHow { create: true, ..how })?;
                 self.open.insert((key, base), file);
                 return self.b.sync_dir(dir).map(|()| Some(file));

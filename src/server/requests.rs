@@ -48,7 +48,7 @@ pub(super) fn body<'a, M: Message<'a>>(message: &M) -> Result<Vec<u8>, Refused> 
     let mut bytes = Vec::new();
     message
         .encode(&mut bytes)
-        .map_err(|e| (ErrorCode::UnknownServerError, format!("the answer is too long: {e}")))?;
+        .map_err(|e| (ErrorCode::UnknownServerError, format!("the response is too long: {e}")))?;
     Ok(bytes)
 }
 
@@ -70,7 +70,7 @@ impl<I: Io> Control<I> {
             Some(Api::InitProducer) => self.init_producer(bytes).map(Some),
             Some(Api::LogDirs) => self.log_dirs(bytes).map(Some),
             Some(Api::Stats) => self.stats_asked(asker, bytes),
-            _ => Err(invalid(format!("api {api} is not the control thread's"))),
+            _ => Err(invalid(format!("api {api} is not a control request"))),
         };
         match done {
             Ok(Some(body)) => self.answer(asker, ErrorCode::None, body),
@@ -188,7 +188,7 @@ impl<I: Io> Control<I> {
             made.making = false;
         }
         if let Err(error) = self.save_topic(&name) {
-            tracing::warn!("{error}; {name:?} is created, and the next checkpoint notes it");
+            tracing::warn!("{error}; {name:?} is created, and the next checkpoint records it");
         }
         Ok(())
     }
@@ -327,7 +327,7 @@ impl<I: Io> Control<I> {
     pub(super) fn known(&self, name: &str) -> Result<Arc<TopicEntry>, Refused> {
         legal(name)?;
         self.catalogue.topic(name).cloned().ok_or_else(|| {
-            let why = format!("no topic {name:?}; `ringlog topic list` shows what there is");
+            let why = format!("no topic {name:?}; `ringlog topic list` lists all topics");
             (ErrorCode::UnknownTopicOrPartition, why)
         })
     }

@@ -145,7 +145,7 @@ fn launch(
         }
         Err(_) => Err(match thread.join() {
             Ok(Err(error)) => error,
-            _ => RunError::Failed("the control thread ended too early".to_string()),
+            _ => RunError::Failed("the control thread exited during startup".to_string()),
         }),
     }
 }
@@ -153,7 +153,7 @@ fn launch(
 /// Raises the resource limits, and warns if one is too low for the settings.
 fn survive_limits(config: &Config) {
     if let Err(errno) = signal::raise_nofile() {
-        tracing::warn!("open files: the limit stays as it is: {errno}");
+        tracing::warn!("cannot raise the limit on open files: {errno}");
     }
     let segment_bytes = config.segment_bytes();
     if let Some(most) = signal::survive_file_size_limit().soft.filter(|most| *most < segment_bytes)

@@ -72,7 +72,7 @@ impl Storage {
             None => self.method.text(),
         };
         let ahead = prealloc::text(self.prealloc, self.direct);
-        format!("appends: {io} I/O, made durable by {flush}, ahead of them: {ahead}")
+        format!("appends: {io} I/O, made durable by {flush}, preallocation: {ahead}")
     }
 
     /// Returns true if one `syncfs` may flush many logs.

@@ -162,7 +162,7 @@ impl Seed {
         let why = match lived {
             Ok(Ok(())) => return,
             Ok(Err(why)) => why,
-            Err(_) => "it panicked; the lines above say where".to_string(),
+            Err(_) => "it panicked; see the log above".to_string(),
         };
         let _ = control.send(FromShard::Failed { shard: id, why });
     }
@@ -262,7 +262,7 @@ impl Seed {
         if taken < wanted {
             tracing::warn!(
                 "shard {}: accepts only {taken} connections at once, not {wanted}, because its \
-                 ring or its memory has no room for more; raise `ulimit -l` or --shard-memory",
+                 ring or its memory is too small; raise `ulimit -l` or --shard-memory",
                 self.id
             );
         }

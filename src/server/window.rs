@@ -55,7 +55,7 @@ impl<I: Io> Control<I> {
         if changed && let Err(error) = self.save_topics() {
             tracing::error!(
                 "{error}; after a crash before this file is written, the next start may report an \
-                 incomplete last write as damage"
+                 torn last write as corruption"
             );
         }
     }

@@ -49,11 +49,11 @@ fn by_machine(
 ) -> (bool, &'static str) {
     match asked {
         BusyPollFlag::Off => (false, ASKED_FOR),
-        _ if engine == EngineKind::Syscall => (false, "there is no ring"),
+        _ if engine == EngineKind::Syscall => (false, "the engine is not io_uring"),
         BusyPollFlag::On => (true, ASKED_FOR),
         BusyPollFlag::Auto if cores < 2 => (false, "clients need the only core"),
-        BusyPollFlag::Auto if quota.cores.is_some() => (false, "processor time is limited"),
-        BusyPollFlag::Auto => (true, "it saves a lone client the time to wake the shard"),
+        BusyPollFlag::Auto if quota.cores.is_some() => (false, "the cgroup has a CPU quota"),
+        BusyPollFlag::Auto => (true, "it saves a lone client the wake-up latency"),
     }
 }
 

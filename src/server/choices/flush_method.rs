@@ -49,7 +49,7 @@ pub fn uses_journal(asked: FlushMethodFlag, direct: bool, dirs: &[DirFacts]) -> 
         (FlushMethodFlag::Journal, _) => (true, ASKED_FOR),
         (FlushMethodFlag::Auto, _) if direct => (false, "the journal needs --io buffered"),
         (FlushMethodFlag::Auto, Some(verdict)) => (false, verdict.why.as_str()),
-        (FlushMethodFlag::Auto, None) if dirs.is_empty() => (false, "no directory was examined"),
+        (FlushMethodFlag::Auto, None) if dirs.is_empty() => (false, "no directory was probed"),
         (FlushMethodFlag::Auto, None) => (true, "one commit serves all partitions"),
     };
     log("flush method", if uses { "journal" } else { in_place(asked).text() }, why);

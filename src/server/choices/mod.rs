@@ -10,7 +10,7 @@ pub mod prealloc;
 pub mod write_path;
 
 /// The logged reason for a choice that a flag or its default dictates.
-const ASKED_FOR: &str = "by the settings";
+const ASKED_FOR: &str = "as configured";
 
 fn log(setting: &str, way: &str, why: &str) {
     tracing::debug!("{setting}: {way}: {why}");

@@ -32,7 +32,7 @@ pub fn choose(asked: PreallocFlag, dirs: &[DirFacts], direct: bool) -> Prealloc 
     // A copy-on-write file system never overwrites in place, so preallocation is useless.
     let copies = dirs.iter().find(|facts| facts.copies_on_write);
     if let Some(facts) = copies.filter(|_| asked != PreallocFlag::None) {
-        log("prealloc", "nothing", &format!("{} copies on write", facts.fs));
+        log("prealloc", "none", &format!("{} is copy-on-write", facts.fs));
         return Prealloc::None;
     }
     let way = match asked {
@@ -42,7 +42,7 @@ pub fn choose(asked: PreallocFlag, dirs: &[DirFacts], direct: bool) -> Prealloc 
         PreallocFlag::Zero => Prealloc::Zero,
         // A buffered write to part of a recycled block would have to read that block first.
         PreallocFlag::Recycle if !direct => {
-            tracing::warn!("--prealloc recycle needs --io direct; it works like zero now");
+            tracing::warn!("--prealloc recycle needs --io direct; using zero");
             Prealloc::Zero
         }
         PreallocFlag::Recycle => Prealloc::Recycle,
@@ -54,7 +54,7 @@ pub fn choose(asked: PreallocFlag, dirs: &[DirFacts], direct: bool) -> Prealloc 
 pub fn text(way: Prealloc, direct: bool) -> String {
     match way {
         Prealloc::Auto { .. } => {
-            format!("zeros before small flushes, else {}", Prealloc::without_zeros(direct).text())
+            format!("zero-fill for small flushes, else {}", Prealloc::without_zeros(direct).text())
         }
         chosen => chosen.text().to_string(),
     }

@@ -26,17 +26,17 @@ pub enum WritePathFlag {
 pub fn choose(asked: WritePathFlag, engine: EngineKind, dirs: &[DirFacts]) -> WritePath {
     let slowest = dirs.iter().find(|facts| !facts.inline_writes.inline).or(dirs.first());
     let (way, why) = match (asked, slowest) {
-        _ if engine == EngineKind::Syscall => (WritePath::Direct, "there is no ring"),
+        _ if engine == EngineKind::Syscall => (WritePath::Direct, "the engine is not io_uring"),
         (WritePathFlag::Ring, _) => (WritePath::Ring, ASKED_FOR),
         (WritePathFlag::Direct, _) => (WritePath::Direct, ASKED_FOR),
         (WritePathFlag::Auto, Some(facts)) => {
             (facts.write_path(), facts.inline_writes.why.as_str())
         }
-        (WritePathFlag::Auto, None) => (WritePath::Direct, "no data directory could be examined"),
+        (WritePathFlag::Auto, None) => (WritePath::Direct, "no data directory could be probed"),
     };
     let text = match way {
-        WritePath::Ring => "the ring",
-        WritePath::Direct => "system calls of the shard",
+        WritePath::Ring => "io_uring",
+        WritePath::Direct => "pwritev2",
     };
     log("write path", text, why);
     way

@@ -46,7 +46,7 @@ impl Cleaner {
         let (interval, flag) = (config.compaction_interval, Arc::clone(&is_stopped));
         let thread = std::thread::Builder::new().name("cleaner".to_string());
         let thread = thread.spawn(move || run(rounds, interval, &flag));
-        let thread = thread.inspect_err(|error| tracing::error!("no log is compacted: {error}"));
+        let thread = thread.inspect_err(|error| tracing::error!("compaction is disabled: {error}"));
         Cleaner { is_stopped, thread: thread.ok() }
     }
 
@@ -63,7 +63,7 @@ impl Drop for Cleaner {
         if let Some(thread) = self.thread.take()
             && thread.join().is_err()
         {
-            tracing::error!("the thread that compacts logs has panicked");
+            tracing::error!("the log cleaner panicked");
         }
     }
 }
@@ -82,7 +82,7 @@ impl<I: Io> Control<I> {
 fn run(mut rounds: Rounds, interval: Duration, is_stopped: &AtomicBool) {
     let mut io = match SyscallIo::new(SyscallOptions::inline()) {
         Ok(io) => io,
-        Err(error) => return tracing::error!("no log is compacted: {error}"),
+        Err(error) => return tracing::error!("compaction is disabled: {error}"),
     };
     let mut sleep = |time: Duration| {
         let began = Instant::now();

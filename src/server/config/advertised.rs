@@ -32,7 +32,7 @@ impl<'a> AdvertisedAddress<'a> {
         let host = bracketed.filter(|host| is_ipv6(host)).unwrap_or(host);
         match host.parse::<IpAddr>() {
             Ok(address) if address.to_canonical().is_unspecified() => {
-                Err("a server can listen on this address, but no client can dial it")
+                Err("a server can listen on this address, but no client can connect to it")
             }
             Ok(IpAddr::V6(_)) if port.is_some() && bracketed.is_none() => {
                 Err("an IPv6 address needs brackets before a port")
@@ -76,7 +76,7 @@ pub(super) fn checked(
 
 /// Checks that the consecutive ports of all shards are below 65536.
 pub(super) fn check_ports(first: u16, shards: u16) -> Result<(), String> {
-    let why = || format!("{shards} shards need as many ports from this one on: take a lower one");
+    let why = || format!("{shards} shards need consecutive ports from this one: use a lower one");
     first.checked_add(shards - 1).map(drop).ok_or_else(why)
 }
 

@@ -108,7 +108,7 @@ fn decode(bytes: &[u8]) -> Result<String, Mistake> {
     }
     match std::str::from_utf8(bytes) {
         Ok(text) if text.contains('\0') => {
-            Err((1, "there are zero bytes in it, as in UTF-16 text: save it as UTF-8".to_string()))
+            Err((1, "it contains NUL bytes, as UTF-16 does: save it as UTF-8".to_string()))
         }
         Ok(text) => Ok(text.trim_start_matches('\u{feff}').to_string()),
         Err(error) => {
@@ -171,7 +171,7 @@ impl Reader {
             let text = scalar(value.get_ref());
             let read = text.ok_or_else(|| format!("{name} takes one value")).and_then(|text| {
                 canonical(&name, &text).map_err(|why| match keys().contains(&name) {
-                    true => format!("{name} is a setting of the server: put it above [{TOPICS}]"),
+                    true => format!("{name} is a server setting: put it above [{TOPICS}]"),
                     false => why,
                 })
             });
@@ -236,7 +236,7 @@ fn why_not(text: &str, error: &clap::Error) -> String {
         && !words.is_empty()
     {
         let meant = did_you_mean(text, words.iter().map(String::as_str));
-        return format!("{text:?} is none of {}{meant}", words.join(", "));
+        return format!("{text:?} is not one of {}{meant}", words.join(", "));
     }
     match error.source() {
         Some(why) if why.is::<ParseIntError>() => format!("{text:?} is not a whole number"),
@@ -253,7 +253,7 @@ fn unknown(name: &str, value: &DeValue<'_>) -> String {
     if let Some(topics) = dotted(name, value)
         && known_name(&topics).is_ok()
     {
-        return format!("{topics} is a setting of topics: put it below [{TOPICS}]");
+        return format!("{topics} is a topic setting: put it below [{TOPICS}]");
     }
     let mut known = keys();
     known.push(TOPICS.to_string());
@@ -297,10 +297,10 @@ mod tests {
             ("flush = \"always\"", 1, ["flush: ", "group"]),
             ("flush = group", 1, ["quotes", "\"group\""]),
             ("stop-timeout = 5", 1, ["stop-timeout: \"5\"", "10ms"]),
-            ("retention.ms = 5", 1, ["retention.ms is a setting of topics", "[topic-defaults]"]),
+            ("retention.ms = 5", 1, ["retention.ms is a topic setting", "[topic-defaults]"]),
             ("[topic_defaults]\nretention.ms = 5", 1, ["section", "\"topic-defaults\"?"]),
             ("[topic-defaults]\nretention.m = 5", 2, ["\"retention.m\"", "\"retention.ms\""]),
-            ("[topic-defaults]\n\nflush = \"os\"", 3, ["of the server", "above [topic-defaults]"]),
+            ("[topic-defaults]\n\nflush = \"os\"", 3, ["server setting", "above [topic-defaults]"]),
             ("[topic-defaults]\nsegment.ms = \"soon\"", 2, ["segment.ms", "7days"]),
         ] {
             let (at, why) = mistake(text);

@@ -72,7 +72,7 @@ fn listening(text: &str, shards: u16, own: Option<SocketAddr>) -> Result<SocketA
         is_near && (is_any || own.ip() == address.ip())
     };
     if let Some(own) = own.filter(overlaps) {
-        return Err(format!("its {shards} ports overlap those of --listen {own}: take others"));
+        return Err(format!("its {shards} ports overlap those of --listen {own}: use others"));
     }
     check_ports(address.port(), shards).map(|()| address)
 }

@@ -199,7 +199,7 @@ impl Config {
         if self.kafka.listen.is_some() && request_bytes < KAFKA_REQUEST_BYTES {
             found.push(format!(
                 "--frame-max {frame} also limits Kafka's requests, and some stock clients send up \
-                 to {}: they would lose their connection and retry for ever. Remove the setting, \
+                 to {}: they would lose their connection and retry forever. Remove the setting, \
                  or limit the request size of the clients",
                 Size(KAFKA_REQUEST_BYTES)
             ));

@@ -216,8 +216,8 @@ impl Loader<'_> {
         }
         if lowered > 0 {
             tracing::warn!(
-                "{lowered} committed offsets lay beyond records that a crash has taken: their \
-                 groups continue where those records began"
+                "{lowered} committed offsets pointed past records lost in a crash: their groups \
+                 resume at the first lost offset"
             );
         }
     }
@@ -279,8 +279,8 @@ fn replay_offset(
 fn log_findings(partition: usize, unreadable: u64, pending: u64) {
     if unreadable > 0 {
         tracing::error!(
-            "{OFFSETS_TOPIC}-{partition}: {unreadable} places are damaged or are no records of \
-             groups, so some groups may continue at older offsets; `ringlog verify` says more"
+            "{OFFSETS_TOPIC}-{partition}: {unreadable} batches or records are damaged or unknown, \
+             so some groups may resume at older offsets; run `ringlog verify` for details"
         );
     }
     if pending > 0 {

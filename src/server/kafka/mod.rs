@@ -45,7 +45,7 @@ fn counted<'r, T, K: Hash + Eq>(
     items.iter().for_each(|item| *times.entry(key(item)).or_default() += 1);
     items.iter().filter_map(move |item| match times.remove(&key(item))? {
         1 => Some((item, Ok(()))),
-        _ => Some((item, Err(Fault(Code::INVALID_REQUEST, "the request names it twice".into())))),
+        _ => Some((item, Err(Fault(Code::INVALID_REQUEST, "the request lists it twice".into())))),
     })
 }
 
@@ -58,7 +58,7 @@ impl<I: Io> Control<I> {
             }
             return;
         }
-        let cluster = call.cluster.expect("the own protocol carries only requests about groups");
+        let cluster = call.cluster.expect("the native protocol carries only group requests");
         let response: Response = match call.request {
             Request::Metadata(request) => {
                 return self.create_for_metadata(caller, cluster, request);
@@ -84,7 +84,7 @@ impl<I: Io> Control<I> {
     /// Only the first requests come this way, until the shards know the groups' thread.
     fn pass_to_groups(&mut self, call: Box<Call>) -> Result<(), String> {
         let sent = self.groups()?.mailbox().try_send(call);
-        sent.map_err(|_| "the groups are busy: try again".into())
+        sent.map_err(|_| "the group coordinator is busy: try again".into())
     }
 
     /// Without transactions, a broker allocates a new id even to a producer that has one.

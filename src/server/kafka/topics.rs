@@ -235,7 +235,7 @@ fn invalid(why: &str) -> Fault {
 }
 
 fn not_internal(name: &str) -> Result<(), Fault> {
-    let why = "this topic holds the consumer groups, and the server looks after it";
+    let why = "this internal topic holds the consumer groups and is managed by the server";
     if name == OFFSETS_TOPIC { Err(invalid(why)) } else { Ok(()) }
 }
 
@@ -250,7 +250,7 @@ fn partitions_of(cluster: &Cluster, asked: &CreatableTopic) -> Result<Option<u32
         ([], _, factor) => {
             let why = format!(
                 "replication factor {factor}: ringlog has no replication, and the brokers that it \
-                 shows are the cores of one machine; give 1"
+                 reports are the shards of one server; give 1"
             );
             Err(Fault(Code::INVALID_REPLICATION_FACTOR, why))
         }

@@ -41,7 +41,7 @@ fn one_flush(given: &Given) -> Result<(), String> {
     for name in ["flush.messages", "flush.ms"] {
         if let Some(value) = given.get(name) {
             return Err(format!(
-                "flush.policy {policy} and {name} {value} both say when to flush: set one of them"
+                "flush.policy {policy} and {name} {value} both set the flush policy: use one"
             ));
         }
     }

@@ -30,7 +30,7 @@ fn without_effect(values: &Values, name: &str, value: &str) -> Option<String> {
     match name {
         "cleanup.policy" if values.cleans_by("compact") => Some(format!(
             "cleanup.policy={value}: only the newest record of each key stays. Older ones, and \
-             those without a key, are removed for ever"
+             those without a key, are removed permanently"
         )),
         "retention.ms" | "retention.bytes" if !values.cleans_by("delete") => {
             Some(format!("{name}={value} has no effect without delete in cleanup.policy"))

@@ -178,7 +178,7 @@ pub fn find(name: &str) -> Result<&'static Setting, String> {
         return Err(format!("{name:?} is a broker setting; topics call it {topics:?}"));
     }
     let names = SETTINGS.iter().map(|setting| setting.name);
-    Err(format!("{name:?} is not a setting of topics{}", did_you_mean(name, names)))
+    Err(format!("{name:?} is not a topic setting{}", did_you_mean(name, names)))
 }
 
 #[cfg(test)]

@@ -78,7 +78,7 @@ impl Kind {
             },
             Kind::OneOf(names) => match names.contains(&text) {
                 true => Ok(Value::Text(text.to_string())),
-                false => Err(format!("{text:?} is none of {}", names.join(", "))),
+                false => Err(format!("{text:?} is not one of {}", names.join(", "))),
             },
             Kind::List(names) => list(text, names).map(Value::Text),
             Kind::Replicas => replicas(text).map(Value::Text),
@@ -116,7 +116,7 @@ fn list(text: &str, names: &[&str]) -> Result<String, String> {
     }
     for part in text.split(',').map(str::trim) {
         if !names.contains(&part) {
-            return Err(format!("{part:?} is none of {}", names.join(", ")));
+            return Err(format!("{part:?} is not one of {}", names.join(", ")));
         }
         if !chosen.contains(&part) {
             chosen.push(part);

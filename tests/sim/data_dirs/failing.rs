@@ -62,7 +62,7 @@ fn a_directory_that_is_not_mounted_takes_its_partitions_offline_and_is_not_made_
     // This is the usual case: the disk is not mounted, and its empty mount point is there.
     world.make_dir_durably("/b");
     let server = Server::start(&world, &AB).unwrap();
-    assert!(server.why_offline("t", 1).unwrap().contains("no meta.properties any more"));
+    assert!(server.why_offline("t", 1).unwrap().contains("meta.properties is missing"));
     assert_eq!(world.list("/b"), Vec::<String>::new());
     server.stop(&[]);
     world.kill();
@@ -161,7 +161,7 @@ fn a_checkpoint_that_fails_takes_its_directory_offline_while_the_server_runs() {
     world.faults(|faults| faults.fail_write("/b/replication", 1, Errno::EIO));
     server.control.checkpoint();
     server.pump();
-    only_b_is_offline(&mut server, "mend it and restart");
+    only_b_is_offline(&mut server, "fix it and restart");
     assert_eq!(server.control.phase(), Phase::Serving);
     // A full disk does not take the directory offline.
     server.mark(2);

@@ -131,7 +131,7 @@ fn the_directory_with_the_topics_is_named_first() {
     let why = refusal(&world, &["/b", "/a"]);
     assert!(why.contains("name /a first"), "{why}");
     let why = refusal(&world, &["/new", "/a", "/b"]);
-    assert!(why.starts_with("/new: ") && why.contains("named behind"), "{why}");
+    assert!(why.starts_with("/new: ") && why.contains("list new directories last"), "{why}");
     let server = Server::start(&world, &["/a", "/b", "/new"]).unwrap();
     assert_eq!(server.topic("t").unwrap().partitions.len(), 2);
     assert_eq!(server.offline.len(), 0);
