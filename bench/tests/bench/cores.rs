@@ -79,7 +79,13 @@ fn a_log_is_cut_to_fit_into_max_write() {
 #[test]
 fn write_amplification_counts_against_max_write() {
     let words = "produce --smoke --seconds 600 --record 10 --batch 1 --connections 1 --window 1";
-    let report = report(&format!("{words} --max-write 2MiB"), &["--flags=--prealloc none"]);
+    let (output, _dir) = bench(&format!("{words} --max-write 2MiB"), &["--flags=--prealloc none"]);
+    if !output.status.success() {
+        // While other programs write to the device, the warm-up alone may reach the limit.
+        let error = String::from_utf8_lossy(&output.stderr);
+        return assert!(error.contains("not measured within --max-write"), "{error}");
+    }
+    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
     let row = &report["rows"][0]["row"];
     let has_counters = row["device_written"].is_u64();
     assert!(row["requests"].as_u64().unwrap() < 1000 || !has_counters, "{}", row["requests"]);

@@ -15,6 +15,8 @@ const GAIN_MIN: f64 = 1.07;
 const SEARCH_SPAN: f64 = 0.6;
 /// The run's writes are divided into this many trials.
 const WRITING_TRIALS: u64 = 64;
+/// The largest batch, in records of 1 KiB. With their headers they fit into `max.message.bytes`.
+const KIB_MAX: u32 = 1000;
 /// The points of the latency curve have these depths for each shard, beside the peak's.
 const SMALL_DEPTHS: [u32; 2] = [16, 64];
 
@@ -83,11 +85,16 @@ fn find_peak(
         (load.shards < shards_max)
             .then(|| Load { shards: (2 * load.shards).min(shards_max), ..load })
     };
-    let depth_max = if is_read { 8 } else { 4096 };
+    let depth_max = match first.kind {
+        Kind::Cached | Kind::Cold => 8,
+        Kind::Small => 4096,
+        _ => 1024,
+    };
     let depth = |load: Load| {
         Some(Load { depth: 4 * load.depth, ..load }).filter(|it| it.depth <= depth_max && fits(it))
     };
-    let batch = |load: Load| (load.kib < 1024).then_some(Load { kib: 1024, ..load }).filter(fits);
+    let batch =
+        |load: Load| Some(Load { kib: KIB_MAX, ..load }).filter(|it| *it != load && fits(it));
     let partitions = |load: Load| (load.partitions < 4).then_some(Load { partitions: 4, ..load });
     let direct = |load: Load| (!load.direct).then_some(Load { direct: true, ..load });
     match first.kind {
