@@ -4,6 +4,8 @@
 //! before. It must not begin with a number and a dot: a Kafka broker that finishes an interrupted
 //! compaction deletes all such files whose number is in the compacted range.
 
+use super::name::{parse_decimal, parse_padded};
+
 /// The reason why recovery truncated a log, or listed a range as damaged.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum CutReason {
@@ -102,16 +104,14 @@ impl CutFile {
     /// Parses a file name. None if it is not the name of a side file.
     pub fn parse(name: &str) -> Option<CutFile> {
         let mut words = name.strip_prefix("cut-")?.split('-');
-        let base = words.next().filter(|base| base.len() == 20 && is_decimal(base))?;
-        let pos = words.next().filter(|pos| is_decimal(pos))?;
+        let base_offset = parse_padded(words.next()?, 20)?;
+        let pos = parse_decimal(words.next()?)?;
         let reason = CutReason::parse(words.next()?)?;
         let number = match words.next() {
             None => 0,
-            Some(number) => number.parse().ok().filter(|n| is_decimal(number) && *n > 0)?,
+            Some(number) => parse_decimal(number).filter(|number: &u32| *number > 0)?,
         };
-        let base_offset = base.parse().ok()?;
-        let file = CutFile { base_offset, pos: pos.parse().ok()?, reason, number };
-        words.next().is_none().then_some(file)
+        words.next().is_none().then_some(CutFile { base_offset, pos, reason, number })
     }
 }
 
@@ -123,10 +123,6 @@ impl std::fmt::Display for CutFile {
             number => write!(f, "-{number}"),
         }
     }
-}
-
-fn is_decimal(text: &str) -> bool {
-    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
 #[cfg(test)]

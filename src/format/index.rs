@@ -34,6 +34,15 @@ impl OffsetEntry {
         let entry = u64::from_be_bytes(bytes);
         OffsetEntry { relative_offset: (entry >> 32) as u32, pos: entry as u32 }
     }
+
+    /// Validates this entry, in slot `entry`, as the successor of `last`.
+    pub(crate) fn check(self, last: Option<Self>, entry: usize) -> Result<(), IndexFault> {
+        if self.relative_offset > COLUMN_MAX || self.pos > COLUMN_MAX {
+            return Err(IndexFault::Column { entry });
+        }
+        let rises = |l: Self| self.relative_offset > l.relative_offset && self.pos > l.pos;
+        if last.is_none_or(rises) { Ok(()) } else { Err(IndexFault::Order { entry }) }
+    }
 }
 
 impl TimeEntry {
@@ -51,6 +60,16 @@ impl TimeEntry {
             timestamp: i64::from_be_bytes([a, b, c, d, e, f, g, h]),
             relative_offset: u32::from_be_bytes([i, j, k, l]),
         }
+    }
+
+    /// Validates this entry, in slot `entry`, as the successor of `last`.
+    pub(crate) fn check(self, last: Option<Self>, entry: usize) -> Result<(), IndexFault> {
+        if self.relative_offset > COLUMN_MAX {
+            return Err(IndexFault::Column { entry });
+        }
+        let rises =
+            |l: Self| self.timestamp > l.timestamp && self.relative_offset >= l.relative_offset;
+        if last.is_none_or(rises) { Ok(()) } else { Err(IndexFault::Order { entry }) }
     }
 }
 
@@ -121,16 +140,10 @@ pub fn check_offset_index(bytes: &[u8], log_len: u64) -> Result<(), IndexFault> 
     check_len(bytes.len(), OFFSET_ENTRY_LEN)?;
     let mut last: Option<OffsetEntry> = None;
     for (entry, at) in offset_entries(bytes).enumerate() {
-        if at.relative_offset > COLUMN_MAX || at.pos > COLUMN_MAX {
-            return Err(IndexFault::Column { entry });
-        }
-        if last.is_some_and(|l| at.relative_offset <= l.relative_offset || at.pos <= l.pos) {
-            return Err(IndexFault::Order { entry });
-        }
+        at.check(last.replace(at), entry)?;
         if u64::from(at.pos) >= log_len {
             return Err(IndexFault::BeyondLog { entry, log_len });
         }
-        last = Some(at);
     }
     Ok(())
 }
@@ -140,15 +153,7 @@ pub fn check_time_index(bytes: &[u8]) -> Result<(), IndexFault> {
     check_len(bytes.len(), TIME_ENTRY_LEN)?;
     let mut last: Option<TimeEntry> = None;
     for (entry, at) in time_entries(bytes).enumerate() {
-        if at.relative_offset > COLUMN_MAX {
-            return Err(IndexFault::Column { entry });
-        }
-        let behind =
-            |l: TimeEntry| at.timestamp <= l.timestamp || at.relative_offset < l.relative_offset;
-        if last.is_some_and(behind) {
-            return Err(IndexFault::Order { entry });
-        }
-        last = Some(at);
+        at.check(last.replace(at), entry)?;
     }
     Ok(())
 }

@@ -15,6 +15,7 @@
 
 use super::batch::scan;
 use super::checksum::crc32c;
+use super::take;
 
 /// The subdirectory of a data directory. A Kafka broker refuses to start while it exists.
 pub(crate) const DIR_NAME: &str = "ringlog-journal";
@@ -109,12 +110,6 @@ fn concat<const N: usize>(fields: &[&[u8]]) -> [u8; N] {
     bytes
 }
 
-fn take<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {
-    let (field, rest) = bytes.split_first_chunk()?;
-    *bytes = rest;
-    Some(*field)
-}
-
 /// Returns a random salt. It is never 0, the content of unwritten blocks.
 pub(crate) fn new_salt() -> u64 {
     let (high, low) = uuid::Uuid::new_v4().as_u64_pair();
@@ -175,8 +170,8 @@ fn parse_entry<'a>(rest: &mut &'a [u8]) -> Option<Entry<'a>> {
         next_offset: i64::from_be_bytes(take(rest)?),
         len: u32::from_be_bytes(take(rest)?),
     };
-    let (batches, behind) = rest.split_at_checked(head.len as usize)?;
-    *rest = behind;
+    let (batches, after) = rest.split_at_checked(head.len as usize)?;
+    *rest = after;
     (0 <= head.segment && head.segment < head.next_offset).then_some(Entry { head, batches })
 }
 

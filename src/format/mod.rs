@@ -22,3 +22,10 @@ pub mod name;
 pub mod node_file;
 pub mod snapshot;
 pub mod txn_index;
+
+/// Removes the first `N` bytes from `bytes` and returns them.
+fn take<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {
+    let (field, rest) = bytes.split_first_chunk()?;
+    *bytes = rest;
+    Some(*field)
+}

@@ -76,7 +76,7 @@ impl SegmentFile {
     /// Parses a file name. None if it is not the name of a segment's file.
     pub fn parse(name: &str) -> Option<SegmentFile> {
         let (digits, rest) = name.split_once('.')?;
-        let offset = parse_offset(digits)?;
+        let offset = parse_padded(digits, 20)?;
         let (extension, suffix) = match rest.find('.') {
             Some(dot) => rest.split_at_checked(dot)?,
             None => (rest, ""),
@@ -105,9 +105,13 @@ pub fn deleted_name(offset: i64, kind: FileKind) -> String {
 }
 
 /// Parses a number zero-padded to exactly `digits`, so that no two names mean the same offset.
-fn parse_offset(digits: &str) -> Option<i64> {
-    let decimal = digits.bytes().all(|byte| byte.is_ascii_digit());
-    (digits.len() == 20 && decimal).then(|| digits.parse().ok()).flatten()
+pub(super) fn parse_padded(text: &str, digits: usize) -> Option<i64> {
+    parse_decimal(text).filter(|_| text.len() == digits)
+}
+
+/// Parses a number that consists of digits only, without a sign.
+pub(super) fn parse_decimal<T: std::str::FromStr>(text: &str) -> Option<T> {
+    text.parse().ok().filter(|_| text.bytes().all(|byte| byte.is_ascii_digit()))
 }
 
 /// The state of a partition's directory, which is a suffix of its name.
@@ -162,9 +166,7 @@ impl<'a> PartitionDir<'a> {
         if topic.is_empty() {
             return Err(DirError("no topic"));
         }
-        let decimal = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
-        let partition = digits.parse().ok().filter(|_| decimal);
-        let partition = partition.ok_or(DirError("no partition number"))?;
+        let partition = parse_decimal(digits).ok_or(DirError("no partition number"))?;
         Ok(PartitionDir { topic, partition, state })
     }
 }
@@ -226,11 +228,11 @@ const DIR_NAME_LEN_MAX: usize = 255;
 /// a `-delete` or `-stray` name would be too long. `topic` must be a valid topic name.
 pub fn marked_dir_name(topic: &str, partition: i32, id: u128, state: DirState) -> String {
     let tail = format!("-{partition}.{id:032x}{}", state.suffix());
-    let room = match state {
+    let topic_len_max = match state {
         DirState::Delete | DirState::Stray => DIR_NAME_LEN_MAX.saturating_sub(tail.len()),
         DirState::Current | DirState::Future => topic.len(),
     };
-    let kept: String = topic.chars().take(room).collect();
+    let kept: String = topic.chars().take(topic_len_max).collect();
     kept + &tail
 }
 

@@ -1,5 +1,7 @@
 //! Names of a Kafka node's own files, such as KRaft metadata snapshots.
 
+use super::name::parse_padded;
+
 /// A file of a Kafka node that is not part of a segment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum NodeFile {
@@ -39,20 +41,14 @@ impl NodeFile {
         }
         let (stem, suffix) = name.split_once(".checkpoint")?;
         let mut parts = stem.splitn(3, '-');
-        let end_offset = number(parts.next()?, 20)?;
-        let epoch = i32::try_from(number(parts.next()?, 10)?).ok()?;
+        let end_offset = parse_padded(parts.next()?, 20)?;
+        let epoch = i32::try_from(parse_padded(parts.next()?, 10)?).ok()?;
         match (suffix, parts.next()) {
             ("", None) => Some(NodeFile::MetadataSnapshot { end_offset, epoch }),
             (".deleted", None) | (".part", Some(_)) => Some(NodeFile::Passing),
             _ => None,
         }
     }
-}
-
-/// Parses a number that is padded to exactly this many digits.
-fn number(text: &str, digits: usize) -> Option<i64> {
-    let is_padded = text.len() == digits && text.bytes().all(|byte| byte.is_ascii_digit());
-    is_padded.then(|| text.parse().ok()).flatten()
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 
 use super::checksum::crc32c;
 use super::sequence::sequence_sub;
+use super::take;
 
 const VERSION: i16 = 1;
 /// Length of the fields before the entries (version, CRC, number of entries), in bytes.
@@ -62,12 +63,6 @@ impl ProducerEntry {
         out.extend(self.coordinator_epoch.to_be_bytes());
         out.extend(self.current_txn_first_offset.to_be_bytes());
     }
-}
-
-fn take<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {
-    let (head, tail) = rest.split_first_chunk::<N>()?;
-    *rest = tail;
-    Some(*head)
 }
 
 /// The reason why a snapshot cannot be used. Recovery then deletes it and tries an older one.

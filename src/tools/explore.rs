@@ -9,9 +9,9 @@ use serde::Serialize;
 use super::cuts;
 use super::index_check::header_at;
 use super::index_file::{Entry, floor};
-use super::partition::{Around, Checkpoints, EPOCHS, Listing, SegmentFiles, read_small};
+use super::partition::{Around, Checkpoints, Listing, SegmentFiles, base_name, read_epochs};
 use super::source;
-use crate::format::checkpoint::EpochCache;
+use crate::format::checkpoint::EpochStart;
 use crate::format::index::{OffsetEntry, TimeEntry};
 use crate::format::name::FileKind;
 use crate::format::txn_index::TXN_ENTRY_LEN;
@@ -80,14 +80,12 @@ pub fn picture(dir: &Path, listing: &Listing) -> io::Result<Picture> {
     let segments: Vec<Segment> =
         listing.segments.values().map(|files| segment(listing, files)).collect::<Result<_, _>>()?;
     let others = listing.segments.values().flat_map(|files| files.others.values());
-    let (epochs, epochs_error) = match epochs(dir) {
-        Ok(epochs) => (epochs, None),
-        Err(error) => (Vec::new(), Some(error)),
-    };
+    let epochs = read_epochs(dir);
+    let epoch = |&EpochStart { epoch, start_offset }: &EpochStart| Epoch { epoch, start_offset };
+    let snapshots = listing.snapshots.iter();
     let first = listing.segments.keys().next().copied().unwrap_or(0);
-    let name = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     let cut_aside = |cut: cuts::SideFile| CutAside {
-        file: name(&cut.path),
+        file: base_name(&cut.path),
         segment: cut.segment,
         position: cut.pos,
         bytes: cut.bytes,
@@ -101,19 +99,15 @@ pub fn picture(dir: &Path, listing: &Listing) -> io::Result<Picture> {
         high_watermark: around.high_watermark,
         recovery_point: around.recovery_point,
         compacted_to: around.compacted_to,
-        bytes: segments.iter().filter_map(|segment| segment.bytes).sum(),
+        bytes: listing.log_bytes(),
         index_bytes: others.sum(),
         segments,
-        snapshots: listing
-            .snapshots
-            .iter()
-            .map(|(offset, bytes)| Snapshot { offset: *offset, bytes: *bytes })
-            .collect(),
-        epochs,
-        epochs_error,
+        snapshots: snapshots.map(|(&offset, &bytes)| Snapshot { offset, bytes }).collect(),
+        epochs: epochs.iter().flat_map(|cache| cache.entries()).map(epoch).collect(),
+        epochs_error: epochs.err(),
         cuts: cuts::list(dir)?.into_iter().map(cut_aside).collect(),
-        deleted: listing.deleted.iter().map(|(path, _)| name(path)).collect(),
-        foreign: listing.foreign.iter().map(|path| name(path)).collect(),
+        deleted: listing.deleted.iter().map(|(path, _)| base_name(path)).collect(),
+        foreign: listing.foreign.iter().map(|path| base_name(path)).collect(),
     })
 }
 
@@ -138,21 +132,10 @@ fn last<E: Entry>(
     base: i64,
     kind: FileKind,
 ) -> io::Result<Option<(u64, Option<E>)>> {
-    let file = match source::open(listing.path(base, kind)) {
-        Ok(file) => file,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-        Err(error) => return Err(error),
-    };
+    let Some(file) = source::open_optional(listing.path(base, kind))? else { return Ok(None) };
     let found = floor(&file, |_: &E| true)?;
     let entry = found.entry.filter(|entry| !entry.is_blank());
     Ok(Some((entry.map_or(0, |_| found.number + 1), entry)))
-}
-
-fn epochs(dir: &Path) -> Result<Vec<Epoch>, String> {
-    let bytes = read_small(&dir.join(EPOCHS)).map_err(|error| error.to_string())?;
-    let cache = EpochCache::parse(&bytes.unwrap_or_default()).map_err(|error| error.to_string())?;
-    let entries = cache.entries().iter();
-    Ok(entries.map(|e| Epoch { epoch: e.epoch, start_offset: e.start_offset }).collect())
 }
 
 /// Finds the log end offset by scanning batch headers from the last index entry.

@@ -44,25 +44,25 @@ impl Beside {
     /// entry's.
     pub fn offset_mismatch(&self, entry: OffsetEntry) -> io::Result<Option<i64>> {
         let offset = self.base_offset.saturating_add(i64::from(entry.relative_offset));
-        let last = self.header(u64::from(entry.pos))?.map_or(-1, |header| header.last_offset());
+        let last =
+            header_at(&self.log, u64::from(entry.pos))?.map_or(-1, |header| header.last_offset());
         Ok((last != offset).then_some(last))
     }
 
     pub fn time_mismatch(&mut self, entry: TimeEntry) -> io::Result<Option<TimeMismatch>> {
         let offset = self.base_offset.saturating_add(i64::from(entry.relative_offset));
         let mut pos = self.begin(offset, entry)?;
-        while let Some(header) = self.header(pos)? {
+        while let Some(header) = header_at(&self.log, pos)? {
             if header.last_offset() < offset {
                 pos += header.total_len() as u64;
                 continue;
             }
             self.found = (offset, pos);
             let (log, max) = (header.last_offset(), header.max_timestamp);
-            return Ok(match log == offset {
-                false => Some(TimeMismatch::Offset { log }),
-                true if max != entry.timestamp => Some(TimeMismatch::Timestamp { log: max }),
-                true => None,
-            });
+            if log != offset {
+                return Ok(Some(TimeMismatch::Offset { log }));
+            }
+            return Ok((max != entry.timestamp).then_some(TimeMismatch::Timestamp { log: max }));
         }
         Ok(Some(TimeMismatch::Offset { log: -1 }))
     }
@@ -73,10 +73,6 @@ impl Beside {
         let at_or_below = |e: &OffsetEntry| e.relative_offset <= entry.relative_offset;
         let from = floor(index, at_or_below)?.entry.map_or(0, |entry| u64::from(entry.pos));
         Ok(before.max(from))
-    }
-
-    fn header(&self, pos: u64) -> io::Result<Option<BatchHeader>> {
-        header_at(&self.log, pos)
     }
 }
 

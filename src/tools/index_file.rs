@@ -4,9 +4,7 @@
 use std::io;
 
 use super::source::{Source, Window, read_full};
-use crate::format::index::{
-    COLUMN_MAX, IndexFault, OFFSET_ENTRY_LEN, OffsetEntry, TIME_ENTRY_LEN, TimeEntry,
-};
+use crate::format::index::{IndexFault, OFFSET_ENTRY_LEN, OffsetEntry, TIME_ENTRY_LEN, TimeEntry};
 
 /// Bytes of unused space that are examined at once.
 const STEP_BYTES: usize = 64 << 10;
@@ -38,11 +36,7 @@ impl Entry for OffsetEntry {
     }
 
     fn fault(&self, last: Option<Self>, entry: usize) -> Option<IndexFault> {
-        if self.relative_offset > COLUMN_MAX || self.pos > COLUMN_MAX {
-            return Some(IndexFault::Column { entry });
-        }
-        let behind = |l: Self| self.relative_offset > l.relative_offset && self.pos > l.pos;
-        last.is_some_and(|last| !behind(last)).then_some(IndexFault::Order { entry })
+        self.check(last, entry).err()
     }
 }
 
@@ -62,12 +56,7 @@ impl Entry for TimeEntry {
     }
 
     fn fault(&self, last: Option<Self>, entry: usize) -> Option<IndexFault> {
-        if self.relative_offset > COLUMN_MAX {
-            return Some(IndexFault::Column { entry });
-        }
-        let behind =
-            |l: Self| self.timestamp > l.timestamp && self.relative_offset >= l.relative_offset;
-        last.is_some_and(|last| !behind(last)).then_some(IndexFault::Order { entry })
+        self.check(last, entry).err()
     }
 }
 

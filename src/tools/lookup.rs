@@ -8,11 +8,11 @@ use serde::Serialize;
 
 use super::index_check::header_at;
 use super::index_file::{Entry, Floor, floor};
-use super::partition::Listing;
+use super::partition::{Listing, base_name};
 use super::records::RecordReader;
 use super::source::{self, Source};
 use super::walk::{Item, Walk};
-use crate::format::batch::HEADER_LEN;
+use crate::format::batch::{BatchHeader, HEADER_LEN};
 use crate::format::index::{OFFSET_ENTRY_LEN, OffsetEntry, TIME_ENTRY_LEN, TimeEntry};
 use crate::format::name::FileKind;
 
@@ -44,6 +44,14 @@ pub struct Hit {
     pub offset: Option<i64>,
 }
 
+impl Hit {
+    fn of_batch(segment: i64, position: u64, header: &BatchHeader) -> Hit {
+        let (base_offset, last_offset) = (header.base_offset, header.last_offset());
+        let timestamp = header.max_timestamp;
+        Hit { segment, position, base_offset, last_offset, timestamp, offset: None }
+    }
+}
+
 impl Lookup {
     fn step(&mut self, what: String, file: Option<String>, read_bytes: u64) {
         self.steps.push(Step { what, file, read_bytes });
@@ -52,23 +60,13 @@ impl Lookup {
 
 fn open(listing: &Listing, base: i64, kind: FileKind) -> io::Result<(Option<File>, String)> {
     let path = listing.path(base, kind);
-    let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    match source::open(path) {
-        Ok(file) => Ok((Some(file), name)),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok((None, name)),
-        Err(error) => Err(error),
-    }
-}
-
-fn bases(listing: &Listing) -> Vec<i64> {
-    let with_log = listing.segments.values().filter(|segment| segment.log_bytes.is_some());
-    with_log.map(|segment| segment.base_offset).collect()
+    Ok((source::open_optional(&path)?, base_name(&path)))
 }
 
 /// Finds the batch that has the offset `target`, or the first one after it.
 pub fn by_offset(listing: &Listing, target: i64) -> io::Result<Lookup> {
     let mut lookup = Lookup::default();
-    let bases = bases(listing);
+    let bases = listing.log_bases();
     let Some(at) = bases.partition_point(|base| *base <= target).checked_sub(1) else {
         lookup.step(format!("no segment of {} begins at or below {target}", bases.len()), None, 0);
         return Ok(lookup);
@@ -127,14 +125,7 @@ fn scan_headers(
             break;
         };
         if header.last_offset() >= target {
-            hit = Some(Hit {
-                segment: base,
-                position: pos,
-                base_offset: header.base_offset,
-                last_offset: header.last_offset(),
-                timestamp: header.max_timestamp,
-                offset: None,
-            });
+            hit = Some(Hit::of_batch(base, pos, &header));
             break;
         }
         pos += header.total_len() as u64;
@@ -155,7 +146,7 @@ fn scan_headers(
 /// Finds the first record, in the order of offsets, that is at least as new as `time`.
 pub fn by_time(listing: &Listing, time: i64) -> io::Result<Lookup> {
     let mut lookup = Lookup::default();
-    let bases = bases(listing);
+    let bases = listing.log_bases();
     for (i, base) in bases.iter().enumerate() {
         let is_last = i + 1 == bases.len();
         if !may_hold(listing, *base, time, is_last, &mut lookup)? {
@@ -240,13 +231,11 @@ fn scan_records(
         let _ = reader.each(&batch, &mut |unpacked| {
             let record = &unpacked.record;
             if record.timestamp >= time && hit.is_none() {
+                let (timestamp, offset) = (record.timestamp, Some(record.offset));
                 hit = Some(Hit {
-                    segment: base,
-                    position: batch.pos,
-                    base_offset: batch.header.base_offset,
-                    last_offset: batch.header.last_offset(),
-                    timestamp: record.timestamp,
-                    offset: Some(record.offset),
+                    timestamp,
+                    offset,
+                    ..Hit::of_batch(base, batch.pos, &batch.header)
                 });
             }
         });

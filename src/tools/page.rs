@@ -3,6 +3,7 @@
 
 use std::collections::VecDeque;
 use std::io;
+use std::ops::Range;
 use std::path::Path;
 
 use base64::Engine;
@@ -11,11 +12,11 @@ use serde::Serialize;
 
 use super::explore::Picture;
 use super::index_file::{Entries, Entry};
-use super::partition::Listing;
+use super::partition::{Listing, base_name};
 use super::records::RecordReader;
 use super::source;
 use super::walk::{Batch, Item, Walk};
-use crate::format::batch::HEADER_LEN;
+use crate::format::batch::{BatchHeader, HEADER_LEN};
 use crate::format::index::{OffsetEntry, TimeEntry};
 use crate::format::name::FileKind;
 use crate::format::record::Record;
@@ -75,11 +76,12 @@ struct Segment {
 
 /// The batches on the page.
 struct Window {
-    batches: Vec<(i64, Found)>,
+    batches: Vec<Found>,
     is_whole: bool,
 }
 
 struct Found {
+    segment: i64,
     pos: u64,
     first: i64,
     next: i64,
@@ -99,51 +101,42 @@ pub fn page(
     let wanted = asked.unwrap_or(i64::MAX);
     let mut window = window(listing, wanted)?;
     let known = add_records(listing, &mut window.batches, wanted)?;
-    let first = window.batches.first().map_or(picture.log_start, |(_, one)| one.first);
-    let next = window.batches.last().map_or(picture.log_end, |(_, one)| one.next);
+    let first = window.batches.first().map_or(picture.log_start, |one| one.first);
+    let next = window.batches.last().map_or(picture.log_end, |one| one.next);
     let mut segments = Vec::new();
     for one in &picture.segments {
-        let batches = window.batches.iter().filter(|(base, _)| *base == one.base_offset);
-        let batches: Vec<(u64, String, Option<String>)> = batches
-            .map(|(_, one)| {
-                (
-                    one.pos,
-                    one.header.clone(),
-                    one.records.as_ref().map(|bytes| BASE64.encode(bytes)),
-                )
-            })
-            .collect();
-        let is_shown = !batches.is_empty();
+        let base = one.base_offset;
+        let row = |batch: &Found| {
+            let records = batch.records.as_ref().map(|bytes| BASE64.encode(bytes));
+            (batch.pos, batch.header.clone(), records)
+        };
+        let batches: Vec<_> =
+            window.batches.iter().filter(|b| b.segment == base).map(row).collect();
+        let (mut index, mut times) = (Vec::new(), Vec::new());
+        if !batches.is_empty() {
+            index = leading_to(offset_index(listing, base)?, first..next, |entry| entry.0);
+            times = leading_to(time_index(listing, base)?, first..next, |entry| entry.1);
+        }
         segments.push(Segment {
-            base: one.base_offset,
+            base,
             bytes: one.bytes.unwrap_or(0),
             newest: one.max_timestamp.unwrap_or(-1),
             index_entries: one.index_entries.unwrap_or(0),
-            index: match is_shown {
-                true => offsets(listing, one.base_offset, (first, next))?,
-                false => Vec::new(),
-            },
-            times: match is_shown {
-                true => times(listing, one.base_offset, (first, next))?,
-                false => Vec::new(),
-            },
+            index,
+            times,
             batches,
         });
     }
-    let name = dir.canonicalize().unwrap_or_else(|_| dir.to_path_buf());
-    let name = name.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    let has_all_records = window.is_whole && known == (first, next);
     let shown = Shown {
-        name,
+        name: base_name(&dir.canonicalize().unwrap_or_else(|_| dir.to_path_buf())),
         path: dir.display().to_string(),
         start: picture.log_start,
         end: picture.log_end,
         cleaned: picture.compacted_to,
         asked,
         window: (!window.is_whole).then_some((first, next)),
-        known: match window.is_whole && known == (first, next) {
-            true => (picture.log_start, picture.log_end),
-            false => known,
-        },
+        known: if has_all_records { (picture.log_start, picture.log_end) } else { known },
         epochs: picture.epochs.iter().map(|epoch| (epoch.epoch, epoch.start_offset)).collect(),
         files: files(dir)?,
         segments,
@@ -176,17 +169,11 @@ fn files(dir: &Path) -> io::Result<Vec<(String, u64, u64)>> {
 
 /// Selects all batches, or those around `wanted`, or the newest if that is past the end.
 fn window(listing: &Listing, wanted: i64) -> io::Result<Window> {
-    let bases: Vec<i64> = listing
-        .segments
-        .values()
-        .filter(|one| one.log_bytes.is_some())
-        .map(|one| one.base_offset)
-        .collect();
-    let bytes: u64 = listing.segments.values().filter_map(|one| one.log_bytes).sum();
-    if bytes <= WHOLE_BYTES_MAX {
+    let bases = listing.log_bases();
+    if listing.log_bytes() <= WHOLE_BYTES_MAX {
         let mut all = Vec::new();
-        each_batch(listing, &bases, 0, &mut |base, found| {
-            all.push((base, found));
+        each_batch(listing, &bases, 0, &mut |found| {
+            all.push(found);
             all.len() <= BATCHES_MAX
         })?;
         if all.len() <= BATCHES_MAX {
@@ -194,7 +181,8 @@ fn window(listing: &Listing, wanted: i64) -> io::Result<Window> {
         }
     }
     let mut holder = bases.partition_point(|base| *base <= wanted).saturating_sub(1);
-    let entries_of = |at: usize| bases.get(at).map_or(Ok(Vec::new()), |b| all_offsets(listing, *b));
+    let entries_of =
+        |at: usize| bases.get(at).map_or(Ok(Vec::new()), |b| offset_index(listing, *b));
     let mut entries = entries_of(holder)?;
     let mut at = entries.partition_point(|(offset, _)| *offset <= wanted);
     let mut back = 1;
@@ -210,16 +198,16 @@ fn window(listing: &Listing, wanted: i64) -> io::Result<Window> {
         let from = if at == 0 { 0 } else { entries.get(at).map_or(0, |(_, pos)| u64::from(*pos)) };
         let (before, after) =
             around(listing, bases.get(holder..).unwrap_or_default(), from, wanted)?;
-        let room = BATCHES_MAX - after.len().min(BATCHES_MAX / 2);
-        if before.len() >= room || (at == 0 && holder == 0) {
-            let skipped = before.len().saturating_sub(room);
+        let before_max = BATCHES_MAX - after.len().min(BATCHES_MAX / 2);
+        if before.len() >= before_max || (at == 0 && holder == 0) {
+            let skipped = before.len().saturating_sub(before_max);
             let shown = before.into_iter().skip(skipped).chain(after).take(BATCHES_MAX).collect();
             return Ok(Window { batches: shown, is_whole: false });
         }
     }
 }
 
-type Batches = VecDeque<(i64, Found)>;
+type Batches = VecDeque<Found>;
 
 /// Reads up to `BATCHES_MAX` batches on each side of `wanted`.
 fn around(
@@ -229,14 +217,14 @@ fn around(
     wanted: i64,
 ) -> io::Result<(Batches, Batches)> {
     let (mut before, mut after) = (VecDeque::new(), VecDeque::new());
-    each_batch(listing, bases, from, &mut |base, found| {
+    each_batch(listing, bases, from, &mut |found| {
         if found.next > wanted {
-            after.push_back((base, found));
+            after.push_back(found);
         } else {
             if before.len() == BATCHES_MAX {
                 before.pop_front();
             }
-            before.push_back((base, found));
+            before.push_back(found);
         }
         after.len() < BATCHES_MAX
     })?;
@@ -247,30 +235,29 @@ fn around(
 fn each_batch(
     listing: &Listing,
     bases: &[i64],
-    from: u64,
-    then: &mut dyn FnMut(i64, Found) -> bool,
+    mut from: u64,
+    then: &mut dyn FnMut(Found) -> bool,
 ) -> io::Result<()> {
-    let mut from = from;
     for base in bases {
         let log = source::open(listing.path(*base, FileKind::Log))?;
         let mut walk = Walk::part(log, from, u64::MAX)?;
         while let Some(item) = walk.next_item()? {
-            match item {
-                // Legacy messages have no batch header.
-                Item::Batch(batch) if !batch.header.is_legacy() => {
-                    let found = Found {
-                        pos: batch.pos,
-                        first: batch.header.base_offset,
-                        next: batch.header.next_offset(),
-                        count: usize::try_from(batch.header.records_count).unwrap_or(0),
-                        header: BASE64.encode(batch.bytes.get(..HEADER_LEN).unwrap_or_default()),
-                        records: None,
-                    };
-                    if !then(*base, found) {
-                        return Ok(());
-                    }
-                }
-                Item::Batch(_) | Item::Bad(_) => {}
+            let Item::Batch(batch) = item else { continue };
+            // Legacy messages have no batch header.
+            if batch.header.is_legacy() {
+                continue;
+            }
+            let found = Found {
+                segment: *base,
+                pos: batch.pos,
+                first: batch.header.base_offset,
+                next: batch.header.next_offset(),
+                count: usize::try_from(batch.header.records_count).unwrap_or(0),
+                header: BASE64.encode(batch.bytes.get(..HEADER_LEN).unwrap_or_default()),
+                records: None,
+            };
+            if !then(found) {
+                return Ok(());
             }
         }
         from = 0;
@@ -280,18 +267,14 @@ fn each_batch(
 
 /// Loads the records of the batch at `wanted` and of its neighbours, up to `RECORDS_MAX`. Returns
 /// their offset range.
-fn add_records(
-    listing: &Listing,
-    batches: &mut [(i64, Found)],
-    wanted: i64,
-) -> io::Result<(i64, i64)> {
-    let holder = batches.partition_point(|(_, one)| one.next <= wanted);
+fn add_records(listing: &Listing, batches: &mut [Found], wanted: i64) -> io::Result<(i64, i64)> {
+    let holder = batches.partition_point(|one| one.next <= wanted);
     let holder = holder.min(batches.len().saturating_sub(1));
-    let (mut low, mut high, mut room) = (holder, holder, RECORDS_MAX);
+    let (mut low, mut high, mut budget) = (holder, holder, RECORDS_MAX);
     let mut takes = |at: Option<usize>| {
-        let count = at.and_then(|at| batches.get(at)).map(|(_, one)| one.count);
-        let fits = count.filter(|count| *count <= room);
-        room -= fits.unwrap_or(0);
+        let count = at.and_then(|at| batches.get(at)).map(|one| one.count);
+        let fits = count.filter(|count| *count <= budget);
+        budget -= fits.unwrap_or(0);
         fits.is_some()
     };
     loop {
@@ -304,8 +287,8 @@ fn add_records(
     // A batch with more records than a page may have shows its first ones.
     let chosen = batches.get_mut(low..high.max(holder + 1)).unwrap_or_default();
     let (mut reader, mut known) = (RecordReader::default(), None);
-    for (base, one) in chosen {
-        let log = source::open(listing.path(*base, FileKind::Log))?;
+    for one in chosen {
+        let log = source::open(listing.path(one.segment, FileKind::Log))?;
         let mut walk = Walk::part(log, one.pos, u64::MAX)?;
         let Some(Item::Batch(batch)) = walk.next_item()? else { continue };
         let next = read_records(&batch, &mut reader, one);
@@ -320,8 +303,7 @@ fn read_records(batch: &Batch<'_>, reader: &mut RecordReader, one: &mut Found) -
     let mut add = |record: &Record<'_>| {
         if left > 0 {
             (left, last) = (left - 1, record.offset);
-            let (time, offset) = (batch.header.base_timestamp, batch.header.base_offset);
-            put(record, (time, offset), &mut bytes);
+            put(record, &batch.header, &mut bytes);
         }
     };
     // The records before a damaged one are shown.
@@ -332,7 +314,7 @@ fn read_records(batch: &Batch<'_>, reader: &mut RecordReader, one: &mut Found) -
 }
 
 /// Encodes a record as in the log, with its true lengths, but with long fields truncated.
-fn put(record: &Record<'_>, (time, offset): (i64, i64), out: &mut Vec<u8>) {
+fn put(record: &Record<'_>, header: &BatchHeader, out: &mut Vec<u8>) {
     let field = |bytes: Option<&[u8]>, into: &mut Vec<u8>| {
         varint::encode_i32(bytes.map_or(-1, |bytes| bytes.len() as i32), into);
         let bytes = bytes.unwrap_or_default();
@@ -340,8 +322,8 @@ fn put(record: &Record<'_>, (time, offset): (i64, i64), out: &mut Vec<u8>) {
         bytes.len().saturating_sub(CUT)
     };
     let (mut body, mut cut) = (vec![0], 0);
-    varint::encode_i64(record.timestamp.wrapping_sub(time), &mut body);
-    varint::encode_i32(record.offset.wrapping_sub(offset) as i32, &mut body);
+    varint::encode_i64(record.timestamp.wrapping_sub(header.base_timestamp), &mut body);
+    varint::encode_i32(record.offset.wrapping_sub(header.base_offset) as i32, &mut body);
     cut += field(record.key, &mut body) + field(record.value, &mut body);
     varint::encode_i32(record.headers.count() as i32, &mut body);
     for one in record.headers {
@@ -352,10 +334,8 @@ fn put(record: &Record<'_>, (time, offset): (i64, i64), out: &mut Vec<u8>) {
 }
 
 fn entries<E: Entry>(listing: &Listing, base: i64, kind: FileKind) -> io::Result<Vec<E>> {
-    let file = match source::open(listing.path(base, kind)) {
-        Ok(file) => file,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-        Err(error) => return Err(error),
+    let Some(file) = source::open_optional(listing.path(base, kind))? else {
+        return Ok(Vec::new());
     };
     let (mut read, mut all) = (Entries::new(file)?, Vec::new());
     while let Some(entry) = read.next_entry()? {
@@ -364,25 +344,21 @@ fn entries<E: Entry>(listing: &Listing, base: i64, kind: FileKind) -> io::Result
     Ok(all)
 }
 
-fn all_offsets(listing: &Listing, base: i64) -> io::Result<Vec<(i64, u32)>> {
+fn offset_index(listing: &Listing, base: i64) -> io::Result<Vec<(i64, u32)>> {
     let all = entries::<OffsetEntry>(listing, base, FileKind::OffsetIndex)?;
     let absolute = |entry: OffsetEntry| (base + i64::from(entry.relative_offset), entry.pos);
     Ok(all.into_iter().map(absolute).collect())
 }
 
-/// The entries of the offset index that lead to the batches of the window.
-fn offsets(listing: &Listing, base: i64, (first, next): (i64, i64)) -> io::Result<Vec<(i64, u32)>> {
-    let all = all_offsets(listing, base)?;
-    let from = all.partition_point(|(offset, _)| *offset < first).saturating_sub(1);
-    let some = all.into_iter().skip(from).take_while(|(offset, _)| *offset < next);
-    Ok(some.take(ENTRIES_MAX).collect())
-}
-
-fn times(listing: &Listing, base: i64, (first, next): (i64, i64)) -> io::Result<Vec<(i64, i64)>> {
+fn time_index(listing: &Listing, base: i64) -> io::Result<Vec<(i64, i64)>> {
     let all = entries::<TimeEntry>(listing, base, FileKind::TimeIndex)?;
     let absolute = |entry: TimeEntry| (entry.timestamp, base + i64::from(entry.relative_offset));
-    let all: Vec<(i64, i64)> = all.into_iter().map(absolute).collect();
-    let from = all.partition_point(|(_, offset)| *offset < first).saturating_sub(1);
-    let some = all.into_iter().skip(from).take_while(|(_, offset)| *offset < next);
-    Ok(some.take(ENTRIES_MAX).collect())
+    Ok(all.into_iter().map(absolute).collect())
+}
+
+/// Keeps the index entries from which a lookup of these offsets can start.
+fn leading_to<E>(all: Vec<E>, offsets: Range<i64>, offset_of: fn(&E) -> i64) -> Vec<E> {
+    let from = all.partition_point(|entry| offset_of(entry) < offsets.start).saturating_sub(1);
+    let some = all.into_iter().skip(from).take_while(|entry| offset_of(entry) < offsets.end);
+    some.take(ENTRIES_MAX).collect()
 }

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io;
+use std::io::{self, Read};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use super::source;
-use crate::format::checkpoint::parse_offsets;
+use crate::format::checkpoint::{EpochCache, parse_offsets};
 use crate::format::cut_name::CutFile;
 use crate::format::damage;
 use crate::format::name::{
@@ -134,25 +134,41 @@ impl Listing {
 
     /// The base offset of the last segment that has a log.
     pub fn last_base(&self) -> Option<i64> {
+        self.log_bases().pop()
+    }
+
+    /// Returns the base offsets of the segments that have a log, in order.
+    pub(super) fn log_bases(&self) -> Vec<i64> {
         let with_log = self.segments.values().filter(|segment| segment.log_bytes.is_some());
-        with_log.map(|segment| segment.base_offset).next_back()
+        with_log.map(|segment| segment.base_offset).collect()
+    }
+
+    /// Returns the total length of the `.log` files.
+    pub(super) fn log_bytes(&self) -> u64 {
+        self.segments.values().filter_map(|segment| segment.log_bytes).sum()
     }
 }
 
 /// Reads a whole small file. Returns `None` if there is no such file.
 pub fn read_small(path: &Path) -> io::Result<Option<Vec<u8>>> {
-    use std::io::Read;
-    let file = match source::open(path) {
-        Ok(file) => file,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-        Err(error) => return Err(error),
-    };
+    let Some(file) = source::open_optional(path)? else { return Ok(None) };
     let mut bytes = Vec::new();
     file.take(TEXT_BYTES_MAX + 1).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > TEXT_BYTES_MAX {
         return Err(io::Error::other(format!("longer than {TEXT_BYTES_MAX} bytes")));
     }
     Ok(Some(bytes))
+}
+
+/// Reads a partition's leader epoch checkpoint. A missing file counts as empty.
+pub(super) fn read_epochs(dir: &Path) -> Result<EpochCache, String> {
+    let bytes = read_small(&dir.join(EPOCHS)).map_err(|error| error.to_string())?;
+    EpochCache::parse(&bytes.unwrap_or_default()).map_err(|error| error.to_string())
+}
+
+/// Returns the last component of a path, for display.
+pub(super) fn base_name(path: &Path) -> String {
+    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
 }
 
 /// A cache of parsed checkpoint files. Parsing them again for each of ten thousand partitions would

@@ -16,7 +16,7 @@ struct Marker {
 }
 
 #[derive(Debug, Default)]
-pub struct Producers {
+pub(super) struct Producers {
     entries: BTreeMap<i64, ProducerEntry>,
 }
 
@@ -87,6 +87,11 @@ impl Producers {
     pub fn snapshot(&self) -> Vec<u8> {
         render(&self.entries.values().copied().collect::<Vec<_>>())
     }
+}
+
+/// Returns true if a batch is the marker that aborts a transaction.
+pub(super) fn is_abort(batch: &Batch<'_>) -> bool {
+    batch.header.is_control() && marker(batch).is_some_and(|marker| marker.aborts)
 }
 
 fn marker(batch: &Batch<'_>) -> Option<Marker> {

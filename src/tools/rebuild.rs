@@ -71,10 +71,9 @@ pub fn run(dir: &Path, options: &Options, watch: &mut dyn Watch) -> io::Result<V
         changes: Vec::new(),
     };
     let mut end = None;
-    for base in listing.segments.values().filter(|s| s.log_bytes.is_some()) {
-        let at_roll = end.is_some();
-        rebuild.snapshot(base.base_offset, at_roll)?;
-        end = Some(rebuild.segment(base.base_offset, watch)?);
+    for base in listing.log_bases() {
+        rebuild.snapshot(base, end.is_some())?;
+        end = Some(rebuild.segment(base, watch)?);
     }
     if let Some(end) = end {
         rebuild.snapshot(end, true)?;
@@ -140,16 +139,12 @@ impl Rebuild<'_> {
     /// Rebuilds the snapshot at `offset`. Where the state is not `known`, as at the first segment's
     /// base, an invalid snapshot is removed.
     fn snapshot(&mut self, offset: i64, known: bool) -> io::Result<()> {
-        let path = self.listing.path(offset, FileKind::Snapshot);
-        let broken = self.wrong.contains(&path);
-        match known {
-            true if offset > 0 => {
-                let bytes = self.producers.snapshot();
-                self.put(offset, FileKind::Snapshot, Some(bytes))
-            }
-            _ if broken => self.put(offset, FileKind::Snapshot, None),
-            _ => Ok(()),
+        if known && offset > 0 {
+            self.put(offset, FileKind::Snapshot, Some(self.producers.snapshot()))?;
+        } else if self.wrong.contains(&self.listing.path(offset, FileKind::Snapshot)) {
+            self.put(offset, FileKind::Snapshot, None)?;
         }
+        Ok(())
     }
 
     /// Removes broken snapshots at offsets that need none.

@@ -14,9 +14,17 @@ const KEPT_BYTES: usize = 4 << 20;
 pub fn open(path: impl AsRef<Path>) -> io::Result<File> {
     let mut how = File::options();
     let file = how.read(true).custom_flags(libc::O_NONBLOCK).open(path)?;
-    match file.metadata()?.is_file() {
-        true => Ok(file),
-        false => Err(io::Error::new(io::ErrorKind::InvalidInput, "not a regular file")),
+    if !file.metadata()?.is_file() {
+        return Err(io::Error::new(io::ErrorKind::InvalidInput, "not a regular file"));
+    }
+    Ok(file)
+}
+
+/// Like [`open`], but returns `None` if the file does not exist.
+pub(super) fn open_optional(path: impl AsRef<Path>) -> io::Result<Option<File>> {
+    match open(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        result => result.map(Some),
     }
 }
 
@@ -86,9 +94,9 @@ impl<S: Source> Window<S> {
             self.fill(pos, want, end)?;
         }
         let skip = usize::try_from(pos - self.at).unwrap_or(usize::MAX);
-        let room = usize::try_from(end.saturating_sub(pos)).unwrap_or(usize::MAX);
+        let left = usize::try_from(end.saturating_sub(pos)).unwrap_or(usize::MAX);
         let bytes = self.bytes.get(skip..).unwrap_or_default();
-        Ok(bytes.get(..room).unwrap_or(bytes))
+        Ok(bytes.get(..left).unwrap_or(bytes))
     }
 
     fn fill(&mut self, pos: u64, want: usize, end: u64) -> io::Result<()> {

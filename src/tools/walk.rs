@@ -58,6 +58,9 @@ pub struct Bad {
     pub offset_min: i64,
 }
 
+/// A batch's header and its fault, if any; or the reason why no complete batch is there.
+type Inspection = Result<(BatchHeader, Option<BatchError>), BatchError>;
+
 /// The result of a step, before its bytes are borrowed.
 enum Step {
     Batch(BatchHeader, Option<BatchError>),
@@ -86,14 +89,8 @@ impl<S: Source> Walk<S> {
     /// Starts at `pos`, which must be a batch boundary, and reads no further than `limit`.
     pub fn part(source: S, pos: u64, limit: u64) -> io::Result<Walk<S>> {
         let end = source.size()?;
-        Ok(Walk {
-            window: Window::new(source),
-            pos,
-            end,
-            limit,
-            offset_min: 0,
-            magic_min: MAGIC_V0,
-        })
+        let window = Window::new(source);
+        Ok(Walk { window, pos, end, limit, offset_min: 0, magic_min: MAGIC_V0 })
     }
 
     /// Position at which the next item begins.
@@ -160,12 +157,7 @@ impl<S: Source> Walk<S> {
         }
     }
 
-    /// Returns the header and the fault of the batch at `pos`. The inner error says why no complete
-    /// batch is there.
-    fn judge(
-        &mut self,
-        pos: u64,
-    ) -> io::Result<Result<(BatchHeader, Option<BatchError>), BatchError>> {
+    fn judge(&mut self, pos: u64) -> io::Result<Inspection> {
         let header = match self.header(pos)? {
             Ok(header) => header,
             Err(error) => return Ok(Err(error)),
@@ -193,10 +185,7 @@ impl<S: Source> Walk<S> {
 
     /// Returns true if a running server may be writing this batch. The caller then reads it again,
     /// and the scan extends to its end.
-    fn may_still_come(
-        &mut self,
-        judged: &Result<(BatchHeader, Option<BatchError>), BatchError>,
-    ) -> io::Result<bool> {
+    fn may_still_come(&mut self, judged: &Inspection) -> io::Result<bool> {
         match judged {
             Err(BatchError::NeedMore { need, .. }) if *need <= BATCH_BYTES_MAX => {
                 let now = self.window.source.size()?;
@@ -217,12 +206,12 @@ impl<S: Source> Walk<S> {
 
     /// A batch with a wrong checksum has the right length if a batch or the log end follows it.
     fn length_holds(&mut self, header: &BatchHeader) -> io::Result<bool> {
-        let behind = self.pos + header.total_len() as u64;
-        if behind >= self.stop() {
+        let after = self.pos + header.total_len() as u64;
+        if after >= self.stop() {
             return Ok(true);
         }
         let offset_min = self.offset_min;
-        let bytes = self.window.get(behind, HEADER_LEN, self.stop())?;
+        let bytes = self.window.get(after, HEADER_LEN, self.stop())?;
         let next = stored::parse_header(bytes);
         Ok(next.is_ok_and(|next| plausible(bytes, &next) && next.base_offset >= offset_min))
     }
@@ -244,26 +233,16 @@ impl<S: Source> Walk<S> {
             let skip = usize::from(at == pos);
             let Some(candidate) = candidate(bytes, skip, end - at, offset_min, magic_min) else {
                 let step = bytes.len().saturating_sub(HEADER_LEN - 1);
-                at = if step == 0 || at + bytes.len() as u64 == end {
-                    end
-                } else {
-                    at + step as u64
-                };
+                let is_last = step == 0 || at + bytes.len() as u64 == end;
+                at = if is_last { end } else { at + step as u64 };
                 continue;
             };
             at += candidate as u64;
             if let Ok((header, None)) = self.judge(at)?
                 && at + header.total_len() as u64 <= self.limit
             {
-                let len = at - pos;
-                return Ok(Step::Bad(Bad {
-                    pos,
-                    len,
-                    why,
-                    at_end: false,
-                    zeros: false,
-                    offset_min,
-                }));
+                let bad = Bad { pos, len: at - pos, why, at_end: false, zeros: false, offset_min };
+                return Ok(Step::Bad(bad));
             } else if let Ok(header) = self.header(at)? {
                 effort = effort.saturating_sub(header.total_len() as u64);
             }

@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 
 use crate::format::batch::BatchHeader;
 use crate::format::index::{IndexFault, OffsetEntry, TimeEntry};
-use crate::format::record::records;
 use crate::format::txn_index::{self, AbortedTxn, TXN_ENTRY_LEN};
 use crate::tools::findings::{Finding, Kind, Watch};
 use crate::tools::index_file::{Entries, Entry};
 use crate::tools::partition::read_small;
+use crate::tools::producers::is_abort;
 use crate::tools::source;
 use crate::tools::walk::Batch;
 
@@ -28,11 +28,7 @@ struct Side<E> {
 impl<E: Entry> Side<E> {
     /// Opens an index file. Returns `None` if there is none.
     fn open(path: &Path) -> io::Result<Option<Side<E>>> {
-        let file = match source::open(path) {
-            Ok(file) => file,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-            Err(error) => return Err(error),
-        };
+        let Some(file) = source::open_optional(path)? else { return Ok(None) };
         let mut entries = Entries::new(file)?;
         let next = entries.next_entry()?.filter(|entry: &E| !entry.is_blank());
         let path = path.to_path_buf();
@@ -296,14 +292,4 @@ impl Aborted {
             watch.finding(Finding::new(Kind::TxnIndex, self.path, fault));
         }
     }
-}
-
-/// Returns true if a batch is the marker that aborts a transaction.
-pub fn is_abort(batch: &Batch<'_>) -> bool {
-    const ABORT: [u8; 2] = [0, 0];
-    if !batch.header.is_control() {
-        return false;
-    }
-    let Some(Ok(record)) = records(batch.payload(), &batch.header).next() else { return false };
-    record.key.and_then(|key| key.get(2..4)) == Some(&ABORT)
 }

@@ -4,6 +4,7 @@
 //! `partition` checks one directory, `segment` one `.log`, and `indexes`, `epochs` and `journal`
 //! compare those files with the batches.
 
+mod epochs;
 mod indexes;
 mod journal;
 mod partition;
@@ -14,11 +15,11 @@ use std::path::{Path, PathBuf};
 
 use super::findings::{Finding, Kind, Watch};
 use super::partition::{
-    CHECKPOINTS, CLEAN_MARKER, Checkpoints, is_data_dir, partition_dirs, read_small,
+    CHECKPOINTS, CLEAN_MARKER, Checkpoints, Listing, is_data_dir, partition_dirs, read_small,
 };
 use super::source;
 use super::walk::{Item, Walk};
-use crate::format::checkpoint::parse_offsets;
+use crate::format::checkpoint::{TextError, parse_offsets};
 use crate::format::identity::MetaProperties;
 use crate::format::name::{DirState, PartitionDir, is_of_system};
 use crate::format::node_file::NodeFile;
@@ -56,12 +57,7 @@ fn kept_dirs(dir: &Path) -> io::Result<Vec<PathBuf>> {
 
 /// Length of the logs below `dir` that `run` will read, in bytes.
 pub fn log_bytes(dir: &Path) -> io::Result<u64> {
-    let mut bytes = 0;
-    for dir in kept_dirs(dir)? {
-        let listing = super::partition::Listing::read(&dir)?;
-        bytes += listing.segments.values().filter_map(|segment| segment.log_bytes).sum::<u64>();
-    }
-    Ok(bytes)
+    kept_dirs(dir)?.iter().map(|dir| Listing::read(dir).map(|listing| listing.log_bytes())).sum()
 }
 
 /// Checks a data directory, or the directory of one partition.
@@ -100,23 +96,17 @@ fn data_dir(dir: &Path, watch: &mut dyn Watch) -> io::Result<()> {
         }
         let is_dir = entry.file_type().is_ok_and(|kind| kind.is_dir());
         if is_dir {
-            match PartitionDir::parse(&name) {
-                Err(error) if name != KNOWN_DIR && name != crate::format::journal::DIR_NAME => {
-                    watch.finding(Finding::new(Kind::Foreign, path, error));
-                }
-                _ => {}
+            let is_known = name == KNOWN_DIR || name == crate::format::journal::DIR_NAME;
+            if !is_known && let Err(error) = PartitionDir::parse(&name) {
+                watch.finding(Finding::new(Kind::Foreign, path, error));
             }
             continue;
         }
         let plain = name.strip_suffix(".tmp").unwrap_or(&name);
         if CHECKPOINTS.contains(&&*name) {
-            text(&path, Kind::Checkpoint, watch, |bytes| {
-                parse_offsets(bytes).map(drop).map_err(|error| error.to_string())
-            });
+            parses(&path, Kind::Checkpoint, watch, parse_offsets);
         } else if name == META {
-            text(&path, Kind::Checkpoint, watch, |bytes| {
-                MetaProperties::parse(bytes).map(drop).map_err(|error| error.to_string())
-            });
+            parses(&path, Kind::Checkpoint, watch, MetaProperties::parse);
         } else if name.starts_with(TRIAL) {
             let text = "left over from a disk probe; harmless, the next start removes it";
             watch.note(&path, text.to_owned());
@@ -153,6 +143,13 @@ pub(super) fn batches(path: &Path, watch: &mut dyn Watch) {
         return watch.finding(Finding::new(Kind::NodeFile, path, why).at(pos));
     }
 }
+
+/// Checks a text file with its parser from `format`.
+fn parses<T>(path: &Path, kind: Kind, watch: &mut dyn Watch, parse: TextParser<T>) {
+    text(path, kind, watch, |bytes| parse(bytes).map(drop).map_err(|error| error.to_string()));
+}
+
+type TextParser<T> = fn(&[u8]) -> Result<T, TextError>;
 
 /// Checks a small file with a parser.
 pub fn text(

@@ -1,19 +1,17 @@
 //! Verifies one partition directory: file names, segments, snapshots and checkpointed offsets.
 
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
+use super::epochs::Epochs;
 use super::segment::{self, Place};
-use super::{Totals, batches, text};
-use crate::format::checkpoint::EpochCache;
+use super::{Totals, batches, parses, text};
 use crate::format::damage;
 use crate::format::identity::parse_partition_metadata;
-use crate::format::name::{FileKind, SegmentFile, deleted_name};
+use crate::format::name::{FileKind, deleted_name};
 use crate::format::snapshot;
 use crate::tools::findings::{Finding, Kind, Watch};
-use crate::tools::partition::{
-    Around, Checkpoints, EPOCHS, Listing, METADATA, SegmentFiles, read_small,
-};
+use crate::tools::partition::{Around, Checkpoints, Listing, METADATA, SegmentFiles};
 
 pub(super) fn check(
     dir: &Path,
@@ -26,9 +24,7 @@ pub(super) fn check(
     names(&listing, watch);
     listing.metadata_snapshots.iter().for_each(|path| batches(path, watch));
     metadata(dir, watch);
-    text(&dir.join(damage::FILE_NAME), Kind::DamageList, watch, |bytes| {
-        damage::parse(bytes).map(drop).map_err(|error| error.to_string())
-    });
+    parses(&dir.join(damage::FILE_NAME), Kind::DamageList, watch, damage::parse);
     let bases: Vec<i64> = listing.segments.keys().copied().collect();
     let mut epochs = Epochs::read(&listing, &around, watch);
     let mut expected = bases.first().copied().unwrap_or(0);
@@ -91,9 +87,10 @@ fn names(listing: &Listing, watch: &mut dyn Watch) {
     }
     for (path, _) in &listing.deleted {
         let is_prepared = path.ends_with(deleted_name(i64::MAX, FileKind::Log));
-        let text = match is_prepared {
-            true => "preallocated for the next segment",
-            false => "deleted; its space will soon be free",
+        let text = if is_prepared {
+            "preallocated for the next segment"
+        } else {
+            "deleted; its space will soon be free"
         };
         watch.note(path, text.to_owned());
     }
@@ -105,9 +102,7 @@ fn metadata(dir: &Path, watch: &mut dyn Watch) {
         watch.finding(Finding::new(Kind::Metadata, path, "it is missing"));
         return;
     }
-    text(&path, Kind::Metadata, watch, |bytes| {
-        parse_partition_metadata(bytes).map(drop).map_err(|error| error.to_string())
-    });
+    parses(&path, Kind::Metadata, watch, parse_partition_metadata);
 }
 
 /// Reports indexes without a `.log`. If they have entries and lie between other segments, a segment
@@ -139,13 +134,13 @@ fn orphans(listing: &Listing, base: i64, watch: &mut dyn Watch) {
 
 fn snapshots(listing: &Listing, end: i64, watch: &mut dyn Watch) {
     for offset in listing.snapshots.keys() {
-        let path = listing.dir.join(SegmentFile::live(*offset, FileKind::Snapshot).to_string());
+        let path = listing.path(*offset, FileKind::Snapshot);
         text(&path, Kind::Snapshot, watch, |bytes| {
             snapshot::parse(bytes).map_err(|error| error.to_string())?;
-            match *offset > end {
-                true => Err(format!("its offset {offset} is after the log's end {end}")),
-                false => Ok(()),
+            if *offset > end {
+                return Err(format!("its offset {offset} is after the log's end {end}"));
             }
+            Ok(())
         });
     }
 }
@@ -164,61 +159,6 @@ fn checkpoints(listing: &Listing, around: &Around, end: i64, watch: &mut dyn Wat
             let dir = listing.dir.display();
             let fault = format!("says offset {offset} for {dir}, but the log ends at {end}");
             watch.finding(Finding::new(Kind::LogEnd, root.join(file), fault));
-        }
-    }
-}
-
-/// Compares the leader-epoch checkpoint with the batches.
-pub(super) struct Epochs {
-    path: PathBuf,
-    /// `None` if the file cannot be read, which was reported before.
-    cache: Option<EpochCache>,
-    /// Leader epoch of the previous batch. Only changes are looked up.
-    last: Option<i32>,
-    /// The file may lack epochs from before this offset. `None` if the log start is not known.
-    log_start: Option<i64>,
-    first_fault: Option<(String, i64)>,
-}
-
-impl Epochs {
-    fn read(listing: &Listing, around: &Around, watch: &mut dyn Watch) -> Epochs {
-        let path = listing.dir.join(EPOCHS);
-        let read = read_small(&path).map_err(|error| error.to_string()).and_then(|bytes| {
-            EpochCache::parse(&bytes.unwrap_or_default()).map_err(|error| error.to_string())
-        });
-        if let Err(fault) = &read {
-            watch.finding(Finding::new(Kind::Epochs, &path, fault));
-        }
-        // The checkpoint of log start offsets is up to date only after a clean stop. It never has
-        // a row for KRaft's metadata log, which starts at one of its snapshots.
-        let is_known = around.clean == Some(true) && listing.metadata_snapshots.is_empty();
-        let log_start = is_known.then(|| around.log_start.unwrap_or(0));
-        Epochs { path, cache: read.ok(), last: None, log_start, first_fault: None }
-    }
-
-    pub fn see(&mut self, epoch: i32, offset: i64) {
-        if epoch < 0 || self.last == Some(epoch) || self.first_fault.is_some() {
-            return;
-        }
-        let Some(cache) = &self.cache else { return };
-        let oldest = cache.entries().first().map(|entry| entry.start_offset);
-        if offset < self.log_start.or(oldest).unwrap_or(offset) {
-            return;
-        }
-        self.last = Some(epoch);
-        let begun = cache.entries().iter().rfind(|entry| entry.start_offset <= offset);
-        let said = match begun {
-            Some(entry) if entry.epoch == epoch => return,
-            Some(entry) => format!("epoch {}", entry.epoch),
-            None => "no epoch".to_owned(),
-        };
-        let fault = format!("{said} at offset {offset}, where the log has epoch {epoch}");
-        self.first_fault = Some((fault, offset));
-    }
-
-    fn finish(self, watch: &mut dyn Watch) {
-        if let Some((fault, offset)) = self.first_fault {
-            watch.finding(Finding::new(Kind::Epochs, self.path, fault).offsets(offset, None));
         }
     }
 }

@@ -4,8 +4,8 @@ use std::io;
 use std::path::PathBuf;
 
 use super::Totals;
+use super::epochs::Epochs;
 use super::indexes::Indexes;
-use super::partition::Epochs;
 use crate::format::batch::BatchError;
 use crate::format::index;
 use crate::format::name::FileKind;
@@ -13,7 +13,7 @@ use crate::tools::findings::{Finding, Kind, Watch};
 use crate::tools::partition::{Around, Listing, SegmentFiles};
 use crate::tools::records::RecordReader;
 use crate::tools::source;
-use crate::tools::walk::{Bad, Batch, Item, Walk};
+use crate::tools::walk::{Batch, Item, Walk};
 
 /// At most this many out-of-order batches of a segment are reported individually.
 const ORDER_LISTED_MAX: u32 = 20;
@@ -88,14 +88,15 @@ pub(super) fn check(
             None => break,
             Some(Item::Bad(bad)) => {
                 indexes.skip(bad.pos + bad.len)?;
-                check.bad(&bad);
+                check.suspect(bad.pos, bad.pos + bad.len, bad.why, bad.zeros);
             }
             Some(Item::Batch(batch)) => {
                 totals.batches += 1;
                 totals.records += u64::try_from(batch.header.records_count).unwrap_or(0);
                 if let Some(why) = batch.fault {
-                    indexes.skip(batch.pos + batch.bytes.len() as u64)?;
-                    check.corrupt(&batch, why);
+                    let end_pos = batch.pos + batch.bytes.len() as u64;
+                    indexes.skip(end_pos)?;
+                    check.suspect(batch.pos, end_pos, why, false);
                 } else {
                     indexes.see(&batch)?;
                     epochs.see(batch.header.leader_epoch, batch.header.base_offset);
@@ -118,15 +119,6 @@ impl Check<'_> {
         let fault = format!("begins at offset {base}; the segment before it ends at {end}");
         let finding = Finding::new(Kind::Order, &self.path, fault);
         self.watch.finding(finding.offsets(base, Some(end)));
-    }
-
-    fn corrupt(&mut self, batch: &Batch<'_>, why: BatchError) {
-        let end_pos = batch.pos + batch.bytes.len() as u64;
-        self.suspect(batch.pos, end_pos, why, false);
-    }
-
-    fn bad(&mut self, bad: &Bad) {
-        self.suspect(bad.pos, bad.pos + bad.len, bad.why, bad.zeros);
     }
 
     fn suspect(&mut self, pos: u64, end_pos: u64, why: BatchError, zeros: bool) {
