@@ -18,5 +18,19 @@
 // Aliases in `server`.
 
 // Aliases in `tools`.
+pub mod tools {
+    pub use crate::tools::explore::{
+        CutSummary as CutAside, PartitionSummary as Picture, SegmentSummary as Segment,
+        SnapshotSummary as Snapshot,
+    };
+    pub use crate::tools::findings::{FindingKind as Kind, Reporter as Watch};
+    pub use crate::tools::index_check::IndexChecker as Beside;
+    pub use crate::tools::index_file::IndexEntry as Entry;
+    pub use crate::tools::lookup::{LookupTrace as Lookup, TracedStep as Step};
+    pub use crate::tools::partition::{CheckpointedState as Around, ListedCut as Cut};
+    pub use crate::tools::rebuild::RebuildOptions as Options;
+    pub use crate::tools::source::{FileWindow as Window, ReadAt as Source};
+    pub use crate::tools::walk::{InvalidRange as Bad, ScannedBatch as Batch};
+}
 
 // Aliases in `cli`.

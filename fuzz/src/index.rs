@@ -7,7 +7,7 @@ use ringlog::format::index::{
     floor_offset, floor_time, offset_entries, offset_len_below, time_entries, time_len_below,
 };
 use ringlog::format::txn_index;
-use ringlog::tools::index_file::{Entries, Entry};
+use ringlog::tools::index_file::{Entries, IndexEntry};
 
 const LIMITS: IndexLimits = IndexLimits { interval_bytes: 512, index_bytes_max: 1200 };
 
@@ -26,7 +26,7 @@ pub fn run(input: &[u8]) {
 
 /// Reads the index as `ringlog dump` does, in pieces. Entries and unused space must have as many
 /// bytes as the file.
-fn streamed<E: Entry>(bytes: &[u8]) {
+fn streamed<E: IndexEntry>(bytes: &[u8]) {
     let mut entries = Entries::<_, E>::new(bytes).expect("a slice is read");
     while entries.next_entry().expect("a slice is read").is_some() {}
     let (unused, _) = entries.unused().expect("a slice is read");

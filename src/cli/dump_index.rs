@@ -11,8 +11,8 @@ use super::output::Output;
 use crate::format::dump;
 use crate::format::index::{IndexFault, OffsetEntry, TimeEntry};
 use crate::format::name::{FileKind, SegmentFile};
-use crate::tools::index_check::{Beside, TimeMismatch};
-use crate::tools::index_file::{Entries, Entry};
+use crate::tools::index_check::{IndexChecker, TimeMismatch};
+use crate::tools::index_file::{Entries, IndexEntry};
 use crate::tools::source;
 
 /// Maximum number of mismatches listed per kind. The rest are counted.
@@ -86,7 +86,8 @@ pub fn print(
     remarks: &mut IndexRemarks,
 ) -> io::Result<()> {
     let source = source::open(path)?;
-    let mut dump = IndexDump { path, file, args, out, remarks, beside: Beside::open(path, file) };
+    let mut dump =
+        IndexDump { path, file, args, out, remarks, beside: IndexChecker::open(path, file) };
     match file.kind {
         FileKind::OffsetIndex if source.metadata()?.len() == 0 => {
             if !args.json {
@@ -105,7 +106,7 @@ struct IndexDump<'a> {
     args: &'a Dump,
     out: &'a mut Output,
     remarks: &'a mut IndexRemarks,
-    beside: Option<Beside>,
+    beside: Option<IndexChecker>,
 }
 
 impl IndexDump<'_> {
@@ -191,7 +192,7 @@ impl IndexDump<'_> {
     }
 
     /// Checks the order of the entries and the bytes after the last one.
-    fn close<E: Entry>(&mut self, entries: &mut Entries<File, E>) -> io::Result<()> {
+    fn close<E: IndexEntry>(&mut self, entries: &mut Entries<File, E>) -> io::Result<()> {
         let (unused, written) = entries.unused()?;
         let faults = &mut self.remarks.faults;
         faults.extend(entries.fault().map(|fault| fault.to_string()));

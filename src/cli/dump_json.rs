@@ -15,7 +15,7 @@ use crate::format::snapshot::ProducerEntry;
 use crate::format::txn_index::AbortedTxn;
 use crate::format::unpack::UnpackError;
 use crate::tools::records::RecordReader;
-use crate::tools::walk::{Bad, Batch};
+use crate::tools::walk::{InvalidRange, ScannedBatch};
 
 fn line(out: &mut Output, value: &impl Serialize) {
     out.json(value);
@@ -31,8 +31,8 @@ pub fn text(out: &mut Output, bytes: &[u8]) {
     line(out, &json!({"type": "text", "text": String::from_utf8_lossy(bytes)}));
 }
 
-pub fn bad(out: &mut Output, bad: &Bad) {
-    let Bad { pos, len, why, at_end, .. } = bad;
+pub fn bad(out: &mut Output, bad: &InvalidRange) {
+    let InvalidRange { pos, len, why, at_end, .. } = bad;
     let why = why.to_string();
     let value = json!({"type": "invalid", "position": pos, "size": len, "error": why,
         "at_end": at_end});
@@ -65,7 +65,7 @@ struct BatchJson<'a> {
     records_count: i32,
 }
 
-fn head<'a>(batch: &Batch<'_>) -> BatchJson<'a> {
+fn head<'a>(batch: &ScannedBatch<'_>) -> BatchJson<'a> {
     let header = &batch.header;
     BatchJson {
         r#type: "batch",
@@ -96,7 +96,7 @@ fn head<'a>(batch: &Batch<'_>) -> BatchJson<'a> {
 /// Writes a batch as one line, with its records if `reader` is given.
 pub fn batch(
     out: &mut Output,
-    batch: &Batch<'_>,
+    batch: &ScannedBatch<'_>,
     reader: Option<&mut RecordReader>,
     see: &mut dyn FnMut(&Record<'_>),
 ) -> Result<(), UnpackError> {
@@ -127,7 +127,7 @@ pub fn batch(
 /// Writes the records with their stored timestamps, plus the log append time if that applies.
 fn records(
     out: &mut Output,
-    batch: &Batch<'_>,
+    batch: &ScannedBatch<'_>,
     reader: &mut RecordReader,
     see: &mut dyn FnMut(&Record<'_>),
 ) -> Result<(), UnpackError> {

@@ -16,7 +16,7 @@ use crate::tools::index_check::header_at;
 use crate::tools::index_file::floor;
 use crate::tools::records::RecordReader;
 use crate::tools::source;
-use crate::tools::walk::{Bad, Batch, Item, Walk};
+use crate::tools::walk::{InvalidRange, Item, ScannedBatch, Walk};
 
 /// Maximum number of offset gaps listed per file. A compacted log may have one per record.
 const GAPS_LISTED_MAX: usize = 10_000;
@@ -163,7 +163,7 @@ impl<'a> LogDump<'a> {
         }
     }
 
-    fn bad(&mut self, path: &Path, bad: &Bad) {
+    fn bad(&mut self, path: &Path, bad: &InvalidRange) {
         if !bad.at_end {
             self.tally.skipped_bytes += bad.len;
         } else if !bad.zeros {
@@ -185,7 +185,7 @@ impl<'a> LogDump<'a> {
         self.out.line(line.as_bytes());
     }
 
-    fn batch(&mut self, batch: &Batch<'_>) {
+    fn batch(&mut self, batch: &ScannedBatch<'_>) {
         let header = &batch.header;
         self.shown.batches += 1;
         self.shown.records += u64::try_from(header.records_count).unwrap_or(0);
@@ -207,7 +207,7 @@ impl<'a> LogDump<'a> {
         }
     }
 
-    fn records(&mut self, batch: &Batch<'_>) {
+    fn records(&mut self, batch: &ScannedBatch<'_>) {
         let LogDump { args, out, reader, tally, shown } = self;
         let (data, metadata) = (args.records, !args.skip_record_metadata);
         let read = reader.each(batch, &mut |unpacked| {

@@ -11,8 +11,8 @@ use super::output::print_line;
 use super::render::{bytes, lines, table};
 use super::verify::directory;
 use super::{Failure, when};
-use crate::tools::explore::{Picture, picture};
-use crate::tools::lookup::{self, Lookup};
+use crate::tools::explore::{PartitionSummary, picture};
+use crate::tools::lookup::{self, LookupTrace};
 use crate::tools::page::page;
 use crate::tools::partition::Listing;
 
@@ -84,7 +84,7 @@ pub fn run(args: &Explore) -> Result<(), Failure> {
     print_line(text.trim_end())
 }
 
-fn overview(picture: &Picture) -> String {
+fn overview(picture: &PartitionSummary) -> String {
     let mut text = format!("{}\n", picture.directory);
     let mut row = |name: &str, value: String| {
         let _ = writeln!(text, "  {name:15}{value}"); // writing to a String can't fail
@@ -130,7 +130,7 @@ fn overview(picture: &Picture) -> String {
     text
 }
 
-fn segments(picture: &Picture) -> String {
+fn segments(picture: &PartitionSummary) -> String {
     let mut rows = table(&["segment", "size", "index", "times", "aborted", "greatest time"]);
     let count = |entries: Option<u64>| entries.map_or("none".to_owned(), |n| n.to_string());
     for segment in &picture.segments {
@@ -146,7 +146,7 @@ fn segments(picture: &Picture) -> String {
     lines(&rows) + "\n"
 }
 
-fn steps(title: &str, lookup: &Lookup) -> String {
+fn steps(title: &str, lookup: &LookupTrace) -> String {
     let mut text = format!("\n{title}\n");
     let mut read = 0;
     for (number, step) in lookup.steps.iter().enumerate() {

@@ -15,9 +15,9 @@ use crate::format::name::PartitionDir;
 use crate::io::lock::{DirLock, WithoutLocks};
 use crate::server::topic_changes;
 use crate::server::topics::{self, TopicFile};
-use crate::tools::findings::{Finding, Watch};
+use crate::tools::findings::{Finding, Reporter};
 use crate::tools::partition::{is_data_dir, read_small};
-use crate::tools::rebuild::{self, Change, Options};
+use crate::tools::rebuild::{self, Change, RebuildOptions};
 use crate::tools::verify;
 
 /// The default of `index.interval.bytes`.
@@ -67,7 +67,7 @@ pub fn run(args: &IndexRebuild) -> Result<(), Failure> {
         interval_bytes: interval.unwrap_or(INTERVAL_BYTES),
         index_bytes_max: index_bytes.unwrap_or(INDEX_BYTES) as usize,
     };
-    let options = Options { limits, all: args.all, dry_run: args.dry_run };
+    let options = RebuildOptions { limits, all: args.all, dry_run: args.dry_run };
     let mut bar = Bar(Progress::new(verify::log_bytes(&args.dir)?));
     interrupt::end_with({
         let bar = bar.0.clone();
@@ -119,7 +119,7 @@ fn tell(change: &Change) -> String {
 
 struct Bar(Progress);
 
-impl Watch for Bar {
+impl Reporter for Bar {
     fn finding(&mut self, _: Finding) {}
 
     fn note(&mut self, _: &Path, _: String) {}

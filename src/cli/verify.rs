@@ -14,7 +14,7 @@ use crate::server::producer_ids;
 use crate::server::topic_changes;
 use crate::server::topics::{self, TopicFile};
 use crate::text::wrap;
-use crate::tools::findings::{Finding, Kind, Watch};
+use crate::tools::findings::{Finding, FindingKind, Reporter};
 use crate::tools::verify::{self, Totals};
 
 #[derive(Args, Debug)]
@@ -78,15 +78,15 @@ pub fn run(args: &Verify) -> Result<(), Failure> {
 }
 
 /// Checks ringlog's own metadata files. The server does not start if one is corrupt.
-fn own_files(dir: &Path, watch: &mut dyn Watch) {
+fn own_files(dir: &Path, watch: &mut dyn Reporter) {
     let mut file = TopicFile::default();
-    verify::text(&dir.join(topics::FILE_NAME), Kind::OwnFile, watch, |bytes| {
+    verify::text(&dir.join(topics::FILE_NAME), FindingKind::OwnFile, watch, |bytes| {
         TopicFile::parse(bytes).map(|parsed| file = parsed)
     });
-    verify::text(&dir.join(topic_changes::FILE_NAME), Kind::OwnFile, watch, |bytes| {
+    verify::text(&dir.join(topic_changes::FILE_NAME), FindingKind::OwnFile, watch, |bytes| {
         topic_changes::replay(&mut file, bytes)
     });
-    verify::text(&dir.join(producer_ids::FILE_NAME), Kind::OwnFile, watch, |bytes| {
+    verify::text(&dir.join(producer_ids::FILE_NAME), FindingKind::OwnFile, watch, |bytes| {
         producer_ids::parse(bytes).map(drop)
     });
 }
@@ -99,7 +99,7 @@ struct Teller {
     findings: u64,
 }
 
-impl Watch for Teller {
+impl Reporter for Teller {
     fn finding(&mut self, finding: Finding) {
         self.findings += 1;
         let next_step = finding.kind.next_step(&partition_of(&finding, &self.dir));
@@ -167,7 +167,7 @@ impl Teller {
 /// The directory to name in the suggested command.
 fn partition_of(finding: &Finding, dir: &str) -> String {
     match finding.path.parent() {
-        Some(parent) if finding.kind != Kind::Foreign => parent.display().to_string(),
+        Some(parent) if finding.kind != FindingKind::Foreign => parent.display().to_string(),
         _ => dir.to_owned(),
     }
 }

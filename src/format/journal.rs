@@ -73,12 +73,12 @@ impl EntryHead {
 }
 
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct Entry<'a> {
+pub(crate) struct JournalEntry<'a> {
     pub head: EntryHead,
     pub batches: &'a [u8],
 }
 
-impl Entry<'_> {
+impl JournalEntry<'_> {
     /// Returns true if the head agrees with the batches, and a segment can hold them there.
     pub fn is_consistent(&self) -> bool {
         let EntryHead { segment, pos, next_offset, len, .. } = self.head;
@@ -135,7 +135,7 @@ pub(crate) fn seal_commit(commit: &mut [u8], salt: u64, previous: CommitEnd) {
 pub(crate) struct Commit<'a> {
     pub pos: u64,
     pub previous: CommitEnd,
-    pub entries: Vec<Entry<'a>>,
+    pub entries: Vec<JournalEntry<'a>>,
 }
 
 impl<'a> Commit<'a> {
@@ -158,7 +158,7 @@ impl<'a> Commit<'a> {
     }
 }
 
-fn parse_entry<'a>(rest: &mut &'a [u8]) -> Option<Entry<'a>> {
+fn parse_entry<'a>(rest: &mut &'a [u8]) -> Option<JournalEntry<'a>> {
     let head = EntryHead {
         partition: PartitionKey {
             topic_id: take(rest)?,
@@ -172,7 +172,7 @@ fn parse_entry<'a>(rest: &mut &'a [u8]) -> Option<Entry<'a>> {
     };
     let (batches, after) = rest.split_at_checked(head.len as usize)?;
     *rest = after;
-    (0 <= head.segment && head.segment < head.next_offset).then_some(Entry { head, batches })
+    (0 <= head.segment && head.segment < head.next_offset).then_some(JournalEntry { head, batches })
 }
 
 /// The reason why none of a file's commits can be read.
@@ -225,7 +225,7 @@ impl<'a> JournalFile<'a> {
         Ok(file)
     }
 
-    pub fn entries(&self) -> impl Iterator<Item = &Entry<'a>> {
+    pub fn entries(&self) -> impl Iterator<Item = &JournalEntry<'a>> {
         self.commits.iter().flat_map(|commit| &commit.entries)
     }
 

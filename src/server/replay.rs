@@ -12,7 +12,9 @@ use std::path::{Path, PathBuf};
 
 use super::control::{Control, ControlError, fault, topic_id};
 use super::datadir::FoundPartition;
-use crate::format::journal::{self, CommitEnd, Entry, HeaderError, JournalFile, PartitionKey};
+use crate::format::journal::{
+    self, CommitEnd, HeaderError, JournalEntry, JournalFile, PartitionKey,
+};
 use crate::format::journal::{BLOCK_BYTES, COMMIT_HEAD_BYTES, ENTRY_HEAD_BYTES, FILE_BYTES_MAX};
 use crate::format::journal::{DIR_NAME, EXTENSION, GUARD_NAME};
 use crate::format::name::{FileKind, SegmentFile, file_name};
@@ -258,7 +260,7 @@ impl<I: Io> Replay<'_, '_, I> {
 
     /// Writes each run of adjacent entries with one system call.
     fn apply_file(&mut self, source: &Path, file: &JournalFile<'_>) {
-        let mut entries: Vec<&Entry<'_>> = Vec::new();
+        let mut entries: Vec<&JournalEntry<'_>> = Vec::new();
         for commit in &file.commits {
             let whole = entries.len() + commit.entries.len();
             entries.extend(commit.entries.iter().filter(|entry| entry.is_consistent()));
@@ -267,7 +269,7 @@ impl<I: Io> Replay<'_, '_, I> {
             }
         }
         entries.sort_by_key(|entry| (entry.head.partition, entry.head.segment, entry.head.pos));
-        let follows = |a: &&Entry<'_>, b: &&Entry<'_>| {
+        let follows = |a: &&JournalEntry<'_>, b: &&JournalEntry<'_>| {
             (a.head.partition, a.head.segment) == (b.head.partition, b.head.segment)
                 && a.head.pos.checked_add(a.head.len) == Some(b.head.pos)
         };
@@ -360,7 +362,7 @@ impl<I: Io> Replay<'_, '_, I> {
             let salt = journal::new_salt();
             let mut copy = journal::header_block(salt).to_vec();
             copy.resize(BLOCK_BYTES + COMMIT_HEAD_BYTES, 0);
-            let is_kept = |entry: &&Entry<'_>| {
+            let is_kept = |entry: &&JournalEntry<'_>| {
                 self.targets.get(&entry.head.partition).is_some_and(has_failed)
             };
             for entry in file.entries().filter(is_kept) {

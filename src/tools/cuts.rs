@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use super::partition::{Cut, Listing, partition_dirs};
+use super::partition::{ListedCut, Listing, partition_dirs};
 use super::source;
 use super::walk::{Item, Walk};
 use crate::format::cut_name::CutReason;
@@ -33,13 +33,13 @@ pub fn list(dir: &Path) -> io::Result<Vec<SideFile>> {
     let mut found = Vec::new();
     for dir in partition_dirs(dir)? {
         for cut in Listing::read(&dir)?.cuts {
-            found.push(look(cut)?);
+            found.push(summarise(cut)?);
         }
     }
     Ok(found)
 }
 
-fn look(cut: Cut) -> io::Result<SideFile> {
+fn summarise(cut: ListedCut) -> io::Result<SideFile> {
     let mut file = SideFile {
         segment: cut.origin.base_offset,
         pos: cut.origin.pos,

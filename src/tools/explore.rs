@@ -8,16 +8,20 @@ use serde::Serialize;
 
 use super::cuts;
 use super::index_check::header_at;
-use super::index_file::{Entry, floor};
-use super::partition::{Around, Checkpoints, Listing, SegmentFiles, base_name, read_epochs};
+use super::index_file::{IndexEntry, floor};
+use super::partition::{
+    CheckpointedState, Checkpoints, Listing, SegmentFiles, base_name, read_epochs,
+};
 use super::source;
+#[doc(hidden)]
+pub use crate::compat::tools::{CutAside, Picture, Segment, Snapshot};
 use crate::format::checkpoint::EpochStart;
 use crate::format::index::{OffsetEntry, TimeEntry};
 use crate::format::name::FileKind;
 use crate::format::txn_index::TXN_ENTRY_LEN;
 
 #[derive(Clone, Debug, Serialize)]
-pub struct Segment {
+pub struct SegmentSummary {
     pub base_offset: i64,
     /// Length of the log, or `None` if it is missing.
     pub bytes: Option<u64>,
@@ -30,7 +34,7 @@ pub struct Segment {
 }
 
 #[derive(Clone, Debug, Serialize)]
-pub struct Snapshot {
+pub struct SnapshotSummary {
     pub offset: i64,
     pub bytes: u64,
 }
@@ -42,7 +46,7 @@ pub struct Epoch {
 }
 
 #[derive(Clone, Debug, Serialize)]
-pub struct CutAside {
+pub struct CutSummary {
     pub file: String,
     pub segment: i64,
     pub position: u64,
@@ -51,7 +55,7 @@ pub struct CutAside {
 }
 
 #[derive(Clone, Debug, Serialize)]
-pub struct Picture {
+pub struct PartitionSummary {
     pub directory: String,
     /// Whether the clean-shutdown marker exists. `None` outside a data directory.
     pub clean: Option<bool>,
@@ -64,59 +68,59 @@ pub struct Picture {
     pub compacted_to: Option<i64>,
     pub bytes: u64,
     pub index_bytes: u64,
-    pub segments: Vec<Segment>,
-    pub snapshots: Vec<Snapshot>,
+    pub segments: Vec<SegmentSummary>,
+    pub snapshots: Vec<SnapshotSummary>,
     pub epochs: Vec<Epoch>,
     /// The reason why the leader epochs cannot be read.
     pub epochs_error: Option<String>,
-    pub cuts: Vec<CutAside>,
+    pub cuts: Vec<CutSummary>,
     /// Names of files that were renamed and will soon be deleted.
     pub deleted: Vec<String>,
     pub foreign: Vec<String>,
 }
 
-pub fn picture(dir: &Path, listing: &Listing) -> io::Result<Picture> {
-    let around = Around::read(dir, &mut Checkpoints::default());
-    let segments: Vec<Segment> =
+pub fn picture(dir: &Path, listing: &Listing) -> io::Result<PartitionSummary> {
+    let state = CheckpointedState::read(dir, &mut Checkpoints::default());
+    let segments: Vec<SegmentSummary> =
         listing.segments.values().map(|files| segment(listing, files)).collect::<Result<_, _>>()?;
     let others = listing.segments.values().flat_map(|files| files.others.values());
     let epochs = read_epochs(dir);
     let epoch = |&EpochStart { epoch, start_offset }: &EpochStart| Epoch { epoch, start_offset };
     let snapshots = listing.snapshots.iter();
     let first = listing.segments.keys().next().copied().unwrap_or(0);
-    let cut_aside = |cut: cuts::SideFile| CutAside {
+    let cut_summary = |cut: cuts::SideFile| CutSummary {
         file: base_name(&cut.path),
         segment: cut.segment,
         position: cut.pos,
         bytes: cut.bytes,
         reason: cut.reason.to_string(),
     };
-    Ok(Picture {
+    Ok(PartitionSummary {
         directory: dir.display().to_string(),
-        clean: around.clean,
-        log_start: around.log_start.unwrap_or(first).max(first),
+        clean: state.clean,
+        log_start: state.log_start.unwrap_or(first).max(first),
         log_end: log_end(listing)?,
-        high_watermark: around.high_watermark,
-        recovery_point: around.recovery_point,
-        compacted_to: around.compacted_to,
+        high_watermark: state.high_watermark,
+        recovery_point: state.recovery_point,
+        compacted_to: state.compacted_to,
         bytes: listing.log_bytes(),
         index_bytes: others.sum(),
         segments,
-        snapshots: snapshots.map(|(&offset, &bytes)| Snapshot { offset, bytes }).collect(),
+        snapshots: snapshots.map(|(&offset, &bytes)| SnapshotSummary { offset, bytes }).collect(),
         epochs: epochs.iter().flat_map(|cache| cache.entries()).map(epoch).collect(),
         epochs_error: epochs.err(),
-        cuts: cuts::list(dir)?.into_iter().map(cut_aside).collect(),
+        cuts: cuts::list(dir)?.into_iter().map(cut_summary).collect(),
         deleted: listing.deleted.iter().map(|(path, _)| base_name(path)).collect(),
         foreign: listing.foreign.iter().map(|path| base_name(path)).collect(),
     })
 }
 
-fn segment(listing: &Listing, files: &SegmentFiles) -> io::Result<Segment> {
+fn segment(listing: &Listing, files: &SegmentFiles) -> io::Result<SegmentSummary> {
     let base = files.base_offset;
     let last_offset = last::<OffsetEntry>(listing, base, FileKind::OffsetIndex)?;
     let last_time = last::<TimeEntry>(listing, base, FileKind::TimeIndex)?;
     let txn_bytes = files.others.get(&FileKind::TxnIndex).copied().unwrap_or(0);
-    Ok(Segment {
+    Ok(SegmentSummary {
         base_offset: base,
         bytes: files.log_bytes,
         index_entries: last_offset.map(|(count, _)| count),
@@ -127,7 +131,7 @@ fn segment(listing: &Listing, files: &SegmentFiles) -> io::Result<Segment> {
 }
 
 /// Returns the number of used entries and the last one, or `None` if the file is missing.
-fn last<E: Entry>(
+fn last<E: IndexEntry>(
     listing: &Listing,
     base: i64,
     kind: FileKind,

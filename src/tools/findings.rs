@@ -1,10 +1,12 @@
 //! The problems that `verify` reports, each with its effect and the operator's next step.
 
+#[doc(hidden)]
+pub use crate::compat::tools::{Kind, Watch};
 use std::path::PathBuf;
 
 /// The kinds of findings. Each kind has one effect and one next step.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Kind {
+pub enum FindingKind {
     /// The last segment ends in an incomplete or invalid batch.
     TornTail,
     /// A range inside the log is not a valid batch.
@@ -41,79 +43,79 @@ pub enum Kind {
     JournalDamage,
 }
 
-impl Kind {
+impl FindingKind {
     pub const fn name(self) -> &'static str {
         match self {
-            Kind::TornTail => "torn tail",
-            Kind::Damage => "damage",
-            Kind::Order => "offset order",
-            Kind::Records => "records",
-            Kind::Index => "offset index",
-            Kind::TimeIndex => "time index",
-            Kind::TxnIndex => "transaction index",
-            Kind::Snapshot => "producer snapshot",
-            Kind::Epochs => "leader epochs",
-            Kind::Metadata => "partition metadata",
-            Kind::Checkpoint => "checkpoint",
-            Kind::DamageList => "list of damage",
-            Kind::NodeFile => "Kafka's own file",
-            Kind::OwnFile => "the server's own file",
-            Kind::LogEnd => "log end",
-            Kind::Orphan => "orphan",
-            Kind::Unfinished => "unfinished compaction",
-            Kind::Foreign => "foreign file",
-            Kind::Unreadable => "unreadable",
-            Kind::Unreplayed => "journal not replayed",
-            Kind::JournalDamage => "journal damage",
+            Self::TornTail => "torn tail",
+            Self::Damage => "damage",
+            Self::Order => "offset order",
+            Self::Records => "records",
+            Self::Index => "offset index",
+            Self::TimeIndex => "time index",
+            Self::TxnIndex => "transaction index",
+            Self::Snapshot => "producer snapshot",
+            Self::Epochs => "leader epochs",
+            Self::Metadata => "partition metadata",
+            Self::Checkpoint => "checkpoint",
+            Self::DamageList => "list of damage",
+            Self::NodeFile => "Kafka's own file",
+            Self::OwnFile => "the server's own file",
+            Self::LogEnd => "log end",
+            Self::Orphan => "orphan",
+            Self::Unfinished => "unfinished compaction",
+            Self::Foreign => "foreign file",
+            Self::Unreadable => "unreadable",
+            Self::Unreplayed => "journal not replayed",
+            Self::JournalDamage => "journal damage",
         }
     }
 
     pub const fn effect(self) -> &'static str {
         match self {
-            Kind::TornTail => {
+            Self::TornTail => {
                 "not served; the next start of the server cuts these bytes off the log and keeps \
                  them beside it in a file that `ringlog cuts` lists"
             }
-            Kind::Damage => {
+            Self::Damage => {
                 "these offsets are lost: a fetch of them gets an error; the records before and \
                  after them are served"
             }
-            Kind::Order => "readers may see an offset twice or out of order",
-            Kind::Records => "consumers that read this batch fail on it",
-            Kind::Index => {
+            Self::Order => "readers may see an offset twice or out of order",
+            Self::Records => "consumers that read this batch fail on it",
+            Self::Index => {
                 "lookups by offset in this segment may miss, or read more than they need"
             }
-            Kind::TimeIndex => "lookups by time and retention by time may go wrong here",
-            Kind::TxnIndex => "readers of committed records may be shown aborted ones",
-            Kind::Snapshot => {
+            Self::TimeIndex => "lookups by time and retention by time may go wrong here",
+            Self::TxnIndex => "readers of committed records may be shown aborted ones",
+            Self::Snapshot => {
                 "not used: the state of idempotent producers is read from an older snapshot and \
                  the log"
             }
-            Kind::Epochs => "readers may miss a loss of records; the next start repairs the file",
-            Kind::Metadata => {
+            Self::Epochs => "readers may miss a loss of records; the next start repairs the file",
+            Self::Metadata => {
                 "a Kafka broker does not serve this partition; ringlog does, unless the file is \
                  there and damaged"
             }
-            Kind::Checkpoint => {
+            Self::Checkpoint => {
                 "the next start rebuilds the file if the logs have all that it says; otherwise \
                  this data directory stays offline, and if it is the first one, the server does \
                  not start"
             }
-            Kind::DamageList => "ignored: the next start reads the whole log",
-            Kind::NodeFile => "none on the logs; a Kafka node may not start with it",
-            Kind::OwnFile => "the server does not start",
-            Kind::LogEnd => {
+            Self::DamageList => "ignored: the next start reads the whole log",
+            Self::NodeFile => "none on the logs; a Kafka node may not start with it",
+            Self::OwnFile => "the server does not start",
+            Self::LogEnd => {
                 "records that were flushed or shown to readers are missing from the log"
             }
-            Kind::Orphan => "none: the next start removes it",
-            Kind::Unfinished => "records may be in two files until the next start",
-            Kind::Foreign => "none on the log; a broker may refuse a directory with foreign files",
-            Kind::Unreadable => "its contents could not be checked",
-            Kind::Unreplayed => {
+            Self::Orphan => "none: the next start removes it",
+            Self::Unfinished => "records may be in two files until the next start",
+            Self::Foreign => "none on the log; a broker may refuse a directory with foreign files",
+            Self::Unreadable => "its contents could not be checked",
+            Self::Unreplayed => {
                 "none is lost, but the segments are incomplete, and may have other findings, until \
                  the next start replays the journal"
             }
-            Kind::JournalDamage => {
+            Self::JournalDamage => {
                 "the next start replays the valid commits; what only the others had is lost"
             }
         }
@@ -122,51 +124,51 @@ impl Kind {
     /// The next step in words. `dir` is the directory to use in commands.
     pub fn next_step(self, dir: &str) -> String {
         match self {
-            Kind::TornTail => {
+            Self::TornTail => {
                 "if a server is running here, it may be writing this batch: run this again; if \
                  not, start the server, then see `ringlog cuts list`"
                     .to_owned()
             }
-            Kind::Damage | Kind::Records => {
+            Self::Damage | Self::Records => {
                 "restore the file from a copy, or let consumers skip these offsets".to_owned()
             }
-            Kind::Order => {
+            Self::Order => {
                 "look at the batches with `ringlog dump`; restore the file from a copy".to_owned()
             }
-            Kind::Index | Kind::TimeIndex | Kind::TxnIndex | Kind::Snapshot => {
+            Self::Index | Self::TimeIndex | Self::TxnIndex | Self::Snapshot => {
                 format!("stop the server and run `ringlog index-rebuild {dir}`")
             }
-            Kind::LogEnd => {
+            Self::LogEnd => {
                 "look for the missing records first: a started server appends at the log's end"
                     .to_owned()
             }
-            Kind::Epochs | Kind::Orphan => {
+            Self::Epochs | Self::Orphan => {
                 "none: the server repairs this when it starts after an unclean stop".to_owned()
             }
-            Kind::Metadata => {
+            Self::Metadata => {
                 "put a valid copy in its place, or remove it: ringlog then writes a new one when \
                  it starts"
                     .to_owned()
             }
-            Kind::Checkpoint | Kind::OwnFile => {
+            Self::Checkpoint | Self::OwnFile => {
                 "put a valid copy in its place; if there is none, start the server: its error says \
                  what else to do, and what that costs"
                     .to_owned()
             }
-            Kind::NodeFile => {
+            Self::NodeFile => {
                 "leave it where it is; the other controllers of its cluster have the same metadata"
                     .to_owned()
             }
-            Kind::DamageList => "none: the server writes a new one when it starts".to_owned(),
-            Kind::Unfinished => "start the server: it finishes or undoes the swap".to_owned(),
-            Kind::Unreplayed => {
+            Self::DamageList => "none: the server writes a new one when it starts".to_owned(),
+            Self::Unfinished => "start the server: it finishes or undoes the swap".to_owned(),
+            Self::Unreplayed => {
                 "if a server is running here, it is about to write them; if not, start it, and \
                  stop it cleanly before you copy the segments. Never remove the journal"
                     .to_owned()
             }
-            Kind::JournalDamage => "check the disk, then start the server".to_owned(),
-            Kind::Foreign => "move it out of the directory".to_owned(),
-            Kind::Unreadable => "check its permissions and the disk".to_owned(),
+            Self::JournalDamage => "check the disk, then start the server".to_owned(),
+            Self::Foreign => "move it out of the directory".to_owned(),
+            Self::Unreadable => "check its permissions and the disk".to_owned(),
         }
     }
 }
@@ -174,7 +176,7 @@ impl Kind {
 /// One problem in one file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Finding {
-    pub kind: Kind,
+    pub kind: FindingKind,
     pub path: PathBuf,
     /// Position in the file at which the fault begins, in bytes.
     pub pos: Option<u64>,
@@ -185,7 +187,7 @@ pub struct Finding {
 }
 
 impl Finding {
-    pub fn new(kind: Kind, path: impl Into<PathBuf>, fault: impl ToString) -> Finding {
+    pub fn new(kind: FindingKind, path: impl Into<PathBuf>, fault: impl ToString) -> Finding {
         Finding { kind, path: path.into(), pos: None, offsets: None, fault: fault.to_string() }
     }
 
@@ -203,7 +205,7 @@ impl Finding {
 }
 
 /// Receives the findings and the progress of a check.
-pub trait Watch {
+pub trait Reporter {
     fn finding(&mut self, finding: Finding);
     /// Reports something unusual but valid.
     fn note(&mut self, path: &std::path::Path, text: String);

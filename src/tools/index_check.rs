@@ -5,7 +5,9 @@ use std::io;
 use std::path::Path;
 
 use super::index_file::floor;
-use super::source::{self, Source, read_full};
+use super::source::{self, ReadAt, read_full};
+#[doc(hidden)]
+pub use crate::compat::tools::Beside;
 use crate::format::batch::{BatchHeader, HEADER_LEN};
 use crate::format::index::{OffsetEntry, TimeEntry};
 use crate::format::name::{FileKind, SegmentFile};
@@ -13,7 +15,7 @@ use crate::format::stored;
 
 /// Checks the entries of one index against its segment's `.log` and offset index.
 #[derive(Debug)]
-pub struct Beside {
+pub struct IndexChecker {
     log: File,
     index: Option<File>,
     base_offset: i64,
@@ -30,14 +32,14 @@ pub enum TimeMismatch {
     Offset { log: i64 },
 }
 
-impl Beside {
+impl IndexChecker {
     /// Opens the files beside the index file at `path`. Returns `None` if there is no log.
-    pub fn open(path: &Path, file: SegmentFile) -> Option<Beside> {
+    pub fn open(path: &Path, file: SegmentFile) -> Option<IndexChecker> {
         let sibling =
             |kind| source::open(path.with_file_name(SegmentFile { kind, ..file }.to_string()));
         let log = sibling(FileKind::Log).ok()?;
         let index = sibling(FileKind::OffsetIndex).ok();
-        Some(Beside { log, index, base_offset: file.offset, found: (i64::MIN, 0) })
+        Some(IndexChecker { log, index, base_offset: file.offset, found: (i64::MIN, 0) })
     }
 
     /// Returns the last offset of the batch at the entry's position, if it differs from the
@@ -77,7 +79,7 @@ impl Beside {
 }
 
 /// Reads the batch header at a position. Returns `None` if no batch begins there.
-pub fn header_at(log: &impl Source, pos: u64) -> io::Result<Option<BatchHeader>> {
+pub fn header_at(log: &impl ReadAt, pos: u64) -> io::Result<Option<BatchHeader>> {
     let mut head = [0; HEADER_LEN];
     let read = read_full(log, &mut head, pos)?;
     Ok(stored::parse_header(&head[..read]).ok())

@@ -3,14 +3,16 @@
 
 use std::io;
 
-use super::source::{Source, Window, read_full};
+use super::source::{FileWindow, ReadAt, read_full};
+#[doc(hidden)]
+pub use crate::compat::tools::Entry;
 use crate::format::index::{IndexFault, OFFSET_ENTRY_LEN, OffsetEntry, TIME_ENTRY_LEN, TimeEntry};
 
 /// Bytes of unused space that are examined at once.
 const STEP_BYTES: usize = 64 << 10;
 
 /// An entry of an offset index or a time index.
-pub trait Entry: Copy {
+pub trait IndexEntry: Copy {
     const LEN: usize;
     fn decode(bytes: &[u8]) -> Option<Self>;
     fn relative_offset(&self) -> u32;
@@ -20,7 +22,7 @@ pub trait Entry: Copy {
     fn fault(&self, last: Option<Self>, number: usize) -> Option<IndexFault>;
 }
 
-impl Entry for OffsetEntry {
+impl IndexEntry for OffsetEntry {
     const LEN: usize = OFFSET_ENTRY_LEN;
 
     fn decode(bytes: &[u8]) -> Option<Self> {
@@ -40,7 +42,7 @@ impl Entry for OffsetEntry {
     }
 }
 
-impl Entry for TimeEntry {
+impl IndexEntry for TimeEntry {
     const LEN: usize = TIME_ENTRY_LEN;
 
     fn decode(bytes: &[u8]) -> Option<Self> {
@@ -63,17 +65,17 @@ impl Entry for TimeEntry {
 /// Reads an index from its first entry on.
 #[derive(Debug)]
 pub struct Entries<S, E> {
-    window: Window<S>,
+    window: FileWindow<S>,
     len: u64,
     number: usize,
     last: Option<E>,
     fault: Option<IndexFault>,
 }
 
-impl<S: Source, E: Entry> Entries<S, E> {
+impl<S: ReadAt, E: IndexEntry> Entries<S, E> {
     pub fn new(source: S) -> io::Result<Entries<S, E>> {
         let len = source.size()?;
-        Ok(Entries { window: Window::new(source), len, number: 0, last: None, fault: None })
+        Ok(Entries { window: FileWindow::new(source), len, number: 0, last: None, fault: None })
     }
 
     /// Length of the file in bytes.
@@ -144,8 +146,8 @@ pub struct Floor<E> {
 
 /// Binary-searches the file for the last used entry that satisfies `is_floor`, reading one entry at
 /// a time. The entries that satisfy it must precede the others.
-pub fn floor<E: Entry>(
-    source: &impl Source,
+pub fn floor<E: IndexEntry>(
+    source: &impl ReadAt,
     is_floor: impl Fn(&E) -> bool,
 ) -> io::Result<Floor<E>> {
     let mut found = Floor { entry: None, number: 0, probes: 0 };

@@ -7,18 +7,20 @@ use std::io;
 use serde::Serialize;
 
 use super::index_check::header_at;
-use super::index_file::{Entry, Floor, floor};
+use super::index_file::{Floor, IndexEntry, floor};
 use super::partition::{Listing, base_name};
 use super::records::RecordReader;
-use super::source::{self, Source};
+use super::source::{self, ReadAt};
 use super::walk::{Item, Walk};
+#[doc(hidden)]
+pub use crate::compat::tools::{Lookup, Step};
 use crate::format::batch::{BatchHeader, HEADER_LEN};
 use crate::format::index::{OFFSET_ENTRY_LEN, OffsetEntry, TIME_ENTRY_LEN, TimeEntry};
 use crate::format::name::FileKind;
 
 /// One step of a lookup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Step {
+pub struct TracedStep {
     pub what: String,
     pub file: Option<String>,
     pub read_bytes: u64,
@@ -26,8 +28,8 @@ pub struct Step {
 
 /// The steps of a lookup, and its result.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct Lookup {
-    pub steps: Vec<Step>,
+pub struct LookupTrace {
+    pub steps: Vec<TracedStep>,
     pub found: Option<Hit>,
 }
 
@@ -52,9 +54,9 @@ impl Hit {
     }
 }
 
-impl Lookup {
+impl LookupTrace {
     fn step(&mut self, what: String, file: Option<String>, read_bytes: u64) {
-        self.steps.push(Step { what, file, read_bytes });
+        self.steps.push(TracedStep { what, file, read_bytes });
     }
 }
 
@@ -64,8 +66,8 @@ fn open(listing: &Listing, base: i64, kind: FileKind) -> io::Result<(Option<File
 }
 
 /// Finds the batch that has the offset `target`, or the first one after it.
-pub fn by_offset(listing: &Listing, target: i64) -> io::Result<Lookup> {
-    let mut lookup = Lookup::default();
+pub fn by_offset(listing: &Listing, target: i64) -> io::Result<LookupTrace> {
+    let mut lookup = LookupTrace::default();
     let bases = listing.log_bases();
     let Some(at) = bases.partition_point(|base| *base <= target).checked_sub(1) else {
         lookup.step(format!("no segment of {} begins at or below {target}", bases.len()), None, 0);
@@ -86,7 +88,12 @@ pub fn by_offset(listing: &Listing, target: i64) -> io::Result<Lookup> {
 }
 
 /// The position at which a scan for `target` begins, according to the offset index.
-fn floor_pos(listing: &Listing, base: i64, target: i64, lookup: &mut Lookup) -> io::Result<u64> {
+fn floor_pos(
+    listing: &Listing,
+    base: i64,
+    target: i64,
+    lookup: &mut LookupTrace,
+) -> io::Result<u64> {
     let (index, name) = open(listing, base, FileKind::OffsetIndex)?;
     let Some(index) = index else {
         lookup.step("no offset index: the scan begins at position 0".to_owned(), Some(name), 0);
@@ -114,7 +121,7 @@ fn scan_headers(
     from: u64,
     target: i64,
     name: &str,
-    lookup: &mut Lookup,
+    lookup: &mut LookupTrace,
 ) -> io::Result<Option<Hit>> {
     let (mut pos, mut headers, mut hit) = (from, 0u64, None);
     let mut end = "the end of the log";
@@ -144,8 +151,8 @@ fn scan_headers(
 }
 
 /// Finds the first record, in the order of offsets, that is at least as new as `time`.
-pub fn by_time(listing: &Listing, time: i64) -> io::Result<Lookup> {
-    let mut lookup = Lookup::default();
+pub fn by_time(listing: &Listing, time: i64) -> io::Result<LookupTrace> {
+    let mut lookup = LookupTrace::default();
     let bases = listing.log_bases();
     for (i, base) in bases.iter().enumerate() {
         let is_last = i + 1 == bases.len();
@@ -170,7 +177,7 @@ fn may_hold(
     base: i64,
     time: i64,
     is_last: bool,
-    lookup: &mut Lookup,
+    lookup: &mut LookupTrace,
 ) -> io::Result<bool> {
     let (index, name) = open(listing, base, FileKind::TimeIndex)?;
     let Some(index) = index else {
@@ -193,7 +200,12 @@ fn may_hold(
 }
 
 /// The offset after which records may be as new as `time`.
-fn floor_time(listing: &Listing, base: i64, time: i64, lookup: &mut Lookup) -> io::Result<i64> {
+fn floor_time(
+    listing: &Listing,
+    base: i64,
+    time: i64,
+    lookup: &mut LookupTrace,
+) -> io::Result<i64> {
     let (Some(index), name) = open(listing, base, FileKind::TimeIndex)? else { return Ok(base) };
     let found = floor(&index, |entry: &TimeEntry| entry.timestamp <= time)?;
     let (probes, read) = (found.probes, u64::from(found.probes) * TIME_ENTRY_LEN as u64);
@@ -215,7 +227,7 @@ fn scan_records(
     from: u64,
     time: i64,
     name: &str,
-    lookup: &mut Lookup,
+    lookup: &mut LookupTrace,
 ) -> io::Result<Option<Hit>> {
     let mut walk = Walk::part(log, from, u64::MAX)?;
     let mut reader = RecordReader::default();

@@ -10,12 +10,12 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde::Serialize;
 
-use super::explore::Picture;
-use super::index_file::{Entries, Entry};
+use super::explore::PartitionSummary;
+use super::index_file::{Entries, IndexEntry};
 use super::partition::{Listing, base_name};
 use super::records::RecordReader;
 use super::source;
-use super::walk::{Batch, Item, Walk};
+use super::walk::{Item, ScannedBatch, Walk};
 use crate::format::batch::{BatchHeader, HEADER_LEN};
 use crate::format::index::{OffsetEntry, TimeEntry};
 use crate::format::name::FileKind;
@@ -27,20 +27,20 @@ const BATCHES_MAX: usize = 400;
 /// Record limit of a page. The records nearest to the requested offset are kept.
 const RECORDS_MAX: usize = 4000;
 /// Keys, values and headers are cut to this length in bytes.
-const CUT: usize = 24;
+const FIELD_BYTES_MAX: usize = 24;
 /// Limit of the entries shown for each index.
 const ENTRIES_MAX: usize = 4000;
 /// A larger partition gets a window without a count of its batches.
 const WHOLE_BYTES_MAX: u64 = 16 << 20;
 
 #[derive(Serialize)]
-struct Data {
+struct PageData {
     cut: usize,
-    partitions: [Shown; 1],
+    partitions: [PagePartition; 1],
 }
 
 #[derive(Serialize)]
-struct Shown {
+struct PagePartition {
     name: String,
     /// The directory, as given on the command line.
     path: String,
@@ -57,11 +57,11 @@ struct Shown {
     epochs: Vec<(i32, i64)>,
     /// File count and total bytes, by file type.
     files: Vec<(String, u64, u64)>,
-    segments: Vec<Segment>,
+    segments: Vec<PageSegment>,
 }
 
 #[derive(Serialize)]
-struct Segment {
+struct PageSegment {
     base: i64,
     bytes: u64,
     newest: i64,
@@ -75,12 +75,12 @@ struct Segment {
 }
 
 /// The batches on the page.
-struct Window {
-    batches: Vec<Found>,
+struct BatchWindow {
+    batches: Vec<PageBatch>,
     is_whole: bool,
 }
 
-struct Found {
+struct PageBatch {
     segment: i64,
     pos: u64,
     first: i64,
@@ -95,18 +95,18 @@ struct Found {
 pub fn page(
     dir: &Path,
     listing: &Listing,
-    picture: &Picture,
+    summary: &PartitionSummary,
     asked: Option<i64>,
 ) -> io::Result<String> {
     let wanted = asked.unwrap_or(i64::MAX);
     let mut window = window(listing, wanted)?;
     let known = add_records(listing, &mut window.batches, wanted)?;
-    let first = window.batches.first().map_or(picture.log_start, |one| one.first);
-    let next = window.batches.last().map_or(picture.log_end, |one| one.next);
+    let first = window.batches.first().map_or(summary.log_start, |one| one.first);
+    let next = window.batches.last().map_or(summary.log_end, |one| one.next);
     let mut segments = Vec::new();
-    for one in &picture.segments {
+    for one in &summary.segments {
         let base = one.base_offset;
-        let row = |batch: &Found| {
+        let row = |batch: &PageBatch| {
             let records = batch.records.as_ref().map(|bytes| BASE64.encode(bytes));
             (batch.pos, batch.header.clone(), records)
         };
@@ -117,7 +117,7 @@ pub fn page(
             index = leading_to(offset_index(listing, base)?, first..next, |entry| entry.0);
             times = leading_to(time_index(listing, base)?, first..next, |entry| entry.1);
         }
-        segments.push(Segment {
+        segments.push(PageSegment {
             base,
             bytes: one.bytes.unwrap_or(0),
             newest: one.max_timestamp.unwrap_or(-1),
@@ -128,20 +128,20 @@ pub fn page(
         });
     }
     let has_all_records = window.is_whole && known == (first, next);
-    let shown = Shown {
+    let shown = PagePartition {
         name: base_name(&dir.canonicalize().unwrap_or_else(|_| dir.to_path_buf())),
         path: dir.display().to_string(),
-        start: picture.log_start,
-        end: picture.log_end,
-        cleaned: picture.compacted_to,
+        start: summary.log_start,
+        end: summary.log_end,
+        cleaned: summary.compacted_to,
         asked,
         window: (!window.is_whole).then_some((first, next)),
-        known: if has_all_records { (picture.log_start, picture.log_end) } else { known },
-        epochs: picture.epochs.iter().map(|epoch| (epoch.epoch, epoch.start_offset)).collect(),
+        known: if has_all_records { (summary.log_start, summary.log_end) } else { known },
+        epochs: summary.epochs.iter().map(|epoch| (epoch.epoch, epoch.start_offset)).collect(),
         files: files(dir)?,
         segments,
     };
-    let data = serde_json::to_string(&Data { cut: CUT, partitions: [shown] })?;
+    let data = serde_json::to_string(&PageData { cut: FIELD_BYTES_MAX, partitions: [shown] })?;
     // Record data must not be able to close the `<script>` element.
     Ok(PAGE.replace("@DATA@", &data.replace('<', "\\u003c")))
 }
@@ -168,7 +168,7 @@ fn files(dir: &Path) -> io::Result<Vec<(String, u64, u64)>> {
 }
 
 /// Selects all batches, or those around `wanted`, or the newest if that is past the end.
-fn window(listing: &Listing, wanted: i64) -> io::Result<Window> {
+fn window(listing: &Listing, wanted: i64) -> io::Result<BatchWindow> {
     let bases = listing.log_bases();
     if listing.log_bytes() <= WHOLE_BYTES_MAX {
         let mut all = Vec::new();
@@ -177,7 +177,7 @@ fn window(listing: &Listing, wanted: i64) -> io::Result<Window> {
             all.len() <= BATCHES_MAX
         })?;
         if all.len() <= BATCHES_MAX {
-            return Ok(Window { batches: all, is_whole: true });
+            return Ok(BatchWindow { batches: all, is_whole: true });
         }
     }
     let mut holder = bases.partition_point(|base| *base <= wanted).saturating_sub(1);
@@ -197,20 +197,20 @@ fn window(listing: &Listing, wanted: i64) -> io::Result<Window> {
         back *= 2;
         let from = if at == 0 { 0 } else { entries.get(at).map_or(0, |(_, pos)| u64::from(*pos)) };
         let (before, after) =
-            around(listing, bases.get(holder..).unwrap_or_default(), from, wanted)?;
+            batches_around(listing, bases.get(holder..).unwrap_or_default(), from, wanted)?;
         let before_max = BATCHES_MAX - after.len().min(BATCHES_MAX / 2);
         if before.len() >= before_max || (at == 0 && holder == 0) {
             let skipped = before.len().saturating_sub(before_max);
             let shown = before.into_iter().skip(skipped).chain(after).take(BATCHES_MAX).collect();
-            return Ok(Window { batches: shown, is_whole: false });
+            return Ok(BatchWindow { batches: shown, is_whole: false });
         }
     }
 }
 
-type Batches = VecDeque<Found>;
+type Batches = VecDeque<PageBatch>;
 
 /// Reads up to `BATCHES_MAX` batches on each side of `wanted`.
-fn around(
+fn batches_around(
     listing: &Listing,
     bases: &[i64],
     from: u64,
@@ -236,7 +236,7 @@ fn each_batch(
     listing: &Listing,
     bases: &[i64],
     mut from: u64,
-    then: &mut dyn FnMut(Found) -> bool,
+    then: &mut dyn FnMut(PageBatch) -> bool,
 ) -> io::Result<()> {
     for base in bases {
         let log = source::open(listing.path(*base, FileKind::Log))?;
@@ -247,7 +247,7 @@ fn each_batch(
             if batch.header.is_legacy() {
                 continue;
             }
-            let found = Found {
+            let found = PageBatch {
                 segment: *base,
                 pos: batch.pos,
                 first: batch.header.base_offset,
@@ -267,7 +267,11 @@ fn each_batch(
 
 /// Loads the records of the batch at `wanted` and of its neighbours, up to `RECORDS_MAX`. Returns
 /// their offset range.
-fn add_records(listing: &Listing, batches: &mut [Found], wanted: i64) -> io::Result<(i64, i64)> {
+fn add_records(
+    listing: &Listing,
+    batches: &mut [PageBatch],
+    wanted: i64,
+) -> io::Result<(i64, i64)> {
     let holder = batches.partition_point(|one| one.next <= wanted);
     let holder = holder.min(batches.len().saturating_sub(1));
     let (mut low, mut high, mut budget) = (holder, holder, RECORDS_MAX);
@@ -298,12 +302,12 @@ fn add_records(listing: &Listing, batches: &mut [Found], wanted: i64) -> io::Res
 }
 
 /// Reads the records of a batch, and returns the offset after the last one.
-fn read_records(batch: &Batch<'_>, reader: &mut RecordReader, one: &mut Found) -> i64 {
+fn read_records(batch: &ScannedBatch<'_>, reader: &mut RecordReader, one: &mut PageBatch) -> i64 {
     let (mut bytes, mut left, mut last) = (Vec::new(), RECORDS_MAX, one.first - 1);
     let mut add = |record: &Record<'_>| {
         if left > 0 {
             (left, last) = (left - 1, record.offset);
-            put(record, &batch.header, &mut bytes);
+            encode_record(record, &batch.header, &mut bytes);
         }
     };
     // The records before a damaged one are shown.
@@ -314,12 +318,12 @@ fn read_records(batch: &Batch<'_>, reader: &mut RecordReader, one: &mut Found) -
 }
 
 /// Encodes a record as in the log, with its true lengths, but with long fields truncated.
-fn put(record: &Record<'_>, header: &BatchHeader, out: &mut Vec<u8>) {
+fn encode_record(record: &Record<'_>, header: &BatchHeader, out: &mut Vec<u8>) {
     let field = |bytes: Option<&[u8]>, into: &mut Vec<u8>| {
         varint::encode_i32(bytes.map_or(-1, |bytes| bytes.len() as i32), into);
         let bytes = bytes.unwrap_or_default();
-        into.extend_from_slice(bytes.get(..CUT).unwrap_or(bytes));
-        bytes.len().saturating_sub(CUT)
+        into.extend_from_slice(bytes.get(..FIELD_BYTES_MAX).unwrap_or(bytes));
+        bytes.len().saturating_sub(FIELD_BYTES_MAX)
     };
     let (mut body, mut cut) = (vec![0], 0);
     varint::encode_i64(record.timestamp.wrapping_sub(header.base_timestamp), &mut body);
@@ -333,7 +337,7 @@ fn put(record: &Record<'_>, header: &BatchHeader, out: &mut Vec<u8>) {
     out.extend_from_slice(&body);
 }
 
-fn entries<E: Entry>(listing: &Listing, base: i64, kind: FileKind) -> io::Result<Vec<E>> {
+fn entries<E: IndexEntry>(listing: &Listing, base: i64, kind: FileKind) -> io::Result<Vec<E>> {
     let Some(file) = source::open_optional(listing.path(base, kind))? else {
         return Ok(Vec::new());
     };

@@ -7,6 +7,8 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use super::source;
+#[doc(hidden)]
+pub use crate::compat::tools::{Around, Cut};
 use crate::format::checkpoint::{EpochCache, parse_offsets};
 use crate::format::cut_name::CutFile;
 use crate::format::damage;
@@ -41,7 +43,7 @@ pub struct SegmentFiles {
 
 /// A side file with bytes that recovery cut off a log.
 #[derive(Clone, Debug)]
-pub struct Cut {
+pub struct ListedCut {
     pub path: PathBuf,
     pub origin: CutFile,
     pub bytes: u64,
@@ -55,7 +57,7 @@ pub struct Listing {
     pub segments: BTreeMap<i64, SegmentFiles>,
     /// Lengths of the producer snapshots, by offset.
     pub snapshots: BTreeMap<i64, u64>,
-    pub cuts: Vec<Cut>,
+    pub cuts: Vec<ListedCut>,
     /// Files that were renamed and will soon be deleted, with their lengths.
     pub deleted: Vec<(PathBuf, u64)>,
     /// Unfinished `.cleaned` files of a compaction or index write. The next start removes them.
@@ -94,7 +96,7 @@ impl Listing {
         }
         if let Some(origin) = CutFile::parse(name) {
             let modified = metadata.modified().ok();
-            return self.cuts.push(Cut { path, origin, bytes, modified });
+            return self.cuts.push(ListedCut { path, origin, bytes, modified });
         }
         let known = [EPOCHS, METADATA, damage::FILE_NAME];
         let temporary = name.strip_suffix(".tmp").is_some_and(|name| known.contains(&name));
@@ -198,7 +200,7 @@ impl Checkpoints {
 
 /// A partition's checkpointed state. All fields are `None` outside a data directory.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Around {
+pub struct CheckpointedState {
     /// Whether the clean-shutdown marker exists.
     pub clean: Option<bool>,
     pub recovery_point: Option<i64>,
@@ -208,21 +210,21 @@ pub struct Around {
     pub compacted_to: Option<i64>,
 }
 
-impl Around {
+impl CheckpointedState {
     /// Reads the data directory above `dir`. Checkpoints that cannot be read count as empty.
-    pub fn read(dir: &Path, checkpoints: &mut Checkpoints) -> Around {
+    pub fn read(dir: &Path, checkpoints: &mut Checkpoints) -> CheckpointedState {
         let full = fs::canonicalize(dir).unwrap_or_else(|_| dir.to_path_buf());
         let (Some(root), Some(name)) = (full.parent(), full.file_name()) else {
-            return Around::default();
+            return CheckpointedState::default();
         };
         let is_data_dir = is_data_dir(root);
         let name = name.to_string_lossy();
         let Some(partition) = PartitionDir::parse(&name).ok().filter(|_| is_data_dir) else {
-            return Around::default();
+            return CheckpointedState::default();
         };
         let mut offset = |file: &str| checkpoints.offset(&root.join(file), &partition);
         let [recovery, replication, log_start, cleaner] = CHECKPOINTS;
-        Around {
+        CheckpointedState {
             clean: Some(root.join(CLEAN_MARKER).exists()),
             recovery_point: offset(recovery),
             high_watermark: offset(replication),

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::walk::Batch;
+use super::walk::ScannedBatch;
 use crate::format::batch::NO_SEQUENCE;
 use crate::format::record::records;
 use crate::format::snapshot::{ProducerEntry, render};
@@ -26,7 +26,7 @@ impl Producers {
     }
 
     /// Applies a batch. Returns the transaction index entry if it aborts a transaction.
-    pub fn see(&mut self, batch: &Batch<'_>) -> Option<AbortedTxn> {
+    pub fn apply(&mut self, batch: &ScannedBatch<'_>) -> Option<AbortedTxn> {
         let header = &batch.header;
         if !header.has_producer() {
             return None;
@@ -46,7 +46,7 @@ impl Producers {
         None
     }
 
-    fn end(&mut self, batch: &Batch<'_>) -> Option<AbortedTxn> {
+    fn end(&mut self, batch: &ScannedBatch<'_>) -> Option<AbortedTxn> {
         let header = &batch.header;
         let marker = marker(batch)?;
         let entry = self.entry(header.producer_id);
@@ -90,11 +90,11 @@ impl Producers {
 }
 
 /// Returns true if a batch is the marker that aborts a transaction.
-pub(super) fn is_abort(batch: &Batch<'_>) -> bool {
+pub(super) fn is_abort(batch: &ScannedBatch<'_>) -> bool {
     batch.header.is_control() && marker(batch).is_some_and(|marker| marker.aborts)
 }
 
-fn marker(batch: &Batch<'_>) -> Option<Marker> {
+fn marker(batch: &ScannedBatch<'_>) -> Option<Marker> {
     let record = records(batch.payload(), &batch.header).next()?.ok()?;
     let kind = record.key?.get(2..4)?;
     let aborts = match kind {

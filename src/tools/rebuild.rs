@@ -6,19 +6,21 @@ use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use super::findings::{Finding, Kind, Watch};
+use super::findings::{Finding, FindingKind, Reporter};
 use super::partition::{Listing, read_small};
 use super::producers::Producers;
 use super::source;
 use super::verify;
 use super::walk::{Item, Walk};
+#[doc(hidden)]
+pub use crate::compat::tools::Options;
 use crate::format::index::{IndexBuilder, IndexLimits};
 use crate::format::name::FileKind;
 use crate::format::snapshot;
 
 /// The choice of files to rebuild, and the limits of the indexes.
 #[derive(Clone, Copy, Debug)]
-pub struct Options {
+pub struct RebuildOptions {
     pub limits: IndexLimits,
     /// Also rebuild valid files.
     pub all: bool,
@@ -38,11 +40,16 @@ pub struct Change {
 
 /// Collects the derived files that fail verification.
 #[derive(Default)]
-struct Wrong(BTreeSet<PathBuf>);
+struct InvalidFiles(BTreeSet<PathBuf>);
 
-impl Watch for Wrong {
+impl Reporter for InvalidFiles {
     fn finding(&mut self, finding: Finding) {
-        let derived = [Kind::Index, Kind::TimeIndex, Kind::TxnIndex, Kind::Snapshot];
+        let derived = [
+            FindingKind::Index,
+            FindingKind::TimeIndex,
+            FindingKind::TxnIndex,
+            FindingKind::Snapshot,
+        ];
         if derived.contains(&finding.kind) {
             self.0.insert(finding.path);
         }
@@ -54,11 +61,15 @@ impl Watch for Wrong {
 }
 
 /// Rebuilds the derived files of one partition. Returns the changes, in the order of the files.
-pub fn run(dir: &Path, options: &Options, watch: &mut dyn Watch) -> io::Result<Vec<Change>> {
-    let mut wrong = Wrong::default();
+pub fn run(
+    dir: &Path,
+    options: &RebuildOptions,
+    reporter: &mut dyn Reporter,
+) -> io::Result<Vec<Change>> {
+    let mut invalid = InvalidFiles::default();
     if !options.all {
-        verify::partition(dir, &mut wrong)?;
-        if wrong.0.is_empty() {
+        verify::partition(dir, &mut invalid)?;
+        if invalid.0.is_empty() {
             return Ok(Vec::new());
         }
     }
@@ -67,13 +78,13 @@ pub fn run(dir: &Path, options: &Options, watch: &mut dyn Watch) -> io::Result<V
         producers: producers_before(&listing)?,
         listing: &listing,
         options,
-        wrong: wrong.0,
+        invalid: invalid.0,
         changes: Vec::new(),
     };
     let mut end = None;
     for base in listing.log_bases() {
         rebuild.snapshot(base, end.is_some())?;
-        end = Some(rebuild.segment(base, watch)?);
+        end = Some(rebuild.segment(base, reporter)?);
     }
     if let Some(end) = end {
         rebuild.snapshot(end, true)?;
@@ -97,14 +108,14 @@ fn producers_before(listing: &Listing) -> io::Result<Producers> {
 struct Rebuild<'a> {
     producers: Producers,
     listing: &'a Listing,
-    options: &'a Options,
-    wrong: BTreeSet<PathBuf>,
+    options: &'a RebuildOptions,
+    invalid: BTreeSet<PathBuf>,
     changes: Vec<Change>,
 }
 
 impl Rebuild<'_> {
     /// Rebuilds the indexes of a segment, and returns the offset at which it ends.
-    fn segment(&mut self, base: i64, watch: &mut dyn Watch) -> io::Result<i64> {
+    fn segment(&mut self, base: i64, reporter: &mut dyn Reporter) -> io::Result<i64> {
         let mut builder = IndexBuilder::new(base, self.options.limits);
         let (mut offsets, mut times, mut aborted) = (Vec::new(), Vec::new(), Vec::new());
         let mut end = base;
@@ -123,11 +134,11 @@ impl Rebuild<'_> {
                     offsets.extend(entry.encode());
                     times.extend(time.into_iter().flat_map(|time| time.encode()));
                 }
-                if let Some(txn) = self.producers.see(&batch) {
+                if let Some(txn) = self.producers.apply(&batch) {
                     aborted.extend(txn.encode());
                 }
             }
-            watch.progress(walk.pos() - from);
+            reporter.progress(walk.pos() - from);
         }
         times.extend(builder.close().into_iter().flat_map(|time| time.encode()));
         self.put(base, FileKind::OffsetIndex, Some(offsets))?;
@@ -141,7 +152,7 @@ impl Rebuild<'_> {
     fn snapshot(&mut self, offset: i64, known: bool) -> io::Result<()> {
         if known && offset > 0 {
             self.put(offset, FileKind::Snapshot, Some(self.producers.snapshot()))?;
-        } else if self.wrong.contains(&self.listing.path(offset, FileKind::Snapshot)) {
+        } else if self.invalid.contains(&self.listing.path(offset, FileKind::Snapshot)) {
             self.put(offset, FileKind::Snapshot, None)?;
         }
         Ok(())
@@ -151,7 +162,7 @@ impl Rebuild<'_> {
     fn drop_snapshots(&mut self, end: i64) -> io::Result<()> {
         for offset in self.listing.snapshots.keys() {
             let due = *offset == end || self.listing.segments.contains_key(offset);
-            if !due && self.wrong.contains(&self.listing.path(*offset, FileKind::Snapshot)) {
+            if !due && self.invalid.contains(&self.listing.path(*offset, FileKind::Snapshot)) {
                 self.put(*offset, FileKind::Snapshot, None)?;
             }
         }
@@ -161,7 +172,7 @@ impl Rebuild<'_> {
     /// Replaces a file, or removes it if `bytes` is `None`. Valid files stay unless `all` is set.
     fn put(&mut self, offset: i64, kind: FileKind, bytes: Option<Vec<u8>>) -> io::Result<()> {
         let path = self.listing.path(offset, kind);
-        if !self.options.all && !self.wrong.contains(&path) {
+        if !self.options.all && !self.invalid.contains(&path) {
             return Ok(());
         }
         let before = read_small(&path)?;

@@ -1,6 +1,6 @@
 //! Reads the records of one batch or message, one at a time.
 
-use super::walk::Batch;
+use super::walk::ScannedBatch;
 use crate::format::batch::BatchHeader;
 use crate::format::unpack::{UnpackError, Unpacked, Unpacker};
 
@@ -21,7 +21,7 @@ impl RecordReader {
     /// Calls `show` for each record of a batch, up to the first error.
     pub fn each(
         &mut self,
-        batch: &Batch<'_>,
+        batch: &ScannedBatch<'_>,
         show: &mut dyn FnMut(&Unpacked<'_>),
     ) -> Result<(), UnpackError> {
         self.each_as(&batch.header, batch.bytes, show)

@@ -1,5 +1,7 @@
 //! Buffered positional reads, so that memory use does not depend on a file's size.
 
+#[doc(hidden)]
+pub use crate::compat::tools::{Source, Window};
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
@@ -29,12 +31,12 @@ pub(super) fn open_optional(path: impl AsRef<Path>) -> io::Result<Option<File>> 
 }
 
 /// A file, or bytes in memory, that can be read at any position. A file may grow meanwhile.
-pub trait Source {
+pub trait ReadAt {
     fn read_at(&self, into: &mut [u8], pos: u64) -> io::Result<usize>;
     fn size(&self) -> io::Result<u64>;
 }
 
-impl Source for File {
+impl ReadAt for File {
     fn read_at(&self, into: &mut [u8], pos: u64) -> io::Result<usize> {
         FileExt::read_at(self, into, pos)
     }
@@ -44,7 +46,7 @@ impl Source for File {
     }
 }
 
-impl Source for &[u8] {
+impl ReadAt for &[u8] {
     fn read_at(&self, into: &mut [u8], pos: u64) -> io::Result<usize> {
         let from = usize::try_from(pos).unwrap_or(usize::MAX);
         let rest = self.get(from..).unwrap_or_default();
@@ -59,7 +61,7 @@ impl Source for &[u8] {
 }
 
 /// Fills `into` from `pos`, short only at the end of the file. Returns the number of bytes.
-pub fn read_full(source: &impl Source, into: &mut [u8], pos: u64) -> io::Result<usize> {
+pub fn read_full(source: &impl ReadAt, into: &mut [u8], pos: u64) -> io::Result<usize> {
     let mut len = 0;
     while let Some(rest) = into.get_mut(len..).filter(|rest| !rest.is_empty()) {
         match source.read_at(rest, pos + len as u64) {
@@ -73,7 +75,7 @@ pub fn read_full(source: &impl Source, into: &mut [u8], pos: u64) -> io::Result<
 }
 
 #[derive(Debug)]
-pub struct Window<S> {
+pub struct FileWindow<S> {
     pub source: S,
     bytes: Vec<u8>,
     /// Position in the file of the first byte in `bytes`.
@@ -81,9 +83,9 @@ pub struct Window<S> {
     read_bytes: u64,
 }
 
-impl<S: Source> Window<S> {
-    pub fn new(source: S) -> Window<S> {
-        Window { source, bytes: Vec::new(), at: 0, read_bytes: 0 }
+impl<S: ReadAt> FileWindow<S> {
+    pub fn new(source: S) -> FileWindow<S> {
+        FileWindow { source, bytes: Vec::new(), at: 0, read_bytes: 0 }
     }
 
     /// Returns the bytes at `pos`: at least `want` of them, unless the file or `end` comes first.
@@ -143,7 +145,7 @@ mod tests {
             asks in prop::collection::vec((0u64..900_000, 0usize..300_000), 1..20)
         ) {
             let bytes: Vec<u8> = (0..700_000u32).map(|i| (i / 3) as u8).collect();
-            let mut window = Window::new(bytes.as_slice());
+            let mut window = FileWindow::new(bytes.as_slice());
             for (pos, want) in asks {
                 let end = bytes.len() as u64;
                 let got = window.get(pos, want, end).expect("a slice").to_vec();

@@ -3,7 +3,9 @@
 
 use std::io;
 
-use super::source::{STEP_BYTES, Source, Window};
+use super::source::{FileWindow, ReadAt, STEP_BYTES};
+#[doc(hidden)]
+pub use crate::compat::tools::{Bad, Batch};
 use crate::format::batch::{
     BatchError, BatchHeader, HEADER_LEN, MAGIC, MAGIC_V0, MAGIC_V2, RECORDS, counts_possible,
 };
@@ -12,18 +14,18 @@ use crate::format::stored;
 /// Size limit of a batch, which bounds memory use. A longer one counts as damage.
 pub const BATCH_BYTES_MAX: usize = 128 << 20;
 /// Resynchronisation gives up after checksumming this many times the file's length.
-const EFFORT: u64 = 4;
+const RESYNC_PASSES_MAX: u64 = 4;
 
 /// The next part of a log.
 #[derive(Debug)]
 pub enum Item<'a> {
-    Batch(Batch<'a>),
-    Bad(Bad),
+    Batch(ScannedBatch<'a>),
+    Bad(InvalidRange),
 }
 
 /// A complete batch. Even with a `fault`, its length is reliable.
 #[derive(Clone, Copy, Debug)]
-pub struct Batch<'a> {
+pub struct ScannedBatch<'a> {
     pub pos: u64,
     pub header: BatchHeader,
     /// The batch with its header.
@@ -32,7 +34,7 @@ pub struct Batch<'a> {
     pub fault: Option<BatchError>,
 }
 
-impl<'a> Batch<'a> {
+impl<'a> ScannedBatch<'a> {
     pub fn crc_ok(&self) -> bool {
         !matches!(self.fault, Some(BatchError::Crc { .. }))
     }
@@ -45,7 +47,7 @@ impl<'a> Batch<'a> {
 
 /// A byte range that holds no batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Bad {
+pub struct InvalidRange {
     pub pos: u64,
     pub len: u64,
     /// The reason why no batch begins at `pos`.
@@ -64,13 +66,13 @@ type Inspection = Result<(BatchHeader, Option<BatchError>), BatchError>;
 /// The result of a step, before its bytes are borrowed.
 enum Step {
     Batch(BatchHeader, Option<BatchError>),
-    Bad(Bad),
+    Bad(InvalidRange),
     End,
 }
 
 #[derive(Debug)]
 pub struct Walk<S> {
-    window: Window<S>,
+    window: FileWindow<S>,
     pos: u64,
     /// The file's length when the scan began.
     end: u64,
@@ -81,7 +83,7 @@ pub struct Walk<S> {
     magic_min: i8,
 }
 
-impl<S: Source> Walk<S> {
+impl<S: ReadAt> Walk<S> {
     pub fn new(source: S) -> io::Result<Walk<S>> {
         Walk::part(source, 0, u64::MAX)
     }
@@ -89,7 +91,7 @@ impl<S: Source> Walk<S> {
     /// Starts at `pos`, which must be a batch boundary, and reads no further than `limit`.
     pub fn part(source: S, pos: u64, limit: u64) -> io::Result<Walk<S>> {
         let end = source.size()?;
-        let window = Window::new(source);
+        let window = FileWindow::new(source);
         Ok(Walk { window, pos, end, limit, offset_min: 0, magic_min: MAGIC_V0 })
     }
 
@@ -129,7 +131,7 @@ impl<S: Source> Walk<S> {
                 self.pos = pos + len as u64;
                 let bytes = self.window.get(pos, len, self.end)?;
                 let bytes = bytes.get(..len).ok_or(io::ErrorKind::UnexpectedEof)?;
-                Ok(Some(Item::Batch(Batch { pos, header, bytes, fault })))
+                Ok(Some(Item::Batch(ScannedBatch { pos, header, bytes, fault })))
             }
         }
     }
@@ -138,11 +140,11 @@ impl<S: Source> Walk<S> {
         if self.pos >= self.stop() {
             return Ok(Step::End);
         }
-        let mut judged = self.judge(self.pos)?;
-        if self.may_still_come(&judged)? {
-            judged = self.judge(self.pos)?;
+        let mut inspection = self.inspect(self.pos)?;
+        if self.may_be_in_flight(&inspection)? {
+            inspection = self.inspect(self.pos)?;
         }
-        match judged {
+        match inspection {
             Ok((header, _)) if self.pos + header.total_len() as u64 > self.limit => Ok(Step::End),
             Err(BatchError::NeedMore { need, .. })
                 if self.limit < self.end && self.pos + need as u64 <= self.end =>
@@ -150,14 +152,14 @@ impl<S: Source> Walk<S> {
                 Ok(Step::End)
             }
             Ok((header, None)) => Ok(Step::Batch(header, None)),
-            Ok((header, Some(fault))) if self.length_holds(&header)? => {
+            Ok((header, Some(fault))) if self.has_valid_length(&header)? => {
                 Ok(Step::Batch(header, Some(fault)))
             }
             Ok((_, Some(why))) | Err(why) => self.search(why),
         }
     }
 
-    fn judge(&mut self, pos: u64) -> io::Result<Inspection> {
+    fn inspect(&mut self, pos: u64) -> io::Result<Inspection> {
         let header = match self.header(pos)? {
             Ok(header) => header,
             Err(error) => return Ok(Err(error)),
@@ -185,8 +187,8 @@ impl<S: Source> Walk<S> {
 
     /// Returns true if a running server may be writing this batch. The caller then reads it again,
     /// and the scan extends to its end.
-    fn may_still_come(&mut self, judged: &Inspection) -> io::Result<bool> {
-        match judged {
+    fn may_be_in_flight(&mut self, inspection: &Inspection) -> io::Result<bool> {
+        match inspection {
             Err(BatchError::NeedMore { need, .. }) if *need <= BATCH_BYTES_MAX => {
                 let now = self.window.source.size()?;
                 let grown = now > self.end;
@@ -205,7 +207,7 @@ impl<S: Source> Walk<S> {
     }
 
     /// A batch with a wrong checksum has the right length if a batch or the log end follows it.
-    fn length_holds(&mut self, header: &BatchHeader) -> io::Result<bool> {
+    fn has_valid_length(&mut self, header: &BatchHeader) -> io::Result<bool> {
         let after = self.pos + header.total_len() as u64;
         if after >= self.stop() {
             return Ok(true);
@@ -218,7 +220,7 @@ impl<S: Source> Walk<S> {
 
     /// Resynchronises at the next batch with a plausible header, a new offset and a valid checksum.
     fn search(&mut self, why: BatchError) -> io::Result<Step> {
-        let mut effort = self.end.saturating_mul(EFFORT);
+        let mut budget = self.end.saturating_mul(RESYNC_PASSES_MAX);
         let (pos, end) = (self.pos, self.stop());
         let (offset_min, magic_min) = (self.offset_min, self.magic_min);
         let mut zeros = true;
@@ -238,20 +240,27 @@ impl<S: Source> Walk<S> {
                 continue;
             };
             at += candidate as u64;
-            if let Ok((header, None)) = self.judge(at)?
+            if let Ok((header, None)) = self.inspect(at)?
                 && at + header.total_len() as u64 <= self.limit
             {
-                let bad = Bad { pos, len: at - pos, why, at_end: false, zeros: false, offset_min };
+                let bad = InvalidRange {
+                    pos,
+                    len: at - pos,
+                    why,
+                    at_end: false,
+                    zeros: false,
+                    offset_min,
+                };
                 return Ok(Step::Bad(bad));
             } else if let Ok(header) = self.header(at)? {
-                effort = effort.saturating_sub(header.total_len() as u64);
+                budget = budget.saturating_sub(header.total_len() as u64);
             }
-            if effort == 0 {
+            if budget == 0 {
                 break;
             }
             at += 1;
         }
-        Ok(Step::Bad(Bad { pos, len: end - pos, why, at_end: true, zeros, offset_min }))
+        Ok(Step::Bad(InvalidRange { pos, len: end - pos, why, at_end: true, zeros, offset_min }))
     }
 
     fn header(&mut self, pos: u64) -> io::Result<Result<BatchHeader, BatchError>> {
@@ -310,8 +319,8 @@ mod tests {
     }
 
     /// Returns the positions of valid and of faulty batches, and the invalid ranges.
-    fn seen(bytes: &[u8]) -> (Vec<u64>, Vec<u64>, Vec<Bad>) {
-        let (mut sound, mut faulty, mut bad) = (Vec::new(), Vec::new(), Vec::new());
+    fn seen(bytes: &[u8]) -> (Vec<u64>, Vec<u64>, Vec<InvalidRange>) {
+        let (mut valid, mut faulty, mut bad) = (Vec::new(), Vec::new(), Vec::new());
         let mut walk = Walk::new(bytes).expect("a slice");
         let mut end = 0;
         while let Some(item) = walk.next_item().expect("a slice") {
@@ -319,7 +328,7 @@ mod tests {
                 Item::Batch(batch) => {
                     assert_eq!(batch.pos, end);
                     end += batch.bytes.len() as u64;
-                    if batch.fault.is_some() { &mut faulty } else { &mut sound }.push(batch.pos);
+                    if batch.fault.is_some() { &mut faulty } else { &mut valid }.push(batch.pos);
                 }
                 Item::Bad(found) => {
                     assert_eq!(found.pos, end);
@@ -329,7 +338,7 @@ mod tests {
             }
         }
         assert_eq!(end, bytes.len() as u64, "every byte is accounted for");
-        (sound, faulty, bad)
+        (valid, faulty, bad)
     }
 
     #[test]
@@ -340,8 +349,8 @@ mod tests {
 
         let mut damaged = log.clone();
         damaged[bad_at + MAGIC] = 9;
-        let (sound, _, bad) = seen(&damaged);
-        assert_eq!(sound, without(starts[3]));
+        let (valid, _, bad) = seen(&damaged);
+        assert_eq!(valid, without(starts[3]));
         assert_eq!((bad[0].pos, bad[0].pos + bad[0].len), (starts[3], starts[4]));
         assert!(!bad[0].at_end);
 
@@ -352,13 +361,13 @@ mod tests {
         }
         let mut longer = log.clone();
         longer[bad_at + 11] = longer[bad_at + 11].wrapping_add(9); // it now ends in the next batch
-        let (sound, faulty, _) = seen(&longer);
-        assert_eq!((sound, faulty), (without(starts[3]), vec![]));
+        let (valid, faulty, _) = seen(&longer);
+        assert_eq!((valid, faulty), (without(starts[3]), vec![]));
 
         let mut flipped = log.clone();
         flipped[bad_at + 70] ^= 4;
-        let (sound, faulty, bad) = seen(&flipped);
-        assert_eq!((sound, faulty, bad), (without(starts[3]), vec![starts[3]], vec![]));
+        let (valid, faulty, bad) = seen(&flipped);
+        assert_eq!((valid, faulty, bad), (without(starts[3]), vec![starts[3]], vec![]));
     }
 
     #[test]
@@ -366,8 +375,8 @@ mod tests {
         let (log, starts) = log(4);
         let old = &log[starts[1] as usize..starts[2] as usize];
         let torn = [&log, &[0xee; 100][..], old].concat();
-        let (sound, _, bad) = seen(&torn);
-        assert_eq!(sound, starts);
+        let (valid, _, bad) = seen(&torn);
+        assert_eq!(valid, starts);
         assert_eq!((bad[0].pos, bad[0].at_end), (log.len() as u64, true));
     }
 
@@ -389,8 +398,8 @@ mod tests {
         let mut header = one[..HEADER_LEN].to_vec();
         header[8..12].copy_from_slice(&(1i32 << 20).to_be_bytes());
         let hostile = header.repeat(40_000);
-        let (sound, _, bad) = seen(&[&[9; 10][..], &hostile].concat());
-        assert!(sound.is_empty() && bad.iter().all(|bad| bad.len > 0));
+        let (valid, _, bad) = seen(&[&[9; 10][..], &hostile].concat());
+        assert!(valid.is_empty() && bad.iter().all(|bad| bad.len > 0));
     }
 
     proptest! {
@@ -398,10 +407,10 @@ mod tests {
         fn every_cut_ends_before_the_batch_that_it_cuts(cut in any::<prop::sample::Index>()) {
             let (log, starts) = log(6);
             let cut = cut.index(log.len());
-            let (sound, faulty, bad) = seen(&log[..cut]);
+            let (valid, faulty, bad) = seen(&log[..cut]);
             let wholes = starts.iter().skip(1).copied().chain([log.len() as u64]);
             let whole = wholes.filter(|end| *end <= cut as u64).count();
-            prop_assert_eq!(sound, &starts[..whole]);
+            prop_assert_eq!(valid, &starts[..whole]);
             prop_assert!(faulty.is_empty());
             prop_assert_eq!(bad.len(), usize::from(cut as u64 != starts[whole]));
         }

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use ringlog::format::batch;
-use ringlog::tools::findings::{Finding, Watch};
+use ringlog::tools::findings::{Finding, Reporter};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -213,7 +213,7 @@ fn verify_finds_what_keeps_the_server_from_starting() {
 #[test]
 fn many_partitions_cost_no_reading_of_the_checkpoints_for_each() {
     struct Nobody;
-    impl Watch for Nobody {
+    impl Reporter for Nobody {
         fn finding(&mut self, finding: Finding) {
             panic!("{finding:?}");
         }

@@ -20,7 +20,7 @@ use ringlog::protocol::frame::{Scan, scan_response};
 use ringlog::protocol::stats::flags;
 use ringlog::server::config::{ColdReadsFlag, EngineFlag, FetchPathFlag, Flags};
 use ringlog::server::{Running, start};
-use ringlog::tools::findings::{Finding, Watch};
+use ringlog::tools::findings::{Finding, Reporter};
 use ringlog::types::{Handle, ShardId};
 
 /// The server's calibration file.
@@ -346,7 +346,7 @@ struct Heard {
     notes: Vec<String>,
 }
 
-impl Watch for Heard {
+impl Reporter for Heard {
     fn finding(&mut self, finding: Finding) {
         self.findings.push(format!("{finding:?}"));
     }

@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use crate::format::checkpoint::EpochCache;
-use crate::tools::findings::{Finding, Kind, Watch};
-use crate::tools::partition::{Around, EPOCHS, Listing, read_epochs};
+use crate::tools::findings::{Finding, FindingKind, Reporter};
+use crate::tools::partition::{CheckpointedState, EPOCHS, Listing, read_epochs};
 
 pub(super) struct Epochs {
     path: PathBuf,
@@ -18,20 +18,24 @@ pub(super) struct Epochs {
 }
 
 impl Epochs {
-    pub fn read(listing: &Listing, around: &Around, watch: &mut dyn Watch) -> Epochs {
+    pub fn read(
+        listing: &Listing,
+        state: &CheckpointedState,
+        reporter: &mut dyn Reporter,
+    ) -> Epochs {
         let path = listing.dir.join(EPOCHS);
         let read = read_epochs(&listing.dir);
         if let Err(fault) = &read {
-            watch.finding(Finding::new(Kind::Epochs, &path, fault));
+            reporter.finding(Finding::new(FindingKind::Epochs, &path, fault));
         }
         // The checkpoint of log start offsets is up to date only after a clean stop. It never has
         // a row for KRaft's metadata log, which starts at one of its snapshots.
-        let is_known = around.clean == Some(true) && listing.metadata_snapshots.is_empty();
-        let log_start = is_known.then(|| around.log_start.unwrap_or(0));
+        let is_known = state.clean == Some(true) && listing.metadata_snapshots.is_empty();
+        let log_start = is_known.then(|| state.log_start.unwrap_or(0));
         Epochs { path, cache: read.ok(), last: None, log_start, first_fault: None }
     }
 
-    pub fn see(&mut self, epoch: i32, offset: i64) {
+    pub fn check_batch(&mut self, epoch: i32, offset: i64) {
         if epoch < 0 || self.last == Some(epoch) || self.first_fault.is_some() {
             return;
         }
@@ -51,9 +55,10 @@ impl Epochs {
         self.first_fault = Some((fault, offset));
     }
 
-    pub fn finish(self, watch: &mut dyn Watch) {
+    pub fn finish(self, reporter: &mut dyn Reporter) {
         if let Some((fault, offset)) = self.first_fault {
-            watch.finding(Finding::new(Kind::Epochs, self.path, fault).offsets(offset, None));
+            reporter
+                .finding(Finding::new(FindingKind::Epochs, self.path, fault).offsets(offset, None));
         }
     }
 }

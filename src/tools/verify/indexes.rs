@@ -7,15 +7,15 @@ use std::path::{Path, PathBuf};
 use crate::format::batch::BatchHeader;
 use crate::format::index::{IndexFault, OffsetEntry, TimeEntry};
 use crate::format::txn_index::{self, AbortedTxn, TXN_ENTRY_LEN};
-use crate::tools::findings::{Finding, Kind, Watch};
-use crate::tools::index_file::{Entries, Entry};
+use crate::tools::findings::{Finding, FindingKind, Reporter};
+use crate::tools::index_file::{Entries, IndexEntry};
 use crate::tools::partition::read_small;
 use crate::tools::producers::is_abort;
 use crate::tools::source;
-use crate::tools::walk::Batch;
+use crate::tools::walk::ScannedBatch;
 
 /// A position in one index, at the next entry that the scan has not reached, and its faults.
-struct Side<E> {
+struct IndexCursor<E> {
     path: PathBuf,
     entries: Entries<File, E>,
     next: Option<E>,
@@ -25,14 +25,14 @@ struct Side<E> {
     wrong: u64,
 }
 
-impl<E: Entry> Side<E> {
+impl<E: IndexEntry> IndexCursor<E> {
     /// Opens an index file. Returns `None` if there is none.
-    fn open(path: &Path) -> io::Result<Option<Side<E>>> {
+    fn open(path: &Path) -> io::Result<Option<IndexCursor<E>>> {
         let Some(file) = source::open_optional(path)? else { return Ok(None) };
         let mut entries = Entries::new(file)?;
         let next = entries.next_entry()?.filter(|entry: &E| !entry.is_blank());
         let path = path.to_path_buf();
-        Ok(Some(Side { path, entries, next, fault: None, wrong: 0 }))
+        Ok(Some(IndexCursor { path, entries, next, fault: None, wrong: 0 }))
     }
 
     fn advance(&mut self) -> io::Result<()> {
@@ -50,10 +50,10 @@ impl<E: Entry> Side<E> {
     /// space.
     fn close(
         mut self,
-        kind: Kind,
+        kind: FindingKind,
         trimmed: bool,
         left: impl Fn(&E) -> (String, i64),
-        watch: &mut dyn Watch,
+        reporter: &mut dyn Reporter,
     ) -> io::Result<()> {
         while let Some(entry) = self.next {
             let (fault, offset) = left(&entry);
@@ -80,7 +80,7 @@ impl<E: Entry> Side<E> {
                 wrong => format!("{fault}; {wrong} entries are wrong"),
             };
             let finding = Finding::new(kind, self.path, fault);
-            watch.finding(match offset {
+            reporter.finding(match offset {
                 Some(offset) => finding.offsets(offset, None),
                 None => finding,
             });
@@ -92,9 +92,9 @@ impl<E: Entry> Side<E> {
 /// The index files of one segment.
 pub(super) struct Indexes {
     base_offset: i64,
-    offsets: Option<Side<OffsetEntry>>,
-    times: Option<Side<TimeEntry>>,
-    aborted: Option<Aborted>,
+    offsets: Option<IndexCursor<OffsetEntry>>,
+    times: Option<IndexCursor<TimeEntry>>,
+    aborted: Option<TxnIndexCheck>,
     /// Greatest timestamp of the batches so far.
     max_timestamp: i64,
     last_time: Option<i64>,
@@ -106,9 +106,9 @@ impl Indexes {
     pub fn open(base_offset: i64, path: impl Fn(&str) -> PathBuf) -> io::Result<Indexes> {
         Ok(Indexes {
             base_offset,
-            offsets: Side::open(&path("index"))?,
-            times: Side::open(&path("timeindex"))?,
-            aborted: Aborted::open(&path("txnindex"))?,
+            offsets: IndexCursor::open(&path("index"))?,
+            times: IndexCursor::open(&path("timeindex"))?,
+            aborted: TxnIndexCheck::open(&path("txnindex"))?,
             max_timestamp: -1,
             last_time: None,
             gap: false,
@@ -116,31 +116,31 @@ impl Indexes {
     }
 
     /// Returns the indexes that a closed segment needs and this one lacks.
-    pub fn missing(&self) -> impl Iterator<Item = (Kind, &'static str)> + use<> {
-        let offsets = self.offsets.is_none().then_some((Kind::Index, "index"));
-        let times = self.times.is_none().then_some((Kind::TimeIndex, "timeindex"));
+    pub fn missing(&self) -> impl Iterator<Item = (FindingKind, &'static str)> + use<> {
+        let offsets = self.offsets.is_none().then_some((FindingKind::Index, "index"));
+        let times = self.times.is_none().then_some((FindingKind::TimeIndex, "timeindex"));
         offsets.into_iter().chain(times)
     }
 
-    pub fn see(&mut self, batch: &Batch<'_>) -> io::Result<()> {
+    pub fn check_batch(&mut self, batch: &ScannedBatch<'_>) -> io::Result<()> {
         let header = &batch.header;
-        self.see_pos(batch.pos, header)?;
-        self.see_time(header)?;
+        self.check_offsets(batch.pos, header)?;
+        self.check_times(header)?;
         if let Some(aborted) = &mut self.aborted {
-            aborted.see(batch, self.gap);
+            aborted.check_batch(batch, self.gap);
         }
         Ok(())
     }
 
-    fn see_pos(&mut self, pos: u64, header: &BatchHeader) -> io::Result<()> {
+    fn check_offsets(&mut self, pos: u64, header: &BatchHeader) -> io::Result<()> {
         let base_offset = self.base_offset;
-        let Some(side) = &mut self.offsets else { return Ok(()) };
-        while let Some(entry) = side.next.filter(|entry| u64::from(entry.pos) <= pos) {
+        let Some(cursor) = &mut self.offsets else { return Ok(()) };
+        while let Some(entry) = cursor.next.filter(|entry| u64::from(entry.pos) <= pos) {
             let offset = base_offset.saturating_add(i64::from(entry.relative_offset.cast_signed()));
             let at = entry.pos;
             if u64::from(at) < pos {
                 let fault = |n| format!("entry {n} points at position {at}, where no batch begins");
-                side.wrong(fault, offset);
+                cursor.wrong(fault, offset);
             } else if offset < header.base_offset {
                 // An offset above the batch's last one is valid: a multi-batch append gets one
                 // entry.
@@ -151,22 +151,22 @@ impl Indexes {
                          offset {first} begins there"
                     )
                 };
-                side.wrong(fault, offset);
+                cursor.wrong(fault, offset);
             }
-            side.advance()?;
+            cursor.advance()?;
         }
         Ok(())
     }
 
-    fn see_time(&mut self, header: &BatchHeader) -> io::Result<()> {
+    fn check_times(&mut self, header: &BatchHeader) -> io::Result<()> {
         let before = self.max_timestamp;
         self.max_timestamp = before.max(header.max_timestamp);
         let (after, base_offset, gap) = (self.max_timestamp, self.base_offset, self.gap);
-        let Some(side) = &mut self.times else { return Ok(()) };
+        let Some(cursor) = &mut self.times else { return Ok(()) };
         let offset_of = |entry: &TimeEntry| {
             base_offset.saturating_add(i64::from(entry.relative_offset.cast_signed()))
         };
-        while let Some(entry) = side.next.filter(|e| offset_of(e) <= header.last_offset()) {
+        while let Some(entry) = cursor.next.filter(|e| offset_of(e) <= header.last_offset()) {
             let (time, offset) = (entry.timestamp, offset_of(&entry));
             let max = if offset < header.base_offset { before } else { after };
             if time < max || (time > max && !gap) {
@@ -176,10 +176,10 @@ impl Indexes {
                              the greatest is {max}"
                     )
                 };
-                side.wrong(fault, offset);
+                cursor.wrong(fault, offset);
             }
             self.last_time = Some(time);
-            side.advance()?;
+            cursor.advance()?;
         }
         Ok(())
     }
@@ -187,59 +187,64 @@ impl Indexes {
     /// Skips an invalid range, and the entries that point into it.
     pub fn skip(&mut self, end_pos: u64) -> io::Result<()> {
         self.gap = true;
-        if let Some(side) = &mut self.offsets {
-            while side.next.is_some_and(|entry| u64::from(entry.pos) < end_pos) {
-                side.advance()?;
+        if let Some(cursor) = &mut self.offsets {
+            while cursor.next.is_some_and(|entry| u64::from(entry.pos) < end_pos) {
+                cursor.advance()?;
             }
         }
         Ok(())
     }
 
     /// Reports all faults. `closed` is true for a sealed segment, or after a clean stop.
-    pub fn close(mut self, log_bytes: u64, closed: bool, watch: &mut dyn Watch) -> io::Result<()> {
+    pub fn close(
+        mut self,
+        log_bytes: u64,
+        closed: bool,
+        reporter: &mut dyn Reporter,
+    ) -> io::Result<()> {
         let (max, last_time) = (self.max_timestamp, self.last_time);
         let base_offset = self.base_offset;
         let offset_of =
             |relative: u32| base_offset.saturating_add(i64::from(relative.cast_signed()));
-        if let Some(side) = self.offsets.take() {
+        if let Some(cursor) = self.offsets.take() {
             let left = |entry: &OffsetEntry| {
                 let (pos, offset) = (entry.pos, offset_of(entry.relative_offset));
                 (format!("points at position {pos} of a log of {log_bytes} bytes"), offset)
             };
-            side.close(Kind::Index, closed, left, watch)?;
+            cursor.close(FindingKind::Index, closed, left, reporter)?;
         }
-        if let Some(mut side) = self.times.take() {
-            while self.gap && side.next.is_some() {
-                side.advance()?;
+        if let Some(mut cursor) = self.times.take() {
+            while self.gap && cursor.next.is_some() {
+                cursor.advance()?;
             }
-            if closed && side.next.is_none() && max > last_time.unwrap_or(-1) {
+            if closed && cursor.next.is_none() && max > last_time.unwrap_or(-1) {
                 let ends = last_time.map_or("no entry".to_owned(), |time| format!("time {time}"));
                 let fault = format!("ends with {ends}; the log's greatest time is {max}");
-                side.fault.get_or_insert((fault, None));
+                cursor.fault.get_or_insert((fault, None));
             }
             let left = |entry: &TimeEntry| {
                 let offset = offset_of(entry.relative_offset);
                 (format!("names offset {offset}, after the end of the log"), offset)
             };
-            side.close(Kind::TimeIndex, closed, left, watch)?;
+            cursor.close(FindingKind::TimeIndex, closed, left, reporter)?;
         }
         if let Some(aborted) = self.aborted.take() {
-            aborted.close(self.gap, watch);
+            aborted.close(self.gap, reporter);
         }
         Ok(())
     }
 }
 
 /// The `.txnindex` file. Each entry names the marker that aborted a transaction.
-struct Aborted {
+struct TxnIndexCheck {
     path: PathBuf,
     entries: std::vec::IntoIter<AbortedTxn>,
     next: Option<AbortedTxn>,
     faults: Vec<String>,
 }
 
-impl Aborted {
-    fn open(path: &Path) -> io::Result<Option<Aborted>> {
+impl TxnIndexCheck {
+    fn open(path: &Path) -> io::Result<Option<TxnIndexCheck>> {
         let Some(bytes) = read_small(path)? else { return Ok(None) };
         let mut faults = Vec::new();
         let mut entries: Vec<AbortedTxn> = Vec::new();
@@ -258,10 +263,10 @@ impl Aborted {
         }
         let mut entries = entries.into_iter();
         let next = entries.next();
-        Ok(Some(Aborted { path: path.to_path_buf(), entries, next, faults }))
+        Ok(Some(TxnIndexCheck { path: path.to_path_buf(), entries, next, faults }))
     }
 
-    fn see(&mut self, batch: &Batch<'_>, gap: bool) {
+    fn check_batch(&mut self, batch: &ScannedBatch<'_>, gap: bool) {
         let header = &batch.header;
         while let Some(txn) = self.next.filter(|txn| txn.last_offset <= header.last_offset()) {
             let is_marker = txn.last_offset >= header.base_offset
@@ -279,7 +284,7 @@ impl Aborted {
         self.faults.push(format!("no marker of producer {producer_id} at offset {last_offset}"));
     }
 
-    fn close(mut self, gap: bool, watch: &mut dyn Watch) {
+    fn close(mut self, gap: bool, reporter: &mut dyn Reporter) {
         while let Some(txn) = self.next.filter(|_| !gap) {
             self.no_marker(&txn);
             self.next = self.entries.next();
@@ -289,7 +294,7 @@ impl Aborted {
                 1 => first.clone(),
                 faults => format!("{first}; {faults} entries are wrong"),
             };
-            watch.finding(Finding::new(Kind::TxnIndex, self.path, fault));
+            reporter.finding(Finding::new(FindingKind::TxnIndex, self.path, fault));
         }
     }
 }

@@ -5,9 +5,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use crate::format::identity::parse_partition_metadata;
-use crate::format::journal::{DIR_NAME, EXTENSION, Entry, JournalFile, PartitionKey};
+use crate::format::journal::{DIR_NAME, EXTENSION, JournalEntry, JournalFile, PartitionKey};
 use crate::format::name::{FileKind, PartitionDir, file_name};
-use crate::tools::findings::{Finding, Kind, Watch};
+use crate::tools::findings::{Finding, FindingKind, Reporter};
 use crate::tools::partition::read_small;
 use crate::tools::source;
 
@@ -15,7 +15,7 @@ use crate::tools::source;
 pub(super) fn check(
     data_dir: &Path,
     partitions: &[PathBuf],
-    watch: &mut dyn Watch,
+    reporter: &mut dyn Reporter,
 ) -> io::Result<()> {
     let dir = data_dir.join(DIR_NAME);
     let mut paths = match std::fs::read_dir(&dir) {
@@ -33,13 +33,13 @@ pub(super) fn check(
         let file = match JournalFile::parse(&bytes) {
             Ok(file) => file,
             Err(error) => {
-                watch.finding(Finding::new(Kind::JournalDamage, path, error).at(0));
+                reporter.finding(Finding::new(FindingKind::JournalDamage, path, error).at(0));
                 continue;
             }
         };
         if let Some(pos) = file.damage {
             let fault = "a commit is not valid, but later ones are";
-            watch.finding(Finding::new(Kind::JournalDamage, path, fault).at(pos));
+            reporter.finding(Finding::new(FindingKind::JournalDamage, path, fault).at(pos));
         }
         for entry in file.entries() {
             let dir = by_key.get(&entry.head.partition);
@@ -50,11 +50,11 @@ pub(super) fn check(
     }
     if missing_bytes > 0 {
         let fault = format!("it has {missing_bytes} bytes of records that the segments lack");
-        watch.finding(Finding::new(Kind::Unreplayed, dir, fault));
+        reporter.finding(Finding::new(FindingKind::Unreplayed, dir, fault));
     } else {
         let note = "the server is running, or was not stopped cleanly; a Kafka broker opens this \
                     data only after a clean stop";
-        watch.note(&dir, note.to_owned());
+        reporter.note(&dir, note.to_owned());
     }
     Ok(())
 }
@@ -66,7 +66,7 @@ fn key_of(dir: &Path) -> Option<PartitionKey> {
 }
 
 /// A segment that cannot be opened was deleted by retention, or is a finding of its own.
-fn is_missing(dir: &Path, entry: &Entry<'_>) -> bool {
+fn is_missing(dir: &Path, entry: &JournalEntry<'_>) -> bool {
     let Ok(file) = source::open(dir.join(file_name(entry.head.segment, FileKind::Log))) else {
         return false;
     };

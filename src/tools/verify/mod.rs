@@ -13,7 +13,7 @@ mod segment;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::findings::{Finding, Kind, Watch};
+use super::findings::{Finding, FindingKind, Reporter};
 use super::partition::{
     CHECKPOINTS, CLEAN_MARKER, Checkpoints, Listing, is_data_dir, partition_dirs, read_small,
 };
@@ -27,10 +27,10 @@ use crate::format::node_file::NodeFile;
 /// Other files that belong in a data directory.
 const KNOWN_FILES: [&str; 3] = [".lock", CLEAN_MARKER, META];
 /// Prefix of the server's own files: topics, producer ids, calibration.
-const OURS: &str = "ringlog-";
+const OWN_PREFIX: &str = "ringlog-";
 const META: &str = "meta.properties";
 /// Prefix of the disk probe's temporary files, which a killed server leaves behind.
-const TRIAL: &str = ".ringlog-probe-";
+const PROBE_PREFIX: &str = ".ringlog-probe-";
 /// A directory in which a broker caches indexes of remote segments.
 const KNOWN_DIR: &str = "remote-log-index-cache";
 
@@ -61,31 +61,31 @@ pub fn log_bytes(dir: &Path) -> io::Result<u64> {
 }
 
 /// Checks a data directory, or the directory of one partition.
-pub fn run(dir: &Path, watch: &mut dyn Watch) -> io::Result<Totals> {
+pub fn run(dir: &Path, reporter: &mut dyn Reporter) -> io::Result<Totals> {
     let mut totals = Totals::default();
     if is_data_dir(dir) {
-        data_dir(dir, watch)?;
-        journal::check(dir, &kept_dirs(dir)?, watch)?;
+        data_dir(dir, reporter)?;
+        journal::check(dir, &kept_dirs(dir)?, reporter)?;
     }
     let mut checkpoints = Checkpoints::default();
     for dir in kept_dirs(dir)? {
         totals.partitions += 1;
-        if let Err(error) = partition::check(&dir, &mut checkpoints, watch, &mut totals) {
-            watch.finding(Finding::new(Kind::Unreadable, dir, error));
+        if let Err(error) = partition::check(&dir, &mut checkpoints, reporter, &mut totals) {
+            reporter.finding(Finding::new(FindingKind::Unreadable, dir, error));
         }
     }
     Ok(totals)
 }
 
 /// Checks the directory of one partition.
-pub fn partition(dir: &Path, watch: &mut dyn Watch) -> io::Result<Totals> {
+pub fn partition(dir: &Path, reporter: &mut dyn Reporter) -> io::Result<Totals> {
     let mut totals = Totals { partitions: 1, ..Totals::default() };
-    partition::check(dir, &mut Checkpoints::default(), watch, &mut totals)?;
+    partition::check(dir, &mut Checkpoints::default(), reporter, &mut totals)?;
     Ok(totals)
 }
 
 /// Checks the names in a data directory, and its text files.
-fn data_dir(dir: &Path, watch: &mut dyn Watch) -> io::Result<()> {
+fn data_dir(dir: &Path, reporter: &mut dyn Reporter) -> io::Result<()> {
     let mut entries = std::fs::read_dir(dir)?.collect::<io::Result<Vec<_>>>()?;
     entries.sort_by_key(std::fs::DirEntry::file_name);
     for entry in entries {
@@ -98,37 +98,37 @@ fn data_dir(dir: &Path, watch: &mut dyn Watch) -> io::Result<()> {
         if is_dir {
             let is_known = name == KNOWN_DIR || name == crate::format::journal::DIR_NAME;
             if !is_known && let Err(error) = PartitionDir::parse(&name) {
-                watch.finding(Finding::new(Kind::Foreign, path, error));
+                reporter.finding(Finding::new(FindingKind::Foreign, path, error));
             }
             continue;
         }
         let plain = name.strip_suffix(".tmp").unwrap_or(&name);
         if CHECKPOINTS.contains(&&*name) {
-            parses(&path, Kind::Checkpoint, watch, parse_offsets);
+            parses(&path, FindingKind::Checkpoint, reporter, parse_offsets);
         } else if name == META {
-            parses(&path, Kind::Checkpoint, watch, MetaProperties::parse);
-        } else if name.starts_with(TRIAL) {
+            parses(&path, FindingKind::Checkpoint, reporter, MetaProperties::parse);
+        } else if name.starts_with(PROBE_PREFIX) {
             let text = "left over from a disk probe; harmless, the next start removes it";
-            watch.note(&path, text.to_owned());
+            reporter.note(&path, text.to_owned());
         } else if NodeFile::parse(&name) == Some(NodeFile::Bootstrap) {
-            batches(&path, watch);
+            batches(&path, reporter);
         } else if !KNOWN_FILES.contains(&plain)
             && !CHECKPOINTS.contains(&plain)
-            && !plain.starts_with(OURS)
+            && !plain.starts_with(OWN_PREFIX)
             && NodeFile::parse(&name).is_none()
         {
             let fault = "a data directory has no file of this name";
-            watch.finding(Finding::new(Kind::Foreign, path, fault));
+            reporter.finding(Finding::new(FindingKind::Foreign, path, fault));
         }
     }
     Ok(())
 }
 
 /// Checks that a KRaft metadata file consists of valid batches.
-pub(super) fn batches(path: &Path, watch: &mut dyn Watch) {
+pub(super) fn batches(path: &Path, reporter: &mut dyn Reporter) {
     let mut walk = match source::open(path).and_then(Walk::new) {
         Ok(walk) => walk,
-        Err(error) => return watch.finding(Finding::new(Kind::Unreadable, path, error)),
+        Err(error) => return reporter.finding(Finding::new(FindingKind::Unreadable, path, error)),
     };
     loop {
         let (pos, why) = match walk.next_item() {
@@ -138,15 +138,17 @@ pub(super) fn batches(path: &Path, watch: &mut dyn Watch) {
                 Some(why) => (batch.pos, why.to_string()),
             },
             Ok(Some(Item::Bad(bad))) => (bad.pos, bad.why.to_string()),
-            Err(error) => return watch.finding(Finding::new(Kind::Unreadable, path, error)),
+            Err(error) => {
+                return reporter.finding(Finding::new(FindingKind::Unreadable, path, error));
+            }
         };
-        return watch.finding(Finding::new(Kind::NodeFile, path, why).at(pos));
+        return reporter.finding(Finding::new(FindingKind::NodeFile, path, why).at(pos));
     }
 }
 
 /// Checks a text file with its parser from `format`.
-fn parses<T>(path: &Path, kind: Kind, watch: &mut dyn Watch, parse: TextParser<T>) {
-    text(path, kind, watch, |bytes| parse(bytes).map(drop).map_err(|error| error.to_string()));
+fn parses<T>(path: &Path, kind: FindingKind, reporter: &mut dyn Reporter, parse: TextParser<T>) {
+    text(path, kind, reporter, |bytes| parse(bytes).map(drop).map_err(|error| error.to_string()));
 }
 
 type TextParser<T> = fn(&[u8]) -> Result<T, TextError>;
@@ -154,17 +156,17 @@ type TextParser<T> = fn(&[u8]) -> Result<T, TextError>;
 /// Checks a small file with a parser.
 pub fn text(
     path: &Path,
-    kind: Kind,
-    watch: &mut dyn Watch,
+    kind: FindingKind,
+    reporter: &mut dyn Reporter,
     parse: impl FnOnce(&[u8]) -> Result<(), String>,
 ) {
     match read_small(path) {
         Ok(Some(bytes)) => {
             if let Err(fault) = parse(&bytes) {
-                watch.finding(Finding::new(kind, path, fault));
+                reporter.finding(Finding::new(kind, path, fault));
             }
         }
         Ok(None) => {}
-        Err(error) => watch.finding(Finding::new(Kind::Unreadable, path, error)),
+        Err(error) => reporter.finding(Finding::new(FindingKind::Unreadable, path, error)),
     }
 }

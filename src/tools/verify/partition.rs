@@ -4,86 +4,86 @@ use std::io;
 use std::path::Path;
 
 use super::epochs::Epochs;
-use super::segment::{self, Place};
+use super::segment::{self, SegmentContext};
 use super::{Totals, batches, parses, text};
 use crate::format::damage;
 use crate::format::identity::parse_partition_metadata;
 use crate::format::name::{FileKind, deleted_name};
 use crate::format::snapshot;
-use crate::tools::findings::{Finding, Kind, Watch};
-use crate::tools::partition::{Around, Checkpoints, Listing, METADATA, SegmentFiles};
+use crate::tools::findings::{Finding, FindingKind, Reporter};
+use crate::tools::partition::{CheckpointedState, Checkpoints, Listing, METADATA, SegmentFiles};
 
 pub(super) fn check(
     dir: &Path,
-    checkpoints_around: &mut Checkpoints,
-    watch: &mut dyn Watch,
+    cache: &mut Checkpoints,
+    reporter: &mut dyn Reporter,
     totals: &mut Totals,
 ) -> io::Result<()> {
     let listing = Listing::read(dir)?;
-    let around = Around::read(dir, checkpoints_around);
-    names(&listing, watch);
-    listing.metadata_snapshots.iter().for_each(|path| batches(path, watch));
-    metadata(dir, watch);
-    parses(&dir.join(damage::FILE_NAME), Kind::DamageList, watch, damage::parse);
+    let state = CheckpointedState::read(dir, cache);
+    names(&listing, reporter);
+    listing.metadata_snapshots.iter().for_each(|path| batches(path, reporter));
+    metadata(dir, reporter);
+    parses(&dir.join(damage::FILE_NAME), FindingKind::DamageList, reporter, damage::parse);
     let bases: Vec<i64> = listing.segments.keys().copied().collect();
-    let mut epochs = Epochs::read(&listing, &around, watch);
+    let mut epochs = Epochs::read(&listing, &state, reporter);
     let mut expected = bases.first().copied().unwrap_or(0);
     for (i, base) in bases.iter().enumerate() {
         let Some(files) = listing.segments.get(base) else { continue };
         if files.log_bytes.is_none() {
-            orphans(&listing, *base, watch);
+            orphans(&listing, *base, reporter);
             continue;
         }
         totals.segments += 1;
-        let place = Place {
+        let context = SegmentContext {
             files,
-            is_closed: is_closed(&listing, &around, *base),
+            is_closed: is_closed(&listing, &state, *base),
             next_base: bases.get(i + 1).copied(),
-            around: &around,
+            state: &state,
             expected,
         };
-        match segment::check(&listing, &place, &mut epochs, watch, totals) {
+        match segment::check(&listing, &context, &mut epochs, reporter, totals) {
             Ok(end) => expected = end,
             Err(error) => {
                 let path = listing.path(*base, FileKind::Log);
-                watch.finding(Finding::new(Kind::Unreadable, path, error));
+                reporter.finding(Finding::new(FindingKind::Unreadable, path, error));
             }
         }
     }
-    epochs.finish(watch);
-    snapshots(&listing, expected, watch);
-    checkpoints(&listing, &around, expected, watch);
+    epochs.finish(reporter);
+    snapshots(&listing, expected, reporter);
+    checkpoints(&listing, &state, expected, reporter);
     Ok(())
 }
 
 /// Returns true if a segment must be sealed or cleanly closed. Sealing follows the roll with a
 /// delay, so after a crash only the recovery point or a later segment's index proves it.
-fn is_closed(listing: &Listing, around: &Around, base: i64) -> bool {
-    if around.clean == Some(true) {
+fn is_closed(listing: &Listing, state: &CheckpointedState, base: i64) -> bool {
+    if state.clean == Some(true) {
         return true;
     }
     let later = || listing.segments.range(base..).skip(1).map(|(_, files)| files);
     let Some(next) = later().find(|files| files.log_bytes.is_some()) else { return false };
-    around.clean.is_none()
-        || around.recovery_point >= Some(next.base_offset)
+    state.clean.is_none()
+        || state.recovery_point >= Some(next.base_offset)
         || later().any(|files| files.others.contains_key(&FileKind::OffsetIndex))
 }
 
-fn names(listing: &Listing, watch: &mut dyn Watch) {
+fn names(listing: &Listing, reporter: &mut dyn Reporter) {
     for path in &listing.foreign {
         let fault = "a partition has no file of this name";
-        watch.finding(Finding::new(Kind::Foreign, path, fault));
+        reporter.finding(Finding::new(FindingKind::Foreign, path, fault));
     }
     for path in &listing.swaps {
         let fault = "a compaction was interrupted while it swapped its files in";
-        watch.finding(Finding::new(Kind::Unfinished, path, fault));
+        reporter.finding(Finding::new(FindingKind::Unfinished, path, fault));
     }
     for path in &listing.cleaned {
-        watch.note(path, "being written, or left over; the next start removes it".to_owned());
+        reporter.note(path, "being written, or left over; the next start removes it".to_owned());
     }
     for cut in &listing.cuts {
         let text = format!("{} bytes that recovery cut; see `ringlog cuts list`", cut.bytes);
-        watch.note(&cut.path, text);
+        reporter.note(&cut.path, text);
     }
     for (path, _) in &listing.deleted {
         let is_prepared = path.ends_with(deleted_name(i64::MAX, FileKind::Log));
@@ -92,22 +92,22 @@ fn names(listing: &Listing, watch: &mut dyn Watch) {
         } else {
             "deleted; its space will soon be free"
         };
-        watch.note(path, text.to_owned());
+        reporter.note(path, text.to_owned());
     }
 }
 
-fn metadata(dir: &Path, watch: &mut dyn Watch) {
+fn metadata(dir: &Path, reporter: &mut dyn Reporter) {
     let path = dir.join(METADATA);
     if !path.exists() {
-        watch.finding(Finding::new(Kind::Metadata, path, "it is missing"));
+        reporter.finding(Finding::new(FindingKind::Metadata, path, "it is missing"));
         return;
     }
-    parses(&path, Kind::Metadata, watch, parse_partition_metadata);
+    parses(&path, FindingKind::Metadata, reporter, parse_partition_metadata);
 }
 
 /// Reports indexes without a `.log`. If they have entries and lie between other segments, a segment
 /// was lost. Otherwise a deletion was interrupted.
-fn orphans(listing: &Listing, base: i64, watch: &mut dyn Watch) {
+fn orphans(listing: &Listing, base: i64, reporter: &mut dyn Reporter) {
     let Some(files) = listing.segments.get(&base) else { return };
     let with_log = |(base, files): (&i64, &SegmentFiles)| files.log_bytes.map(|_| *base);
     let before = listing.segments.range(..base).find_map(with_log);
@@ -117,7 +117,7 @@ fn orphans(listing: &Listing, base: i64, watch: &mut dyn Watch) {
     if let (Some(_), Some(next), true) = (before, next, has_entries) {
         let path = listing.path(base, FileKind::Log);
         let fault = "it is missing, but its index is there";
-        watch.finding(Finding::new(Kind::Damage, path, fault).offsets(base, Some(next)));
+        reporter.finding(Finding::new(FindingKind::Damage, path, fault).offsets(base, Some(next)));
         return;
     }
     let deleted = listing.dir.join(deleted_name(base, FileKind::Log));
@@ -125,17 +125,17 @@ fn orphans(listing: &Listing, base: i64, watch: &mut dyn Watch) {
     for kind in files.others.keys() {
         let path = listing.path(base, *kind);
         if is_being_deleted {
-            watch.note(&path, "its segment is being deleted".to_owned());
+            reporter.note(&path, "its segment is being deleted".to_owned());
         } else {
-            watch.finding(Finding::new(Kind::Orphan, path, "its .log is missing"));
+            reporter.finding(Finding::new(FindingKind::Orphan, path, "its .log is missing"));
         }
     }
 }
 
-fn snapshots(listing: &Listing, end: i64, watch: &mut dyn Watch) {
+fn snapshots(listing: &Listing, end: i64, reporter: &mut dyn Reporter) {
     for offset in listing.snapshots.keys() {
         let path = listing.path(*offset, FileKind::Snapshot);
-        text(&path, Kind::Snapshot, watch, |bytes| {
+        text(&path, FindingKind::Snapshot, reporter, |bytes| {
             snapshot::parse(bytes).map_err(|error| error.to_string())?;
             if *offset > end {
                 return Err(format!("its offset {offset} is after the log's end {end}"));
@@ -147,18 +147,23 @@ fn snapshots(listing: &Listing, end: i64, watch: &mut dyn Watch) {
 
 /// Checks that the log reaches its checkpointed offsets. If not, flushed or visible records are
 /// lost.
-fn checkpoints(listing: &Listing, around: &Around, end: i64, watch: &mut dyn Watch) {
+fn checkpoints(
+    listing: &Listing,
+    state: &CheckpointedState,
+    end: i64,
+    reporter: &mut dyn Reporter,
+) {
     let root = listing.dir.parent().unwrap_or(&listing.dir);
     let [recovery, replication, log_start, _] = crate::tools::partition::CHECKPOINTS;
     for (file, offset) in [
-        (recovery, around.recovery_point),
-        (replication, around.high_watermark),
-        (log_start, around.log_start),
+        (recovery, state.recovery_point),
+        (replication, state.high_watermark),
+        (log_start, state.log_start),
     ] {
         if let Some(offset) = offset.filter(|offset| *offset > end) {
             let dir = listing.dir.display();
             let fault = format!("says offset {offset} for {dir}, but the log ends at {end}");
-            watch.finding(Finding::new(Kind::LogEnd, root.join(file), fault));
+            reporter.finding(Finding::new(FindingKind::LogEnd, root.join(file), fault));
         }
     }
 }

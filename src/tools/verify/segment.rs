@@ -9,28 +9,28 @@ use super::indexes::Indexes;
 use crate::format::batch::BatchError;
 use crate::format::index;
 use crate::format::name::FileKind;
-use crate::tools::findings::{Finding, Kind, Watch};
-use crate::tools::partition::{Around, Listing, SegmentFiles};
+use crate::tools::findings::{Finding, FindingKind, Reporter};
+use crate::tools::partition::{CheckpointedState, Listing, SegmentFiles};
 use crate::tools::records::RecordReader;
 use crate::tools::source;
-use crate::tools::walk::{Batch, Item, Walk};
+use crate::tools::walk::{Item, ScannedBatch, Walk};
 
 /// At most this many out-of-order batches of a segment are reported individually.
 const ORDER_LISTED_MAX: u32 = 20;
 
 /// A segment and its neighbours in the partition.
-pub(super) struct Place<'a> {
+pub(super) struct SegmentContext<'a> {
     pub files: &'a SegmentFiles,
     /// True if the segment must be sealed or cleanly closed.
     pub is_closed: bool,
     pub next_base: Option<i64>,
-    pub around: &'a Around,
+    pub state: &'a CheckpointedState,
     /// The offset at which the segments before this one end.
     pub expected: i64,
 }
 
 /// An invalid byte range that may still grow.
-struct Pending {
+struct SuspectRange {
     pos: u64,
     end_pos: u64,
     first: i64,
@@ -38,47 +38,47 @@ struct Pending {
     zeros: bool,
 }
 
-struct Check<'a> {
-    place: &'a Place<'a>,
+struct SegmentCheck<'a> {
+    context: &'a SegmentContext<'a>,
     path: PathBuf,
     base_offset: i64,
     /// The least offset that may come next.
     expected: i64,
     /// The value of `expected` before the last batch.
     expected_before: i64,
-    pending: Option<Pending>,
+    pending: Option<SuspectRange>,
     out_of_order: u32,
     reader: RecordReader,
-    watch: &'a mut dyn Watch,
+    reporter: &'a mut dyn Reporter,
 }
 
 /// Checks a segment, and returns the offset at which it ends.
 pub(super) fn check(
     listing: &Listing,
-    place: &Place<'_>,
+    context: &SegmentContext<'_>,
     epochs: &mut Epochs,
-    watch: &mut dyn Watch,
+    reporter: &mut dyn Reporter,
     totals: &mut Totals,
 ) -> io::Result<i64> {
-    let base_offset = place.files.base_offset;
+    let base_offset = context.files.base_offset;
     let path = listing.path(base_offset, FileKind::Log);
     let derived = |extension: &str| path.with_extension(extension);
     let mut indexes = Indexes::open(base_offset, derived)?;
-    for (kind, extension) in indexes.missing().filter(|_| place.is_closed) {
-        watch.finding(Finding::new(kind, derived(extension), "it is missing"));
+    for (kind, extension) in indexes.missing().filter(|_| context.is_closed) {
+        reporter.finding(Finding::new(kind, derived(extension), "it is missing"));
     }
-    let mut check = Check {
-        place,
+    let mut check = SegmentCheck {
+        context,
         path: path.clone(),
         base_offset,
-        expected: place.expected.max(base_offset),
+        expected: context.expected.max(base_offset),
         expected_before: base_offset,
         pending: None,
         out_of_order: 0,
         reader: RecordReader::default(),
-        watch,
+        reporter,
     };
-    if place.expected > base_offset {
+    if context.expected > base_offset {
         check.overlap();
     }
     let mut walk = Walk::new(source::open(&path)?)?;
@@ -98,38 +98,38 @@ pub(super) fn check(
                     indexes.skip(end_pos)?;
                     check.suspect(batch.pos, end_pos, why, false);
                 } else {
-                    indexes.see(&batch)?;
-                    epochs.see(batch.header.leader_epoch, batch.header.base_offset);
-                    check.good(&batch);
+                    indexes.check_batch(&batch)?;
+                    epochs.check_batch(batch.header.leader_epoch, batch.header.base_offset);
+                    check.valid_batch(&batch);
                 }
             }
         }
         let bytes = walk.pos() - from;
         totals.bytes += bytes;
-        check.watch.progress(bytes);
+        check.reporter.progress(bytes);
     }
     check.finish();
-    indexes.close(walk.pos(), place.is_closed, check.watch)?;
+    indexes.close(walk.pos(), context.is_closed, check.reporter)?;
     Ok(check.expected)
 }
 
-impl Check<'_> {
+impl SegmentCheck<'_> {
     fn overlap(&mut self) {
-        let (end, base) = (self.place.expected, self.base_offset);
+        let (end, base) = (self.context.expected, self.base_offset);
         let fault = format!("begins at offset {base}; the segment before it ends at {end}");
-        let finding = Finding::new(Kind::Order, &self.path, fault);
-        self.watch.finding(finding.offsets(base, Some(end)));
+        let finding = Finding::new(FindingKind::Order, &self.path, fault);
+        self.reporter.finding(finding.offsets(base, Some(end)));
     }
 
     fn suspect(&mut self, pos: u64, end_pos: u64, why: BatchError, zeros: bool) {
         let first = self.expected;
-        let new = Pending { pos, end_pos, first, why, zeros };
+        let new = SuspectRange { pos, end_pos, first, why, zeros };
         let pending = self.pending.get_or_insert(new);
         pending.zeros &= zeros;
         pending.end_pos = end_pos;
     }
 
-    fn good(&mut self, batch: &Batch<'_>) {
+    fn valid_batch(&mut self, batch: &ScannedBatch<'_>) {
         let header = &batch.header;
         let (first, last, next) = (header.base_offset, header.last_offset(), header.next_offset());
         if let Some(pending) = self.pending.take() {
@@ -139,10 +139,14 @@ impl Check<'_> {
             self.order(batch);
         } else if index::relative_offset(self.base_offset, last).is_none() {
             let fault = format!("offset {last} does not fit this segment's indexes");
-            self.say(Kind::Order, fault, batch);
-        } else if self.place.next_base.is_some_and(|base| last >= base) {
-            let base = self.place.next_base.unwrap_or(last);
-            self.say(Kind::Order, format!("the next segment already begins at {base}"), batch);
+            self.report(FindingKind::Order, fault, batch);
+        } else if self.context.next_base.is_some_and(|base| last >= base) {
+            let base = self.context.next_base.unwrap_or(last);
+            self.report(
+                FindingKind::Order,
+                format!("the next segment already begins at {base}"),
+                batch,
+            );
         }
         if first >= self.expected {
             (self.expected_before, self.expected) = (self.expected, next);
@@ -153,17 +157,17 @@ impl Check<'_> {
     }
 
     /// Reports a valid batch whose offset is too low: a stale copy, or its predecessor was wrong.
-    fn order(&mut self, batch: &Batch<'_>) {
+    fn order(&mut self, batch: &ScannedBatch<'_>) {
         self.out_of_order += 1;
         if self.out_of_order > ORDER_LISTED_MAX {
             return;
         }
         let (first, due) = (batch.header.base_offset, self.expected);
         let fault = format!("base offset {first}, but at least {due} was expected");
-        self.say(Kind::Order, fault, batch);
+        self.report(FindingKind::Order, fault, batch);
     }
 
-    fn records(&mut self, batch: &Batch<'_>) {
+    fn records(&mut self, batch: &ScannedBatch<'_>) {
         let header = &batch.header;
         // A legacy message's header has the offset of its last record, not of its first.
         let before = if header.is_legacy() { -1 } else { header.base_offset - 1 };
@@ -186,21 +190,21 @@ impl Check<'_> {
         }
         let fault = read.err().map(|error| error.to_string()).or(fault);
         if let Some(fault) = fault {
-            self.say(Kind::Records, fault, batch);
+            self.report(FindingKind::Records, fault, batch);
         }
     }
 
-    fn say(&mut self, kind: Kind, fault: String, batch: &Batch<'_>) {
+    fn report(&mut self, kind: FindingKind, fault: String, batch: &ScannedBatch<'_>) {
         let (first, next) = (batch.header.base_offset, batch.header.next_offset());
         let finding = Finding::new(kind, &self.path, fault).at(batch.pos);
-        self.watch.finding(finding.offsets(first, Some(next)));
+        self.reporter.finding(finding.offsets(first, Some(next)));
     }
 
-    fn damage(&mut self, pending: &Pending, next: Option<i64>) {
+    fn damage(&mut self, pending: &SuspectRange, next: Option<i64>) {
         let bytes = pending.end_pos - pending.pos;
         let fault = format!("{bytes} bytes are not a valid batch: {}", pending.why);
-        let finding = Finding::new(Kind::Damage, &self.path, fault).at(pending.pos);
-        self.watch.finding(finding.offsets(pending.first, next));
+        let finding = Finding::new(FindingKind::Damage, &self.path, fault).at(pending.pos);
+        self.reporter.finding(finding.offsets(pending.first, next));
     }
 
     /// Reports an invalid range at the end of the file.
@@ -208,21 +212,21 @@ impl Check<'_> {
         if self.out_of_order > ORDER_LISTED_MAX {
             let more = self.out_of_order - ORDER_LISTED_MAX;
             let fault = format!("{more} more batches are out of order");
-            self.watch.finding(Finding::new(Kind::Order, &self.path, fault));
+            self.reporter.finding(Finding::new(FindingKind::Order, &self.path, fault));
         }
         let Some(pending) = self.pending.take() else { return };
         let bytes = pending.end_pos - pending.pos;
-        let closed = self.place.is_closed;
-        let flushed = self.place.around.recovery_point.is_some_and(|point| pending.first < point);
+        let closed = self.context.is_closed;
+        let flushed = self.context.state.recovery_point.is_some_and(|point| pending.first < point);
         if closed || flushed {
-            return self.damage(&pending, self.place.next_base);
+            return self.damage(&pending, self.context.next_base);
         }
         if pending.zeros {
             let text = format!("{bytes} bytes of zeros, preallocated for later batches");
-            return self.watch.note(&self.path, text);
+            return self.reporter.note(&self.path, text);
         }
         let fault = format!("the last {bytes} bytes are not a valid batch: {}", pending.why);
-        let finding = Finding::new(Kind::TornTail, &self.path, fault).at(pending.pos);
-        self.watch.finding(finding.offsets(pending.first, None));
+        let finding = Finding::new(FindingKind::TornTail, &self.path, fault).at(pending.pos);
+        self.reporter.finding(finding.offsets(pending.first, None));
     }
 }

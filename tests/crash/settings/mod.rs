@@ -17,7 +17,7 @@ use ringlog::format::batch::Codec;
 use ringlog::format::builder::{BatchBuilder, NewHeader};
 use ringlog::io::Io;
 use ringlog::io::sim::{Prng, World};
-use ringlog::tools::findings::{Finding, Kind, Watch};
+use ringlog::tools::findings::{Finding, FindingKind, Reporter};
 use ringlog::types::{AckLevel, Micros};
 
 use crate::support::said::warnings;
@@ -191,7 +191,7 @@ impl Simulation<'_> {
 #[derive(Default)]
 struct Findings(Vec<Finding>);
 
-impl Watch for Findings {
+impl Reporter for Findings {
     fn finding(&mut self, finding: Finding) {
         self.0.push(finding);
     }
@@ -219,14 +219,12 @@ fn verify(world: &World, stop: Stop) {
     copy(world, Path::new(DATA_DIR), dir.path());
     ringlog::tools::verify::run(dir.path(), &mut findings).unwrap();
     if stop == Stop::Kill {
-        if findings
-            .0
-            .iter()
-            .any(|finding| matches!(finding.kind, Kind::Unfinished | Kind::Unreplayed))
-        {
+        if findings.0.iter().any(|finding| {
+            matches!(finding.kind, FindingKind::Unfinished | FindingKind::Unreplayed)
+        }) {
             return;
         }
-        findings.0.retain(|finding| finding.kind != Kind::TornTail);
+        findings.0.retain(|finding| finding.kind != FindingKind::TornTail);
     }
     let files = world.list(Path::new(DATA_DIR).join("t-0"));
     assert!(findings.0.is_empty(), "false alarms after {stop:?}: {:?} in {files:?}", findings.0);
