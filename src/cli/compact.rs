@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde_json::json;
 
+use super::Failure;
+use super::args::{directory, time};
 use super::output::print_line;
-use super::render::{bytes, lines, table};
-use super::verify::directory;
-use super::{Failure, when};
+use super::output::render::{bytes, lines, table};
 use crate::compaction::filter::{Answer, Rules};
 use crate::compaction::reason::Reason;
 use crate::compaction::{self, Alone, Done, Job, OldSegment, survey};
@@ -165,7 +165,7 @@ fn answer(offset: i64, (growing, end): (i64, i64), answer: Option<Answer>) -> St
     match (newest, until_ms) {
         (Some(newest), _) if newest > offset => text.push_str(&format!(", at offset {newest}")),
         (_, Some(until)) if reason == Reason::Tombstone => {
-            text.push_str(&format!(", until {}", when::show(until)));
+            text.push_str(&format!(", until {}", time::show(until)));
         }
         _ => {}
     }

@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use serde_json::json;
 
+use super::Failure;
+use super::args::{directory, time};
 use super::output::print_line;
-use super::render::bytes;
-use super::verify::directory;
-use super::{Failure, when};
+use super::output::render::bytes;
 use crate::tools::cuts::{self, SideFile};
 
 #[derive(Args, Debug)]
@@ -89,7 +89,7 @@ fn since_1970_ms(file: &SideFile) -> Option<i64> {
 }
 
 fn as_text(file: &SideFile) -> String {
-    let when = since_1970_ms(file).map_or("at an unknown time".to_owned(), when::show);
+    let when = since_1970_ms(file).map_or("at an unknown time".to_owned(), time::show);
     let holds = match file.offsets {
         Some((first, next)) => {
             format!("{} whole batches in it, offsets {first} to {}", file.batches, next - 1)

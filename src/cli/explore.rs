@@ -7,10 +7,10 @@ use std::path::PathBuf;
 use clap::Args;
 use serde_json::json;
 
+use super::Failure;
+use super::args::{directory, time};
 use super::output::print_line;
-use super::render::{bytes, lines, table};
-use super::verify::directory;
-use super::{Failure, when};
+use super::output::render::{bytes, lines, table};
 use crate::tools::explore::{PartitionSummary, picture};
 use crate::tools::lookup::{self, LookupTrace};
 use crate::tools::page::page;
@@ -38,8 +38,8 @@ pub struct Explore {
     lookup: Option<i64>,
     /// Trace the lookup of the first record at this time or later: 2026-01-31T12:00+01:00, -1h, or
     /// seconds or milliseconds since 1970.
-    #[arg(long, value_name = "T", value_parser = when::time, allow_hyphen_values = true)]
-    lookup_time: Option<when::Moment>,
+    #[arg(long, value_name = "T", value_parser = time::parse, allow_hyphen_values = true)]
+    lookup_time: Option<time::Moment>,
     /// Write an HTML view of the partition to this file.
     #[arg(long, value_name = "FILE", conflicts_with = "json")]
     html: Option<PathBuf>,
@@ -140,7 +140,7 @@ fn segments(picture: &PartitionSummary) -> String {
             count(segment.index_entries),
             count(segment.time_index_entries),
             segment.aborted_transactions.to_string(),
-            segment.max_timestamp.map_or("-".to_owned(), when::show),
+            segment.max_timestamp.map_or("-".to_owned(), time::show),
         ]);
     }
     lines(&rows) + "\n"

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 
+use super::args::directory;
 use super::output::print_line;
-use super::progress::Progress;
-use super::verify::directory;
+use super::output::progress::Progress;
 use super::{Failure, interrupt};
 use crate::format::index::IndexLimits;
 use crate::format::name::PartitionDir;

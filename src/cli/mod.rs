@@ -1,51 +1,33 @@
-//! The command line of `ringlog`. Each subcommand has its own file or folder.
+//! The command line of `ringlog`. Each subcommand has its own file or folder. They share
+//! `args` (parsers), `connection` (the server), `output` and `interrupt` (signals).
 //!
 //! Exit codes: 0 for success, 1 for a failure, 2 for bad usage.
 
 #![deny(clippy::print_stdout, clippy::print_stderr)]
 
-mod again;
+mod args;
+mod connection;
+pub mod help;
+mod interrupt;
+mod output;
+
 mod compact;
-mod connect;
+mod completions;
 mod consume;
 mod cuts;
-mod destinations;
 mod dump;
-mod dump_index;
-mod dump_journal;
-mod dump_json;
-mod dump_log;
-mod dump_small;
-mod encoding;
 mod explore;
-mod feed;
-mod filling;
-mod following;
-mod group;
-pub mod help;
+mod groups;
 mod index_rebuild;
-mod interrupt;
-mod json;
-mod lane;
-mod latency;
-mod lines;
-mod log_dirs;
+mod man;
 mod offsets;
-mod output;
-mod partitions;
 mod probe;
 mod produce;
-mod progress;
-mod reading;
-mod records;
-mod render;
 mod serve;
-mod shell;
 mod stats;
 mod top;
 mod topic;
 mod verify;
-mod when;
 
 use std::process::ExitCode;
 
@@ -72,7 +54,7 @@ enum Command {
     /// Look up an offset by time, or the start or end of the log.
     Offsets(offsets::Offsets),
     /// Show consumer groups: their members, offsets and lag.
-    Groups(group::Groups),
+    Groups(groups::Groups),
     /// Print the server's counters, and the latency of each stage of a request.
     Stats(stats::Stats),
     /// Show live rates, latencies and lag of the server.
@@ -92,9 +74,9 @@ enum Command {
     /// Show what the kernel and file system support, and what ringlog will use.
     Probe(probe::Probe),
     /// Print a completion script for a shell.
-    Completions(shell::Completions),
+    Completions(completions::Completions),
     /// Print the manual page.
-    Man(shell::Pages),
+    Man(man::Pages),
 }
 
 /// The headings of `--help`, and the commands under each.
@@ -142,7 +124,7 @@ pub fn main() -> ExitCode {
         Command::Produce(args) => produce::run(&args),
         Command::Consume(args) => consume::run(&args),
         Command::Offsets(args) => offsets::run(&args),
-        Command::Groups(args) => group::run(&args),
+        Command::Groups(args) => groups::run(&args),
         Command::Stats(args) => stats::run(&args),
         Command::Top(args) => top::run(&args),
         Command::Dump(args) => dump::run(&args),
@@ -152,8 +134,8 @@ pub fn main() -> ExitCode {
         Command::IndexRebuild(args) => index_rebuild::run(&args),
         Command::Cuts(args) => cuts::run(&args),
         Command::Probe(args) => probe::run(&args),
-        Command::Completions(args) => shell::completions(&args),
-        Command::Man(args) => shell::pages(&args),
+        Command::Completions(args) => completions::run(&args),
+        Command::Man(args) => man::run(&args),
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,

@@ -5,10 +5,10 @@ use clap::Args;
 use serde::Serialize;
 
 use super::Failure;
-use super::connect::Server;
+use super::args::epoch;
+use super::args::time::{self, When};
+use super::connection::{Server, partitions};
 use super::output::print_line;
-use super::partitions;
-use super::when::{self, When};
 use crate::client::{Client, Error};
 
 #[derive(Args, Debug)]
@@ -51,11 +51,6 @@ struct Found<'a> {
     timestamp: Option<i64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     epoch: Option<i32>,
-}
-
-/// Parses a leader epoch, which is 0 or more.
-pub fn epoch() -> clap::builder::RangedI64ValueParser<i32> {
-    clap::value_parser!(i32).range(0..)
 }
 
 pub fn run(args: &Offsets) -> Result<(), Failure> {
@@ -104,7 +99,7 @@ fn text(found: &Found<'_>) -> String {
     let offset = found.offset.map_or("none".to_owned(), |offset| offset.to_string());
     let mut line = format!("{}-{}: {offset}", found.topic, found.partition);
     if let Some(timestamp) = found.timestamp {
-        line.push_str(&format!(" at {}", when::show(timestamp)));
+        line.push_str(&format!(" at {}", time::show(timestamp)));
     }
     if let Some(epoch) = found.epoch {
         line.push_str(&format!(" is where epoch {epoch} ends"));

@@ -8,10 +8,9 @@ use clap::Args;
 use serde::Serialize;
 
 use super::Failure;
-use super::connect::{Server, failed};
-use super::latency::Latency;
-use super::output::{end_with_reader, print_line};
-use super::render;
+use super::connection::{Server, failed};
+use super::output::latency::Latency;
+use super::output::{end_with_reader, print_line, render};
 use crate::client::admin;
 
 #[derive(Args, Debug)]

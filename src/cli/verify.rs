@@ -6,9 +6,10 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde_json::json;
 
+use super::args::directory;
 use super::output::Output;
-use super::progress::Progress;
-use super::render::bytes;
+use super::output::progress::Progress;
+use super::output::render::bytes;
 use super::{Failure, interrupt};
 use crate::server::producer_ids;
 use crate::server::topic_changes;
@@ -37,16 +38,6 @@ pub struct Verify {
     /// Print one line of JSON for each finding, and one for the totals at the end.
     #[arg(long)]
     json: bool,
-}
-
-/// Parses the path of an existing directory. Anything else is a usage error (exit code 2).
-pub fn directory(text: &str) -> Result<PathBuf, String> {
-    let path = PathBuf::from(text);
-    match std::fs::metadata(&path) {
-        Ok(found) if found.is_dir() => Ok(path),
-        Ok(_) => Err("it is not a directory".to_owned()),
-        Err(error) => Err(error.to_string()),
-    }
 }
 
 pub fn run(args: &Verify) -> Result<(), Failure> {

@@ -5,7 +5,7 @@ use hdrhistogram::Histogram;
 use serde::Serialize;
 
 use super::sample::{Sample, Shard};
-use crate::cli::latency::Latency;
+use crate::cli::output::latency::Latency;
 use crate::client::admin::BusyPartition;
 
 /// A percentile needs this many samples above it: fewer than in `ringlog stats`, because an

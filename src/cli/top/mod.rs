@@ -17,7 +17,7 @@ use clap::Args;
 use self::figures::Figures;
 use self::sample::Sample;
 use super::Failure;
-use super::connect::Server;
+use super::connection::Server;
 use super::output::print_line;
 use crate::protocol::stats::PARTITIONS_MAX;
 

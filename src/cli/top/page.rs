@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::figures::{Figures, Flow, PartitionFigures, ShardFigures};
-use crate::cli::latency::Latency;
-use crate::cli::render;
+use crate::cli::output::latency::Latency;
+use crate::cli::output::render;
 
 /// Only this many shards are listed, the busiest ones.
 const SHARDS_SHOWN: usize = 8;

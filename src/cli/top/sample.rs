@@ -3,7 +3,7 @@
 use hdrhistogram::Histogram;
 
 use crate::cli::Failure;
-use crate::cli::latency::decode;
+use crate::cli::output::latency::decode;
 use crate::client::Client;
 use crate::client::admin::BusiestPartitions;
 use crate::protocol::stats::{PARTITIONS_MAX, flags};

@@ -3,9 +3,9 @@
 
 use std::time::Instant;
 
-use super::output::remark;
-use super::partitions::{self, Missing};
-use super::{Failure, render};
+use crate::cli::Failure;
+use crate::cli::connection::partitions::{self, Missing};
+use crate::cli::output::{remark, render};
 use crate::client::{Client, METADATA_MAX_AGE};
 
 /// The rule that chooses the partition of a line.

@@ -1,5 +1,11 @@
 //! Standard output and standard error. `EPIPE` is not a failure: the reader (`head`, say) is done.
 
+pub mod json;
+pub mod latency;
+pub mod progress;
+pub mod render;
+pub mod resume_hint;
+
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::os::fd::AsFd;
@@ -80,6 +86,13 @@ pub fn end_with_reader(before: impl FnOnce() + Send + 'static) -> Result<(), Fai
         }
     })?;
     Ok(())
+}
+
+/// Writes `bytes` to standard output.
+pub fn print(bytes: &[u8]) -> Result<(), Failure> {
+    let mut out = Output::stdout()?;
+    out.bytes(bytes);
+    out.finish()
 }
 
 /// Prints one unbuffered line to standard output.

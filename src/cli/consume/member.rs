@@ -13,10 +13,10 @@ use ringlog_kafka::Code;
 use ringlog_kafka::consumer::{Assignment, PROTOCOL_TYPE, Subscription};
 use ringlog_kafka::messages::*;
 
-use super::Link;
+use super::Progress;
 use crate::cli::Failure;
-use crate::cli::connect::Server;
-use crate::cli::consume::Progress;
+use crate::cli::connection::Server;
+use crate::cli::connection::coordinator::Link;
 use crate::cli::output::remark;
 
 const HEARTBEAT_EVERY: Duration = Duration::from_secs(1);

@@ -12,15 +12,13 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 use ringlog_client::blocking::{Client, Consumer};
 use ringlog_client::{Error, ErrorKind, Position, Start};
 
-use super::connect::{Server, failed};
-use super::consume::Ended;
-use super::output::remark;
+use super::Ended;
 use super::reading::Run;
+use crate::cli::connection::{RESTARTS_WITHIN, Server, failed};
+use crate::cli::output::remark;
 use crate::client::{self, METADATA_MAX_AGE};
 use crate::errors::ErrorCode;
 
-/// Time that a server gets to restart.
-pub const RESTARTS_WITHIN: Duration = Duration::from_secs(8);
 /// Longest wait for a record. Then the command looks for signals and for missing partitions.
 const WAIT: Duration = Duration::from_millis(100);
 /// Records after which the output is written out, even if more are there.

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use super::output::remark;
-use super::{Failure, render};
+use crate::cli::Failure;
+use crate::cli::output::{remark, render};
 use crate::client::{Client, Error};
 use crate::errors::ErrorCode;
 

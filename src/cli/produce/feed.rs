@@ -16,9 +16,9 @@ use super::destinations::{Spread, Target};
 use super::filling::Filling;
 use super::lane::{Batch, Lanes, Refused, Returned};
 use super::lines::{LineError, Lines, Next};
-use super::output::remark;
-use super::reading::now_ms;
-use super::{Failure, again, interrupt};
+use crate::cli::args::time::now_ms;
+use crate::cli::output::{remark, resume_hint};
+use crate::cli::{Failure, interrupt};
 use crate::client::{Backoff, Client, Error, Resume, partition_for_key};
 use crate::format::builder::BatchBuilder;
 
@@ -523,7 +523,7 @@ impl Feed {
 
 /// This command, changed to begin with another line of the input.
 fn command_from(line: &str, is_piped: bool) -> String {
-    let command = again::command(&["--from-line"], &[("--from-line", line.to_owned())]);
+    let command = resume_hint::command(&["--from-line"], &[("--from-line", line.to_owned())]);
     let input = if is_piped { " with the same input" } else { "" };
     format!("`{command}`{input}")
 }

@@ -1,5 +1,8 @@
 //! The `--server` flag, connection setup, and the advice printed when no server answers.
 
+pub mod coordinator;
+pub mod partitions;
+
 use std::io::ErrorKind;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
@@ -16,6 +19,8 @@ const CLIENT_NAME: &str = concat!("ringlog ", env!("CARGO_PKG_VERSION"));
 
 /// Time allowed for a local server to start listening.
 const STARTS_WITHIN: Duration = Duration::from_secs(2);
+/// Time allowed for a server to restart.
+pub const RESTARTS_WITHIN: Duration = Duration::from_secs(8);
 
 const NAME_ANOTHER: &str = "Name another server with --server or RINGLOG_SERVER.";
 const CLOSED: &str = "It accepted the connection and closed it without an answer. A ringlog server \

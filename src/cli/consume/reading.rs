@@ -5,16 +5,16 @@
 //! [`Consumer`] shows them there, without a copy of each.
 
 use std::ops::Range;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use ringlog_client::ConsumerRecord;
 use serde::Serialize;
 
-use super::consume::{Begin, Progress};
-use super::group::Member;
-use super::output::{Output, remark};
-use super::partitions::{Missing, is_away};
-use super::{interrupt, json};
+use super::member::Member;
+use super::{Begin, Progress};
+use crate::cli::connection::partitions::{Missing, is_away};
+use crate::cli::interrupt;
+use crate::cli::output::{Output, json, remark};
 use crate::client::{Client, Consumer, ConsumerOptions, Error, OutOfRange, Polled, Start};
 use crate::format::record::Record;
 use crate::protocol::fetch::Isolation;
@@ -192,12 +192,6 @@ impl Reader<'_> {
         }
         Ok(())
     }
-}
-
-/// The present time, in milliseconds since 1970.
-pub fn now_ms() -> i64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
 }
 
 pub struct Printer {

@@ -3,18 +3,23 @@
 //!
 //! This file has the flags and dispatches by file name.
 
+mod index;
+mod journal;
+mod json;
+mod log;
+mod small;
+
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 
-use super::dump_index::{self, IndexRemarks};
-use super::dump_log::{LogDump, Shown};
-use super::dump_small;
+use self::index::IndexRemarks;
+use self::log::{LogDump, Shown};
+use super::Failure;
 use super::output::{self, Output};
-use super::{Failure, dump_journal, dump_json};
 use crate::format::name::{FileKind, SegmentFile};
 use crate::format::node_file::NodeFile;
-use crate::format::{damage, dump, journal};
+use crate::format::{self, damage, dump};
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -137,7 +142,7 @@ impl Contents {
         if let Some(file) = SegmentFile::parse(name) {
             return Some(Contents::Segment(file));
         }
-        if name.trim_end_matches(".damaged").ends_with(journal::EXTENSION) {
+        if name.trim_end_matches(".damaged").ends_with(format::journal::EXTENSION) {
             return Some(Contents::Journal);
         }
         let is_ours = name == damage::FILE_NAME || name.starts_with("ringlog-");
@@ -195,21 +200,19 @@ impl Dumper<'_> {
                 file @ SegmentFile { kind: FileKind::OffsetIndex | FileKind::TimeIndex, .. },
             ) => {
                 let mut remarks = IndexRemarks::default();
-                let read = dump_index::print(path, file, self.args, &mut self.out, &mut remarks);
+                let read = index::print(path, file, self.args, &mut self.out, &mut remarks);
                 findings.faults.extend(read.err().map(|error| error.to_string()));
                 remarks.into_findings(path, &mut findings);
             }
             Contents::Journal => {
-                findings
-                    .faults
-                    .extend(dump_journal::print(path, self.args.json, &mut self.out).err());
+                findings.faults.extend(journal::print(path, self.args.json, &mut self.out).err());
             }
             Contents::Text => {
-                findings.faults = dump_small::text(path, self.args.json, &mut self.out);
+                findings.faults = small::text(path, self.args.json, &mut self.out);
             }
             Contents::Segment(_) | Contents::Checkpoint => {
                 let kind = SegmentFile::parse(name).map(|file| file.kind);
-                let faults = dump_small::print(path, name, kind, self.args.json, &mut self.out);
+                let faults = small::print(path, name, kind, self.args.json, &mut self.out);
                 findings.faults = faults;
             }
         }
@@ -224,7 +227,7 @@ impl Dumper<'_> {
         let shown = path.display().to_string();
         if self.args.json {
             let offset = SegmentFile::parse(name).map(|file| file.offset);
-            dump_json::file(&mut self.out, &shown, name, offset);
+            json::file(&mut self.out, &shown, name, offset);
             return;
         }
         self.out.line(dump::title_line(&shown).as_bytes());

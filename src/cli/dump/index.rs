@@ -5,9 +5,8 @@ use std::fs::File;
 use std::io;
 use std::path::Path;
 
-use super::dump::{Dump, Findings};
-use super::dump_json;
-use super::output::Output;
+use super::{Dump, Findings, json};
+use crate::cli::output::Output;
 use crate::format::dump;
 use crate::format::index::{IndexFault, OffsetEntry, TimeEntry};
 use crate::format::name::{FileKind, SegmentFile};
@@ -121,7 +120,7 @@ impl IndexDump<'_> {
             match (shows, self.args.json) {
                 (false, _) => {}
                 (true, false) => self.out.line(dump::index_line(offset, entry.pos).as_bytes()),
-                (true, true) => dump_json::offset_entry(self.out, offset, entry.pos),
+                (true, true) => json::offset_entry(self.out, offset, entry.pos),
             }
         }
         self.close(&mut entries)
@@ -142,7 +141,7 @@ impl IndexDump<'_> {
                 (true, false) => {
                     self.out.line(dump::time_index_line(entry.timestamp, offset).as_bytes());
                 }
-                (true, true) => dump_json::time_entry(self.out, entry.timestamp, offset),
+                (true, true) => json::time_entry(self.out, entry.timestamp, offset),
             }
         }
         self.close(&mut entries)

@@ -5,14 +5,14 @@ use std::path::Path;
 use serde_json::json;
 use uuid::Uuid;
 
-use super::dump_small;
-use super::output::Output;
+use super::small;
+use crate::cli::output::Output;
 use crate::format::identity::render_uuid;
 use crate::format::journal::{EntryHead, JournalFile};
 
 /// Prints a file and returns its faults.
 pub fn print(path: &Path, json: bool, out: &mut Output) -> Result<(), String> {
-    let bytes = dump_small::read(path)?;
+    let bytes = small::read(path)?;
     let file = JournalFile::parse(&bytes).map_err(|error| error.to_string())?;
     for commit in &file.commits {
         for entry in &commit.entries {

@@ -8,10 +8,10 @@ use ringlog_kafka::consumer::{Assignment, PROTOCOL_TYPE};
 use ringlog_kafka::messages::{DeleteGroupsRequest, DescribeGroupsRequest, ListGroupsRequest};
 use serde::Serialize;
 
-use super::Link;
-use crate::cli::connect::Server;
-use crate::cli::output::{print_line, remark};
-use crate::cli::{Failure, render};
+use super::Failure;
+use super::connection::Server;
+use super::connection::coordinator::Link;
+use super::output::{print_line, remark, render};
 
 #[derive(Args, Debug)]
 #[command(after_help = "\

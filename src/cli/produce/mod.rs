@@ -2,6 +2,13 @@
 //!
 //! This file has the flags, the progress bar and the summary. [`super::feed`] does the work.
 
+mod destinations;
+mod encoding;
+mod feed;
+mod filling;
+mod lane;
+mod lines;
+
 use std::fs::File;
 use std::io::{self, IsTerminal};
 use std::os::unix::fs::FileExt;
@@ -12,15 +19,14 @@ use clap::Args;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use serde::Serialize;
 
-use super::Failure;
-use super::connect::Server;
-use super::destinations::Target;
-use super::encoding::{Encoding, Text};
-use super::feed::{Feed, Route, Settings};
-use super::lane::{Lane, Lanes};
-use super::lines::Lines;
-use super::output::{print_line, remark};
-use super::{interrupt, render};
+use self::destinations::Target;
+use self::encoding::{Encoding, Text};
+use self::feed::{Feed, Route, Settings};
+use self::lane::{Lane, Lanes};
+use self::lines::Lines;
+use super::connection::Server;
+use super::output::{print_line, remark, render};
+use super::{Failure, interrupt};
 use crate::client::{Backoff, Client, ProducerOptions};
 use crate::format::batch::{Codec, HEADER_LEN};
 use crate::format::builder::BatchBuilder;

@@ -1,26 +1,19 @@
 //! The connection to the group coordinator, for `ringlog groups` and `ringlog consume --group`.
 //! Kafka's requests are tunnelled through the native protocol, so no Kafka listener is needed.
 
-mod member;
-mod show;
-
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use ringlog_kafka::messages::OffsetFetchRequest;
 use ringlog_kafka::{ApiKey, Ask, Head};
 
-use super::connect::Server;
-use super::following::RESTARTS_WITHIN;
-use super::{Failure, interrupt};
+use super::{RESTARTS_WITHIN, Server};
+use crate::cli::{Failure, interrupt};
 use crate::client::{Client, Connection, Error};
 use crate::protocol::api::Request;
 use crate::protocol::groups::GroupsFrame;
 use crate::protocol::hello::features;
 use crate::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta};
-
-pub use member::Member;
-pub use show::{Groups, run};
 
 /// JoinGroup completes only when the slowest member has joined. Kafka's consumers may take five
 /// minutes.
@@ -28,10 +21,10 @@ const JOINS_WITHIN: Duration = Duration::from_secs(330);
 const RECONNECT_EVERY: Duration = Duration::from_millis(200);
 
 /// Committed offsets with their leader epochs, by topic and partition.
-type Committed = BTreeMap<(String, u32), (i64, i32)>;
+pub type Committed = BTreeMap<(String, u32), (i64, i32)>;
 
 /// A connection to the group coordinator that survives server restarts.
-struct Link {
+pub struct Link {
     client: Client,
     connection: Connection,
     /// Time of the first failure since the last successful request.
@@ -39,7 +32,7 @@ struct Link {
 }
 
 impl Link {
-    fn connect(server: &Server) -> Result<Link, Failure> {
+    pub fn connect(server: &Server) -> Result<Link, Failure> {
         let mut client = server.connect_raw()?;
         if client.info().features & features::GROUPS == 0 {
             let address = &server.address;
@@ -70,7 +63,7 @@ impl Link {
         Ok(())
     }
 
-    fn ask<R: Ask>(&mut self, request: R) -> Result<R::Response, Failure> {
+    pub fn ask<R: Ask>(&mut self, request: R) -> Result<R::Response, Failure> {
         // Later versions of these two identify topics by id and batch several groups.
         let version = match R::API {
             ApiKey::OffsetCommit | ApiKey::OffsetFetch => 7,
@@ -85,13 +78,13 @@ impl Link {
     }
 
     /// The partitions of a topic; empty if it does not exist.
-    fn partitions(&mut self, topic: &str) -> Result<Vec<PartitionMeta>, Failure> {
+    pub fn partitions(&mut self, topic: &str) -> Result<Vec<PartitionMeta>, Failure> {
         self.call(&MetadataRequest::Names(vec![topic]), self.connection.request_timeout())?;
         let response: MetadataResponse = self.connection.response()?;
         Ok(response.topics.into_iter().flat_map(|topic| topic.partitions).collect())
     }
 
-    fn committed(&mut self, group: &str) -> Result<Committed, Failure> {
+    pub fn committed(&mut self, group: &str) -> Result<Committed, Failure> {
         let request = OffsetFetchRequest { group_id: group.to_owned(), ..Default::default() };
         let mut committed = Committed::new();
         for topic in self.ask(request)?.topics {

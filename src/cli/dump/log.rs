@@ -5,9 +5,8 @@ use std::fs::File;
 use std::io;
 use std::path::Path;
 
-use super::dump::{Dump, Findings, OffsetRange};
-use super::dump_json;
-use super::output::Output;
+use super::{Dump, Findings, OffsetRange, json};
+use crate::cli::output::Output;
 use crate::format::dump;
 use crate::format::index::OffsetEntry;
 use crate::format::name::{FileKind, file_name};
@@ -170,7 +169,7 @@ impl<'a> LogDump<'a> {
             self.tally.tail_bytes += bad.len;
         }
         if self.args.json {
-            return dump_json::bad(self.out, bad);
+            return json::bad(self.out, bad);
         }
         let (pos, len, why) = (bad.pos, bad.len, bad.why);
         let line = match bad.at_end {
@@ -197,7 +196,7 @@ impl<'a> LogDump<'a> {
         if self.args.json {
             let LogDump { out, reader, tally, shown, .. } = self;
             let mut seen = |record: &Record<'_>| tally.see(record, shown);
-            let read = dump_json::batch(out, batch, deep.then_some(reader), &mut seen);
+            let read = json::batch(out, batch, deep.then_some(reader), &mut seen);
             tally.broken_batches += u64::from(read.is_err() && batch.fault.is_none());
             return;
         }

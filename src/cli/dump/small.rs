@@ -4,8 +4,8 @@
 use std::io::Read;
 use std::path::Path;
 
-use super::dump_json;
-use super::output::Output;
+use super::json;
+use crate::cli::output::Output;
 use crate::format::checkpoint::{EpochCache, parse_offsets};
 use crate::format::dump;
 use crate::format::index::IndexFault;
@@ -46,7 +46,7 @@ pub fn text(path: &Path, json: bool, out: &mut Output) -> Vec<String> {
         Err(fault) => return vec![fault],
     };
     match json {
-        true => dump_json::text(out, &bytes),
+        true => json::text(out, &bytes),
         false if bytes.is_empty() || bytes.ends_with(b"\n") => out.bytes(&bytes),
         false => out.line(&bytes),
     }
@@ -67,7 +67,7 @@ pub fn read(path: &Path) -> Result<Vec<u8>, String> {
 fn snapshot(bytes: &[u8], json: bool, out: &mut Output) -> Result<(), String> {
     for entry in snapshot::parse(bytes).map_err(|error| error.to_string())? {
         match json {
-            true => dump_json::producer(out, &entry),
+            true => json::producer(out, &entry),
             false => out.line(dump::snapshot_line(&entry).as_bytes()),
         }
     }
@@ -78,7 +78,7 @@ fn transactions(bytes: &[u8], json: bool, out: &mut Output) -> Vec<String> {
     let mut faults = Vec::new();
     for (entry, txn) in txn_index::entries(bytes).enumerate() {
         match txn {
-            Ok(txn) if json => dump_json::aborted(out, &txn),
+            Ok(txn) if json => json::aborted(out, &txn),
             Ok(txn) => out.line(dump::txn_line(&txn).as_bytes()),
             Err(error) => faults.push(format!("entry {entry}: {error}")),
         }
@@ -94,7 +94,7 @@ fn offsets(bytes: &[u8], json: bool, out: &mut Output) -> Result<(), String> {
     for row in parse_offsets(bytes).map_err(|error| error.to_string())? {
         let (topic, partition, offset) = (&row.topic, row.partition, row.offset);
         match json {
-            true => dump_json::checkpoint(out, &row),
+            true => json::checkpoint(out, &row),
             false => {
                 let line = format!("topic: {topic} partition: {partition} offset: {offset}");
                 out.line(line.as_bytes());
@@ -108,7 +108,7 @@ fn epochs(bytes: &[u8], json: bool, out: &mut Output) -> Result<(), String> {
     for entry in EpochCache::parse(bytes).map_err(|error| error.to_string())?.entries() {
         let (epoch, start) = (entry.epoch, entry.start_offset);
         match json {
-            true => dump_json::epoch(out, epoch, start),
+            true => json::epoch(out, epoch, start),
             false => out.line(format!("epoch: {epoch} startOffset: {start}").as_bytes()),
         }
     }

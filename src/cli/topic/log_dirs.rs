@@ -2,9 +2,8 @@
 
 use serde::Serialize;
 
-use super::Failure;
-use super::output::print_line;
-use super::render;
+use crate::cli::Failure;
+use crate::cli::output::{print_line, render};
 use crate::client::log_dirs::LogDirDescription;
 use crate::format::identity::render_uuid;
 

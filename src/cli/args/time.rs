@@ -4,7 +4,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use super::output::remark;
+use crate::cli::output::remark;
 use crate::protocol::offsets::special;
 
 /// The error for unparseable input.
@@ -50,7 +50,7 @@ impl When {
             "earliest" => Ok(When::Earliest),
             "latest" => Ok(When::Latest),
             "max" => Ok(When::Max),
-            text => time(text)
+            text => parse(text)
                 .map(When::Time)
                 .map_err(|error| format!("{error}; or one of earliest, latest, max")),
         }
@@ -67,8 +67,14 @@ impl When {
     }
 }
 
+/// The current time in milliseconds since 1970.
+pub fn now_ms() -> i64 {
+    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
+}
+
 /// Parses a time relative to the local clock and time zone.
-pub fn time(text: &str) -> Result<Moment, String> {
+pub fn parse(text: &str) -> Result<Moment, String> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     read(text.trim(), now, is_utc_here())
 }

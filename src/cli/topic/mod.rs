@@ -1,5 +1,8 @@
 //! `ringlog topic`: creates, lists, describes, alters and deletes topics. Its subcommands
-//! `delete-records` and `roll` are in [`super::records`].
+//! `delete-records` and `roll` are in [`records`].
+
+mod log_dirs;
+mod records;
 
 use std::io::{IsTerminal, Write};
 
@@ -8,11 +11,8 @@ use ringlog_kafka::stored::OFFSETS_TOPIC;
 use serde::Serialize;
 
 use super::Failure;
-use super::connect::{Server, failed};
-use super::log_dirs;
-use super::output::{print_line, remark};
-use super::records;
-use super::render;
+use super::connection::{Server, failed};
+use super::output::{print_line, remark, render};
 use crate::client::admin::{Config, PartitionDescription, TopicDescription};
 use crate::format::identity::render_uuid;
 use crate::protocol::topics::{ConfigSource, STATE_NAMES};

@@ -3,18 +3,23 @@
 //! This file has the flags, and makes the command with which a later run can go on.
 //! [`super::reading`] reads the partitions, and [`super::following`] waits for new records.
 
+mod following;
+mod member;
+mod reading;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use clap::Args;
 
-use super::connect::{Server, failed};
-use super::following::Follower;
-use super::group::Member;
-use super::output::{Output, end_with_reader};
-use super::reading::{Printer, Reader, Run, now_ms};
-use super::when::Moment;
-use super::{Failure, again, interrupt, offsets, partitions, when};
+use self::following::Follower;
+use self::member::Member;
+use self::reading::{Printer, Reader, Run};
+use super::args;
+use super::args::time::{self, Moment, now_ms};
+use super::connection::{Server, failed, partitions};
+use super::output::{Output, end_with_reader, resume_hint};
+use super::{Failure, interrupt};
 use crate::client::{Backoff, Client, Error, Start};
 use crate::protocol::fetch::Isolation;
 
@@ -61,7 +66,7 @@ pub struct Consume {
     offset: Begin,
     /// Start at the first record with this timestamp or later: 2026-01-31T12:00+01:00, 2026-01-31,
     /// -1h, or seconds or milliseconds since 1970.
-    #[arg(long, value_name = "T", value_parser = when::time, allow_hyphen_values = true,
+    #[arg(long, value_name = "T", value_parser = time::parse, allow_hyphen_values = true,
           conflicts_with = "offset")]
     time: Option<Moment>,
     /// Stop after this many records.
@@ -72,7 +77,7 @@ pub struct Consume {
     follow: bool,
     /// Leader epoch of the record before --offset. The command fails if a crash has since truncated
     /// that record.
-    #[arg(long, value_name = "E", requires = "offset", value_parser = offsets::epoch())]
+    #[arg(long, value_name = "E", requires = "offset", value_parser = args::epoch())]
     epoch: Option<i32>,
     /// Skip records that are corrupt on disk, and print their offsets to standard error.
     #[arg(long)]
@@ -387,7 +392,7 @@ impl Progress {
             with.push(("--count", now.left.to_string()));
         }
         let without = ["--offset", "--time", "--epoch", "--count"];
-        format!(" To go on: `{}`", again::command(&without, &with))
+        format!(" To go on: `{}`", resume_hint::command(&without, &with))
     }
 }
 

@@ -6,8 +6,8 @@
 use serde::Serialize;
 use serde_json::json;
 
-use super::json::{Base64, StoredRecord};
-use super::output::Output;
+use crate::cli::output::Output;
+use crate::cli::output::json::{Base64, StoredRecord};
 use crate::format::batch::{BatchHeader, TimestampType};
 use crate::format::checkpoint::OffsetRow;
 use crate::format::record::Record;

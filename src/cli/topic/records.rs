@@ -2,11 +2,10 @@
 
 use clap::Args;
 
-use super::Failure;
-use super::connect::Server;
-use super::output::print_line;
-use super::partitions;
-use super::topic::confirm_deletion;
+use super::confirm_deletion;
+use crate::cli::Failure;
+use crate::cli::connection::{Server, partitions};
+use crate::cli::output::print_line;
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
