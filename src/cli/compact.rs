@@ -34,7 +34,7 @@ Examples:
 The server compacts topics with cleanup.policy=compact in the background. This
 command is read-only, so the server may be running. It considers all closed
 segments, regardless of the topic's dirty ratio and compaction lag.")]
-pub struct Compact {
+pub struct CompactArgs {
     /// The directory of a partition.
     #[arg(value_name = "PARTITION_DIR", value_parser = directory)]
     dir: PathBuf,
@@ -49,11 +49,11 @@ pub struct Compact {
     json: bool,
 }
 
-pub fn run(args: &Compact) -> Result<(), Failure> {
+pub fn run(args: &CompactArgs) -> Result<(), Failure> {
     let mut io = SyscallIo::new(SyscallOptions::inline())?;
     let b = &mut Blocking::new(&mut io, Pool::new(16 << 20));
-    let (done, Ends { growing, end, .. }) = try_out(b, &args.dir, args.offset)?;
-    let answer = args.offset.map(|offset| answer(offset, (growing, end), done.answer));
+    let (done, Ends { growing: active, end, .. }) = dry_run(b, &args.dir, args.offset)?;
+    let answer = args.offset.map(|offset| answer(offset, (active, end), done.answer));
     if args.json {
         let reasons = Reason::ALL.iter().filter(|one| done.records.of(**one) > 0);
         let reasons = reasons.map(|one| {
@@ -65,12 +65,12 @@ pub fn run(args: &Compact) -> Result<(), Failure> {
             "segments": done.segments_before,
             "segments_left": done.segments_after,
             "records": reasons.collect::<Vec<_>>(),
-            "active_segment": growing,
+            "active_segment": active,
             "answer": answer,
         });
         return print_line(&value.to_string());
     }
-    let mut text = summary(&args.dir, &done, growing);
+    let mut text = summary(&args.dir, &done, active);
     if let Some(answer) = answer {
         let _ = write!(text, "\n{answer}"); // writing to a String can't fail
     }
@@ -78,13 +78,13 @@ pub fn run(args: &Compact) -> Result<(), Failure> {
 }
 
 /// Runs a compaction pass that writes nothing.
-fn try_out<I: Io>(
+fn dry_run<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
     asked: Option<i64>,
 ) -> Result<(Done, Ends), Failure> {
     let found = survey(b, dir)?;
-    let Some((growing, closed)) = found.segments.split_last() else {
+    let Some((active, closed)) = found.segments.split_last() else {
         let dir = dir.display();
         return Err(Failure(format!("{dir}: holds no segment; give the directory of a partition")));
     };
@@ -98,7 +98,7 @@ fn try_out<I: Io>(
         start: found.segments.first().map_or(0, |first| first.base),
         end: found.end,
         last_stable: found.last_stable(),
-        growing: growing.base,
+        growing: active.base,
         clean_to: None,
     };
     let now_ms = b.io.wall_ms();
@@ -123,13 +123,13 @@ fn try_out<I: Io>(
     Ok((compaction::run(b, &job, &mut Alone(dir))?, ends))
 }
 
-fn summary(dir: &Path, done: &Done, growing: i64) -> String {
+fn summary(dir: &Path, done: &Done, active: i64) -> String {
     let mut text = format!("{}\n", dir.display());
     let (before, after) = (done.bytes_before, done.bytes_after);
     let _ = writeln!(
         text,
         "  {} in {} closed segments would become {} in {}\n  the active segment, from offset \
-         {growing} on, is never compacted\n",
+         {active} on, is never compacted\n",
         bytes(before),
         done.segments_before,
         bytes(after),
@@ -148,13 +148,13 @@ fn summary(dir: &Path, done: &Done, growing: i64) -> String {
 }
 
 /// Explains why one record is kept or removed.
-fn answer(offset: i64, (growing, end): (i64, i64), answer: Option<Answer>) -> String {
+fn answer(offset: i64, (active, end): (i64, i64), answer: Option<Answer>) -> String {
     let Some(Answer { reason, newest, until_ms }) = answer else {
         return match offset {
             _ if offset >= end => {
                 format!("offset {offset} is not written yet: the log ends at {end}")
             }
-            _ if offset >= growing => {
+            _ if offset >= active => {
                 format!("offset {offset} stays: it is in the active segment")
             }
             _ => format!("offset {offset} has no record: it was removed before"),

@@ -11,7 +11,7 @@ Examples:
   ringlog completions bash > ~/.local/share/bash-completion/completions/ringlog
   ringlog completions zsh > ~/.zfunc/_ringlog
   ringlog completions fish > ~/.config/fish/completions/ringlog.fish")]
-pub struct Completions {
+pub struct CompletionsArgs {
     #[arg(value_enum)]
     shell: Shell,
 }
@@ -23,7 +23,7 @@ enum Shell {
     Fish,
 }
 
-pub fn run(args: &Completions) -> Result<(), Failure> {
+pub fn run(args: &CompletionsArgs) -> Result<(), Failure> {
     let shell = match args.shell {
         Shell::Bash => clap_complete::Shell::Bash,
         Shell::Zsh => clap_complete::Shell::Zsh,

@@ -12,7 +12,7 @@ use super::output::render::bytes;
 use crate::tools::cuts::{self, SideFile};
 
 #[derive(Args, Debug)]
-pub struct Cuts {
+pub struct CutsArgs {
     #[command(subcommand)]
     command: Command,
 }
@@ -59,7 +59,7 @@ struct Remove {
     file: Vec<PathBuf>,
 }
 
-pub fn run(args: &Cuts) -> Result<(), Failure> {
+pub fn run(args: &CutsArgs) -> Result<(), Failure> {
     match &args.command {
         Command::List(list) => {
             for file in cuts::list(&list.dir)? {

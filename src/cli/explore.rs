@@ -29,7 +29,7 @@ Examples:
 bytes of each batch. The other forms read only file names, indexes, checkpoints
 and the parts of the log that a lookup needs. The command is read-only, so the
 server may be running; its in-memory state is not shown.")]
-pub struct Explore {
+pub struct ExploreArgs {
     /// The directory of a partition.
     #[arg(value_name = "PARTITION_DIR", value_parser = directory)]
     dir: PathBuf,
@@ -39,7 +39,7 @@ pub struct Explore {
     /// Trace the lookup of the first record at this time or later: 2026-01-31T12:00+01:00, -1h, or
     /// seconds or milliseconds since 1970.
     #[arg(long, value_name = "T", value_parser = time::parse, allow_hyphen_values = true)]
-    lookup_time: Option<time::Moment>,
+    lookup_time: Option<time::TimeArg>,
     /// Write an HTML view of the partition to this file.
     #[arg(long, value_name = "FILE", conflicts_with = "json")]
     html: Option<PathBuf>,
@@ -48,7 +48,7 @@ pub struct Explore {
     json: bool,
 }
 
-pub fn run(args: &Explore) -> Result<(), Failure> {
+pub fn run(args: &ExploreArgs) -> Result<(), Failure> {
     let failed = |error| Failure(format!("{}: {error}", args.dir.display()));
     let listing = Listing::read(&args.dir).map_err(failed)?;
     if listing.segments.is_empty() {
@@ -63,7 +63,7 @@ pub fn run(args: &Explore) -> Result<(), Failure> {
     let by_time = args
         .lookup_time
         .as_ref()
-        .map(|time| lookup::by_time(&listing, time.told()))
+        .map(|time| lookup::by_time(&listing, time.resolve_ms()))
         .transpose()
         .map_err(failed)?;
     let picture = picture(&args.dir, &listing).map_err(failed)?;

@@ -9,9 +9,9 @@ use ringlog_kafka::messages::{DeleteGroupsRequest, DescribeGroupsRequest, ListGr
 use serde::Serialize;
 
 use super::Failure;
-use super::connection::Server;
-use super::connection::coordinator::Link;
-use super::output::{print_line, remark, render};
+use super::connection::ServerArgs;
+use super::connection::coordinator::CoordinatorClient;
+use super::output::{eprint_line, print_line, render};
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -20,11 +20,11 @@ Examples:
   ringlog groups billing
   ringlog groups billing --delete
 
-Groups are created by `ringlog consume --group` and by Kafka's consumers. A
+GroupsArgs are created by `ringlog consume --group` and by Kafka's consumers. A
 committed offset is the next offset to read, and lag is its distance from the
 high watermark. Partitions without a committed offset do not count, and an
 offset past the end has a lag of 0.")]
-pub struct Groups {
+pub struct GroupsArgs {
     /// Show the members and offsets of this group.
     group: Option<String>,
     /// Delete the group and its offsets. It must have no members.
@@ -34,20 +34,20 @@ pub struct Groups {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
-    server: Server,
+    server: ServerArgs,
 }
 
 #[derive(Serialize)]
-struct Group {
+struct GroupJson {
     group: String,
     state: String,
     lag: i64,
-    members: Vec<GroupMember>,
-    partitions: Vec<Place>,
+    members: Vec<MemberJson>,
+    partitions: Vec<PartitionLag>,
 }
 
 #[derive(Serialize)]
-struct GroupMember {
+struct MemberJson {
     id: String,
     instance: Option<String>,
     client: String,
@@ -56,7 +56,7 @@ struct GroupMember {
 
 /// A partition of a topic that a group has committed to or is assigned.
 #[derive(Serialize)]
-struct Place {
+struct PartitionLag {
     topic: String,
     partition: u32,
     offset: Option<i64>,
@@ -66,28 +66,28 @@ struct Place {
     member: Option<String>,
 }
 
-pub fn run(args: &Groups) -> Result<(), Failure> {
-    let mut link = Link::connect(&args.server)?;
+pub fn run(args: &GroupsArgs) -> Result<(), Failure> {
+    let mut coordinator = CoordinatorClient::connect(&args.server)?;
     let mut groups = Vec::new();
     match &args.group {
-        Some(name) if args.delete => return delete(&mut link, name),
-        Some(name) => groups.push(describe(&mut link, name)?.ok_or_else(|| unknown(name))?),
+        Some(name) if args.delete => return delete(&mut coordinator, name),
+        Some(name) => groups.push(describe(&mut coordinator, name)?.ok_or_else(|| unknown(name))?),
         None => {
-            let response = link.ask(ListGroupsRequest::default())?;
+            let response = coordinator.ask(ListGroupsRequest::default())?;
             if response.error_code != Code::NONE {
-                remark(
+                eprint_line(
                     "warning: some groups are not served and not listed; the server's log says why",
                 );
             }
             for listed in response.groups {
-                groups.extend(describe(&mut link, &listed.group_id)?);
+                groups.extend(describe(&mut coordinator, &listed.group_id)?);
             }
         }
     }
     match &groups[..] {
         all if args.json => all.iter().try_for_each(|one| print_line(&serde_json::to_string(one)?)),
         [] => {
-            remark("no groups; `ringlog consume TOPIC --group NAME` makes one");
+            eprint_line("no groups; `ringlog consume TOPIC --group NAME` makes one");
             Ok(())
         }
         [one] if args.group.is_some() => print_line(&details(one)),
@@ -99,8 +99,8 @@ fn unknown(name: &str) -> Failure {
     Failure(format!("there is no group {name:?}. `ringlog groups` shows all groups"))
 }
 
-fn delete(link: &mut Link, name: &str) -> Result<(), Failure> {
-    let response = link.ask(DeleteGroupsRequest { groups_names: vec![name.to_owned()] })?;
+fn delete(coordinator: &mut CoordinatorClient, name: &str) -> Result<(), Failure> {
+    let response = coordinator.ask(DeleteGroupsRequest { groups_names: vec![name.to_owned()] })?;
     match response.results.first().map_or(Code::GROUP_ID_NOT_FOUND, |one| one.error_code) {
         Code::NONE => print_line(&format!("deleted group {}", shown(name))),
         Code::GROUP_ID_NOT_FOUND => Err(unknown(name)),
@@ -111,11 +111,12 @@ fn delete(link: &mut Link, name: &str) -> Result<(), Failure> {
     }
 }
 
-fn describe(link: &mut Link, name: &str) -> Result<Option<Group>, Failure> {
+fn describe(coordinator: &mut CoordinatorClient, name: &str) -> Result<Option<GroupJson>, Failure> {
     let request = DescribeGroupsRequest { groups: vec![name.to_owned()], ..Default::default() };
-    let described = link.ask(request)?.groups.pop().filter(|one| one.error_code == Code::NONE);
+    let described =
+        coordinator.ask(request)?.groups.pop().filter(|one| one.error_code == Code::NONE);
     let Some(described) = described else { return Ok(None) };
-    let committed = link.committed(name)?;
+    let committed = coordinator.committed(name)?;
     let mut readers: BTreeMap<String, BTreeMap<u32, Option<String>>> = BTreeMap::new();
     for (topic, partition) in committed.keys() {
         readers.entry(topic.clone()).or_default().insert(*partition, None);
@@ -129,7 +130,7 @@ fn describe(link: &mut Link, name: &str) -> Result<Option<Group>, Failure> {
     }
     let mut partitions = Vec::new();
     for (topic, mut readers) in readers {
-        let logs = link.partitions(&topic)?;
+        let logs = coordinator.partitions(&topic)?;
         for log in &logs {
             readers.entry(log.index).or_default();
         }
@@ -138,10 +139,17 @@ fn describe(link: &mut Link, name: &str) -> Result<Option<Group>, Failure> {
             let log = logs.get(partition as usize).filter(|log| log.error == 0);
             let end = log.map(|log| log.high_watermark);
             let lag = end.zip(offset).map(|(end, offset)| end.saturating_sub(offset).max(0));
-            partitions.push(Place { topic: topic.clone(), partition, offset, end, lag, member });
+            partitions.push(PartitionLag {
+                topic: topic.clone(),
+                partition,
+                offset,
+                end,
+                lag,
+                member,
+            });
         }
     }
-    let members = described.members.into_iter().map(|member| GroupMember {
+    let members = described.members.into_iter().map(|member| MemberJson {
         id: member.member_id,
         instance: member.group_instance_id,
         client: member.client_id,
@@ -149,7 +157,7 @@ fn describe(link: &mut Link, name: &str) -> Result<Option<Group>, Failure> {
     });
     let lag = partitions.iter().filter_map(|place| place.lag).fold(0, i64::saturating_add);
     let (group, state) = (described.group_id, described.group_state);
-    Ok(Some(Group { group, state, lag, members: members.collect(), partitions }))
+    Ok(Some(GroupJson { group, state, lag, members: members.collect(), partitions }))
 }
 
 /// Escapes control characters: clients choose these names, and could inject terminal commands.
@@ -158,7 +166,7 @@ fn shown(name: &str) -> String {
     name.chars().map(show).collect()
 }
 
-fn overview(groups: &[Group]) -> String {
+fn overview(groups: &[GroupJson]) -> String {
     let mut table = render::table(&["group", "state", "members", "lag", "topics"]);
     for one in groups {
         let mut topics: Vec<String> = one.partitions.iter().map(|at| shown(&at.topic)).collect();
@@ -170,14 +178,14 @@ fn overview(groups: &[Group]) -> String {
 }
 
 /// Member ids are long, so the partition table refers to members by number.
-fn details(Group { group, state, lag, members, partitions }: &Group) -> String {
+fn details(GroupJson { group, state, lag, members, partitions }: &GroupJson) -> String {
     let mut text =
         format!("group {}: {state}, members: {}, lag: {lag}", shown(group), members.len());
     let unread = partitions.iter().filter(|place| place.offset.is_none()).count();
     if unread > 0 {
         text += &format!(", partitions without an offset: {unread}");
     }
-    let is_past_end = |place: &&Place| place.end.is_some_and(|end| place.offset > Some(end));
+    let is_past_end = |place: &&PartitionLag| place.end.is_some_and(|end| place.offset > Some(end));
     let past_end = partitions.iter().filter(is_past_end).count();
     if past_end > 0 {
         text += &format!(", offsets past the end of their partition: {past_end}");

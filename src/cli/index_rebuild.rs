@@ -8,7 +8,7 @@ use clap::Args;
 
 use super::args::directory;
 use super::output::print_line;
-use super::output::progress::Progress;
+use super::output::progress::ScanProgress;
 use super::{Failure, interrupt};
 use crate::format::index::IndexLimits;
 use crate::format::name::PartitionDir;
@@ -36,7 +36,7 @@ It rebuilds .index, .timeindex, .txnindex and .snapshot files as a broker's
 recovery does: those that `ringlog verify` finds invalid, or every one with
 --all. It never modifies a log. Stop the server first. After an unclean shutdown
 the server does this automatically for the files at risk.")]
-pub struct IndexRebuild {
+pub struct IndexRebuildArgs {
     /// The directory of a partition.
     #[arg(value_name = "PARTITION_DIR", value_parser = directory)]
     dir: PathBuf,
@@ -56,7 +56,7 @@ pub struct IndexRebuild {
     segment_index_bytes: Option<u32>,
 }
 
-pub fn run(args: &IndexRebuild) -> Result<(), Failure> {
+pub fn run(args: &IndexRebuildArgs) -> Result<(), Failure> {
     let dir = std::fs::canonicalize(&args.dir)?;
     let _lock = if args.dry_run { None } else { lock(&dir)? };
     let known = settings(&dir)?;
@@ -68,10 +68,10 @@ pub fn run(args: &IndexRebuild) -> Result<(), Failure> {
         index_bytes_max: index_bytes.unwrap_or(INDEX_BYTES) as usize,
     };
     let options = RebuildOptions { limits, all: args.all, dry_run: args.dry_run };
-    let mut bar = Bar(Progress::new(verify::log_bytes(&args.dir)?));
-    interrupt::end_with({
+    let mut bar = Bar(ScanProgress::new(verify::log_bytes(&args.dir)?));
+    interrupt::abort_with({
         let bar = bar.0.clone();
-        move || format!("{}. No file is incomplete; to go on, run this again", bar.how_far())
+        move || format!("{}. No file is incomplete; to go on, run this again", bar.describe())
     });
     let changes = rebuild::run(&args.dir, &options, &mut bar)?;
     bar.0.end();
@@ -117,7 +117,7 @@ fn tell(change: &Change) -> String {
     }
 }
 
-struct Bar(Progress);
+struct Bar(ScanProgress);
 
 impl Reporter for Bar {
     fn finding(&mut self, _: Finding) {}

@@ -16,13 +16,13 @@ Examples:
   ringlog man --dir ~/.local/share/man/man1
 
 Without --dir only the page of ringlog itself is printed.")]
-pub struct Pages {
+pub struct ManArgs {
     /// Write ringlog.1, and a page for each command, to this directory.
     #[arg(long, value_name = "D", value_parser = directory)]
     dir: Option<PathBuf>,
 }
 
-pub fn run(args: &Pages) -> Result<(), Failure> {
+pub fn run(args: &ManArgs) -> Result<(), Failure> {
     if let Some(dir) = &args.dir {
         return Ok(clap_mangen::generate_to(command_line(), dir)?);
     }

@@ -44,39 +44,39 @@ pub struct Cli {
 #[derive(Subcommand, Debug)]
 enum Command {
     /// Run the server until it gets SIGTERM or SIGINT.
-    Serve(Box<serve::Serve>),
+    Serve(Box<serve::ServeArgs>),
     /// Create, list, describe, alter and delete topics.
-    Topic(topic::Topic),
+    Topic(topic::TopicArgs),
     /// Send the lines of a file or of standard input as records.
-    Produce(produce::Produce),
+    Produce(produce::ProduceArgs),
     /// Print records, up to the end of the log or as they arrive.
-    Consume(consume::Consume),
+    Consume(consume::ConsumeArgs),
     /// Look up an offset by time, or the start or end of the log.
-    Offsets(offsets::Offsets),
+    Offsets(offsets::OffsetsArgs),
     /// Show consumer groups: their members, offsets and lag.
-    Groups(groups::Groups),
+    Groups(groups::GroupsArgs),
     /// Print the server's counters, and the latency of each stage of a request.
-    Stats(stats::Stats),
+    Stats(stats::StatsArgs),
     /// Show live rates, latencies and lag of the server.
-    Top(top::Top),
+    Top(top::TopArgs),
     /// Print the contents of log files, as kafka-dump-log does.
-    Dump(dump::Dump),
+    Dump(dump::DumpArgs),
     /// Show a partition's segments and indexes, and trace a lookup.
-    Explore(explore::Explore),
+    Explore(explore::ExploreArgs),
     /// Check a data directory or a partition for corruption.
-    Verify(verify::Verify),
+    Verify(verify::VerifyArgs),
     /// Show what compacting a partition would free, and why a record is kept.
-    Compact(compact::Compact),
+    Compact(compact::CompactArgs),
     /// Rebuild the indexes of a partition from its log. The server must be stopped.
-    IndexRebuild(index_rebuild::IndexRebuild),
+    IndexRebuild(index_rebuild::IndexRebuildArgs),
     /// List or remove the data that recovery truncated from logs.
-    Cuts(cuts::Cuts),
+    Cuts(cuts::CutsArgs),
     /// Show what the kernel and file system support, and what ringlog will use.
-    Probe(probe::Probe),
+    Probe(probe::ProbeArgs),
     /// Print a completion script for a shell.
-    Completions(completions::Completions),
+    Completions(completions::CompletionsArgs),
     /// Print the manual page.
-    Man(man::Pages),
+    Man(man::ManArgs),
 }
 
 /// The headings of `--help`, and the commands under each.
@@ -141,9 +141,9 @@ pub fn main() -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(Failure(message)) => {
             if !message.is_empty() {
-                output::remark(&format!("ringlog: {message}"));
+                output::eprint_line(&format!("ringlog: {message}"));
             }
-            interrupt::end_if_asked();
+            interrupt::reraise();
             ExitCode::FAILURE
         }
     }

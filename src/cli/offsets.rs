@@ -6,8 +6,8 @@ use serde::Serialize;
 
 use super::Failure;
 use super::args::epoch;
-use super::args::time::{self, When};
-use super::connection::{Server, partitions};
+use super::args::time::{self, OffsetQuery};
+use super::connection::{ServerArgs, partitions};
 use super::output::print_line;
 use crate::client::{Client, Error};
 
@@ -23,16 +23,16 @@ For a time, the result is the first record at that time or later; for `max`, the
 record with the largest timestamp. If there is no such record, the offset is
 `none` (null with --json). With --epoch the result is the end offset of that
 leader epoch, or of the latest earlier epoch that has records.")]
-pub struct Offsets {
+pub struct OffsetsArgs {
     topic: String,
     /// Query only this partition.
     #[arg(long, value_name = "N")]
     partition: Option<u32>,
     /// earliest, latest, max, or a time: 2026-01-31T12:00+01:00, 2026-01-31, -1h, or seconds or
     /// milliseconds since 1970.
-    #[arg(long, default_value = "latest", value_name = "T", value_parser = When::parse,
+    #[arg(long, default_value = "latest", value_name = "T", value_parser = OffsetQuery::parse,
           allow_hyphen_values = true)]
-    time: When,
+    time: OffsetQuery,
     /// Find the end offset of this leader epoch.
     #[arg(long, value_name = "E", conflicts_with = "time", value_parser = epoch())]
     epoch: Option<i32>,
@@ -40,11 +40,11 @@ pub struct Offsets {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
-    server: Server,
+    server: ServerArgs,
 }
 
 #[derive(Serialize)]
-struct Found<'a> {
+struct OffsetJson<'a> {
     topic: &'a str,
     partition: u32,
     offset: Option<i64>,
@@ -53,10 +53,10 @@ struct Found<'a> {
     epoch: Option<i32>,
 }
 
-pub fn run(args: &Offsets) -> Result<(), Failure> {
+pub fn run(args: &OffsetsArgs) -> Result<(), Failure> {
     let time = args.time.to_wire();
     let mut client = args.server.connect_raw()?;
-    partitions::chosen(&mut client, &args.topic, args.partition)?.each(
+    partitions::selected(&mut client, &args.topic, args.partition)?.each(
         &mut client,
         |client, partition| match args.epoch {
             Some(epoch) => epoch_end(client, &args.topic, partition, epoch),
@@ -73,9 +73,9 @@ fn by_time<'a>(
     topic: &'a str,
     partition: u32,
     time: i64,
-) -> Result<Found<'a>, Error> {
+) -> Result<OffsetJson<'a>, Error> {
     let (offset, timestamp) = client.list_offsets(topic, partition, time)?;
-    Ok(Found {
+    Ok(OffsetJson {
         topic,
         partition,
         offset: Some(offset).filter(|offset| *offset >= 0),
@@ -89,13 +89,13 @@ fn epoch_end<'a>(
     topic: &'a str,
     partition: u32,
     epoch: i32,
-) -> Result<Found<'a>, Error> {
+) -> Result<OffsetJson<'a>, Error> {
     let found = client.end_offset_for_epoch(topic, partition, epoch)?;
     let (epoch, offset) = found.unzip();
-    Ok(Found { topic, partition, offset, timestamp: None, epoch })
+    Ok(OffsetJson { topic, partition, offset, timestamp: None, epoch })
 }
 
-fn text(found: &Found<'_>) -> String {
+fn text(found: &OffsetJson<'_>) -> String {
     let offset = found.offset.map_or("none".to_owned(), |offset| offset.to_string());
     let mut line = format!("{}-{}: {offset}", found.topic, found.partition);
     if let Some(timestamp) = found.timestamp {

@@ -18,7 +18,7 @@ Examples:
   ringlog probe --dir d --json
 
 With --dir it writes a temporary file there, and leaves nothing behind.")]
-pub struct Probe {
+pub struct ProbeArgs {
     /// Probe this directory: a data directory, or its existing parent. Repeat the flag for more.
     #[arg(long, value_name = "D")]
     dir: Vec<PathBuf>,
@@ -27,7 +27,7 @@ pub struct Probe {
     json: bool,
 }
 
-pub fn run(args: &Probe) -> Result<(), Failure> {
+pub fn run(args: &ProbeArgs) -> Result<(), Failure> {
     if args.dir.is_empty() {
         return show(args, &probe(None)?);
     }
@@ -49,7 +49,7 @@ fn probe(dir: Option<&Path>) -> Result<Report, Failure> {
     })
 }
 
-fn show(args: &Probe, report: &Report) -> Result<(), Failure> {
+fn show(args: &ProbeArgs, report: &Report) -> Result<(), Failure> {
     let text = match args.json {
         true => serde_json::to_string(report)?,
         false => render::render(report),

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use clap::{Args, Command};
 
 use super::Failure;
-use super::output::{print_line, remark};
+use super::output::{eprint_line, print_line};
 use crate::io::affinity;
 use crate::server::RunError;
 use crate::server::config::{Config, ConfigError, Flags, Sources, sample};
@@ -31,7 +31,7 @@ Examples:
   ringlog serve --data-dir d --kafka 127.0.0.1:9092   (for Kafka's clients)
   ringlog serve --data-dir d --print-config > ringlog.toml
   ringlog serve --config ringlog.toml --check")]
-pub struct Serve {
+pub struct ServeArgs {
     /// Read settings from this TOML file; --print-config generates one
     #[arg(long, env = "RINGLOG_CONFIG", hide_env = true, value_name = "FILE")]
     config: Option<PathBuf>,
@@ -54,7 +54,7 @@ pub fn arrange(command: Command) -> Command {
     })
 }
 
-impl Serve {
+impl ServeArgs {
     pub fn run(self) -> Result<(), Failure> {
         if !self.print_config {
             unknown_variables();
@@ -62,7 +62,7 @@ impl Serve {
         let sources = Sources::read(self.flags, self.config.as_deref());
         let sources = sources.unwrap_or_else(|error| refuse(&error.to_string()));
         if self.print_config || self.check {
-            return match settled(&sources, self.print_config) {
+            return match resolve(&sources, self.print_config) {
                 Ok((config, defaults)) if self.check => report(&sources, &config, &defaults),
                 Ok((config, defaults)) => print_line(sample(&config, &defaults).trim_end()),
                 Err(error) => refuse(&sources.explain(&error)),
@@ -78,12 +78,12 @@ impl Serve {
 /// Reports an invalid setting and exits with code 2, whether it came from a flag, the environment
 /// or the file.
 fn refuse(why: &str) -> ! {
-    remark(&format!("ringlog: {why}"));
+    eprint_line(&format!("ringlog: {why}"));
     std::process::exit(2)
 }
 
 /// Returns the effective settings and the defaults.
-fn settled(sources: &Sources, is_sample: bool) -> Result<(Config, Config), ConfigError> {
+fn resolve(sources: &Sources, is_sample: bool) -> Result<(Config, Config), ConfigError> {
     let cores = affinity::allowed_cores().unwrap_or_else(|_| vec![0]);
     let mut flags = sources.flags.clone();
     if is_sample {
@@ -100,7 +100,7 @@ fn settled(sources: &Sources, is_sample: bool) -> Result<(Config, Config), Confi
 /// Prints the non-default settings and the source of each.
 fn report(sources: &Sources, config: &Config, defaults: &Config) -> Result<(), Failure> {
     for contradiction in config.contradictions() {
-        remark(&format!("warning: {contradiction}"));
+        eprint_line(&format!("warning: {contradiction}"));
     }
     let defaults = defaults.settings();
     let mut lines = vec!["the settings are valid".to_owned()];
@@ -119,7 +119,7 @@ fn report(sources: &Sources, config: &Config, defaults: &Config) -> Result<(), F
 /// Warns about environment variables that look like misspelled settings. Other names are ignored:
 /// Kubernetes, for example, sets several for a service called ringlog.
 fn unknown_variables() {
-    let command = Serve::augment_args(Command::new("serve"));
+    let command = ServeArgs::augment_args(Command::new("serve"));
     let known = command.get_arguments().filter_map(|arg| arg.get_env()?.to_str());
     let known: Vec<&str> = known.chain(["RINGLOG_SERVER", "RINGLOG_LOG"]).collect();
     for (name, _) in std::env::vars_os() {
@@ -128,7 +128,7 @@ fn unknown_variables() {
         };
         let meant = known.iter().find(|known| (1..=2).contains(&strsim::osa_distance(name, known)));
         if let Some(meant) = meant.filter(|_| !known.contains(&name)) {
-            remark(&format!("note: {name} is not a setting; did you mean {meant}?"));
+            eprint_line(&format!("note: {name} is not a setting; did you mean {meant}?"));
         }
     }
 }

@@ -8,9 +8,9 @@ use clap::Args;
 use serde::Serialize;
 
 use super::Failure;
-use super::connection::{Server, failed};
-use super::output::latency::Latency;
-use super::output::{end_with_reader, print_line, render};
+use super::connection::{ServerArgs, failed};
+use super::output::latency::LatencySummary;
+use super::output::{exit_on_hangup, print_line, render};
 use crate::client::admin;
 
 #[derive(Args, Debug)]
@@ -23,7 +23,7 @@ Examples:
 Latencies are in microseconds, cumulative since the server started. A percentile
 needs at least 100 samples above it; otherwise it is `-` (null with --json).
 With --watch the rate of each counter is shown too.")]
-pub struct Stats {
+pub struct StatsArgs {
     /// Repeat at this interval, until interrupted.
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..))]
     watch: Option<u64>,
@@ -31,13 +31,13 @@ pub struct Stats {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
-    server: Server,
+    server: ServerArgs,
 }
 
-pub fn run(args: &Stats) -> Result<(), Failure> {
+pub fn run(args: &StatsArgs) -> Result<(), Failure> {
     let client = args.server.connect()?;
     if args.watch.is_some() {
-        end_with_reader(|| ())?;
+        exit_on_hangup(|| ())?;
     }
     let mut before: Option<(Instant, admin::Stats)> = None;
     let info = client.info();
@@ -63,9 +63,9 @@ pub fn run(args: &Stats) -> Result<(), Failure> {
     }
 }
 
-fn latencies(stats: &admin::Stats) -> Result<Vec<Latency>, Failure> {
+fn latencies(stats: &admin::Stats) -> Result<Vec<LatencySummary>, Failure> {
     let read = stats.histograms.iter().map(|export| {
-        Latency::read(&export.name, &export.unit, &export.data)
+        LatencySummary::read(&export.name, &export.unit, &export.data)
             .map_err(|error| Failure(format!("histogram {}: {error}", export.name)))
     });
     read.collect()
@@ -105,10 +105,14 @@ struct Report<'a> {
     shards: u16,
     counters: BTreeMap<&'a str, u64>,
     derived: BTreeMap<&'static str, f64>,
-    latencies: &'a [Latency],
+    latencies: &'a [LatencySummary],
 }
 
-fn report<'a>(stats: &'a admin::Stats, latencies: &'a [Latency], server: &'a str) -> Report<'a> {
+fn report<'a>(
+    stats: &'a admin::Stats,
+    latencies: &'a [LatencySummary],
+    server: &'a str,
+) -> Report<'a> {
     Report {
         server,
         uptime_ms: stats.uptime_ms,
@@ -123,7 +127,7 @@ fn report<'a>(stats: &'a admin::Stats, latencies: &'a [Latency], server: &'a str
 
 fn text(
     stats: &admin::Stats,
-    latencies: &[Latency],
+    latencies: &[LatencySummary],
     since: Option<(Duration, &admin::Stats)>,
 ) -> String {
     let uptime = Duration::from_secs(stats.uptime_ms / 1000);

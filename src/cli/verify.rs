@@ -7,8 +7,8 @@ use clap::Args;
 use serde_json::json;
 
 use super::args::directory;
-use super::output::Output;
-use super::output::progress::Progress;
+use super::output::StdoutWriter;
+use super::output::progress::ScanProgress;
 use super::output::render::bytes;
 use super::{Failure, interrupt};
 use crate::server::producer_ids;
@@ -31,7 +31,7 @@ the logs. It is read-only, so the server may be running.
 
 Exit codes: 0 if everything is valid, 1 for findings, 2 for bad usage. Each
 finding gives its location, its effect and a remedy.")]
-pub struct Verify {
+pub struct VerifyArgs {
     /// A data directory, or the directory of one partition.
     #[arg(value_name = "DIR", value_parser = directory)]
     dir: PathBuf,
@@ -40,27 +40,27 @@ pub struct Verify {
     json: bool,
 }
 
-pub fn run(args: &Verify) -> Result<(), Failure> {
-    let bar = Progress::new(verify::log_bytes(&args.dir)?);
-    let out = Output::stdout()?;
+pub fn run(args: &VerifyArgs) -> Result<(), Failure> {
+    let bar = ScanProgress::new(verify::log_bytes(&args.dir)?);
+    let out = StdoutWriter::stdout()?;
     let dir = args.dir.display().to_string();
-    interrupt::end_with({
+    interrupt::abort_with({
         let (bar, dir) = (bar.clone(), dir.clone());
         move || {
             format!(
                 "{}; the rest was not checked. To check only one partition: ringlog verify \
                  {dir}/TOPIC-0",
-                bar.how_far()
+                bar.describe()
             )
         }
     });
-    let mut teller = Teller { out, bar, json: args.json, dir, findings: 0 };
-    own_files(&args.dir, &mut teller);
-    let totals = verify::run(&args.dir, &mut teller)?;
-    teller.bar.end();
-    teller.totals(&totals);
-    let findings = teller.findings;
-    teller.out.finish()?;
+    let mut reporter = Reporter { out, bar, json: args.json, dir, findings: 0 };
+    own_files(&args.dir, &mut reporter);
+    let totals = verify::run(&args.dir, &mut reporter)?;
+    reporter.bar.end();
+    reporter.totals(&totals);
+    let findings = reporter.findings;
+    reporter.out.finish()?;
     match findings {
         0 => Ok(()),
         1 => Err(Failure("one finding: see above".to_owned())),
@@ -82,15 +82,15 @@ fn own_files(dir: &Path, watch: &mut dyn Reporter) {
     });
 }
 
-struct Teller {
-    out: Output,
-    bar: Progress,
+struct Reporter {
+    out: StdoutWriter,
+    bar: ScanProgress,
     json: bool,
     dir: String,
     findings: u64,
 }
 
-impl Reporter for Teller {
+impl Reporter for Reporter {
     fn finding(&mut self, finding: Finding) {
         self.findings += 1;
         let next_step = finding.kind.next_step(&partition_of(&finding, &self.dir));
@@ -113,7 +113,7 @@ impl Reporter for Teller {
         text += &paragraph("where", &place(&finding));
         text += &paragraph("effect", finding.kind.effect());
         text += &paragraph("next", &next_step);
-        self.bar.beside(|| {
+        self.bar.suspend(|| {
             self.out.bytes(text.as_bytes());
             self.out.flush();
         });
@@ -132,7 +132,7 @@ impl Reporter for Teller {
     }
 }
 
-impl Teller {
+impl Reporter {
     fn line(&mut self, value: &serde_json::Value) {
         self.out.json(value);
         self.out.bytes(b"\n");

@@ -4,7 +4,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use crate::cli::output::remark;
+use crate::cli::output::eprint_line;
 use crate::protocol::offsets::special;
 
 /// The error for unparseable input.
@@ -19,16 +19,16 @@ const LAST_MS: i64 = 253_402_300_799_999;
 
 /// A parsed time, with a note if the input was ambiguous.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Moment {
+pub struct TimeArg {
     ms: i64,
     note: Option<String>,
 }
 
-impl Moment {
+impl TimeArg {
     /// Returns milliseconds since 1970, and prints the note if there is one.
-    pub fn told(&self) -> i64 {
+    pub fn resolve_ms(&self) -> i64 {
         if let Some(note) = &self.note {
-            remark(note);
+            eprint_line(note);
         }
         self.ms
     }
@@ -36,22 +36,22 @@ impl Moment {
 
 /// The values of `offsets --time`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum When {
+pub enum OffsetQuery {
     Earliest,
     Latest,
     /// The record with the greatest timestamp.
     Max,
-    Time(Moment),
+    Time(TimeArg),
 }
 
-impl When {
-    pub fn parse(text: &str) -> Result<When, String> {
+impl OffsetQuery {
+    pub fn parse(text: &str) -> Result<OffsetQuery, String> {
         match text {
-            "earliest" => Ok(When::Earliest),
-            "latest" => Ok(When::Latest),
-            "max" => Ok(When::Max),
+            "earliest" => Ok(OffsetQuery::Earliest),
+            "latest" => Ok(OffsetQuery::Latest),
+            "max" => Ok(OffsetQuery::Max),
             text => parse(text)
-                .map(When::Time)
+                .map(OffsetQuery::Time)
                 .map_err(|error| format!("{error}; or one of earliest, latest, max")),
         }
     }
@@ -59,10 +59,10 @@ impl When {
     /// The timestamp for a ListOffsets request.
     pub fn to_wire(&self) -> i64 {
         match self {
-            When::Earliest => special::EARLIEST,
-            When::Latest => special::LATEST,
-            When::Max => special::MAX_TIMESTAMP,
-            When::Time(moment) => moment.told(),
+            OffsetQuery::Earliest => special::EARLIEST,
+            OffsetQuery::Latest => special::LATEST,
+            OffsetQuery::Max => special::MAX_TIMESTAMP,
+            OffsetQuery::Time(moment) => moment.resolve_ms(),
         }
     }
 }
@@ -74,12 +74,12 @@ pub fn now_ms() -> i64 {
 }
 
 /// Parses a time relative to the local clock and time zone.
-pub fn parse(text: &str) -> Result<Moment, String> {
+pub fn parse(text: &str) -> Result<TimeArg, String> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     read(text.trim(), now, is_utc_here())
 }
 
-fn read(text: &str, now: Duration, is_utc_here: bool) -> Result<Moment, String> {
+fn read(text: &str, now: Duration, is_utc_here: bool) -> Result<TimeArg, String> {
     if !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit()) {
         return number(text);
     }
@@ -91,14 +91,14 @@ fn read(text: &str, now: Duration, is_utc_here: bool) -> Result<Moment, String> 
     }
     if let Some(back) = before_now(text) {
         let since = now.checked_sub(back?).ok_or_else(|| "times begin in 1970".to_owned())?;
-        return Ok(Moment { ms: rounded(since)?, note: None });
+        return Ok(TimeArg { ms: rounded(since)?, note: None });
     }
     calendar(text, is_utc_here)
 }
 
 /// Parses seconds or milliseconds since 1970, told apart by magnitude: current times have ten and
 /// thirteen digits.
-fn number(text: &str) -> Result<Moment, String> {
+fn number(text: &str) -> Result<TimeArg, String> {
     let number: i64 = text.parse().map_err(|_| format!("{text} milliseconds are too many"))?;
     let (ms, note) = match number {
         SECONDS_MIN..MILLISECONDS_MIN => {
@@ -111,15 +111,15 @@ fn number(text: &str) -> Result<Moment, String> {
         }
         _ => (number, None),
     };
-    Ok(Moment { ms, note })
+    Ok(TimeArg { ms, note })
 }
 
 /// Parses fractional seconds, as printed by `date +%s.%N`.
-fn fraction(whole: &str, part: &str) -> Result<Moment, String> {
+fn fraction(whole: &str, part: &str) -> Result<TimeArg, String> {
     let seconds = whole.parse().map_err(|_| format!("{whole} seconds are too many"))?;
     let nanos: String = part.chars().chain("000000000".chars()).take(9).collect();
     let since = Duration::new(seconds, nanos.parse().map_err(|_| FORMS.to_owned())?);
-    Ok(Moment { ms: rounded(since)?, note: None })
+    Ok(TimeArg { ms: rounded(since)?, note: None })
 }
 
 /// Parses `now`, `-1h`, `now-1h` or `1h ago` as a duration before now. `None` for any other form.
@@ -133,7 +133,7 @@ fn before_now(text: &str) -> Option<Result<Duration, String>> {
 }
 
 /// Parses a date, with an optional time and time zone.
-fn calendar(text: &str, is_utc_here: bool) -> Result<Moment, String> {
+fn calendar(text: &str, is_utc_here: bool) -> Result<TimeArg, String> {
     let wrong = || FORMS.to_owned();
     let (date, rest) = text.split_at_checked("2026-01-31".len()).ok_or_else(wrong)?;
     let (clock, zone) = split_zone(rest).ok_or_else(wrong)?;
@@ -155,7 +155,7 @@ fn calendar(text: &str, is_utc_here: bool) -> Result<Moment, String> {
             show(ms)
         )
     });
-    Ok(Moment { ms, note })
+    Ok(TimeArg { ms, note })
 }
 
 /// Splits off the time zone, in minutes east of UTC. The inner `None` means no zone, the outer one
@@ -306,10 +306,15 @@ mod tests {
 
     #[test]
     fn names_of_ends() {
-        assert_eq!(When::parse("earliest"), Ok(When::Earliest));
-        assert_eq!(When::parse("latest").map(|when| when.to_wire()), Ok(special::LATEST));
-        assert_eq!(When::parse("max").map(|when| when.to_wire()), Ok(special::MAX_TIMESTAMP));
-        assert_eq!(When::parse("17").map(|when| when.to_wire()), Ok(17));
-        assert!(When::parse("late").is_err_and(|error| error.contains("earliest, latest, max")));
+        assert_eq!(OffsetQuery::parse("earliest"), Ok(OffsetQuery::Earliest));
+        assert_eq!(OffsetQuery::parse("latest").map(|when| when.to_wire()), Ok(special::LATEST));
+        assert_eq!(
+            OffsetQuery::parse("max").map(|when| when.to_wire()),
+            Ok(special::MAX_TIMESTAMP)
+        );
+        assert_eq!(OffsetQuery::parse("17").map(|when| when.to_wire()), Ok(17));
+        assert!(
+            OffsetQuery::parse("late").is_err_and(|error| error.contains("earliest, latest, max"))
+        );
     }
 }

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use ringlog_kafka::messages::OffsetFetchRequest;
 use ringlog_kafka::{ApiKey, Ask, Head};
 
-use super::{RESTARTS_WITHIN, Server};
+use super::{RESTART_TIMEOUT, ServerArgs};
 use crate::cli::{Failure, interrupt};
 use crate::client::{Client, Connection, Error};
 use crate::protocol::api::Request;
@@ -17,22 +17,22 @@ use crate::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta
 
 /// JoinGroup completes only when the slowest member has joined. Kafka's consumers may take five
 /// minutes.
-const JOINS_WITHIN: Duration = Duration::from_secs(330);
+const JOIN_TIMEOUT: Duration = Duration::from_secs(330);
 const RECONNECT_EVERY: Duration = Duration::from_millis(200);
 
 /// Committed offsets with their leader epochs, by topic and partition.
 pub type Committed = BTreeMap<(String, u32), (i64, i32)>;
 
 /// A connection to the group coordinator that survives server restarts.
-pub struct Link {
+pub struct CoordinatorClient {
     client: Client,
     connection: Connection,
     /// Time of the first failure since the last successful request.
     lost_at: Option<Instant>,
 }
 
-impl Link {
-    pub fn connect(server: &Server) -> Result<Link, Failure> {
+impl CoordinatorClient {
+    pub fn connect(server: &ServerArgs) -> Result<CoordinatorClient, Failure> {
         let mut client = server.connect_raw()?;
         if client.info().features & features::GROUPS == 0 {
             let address = &server.address;
@@ -40,14 +40,18 @@ impl Link {
                 "the server at {address} is too old for groups: upgrade it"
             )));
         }
-        Ok(Link { connection: client.open(client.info().shard)?, client, lost_at: None })
+        Ok(CoordinatorClient {
+            connection: client.open(client.info().shard)?,
+            client,
+            lost_at: None,
+        })
     }
 
     fn call<'a>(&mut self, request: &impl Request<'a>, within: Duration) -> Result<(), Error> {
         loop {
             let Err(error) = self.try_call(request, within) else { return Ok(()) };
-            let is_late = self.lost_at.get_or_insert_with(Instant::now).elapsed() > RESTARTS_WITHIN;
-            if !error.may_pass() || is_late || interrupt::is_asked() {
+            let is_late = self.lost_at.get_or_insert_with(Instant::now).elapsed() > RESTART_TIMEOUT;
+            if !error.may_pass() || is_late || interrupt::is_requested() {
                 return Err(error);
             }
             std::thread::sleep(RECONNECT_EVERY);
@@ -70,7 +74,7 @@ impl Link {
             api => *api.versions().end(),
         };
         let waits = matches!(R::API, ApiKey::JoinGroup | ApiKey::SyncGroup);
-        let within = if waits { JOINS_WITHIN } else { self.connection.request_timeout() };
+        let within = if waits { JOIN_TIMEOUT } else { self.connection.request_timeout() };
         let head = Head { api: R::API, version, correlation: 0 };
         self.call(&GroupsFrame(&head.request("ringlog", &request.into()).bytes), within)?;
         let response = head.read_response(self.connection.body())?;

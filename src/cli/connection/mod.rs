@@ -11,24 +11,24 @@ use clap::Args;
 use ringlog_client::{ClientBuilder, blocking};
 
 use super::Failure;
-use super::output::remark;
+use super::output::eprint_line;
 use crate::client::{Backoff, Client, Error, Options};
 
 /// The client name in the server's log.
 const CLIENT_NAME: &str = concat!("ringlog ", env!("CARGO_PKG_VERSION"));
 
 /// Time allowed for a local server to start listening.
-const STARTS_WITHIN: Duration = Duration::from_secs(2);
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time allowed for a server to restart.
-pub const RESTARTS_WITHIN: Duration = Duration::from_secs(8);
+pub const RESTART_TIMEOUT: Duration = Duration::from_secs(8);
 
-const NAME_ANOTHER: &str = "Name another server with --server or RINGLOG_SERVER.";
+const SERVER_FLAG_HINT: &str = "Name another server with --server or RINGLOG_SERVER.";
 const CLOSED: &str = "It accepted the connection and closed it without an answer. A ringlog server \
                       does so when it has too many connections, and on the ports of --kafka. \
                       Other programs do so, too, for example a Kafka broker.";
 
 #[derive(Args, Clone, Debug)]
-pub struct Server {
+pub struct ServerArgs {
     /// Address of the server (of any shard).
     #[arg(
         long = "server",
@@ -54,16 +54,16 @@ pub fn failed(error: ringlog_client::Error) -> Failure {
     error.cause().map_or_else(|| Failure(error.to_string()), |cause| Failure(cause.to_string()))
 }
 
-impl Server {
+impl ServerArgs {
     /// Connects with a single attempt, so that a wrong address is reported at once.
     pub fn connect(&self) -> Result<blocking::Client, Failure> {
         let dial = || self.builder().connect(&self.address);
-        self.once_it_listens(dial, |error| error.cause().is_some_and(is_refused))
+        self.wait_for_listener(dial, |error| error.cause().is_some_and(is_refused))
             .map_err(|error| error.cause().map_or_else(|| failed(error.clone()), explain))
     }
 
     pub fn builder(&self) -> ClientBuilder<blocking::Client> {
-        blocking::Client::builder().name(CLIENT_NAME).tell(remark)
+        blocking::Client::builder().name(CLIENT_NAME).tell(eprint_line)
     }
 
     /// Like [`Self::connect`], for requests that only [`crate::client`] offers.
@@ -79,14 +79,14 @@ impl Server {
     fn dial(&self, backoff: Backoff) -> Result<Client, Error> {
         let dial = || {
             let options = Options { client_name: CLIENT_NAME.to_owned(), ..Options::default() };
-            Client::connect_telling(&self.address, options, backoff.clone(), &mut remark)
+            Client::connect_telling(&self.address, options, backoff.clone(), &mut eprint_line)
         };
-        self.once_it_listens(dial, is_refused)
+        self.wait_for_listener(dial, is_refused)
     }
 
-    /// Retries for up to [`STARTS_WITHIN`] if a local server refuses the connection: a script may
+    /// Retries for up to [`STARTUP_TIMEOUT`] if a local server refuses the connection: a script may
     /// have started it one line earlier with `ringlog serve &`.
-    fn once_it_listens<C, E>(
+    fn wait_for_listener<C, E>(
         &self,
         dial: impl Fn() -> Result<C, E>,
         is_refused: impl Fn(&E) -> bool,
@@ -94,15 +94,15 @@ impl Server {
         let began = Instant::now();
         loop {
             let dialled = dial();
-            let may_start = dialled.as_ref().err().is_some_and(&is_refused) && self.is_here();
-            if !may_start || began.elapsed() >= STARTS_WITHIN {
+            let may_start = dialled.as_ref().err().is_some_and(&is_refused) && self.is_local();
+            if !may_start || began.elapsed() >= STARTUP_TIMEOUT {
                 return dialled;
             }
-            std::thread::sleep(STARTS_WITHIN / 40);
+            std::thread::sleep(STARTUP_TIMEOUT / 40);
         }
     }
 
-    fn is_here(&self) -> bool {
+    fn is_local(&self) -> bool {
         let host = self.address.rsplit_once(':').map_or("", |(host, _)| host);
         let ip = host.trim_matches(['[', ']']).parse::<IpAddr>();
         ip.map_or(host == "localhost", |ip| ip.is_loopback())
@@ -125,12 +125,12 @@ fn explain(error: &Error) -> Failure {
         _ => "",
     };
     if !odd.is_empty() {
-        return Failure(format!("{error}\n{odd} {NAME_ANOTHER}"));
+        return Failure(format!("{error}\n{odd} {SERVER_FLAG_HINT}"));
     }
     if error.is_disconnect() {
         return Failure(format!(
             "{error}\nIs a server listening there? Start one with `ringlog serve --data-dir \
-             DIR`. {NAME_ANOTHER}"
+             DIR`. {SERVER_FLAG_HINT}"
         ));
     }
     Failure(error.to_string())
@@ -142,9 +142,9 @@ mod tests {
 
     #[test]
     fn only_servers_of_this_machine_are_waited_for() {
-        let is_here = |address: &str| Server { address: address.into() }.is_here();
-        assert!(["127.0.0.1:7440", "[::1]:7440", "localhost:1"].into_iter().all(is_here));
-        assert!(!["10.0.0.1:7440", "log.example:7440", "[::]:1"].into_iter().any(is_here));
+        let is_local = |address: &str| ServerArgs { address: address.into() }.is_local();
+        assert!(["127.0.0.1:7440", "[::1]:7440", "localhost:1"].into_iter().all(is_local));
+        assert!(!["10.0.0.1:7440", "log.example:7440", "[::]:1"].into_iter().any(is_local));
     }
 
     #[test]

@@ -6,27 +6,31 @@
 use std::collections::BTreeMap;
 
 use crate::cli::Failure;
-use crate::cli::output::{remark, render};
+use crate::cli::output::{eprint_line, render};
 use crate::client::{Client, Error};
 use crate::errors::ErrorCode;
 
 /// The partitions that a command works on.
-pub struct Chosen {
+pub struct SelectedPartitions {
     /// The online partitions, in order.
     pub served: Vec<u32>,
     /// The topic's partition count.
     pub count: u32,
-    pub missing: Missing,
+    pub offline: OfflinePartitions,
 }
 
 /// The offline partitions, with the reason for each.
-pub struct Missing {
+pub struct OfflinePartitions {
     topic: String,
     reasons: BTreeMap<u32, String>,
 }
 
 /// Selects the named partition, or all. Fails if a named partition is offline.
-pub fn chosen(client: &mut Client, topic: &str, partition: Option<u32>) -> Result<Chosen, Failure> {
+pub fn selected(
+    client: &mut Client,
+    topic: &str,
+    partition: Option<u32>,
+) -> Result<SelectedPartitions, Failure> {
     let metadata = client.refresh(Some(&[topic]))?;
     let Some(known) = metadata.topic(topic) else {
         return Err(Failure(format!(
@@ -47,20 +51,20 @@ pub fn chosen(client: &mut Client, topic: &str, partition: Option<u32>) -> Resul
         )));
     }
     let served = served.into_iter().map(|one| one.index).collect();
-    let mut missing = Missing { topic: topic.to_owned(), reasons: BTreeMap::new() };
+    let mut offline = OfflinePartitions { topic: topic.to_owned(), reasons: BTreeMap::new() };
     if !away.is_empty() {
         let states = states(client, topic);
         let reasons = away.into_iter().map(|one| {
             let told = states.get(&one.index).cloned();
             (one.index, told.unwrap_or_else(|| name_of(one.error)))
         });
-        missing.reasons = reasons.collect();
-        missing.tell(&missing.reasons);
+        offline.reasons = reasons.collect();
+        offline.tell(&offline.reasons);
     }
-    if partition.is_some() && !missing.is_empty() {
+    if partition.is_some() && !offline.is_empty() {
         return Err(Failure::told());
     }
-    Ok(Chosen { served, count: u32::try_from(count).unwrap_or(u32::MAX), missing })
+    Ok(SelectedPartitions { served, count: u32::try_from(count).unwrap_or(u32::MAX), offline })
 }
 
 /// The state of each partition as the server describes it. Empty if the request fails.
@@ -70,7 +74,7 @@ pub fn states(client: &mut Client, topic: &str) -> BTreeMap<u32, String> {
 }
 
 /// True for a storage error, which affects only one partition.
-pub fn is_away(error: &Error) -> bool {
+pub fn is_storage_error(error: &Error) -> bool {
     error.server_code() == Some(ErrorCode::KafkaStorageError)
 }
 
@@ -79,11 +83,11 @@ fn name_of(error: i16) -> String {
     code.map_or(format!("error {error}"), |code| code.name().to_owned())
 }
 
-impl Chosen {
+impl SelectedPartitions {
     /// Keeps only these partitions.
     pub fn narrow(&mut self, to: &[u32]) {
         self.served.retain(|partition| to.contains(partition));
-        self.missing.reasons.retain(|partition, _| to.contains(partition));
+        self.offline.reasons.retain(|partition, _| to.contains(partition));
     }
 
     /// Calls `ask` for each partition and `show` with each result. A partition that returns a
@@ -97,15 +101,15 @@ impl Chosen {
         for partition in self.served {
             match ask(client, partition) {
                 Ok(answer) => show(partition, answer)?,
-                Err(error) if is_away(&error) => self.missing.add(partition, &error),
+                Err(error) if is_storage_error(&error) => self.offline.add(partition, &error),
                 Err(error) => return Err(error.into()),
             }
         }
-        self.missing.end()
+        self.offline.end()
     }
 }
 
-impl Missing {
+impl OfflinePartitions {
     pub fn is_empty(&self) -> bool {
         self.reasons.is_empty()
     }
@@ -140,7 +144,7 @@ impl Missing {
             let (noun, verb) =
                 if partitions.len() == 1 { ("partition", "is") } else { ("partitions", "are") };
             let named = render::ranges(&partitions);
-            remark(&format!("{}: {noun} {named} {verb} left out: {why}", self.topic));
+            eprint_line(&format!("{}: {noun} {named} {verb} left out: {why}", self.topic));
         }
     }
 

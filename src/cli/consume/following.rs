@@ -14,8 +14,8 @@ use ringlog_client::{Error, ErrorKind, Position, Start};
 
 use super::Ended;
 use super::reading::Run;
-use crate::cli::connection::{RESTARTS_WITHIN, Server, failed};
-use crate::cli::output::remark;
+use crate::cli::connection::{RESTART_TIMEOUT, ServerArgs, failed};
+use crate::cli::output::eprint_line;
 use crate::client::{self, METADATA_MAX_AGE};
 use crate::errors::ErrorCode;
 
@@ -45,12 +45,12 @@ pub struct Follower<'a> {
 impl<'a> Follower<'a> {
     /// Connects to the server. Each partition will be read from where `run` has stopped.
     pub fn connect(
-        server: &Server,
+        server: &ServerArgs,
         run: &'a mut Run,
         topic_id: [u8; 16],
     ) -> Result<Follower<'a>, Ended> {
-        let builder = server.builder().reconnect(RESTARTS_WITHIN);
-        let client = builder.wait_for_server(RESTARTS_WITHIN).connect(&server.address)?;
+        let builder = server.builder().reconnect(RESTART_TIMEOUT);
+        let client = builder.wait_for_server(RESTART_TIMEOUT).connect(&server.address)?;
         let now = Instant::now();
         Ok(Follower { run, client, topic_id, back: BTreeMap::new(), asked: now, counted: now })
     }
@@ -85,7 +85,7 @@ impl<'a> Follower<'a> {
         loop {
             let opened = self.try_open();
             let may_pass = opened.as_ref().is_err_and(|ended| ended.may_pass);
-            if !may_pass || began.elapsed() >= RESTARTS_WITHIN || self.run.ends() {
+            if !may_pass || began.elapsed() >= RESTART_TIMEOUT || self.run.ends() {
                 return opened;
             }
             thread::sleep(WAIT);
@@ -98,7 +98,7 @@ impl<'a> Follower<'a> {
             return Err(client::Error::TopicReplaced { topic: topic.clone() }.into());
         }
         let mut places = self.run.progress.places();
-        places.retain(|partition, _| self.run.missing.why(*partition).is_none());
+        places.retain(|partition, _| self.run.offline.why(*partition).is_none());
         if places.is_empty() {
             return Ok(None);
         }
@@ -133,10 +133,13 @@ impl<'a> Follower<'a> {
 
     /// Leaves out the partition whose storage has failed. Any other error ends the run.
     fn leave_out(&mut self, error: Error) -> Result<(), Ended> {
-        let is_away = is_away(&error);
-        match error.partition().filter(|partition| is_away && !self.fails_again(*partition)) {
+        let is_storage_error = is_storage_error(&error);
+        match error
+            .partition()
+            .filter(|partition| is_storage_error && !self.fails_again(*partition))
+        {
             Some(partition) => {
-                self.run.missing.add(partition, &failed(error).0);
+                self.run.offline.add(partition, &failed(error).0);
                 self.asked = Instant::now(); // it failed only now, so give it time
                 Ok(())
             }
@@ -153,20 +156,20 @@ impl<'a> Follower<'a> {
 
     /// Asks for the missing partitions, if it is time to. Returns true if some are back.
     fn find_back(&mut self) -> Result<bool, Ended> {
-        if self.run.missing.is_empty() || self.asked.elapsed() < BACK_EVERY {
+        if self.run.offline.is_empty() || self.asked.elapsed() < BACK_EVERY {
             return Ok(false);
         }
         let mut any = false;
-        let missing: Vec<u32> = self.run.missing.partitions().collect();
-        for partition in missing {
+        let offline: Vec<u32> = self.run.offline.partitions().collect();
+        for partition in offline {
             match self.place(partition) {
                 Ok(place) => {
                     self.take_back(partition, place);
                     any = true;
                 }
-                Err(error) if is_away(&error) => {}
+                Err(error) if is_storage_error(&error) => {}
                 // The server may be restarting.
-                Err(error) if error.may_pass() && self.asked.elapsed() < RESTARTS_WITHIN => {
+                Err(error) if error.may_pass() && self.asked.elapsed() < RESTART_TIMEOUT => {
                     return Ok(any);
                 }
                 Err(error) => return Err(error.into()),
@@ -186,9 +189,11 @@ impl<'a> Follower<'a> {
             match self.client.offset_at(&self.run.topic, partition, &Start::Earliest) {
                 Ok(start) => {
                     self.run.progress.begins(partition, (start, -1));
-                    remark(&format!("{}: partition {partition} was added", self.run.topic));
+                    eprint_line(&format!("{}: partition {partition} was added", self.run.topic));
                 }
-                Err(error) if is_away(&error) => self.run.missing.add(partition, &failed(error).0),
+                Err(error) if is_storage_error(&error) => {
+                    self.run.offline.add(partition, &failed(error).0)
+                }
                 // If the topic or the server is gone, the consumer reports that.
                 Err(error) if error.kind() == ErrorKind::NoSuchTopic || error.may_pass() => break,
                 Err(error) => return Err(error.into()),
@@ -212,14 +217,14 @@ impl<'a> Follower<'a> {
 
     fn take_back(&mut self, partition: u32, place: (i64, i32)) {
         self.run.progress.begins(partition, place);
-        self.run.missing.remove(partition);
+        self.run.offline.remove(partition);
         self.back.insert(partition, (Instant::now(), place.0));
         let topic = &self.run.topic;
-        remark(&format!("{topic}: partition {partition} is back, read from {} on", place.0));
+        eprint_line(&format!("{topic}: partition {partition} is back, read from {} on", place.0));
     }
 }
 
-fn is_away(error: &Error) -> bool {
+fn is_storage_error(error: &Error) -> bool {
     error.server_code() == Some(ErrorCode::KafkaStorageError)
 }
 

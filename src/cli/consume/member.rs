@@ -15,9 +15,9 @@ use ringlog_kafka::messages::*;
 
 use super::Progress;
 use crate::cli::Failure;
-use crate::cli::connection::Server;
-use crate::cli::connection::coordinator::Link;
-use crate::cli::output::remark;
+use crate::cli::connection::ServerArgs;
+use crate::cli::connection::coordinator::CoordinatorClient;
+use crate::cli::output::eprint_line;
 
 const HEARTBEAT_EVERY: Duration = Duration::from_secs(1);
 /// Session timeout: the partitions of a killed command are reassigned after this time.
@@ -28,20 +28,20 @@ const REBALANCE_MS: i32 = 60_000;
 const ASSIGNOR: &str = "range";
 
 #[derive(Clone)]
-pub struct Member {
-    orders: SyncSender<Order>,
+pub struct GroupMember {
+    requests: SyncSender<Request>,
     must_rejoin: Arc<AtomicBool>,
 }
 
 /// A request to the background thread, with its reply channel.
-enum Order {
+enum Request {
     Join(SyncSender<Result<Vec<u32>, Failure>>),
     Leave(SyncSender<Result<(), Failure>>),
 }
 
 /// The state of the background thread.
-struct Session {
-    link: Link,
+struct Membership {
+    coordinator: CoordinatorClient,
     group: String,
     topic: String,
     progress: Progress,
@@ -54,27 +54,36 @@ struct Session {
     committed: BTreeMap<u32, (i64, i32)>,
 }
 
-impl Member {
+impl GroupMember {
     pub fn start(
-        server: &Server,
+        server: &ServerArgs,
         group: &str,
         topic: &str,
         progress: Progress,
-    ) -> Result<Member, Failure> {
-        let (orders, ordered) = sync_channel(0);
-        let member = Member { orders, must_rejoin: Arc::default() };
+    ) -> Result<GroupMember, Failure> {
+        let (requests, received) = sync_channel(0);
+        let member = GroupMember { requests, must_rejoin: Arc::default() };
         let (server, must_rejoin) = (server.clone(), Arc::clone(&member.must_rejoin));
         let (group, topic) = (group.to_owned(), topic.to_owned());
         let (failed, has_failed) = sync_channel(1);
         std::thread::Builder::new().name("group".into()).spawn(move || {
-            let link = match Link::connect(&server) {
-                Ok(link) => link,
+            let coordinator = match CoordinatorClient::connect(&server) {
+                Ok(coordinator) => coordinator,
                 Err(failure) => return drop(failed.send(failure)),
             };
             drop(failed);
             let (id, committed) = Default::default();
-            Session { link, group, topic, progress, id, generation: -1, partitions: 0, committed }
-                .serve(&ordered, &must_rejoin);
+            Membership {
+                coordinator,
+                group,
+                topic,
+                progress,
+                id,
+                generation: -1,
+                partitions: 0,
+                committed,
+            }
+            .serve(&received, &must_rejoin);
         })?;
         has_failed.recv().map_or(Ok(member), Err)
     }
@@ -86,34 +95,37 @@ impl Member {
     /// Joins the next generation and returns the assigned partitions. Resets the progress to their
     /// committed offsets.
     pub fn join(&self) -> Result<Vec<u32>, Failure> {
-        self.order(Order::Join)
+        self.request(Request::Join)
     }
 
     /// Commits and leaves the group, which triggers a rebalance.
     pub fn leave(&self) -> Result<(), Failure> {
-        self.order(Order::Leave)
+        self.request(Request::Leave)
     }
 
-    fn order<T>(&self, order: fn(SyncSender<Result<T, Failure>>) -> Order) -> Result<T, Failure> {
+    fn request<T>(
+        &self,
+        request: fn(SyncSender<Result<T, Failure>>) -> Request,
+    ) -> Result<T, Failure> {
         let (done, result) = sync_channel(1);
-        self.orders.send(order(done))?;
+        self.requests.send(request(done))?;
         result.recv()?
     }
 }
 
-impl Session {
-    fn serve(&mut self, orders: &Receiver<Order>, must_rejoin: &AtomicBool) {
+impl Membership {
+    fn serve(&mut self, requests: &Receiver<Request>, must_rejoin: &AtomicBool) {
         loop {
-            match orders.recv_timeout(HEARTBEAT_EVERY) {
-                Ok(Order::Join(done)) => {
+            match requests.recv_timeout(HEARTBEAT_EVERY) {
+                Ok(Request::Join(done)) => {
                     must_rejoin.store(false, Ordering::Relaxed);
                     drop(done.send(self.join()));
                 }
-                Ok(Order::Leave(done)) => drop(done.send(self.leave())),
+                Ok(Request::Leave(done)) => drop(done.send(self.leave())),
                 Err(RecvTimeoutError::Timeout) if self.id.is_empty() => {}
                 // A persistent error is reported by the next join.
                 Err(RecvTimeoutError::Timeout) => {
-                    must_rejoin.fetch_or(!self.beat().unwrap_or(false), Ordering::Relaxed);
+                    must_rejoin.fetch_or(!self.heartbeat().unwrap_or(false), Ordering::Relaxed);
                 }
                 Err(RecvTimeoutError::Disconnected) => return,
             }
@@ -140,27 +152,29 @@ impl Session {
         self.commit()?;
         let (group_id, member_id) = (self.group.clone(), std::mem::take(&mut self.id));
         let members = vec![MemberIdentity { member_id, ..Default::default() }];
-        self.link.ask(LeaveGroupRequest { group_id, members, ..Default::default() }).map(drop)
+        self.coordinator
+            .ask(LeaveGroupRequest { group_id, members, ..Default::default() })
+            .map(drop)
     }
 
     /// Commits and sends a heartbeat. Returns false if the member must rejoin.
-    fn beat(&mut self) -> Result<bool, Failure> {
+    fn heartbeat(&mut self) -> Result<bool, Failure> {
         self.commit()?;
-        let heard = self.link.ask(HeartbeatRequest {
+        let heard = self.coordinator.ask(HeartbeatRequest {
             group_id: self.group.clone(),
             generation_id: self.generation,
             member_id: self.id.clone(),
             group_instance_id: None,
         })?;
-        let has_grown = self.link.partitions(&self.topic)?.len() != self.partitions;
+        let has_grown = self.coordinator.partitions(&self.topic)?.len() != self.partitions;
         Ok(heard.error_code == Code::NONE && !has_grown)
     }
 
     fn try_join(&mut self) -> Result<Result<Vec<u32>, Code>, Failure> {
-        self.partitions = self.link.partitions(&self.topic)?.len();
+        self.partitions = self.coordinator.partitions(&self.topic)?.len();
         let metadata =
             Subscription { topics: vec![self.topic.clone()], user_data: None }.to_bytes();
-        let joined = self.link.ask(JoinGroupRequest {
+        let joined = self.coordinator.ask(JoinGroupRequest {
             group_id: self.group.clone(),
             session_timeout_ms: SESSION_MS,
             rebalance_timeout_ms: REBALANCE_MS,
@@ -174,7 +188,7 @@ impl Session {
             return Ok(Err(joined.error_code));
         }
         let assignments = self.assign(joined.members)?;
-        let synced = self.link.ask(SyncGroupRequest {
+        let synced = self.coordinator.ask(SyncGroupRequest {
             group_id: self.group.clone(),
             generation_id: self.generation,
             member_id: self.id.clone(),
@@ -202,7 +216,7 @@ impl Session {
         }
         let mut shares = vec![Assignment::default(); members.len()];
         for (topic, readers) in readers {
-            let count = self.link.partitions(&topic)?.len();
+            let count = self.coordinator.partitions(&topic)?.len();
             let first_of = |nth: usize| (nth * count).div_ceil(readers.len()) as i32;
             for (nth, reader) in readers.iter().enumerate() {
                 let partitions = (first_of(nth)..first_of(nth + 1)).collect();
@@ -219,17 +233,17 @@ impl Session {
     fn begin(&mut self, assigned: &[u32]) -> Result<(), Failure> {
         let (group, topic) = (&self.group, &self.topic);
         if assigned.is_empty() {
-            remark(&format!("group {group:?}: other members read all partitions of {topic}"));
+            eprint_line(&format!("group {group:?}: other members read all partitions of {topic}"));
         }
-        let committed = self.link.committed(group)?;
+        let committed = self.coordinator.committed(group)?;
         self.progress.clear();
         self.committed.clear();
-        let partitions = self.link.partitions(topic)?;
+        let partitions = self.coordinator.partitions(topic)?;
         for partition in partitions.iter().filter(|one| assigned.contains(&one.index)) {
             let (index, start) = (partition.index, partition.start);
             let Some(&(offset, epoch)) = committed.get(&(topic.clone(), index)) else { continue };
             if offset < start {
-                remark(&format!(
+                eprint_line(&format!(
                     "{topic}-{index}: offsets {offset} to {} were deleted before group {group:?} \
                      read them",
                     start - 1
@@ -254,7 +268,7 @@ impl Session {
             committed_metadata: None,
         });
         let (name, partitions) = (self.topic.clone(), partitions.collect());
-        let response = self.link.ask(OffsetCommitRequest {
+        let response = self.coordinator.ask(OffsetCommitRequest {
             group_id: self.group.clone(),
             generation_id_or_member_epoch: self.generation,
             member_id: self.id.clone(),
@@ -264,7 +278,7 @@ impl Session {
         let results = response.topics.iter().flat_map(|topic| &topic.partitions);
         match results.map(|one| one.error_code).find(|code| *code != Code::NONE) {
             None => {}
-            Some(Code::UNKNOWN_MEMBER_ID | Code::ILLEGAL_GENERATION) => remark(&format!(
+            Some(Code::UNKNOWN_MEMBER_ID | Code::ILLEGAL_GENERATION) => eprint_line(&format!(
                 "group {:?} rebalanced without this member: its last records will be read again",
                 self.group
             )),

@@ -13,12 +13,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 use clap::Args;
 
 use self::following::Follower;
-use self::member::Member;
+use self::member::GroupMember;
 use self::reading::{Printer, Reader, Run};
 use super::args;
-use super::args::time::{self, Moment, now_ms};
-use super::connection::{Server, failed, partitions};
-use super::output::{Output, end_with_reader, resume_hint};
+use super::args::time::{self, TimeArg, now_ms};
+use super::connection::{ServerArgs, failed, partitions};
+use super::output::{StdoutWriter, exit_on_hangup, resume_hint};
 use super::{Failure, interrupt};
 use crate::client::{Backoff, Client, Error, Start};
 use crate::protocol::fetch::Isolation;
@@ -51,7 +51,7 @@ a server restart.
 With --json each line is an object with partition, offset, timestamp, key, value
 and headers. Bytes that are not UTF-8 are {\"base64\": \"..\"}; null is distinct
 from the empty string.")]
-pub struct Consume {
+pub struct ConsumeArgs {
     topic: String,
     /// Read only this partition.
     #[arg(long, value_name = "N")]
@@ -68,7 +68,7 @@ pub struct Consume {
     /// -1h, or seconds or milliseconds since 1970.
     #[arg(long, value_name = "T", value_parser = time::parse, allow_hyphen_values = true,
           conflicts_with = "offset")]
-    time: Option<Moment>,
+    time: Option<TimeArg>,
     /// Stop after this many records.
     #[arg(long, value_name = "N")]
     count: Option<u64>,
@@ -92,7 +92,7 @@ pub struct Consume {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
-    server: Server,
+    server: ServerArgs,
 }
 
 /// The place in each partition at which reading begins.
@@ -182,53 +182,54 @@ impl From<ringlog_client::Error> for Ended {
     }
 }
 
-pub fn run(args: &Consume) -> Result<(), Failure> {
+pub fn run(args: &ConsumeArgs) -> Result<(), Failure> {
     let started = now_ms();
     let mut client = args.connect()?;
-    let chosen = partitions::chosen(&mut client, &args.topic, args.partition)?;
+    let selected = partitions::selected(&mut client, &args.topic, args.partition)?;
     let progress = Progress::default();
     let mut run = Run {
         topic: args.topic.clone(),
-        begin: args.begin(chosen.count)?,
+        begin: args.begin(selected.count)?,
         skip_damage: args.skip_damage,
         isolation: args.isolation,
         printer: Printer {
-            out: Output::stdout()?,
+            out: StdoutWriter::stdout()?,
             json: args.json,
             left: args.count.unwrap_or(u64::MAX),
         },
-        missing: chosen.missing,
+        offline: selected.offline,
         progress: progress.clone(),
         member: None,
         // A group finds added partitions by itself, and shares them among its members.
-        next_partition: (args.partition.is_none() && args.group.is_none()).then_some(chosen.count),
+        next_partition: (args.partition.is_none() && args.group.is_none())
+            .then_some(selected.count),
     };
     if let Some(group) = &args.group {
         return args.read_in_group(group, run, started);
     }
-    let is_lone = args.partition.is_some() || chosen.count == 1;
+    let is_lone = args.partition.is_some() || selected.count == 1;
     let (has_count, has_epoch) = (args.count.is_some(), args.epoch.is_some());
     let go_on = move || progress.go_on(is_lone, has_count, has_epoch);
-    interrupt::heed({
+    interrupt::defer_signals({
         let go_on = go_on.clone();
         move || format!("ended.{}", go_on())
     });
     if args.follow {
-        end_with_reader(|| ())?;
+        exit_on_hangup(|| ())?;
     }
-    let read = args.read(&mut run, client, &chosen.served, started);
+    let read = args.read(&mut run, client, &selected.served, started);
     run.printer.out.finish()?;
     match read {
         // If the server is gone, the command can go on later, so the message says how. Other errors
         // have their own advice.
         Err(Ended { why, may_pass: true }) => Err(Failure(format!("{why}.{}", go_on()))),
         Err(Ended { why, .. }) => Err(Failure(why)),
-        Ok(()) if interrupt::is_asked() => Err(Failure(format!("stopped.{}", go_on()))),
-        Ok(()) => run.missing.end(),
+        Ok(()) if interrupt::is_requested() => Err(Failure(format!("stopped.{}", go_on()))),
+        Ok(()) => run.offline.end(),
     }
 }
 
-impl Consume {
+impl ConsumeArgs {
     fn connect(&self) -> Result<Client, Failure> {
         self.server.connect_with(match self.follow {
             true => Backoff::default(),
@@ -258,20 +259,20 @@ impl Consume {
 
     fn read_in_group(&self, group: &str, mut run: Run, started: i64) -> Result<(), Failure> {
         const GO_ON: &str = "The same command goes on where the group is.";
-        interrupt::heed(|| format!("ended. {GO_ON}"));
-        let member = Member::start(&self.server, group, &self.topic, run.progress.clone())?;
+        interrupt::defer_signals(|| format!("ended. {GO_ON}"));
+        let member = GroupMember::start(&self.server, group, &self.topic, run.progress.clone())?;
         run.member = Some(member.clone());
         if self.follow {
             let member = member.clone();
-            end_with_reader(move || drop(member.leave()))?;
+            exit_on_hangup(move || drop(member.leave()))?;
         }
         let read = loop {
             let assigned = member.join()?;
             let mut client = self.connect()?;
-            let mut chosen = partitions::chosen(&mut client, &self.topic, None)?;
-            chosen.narrow(&assigned);
-            run.missing = chosen.missing;
-            let read = self.read(&mut run, client, &chosen.served, started);
+            let mut selected = partitions::selected(&mut client, &self.topic, None)?;
+            selected.narrow(&assigned);
+            run.offline = selected.offline;
+            let read = self.read(&mut run, client, &selected.served, started);
             if read.is_err() || run.is_over() || !member.must_rejoin() {
                 break read;
             }
@@ -283,17 +284,17 @@ impl Consume {
         run.printer.out.finish()?;
         if let Err(Ended { why, .. }) = read {
             // If the topic is gone, this says so. The group's offsets have gone with it.
-            partitions::chosen(&mut self.connect()?, &self.topic, None)?;
+            partitions::selected(&mut self.connect()?, &self.topic, None)?;
             return Err(Failure(format!(
                 "{why}\nGroup {group:?} stays where it is. To move it, note its offsets (`ringlog \
                  groups GROUP`), delete it (--delete), and consume with --offset."
             )));
         }
         left?;
-        if interrupt::is_asked() {
+        if interrupt::is_requested() {
             Err(Failure(format!("stopped. {GO_ON}")))
         } else {
-            run.missing.end()
+            run.offline.end()
         }
     }
 
@@ -307,7 +308,8 @@ impl Consume {
                 self.topic
             )));
         }
-        begin.others = self.time.as_ref().map_or(begin.others, |time| Start::Time(time.told()));
+        begin.others =
+            self.time.as_ref().map_or(begin.others, |time| Start::Time(time.resolve_ms()));
         Ok(begin)
     }
 }

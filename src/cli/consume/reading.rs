@@ -10,11 +10,11 @@ use std::time::Duration;
 use ringlog_client::ConsumerRecord;
 use serde::Serialize;
 
-use super::member::Member;
+use super::member::GroupMember;
 use super::{Begin, Progress};
-use crate::cli::connection::partitions::{Missing, is_away};
+use crate::cli::connection::partitions::{OfflinePartitions, is_storage_error};
 use crate::cli::interrupt;
-use crate::cli::output::{Output, json, remark};
+use crate::cli::output::{StdoutWriter, eprint_line, json};
 use crate::client::{Client, Consumer, ConsumerOptions, Error, OutOfRange, Polled, Start};
 use crate::format::record::Record;
 use crate::protocol::fetch::Isolation;
@@ -30,10 +30,10 @@ pub struct Run {
     pub skip_damage: bool,
     pub isolation: Isolation,
     pub printer: Printer,
-    pub missing: Missing,
+    pub offline: OfflinePartitions,
     pub progress: Progress,
     /// Present with `--group`.
-    pub member: Option<Member>,
+    pub member: Option<GroupMember>,
     /// The number that the next added partition will have; `None` if such partitions are not read.
     pub next_partition: Option<u32>,
 }
@@ -42,12 +42,12 @@ impl Run {
     /// True if enough records are printed, the user interrupts, or nobody reads the output any
     /// more.
     pub fn is_over(&self) -> bool {
-        self.printer.is_done() || interrupt::is_asked()
+        self.printer.is_done() || interrupt::is_requested()
     }
 
     /// True if reading has to stop: for good, or because the group shares its partitions anew.
     pub fn ends(&self) -> bool {
-        self.is_over() || self.member.as_ref().is_some_and(Member::must_rejoin)
+        self.is_over() || self.member.as_ref().is_some_and(GroupMember::must_rejoin)
     }
 
     /// Writes out what was printed. Only then do these places count as reached: the next offset of
@@ -62,7 +62,9 @@ impl Run {
     /// Names damaged records that were skipped.
     pub fn tell_skipped(&self, partition: u32, offsets: &Range<i64>) {
         let (topic, first, last) = (&self.topic, offsets.start, offsets.end - 1);
-        remark(&format!("{topic}-{partition}: offsets {first} to {last} are damaged: skipped"));
+        eprint_line(&format!(
+            "{topic}-{partition}: offsets {first} to {last} are damaged: skipped"
+        ));
     }
 }
 
@@ -85,7 +87,7 @@ impl Reader<'_> {
             // is interrupted, it can then name the offsets for another run.
             for &partition in partitions {
                 match self.open(partition, places.get(&partition).copied()) {
-                    Err(error) if is_away(&error) => {} // reading it fails below, and says so
+                    Err(error) if is_storage_error(&error) => {} // reading it fails below, and says so
                     Err(error) => return Err(error),
                     Ok(consumer) => {
                         places.insert(partition, (consumer.position(), consumer.epoch()));
@@ -99,7 +101,7 @@ impl Reader<'_> {
                 return Ok(());
             }
             match self.up_to_end(partition, places.get(&partition).copied()) {
-                Err(error) if is_away(&error) => self.run.missing.add(partition, &error),
+                Err(error) if is_storage_error(&error) => self.run.offline.add(partition, &error),
                 done => done?,
             }
         }
@@ -195,7 +197,7 @@ impl Reader<'_> {
 }
 
 pub struct Printer {
-    pub out: Output,
+    pub out: StdoutWriter,
     pub json: bool,
     /// Records that may still be printed.
     pub left: u64,

@@ -5,8 +5,8 @@ use std::fs::File;
 use std::io;
 use std::path::Path;
 
-use super::{Dump, Findings, json};
-use crate::cli::output::Output;
+use super::{Diagnostics, DumpArgs, json};
+use crate::cli::output::StdoutWriter;
 use crate::format::dump;
 use crate::format::index::{IndexFault, OffsetEntry, TimeEntry};
 use crate::format::name::{FileKind, SegmentFile};
@@ -19,7 +19,7 @@ const LISTED_MAX: usize = 10_000;
 
 /// The faults of an index, grouped as `kafka-dump-log` lists them.
 #[derive(Default)]
-pub struct IndexRemarks {
+pub struct IndexFaults {
     /// Pairs of indexed offset and log offset.
     mismatches: Vec<(i64, i64)>,
     /// Pairs of indexed timestamp and log timestamp.
@@ -32,10 +32,10 @@ pub struct IndexRemarks {
     unlisted: u64,
     faults: Vec<String>,
     /// There is no .log to compare the index with.
-    alone: bool,
+    has_no_log: bool,
 }
 
-impl IndexRemarks {
+impl IndexFaults {
     fn put(&mut self, list: fn(&mut Self) -> &mut Vec<(i64, i64)>, pair: (i64, i64)) {
         match list(self).len() < LISTED_MAX {
             true => list(self).push(pair),
@@ -43,14 +43,14 @@ impl IndexRemarks {
         }
     }
 
-    pub fn into_findings(mut self, path: &Path, findings: &mut Findings) {
+    pub fn into_findings(mut self, path: &Path, findings: &mut Diagnostics) {
         let path = std::path::absolute(path).unwrap_or_else(|_| path.to_path_buf());
         let path = path.display();
         self.mismatches.reverse(); // Kafka's tool lists the last one first
         let mut say = |title: String, pairs: &[(i64, i64)], pair: &dyn Fn(i64, i64) -> String| {
             if !pairs.is_empty() {
-                findings.kafkas.push(title);
-                findings.kafkas.extend(pairs.iter().map(|(a, b)| pair(*a, *b)));
+                findings.kafka_lines.push(title);
+                findings.kafka_lines.extend(pairs.iter().map(|(a, b)| pair(*a, *b)));
                 findings
                     .faults
                     .push(format!("entries that disagree with the log: {}", pairs.len()));
@@ -70,7 +70,7 @@ impl IndexRemarks {
         if self.unlisted > 0 {
             findings.faults.push(format!("more remarks, which are not listed: {}", self.unlisted));
         }
-        if self.alone {
+        if self.has_no_log {
             findings.notes.push("there is no .log beside it to compare it with".to_owned());
         }
         findings.faults.append(&mut self.faults);
@@ -80,9 +80,9 @@ impl IndexRemarks {
 pub fn print(
     path: &Path,
     file: SegmentFile,
-    args: &Dump,
-    out: &mut Output,
-    remarks: &mut IndexRemarks,
+    args: &DumpArgs,
+    out: &mut StdoutWriter,
+    remarks: &mut IndexFaults,
 ) -> io::Result<()> {
     let source = source::open(path)?;
     let mut dump =
@@ -102,9 +102,9 @@ pub fn print(
 struct IndexDump<'a> {
     path: &'a Path,
     file: SegmentFile,
-    args: &'a Dump,
-    out: &'a mut Output,
-    remarks: &'a mut IndexRemarks,
+    args: &'a DumpArgs,
+    out: &'a mut StdoutWriter,
+    remarks: &'a mut IndexFaults,
     beside: Option<IndexChecker>,
 }
 
@@ -205,7 +205,7 @@ impl IndexDump<'_> {
             let line = format!("{} passed sanity check.", self.path.display());
             self.out.line(line.as_bytes());
         }
-        self.remarks.alone = self.beside.is_none() && !self.args.index_sanity_check;
+        self.remarks.has_no_log = self.beside.is_none() && !self.args.index_sanity_check;
         Ok(())
     }
 }

@@ -6,12 +6,12 @@ use serde_json::json;
 use uuid::Uuid;
 
 use super::small;
-use crate::cli::output::Output;
+use crate::cli::output::StdoutWriter;
 use crate::format::identity::render_uuid;
 use crate::format::journal::{EntryHead, JournalFile};
 
 /// Prints a file and returns its faults.
-pub fn print(path: &Path, json: bool, out: &mut Output) -> Result<(), String> {
+pub fn print(path: &Path, json: bool, out: &mut StdoutWriter) -> Result<(), String> {
     let bytes = small::read(path)?;
     let file = JournalFile::parse(&bytes).map_err(|error| error.to_string())?;
     for commit in &file.commits {

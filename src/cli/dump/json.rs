@@ -6,7 +6,7 @@
 use serde::Serialize;
 use serde_json::json;
 
-use crate::cli::output::Output;
+use crate::cli::output::StdoutWriter;
 use crate::cli::output::json::{Base64, StoredRecord};
 use crate::format::batch::{BatchHeader, TimestampType};
 use crate::format::checkpoint::OffsetRow;
@@ -17,21 +17,21 @@ use crate::format::unpack::UnpackError;
 use crate::tools::records::RecordReader;
 use crate::tools::walk::{InvalidRange, ScannedBatch};
 
-fn line(out: &mut Output, value: &impl Serialize) {
+fn line(out: &mut StdoutWriter, value: &impl Serialize) {
     out.json(value);
     out.bytes(b"\n");
 }
 
-pub fn file(out: &mut Output, path: &str, name: &str, base_offset: Option<i64>) {
+pub fn file(out: &mut StdoutWriter, path: &str, name: &str, base_offset: Option<i64>) {
     line(out, &json!({"type": "file", "path": path, "name": name, "base_offset": base_offset}));
 }
 
 /// Writes a whole text file as one line.
-pub fn text(out: &mut Output, bytes: &[u8]) {
+pub fn text(out: &mut StdoutWriter, bytes: &[u8]) {
     line(out, &json!({"type": "text", "text": String::from_utf8_lossy(bytes)}));
 }
 
-pub fn bad(out: &mut Output, bad: &InvalidRange) {
+pub fn bad(out: &mut StdoutWriter, bad: &InvalidRange) {
     let InvalidRange { pos, len, why, at_end, .. } = bad;
     let why = why.to_string();
     let value = json!({"type": "invalid", "position": pos, "size": len, "error": why,
@@ -95,7 +95,7 @@ fn head<'a>(batch: &ScannedBatch<'_>) -> BatchJson<'a> {
 
 /// Writes a batch as one line, with its records if `reader` is given.
 pub fn batch(
-    out: &mut Output,
+    out: &mut StdoutWriter,
     batch: &ScannedBatch<'_>,
     reader: Option<&mut RecordReader>,
     see: &mut dyn FnMut(&Record<'_>),
@@ -126,7 +126,7 @@ pub fn batch(
 
 /// Writes the records with their stored timestamps, plus the log append time if that applies.
 fn records(
-    out: &mut Output,
+    out: &mut StdoutWriter,
     batch: &ScannedBatch<'_>,
     reader: &mut RecordReader,
     see: &mut dyn FnMut(&Record<'_>),
@@ -151,15 +151,15 @@ fn records(
     })
 }
 
-pub fn offset_entry(out: &mut Output, offset: i64, pos: u32) {
+pub fn offset_entry(out: &mut StdoutWriter, offset: i64, pos: u32) {
     line(out, &json!({"type": "index", "offset": offset, "position": pos}));
 }
 
-pub fn time_entry(out: &mut Output, timestamp: i64, offset: i64) {
+pub fn time_entry(out: &mut StdoutWriter, timestamp: i64, offset: i64) {
     line(out, &json!({"type": "timeindex", "timestamp": timestamp, "offset": offset}));
 }
 
-pub fn producer(out: &mut Output, entry: &ProducerEntry) {
+pub fn producer(out: &mut StdoutWriter, entry: &ProducerEntry) {
     let ProducerEntry {
         producer_id,
         producer_epoch,
@@ -180,7 +180,7 @@ pub fn producer(out: &mut Output, entry: &ProducerEntry) {
     );
 }
 
-pub fn aborted(out: &mut Output, txn: &AbortedTxn) {
+pub fn aborted(out: &mut StdoutWriter, txn: &AbortedTxn) {
     let AbortedTxn { producer_id, first_offset, last_offset, last_stable_offset } = txn;
     line(
         out,
@@ -189,12 +189,12 @@ pub fn aborted(out: &mut Output, txn: &AbortedTxn) {
     );
 }
 
-pub fn checkpoint(out: &mut Output, row: &OffsetRow) {
+pub fn checkpoint(out: &mut StdoutWriter, row: &OffsetRow) {
     let OffsetRow { topic, partition, offset } = row;
     let kind = "checkpoint";
     line(out, &json!({"type": kind, "topic": topic, "partition": partition, "offset": offset}));
 }
 
-pub fn epoch(out: &mut Output, epoch: i32, start_offset: i64) {
+pub fn epoch(out: &mut StdoutWriter, epoch: i32, start_offset: i64) {
     line(out, &json!({"type": "epoch", "epoch": epoch, "start_offset": start_offset}));
 }

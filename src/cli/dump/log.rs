@@ -5,8 +5,8 @@ use std::fs::File;
 use std::io;
 use std::path::Path;
 
-use super::{Dump, Findings, OffsetRange, json};
-use crate::cli::output::Output;
+use super::{Diagnostics, DumpArgs, OffsetRange, json};
+use crate::cli::output::StdoutWriter;
 use crate::format::dump;
 use crate::format::index::OffsetEntry;
 use crate::format::name::{FileKind, file_name};
@@ -22,7 +22,7 @@ const GAPS_LISTED_MAX: usize = 10_000;
 
 /// Totals over all logs that one command prints.
 #[derive(Default, Debug)]
-pub struct Shown {
+pub struct DumpTotals {
     pub logs: u64,
     pub batches: u64,
     pub corrupt_batches: u64,
@@ -34,9 +34,9 @@ pub struct Shown {
     pub shown: Option<u64>,
 }
 
-impl fmt::Display for Shown {
+impl fmt::Display for DumpTotals {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Shown { logs, batches, corrupt_batches, records, uncounted_sets, shown } = self;
+        let DumpTotals { logs, batches, corrupt_batches, records, uncounted_sets, shown } = self;
         write!(f, "logs: {logs}, batches: {batches}, records: {records}")?;
         if *uncounted_sets > 0 {
             write!(f, " and those in {uncounted_sets} compressed sets, which do not say how many")?;
@@ -66,21 +66,25 @@ struct Tally {
 }
 
 pub struct LogDump<'a> {
-    args: &'a Dump,
-    out: &'a mut Output,
-    shown: &'a mut Shown,
+    args: &'a DumpArgs,
+    out: &'a mut StdoutWriter,
+    shown: &'a mut DumpTotals,
     reader: RecordReader,
     tally: Tally,
 }
 
 impl<'a> LogDump<'a> {
-    pub fn new(args: &'a Dump, out: &'a mut Output, shown: &'a mut Shown) -> LogDump<'a> {
+    pub fn new(
+        args: &'a DumpArgs,
+        out: &'a mut StdoutWriter,
+        shown: &'a mut DumpTotals,
+    ) -> LogDump<'a> {
         let (reader, tally) = (RecordReader::default(), Tally::default());
         LogDump { args, out, shown, reader, tally }
     }
 
     /// Prints the file. `base_offset` is `None` for a file that is not a segment and has no index.
-    pub fn run(&mut self, path: &Path, base_offset: Option<i64>, findings: &mut Findings) {
+    pub fn run(&mut self, path: &Path, base_offset: Option<i64>, findings: &mut Diagnostics) {
         self.shown.logs += 1;
         if let Err(error) = self.walk(path, base_offset, findings) {
             findings.faults.push(error.to_string());
@@ -93,7 +97,7 @@ impl<'a> LogDump<'a> {
         &mut self,
         path: &Path,
         base_offset: Option<i64>,
-        findings: &mut Findings,
+        findings: &mut Diagnostics,
     ) -> io::Result<()> {
         let file = source::open(path)?;
         let range = self.args.offset_range.unwrap_or(OffsetRange(0, i64::MAX));
@@ -135,7 +139,7 @@ impl<'a> LogDump<'a> {
         log: &File,
         base_offset: i64,
         first: i64,
-        findings: &mut Findings,
+        findings: &mut Diagnostics,
     ) -> io::Result<u64> {
         let Some(relative) = first.checked_sub(base_offset).filter(|relative| *relative > 0) else {
             return Ok(0);
@@ -225,7 +229,7 @@ impl<'a> LogDump<'a> {
 }
 
 impl Tally {
-    fn see(&mut self, record: &Record<'_>, shown: &mut Shown) {
+    fn see(&mut self, record: &Record<'_>, shown: &mut DumpTotals) {
         *shown.shown.get_or_insert(0) += 1;
         let last = self.last_record_offset.replace(record.offset);
         if let Some(last) = last.filter(|last| record.offset != last.saturating_add(1)) {
@@ -236,7 +240,7 @@ impl Tally {
         }
     }
 
-    fn into_findings(self, path: &Path, findings: &mut Findings) {
+    fn into_findings(self, path: &Path, findings: &mut Diagnostics) {
         let mut fault = |count: u64, what: &str| {
             if count > 0 {
                 findings.faults.push(format!("{what}: {count}"));
@@ -250,11 +254,11 @@ impl Tally {
             return;
         }
         let path = std::path::absolute(path).unwrap_or_else(|_| path.to_path_buf());
-        findings.kafkas.push(format!("Non-consecutive offsets in {}", path.display()));
+        findings.kafka_lines.push(format!("Non-consecutive offsets in {}", path.display()));
         let pair = |(offset, next)| format!("  {offset} is followed by {next}");
-        findings.kafkas.extend(self.gaps.into_iter().map(pair));
+        findings.kafka_lines.extend(self.gaps.into_iter().map(pair));
         if self.gaps_unlisted > 0 {
-            findings.kafkas.push(format!("  and {} more", self.gaps_unlisted));
+            findings.kafka_lines.push(format!("  and {} more", self.gaps_unlisted));
         }
     }
 }

@@ -13,10 +13,10 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 
-use self::index::IndexRemarks;
-use self::log::{LogDump, Shown};
+use self::index::IndexFaults;
+use self::log::{DumpTotals, LogDump};
 use super::Failure;
-use super::output::{self, Output};
+use super::output::{self, StdoutWriter};
 use crate::format::name::{FileKind, SegmentFile};
 use crate::format::node_file::NodeFile;
 use crate::format::{self, damage, dump};
@@ -42,7 +42,7 @@ from its line.
 
 Exit code 1 means that a file is corrupt or unreadable. The message says what is
 wrong and where, and the dump continues after the corruption.")]
-pub struct Dump {
+pub struct DumpArgs {
     /// Files of a partition or of a data directory.
     #[arg(required_unless_present = "list", value_name = "FILE")]
     files: Vec<PathBuf>,
@@ -93,9 +93,10 @@ fn offset_range(text: &str) -> Result<OffsetRange, String> {
     }
 }
 
-pub fn run(args: &Dump) -> Result<(), Failure> {
-    let out = Output::stdout()?;
-    let mut dumper = Dumper { args, out, remarks: Vec::new(), failed: 0, shown: Shown::default() };
+pub fn run(args: &DumpArgs) -> Result<(), Failure> {
+    let out = StdoutWriter::stdout()?;
+    let mut dumper =
+        Dumper { args, out, remarks: Vec::new(), failed: 0, shown: DumpTotals::default() };
     for path in args.files.iter().chain(&args.list) {
         if dumper.out.is_closed() {
             break;
@@ -106,23 +107,23 @@ pub fn run(args: &Dump) -> Result<(), Failure> {
 }
 
 struct Dumper<'a> {
-    args: &'a Dump,
-    out: Output,
+    args: &'a DumpArgs,
+    out: StdoutWriter,
     /// Lines for standard error, printed after all files.
     remarks: Vec<String>,
     /// Number of corrupt or unreadable files.
     failed: u64,
-    shown: Shown,
+    shown: DumpTotals,
 }
 
 /// The diagnostics for one file.
 #[derive(Debug, Default)]
-pub struct Findings {
+pub struct Diagnostics {
     /// Empty if the file is valid.
     pub faults: Vec<String>,
     pub notes: Vec<String>,
     /// Diagnostics in the exact wording of `kafka-dump-log`.
-    pub kafkas: Vec<String>,
+    pub kafka_lines: Vec<String>,
 }
 
 /// The kind of a file, by its name.
@@ -186,7 +187,7 @@ impl Dumper<'_> {
             }
         };
         self.title(path, name, contents);
-        let mut findings = Findings::default();
+        let mut findings = Diagnostics::default();
         match contents {
             Contents::Segment(file) if file.kind == FileKind::Log => {
                 let mut dump = LogDump::new(self.args, &mut self.out, &mut self.shown);
@@ -199,7 +200,7 @@ impl Dumper<'_> {
             Contents::Segment(
                 file @ SegmentFile { kind: FileKind::OffsetIndex | FileKind::TimeIndex, .. },
             ) => {
-                let mut remarks = IndexRemarks::default();
+                let mut remarks = IndexFaults::default();
                 let read = index::print(path, file, self.args, &mut self.out, &mut remarks);
                 findings.faults.extend(read.err().map(|error| error.to_string()));
                 remarks.into_findings(path, &mut findings);
@@ -217,7 +218,7 @@ impl Dumper<'_> {
             }
         }
         self.failed += u64::from(!findings.faults.is_empty());
-        self.remarks.extend(findings.kafkas);
+        self.remarks.extend(findings.kafka_lines);
         for said in findings.faults.into_iter().chain(findings.notes) {
             self.remarks.push(format!("{}: {said}", path.display()));
         }
@@ -242,11 +243,11 @@ impl Dumper<'_> {
 
     fn finish(self) -> Result<(), Failure> {
         self.out.finish()?;
-        for remark in self.remarks {
-            output::remark(&remark);
+        for line in self.remarks {
+            output::eprint_line(&line);
         }
         if self.shown.logs > 0 {
-            output::remark(&self.shown.to_string());
+            output::eprint_line(&self.shown.to_string());
         }
         match self.failed {
             0 => Ok(()),

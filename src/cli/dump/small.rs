@@ -5,7 +5,7 @@ use std::io::Read;
 use std::path::Path;
 
 use super::json;
-use crate::cli::output::Output;
+use crate::cli::output::StdoutWriter;
 use crate::format::checkpoint::{EpochCache, parse_offsets};
 use crate::format::dump;
 use crate::format::index::IndexFault;
@@ -22,7 +22,7 @@ pub fn print(
     name: &str,
     kind: Option<FileKind>,
     json: bool,
-    out: &mut Output,
+    out: &mut StdoutWriter,
 ) -> Vec<String> {
     let bytes = match read(path) {
         Ok(bytes) => bytes,
@@ -40,7 +40,7 @@ pub fn print(
 }
 
 /// Prints a text file verbatim and returns its faults.
-pub fn text(path: &Path, json: bool, out: &mut Output) -> Vec<String> {
+pub fn text(path: &Path, json: bool, out: &mut StdoutWriter) -> Vec<String> {
     let bytes = match read(path) {
         Ok(bytes) => bytes,
         Err(fault) => return vec![fault],
@@ -64,7 +64,7 @@ pub fn read(path: &Path) -> Result<Vec<u8>, String> {
     Ok(bytes)
 }
 
-fn snapshot(bytes: &[u8], json: bool, out: &mut Output) -> Result<(), String> {
+fn snapshot(bytes: &[u8], json: bool, out: &mut StdoutWriter) -> Result<(), String> {
     for entry in snapshot::parse(bytes).map_err(|error| error.to_string())? {
         match json {
             true => json::producer(out, &entry),
@@ -74,7 +74,7 @@ fn snapshot(bytes: &[u8], json: bool, out: &mut Output) -> Result<(), String> {
     Ok(())
 }
 
-fn transactions(bytes: &[u8], json: bool, out: &mut Output) -> Vec<String> {
+fn transactions(bytes: &[u8], json: bool, out: &mut StdoutWriter) -> Vec<String> {
     let mut faults = Vec::new();
     for (entry, txn) in txn_index::entries(bytes).enumerate() {
         match txn {
@@ -90,7 +90,7 @@ fn transactions(bytes: &[u8], json: bool, out: &mut Output) -> Vec<String> {
     faults
 }
 
-fn offsets(bytes: &[u8], json: bool, out: &mut Output) -> Result<(), String> {
+fn offsets(bytes: &[u8], json: bool, out: &mut StdoutWriter) -> Result<(), String> {
     for row in parse_offsets(bytes).map_err(|error| error.to_string())? {
         let (topic, partition, offset) = (&row.topic, row.partition, row.offset);
         match json {
@@ -104,7 +104,7 @@ fn offsets(bytes: &[u8], json: bool, out: &mut Output) -> Result<(), String> {
     Ok(())
 }
 
-fn epochs(bytes: &[u8], json: bool, out: &mut Output) -> Result<(), String> {
+fn epochs(bytes: &[u8], json: bool, out: &mut StdoutWriter) -> Result<(), String> {
     for entry in EpochCache::parse(bytes).map_err(|error| error.to_string())?.entries() {
         let (epoch, start) = (entry.epoch, entry.start_offset);
         match json {

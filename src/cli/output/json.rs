@@ -15,7 +15,7 @@ use crate::format::record::{Header, Record};
 
 /// A record as a consumer sees it.
 #[derive(serde::Serialize)]
-struct Seen<'a, H: Serialize> {
+struct ConsumedRecord<'a, H: Serialize> {
     partition: u32,
     offset: i64,
     timestamp: i64,
@@ -26,7 +26,7 @@ struct Seen<'a, H: Serialize> {
 
 /// Formats a record as a consumer sees it.
 pub fn seen(partition: u32, record: &Record<'_>) -> impl Serialize {
-    Seen {
+    ConsumedRecord {
         partition,
         offset: record.offset,
         timestamp: record.timestamp,
@@ -39,7 +39,7 @@ pub fn seen(partition: u32, record: &Record<'_>) -> impl Serialize {
 /// The same as [`seen`], for a record that the client library's consumer has returned.
 pub fn received(record: &ConsumerRecord) -> impl Serialize {
     let headers = record.headers.iter();
-    Seen {
+    ConsumedRecord {
         partition: record.partition,
         offset: record.offset,
         timestamp: to_ms(record.time),

@@ -5,10 +5,10 @@ use hdrhistogram::serialization::{DeserializeError, Deserializer};
 use serde::Serialize;
 
 /// A percentile needs this many samples above it. With fewer, its value is noise.
-const BEYOND_MIN: u64 = 100;
+const TAIL_SAMPLES_MIN: u64 = 100;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Latency {
+pub struct LatencySummary {
     pub stage: String,
     pub unit: String,
     pub count: u64,
@@ -19,21 +19,26 @@ pub struct Latency {
     pub max: Option<u64>,
 }
 
-impl Latency {
+impl LatencySummary {
     /// Reads a histogram in HdrHistogram's V2 encoding.
-    pub fn read(stage: &str, unit: &str, data: &[u8]) -> Result<Latency, DeserializeError> {
-        Ok(Latency::of(stage, unit, &decode(data)?, BEYOND_MIN))
+    pub fn read(stage: &str, unit: &str, data: &[u8]) -> Result<LatencySummary, DeserializeError> {
+        Ok(LatencySummary::of(stage, unit, &decode(data)?, TAIL_SAMPLES_MIN))
     }
 
-    /// Computes the percentiles. One with fewer than `beyond_min` samples above it is `None`.
-    pub fn of(stage: &str, unit: &str, histogram: &Histogram<u64>, beyond_min: u64) -> Latency {
+    /// Computes the percentiles. One with fewer than `tail_samples_min` samples above it is `None`.
+    pub fn of(
+        stage: &str,
+        unit: &str,
+        histogram: &Histogram<u64>,
+        tail_samples_min: u64,
+    ) -> LatencySummary {
         // Integer arithmetic keeps the count exact.
         let percentile = |permille: u64| {
             let beyond = u128::from(histogram.len()) * u128::from(1000 - permille) / 1000;
-            let enough = beyond >= u128::from(beyond_min);
+            let enough = beyond >= u128::from(tail_samples_min);
             enough.then(|| histogram.value_at_quantile(permille as f64 / 1000.0))
         };
-        Latency {
+        LatencySummary {
             stage: stage.to_owned(),
             unit: unit.to_owned(),
             count: histogram.len(),
@@ -54,14 +59,14 @@ mod tests {
     use super::*;
     use hdrhistogram::serialization::{Serializer, V2DeflateSerializer};
 
-    fn of(samples: u64) -> Latency {
+    fn of(samples: u64) -> LatencySummary {
         let mut histogram = Histogram::<u64>::new_with_bounds(1, 1 << 30, 3).expect("bounds");
         for sample in 1..=samples {
             histogram.record(sample).expect("in bounds");
         }
         let mut data = Vec::new();
         V2DeflateSerializer::new().serialize(&histogram, &mut data).expect("memory");
-        Latency::read("produce.write", "us", &data).expect("sound")
+        LatencySummary::read("produce.write", "us", &data).expect("sound")
     }
 
     #[test]
@@ -85,7 +90,7 @@ mod tests {
 
     #[test]
     fn what_is_no_histogram_is_refused() {
-        assert!(Latency::read("x", "us", b"\xde\xad").is_err());
-        assert!(Latency::read("x", "us", b"").is_err());
+        assert!(LatencySummary::read("x", "us", b"\xde\xad").is_err());
+        assert!(LatencySummary::read("x", "us", b"").is_err());
     }
 }

@@ -16,19 +16,19 @@ use crate::io::hangup;
 /// Large, because the output may be gigabytes.
 const BUFFER_BYTES: usize = 256 << 10;
 
-/// Buffered standard output. The first error is deferred to [`Output::finish`], so loops need not
+/// Buffered standard output. The first error is deferred to [`StdoutWriter::finish`], so loops need not
 /// check for it.
-pub struct Output {
+pub struct StdoutWriter {
     to: BufWriter<File>,
     error: Option<io::Error>,
 }
 
-impl Output {
+impl StdoutWriter {
     /// Bypasses `std::io::stdout`, whose line buffering costs one `write` per line.
-    pub fn stdout() -> Result<Output, Failure> {
+    pub fn stdout() -> Result<StdoutWriter, Failure> {
         let descriptor = io::stdout().as_fd().try_clone_to_owned();
         let file = File::from(descriptor.map_err(|e| Failure(format!("standard output: {e}")))?);
-        Ok(Output { to: BufWriter::with_capacity(BUFFER_BYTES, file), error: None })
+        Ok(StdoutWriter { to: BufWriter::with_capacity(BUFFER_BYTES, file), error: None })
     }
 
     pub fn bytes(&mut self, bytes: &[u8]) {
@@ -77,7 +77,7 @@ impl Output {
 
 /// Runs `before` and exits with code 0 as soon as standard output loses its reader. Commands that
 /// print until interrupted need this: their next `write`, and so `EPIPE`, may be hours away.
-pub fn end_with_reader(before: impl FnOnce() + Send + 'static) -> Result<(), Failure> {
+pub fn exit_on_hangup(before: impl FnOnce() + Send + 'static) -> Result<(), Failure> {
     let watched = io::stdout().as_fd().try_clone_to_owned()?;
     std::thread::Builder::new().name("reader".to_owned()).spawn(move || {
         if hangup::wait(watched.as_fd()).is_ok() {
@@ -90,7 +90,7 @@ pub fn end_with_reader(before: impl FnOnce() + Send + 'static) -> Result<(), Fai
 
 /// Writes `bytes` to standard output.
 pub fn print(bytes: &[u8]) -> Result<(), Failure> {
-    let mut out = Output::stdout()?;
+    let mut out = StdoutWriter::stdout()?;
     out.bytes(bytes);
     out.finish()
 }
@@ -107,6 +107,6 @@ pub fn print_line(line: &str) -> Result<(), Failure> {
 }
 
 /// Prints a line to standard error, ignoring errors.
-pub fn remark(line: &str) {
+pub fn eprint_line(line: &str) {
     let _unread = io::stderr().write_all(format!("{line}\n").as_bytes());
 }

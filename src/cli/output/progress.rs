@@ -9,7 +9,7 @@ use super::render::bytes;
 
 /// A progress bar on standard error, hidden unless that is a terminal. Clones share the bar.
 #[derive(Clone)]
-pub struct Progress {
+pub struct ScanProgress {
     bar: ProgressBar,
     total: u64,
     /// A copy of the bar's position. The bar stays locked while a print blocks on a full pipe, and
@@ -17,8 +17,8 @@ pub struct Progress {
     done: Arc<AtomicU64>,
 }
 
-impl Progress {
-    pub fn new(total: u64) -> Progress {
+impl ScanProgress {
+    pub fn new(total: u64) -> ScanProgress {
         let bar = ProgressBar::with_draw_target(Some(total), ProgressDrawTarget::stderr());
         let style =
             ProgressStyle::with_template("{bar:40} {decimal_bytes} of {decimal_total_bytes}");
@@ -26,7 +26,7 @@ impl Progress {
             Ok(style) => bar.with_style(style),
             Err(_) => bar,
         };
-        Progress { bar, total, done: Arc::default() }
+        ScanProgress { bar, total, done: Arc::default() }
     }
 
     pub fn add(&self, bytes: u64) {
@@ -35,7 +35,7 @@ impl Progress {
     }
 
     /// Hides the bar while `print` runs.
-    pub fn beside(&self, print: impl FnOnce()) {
+    pub fn suspend(&self, print: impl FnOnce()) {
         self.bar.suspend(print);
     }
 
@@ -44,7 +44,7 @@ impl Progress {
     }
 
     /// Describes how far an interrupted command got. Never blocks.
-    pub fn how_far(&self) -> String {
+    pub fn describe(&self) -> String {
         let done = self.done.load(Ordering::Relaxed);
         format!("stopped after {} of {}", bytes(done), bytes(self.total))
     }

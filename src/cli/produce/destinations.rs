@@ -4,8 +4,8 @@
 use std::time::Instant;
 
 use crate::cli::Failure;
-use crate::cli::connection::partitions::{self, Missing};
-use crate::cli::output::{remark, render};
+use crate::cli::connection::partitions::{self, OfflinePartitions};
+use crate::cli::output::{eprint_line, render};
 use crate::client::{Client, METADATA_MAX_AGE};
 
 /// The rule that chooses the partition of a line.
@@ -13,7 +13,7 @@ pub enum Spread {
     /// Whole batches go to the partitions in turn.
     Batches,
     /// The key chooses among all partitions of the topic. Some of them may be missing.
-    Keys { partitions: u32, missing: Missing },
+    Keys { partitions: u32, offline: OfflinePartitions },
 }
 
 /// The partitions that records go to, and the rule that chooses among them.
@@ -40,8 +40,8 @@ impl Target {
     }
 
     pub fn choose(&mut self, client: &mut Client) -> Result<Destinations, Failure> {
-        let chosen = partitions::chosen(client, &self.topic, self.partition)?;
-        let (served, count) = (chosen.served, chosen.count);
+        let selected = partitions::selected(client, &self.topic, self.partition)?;
+        let (served, count) = (selected.served, selected.count);
         self.known = client.metadata().topic(&self.topic).map(|topic| (topic.id, count));
         if served.is_empty() {
             return Err(Failure::told());
@@ -50,13 +50,13 @@ impl Target {
             return Ok(Destinations { partitions: served, spread: Spread::Batches });
         }
         if self.has_keys {
-            remark(&format!("{count} partitions: the key chooses among them"));
-            let spread = Spread::Keys { partitions: count, missing: chosen.missing };
+            eprint_line(&format!("{count} partitions: the key chooses among them"));
+            let spread = Spread::Keys { partitions: count, offline: selected.offline };
             return Ok(Destinations { partitions: served, spread });
         }
         let taking = taking(client, &self.topic, served);
         if taking.len() > 1 {
-            remark(&format!("{} partitions: batches go to them in turn", taking.len()));
+            eprint_line(&format!("{} partitions: batches go to them in turn", taking.len()));
         }
         Ok(Destinations { partitions: taking, spread: Spread::Batches })
     }
@@ -94,7 +94,7 @@ fn taking(client: &mut Client, topic: &str, served: Vec<u32>) -> Vec<u32> {
     }
     if let Some(state) = refusing.first().and_then(|first| states.get(first)) {
         let named = render::ranges(&refusing);
-        remark(&format!("{topic}: nothing goes to partition {named}: {state}"));
+        eprint_line(&format!("{topic}: nothing goes to partition {named}: {state}"));
     }
     taking
 }

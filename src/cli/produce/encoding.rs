@@ -7,7 +7,7 @@ use std::io::{self, Read};
 
 const CHUNK_BYTES: usize = 256 << 10;
 /// Approximate limit on the bytes sniffed to tell UTF-16 text from binary data.
-const JUDGED_BYTES_MAX: usize = 4 << 10;
+const SNIFF_BYTES_MAX: usize = 4 << 10;
 
 /// The values of `--encoding`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -43,7 +43,7 @@ impl Encoding {
 }
 
 /// A reader that converts the input.
-pub struct Text<R> {
+pub struct Transcoder<R> {
     from: R,
     encoding: Encoding,
     /// Converted bytes; `ready[at..]` is unread.
@@ -55,9 +55,9 @@ pub struct Text<R> {
     tell: fn(&str),
 }
 
-impl<R: Read> Text<R> {
-    pub fn new(from: R, encoding: Encoding, tell: fn(&str)) -> Text<R> {
-        Text { from, encoding, ready: Vec::new(), at: 0, utf16: None, is_begun: false, tell }
+impl<R: Read> Transcoder<R> {
+    pub fn new(from: R, encoding: Encoding, tell: fn(&str)) -> Transcoder<R> {
+        Transcoder { from, encoding, ready: Vec::new(), at: 0, utf16: None, is_begun: false, tell }
     }
 
     /// Reads the first bytes and detects the encoding.
@@ -66,7 +66,7 @@ impl<R: Read> Text<R> {
         if self.encoding == Encoding::Bytes {
             return Ok(());
         }
-        while is_open(&self.ready) && self.ready.len() < JUDGED_BYTES_MAX {
+        while needs_more(&self.ready) && self.ready.len() < SNIFF_BYTES_MAX {
             let len = self.ready.len();
             self.ready.resize(len + CHUNK_BYTES, 0);
             let read = self.from.read(&mut self.ready[len..]);
@@ -85,8 +85,8 @@ impl<R: Read> Text<R> {
             (_, [0xff, 0xfe, text @ ..]) if is_text(text, false) == Some(true) => (false, 2),
             (_, [0xfe, 0xff, text @ ..]) if is_text(text, true) == Some(true) => (true, 2),
             (_, first) => {
-                say_line_ends(first, self.tell);
-                self.at = marked_or_not(first, self.tell);
+                warn_of_line_endings(first, self.tell);
+                self.at = bom_len(first, self.tell);
                 return Ok(());
             }
         };
@@ -99,13 +99,13 @@ impl<R: Read> Text<R> {
         let mut utf16 = Utf16 { is_big_endian, odd: None, high: None, position: mark as u64 };
         let raw = std::mem::take(&mut self.ready);
         utf16.decode(&raw[mark..], &mut self.ready)?;
-        say_line_ends(&self.ready, self.tell);
+        warn_of_line_endings(&self.ready, self.tell);
         self.utf16 = Some(utf16);
         Ok(())
     }
 }
 
-impl<R: Read> Read for Text<R> {
+impl<R: Read> Read for Transcoder<R> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         if !self.is_begun {
             self.begin()?;
@@ -128,7 +128,7 @@ impl<R: Read> Read for Text<R> {
 }
 
 /// True if more bytes are needed to detect the encoding.
-fn is_open(first: &[u8]) -> bool {
+fn needs_more(first: &[u8]) -> bool {
     match first {
         [] | [0xef | 0xfe | 0xff] | [0xef, 0xbb] => true,
         [0xff, 0xfe, text @ ..] => is_text(text, false).is_none(),
@@ -138,7 +138,7 @@ fn is_open(first: &[u8]) -> bool {
 }
 
 /// Warns about CR and CR LF line endings, which consumers may not expect.
-fn say_line_ends(first: &[u8], tell: fn(&str)) {
+fn warn_of_line_endings(first: &[u8], tell: fn(&str)) {
     let newline = memchr::memchr(b'\n', first);
     if newline.is_none() && first.iter().filter(|byte| **byte == b'\r').count() > 1 {
         tell(
@@ -156,7 +156,7 @@ fn say_line_ends(first: &[u8], tell: fn(&str)) {
 
 /// Returns the length of the UTF-8 byte-order mark to skip, if any. Warns if the input looks like
 /// UTF-16, whose lines would be split in the middle of characters.
-fn marked_or_not(first: &[u8], tell: fn(&str)) -> usize {
+fn bom_len(first: &[u8], tell: fn(&str)) -> usize {
     if let Some(text) = first.strip_prefix(b"\xef\xbb\xbf") {
         // The first read may end in the middle of a character.
         if std::str::from_utf8(text).is_err_and(|error| error.error_len().is_some()) {
@@ -271,7 +271,7 @@ mod tests {
 
     fn read(bytes: &[u8], encoding: Encoding, piece: usize) -> io::Result<Vec<u8>> {
         let mut all = Vec::new();
-        Text::new(Pieces(bytes, piece), encoding, |_| {}).read_to_end(&mut all).map(|_| all)
+        Transcoder::new(Pieces(bytes, piece), encoding, |_| {}).read_to_end(&mut all).map(|_| all)
     }
 
     fn wide(text: &str, is_big_endian: bool) -> Vec<u8> {

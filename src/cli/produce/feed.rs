@@ -15,9 +15,9 @@ use memchr::memmem;
 use super::destinations::{Spread, Target};
 use super::filling::Filling;
 use super::lane::{Batch, Lanes, Refused, Returned};
-use super::lines::{LineError, Lines, Next};
+use super::lines::{LineError, LineReader, NextLine};
 use crate::cli::args::time::now_ms;
-use crate::cli::output::{remark, resume_hint};
+use crate::cli::output::{eprint_line, resume_hint};
 use crate::cli::{Failure, interrupt};
 use crate::client::{Backoff, Client, Error, Resume, partition_for_key};
 use crate::format::builder::BatchBuilder;
@@ -85,7 +85,7 @@ pub struct Feed {
     client: Client,
     bar: ProgressBar,
     /// Bytes of the input before the first line that is sent.
-    bytes_passed: u64,
+    bytes_skipped: u64,
     bytes_taken: u64,
     /// Attempts to reconnect since the number of acked records was `acked_then`.
     attempts: u32,
@@ -118,7 +118,7 @@ impl Feed {
             reached,
             client,
             bar,
-            bytes_passed: 0,
+            bytes_skipped: 0,
             bytes_taken: 0,
             attempts: 0,
             acked_then: 0,
@@ -146,7 +146,7 @@ impl Feed {
     }
 
     /// Returns a function that makes the message for a run that has to end while it is stuck.
-    pub fn last_words(&self) -> impl Fn() -> String + Send + Sync + 'static {
+    pub fn final_message(&self) -> impl Fn() -> String + Send + Sync + 'static {
         let (reached, is_piped) = (self.reached.clone(), self.settings.is_piped);
         move || {
             let line = reached.0.load(Ordering::Relaxed);
@@ -160,7 +160,7 @@ impl Feed {
 
     /// Sends all lines and waits for their acks. If a line is wrong, those before it are still
     /// sent.
-    pub fn run(&mut self, mut lines: Lines) -> Result<(), Failure> {
+    pub fn run(&mut self, mut lines: LineReader) -> Result<(), Failure> {
         let stop = match self.pump(&mut lines) {
             Ok(()) => return self.settle().map_err(|stop| self.explain(stop)),
             Err(stop) => stop,
@@ -205,18 +205,18 @@ impl Feed {
         command_from(&line.to_string(), self.settings.is_piped)
     }
 
-    fn pump(&mut self, lines: &mut Lines) -> Result<(), Stop> {
+    fn pump(&mut self, lines: &mut LineReader) -> Result<(), Stop> {
         loop {
-            if interrupt::is_asked() {
+            if interrupt::is_requested() {
                 return Err(Stop::Asked);
             }
-            self.bytes_passed = lines.bytes_passed();
+            self.bytes_skipped = lines.bytes_skipped();
             let leaves = self.filling.next_leaves();
             let deadline = leaves.map_or(self.looks, |leaves| leaves.min(self.looks));
             match lines.next(Some(deadline)) {
-                Ok(Next::Line(line)) => self.take(line)?,
-                Ok(Next::Waiting) => self.idle()?,
-                Ok(Next::End) => return Ok(()),
+                Ok(NextLine::Line(line)) => self.take(line)?,
+                Ok(NextLine::Waiting) => self.idle()?,
+                Ok(NextLine::End) => return Ok(()),
                 Err(error) => {
                     let next = match &error {
                         LineError::TooLong { number, .. } => number + 1,
@@ -245,20 +245,22 @@ impl Feed {
     /// in its new partition are stored after those in its old one.
     fn grow(&mut self) -> Result<(), Stop> {
         self.settle()?;
-        let chosen = self.bar.suspend(|| self.target.choose(&mut self.client));
-        let Ok(chosen) = chosen else {
+        let selected = self.bar.suspend(|| self.target.choose(&mut self.client));
+        let Ok(selected) = selected else {
             self.target.forget_choice();
             return Ok(());
         };
-        match self.lanes.extend(&mut self.client, &chosen.partitions) {
+        match self.lanes.extend(&mut self.client, &selected.partitions) {
             Ok(()) => {
-                self.spread = chosen.spread;
+                self.spread = selected.spread;
                 self.filling = Filling::new(self.lanes.count(), self.settings.linger);
                 self.reconnects = 0;
                 self.fit_to_lanes();
             }
             Err(error) if error.may_pass() => {
-                self.bar.suspend(|| remark(&format!("added partitions are not used yet: {error}")));
+                self.bar.suspend(|| {
+                    eprint_line(&format!("added partitions are not used yet: {error}"))
+                });
                 self.target.forget_choice();
             }
             Err(error) => return Err(self.gone(&error)),
@@ -312,7 +314,7 @@ impl Feed {
 
     /// The lane that a line with this key goes to.
     fn lane_for(&self, key: Option<&[u8]>) -> Result<usize, Stop> {
-        let (Spread::Keys { partitions, missing }, Some(key)) = (&self.spread, key) else {
+        let (Spread::Keys { partitions, offline }, Some(key)) = (&self.spread, key) else {
             return Ok(self.turn);
         };
         let partition = partition_for_key(key, *partitions);
@@ -321,7 +323,7 @@ impl Feed {
                 "line {} was not sent: its key belongs to partition {partition}, which is left \
                  out: {}",
                 self.line + 1,
-                missing.why(partition).unwrap_or("the server does not say why")
+                offline.why(partition).unwrap_or("the server does not say why")
             ),
             next: self.line + 1,
             when: " when the partition is back",
@@ -330,7 +332,7 @@ impl Feed {
 
     /// Sends the batch that is being filled for a lane.
     fn ship(&mut self, lane: usize) -> Result<(), Stop> {
-        self.bar.set_position(self.bytes_passed + self.bytes_taken);
+        self.bar.set_position(self.bytes_skipped + self.bytes_taken);
         let Some(batch) = self.filling.take(lane) else { return Ok(()) };
         let sent = match self.spread {
             Spread::Keys { .. } => self.lanes.send(lane, batch),
@@ -355,7 +357,7 @@ impl Feed {
         let Returned { batch, partition, error, is_first } = returned;
         if is_first {
             self.bar.suspend(|| {
-                remark(&format!(
+                eprint_line(&format!(
                     "partition {partition} takes no more records: {error}\nOther partitions get \
                      its lines, from line {} on. If its disk has stored some of them anyway, they \
                      are there twice once it is back.",
@@ -391,7 +393,7 @@ impl Feed {
             if self.lanes.reconnects() > self.reconnects {
                 self.reconnects = self.lanes.reconnects();
                 self.lanes.forgive();
-                self.bar.suspend(|| remark("connected again: what was unacked is sent again"));
+                self.bar.suspend(|| eprint_line("connected again: what was unacked is sent again"));
             }
             let Some(returned) = self.lanes.take_returned() else { break };
             step = self.send_elsewhere(returned);
@@ -462,7 +464,7 @@ impl Feed {
                 Ok(Resume::From { end, .. }) => {
                     let line = self.lanes.first_pending_line().unwrap_or(self.line + 1);
                     self.bar.suspend(|| {
-                        remark(&format!(
+                        eprint_line(&format!(
                             "connected again: the log ends at {end}; going on with line {line}"
                         ));
                     });

@@ -10,7 +10,7 @@ const CHUNK_BYTES: usize = 256 << 10;
 const CHUNKS: usize = 4;
 
 #[derive(Debug, PartialEq, Eq)]
-pub enum Next<'a> {
+pub enum NextLine<'a> {
     /// A line without its newline.
     Line(&'a [u8]),
     /// No complete line arrived before the deadline.
@@ -28,7 +28,7 @@ pub enum LineError {
 
 type Chunk = io::Result<Vec<u8>>;
 
-pub struct Lines {
+pub struct LineReader {
     full: Receiver<Chunk>,
     empty: Sender<Vec<u8>>,
     chunk: Vec<u8>,
@@ -42,21 +42,21 @@ pub struct Lines {
     number: u64,
     /// Lines before this one are skipped, however long they are.
     first: u64,
-    bytes_passed: u64,
+    bytes_skipped: u64,
     line_bytes_max: usize,
     ended: bool,
 }
 
-impl Lines {
+impl LineReader {
     /// Starts the read-ahead thread. Lines before number `first` (counted from 1) are skipped.
-    pub fn new(from: impl Read + Send + 'static, line_bytes_max: usize, first: u64) -> Lines {
+    pub fn new(from: impl Read + Send + 'static, line_bytes_max: usize, first: u64) -> LineReader {
         let (full_sender, full) = sync_channel(CHUNKS);
         let (empty, empty_receiver) = channel();
         for _ in 1..CHUNKS {
             let _ = empty.send(vec![0; CHUNK_BYTES]); // can't fail: the receiver still exists
         }
         thread::spawn(move || read_ahead(from, &empty_receiver, &full_sender));
-        Lines {
+        LineReader {
             full,
             empty,
             chunk: Vec::new(),
@@ -65,26 +65,26 @@ impl Lines {
             carry_used: false,
             number: 0,
             first,
-            bytes_passed: 0,
+            bytes_skipped: 0,
             line_bytes_max,
             ended: false,
         }
     }
 
     /// Bytes skipped before the first line.
-    pub fn bytes_passed(&self) -> u64 {
-        self.bytes_passed
+    pub fn bytes_skipped(&self) -> u64 {
+        self.bytes_skipped
     }
 
     /// Returns the next line, waiting for input until `deadline` if there is one. The last line of
     /// the input needs no newline.
-    pub fn next(&mut self, deadline: Option<Instant>) -> Result<Next<'_>, LineError> {
+    pub fn next(&mut self, deadline: Option<Instant>) -> Result<NextLine<'_>, LineError> {
         if self.carry_used {
             self.carry.clear();
             self.carry_used = false;
         }
         loop {
-            self.pass_over();
+            self.skip_lines();
             let rest = &self.chunk[self.at..];
             if let Some(len) = memchr::memchr(b'\n', rest) {
                 let line = self.at..self.at + len;
@@ -92,37 +92,37 @@ impl Lines {
                 self.at = line.end + 1;
                 self.number += 1;
                 if self.carry.is_empty() {
-                    return Ok(Next::Line(&self.chunk[line]));
+                    return Ok(NextLine::Line(&self.chunk[line]));
                 }
                 self.carry.extend_from_slice(&self.chunk[line]);
                 self.carry_used = true;
-                return Ok(Next::Line(&self.carry));
+                return Ok(NextLine::Line(&self.carry));
             }
             self.check_len(rest.len())?;
             self.carry.extend_from_slice(rest);
             self.at = self.chunk.len();
             match self.refill(deadline)? {
                 Refilled::More => {}
-                Refilled::Later => return Ok(Next::Waiting),
-                Refilled::Never if self.carry.is_empty() => return Ok(Next::End),
+                Refilled::Later => return Ok(NextLine::Waiting),
+                Refilled::Never if self.carry.is_empty() => return Ok(NextLine::End),
                 Refilled::Never => {
                     self.carry_used = true;
                     self.number += 1;
-                    return Ok(Next::Line(&self.carry));
+                    return Ok(NextLine::Line(&self.carry));
                 }
             }
         }
     }
 
     /// Skips the part of the chunk that precedes line `first`.
-    fn pass_over(&mut self) {
+    fn skip_lines(&mut self) {
         while self.number + 1 < self.first && self.at < self.chunk.len() {
             let rest = &self.chunk[self.at..];
             let newline = memchr::memchr(b'\n', rest);
             let len = newline.map_or(rest.len(), |at| at + 1);
             self.number += u64::from(newline.is_some());
             self.at += len;
-            self.bytes_passed += len as u64;
+            self.bytes_skipped += len as u64;
         }
     }
 
@@ -194,7 +194,7 @@ fn read_ahead(mut from: impl Read, empty: &Receiver<Vec<u8>>, full: &SyncSender<
             Err(error) => full.send(Err(error)),
         };
         if sent.is_err() {
-            return; // `Lines` was dropped
+            return; // `LineReader` was dropped
         }
     }
 }
@@ -226,13 +226,13 @@ mod tests {
 
     fn collect(bytes: &[u8], steps: Vec<usize>, max: usize) -> Result<Vec<Vec<u8>>, LineError> {
         let from = Dribble { bytes: bytes.to_vec(), at: 0, steps, turn: 0 };
-        let mut lines = Lines::new(from, max, 1);
+        let mut lines = LineReader::new(from, max, 1);
         let mut all = Vec::new();
         loop {
             match lines.next(None)? {
-                Next::Line(line) => all.push(line.to_vec()),
-                Next::Waiting => panic!("without a deadline"),
-                Next::End => break,
+                NextLine::Line(line) => all.push(line.to_vec()),
+                NextLine::Waiting => panic!("without a deadline"),
+                NextLine::End => break,
             }
         }
         Ok(all)
@@ -264,11 +264,11 @@ mod tests {
             for (first, wanted) in [(1, None), (3, Some("c d")), (4, Some("d")), (6, Some(""))] {
                 let bytes = format!("a\n{}\nc\nd", "b".repeat(200)).into_bytes();
                 let from = Dribble { bytes, at: 0, steps: steps.clone(), turn: 0 };
-                let mut lines = Lines::new(from, 10, first);
+                let mut lines = LineReader::new(from, 10, first);
                 let mut got = Vec::new();
                 let ended = loop {
                     match lines.next(None) {
-                        Ok(Next::Line(line)) => {
+                        Ok(NextLine::Line(line)) => {
                             got.push(String::from_utf8_lossy(line).into_owned())
                         }
                         Ok(_) => break Some(got.join(" ")),
@@ -304,22 +304,22 @@ mod tests {
     #[test]
     fn a_quiet_pipe_keeps_to_the_deadline_and_loses_nothing() {
         let (reader, mut writer) = io::pipe().expect("a pipe");
-        let mut lines = Lines::new(reader, 100, 1);
+        let mut lines = LineReader::new(reader, 100, 1);
         io::Write::write_all(&mut writer, b"whole\nhal").expect("room");
         let soon = || Some(Instant::now() + Duration::from_millis(20));
         let mut waits = 0;
         loop {
             match lines.next(soon()).expect("reads") {
-                Next::Line(line) => break assert_eq!(line, b"whole"),
-                Next::Waiting => waits += 1,
-                Next::End => panic!("the pipe is open"),
+                NextLine::Line(line) => break assert_eq!(line, b"whole"),
+                NextLine::Waiting => waits += 1,
+                NextLine::End => panic!("the pipe is open"),
             }
             assert!(waits < 1000);
         }
-        assert_eq!(lines.next(soon()).expect("reads"), Next::Waiting);
+        assert_eq!(lines.next(soon()).expect("reads"), NextLine::Waiting);
         io::Write::write_all(&mut writer, b"f").expect("room");
         drop(writer);
-        assert_eq!(lines.next(None).expect("reads"), Next::Line(b"half"));
-        assert_eq!(lines.next(None).expect("reads"), Next::End);
+        assert_eq!(lines.next(None).expect("reads"), NextLine::Line(b"half"));
+        assert_eq!(lines.next(None).expect("reads"), NextLine::End);
     }
 }

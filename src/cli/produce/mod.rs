@@ -20,12 +20,12 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use serde::Serialize;
 
 use self::destinations::Target;
-use self::encoding::{Encoding, Text};
+use self::encoding::{Encoding, Transcoder};
 use self::feed::{Feed, Route, Settings};
 use self::lane::{Lane, Lanes};
-use self::lines::Lines;
-use super::connection::Server;
-use super::output::{print_line, remark, render};
+use self::lines::LineReader;
+use super::connection::ServerArgs;
+use super::output::{eprint_line, print_line, render};
 use super::{Failure, interrupt};
 use crate::client::{Backoff, Client, ProducerOptions};
 use crate::format::batch::{Codec, HEADER_LEN};
@@ -56,7 +56,7 @@ command to resume with. The last line of output says what was acked.
 With --no-idempotence the command can resume only as the sole writer of a single
 partition, by comparing what it sent with the log end offset. Otherwise it exits
 as described above.")]
-pub struct Produce {
+pub struct ProduceArgs {
     topic: String,
     /// Read this file instead of standard input.
     #[arg(long, value_name = "F")]
@@ -104,7 +104,7 @@ pub struct Produce {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
-    server: Server,
+    server: ServerArgs,
 }
 
 /// The bytes between a key and its value.
@@ -159,18 +159,18 @@ fn time(text: &str) -> Result<Duration, String> {
     time.ok_or_else(|| "a time with its unit, like 5ms or 1s".to_owned())
 }
 
-pub fn run(args: &Produce) -> Result<(), Failure> {
+pub fn run(args: &ProduceArgs) -> Result<(), Failure> {
     let input = Input::open(args)?;
     let mut client = args.server.connect_raw()?;
     let mut target = Target::new(&args.topic, args.partition, args.key_separator.is_some());
-    let chosen = target.choose(&mut client)?;
-    let lanes = open_lanes(args, &mut client, &chosen.partitions)?;
+    let selected = target.choose(&mut client)?;
+    let lanes = open_lanes(args, &mut client, &selected.partitions)?;
     let limit = batch_limit(args, &mut client, &lanes)?;
     let bar = progress(input.len);
-    let route = Route { client, target, spread: chosen.spread, lanes };
+    let route = Route { client, target, spread: selected.spread, lanes };
     let mut feed = Feed::new(settings(args, limit), route, bar.clone());
-    interrupt::heed(feed.last_words());
-    let lines = Lines::new(input.from, limit - lone_record_overhead(), args.from_line);
+    interrupt::defer_signals(feed.final_message());
+    let lines = LineReader::new(input.from, limit - lone_record_overhead(), args.from_line);
     let started = Instant::now();
     let fed = feed.run(lines);
     bar.finish_and_clear();
@@ -186,12 +186,12 @@ struct Input {
 }
 
 impl Input {
-    fn open(args: &Produce) -> Result<Input, Failure> {
+    fn open(args: &ProduceArgs) -> Result<Input, Failure> {
         let Some(path) = &args.file else {
             if io::stdin().is_terminal() {
-                remark("reading lines from the terminal; end with Ctrl-D");
+                eprint_line("reading lines from the terminal; end with Ctrl-D");
             }
-            let from = Box::new(Text::new(io::stdin(), args.encoding, remark));
+            let from = Box::new(Transcoder::new(io::stdin(), args.encoding, eprint_line));
             return Ok(Input { from, len: None });
         };
         let say = |error| Failure(format!("{}: {error}", path.display()));
@@ -203,11 +203,15 @@ impl Input {
                 .read_at(&mut first, 0)
                 .is_ok_and(|len| args.encoding.keeps_length(&first[..len]));
         let len = has_lines_of_its_length.then_some(about.len());
-        Ok(Input { from: Box::new(Text::new(file, args.encoding, remark)), len })
+        Ok(Input { from: Box::new(Transcoder::new(file, args.encoding, eprint_line)), len })
     }
 }
 
-fn open_lanes(args: &Produce, client: &mut Client, partitions: &[u32]) -> Result<Lanes, Failure> {
+fn open_lanes(
+    args: &ProduceArgs,
+    client: &mut Client,
+    partitions: &[u32],
+) -> Result<Lanes, Failure> {
     let options = ProducerOptions {
         codec: args.compression,
         ack: args.acks,
@@ -220,7 +224,7 @@ fn open_lanes(args: &Produce, client: &mut Client, partitions: &[u32]) -> Result
 }
 
 /// The size of the largest batch that both the connection and the topic accept, in bytes.
-fn batch_limit(args: &Produce, client: &mut Client, lanes: &Lanes) -> Result<usize, Failure> {
+fn batch_limit(args: &ProduceArgs, client: &mut Client, lanes: &Lanes) -> Result<usize, Failure> {
     let topic = client.describe_topic(&args.topic)?;
     let configured = topic
         .configs
@@ -242,7 +246,7 @@ fn lone_record_overhead() -> usize {
     HEADER_LEN + BatchBuilder::record_len_max(Some(&[]), Some(&[]), &[])
 }
 
-fn settings(args: &Produce, limit: usize) -> Settings {
+fn settings(args: &ProduceArgs, limit: usize) -> Settings {
     Settings {
         separator: args.key_separator.clone().map(|separator| separator.0),
         batch_bytes: args.batch_bytes.min(limit),

@@ -1,9 +1,9 @@
 //! `ringlog top`: shows the server's current rates and latencies, live or once.
 //!
-//! `sample` reads the server's counters, `figures` subtracts two samples, `page` formats the
+//! `sample` reads the server's counters, `metrics` subtracts two samples, `page` formats the
 //! result, and `screen` draws it.
 
-mod figures;
+mod metrics;
 mod page;
 mod sample;
 mod screen;
@@ -14,10 +14,10 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 
-use self::figures::Figures;
+use self::metrics::IntervalMetrics;
 use self::sample::Sample;
 use super::Failure;
-use super::connection::Server;
+use super::connection::ServerArgs;
 use super::output::print_line;
 use crate::protocol::stats::PARTITIONS_MAX;
 
@@ -34,7 +34,7 @@ above it; otherwise it is `-` (null with --json). `unwritten` records have an
 offset but are not in the file yet. `unflushed` records are written but not
 durable yet. `cold` bytes missed the page cache. Press q, Escape or Ctrl-C to
 leave the live view.")]
-pub struct Top {
+pub struct TopArgs {
     /// Length of an interval, in seconds.
     #[arg(long, value_name = "SECONDS", default_value_t = 1)]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=3600))]
@@ -50,30 +50,30 @@ pub struct Top {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
-    server: Server,
+    server: ServerArgs,
 }
 
-pub fn run(args: &Top) -> Result<(), Failure> {
+pub fn run(args: &TopArgs) -> Result<(), Failure> {
     if !args.once && !args.json && std::io::stdout().is_terminal() {
         let (asked, every) = (args.clone(), Duration::from_secs(args.every));
-        return screen::show(every, move |told| {
-            let mut intervals = Intervals::begin(&asked)?;
-            while told(intervals.next()?) {}
+        return screen::show(every, move |publish| {
+            let mut intervals = Sampler::begin(&asked)?;
+            while publish(intervals.next()?) {}
             Ok(())
         });
     }
-    let figures = Intervals::begin(args)?.next()?;
+    let metrics = Sampler::begin(args)?.next()?;
     match args.json {
-        true => print_line(&serde_json::to_string(&figures)?),
+        true => print_line(&serde_json::to_string(&metrics)?),
         false => {
-            let lines = page::lines(&figures, page::Room::ENDLESS);
+            let lines = page::lines(&metrics, page::Viewport::UNBOUNDED);
             print_line(&lines.iter().map(|line| line.text.as_str()).collect::<Vec<_>>().join("\n"))
         }
     }
 }
 
 /// Samples the server periodically.
-struct Intervals {
+struct Sampler {
     client: crate::client::Client,
     every: Duration,
     partitions: u16,
@@ -81,22 +81,22 @@ struct Intervals {
     next_at: Instant,
 }
 
-impl Intervals {
-    fn begin(args: &Top) -> Result<Intervals, Failure> {
+impl Sampler {
+    fn begin(args: &TopArgs) -> Result<Sampler, Failure> {
         let mut client = args.server.connect_raw()?;
         let last = Sample::take(&mut client, args.partitions)?;
         let every = Duration::from_secs(args.every);
         let next_at = Instant::now() + every;
-        Ok(Intervals { client, every, partitions: args.partitions, last, next_at })
+        Ok(Sampler { client, every, partitions: args.partitions, last, next_at })
     }
 
     /// Waits for the end of the interval and returns its metrics.
-    fn next(&mut self) -> Result<Figures, Failure> {
+    fn next(&mut self) -> Result<IntervalMetrics, Failure> {
         thread::sleep(self.next_at.saturating_duration_since(Instant::now()));
         self.next_at = Instant::now() + self.every;
         let now = Sample::take(&mut self.client, self.partitions)?;
-        let figures = Figures::between(&self.last, &now, self.partitions);
+        let metrics = IntervalMetrics::between(&self.last, &now, self.partitions);
         self.last = now;
-        Ok(figures)
+        Ok(metrics)
     }
 }

@@ -2,68 +2,68 @@
 
 use std::time::Duration;
 
-use super::figures::{Figures, Flow, PartitionFigures, ShardFigures};
-use crate::cli::output::latency::Latency;
+use super::metrics::{IntervalMetrics, PartitionMetrics, Rates, ShardMetrics};
+use crate::cli::output::latency::LatencySummary;
 use crate::cli::output::render;
 
 /// Only this many shards are listed, the busiest ones.
 const SHARDS_SHOWN: usize = 8;
 /// Width of the metrics beside a partition's name.
-const FIGURES_COLUMNS: usize = 62;
+const METRICS_COLUMNS: usize = 62;
 /// Minimum width of a partition's name, which keeps the layout stable between intervals.
 const NAME_COLUMNS: usize = 18;
 
-pub struct Line {
+pub struct ScreenLine {
     pub text: String,
-    pub is_head: bool,
+    pub is_heading: bool,
 }
 
 /// The size of the output area. A pipe is unbounded, so its names are never shortened.
 #[derive(Clone, Copy)]
-pub struct Room {
+pub struct Viewport {
     pub lines: usize,
     pub columns: usize,
 }
 
-impl Room {
-    pub const ENDLESS: Room = Room { lines: usize::MAX, columns: usize::MAX };
+impl Viewport {
+    pub const UNBOUNDED: Viewport = Viewport { lines: usize::MAX, columns: usize::MAX };
 }
 
-/// Formats the metrics to fit `room`, dropping partitions and shortening their names as needed.
-pub fn lines(figures: &Figures, room: Room) -> Vec<Line> {
-    let height = room.lines;
-    let mut lines = vec![head(&title(figures))];
-    lines.extend(flow(&figures.total).into_iter().map(plain));
+/// Formats the metrics to fit `viewport`, dropping partitions and shortening their names as needed.
+pub fn lines(metrics: &IntervalMetrics, viewport: Viewport) -> Vec<ScreenLine> {
+    let height = viewport.lines;
+    let mut lines = vec![head(&title(metrics))];
+    lines.extend(flow(&metrics.total).into_iter().map(plain));
     lines.push(plain(String::new()));
-    add_table(&mut lines, &latencies(&figures.latencies));
+    add_table(&mut lines, &latencies(&metrics.latencies));
     lines.push(plain(String::new()));
-    add_table(&mut lines, &shards(&figures.shards));
+    add_table(&mut lines, &shards(&metrics.shards));
     lines.push(plain(String::new()));
     let left = height.saturating_sub(lines.len() + 1);
-    let shown = &figures.partitions[..figures.partitions.len().min(left)];
-    let name_columns = room.columns.saturating_sub(FIGURES_COLUMNS).max(NAME_COLUMNS);
-    add_table(&mut lines, &partitions(shown, figures.partitions_known, name_columns));
+    let shown = &metrics.partitions[..metrics.partitions.len().min(left)];
+    let name_columns = viewport.columns.saturating_sub(METRICS_COLUMNS).max(NAME_COLUMNS);
+    add_table(&mut lines, &partitions(shown, metrics.partitions_known, name_columns));
     lines.truncate(height);
     lines
 }
 
-fn plain(text: String) -> Line {
-    Line { text, is_head: false }
+fn plain(text: String) -> ScreenLine {
+    ScreenLine { text, is_heading: false }
 }
 
-fn head(text: &str) -> Line {
-    Line { text: text.to_owned(), is_head: true }
+fn head(text: &str) -> ScreenLine {
+    ScreenLine { text: text.to_owned(), is_heading: true }
 }
 
-fn add_table(lines: &mut Vec<Line>, table: &comfy_table::Table) {
+fn add_table(lines: &mut Vec<ScreenLine>, table: &comfy_table::Table) {
     let text = render::lines(table);
     let rows = text.lines().enumerate();
-    lines.extend(rows.map(|(at, row)| Line { text: row.to_owned(), is_head: at == 0 }));
+    lines.extend(rows.map(|(at, row)| ScreenLine { text: row.to_owned(), is_heading: at == 0 }));
 }
 
-fn title(figures: &Figures) -> String {
-    let up = humantime::format_duration(Duration::from_secs(figures.uptime_ms / 1000));
-    let title = format!("{}, up {up}", figures.server);
+fn title(metrics: &IntervalMetrics) -> String {
+    let up = humantime::format_duration(Duration::from_secs(metrics.uptime_ms / 1000));
+    let title = format!("{}, up {up}", metrics.server);
     cut(&title, 80)
 }
 
@@ -82,7 +82,7 @@ fn bytes(value: f64) -> String {
     render::bytes(value as u64)
 }
 
-fn flow(total: &Flow) -> Vec<String> {
+fn flow(total: &Rates) -> Vec<String> {
     let waiters = total.waiters_per_flush.map_or("-".to_owned(), |many| format!("{many:.2}"));
     let compacted = match total.compacted_bytes_per_second {
         0.0 => String::new(),
@@ -120,7 +120,7 @@ fn wide(text: impl std::fmt::Display) -> String {
 }
 
 /// The table of stages that have samples.
-fn latencies(latencies: &[Latency]) -> comfy_table::Table {
+fn latencies(latencies: &[LatencySummary]) -> comfy_table::Table {
     let mut table = render::table(&["stage, us", "count", "p50", "p99", "p99.9", "max"]);
     for latency in latencies.iter().filter(|latency| latency.count > 0) {
         let shown = |value: Option<u64>| value.map_or(wide("-"), wide);
@@ -131,7 +131,7 @@ fn latencies(latencies: &[Latency]) -> comfy_table::Table {
     table
 }
 
-fn shards(all: &[ShardFigures]) -> comfy_table::Table {
+fn shards(all: &[ShardMetrics]) -> comfy_table::Table {
     let head = ["shard", "busy", "records/s", "in/s", "out/s", "cold/s", "flushes/s", "p99 us"];
     let mut table = render::table(&head);
     let mut shown: Vec<_> = all.iter().collect();
@@ -139,7 +139,7 @@ fn shards(all: &[ShardFigures]) -> comfy_table::Table {
         shown.sort_by(|a, b| b.flow.busy.total_cmp(&a.flow.busy));
         shown.truncate(SHARDS_SHOWN);
     }
-    for ShardFigures { shard, flow, latencies } in shown {
+    for ShardMetrics { shard, flow, latencies } in shown {
         let produce = latencies.iter().find(|latency| latency.stage == "produce.total");
         let p99 = produce.and_then(|latency| latency.p99);
         table.add_row([
@@ -170,7 +170,7 @@ fn cut_middle(name: &str, chars_max: usize) -> String {
     before.chain(['~']).chain(name.chars().skip(count - kept_behind)).collect()
 }
 
-fn partitions(shown: &[PartitionFigures], known: u32, name_columns: usize) -> comfy_table::Table {
+fn partitions(shown: &[PartitionMetrics], known: u32, name_columns: usize) -> comfy_table::Table {
     let name = format!("{} of {known}", shown.len());
     let head = [&name, "shard", "records/s", "in/s", "out/s", "unwritten", "unflushed"];
     let mut table = render::table(&head);

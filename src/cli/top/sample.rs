@@ -15,11 +15,11 @@ const PARTITIONS_MIN: u16 = 256;
 pub struct Sample {
     /// The server's version, address and flush policy, as text.
     pub server: String,
-    pub shards: Vec<Shard>,
+    pub shards: Vec<ShardSample>,
     pub busiest: BusiestPartitions,
 }
 
-pub struct Shard {
+pub struct ShardSample {
     /// Rates are computed from this clock.
     pub uptime_ms: u64,
     pub counters: Vec<(String, u64)>,
@@ -34,22 +34,22 @@ impl Sample {
         let (address, flush) = (client.dialled(), &info.flush_policy);
         let server = format!("{version} at {address}, flush {flush}");
         let shards = (0..info.shards.len() as u16).map(ShardId).collect::<Vec<_>>();
-        let shards = shards.into_iter().map(|shard| Shard::ask(client, shard));
+        let shards = shards.into_iter().map(|shard| ShardSample::ask(client, shard));
         let shards = shards.collect::<Result<_, _>>()?;
         let partitions = partitions.saturating_mul(4).clamp(PARTITIONS_MIN, PARTITIONS_MAX);
         Ok(Sample { server, shards, busiest: client.busiest(partitions)? })
     }
 }
 
-impl Shard {
-    fn ask(client: &mut Client, shard: ShardId) -> Result<Shard, Failure> {
+impl ShardSample {
+    fn ask(client: &mut Client, shard: ShardId) -> Result<ShardSample, Failure> {
         let stats = client.stats_of(shard, flags::COUNTERS | flags::HISTOGRAMS)?;
         let stages = stats.histograms.into_iter().map(|export| match decode(&export.data) {
             Ok(histogram) => Ok((export.name, export.unit, histogram)),
             Err(error) => Err(Failure(format!("histogram {}: {error}", export.name))),
         });
         let stages = stages.collect::<Result<_, _>>()?;
-        Ok(Shard { uptime_ms: stats.uptime_ms, counters: stats.counters, stages })
+        Ok(ShardSample { uptime_ms: stats.uptime_ms, counters: stats.counters, stages })
     }
 
     /// The value of a counter; 0 if the server does not have it.

@@ -17,13 +17,13 @@ use crossterm::terminal::{
 };
 use crossterm::{execute, queue};
 
-use super::figures::Figures;
-use super::page::{self, Line, Room};
+use super::metrics::IntervalMetrics;
+use super::page::{self, ScreenLine, Viewport};
 use crate::cli::Failure;
 use crate::io::signal;
 
 /// Polling interval for new metrics and signals.
-const LOOK_EVERY: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Set by SIGTERM or SIGINT.
 static IS_STOPPED: AtomicBool = AtomicBool::new(false);
@@ -32,28 +32,31 @@ static IS_STOPPED: AtomicBool = AtomicBool::new(false);
 /// each interval's metrics to its argument, which returns false once the view is closed.
 pub fn show(
     every: Duration,
-    ask: impl FnOnce(&dyn Fn(Figures) -> bool) -> Result<(), Failure> + Send + 'static,
+    ask: impl FnOnce(&dyn Fn(IntervalMetrics) -> bool) -> Result<(), Failure> + Send + 'static,
 ) -> Result<(), Failure> {
     signal::on_stop(|_| IS_STOPPED.store(true, Ordering::Relaxed))?;
-    let (sender, figures) = sync_channel(1);
+    let (sender, metrics) = sync_channel(1);
     // The thread is never joined: it may be blocked on a hung server.
     thread::Builder::new().name("asks".to_owned()).spawn(move || {
-        let done = ask(&|told| sender.send(Ok(told)).is_ok());
+        let done = ask(&|next| sender.send(Ok(next)).is_ok());
         if let Err(failure) = done {
             let _ = sender.send(Err(failure)); // fails if the view has ended
         }
     })?;
-    let _taken = Taken::take()?;
-    draw(&[Line { text: format!("measuring the first interval: {every:?}"), is_head: false }])?;
-    watch(&figures)
+    let _taken = RawTerminal::enter()?;
+    draw(&[ScreenLine {
+        text: format!("measuring the first interval: {every:?}"),
+        is_heading: false,
+    }])?;
+    watch(&metrics)
 }
 
-fn watch(figures: &Receiver<Result<Figures, Failure>>) -> Result<(), Failure> {
+fn watch(metrics: &Receiver<Result<IntervalMetrics, Failure>>) -> Result<(), Failure> {
     let mut last = None;
     loop {
-        let mut is_new = match figures.try_recv() {
-            Ok(told) => {
-                last = Some(told?);
+        let mut is_new = match metrics.try_recv() {
+            Ok(next) => {
+                last = Some(next?);
                 true
             }
             Err(TryRecvError::Empty) => false,
@@ -61,7 +64,7 @@ fn watch(figures: &Receiver<Result<Figures, Failure>>) -> Result<(), Failure> {
                 return Err(Failure("the sampling thread has exited".to_owned()));
             }
         };
-        if poll(LOOK_EVERY)? {
+        if poll(POLL_INTERVAL)? {
             match read()? {
                 Event::Key(key) if ends(key) => return Ok(()),
                 Event::Resize(..) => is_new = true,
@@ -71,10 +74,10 @@ fn watch(figures: &Receiver<Result<Figures, Failure>>) -> Result<(), Failure> {
         if IS_STOPPED.load(Ordering::Relaxed) {
             return Ok(());
         }
-        if let Some(figures) = last.as_ref().filter(|_| is_new) {
+        if let Some(metrics) = last.as_ref().filter(|_| is_new) {
             let (columns, lines) = size()?;
-            let room = Room { lines: lines.into(), columns: columns.into() };
-            draw(&page::lines(figures, room))?;
+            let viewport = Viewport { lines: lines.into(), columns: columns.into() };
+            draw(&page::lines(metrics, viewport))?;
         }
     }
 }
@@ -88,7 +91,7 @@ fn ends(key: KeyEvent) -> bool {
 }
 
 /// Overwrites the old lines in one synchronized update, to avoid flicker.
-fn draw(lines: &[Line]) -> Result<(), Failure> {
+fn draw(lines: &[ScreenLine]) -> Result<(), Failure> {
     let (width, height) = size()?;
     let mut out = stdout().lock();
     queue!(out, BeginSynchronizedUpdate, MoveTo(0, 0))?;
@@ -97,7 +100,7 @@ fn draw(lines: &[Line]) -> Result<(), Failure> {
             queue!(out, MoveToNextLine(1))?;
         }
         let text: String = line.text.chars().take(usize::from(width)).collect();
-        let weight = if line.is_head { Attribute::Bold } else { Attribute::Reset };
+        let weight = if line.is_heading { Attribute::Bold } else { Attribute::Reset };
         queue!(out, SetAttribute(weight), Print(text), SetAttribute(Attribute::Reset))?;
         queue!(out, Clear(ClearType::UntilNewLine))?;
     }
@@ -109,30 +112,30 @@ fn draw(lines: &[Line]) -> Result<(), Failure> {
 }
 
 /// Guard for raw mode and the alternate screen. Dropping it restores the terminal.
-struct Taken;
+struct RawTerminal;
 
-impl Taken {
-    fn take() -> Result<Taken, Failure> {
+impl RawTerminal {
+    fn enter() -> Result<RawTerminal, Failure> {
         enable_raw_mode()?;
-        let taken = Taken;
+        let terminal = RawTerminal;
         let before = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |panic| {
-            give_back(); // otherwise the panic's message could not be read
+            restore(); // otherwise the panic's message could not be read
             before(panic);
         }));
         execute!(stdout(), EnterAlternateScreen, Hide)?;
-        Ok(taken)
+        Ok(terminal)
     }
 }
 
-impl Drop for Taken {
+impl Drop for RawTerminal {
     fn drop(&mut self) {
-        give_back();
+        restore();
     }
 }
 
 /// Restores the terminal. Errors are ignored, because the terminal may be gone.
-fn give_back() {
+fn restore() {
     let _ = execute!(stdout(), EndSynchronizedUpdate, Show, LeaveAlternateScreen);
     let _ = disable_raw_mode();
 }

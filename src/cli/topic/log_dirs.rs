@@ -8,18 +8,18 @@ use crate::client::log_dirs::LogDirDescription;
 use crate::format::identity::render_uuid;
 
 #[derive(Serialize)]
-struct Shown<'a> {
+struct DirJson<'a> {
     path: &'a str,
     id: String,
     state: &'static str,
     why: Option<&'a str>,
     total_bytes: Option<u64>,
     usable_bytes: Option<u64>,
-    partitions: Vec<Held<'a>>,
+    partitions: Vec<PartitionJson<'a>>,
 }
 
 #[derive(Serialize)]
-struct Held<'a> {
+struct PartitionJson<'a> {
     topic: &'a str,
     partition: u32,
     bytes: u64,
@@ -29,13 +29,13 @@ struct Held<'a> {
 /// Prints one line of JSON per directory.
 pub fn print_json(dirs: &[LogDirDescription]) -> Result<(), Failure> {
     for dir in dirs {
-        let partitions = dir.partitions.iter().map(|one| Held {
+        let partitions = dir.partitions.iter().map(|one| PartitionJson {
             topic: &one.topic,
             partition: one.index,
             bytes: one.bytes,
             lag: one.lag,
         });
-        let shown = Shown {
+        let shown = DirJson {
             path: &dir.path,
             id: id(dir),
             state: state(dir),

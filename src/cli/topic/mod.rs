@@ -11,8 +11,8 @@ use ringlog_kafka::stored::OFFSETS_TOPIC;
 use serde::Serialize;
 
 use super::Failure;
-use super::connection::{Server, failed};
-use super::output::{print_line, remark, render};
+use super::connection::{ServerArgs, failed};
+use super::output::{eprint_line, print_line, render};
 use crate::client::admin::{Config, PartitionDescription, TopicDescription};
 use crate::format::identity::render_uuid;
 use crate::protocol::topics::{ConfigSource, STATE_NAMES};
@@ -25,13 +25,13 @@ const INTERNAL_TOPICS: [(&str, &str); 3] = [
 ];
 
 #[derive(Args, Debug)]
-pub struct Topic {
+pub struct TopicArgs {
     #[command(subcommand)]
-    order: Order,
+    command: Command,
 }
 
 #[derive(Subcommand, Debug)]
-enum Order {
+enum Command {
     /// Create a topic.
     Create(Create),
     /// List all topics with their partitions and ids.
@@ -64,7 +64,7 @@ struct Create {
     #[arg(long, value_name = "KEY=VALUE", value_parser = key_value)]
     config: Vec<(String, String)>,
     #[command(flatten)]
-    server: Server,
+    server: ServerArgs,
 }
 
 #[derive(Args, Debug)]
@@ -80,7 +80,7 @@ struct List {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
-    server: Server,
+    server: ServerArgs,
 }
 
 #[derive(Args, Debug)]
@@ -101,7 +101,7 @@ struct Describe {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
-    server: Server,
+    server: ServerArgs,
 }
 
 #[derive(Args, Debug)]
@@ -119,7 +119,7 @@ struct Alter {
     #[arg(long, value_name = "KEY")]
     delete_config: Vec<String>,
     #[command(flatten)]
-    server: Server,
+    server: ServerArgs,
 }
 
 #[derive(Args, Debug)]
@@ -132,7 +132,7 @@ confirmation. Without a terminal it only prints a warning.")]
 struct Delete {
     name: String,
     #[command(flatten)]
-    server: Server,
+    server: ServerArgs,
 }
 
 fn key_value(text: &str) -> Result<(String, String), String> {
@@ -142,15 +142,15 @@ fn key_value(text: &str) -> Result<(String, String), String> {
     }
 }
 
-pub fn run(args: &Topic) -> Result<(), Failure> {
-    match &args.order {
-        Order::Create(args) => create(args),
-        Order::List(args) => list(args),
-        Order::Describe(args) => describe(args),
-        Order::Alter(args) => alter(args),
-        Order::Delete(args) => delete(args),
-        Order::DeleteRecords(args) => records::delete(args),
-        Order::Roll(args) => records::roll(args),
+pub fn run(args: &TopicArgs) -> Result<(), Failure> {
+    match &args.command {
+        Command::Create(args) => create(args),
+        Command::List(args) => list(args),
+        Command::Describe(args) => describe(args),
+        Command::Alter(args) => alter(args),
+        Command::Delete(args) => delete(args),
+        Command::DeleteRecords(args) => records::delete(args),
+        Command::Roll(args) => records::roll(args),
     }
 }
 
@@ -167,7 +167,7 @@ fn create(args: &Create) -> Result<(), Failure> {
 /// Prints the server's notices to standard error, keeping standard output parseable.
 fn notes(notices: &[String]) {
     for notice in notices {
-        remark(&format!("note: {notice}"));
+        eprint_line(&format!("note: {notice}"));
     }
 }
 
@@ -179,7 +179,9 @@ fn internal_contents(topic: &str) -> Option<&'static str> {
 /// Warns before records of an internal topic are deleted, and asks for confirmation on a terminal.
 pub(super) fn confirm_deletion(topic: &str) -> Result<(), Failure> {
     let Some(contents) = internal_contents(topic) else { return Ok(()) };
-    remark(&format!("warning: {topic} holds {contents}; what is deleted from it is lost for good"));
+    eprint_line(&format!(
+        "warning: {topic} holds {contents}; what is deleted from it is lost for good"
+    ));
     let (stdin, mut stderr) = (std::io::stdin(), std::io::stderr());
     if !(stdin.is_terminal() && stderr.is_terminal()) {
         return Ok(());
@@ -203,7 +205,7 @@ fn delete(args: &Delete) -> Result<(), Failure> {
 }
 
 #[derive(Serialize)]
-struct Listed {
+struct ListedTopic {
     topic: String,
     id: String,
     partitions: usize,
@@ -211,7 +213,7 @@ struct Listed {
 
 fn list(args: &List) -> Result<(), Failure> {
     let topics = args.server.connect_raw()?.list_topics()?;
-    let topics = topics.into_iter().map(|(topic, known)| Listed {
+    let topics = topics.into_iter().map(|(topic, known)| ListedTopic {
         topic,
         id: render_uuid(uuid::Uuid::from_bytes(known.id)),
         partitions: known.partitions.len(),
@@ -231,16 +233,16 @@ fn list(args: &List) -> Result<(), Failure> {
 }
 
 #[derive(Serialize)]
-struct Described<'a> {
+struct TopicJson<'a> {
     topic: &'a str,
     id: String,
-    configs: Vec<Setting<'a>>,
-    partitions: Vec<Place<'a>>,
+    configs: Vec<ConfigJson<'a>>,
+    partitions: Vec<PartitionJson<'a>>,
     notices: &'a [String],
 }
 
 #[derive(Serialize)]
-struct Setting<'a> {
+struct ConfigJson<'a> {
     key: &'a str,
     value: &'a str,
     source: &'static str,
@@ -248,7 +250,7 @@ struct Setting<'a> {
 }
 
 #[derive(Serialize)]
-struct Place<'a> {
+struct PartitionJson<'a> {
     partition: u32,
     shard: u16,
     start: Option<i64>,
@@ -284,18 +286,18 @@ fn describe_dirs(args: &Describe) -> Result<(), Failure> {
     if args.json { log_dirs::print_json(&dirs) } else { log_dirs::print_text(&dirs) }
 }
 
-fn described(topic: &TopicDescription) -> Described<'_> {
-    Described {
+fn described(topic: &TopicDescription) -> TopicJson<'_> {
+    TopicJson {
         topic: &topic.name,
         id: render_uuid(uuid::Uuid::from_bytes(topic.id)),
         configs: topic.configs.iter().map(setting).collect(),
-        partitions: topic.partitions.iter().map(place).collect(),
+        partitions: topic.partitions.iter().map(partition_json).collect(),
         notices: &topic.notices,
     }
 }
 
-fn setting(config: &Config) -> Setting<'_> {
-    Setting {
+fn setting(config: &Config) -> ConfigJson<'_> {
+    ConfigJson {
         key: &config.key,
         value: &config.value,
         source: config.source.name(),
@@ -303,9 +305,9 @@ fn setting(config: &Config) -> Setting<'_> {
     }
 }
 
-fn place(partition: &PartitionDescription) -> Place<'_> {
+fn partition_json(partition: &PartitionDescription) -> PartitionJson<'_> {
     let known = |mark: i64| (mark >= 0).then_some(mark);
-    Place {
+    PartitionJson {
         partition: partition.index,
         shard: partition.shard.0,
         start: known(partition.start),

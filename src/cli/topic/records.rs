@@ -4,7 +4,7 @@ use clap::Args;
 
 use super::confirm_deletion;
 use crate::cli::Failure;
-use crate::cli::connection::{Server, partitions};
+use crate::cli::connection::{ServerArgs, partitions};
 use crate::cli::output::print_line;
 
 #[derive(Args, Debug)]
@@ -24,7 +24,7 @@ pub struct DeleteRecords {
     #[arg(long, value_name = "OFFSET", value_parser = before)]
     before: i64,
     #[command(flatten)]
-    server: Server,
+    server: ServerArgs,
 }
 
 #[derive(Args, Debug)]
@@ -40,7 +40,7 @@ pub struct Roll {
     #[arg(long, value_name = "N")]
     partition: Option<u32>,
     #[command(flatten)]
-    server: Server,
+    server: ServerArgs,
 }
 
 fn before(text: &str) -> Result<i64, String> {
@@ -55,7 +55,7 @@ fn before(text: &str) -> Result<i64, String> {
 pub fn delete(args: &DeleteRecords) -> Result<(), Failure> {
     let mut client = args.server.connect_raw()?;
     confirm_deletion(&args.topic)?;
-    partitions::chosen(&mut client, &args.topic, args.partition)?.each(
+    partitions::selected(&mut client, &args.topic, args.partition)?.each(
         &mut client,
         |client, partition| client.delete_records(&args.topic, partition, args.before),
         |partition, start| print_line(&format!("{}-{partition}: starts at {start}", args.topic)),
@@ -64,7 +64,7 @@ pub fn delete(args: &DeleteRecords) -> Result<(), Failure> {
 
 pub fn roll(args: &Roll) -> Result<(), Failure> {
     let mut client = args.server.connect_raw()?;
-    partitions::chosen(&mut client, &args.topic, args.partition)?.each(
+    partitions::selected(&mut client, &args.topic, args.partition)?.each(
         &mut client,
         |client, partition| client.roll(&args.topic, partition),
         |partition, base| {

@@ -4,31 +4,31 @@
 use hdrhistogram::Histogram;
 use serde::Serialize;
 
-use super::sample::{Sample, Shard};
-use crate::cli::output::latency::Latency;
+use super::sample::{Sample, ShardSample};
+use crate::cli::output::latency::LatencySummary;
 use crate::client::admin::BusyPartition;
 
 /// A percentile needs this many samples above it: fewer than in `ringlog stats`, because an
 /// interval is short.
-const BEYOND_MIN: u64 = 10;
+const TAIL_SAMPLES_MIN: u64 = 10;
 
 #[derive(Debug, Serialize)]
-pub struct Figures {
+pub struct IntervalMetrics {
     pub server: String,
     pub uptime_ms: u64,
     pub interval_ms: u64,
-    pub total: Flow,
-    pub latencies: Vec<Latency>,
-    pub shards: Vec<ShardFigures>,
+    pub total: Rates,
+    pub latencies: Vec<LatencySummary>,
+    pub shards: Vec<ShardMetrics>,
     /// The server's total partition count.
     pub partitions_known: u32,
     /// The busiest partitions.
-    pub partitions: Vec<PartitionFigures>,
+    pub partitions: Vec<PartitionMetrics>,
 }
 
 /// The rates of an interval, and the backlog at its end.
 #[derive(Clone, Debug, Default, Serialize)]
-pub struct Flow {
+pub struct Rates {
     pub records_in_per_second: f64,
     pub bytes_in_per_second: f64,
     pub produce_requests_per_second: f64,
@@ -50,16 +50,16 @@ pub struct Flow {
 }
 
 #[derive(Debug, Serialize)]
-pub struct ShardFigures {
+pub struct ShardMetrics {
     pub shard: usize,
     #[serde(flatten)]
-    pub flow: Flow,
-    pub latencies: Vec<Latency>,
+    pub flow: Rates,
+    pub latencies: Vec<LatencySummary>,
 }
 
 /// The metrics of a partition. Rates are `None` if the earlier sample lacks the partition.
 #[derive(Debug, Serialize)]
-pub struct PartitionFigures {
+pub struct PartitionMetrics {
     pub topic: String,
     pub partition: u32,
     pub shard: u16,
@@ -70,19 +70,19 @@ pub struct PartitionFigures {
     pub records_unflushed: u64,
 }
 
-impl Figures {
-    pub fn between(before: &Sample, now: &Sample, partitions_max: u16) -> Figures {
-        let mut total = Flow::default();
+impl IntervalMetrics {
+    pub fn between(before: &Sample, now: &Sample, partitions_max: u16) -> IntervalMetrics {
+        let mut total = Rates::default();
         let mut merged: Vec<(&str, &str, Histogram<u64>)> = Vec::new();
         let mut shards = Vec::new();
         for (at, shard) in now.shards.iter().enumerate() {
             // Counters restart from 0 with the server.
             let known = before.shards.get(at).filter(|known| known.uptime_ms <= shard.uptime_ms);
-            let flow = Flow::between(known, shard);
+            let flow = Rates::between(known, shard);
             total.add(&flow);
             let stages: Vec<_> = timed_between(known, shard).collect();
             let latencies = stages.iter().map(latency).collect();
-            shards.push(ShardFigures { shard: at, flow, latencies });
+            shards.push(ShardMetrics { shard: at, flow, latencies });
             if merged.is_empty() {
                 merged = stages;
                 continue;
@@ -95,7 +95,7 @@ impl Figures {
         total.finish(now.shards.len());
         let (first, was) = (now.shards.first(), before.shards.first());
         let uptime_ms = first.map_or(0, |shard| shard.uptime_ms);
-        Figures {
+        IntervalMetrics {
             server: now.server.clone(),
             uptime_ms,
             interval_ms: first.map_or(0, |shard| interval_ms(was, shard)),
@@ -109,19 +109,19 @@ impl Figures {
 }
 
 /// The time between two samples; at least 1 ms, because it is a divisor.
-fn interval_ms(before: Option<&Shard>, now: &Shard) -> u64 {
+fn interval_ms(before: Option<&ShardSample>, now: &ShardSample) -> u64 {
     let since = before.filter(|before| before.uptime_ms <= now.uptime_ms);
     (now.uptime_ms - since.map_or(0, |before| before.uptime_ms)).max(1)
 }
 
-impl Flow {
-    fn between(before: Option<&Shard>, now: &Shard) -> Flow {
+impl Rates {
+    fn between(before: Option<&ShardSample>, now: &ShardSample) -> Rates {
         let seconds = interval_ms(before, now) as f64 / 1000.0;
         let rate = |name| {
             let was = before.map_or(0, |before| before.counter(name));
             now.counter(name).saturating_sub(was) as f64 / seconds
         };
-        let mut flow = Flow {
+        let mut flow = Rates {
             records_in_per_second: rate("records"),
             bytes_in_per_second: rate("bytes_in"),
             produce_requests_per_second: rate("produce_requests"),
@@ -141,7 +141,7 @@ impl Flow {
         flow
     }
 
-    fn add(&mut self, more: &Flow) {
+    fn add(&mut self, more: &Rates) {
         self.records_in_per_second += more.records_in_per_second;
         self.bytes_in_per_second += more.bytes_in_per_second;
         self.produce_requests_per_second += more.produce_requests_per_second;
@@ -167,8 +167,8 @@ impl Flow {
 
 /// The latencies that each stage recorded since the earlier sample.
 fn timed_between<'a>(
-    before: Option<&'a Shard>,
-    now: &'a Shard,
+    before: Option<&'a ShardSample>,
+    now: &'a ShardSample,
 ) -> impl Iterator<Item = (&'a str, &'a str, Histogram<u64>)> {
     now.stages.iter().map(move |(name, unit, all)| {
         let known = before.and_then(|before| before.stages.iter().find(|one| one.0 == *name));
@@ -182,11 +182,11 @@ fn timed_between<'a>(
     })
 }
 
-fn latency((name, unit, since): &(&str, &str, Histogram<u64>)) -> Latency {
-    Latency::of(name, unit, since, BEYOND_MIN)
+fn latency((name, unit, since): &(&str, &str, Histogram<u64>)) -> LatencySummary {
+    LatencySummary::of(name, unit, since, TAIL_SAMPLES_MIN)
 }
 
-fn partitions(before: &Sample, now: &Sample, max: u16) -> Vec<PartitionFigures> {
+fn partitions(before: &Sample, now: &Sample, max: u16) -> Vec<PartitionMetrics> {
     let (Some(was), Some(is)) = (before.shards.first(), now.shards.first()) else {
         return Vec::new();
     };
@@ -213,7 +213,7 @@ fn partitions(before: &Sample, now: &Sample, max: u16) -> Vec<PartitionFigures> 
                 known => known,
             };
             let rate = |moved: u64| moved as f64 / seconds;
-            PartitionFigures {
+            PartitionMetrics {
                 topic: busy.topic.clone(),
                 partition: busy.partition,
                 shard: busy.shard.0,
@@ -226,7 +226,7 @@ fn partitions(before: &Sample, now: &Sample, max: u16) -> Vec<PartitionFigures> 
         })
         .collect();
     // The server ranks partitions over its own window; rank them by this interval.
-    let moved = |one: &PartitionFigures| {
+    let moved = |one: &PartitionMetrics| {
         one.bytes_in_per_second.unwrap_or(0.0) + one.bytes_out_per_second.unwrap_or(0.0)
     };
     found.sort_by(|a, b| moved(b).total_cmp(&moved(a)));
@@ -258,28 +258,29 @@ mod tests {
         };
         Sample {
             server: "s".to_owned(),
-            shards: vec![Shard { uptime_ms, counters, stages }],
+            shards: vec![ShardSample { uptime_ms, counters, stages }],
             busiest: BusiestPartitions { of, partitions: vec![busy] },
         }
     }
 
     #[test]
     fn rates_and_samples_are_those_of_the_interval() {
-        let figures = Figures::between(&sample(1000, 500, 7, 1), &sample(3000, 900, 7, 1), 9);
-        assert_eq!((figures.interval_ms, figures.latencies[0].count), (2000, 400));
-        assert_eq!(figures.total.records_in_per_second, 200.0);
-        let one = &figures.partitions[0];
+        let metrics =
+            IntervalMetrics::between(&sample(1000, 500, 7, 1), &sample(3000, 900, 7, 1), 9);
+        assert_eq!((metrics.interval_ms, metrics.latencies[0].count), (2000, 400));
+        assert_eq!(metrics.total.records_in_per_second, 200.0);
+        let one = &metrics.partitions[0];
         assert_eq!(one.bytes_in_per_second, Some(20_000.0));
         assert_eq!((one.records_unwritten, one.records_unflushed), (3, 7));
     }
 
     #[test]
     fn a_restarted_server_counts_from_its_start() {
-        let figures = Figures::between(&sample(9000, 500, 7, 1), &sample(500, 10, 9, 1), 9);
-        assert_eq!((figures.interval_ms, figures.latencies[0].count), (500, 10));
-        assert_eq!(figures.latencies[0].max, Some(9));
-        assert_eq!(figures.total.records_in_per_second, 20.0);
-        assert_eq!(figures.partitions[0].records_in_per_second, None);
+        let metrics = IntervalMetrics::between(&sample(9000, 500, 7, 1), &sample(500, 10, 9, 1), 9);
+        assert_eq!((metrics.interval_ms, metrics.latencies[0].count), (500, 10));
+        assert_eq!(metrics.latencies[0].max, Some(9));
+        assert_eq!(metrics.total.records_in_per_second, 20.0);
+        assert_eq!(metrics.partitions[0].records_in_per_second, None);
     }
 
     /// A partition that the earlier sample lacks counts as new only if that sample listed all.
@@ -288,8 +289,8 @@ mod tests {
         for (of, rate) in [(0, Some(900.0)), (5, None)] {
             let mut before = sample(1000, 500, 7, of);
             before.busiest.partitions.clear();
-            let figures = Figures::between(&before, &sample(2000, 900, 7, 5), 9);
-            assert_eq!(figures.partitions[0].records_in_per_second, rate, "{of}");
+            let metrics = IntervalMetrics::between(&before, &sample(2000, 900, 7, 5), 9);
+            assert_eq!(metrics.partitions[0].records_in_per_second, rate, "{of}");
         }
     }
 }
