@@ -53,7 +53,7 @@ pub fn run(args: &CompactArgs) -> Result<(), Failure> {
     let mut io = SyscallIo::new(SyscallOptions::inline())?;
     let b = &mut Blocking::new(&mut io, Pool::new(16 << 20));
     let (done, Ends { growing: active, end, .. }) = dry_run(b, &args.dir, args.offset)?;
-    let answer = args.offset.map(|offset| answer(offset, (active, end), done.answer));
+    let answer = args.offset.map(|offset| answer(offset, active, end, done.answer));
     if args.json {
         let reasons = Reason::ALL.iter().filter(|one| done.records.of(**one) > 0);
         let reasons = reasons.map(|one| {
@@ -148,7 +148,7 @@ fn summary(dir: &Path, done: &Done, active: i64) -> String {
 }
 
 /// Explains why one record is kept or removed.
-fn answer(offset: i64, (active, end): (i64, i64), answer: Option<Answer>) -> String {
+fn answer(offset: i64, active: i64, end: i64, answer: Option<Answer>) -> String {
     let Some(Answer { reason, newest, until_ms }) = answer else {
         return match offset {
             _ if offset >= end => {

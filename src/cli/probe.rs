@@ -50,9 +50,6 @@ fn probe(dir: Option<&Path>) -> Result<Report, Failure> {
 }
 
 fn show(args: &ProbeArgs, report: &Report) -> Result<(), Failure> {
-    let text = match args.json {
-        true => serde_json::to_string(report)?,
-        false => render::render(report),
-    };
+    let text = if args.json { serde_json::to_string(report)? } else { render::render(report) };
     print_line(text.trim_end())
 }

@@ -37,10 +37,7 @@ pub struct IndexFaults {
 
 impl IndexFaults {
     fn put(&mut self, list: fn(&mut Self) -> &mut Vec<(i64, i64)>, pair: (i64, i64)) {
-        match list(self).len() < LISTED_MAX {
-            true => list(self).push(pair),
-            false => self.unlisted += 1,
-        }
+        if list(self).len() < LISTED_MAX { list(self).push(pair) } else { self.unlisted += 1 }
     }
 
     pub fn into_findings(mut self, path: &Path, findings: &mut Diagnostics) {

@@ -176,14 +176,13 @@ impl<'a> LogDump<'a> {
             return json::bad(self.out, bad);
         }
         let (pos, len, why) = (bad.pos, bad.len, bad.why);
-        let line = match bad.at_end {
-            // Kafka's tool does not print this line with --max-bytes.
-            true if self.args.max_bytes.is_some() => return,
-            true => {
-                let name = path.file_name().unwrap_or_default().to_string_lossy();
-                format!("Found {len} invalid bytes at the end of {name}")
-            }
-            false => format!("Skipped {len} invalid bytes at position: {pos} ({why})"),
+        let line = if !bad.at_end {
+            format!("Skipped {len} invalid bytes at position: {pos} ({why})")
+        } else if self.args.max_bytes.is_none() {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            format!("Found {len} invalid bytes at the end of {name}")
+        } else {
+            return; // Kafka's tool omits this line with --max-bytes
         };
         self.out.line(line.as_bytes());
     }
@@ -215,9 +214,10 @@ impl<'a> LogDump<'a> {
         let (data, metadata) = (args.records, !args.skip_record_metadata);
         let read = reader.each(batch, &mut |unpacked| {
             tally.see(&unpacked.record, shown);
-            let line = match metadata {
-                true => dump::record_line(unpacked, &batch.header, data),
-                false => dump::data_line(&unpacked.record, &batch.header, data),
+            let line = if metadata {
+                dump::record_line(unpacked, &batch.header, data)
+            } else {
+                dump::data_line(&unpacked.record, &batch.header, data)
             };
             out.line(line.as_bytes());
         });
@@ -233,9 +233,10 @@ impl Tally {
         *shown.shown.get_or_insert(0) += 1;
         let last = self.last_record_offset.replace(record.offset);
         if let Some(last) = last.filter(|last| record.offset != last.saturating_add(1)) {
-            match self.gaps.len() < GAPS_LISTED_MAX {
-                true => self.gaps.push((last, record.offset)),
-                false => self.gaps_unlisted += 1,
+            if self.gaps.len() < GAPS_LISTED_MAX {
+                self.gaps.push((last, record.offset))
+            } else {
+                self.gaps_unlisted += 1
             }
         }
     }

@@ -87,9 +87,10 @@ fn offset_range(text: &str) -> Result<OffsetRange, String> {
         text => text.parse().ok().filter(|offset| *offset >= 0).ok_or_else(wrong),
     };
     let range = OffsetRange(number(from, 0)?, number(to, i64::MAX)?);
-    match text == ".." || range.0 >= range.1 {
-        true => Err(format!("{}; A must be less than B", wrong())),
-        false => Ok(range),
+    if text == ".." || range.0 >= range.1 {
+        Err(format!("{}; A must be less than B", wrong()))
+    } else {
+        Ok(range)
     }
 }
 

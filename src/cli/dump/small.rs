@@ -45,10 +45,12 @@ pub fn text(path: &Path, json: bool, out: &mut StdoutWriter) -> Vec<String> {
         Ok(bytes) => bytes,
         Err(fault) => return vec![fault],
     };
-    match json {
-        true => json::text(out, &bytes),
-        false if bytes.is_empty() || bytes.ends_with(b"\n") => out.bytes(&bytes),
-        false => out.line(&bytes),
+    if json {
+        json::text(out, &bytes);
+    } else if bytes.is_empty() || bytes.ends_with(b"\n") {
+        out.bytes(&bytes);
+    } else {
+        out.line(&bytes);
     }
     Vec::new()
 }
@@ -66,9 +68,10 @@ pub fn read(path: &Path) -> Result<Vec<u8>, String> {
 
 fn snapshot(bytes: &[u8], json: bool, out: &mut StdoutWriter) -> Result<(), String> {
     for entry in snapshot::parse(bytes).map_err(|error| error.to_string())? {
-        match json {
-            true => json::producer(out, &entry),
-            false => out.line(dump::snapshot_line(&entry).as_bytes()),
+        if json {
+            json::producer(out, &entry)
+        } else {
+            out.line(dump::snapshot_line(&entry).as_bytes())
         }
     }
     Ok(())
@@ -93,12 +96,11 @@ fn transactions(bytes: &[u8], json: bool, out: &mut StdoutWriter) -> Vec<String>
 fn offsets(bytes: &[u8], json: bool, out: &mut StdoutWriter) -> Result<(), String> {
     for row in parse_offsets(bytes).map_err(|error| error.to_string())? {
         let (topic, partition, offset) = (&row.topic, row.partition, row.offset);
-        match json {
-            true => json::checkpoint(out, &row),
-            false => {
-                let line = format!("topic: {topic} partition: {partition} offset: {offset}");
-                out.line(line.as_bytes());
-            }
+        if json {
+            json::checkpoint(out, &row)
+        } else {
+            let line = format!("topic: {topic} partition: {partition} offset: {offset}");
+            out.line(line.as_bytes());
         }
     }
     Ok(())
@@ -107,9 +109,10 @@ fn offsets(bytes: &[u8], json: bool, out: &mut StdoutWriter) -> Result<(), Strin
 fn epochs(bytes: &[u8], json: bool, out: &mut StdoutWriter) -> Result<(), String> {
     for entry in EpochCache::parse(bytes).map_err(|error| error.to_string())?.entries() {
         let (epoch, start) = (entry.epoch, entry.start_offset);
-        match json {
-            true => json::epoch(out, epoch, start),
-            false => out.line(format!("epoch: {epoch} startOffset: {start}").as_bytes()),
+        if json {
+            json::epoch(out, epoch, start)
+        } else {
+            out.line(format!("epoch: {epoch} startOffset: {start}").as_bytes())
         }
     }
     Ok(())

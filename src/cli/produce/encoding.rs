@@ -215,9 +215,10 @@ impl Utf16 {
                 continue;
             };
             let pair = [first, *byte];
-            let unit = match self.is_big_endian {
-                true => u16::from_be_bytes(pair),
-                false => u16::from_le_bytes(pair),
+            let unit = if self.is_big_endian {
+                u16::from_be_bytes(pair)
+            } else {
+                u16::from_le_bytes(pair)
             };
             let is_high = (0xd800..0xdc00).contains(&unit);
             let units = match self.high.take() {

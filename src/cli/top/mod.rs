@@ -63,12 +63,11 @@ pub fn run(args: &TopArgs) -> Result<(), Failure> {
         });
     }
     let metrics = Sampler::begin(args)?.next()?;
-    match args.json {
-        true => print_line(&serde_json::to_string(&metrics)?),
-        false => {
-            let lines = page::lines(&metrics, page::Viewport::UNBOUNDED);
-            print_line(&lines.iter().map(|line| line.text.as_str()).collect::<Vec<_>>().join("\n"))
-        }
+    if args.json {
+        print_line(&serde_json::to_string(&metrics)?)
+    } else {
+        let lines = page::lines(&metrics, page::Viewport::UNBOUNDED);
+        print_line(&lines.iter().map(|line| line.text.as_str()).collect::<Vec<_>>().join("\n"))
     }
 }
 

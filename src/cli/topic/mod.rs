@@ -381,10 +381,7 @@ fn text(topic: &TopicDescription) -> String {
 /// Splits a partition's state into its short name and the reason, if the server gives one.
 fn state_and_reason(state: &str) -> (&str, Option<&str>) {
     let (name, more) = state.split_once("; ").map_or((state, None), |(a, b)| (a, Some(b)));
-    match STATE_NAMES.contains(&name) {
-        true => (name, more),
-        false => ("offline", Some(state)),
-    }
+    if STATE_NAMES.contains(&name) { (name, more) } else { ("offline", Some(state)) }
 }
 
 /// The reasons for the partition states, deduplicated.
