@@ -54,7 +54,7 @@ pub fn run(args: &VerifyArgs) -> Result<(), Failure> {
             )
         }
     });
-    let mut reporter = Reporter { out, bar, json: args.json, dir, findings: 0 };
+    let mut reporter = FindingPrinter { out, bar, json: args.json, dir, findings: 0 };
     own_files(&args.dir, &mut reporter);
     let totals = verify::run(&args.dir, &mut reporter)?;
     reporter.bar.end();
@@ -82,7 +82,7 @@ fn own_files(dir: &Path, watch: &mut dyn Reporter) {
     });
 }
 
-struct Reporter {
+struct FindingPrinter {
     out: StdoutWriter,
     bar: ScanProgress,
     json: bool,
@@ -90,7 +90,7 @@ struct Reporter {
     findings: u64,
 }
 
-impl Reporter for Reporter {
+impl Reporter for FindingPrinter {
     fn finding(&mut self, finding: Finding) {
         self.findings += 1;
         let next_step = finding.kind.next_step(&partition_of(&finding, &self.dir));
@@ -132,7 +132,7 @@ impl Reporter for Reporter {
     }
 }
 
-impl Reporter {
+impl FindingPrinter {
     fn line(&mut self, value: &serde_json::Value) {
         self.out.json(value);
         self.out.bytes(b"\n");
