@@ -354,7 +354,7 @@ fn torn_logs_are_found_and_dumped_to_their_end() {
         let found = findings(&partition);
         let logs = found.iter().filter(|f| f["path"].as_str().is_some_and(|p| p.ends_with(".log")));
         // Zeros at the end are no fault: preallocated files end like this.
-        let zeros = verify(&partition, &[]).1.contains("bytes of zeros, prepared");
+        let zeros = verify(&partition, &[]).1.contains("bytes of zeros, preallocated");
         assert!(logs.count() >= 1 || zeros, "{:?}: {found:?}", entry.file_name());
     }
 }
