@@ -17,6 +17,20 @@
 
 // Aliases in `server`.
 
+pub mod server {
+    pub mod homes {
+        pub use crate::server::dirs::{Dir, Homes};
+    }
+
+    pub mod measured {
+        pub use crate::server::tuning::calibration::{FILE_NAME, Figures, Measuring, Trials, known};
+    }
+
+    pub mod storage {
+        pub use crate::server::tuning::storage::{FlushMethodFlag, IoFlag, PreallocFlag, Storage};
+    }
+}
+
 // Aliases in `tools`.
 pub mod tools {
     pub use crate::tools::explore::{

@@ -159,7 +159,7 @@ const CLOSED_STRUCTS: &[(&str, &str)] = &[
     ("src/server/groups/offsets.rs", "Offsets"),
     ("src/server/groups/table.rs", "GroupTable"),
     ("src/server/state_store/mod.rs", "StateStore"),
-    ("src/server/topic_changes.rs", "TopicWriter"),
+    ("src/server/topic_file/change_log.rs", "TopicWriter"),
     ("src/shard/internal.rs", "InternalRequests"),
     ("src/shard/kafka/mod.rs", "KafkaPeer"),
     ("src/shard/kafka/session.rs", "Session"),

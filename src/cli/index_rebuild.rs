@@ -13,7 +13,7 @@ use super::{Failure, interrupt};
 use crate::format::index::IndexLimits;
 use crate::format::name::PartitionDir;
 use crate::io::lock::{DirLock, WithoutLocks};
-use crate::server::topic_changes;
+use crate::server::topic_file::change_log;
 use crate::server::topics::{self, TopicFile};
 use crate::tools::findings::{Finding, Reporter};
 use crate::tools::partition::{is_data_dir, read_small};
@@ -93,8 +93,8 @@ fn settings(dir: &Path) -> Result<BTreeMap<String, String>, Failure> {
     };
     let wrong = |error| Failure(format!("{}: {error}", path.display()));
     let mut file = TopicFile::parse(&bytes).map_err(wrong)?;
-    let path = root.join(topic_changes::FILE_NAME);
-    let replayed = topic_changes::replay(&mut file, &read_small(&path)?.unwrap_or_default());
+    let path = root.join(change_log::FILE_NAME);
+    let replayed = change_log::replay(&mut file, &read_small(&path)?.unwrap_or_default());
     replayed.map_err(|error| Failure(format!("{}: {error}", path.display())))?;
     Ok(file.find(&topic).map(|topic| topic.configs.clone()).unwrap_or_default())
 }

@@ -12,7 +12,7 @@ use super::output::progress::ScanProgress;
 use super::output::render::bytes;
 use super::{Failure, interrupt};
 use crate::server::producer_ids;
-use crate::server::topic_changes;
+use crate::server::topic_file::change_log;
 use crate::server::topics::{self, TopicFile};
 use crate::text::wrap;
 use crate::tools::findings::{Finding, FindingKind, Reporter};
@@ -74,8 +74,8 @@ fn own_files(dir: &Path, watch: &mut dyn Reporter) {
     verify::text(&dir.join(topics::FILE_NAME), FindingKind::OwnFile, watch, |bytes| {
         TopicFile::parse(bytes).map(|parsed| file = parsed)
     });
-    verify::text(&dir.join(topic_changes::FILE_NAME), FindingKind::OwnFile, watch, |bytes| {
-        topic_changes::replay(&mut file, bytes)
+    verify::text(&dir.join(change_log::FILE_NAME), FindingKind::OwnFile, watch, |bytes| {
+        change_log::replay(&mut file, bytes)
     });
     verify::text(&dir.join(producer_ids::FILE_NAME), FindingKind::OwnFile, watch, |bytes| {
         producer_ids::parse(bytes).map(drop)

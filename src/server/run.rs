@@ -9,16 +9,16 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use super::choices::{busy_poll, write_path};
 use super::cleaner::Cleaner;
 use super::config::{Config, ConfigError, EngineFlag, Flags};
 use super::control::{Control, ControlError, Phase};
-use super::homes::Homes;
-use super::limits::Shares;
-use super::measured;
-use super::metrics::{self, Metrics};
-use super::storage::Storage;
-use super::threads::{Found, Threads};
+use super::dirs::Homes;
+use super::metrics::endpoint::{self, Metrics};
+use super::shard_threads::{Found, Threads};
+use super::tuning::calibration;
+use super::tuning::descriptors::Shares;
+use super::tuning::storage::Storage;
+use super::tuning::{busy_poll, write_path};
 use crate::io::blocking::Blocking;
 use crate::io::buffers::Pool;
 use crate::io::engine::{self, Chosen, EngineKind};
@@ -182,7 +182,7 @@ fn serve(
     let (homes, topics) = Homes::open_locked(&mut blocking, &config)?;
     let dirs = probe(&homes);
     let at = (homes.first(), dirs.first());
-    let (figures, mut trials) = measured::known(&mut blocking, &config, chosen.kind, at);
+    let (figures, mut trials) = calibration::known(&mut blocking, &config, chosen.kind, at);
     config.storage = Storage::choose(&config, &dirs, kernel::running(), &figures);
     let write_path = write_path::choose(config.write_path, chosen.kind, &dirs);
     say_promise(&config, &dirs);
@@ -352,7 +352,7 @@ fn hello(config: &Config, chosen: &Chosen, homes: &Homes, at: &[SocketAddr]) -> 
 }
 
 fn shares(config: &Config) -> Result<Shares, RunError> {
-    let metrics = config.metrics.as_ref().map_or(0, |_| metrics::DESCRIPTORS_MAX);
+    let metrics = config.metrics.as_ref().map_or(0, |_| endpoint::DESCRIPTORS_MAX);
     let limit = kernel::nofile().soft.map(|limit| limit.saturating_sub(metrics));
     let shares = Shares::new(limit, u64::from(config.shards), config.connections_max as u64);
     shares.map_err(|few| RunError::Failed(few.to_string()))

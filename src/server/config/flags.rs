@@ -8,9 +8,9 @@ use std::str::FromStr;
 use clap::ValueEnum;
 use serde::Serialize;
 
+use super::units::{Size, Span};
 use super::{BusyPollFlag, FetchPathFlag, FlushMethodFlag, IoFlag, PreallocFlag, WritePathFlag};
 use crate::policy::flush::FlushPolicy;
-use crate::server::units::{Size, Span};
 
 /// The engine that carries out I/O operations.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]

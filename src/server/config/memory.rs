@@ -15,10 +15,10 @@
 //! Each share is an upper bound, and most are capped on large machines. Unused memory serves as
 //! page cache. A flag overrides its own share and changes no other.
 
+use super::units::Size;
 use super::{Config, ConfigError, FRAME_MAX, Flags, GIB, KIB, MIB, PARTITIONS_MAX};
 use super::{bounded, counted};
 use crate::server::DECOMPRESSED_BYTES_MAX;
-use crate::server::units::Size;
 use crate::shard::ShardLimits;
 
 /// Kafka's default `socket.request.max.bytes`, on which stock clients rely.

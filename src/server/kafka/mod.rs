@@ -11,8 +11,8 @@ use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, Request, Response};
 
 use super::control::Control;
-use super::log_dirs::space;
-use super::requests::Refused;
+use super::control::requests::Refused;
+use super::dirs::describe::space;
 use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::policy::place::shard_of;
@@ -20,7 +20,7 @@ use crate::shard::kafka::Call;
 use crate::shard::kafka::named::code;
 use crate::types::ShardId;
 
-pub(super) use topics::Job;
+pub(super) use topic_file::Job;
 
 /// The error code and message for one item of a request.
 struct Fault(Code, String);
@@ -126,7 +126,7 @@ impl<I: Io> Control<I> {
             let (total_bytes, usable_bytes) = space(&dir.path);
             DescribeLogDirsResult {
                 error_code: dir.failure().map_or(Code::NONE, |_| Code::KAFKA_STORAGE_ERROR),
-                log_dir: super::topics::absolute(&dir.path).display().to_string(),
+                log_dir: super::topic_file::absolute(&dir.path).display().to_string(),
                 topics: topics.filter(|topic| !topic.partitions.is_empty()).collect(),
                 total_bytes,
                 usable_bytes,

@@ -12,16 +12,16 @@ use ringlog_kafka::stored::OFFSETS_TOPIC;
 use uuid::Uuid;
 
 use super::adoption;
-use super::control::{Control, ControlError, Phase, fault, topic_id};
-use super::datadir::{FoundPartition, Home, random_id};
-use super::homes::MANY;
-use super::topics::{self, Directory, NOWHERE, Topic};
 use crate::format::identity::render_uuid;
 use crate::io::blocking::Blocking;
 use crate::io::{Errno, Io};
 use crate::log::Shown;
 use crate::log::datadir::DataDirError;
 use crate::policy::place::shard_of;
+use crate::server::control::{Control, ControlError, Phase, fault, topic_id};
+use crate::server::dirs::MANY;
+use crate::server::dirs::loaded_dir::{FoundPartition, Home, random_id};
+use crate::server::topic_file::{self, Directory, NOWHERE, Topic};
 use crate::shard::catalogue::{
     self, Catalogue, HANDLE_INDEX_BITS, MarksNow, PartitionEntry, STATE_NOT_OPEN, TopicEntry,
 };
@@ -37,21 +37,21 @@ const MAKING_TOLD_EVERY: u32 = 1_000;
 
 impl<I: Io> Control<I> {
     fn topic_file(&self) -> PathBuf {
-        self.homes.first().join(topics::FILE_NAME)
+        self.homes.first().join(topic_file::FILE_NAME)
     }
 
     /// Rewrites the whole topic file.
-    pub(super) fn save_topics(&mut self) -> Result<(), ControlError> {
+    pub(crate) fn save_topics(&mut self) -> Result<(), ControlError> {
         self.rewrite_topics(false).map_err(|errno| fault(&self.topic_file(), errno))
     }
 
     /// Makes a change of one topic durable.
-    pub(super) fn save_topic(&mut self, name: &str) -> Result<(), ControlError> {
+    pub(crate) fn save_topic(&mut self, name: &str) -> Result<(), ControlError> {
         self.write_topic(name, false)
     }
 
     /// Like [`Self::save_topic`], but on a full disk it uses the space that `reserve` holds.
-    pub(super) fn save_topic_with_reserve(&mut self, name: &str) -> Result<(), ControlError> {
+    pub(crate) fn save_topic_with_reserve(&mut self, name: &str) -> Result<(), ControlError> {
         self.write_topic(name, true)
     }
 
@@ -74,7 +74,7 @@ impl<I: Io> Control<I> {
     }
 
     /// Makes the topic file and the directories agree, and writes the file.
-    pub(super) fn settle_topics(&mut self) -> Result<(), ControlError> {
+    pub(crate) fn settle_topics(&mut self) -> Result<(), ControlError> {
         self.adopt();
         let total: u64 = self.topics.topics.iter().map(|t| u64::from(t.partitions)).sum();
         if total > PARTITIONS_MAX {
@@ -251,7 +251,7 @@ impl<I: Io> Control<I> {
     }
 
     /// Returns true if every directory that was ever used is online.
-    pub(super) fn all_in_sight(&self) -> bool {
+    pub(crate) fn all_in_sight(&self) -> bool {
         let in_sight = |dir: &Directory| self.homes.online_by_number(dir.number).is_some();
         self.topics.directories.iter().all(in_sight)
     }
@@ -279,7 +279,7 @@ impl<I: Io> Control<I> {
     }
 
     /// The settings in force for a topic. Invalid ones are logged and left out.
-    pub(super) fn settings_of(&self, topic: &Topic) -> Settings {
+    pub(crate) fn settings_of(&self, topic: &Topic) -> Settings {
         let resolved = self.defaults.resolve(&topic.configs).unwrap_or_else(|why| {
             let name = &topic.name;
             tracing::error!("topic {name:?}: {why}; serving it with its other settings");
@@ -297,7 +297,7 @@ impl<I: Io> Control<I> {
 
     /// Creates a topic's catalogue entry with new handles, and the messages to its shards. It
     /// has the partitions from `first` on. If `is_new`, they need no recovery.
-    pub(super) fn entry(
+    pub(crate) fn entry(
         &mut self,
         topic: &Topic,
         first: u32,

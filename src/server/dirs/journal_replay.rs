@@ -10,8 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
-use super::control::{Control, ControlError, fault, topic_id};
-use super::datadir::FoundPartition;
+use super::loaded_dir::FoundPartition;
 use crate::format::journal::{
     self, CommitEnd, HeaderError, JournalEntry, JournalFile, PartitionKey,
 };
@@ -22,6 +21,7 @@ use crate::io::blocking::Blocking;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Io, Op, kernel};
 use crate::log::datadir::{DataDirError, io};
+use crate::server::control::{Control, ControlError, fault, topic_id};
 use crate::types::Offset;
 
 /// With less free space than this, journal files are truncated before the replay.
@@ -63,7 +63,7 @@ struct Replayed {
 }
 
 impl<I: Io> Control<I> {
-    pub(super) fn replay_journals(&mut self) -> Result<(), ControlError> {
+    pub(crate) fn replay_journals(&mut self) -> Result<(), ControlError> {
         for at in 0..self.homes.dirs().len() {
             let path = self.homes.dirs()[at].path.clone();
             match self.homes.is_online(at).then(|| self.replay_journal(at, &path)) {
@@ -405,7 +405,7 @@ fn list<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Option<Vec<PathBuf
 
 /// Removes the journal directory unless it holds journal files, so that a Kafka broker or an older
 /// ringlog can open the data. Returns true if no journal file is left.
-pub(super) fn remove_if_empty<I: Io>(
+pub(crate) fn remove_if_empty<I: Io>(
     b: &mut Blocking<'_, I>,
     data_dir: &Path,
 ) -> Result<bool, DataDirError> {

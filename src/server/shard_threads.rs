@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use super::RunError;
 use super::config::{ColdReadsFlag, Config, ValidateFlag};
-use super::limits::Shares;
+use super::tuning::descriptors::Shares;
 use crate::format::validate::Depth;
 use crate::io::buffers::Pool;
 use crate::io::engine::{Chosen, EngineKind};

@@ -3,10 +3,13 @@
 //! `ringlog probe` also uses.
 
 pub mod busy_poll;
+pub mod calibration;
+pub mod descriptors;
+pub mod direct_io;
 pub mod fetch_path;
 pub mod flush_method;
-pub mod page_cache;
 pub mod prealloc;
+pub mod storage;
 pub mod write_path;
 
 /// The logged reason for a choice that a flag or its default dictates.

@@ -6,16 +6,16 @@
 
 use std::sync::Arc;
 
-use super::control::{Awaited, Control, topic_id};
-use super::requests::Refused;
 use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::io::blocking::Blocking;
+use crate::server::control::requests::Refused;
+use crate::server::control::{Awaited, Control, topic_id};
 use crate::shard::catalogue::TopicEntry;
 
 impl<I: Io> Control<I> {
     /// `places` has the data directory of each new partition.
-    pub(super) fn add_partitions(
+    pub(crate) fn add_partitions(
         &mut self,
         awaited: Awaited,
         entry: &TopicEntry,

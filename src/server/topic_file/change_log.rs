@@ -10,13 +10,13 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::datadir::random_id;
-use super::topics::{self, Deleted, Topic, TopicFile};
+use super::{Deleted, Topic, TopicFile};
 use crate::format::checksum::crc32c;
 use crate::format::identity::render_uuid;
 use crate::io::blocking::Blocking;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
+use crate::server::dirs::loaded_dir::random_id;
 
 pub(crate) const FILE_NAME: &str = "ringlog-topics.changes";
 
@@ -37,7 +37,7 @@ struct Change {
 
 /// Writes the topic file and its change log.
 #[derive(Default)]
-pub(super) struct TopicWriter {
+pub(crate) struct TopicWriter {
     log_bytes: u64,
     /// Zero forces a rewrite of the topic file: at startup, and after an error that left the files
     /// in an unknown state.
@@ -59,7 +59,7 @@ impl TopicWriter {
         let has_log = !is_final && create(b, &log).and_then(|()| b.sync_dir(dir)).is_ok();
         file.change_log = has_log.then(|| render_uuid(random_id()));
         let text = file.render();
-        b.replace_file(&dir.join(topics::FILE_NAME), text.as_bytes())?;
+        b.replace_file(&dir.join(super::FILE_NAME), text.as_bytes())?;
         if has_log {
             self.log_bytes_max = LOG_BYTES_MIN.max(text.len() as u64);
         } else {

@@ -260,7 +260,7 @@ impl Home {
 
     /// Raises recovery points to the end offsets of a journal replay, so that recovery never
     /// mistakes a replayed record for a torn tail.
-    pub(super) fn note_replayed<'e, I: Io>(
+    pub(crate) fn note_replayed<'e, I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
         ends: impl Iterator<Item = &'e (String, u32, Offset)>,

@@ -5,12 +5,12 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::control::{Control, Phase};
-use super::datadir::{LogStart, Point};
-use super::reserve;
+use super::{Control, Phase};
 use crate::io::Io;
 use crate::io::blocking::Blocking;
 use crate::log::datadir::DataDirError;
+use crate::server::dirs::loaded_dir::{LogStart, Point};
+use crate::server::dirs::reserve;
 use crate::shard::catalogue::{PartitionEntry, STATE_NOT_OPEN};
 use crate::shard::mailbox::{FromShard, MAILBOX_MESSAGES_MAX, ToCompact, ToShard};
 use crate::types::{Handle, Micros, Offset};
@@ -60,7 +60,7 @@ impl<I: Io> Control<I> {
 
     /// Keeps a reserve of space in each directory. While appends wait for space this does nothing,
     /// because whatever becomes free is for them.
-    pub(super) fn keep_reserves(&mut self) {
+    pub(crate) fn keep_reserves(&mut self) {
         if self.io.now() < self.full_until {
             return;
         }
@@ -75,7 +75,7 @@ impl<I: Io> Control<I> {
 
     /// Appends of a shard find no space, so deleted files are removed at once instead of after
     /// their delay.
-    pub(super) fn lacks_space(&mut self) {
+    pub(crate) fn lacks_space(&mut self) {
         self.full_until = self.io.now().plus(FULL_FOR);
         self.removals.hurry();
         self.shards.iter().for_each(|shard| shard.send(ToShard::RemoveNow));
@@ -121,7 +121,7 @@ impl<I: Io> Control<I> {
     }
 
     /// The partitions that compaction looks after.
-    pub(super) fn to_compact(&self) -> Vec<ToCompact> {
+    pub(crate) fn to_compact(&self) -> Vec<ToCompact> {
         let mut found = Vec::new();
         let is_usual = self.defaults.settings().log.compacted;
         for topic in &self.topics.topics {
@@ -151,7 +151,7 @@ impl<I: Io> Control<I> {
     }
 
     /// Notes how far a log was compacted. If that is lost, the next pass reads more than it must.
-    pub(super) fn compacted(&mut self, handle: Handle, clean_to: i64) {
+    pub(crate) fn compacted(&mut self, handle: Handle, clean_to: i64) {
         let catalogue = Arc::clone(&self.catalogue);
         let found = catalogue.topics().iter().find_map(|topic| {
             let partition = topic.partitions.iter().find(|one| one.handle == handle)?;
@@ -165,7 +165,7 @@ impl<I: Io> Control<I> {
     }
 
     /// The time at which a file that is deleted now is to be removed.
-    pub(super) fn removal_time(&self, delay_ms: i64) -> Micros {
+    pub(crate) fn removal_time(&self, delay_ms: i64) -> Micros {
         let delay_ms = if self.io.now() < self.full_until { 0 } else { delay_ms };
         self.io.now().plus(Micros::from_ms(u64::try_from(delay_ms).unwrap_or(0)))
     }
@@ -189,7 +189,7 @@ impl<I: Io> Control<I> {
 
     /// Handles errors of operations on directories. An error of the storage takes its directory
     /// offline. A full disk, or a lack of descriptors or memory, may pass, so it is only logged.
-    pub(super) fn storage_failed(&mut self, failed: Vec<(usize, DataDirError)>) {
+    pub(crate) fn storage_failed(&mut self, failed: Vec<(usize, DataDirError)>) {
         for (at, error) in failed {
             match error.is_of_storage() {
                 true => self.take_offline(at, &error.to_string()),
@@ -200,7 +200,7 @@ impl<I: Io> Control<I> {
 
     /// A partition can no longer write. This tests its data directory: if that fails, too, all
     /// partitions in it go offline at once, and not one after the other.
-    pub(super) fn poisoned(&mut self, handle: Handle) {
+    pub(crate) fn poisoned(&mut self, handle: Handle) {
         let catalogue = Arc::clone(&self.catalogue);
         let place = catalogue.topics().iter().find_map(|topic| {
             let partition = topic.partitions.iter().find(|one| one.handle == handle)?;
@@ -241,7 +241,7 @@ impl<I: Io> Control<I> {
 
     /// Writes the clean markers, as the last write of a stop. A directory gets none if one of its
     /// partitions did not close cleanly, because that partition needs a recovery.
-    pub(super) fn write_clean_markers(&mut self) {
+    pub(crate) fn write_clean_markers(&mut self) {
         let clean: HashSet<Handle> =
             self.closed.iter().filter(|one| one.clean).map(|one| one.handle).collect();
         let mut unclean = vec![0; self.homes.dirs().len()];

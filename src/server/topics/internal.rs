@@ -11,16 +11,16 @@ use std::sync::mpsc::SyncSender;
 use ringlog_kafka::TopicId;
 use ringlog_kafka::stored::OFFSETS_TOPIC;
 
-use super::control::{Awaited, Control, Phase, topic_id};
-use super::groups::{DeletedTopic, Groups};
-use super::state_store::Mailboxes;
 use crate::io::Io;
+use crate::server::control::{Awaited, Control, Phase, topic_id};
+use crate::server::groups::{DeletedTopic, Groups};
+use crate::server::state_store::Mailboxes;
 use crate::shard::catalogue::TopicEntry;
 use crate::shard::internal::InternalError;
 use crate::shard::mailbox::{ControlRequest, FromShard, InternalTopic, ToShard};
 
 #[derive(Default)]
-pub(super) struct InternalTopics {
+pub(crate) struct InternalTopics {
     /// The control thread's own mailbox, for the threads that it starts.
     control: Option<SyncSender<FromShard>>,
     /// The thread of the consumer groups, once it is needed.
@@ -42,12 +42,12 @@ impl InternalTopics {
 }
 
 impl<I: Io> Control<I> {
-    pub(super) fn set_own_mailbox(&mut self, mailbox: SyncSender<FromShard>) {
+    pub(crate) fn set_own_mailbox(&mut self, mailbox: SyncSender<FromShard>) {
         self.internal.control = Some(mailbox);
     }
 
     /// Starts the groups' thread unless it runs. From then on the shards send it their requests.
-    pub(super) fn groups(&mut self) -> Result<&Groups, String> {
+    pub(crate) fn groups(&mut self) -> Result<&Groups, String> {
         if self.internal.groups.is_none() {
             let control = self.internal.control.clone().ok_or("this server has no groups")?;
             let mailboxes = Mailboxes { shards: self.shards.clone(), control };
@@ -68,7 +68,7 @@ impl<I: Io> Control<I> {
         Ok(self.internal.groups.as_ref().expect("it was just started"))
     }
 
-    pub(super) fn internal_request(&mut self, request: ControlRequest) {
+    pub(crate) fn internal_request(&mut self, request: ControlRequest) {
         match request {
             // A thread that has ended needs no reply.
             ControlRequest::PrepareTopic { topic, reply } => {
@@ -110,7 +110,7 @@ impl<I: Io> Control<I> {
     }
 
     /// Has the groups delete their offsets in a topic that has left the catalogue.
-    pub(super) fn delete_offsets_in(&mut self, name: &str, id: TopicId) {
+    pub(crate) fn delete_offsets_in(&mut self, name: &str, id: TopicId) {
         if self.internal.groups.is_none() && self.catalogue.topic(OFFSETS_TOPIC).is_none() {
             return;
         }
@@ -124,7 +124,7 @@ impl<I: Io> Control<I> {
     }
 
     /// At the start: continues with the deleted topics that the topic file still lists.
-    pub(super) fn resume_offset_deletions(&mut self) {
+    pub(crate) fn resume_offset_deletions(&mut self) {
         if self.topics.deleted.is_empty() || self.catalogue.topic(OFFSETS_TOPIC).is_none() {
             return;
         }
@@ -143,7 +143,7 @@ impl<I: Io> Control<I> {
     }
 
     /// No data directory can hold a partition of this deleted topic any more.
-    pub(super) fn dirs_deleted(&mut self, id: TopicId) {
+    pub(crate) fn dirs_deleted(&mut self, id: TopicId) {
         match self.internal.deletions.get_mut(&id) {
             Some(deletion) => deletion.are_dirs_gone = true,
             None => self.forget_deleted(&[id].into()),

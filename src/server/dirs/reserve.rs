@@ -6,18 +6,19 @@
 
 use std::path::Path;
 
-use super::topics;
 use crate::io::blocking::{Blocking, reserves};
 use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
 use crate::log::datadir::Checkpoint;
+use crate::server::topic_file;
 
 /// The size of a reserve file is a multiple of this.
 const STEP_BYTES: u64 = 64 << 10;
 
 /// Creates missing reserve files, and grows them to twice the largest file they may replace.
 pub fn keep<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<(), Errno> {
-    let names = Checkpoint::ALL.iter().map(|which| which.file_name()).chain([topics::FILE_NAME]);
+    let names =
+        Checkpoint::ALL.iter().map(|which| which.file_name()).chain([topic_file::FILE_NAME]);
     let lengths = names.filter_map(|name| b.stat(&dir.join(name)).ok()).map(|stat| stat.len);
     let longest = lengths.max().unwrap_or(0);
     let wanted = (2 * longest).max(1).next_multiple_of(STEP_BYTES);

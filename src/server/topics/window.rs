@@ -7,8 +7,8 @@
 //!
 //! `None` means unbounded, as for adopted topics: the log is truncated at the first bad batch.
 
-use super::control::Control;
 use crate::io::Io;
+use crate::server::control::Control;
 use crate::shard::catalogue::PartitionEntry;
 use crate::shard::mailbox::Settings;
 
@@ -34,7 +34,7 @@ pub fn larger(one: Option<u64>, other: Option<u64>) -> Option<u64> {
 impl<I: Io> Control<I> {
     /// Notes the windows of the policies in force. All partitions were opened, and none has taken
     /// an append yet. If one of them is offline or could not be cut, the old window still counts.
-    pub(super) fn record_windows(&mut self) {
+    pub(crate) fn record_windows(&mut self) {
         let recovered = |partition: &PartitionEntry| partition.marks.now().state == 0;
         let mut changed = false;
         for at in 0..self.topics.topics.len() {
@@ -75,7 +75,7 @@ mod tests {
     use crate::protocol::api::{Api, Message};
     use crate::protocol::topics::AlterRequest;
     use crate::server::config::{Config, Flags};
-    use crate::server::homes::Homes;
+    use crate::server::dirs::Homes;
     use crate::shard::mailbox::{FromShard, Recovered, ShardBox, ToShard, Waiter};
     use crate::types::ShardId;
 

@@ -1,7 +1,7 @@
 //! Derives the default number of shards from the cgroup's CPU quota and the memory limit. `memory`
 //! then divides the memory.
 
-use super::config::{Config, ConfigError, Flags, MemoryBudget};
+use super::{Config, ConfigError, Flags, MemoryBudget};
 use crate::io::cgroup::{Quota, machine_memory_bytes};
 use crate::io::kernel::data_limit;
 

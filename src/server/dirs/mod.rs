@@ -3,18 +3,25 @@
 //!
 //! A directory is identified by its index in `--data-dir` order, called `at`.
 
+pub(crate) mod describe;
+mod journal_replay;
+pub(crate) mod loaded_dir;
+mod open_dirs;
+pub(crate) mod removal;
+pub(crate) mod reserve;
+
 use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
 
 use uuid::Uuid;
 
-use super::datadir::{FoundPartition, Home, LogStart, Point};
-use super::topics::{Topic, TopicFile};
+use super::topic_file::{Topic, TopicFile};
 use crate::io::blocking::Blocking;
 use crate::io::lock::DirLock;
 use crate::io::{Errno, Io};
 use crate::log::datadir::{DataDirError, io};
 use crate::types::Offset;
+use loaded_dir::{FoundPartition, Home, LogStart, Point};
 
 /// From this many partitions on, one `syncfs` makes a new topic durable. For fewer it does not pay,
 /// because it also writes back the dirty pages of all other files.
@@ -328,7 +335,7 @@ impl Homes {
         is_clean: impl Fn(usize) -> bool,
     ) -> Vec<(usize, DataDirError)> {
         self.each_online(|at, home| {
-            let has_no_journal = super::replay::remove_if_empty(b, home.path())?;
+            let has_no_journal = journal_replay::remove_if_empty(b, home.path())?;
             if has_no_journal && is_clean(at) { home.write_clean_marker(b) } else { Ok(()) }
         })
     }

@@ -14,9 +14,7 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
-use super::choices::fetch_path::FetchPathFlag;
-use super::config::Config;
-use super::control::Control;
+use super::fetch_path::FetchPathFlag;
 use crate::io::blocking::Blocking;
 use crate::io::buffers::Pool;
 use crate::io::engine::EngineKind;
@@ -24,6 +22,8 @@ use crate::io::probe::figures::{Measured, combine};
 use crate::io::probe::{DirFacts, sending};
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::io::{Errno, Io, affinity, kernel};
+use crate::server::config::Config;
+use crate::server::control::Control;
 use crate::shard::mailbox::{FromShard, Learnt, ToShard};
 
 pub use crate::io::probe::Figures;
@@ -192,7 +192,7 @@ impl Drop for Measuring {
 
 impl<I: Io> Control<I> {
     /// Applies new results to all replies from now on.
-    pub(super) fn learn(&mut self, figures: &Figures) {
+    pub(crate) fn learn(&mut self, figures: &Figures) {
         let storage = self.config.storage;
         for shard in &self.shards {
             let (server, rates) = (storage.greeting(), figures.fetch);

@@ -4,6 +4,8 @@
 //!
 //! It is a plain file because Kafka brokers ignore unknown files but refuse unknown directories.
 
+pub(crate) mod change_log;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 

@@ -14,18 +14,18 @@ use std::path::{Path, PathBuf};
 
 use uuid::Uuid;
 
-use super::config::Config;
-use super::control::{ControlError, fault};
-use super::datadir::{self, Home, random_id};
-use super::homes::{Dir, Homes, set_place};
-use super::topic_changes;
-use super::topics::{self, TopicFile};
+use super::loaded_dir::{self, Home, random_id};
+use super::{Dir, Homes, set_place};
 use crate::format::identity::{MetaProperties, parse_uuid, render_uuid};
 use crate::io::blocking::Blocking;
 use crate::io::lock::{DirLock, LockError, WithoutLocks};
 use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
 use crate::log::datadir::DataDirError;
+use crate::server::config::Config;
+use crate::server::control::{ControlError, fault};
+use crate::server::topic_file::change_log;
+use crate::server::topic_file::{self, TopicFile};
 
 /// Locks a directory. Returns `None` if locks are unavailable, as in the simulator.
 pub type Locker<'l> = &'l mut dyn FnMut(&Path) -> Result<Option<DirLock>, LockError>;
@@ -123,7 +123,7 @@ impl Homes {
         path: &Path,
         meta: Option<&MetaProperties>,
     ) -> Result<Result<Home, String>, ControlError> {
-        let settled = datadir::settle_meta(b, path, meta, &self.cluster_id, self.node_id);
+        let settled = loaded_dir::settle_meta(b, path, meta, &self.cluster_id, self.node_id);
         match settled.and_then(|id| Home::read(b, path, id)) {
             Ok(home) => Ok(Ok(home)),
             Err(error)
@@ -198,7 +198,7 @@ fn meet<I: Io>(
             unless_of_process(path, errno)?;
             return failed(format!("{errno}; {}", not_mounted(path)));
         }
-    } else if let Err(error) = datadir::make(b, path) {
+    } else if let Err(error) = loaded_dir::make(b, path) {
         error.errno().map_or(Ok(()), |errno| unless_of_process(path, errno))?;
         return failed(error.to_string());
     }
@@ -210,7 +210,7 @@ fn meet<I: Io>(
         }
         Err(error) => return Err(fault(path, error)),
     };
-    let met = match datadir::read_meta(b, path) {
+    let met = match loaded_dir::read_meta(b, path) {
         Ok(Some(meta)) => Met::Known(meta),
         Ok(None) if remembered => {
             Met::Failed(format!("its meta.properties is missing; {}", not_mounted(path)))
@@ -234,7 +234,7 @@ fn not_mounted(path: &Path) -> String {
     format!(
         "is its file system mounted? Mount it and start again. If its data is lost, remove the \
          [[directory]] with path {path:?} from {}",
-        topics::FILE_NAME
+        topic_file::FILE_NAME
     )
 }
 
@@ -242,25 +242,25 @@ fn read_topics<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
 ) -> Result<Option<TopicFile>, ControlError> {
-    let path = dir.join(topics::FILE_NAME);
-    let bytes = b.read_file(&path, topics::FILE_BYTES_MAX).map_err(|e| fault(&path, e))?;
+    let path = dir.join(topic_file::FILE_NAME);
+    let bytes = b.read_file(&path, topic_file::FILE_BYTES_MAX).map_err(|e| fault(&path, e))?;
     let Some(bytes) = bytes else { return Ok(None) };
     let mut file = TopicFile::parse(&bytes).map_err(|why| {
         let remedy = "restore the file, or move it away: the server then finds the topics by their \
                       directories, without their settings";
         fault(&path, format!("{why}; {remedy}"))
     })?;
-    let path = dir.join(topic_changes::FILE_NAME);
-    let changes = b.read_file(&path, topics::FILE_BYTES_MAX).map_err(|e| fault(&path, e))?;
+    let path = dir.join(change_log::FILE_NAME);
+    let changes = b.read_file(&path, topic_file::FILE_BYTES_MAX).map_err(|e| fault(&path, e))?;
     if changes.is_none() && file.change_log.is_some() {
         let why = format!(
             "it is missing, and may hold the latest changes of topics. Restore it. To start \
              without those changes, remove the line change_log from {}",
-            topics::FILE_NAME
+            topic_file::FILE_NAME
         );
         return Err(fault(&path, why));
     }
-    topic_changes::replay(&mut file, &changes.unwrap_or_default()).map_err(|why| {
+    change_log::replay(&mut file, &changes.unwrap_or_default()).map_err(|why| {
         let remedy = "remove that line, start the server, and check the settings of the topics \
                       that were changed in the minute before it stopped";
         fault(&path, format!("{why}; {remedy}"))
@@ -287,7 +287,7 @@ fn must_be_first<I: Io>(
     let Some((first, others)) = found.split_first() else { return Ok(()) };
     for Candidate { path, met, .. } in others {
         let Met::Known(_) = met else { continue };
-        let topics = path.join(topics::FILE_NAME);
+        let topics = path.join(topic_file::FILE_NAME);
         if matches!(first.met, Met::New) {
             let why = format!(
                 "it is new, but {} is in use already. Keep the original first --data-dir first (is \

@@ -2,11 +2,13 @@
 //! flag, environment variable, settings file, default.
 
 mod advertised;
+mod cgroup_defaults;
 mod file;
 mod flags;
 mod kafka;
 mod memory;
 mod sample;
+mod units;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -15,17 +17,17 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-pub use super::choices::busy_poll::BusyPollFlag;
-pub use super::choices::fetch_path::FetchPathFlag;
-use super::choices::flush_method::FlushMethodFlag;
-use super::choices::page_cache::IoFlag;
-use super::choices::prealloc::PreallocFlag;
-pub use super::choices::write_path::WritePathFlag;
-use super::storage::Storage;
 use super::topic_config::{Defaults, canonical};
-use super::units::{Size, Span};
+pub use super::tuning::busy_poll::BusyPollFlag;
+use super::tuning::direct_io::IoFlag;
+pub use super::tuning::fetch_path::FetchPathFlag;
+use super::tuning::flush_method::FlushMethodFlag;
+use super::tuning::prealloc::PreallocFlag;
+use super::tuning::storage::Storage;
+pub use super::tuning::write_path::WritePathFlag;
 use crate::log::LogConfig;
 use crate::policy::flush::FlushPolicy;
+use units::{Size, Span};
 
 pub(crate) use advertised::AdvertisedAddress;
 pub use file::Sources;

@@ -6,23 +6,26 @@
 //! Its start is in `opening`, the requests are in `requests`, and the background work is in
 //! `keeping`.
 
+mod maintenance;
+pub(crate) mod requests;
+
 use std::collections::{HashMap, HashSet};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
 use super::config::Config;
-use super::homes::Homes;
-use super::internal_topics::InternalTopics;
+use super::dirs::Homes;
+use super::dirs::removal::Removals;
 use super::kafka::Job;
+use super::metrics::collector::{Counted, StatsAsked};
 use super::producer_ids::ProducerIds;
-use super::removal::Removals;
-use super::requests::Refused;
-use super::stats::{Counted, StatsAsked};
-use super::topic_changes::TopicWriter;
 use super::topic_config::Defaults;
-use super::topics::TopicFile;
+use super::topic_file::TopicFile;
+use super::topic_file::change_log::TopicWriter;
+use super::topics::internal::InternalTopics;
 use crate::errors::ErrorCode;
+use requests::Refused;
 use uuid::Uuid;
 
 use crate::format::identity::parse_uuid;
@@ -336,8 +339,8 @@ mod tests {
     use crate::format::identity::render_uuid;
     use crate::io::sim::World;
     use crate::server::config::Flags;
-    use crate::server::datadir::random_id;
-    use crate::server::topics::Topic;
+    use crate::server::dirs::loaded_dir::random_id;
+    use crate::server::topic_file::Topic;
 
     fn control(world: &World) -> Result<Control<crate::io::sim::SimIo>, ControlError> {
         let mut io = world.engine();

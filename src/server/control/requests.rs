@@ -15,12 +15,7 @@ use std::sync::Arc;
 use ringlog_kafka::stored::OFFSETS_TOPIC;
 use uuid::Uuid;
 
-use super::adoption;
-use super::control::{Asker, Awaited, Control, Waiting, legal, topic_id};
-use super::datadir::random_id;
-use super::topic_config::{Defaults, Resolved, Row, canonical, known_name};
-use super::topics::{Deleted, Topic};
-use super::window;
+use super::{Asker, Awaited, Control, Waiting, legal, topic_id};
 use crate::errors::ErrorCode;
 use crate::format::identity::render_uuid;
 use crate::io::Io;
@@ -30,13 +25,18 @@ use crate::protocol::topics::{
     AlterRequest, AlterResponse, ConfigEntry, CreateRequest, CreateResponse, DeleteRequest,
     DeleteResponse, DescribeRequest, DescribeResponse, Notices, PartitionInfo, Placed,
 };
+use crate::server::dirs::loaded_dir::random_id;
+use crate::server::topic_config::{Defaults, Resolved, Row, canonical, known_name};
+use crate::server::topic_file::{Deleted, Topic};
+use crate::server::topics::adoption;
+use crate::server::topics::window;
 use crate::shard::catalogue::{Catalogue, PartitionEntry, STATE_NAMES, TopicEntry, handle_index};
 use crate::shard::mailbox::ToShard;
 use crate::types::{Handle, ShardId};
 
-pub(super) type Refused = (ErrorCode, String);
+pub(crate) type Refused = (ErrorCode, String);
 
-pub(super) fn invalid(why: impl std::fmt::Display) -> Refused {
+pub(crate) fn invalid(why: impl std::fmt::Display) -> Refused {
     (ErrorCode::InvalidRequest, why.to_string())
 }
 
@@ -44,7 +44,7 @@ fn wrong(why: String) -> Refused {
     (ErrorCode::InvalidConfig, why)
 }
 
-pub(super) fn body<'a, M: Message<'a>>(message: &M) -> Result<Vec<u8>, Refused> {
+pub(crate) fn body<'a, M: Message<'a>>(message: &M) -> Result<Vec<u8>, Refused> {
     let mut bytes = Vec::new();
     message
         .encode(&mut bytes)
@@ -53,7 +53,7 @@ pub(super) fn body<'a, M: Message<'a>>(message: &M) -> Result<Vec<u8>, Refused> 
 }
 
 /// A topic that was checked and can be created.
-pub(super) struct Planned {
+pub(crate) struct Planned {
     pub topic: Topic,
     pub resolved: Resolved,
     /// The data directory of each partition.
@@ -61,7 +61,7 @@ pub(super) struct Planned {
 }
 
 impl<I: Io> Control<I> {
-    pub(super) fn request(&mut self, asker: Asker, api: u8, bytes: &[u8]) {
+    pub(crate) fn request(&mut self, asker: Asker, api: u8, bytes: &[u8]) {
         let done = match Api::from_wire(api) {
             Some(Api::CreateTopic) => self.create(asker, bytes),
             Some(Api::DeleteTopic) => self.delete(asker, bytes),
@@ -85,7 +85,7 @@ impl<I: Io> Control<I> {
         self.create_topic(Awaited::Own(asker), planned).map(|()| None)
     }
 
-    pub(super) fn plan_topic(
+    pub(crate) fn plan_topic(
         &self,
         name: &str,
         partitions: u32,
@@ -125,7 +125,7 @@ impl<I: Io> Control<I> {
     }
 
     /// Chooses the data directories for this many new partitions, if the server may have them.
-    pub(super) fn places_for(&self, partitions: u32) -> Result<Vec<usize>, Refused> {
+    pub(crate) fn places_for(&self, partitions: u32) -> Result<Vec<usize>, Refused> {
         let room = self.config.partitions_max.saturating_sub(self.catalogue.partitions());
         if partitions == 0 || partitions as usize > room {
             let why = format!(
@@ -142,7 +142,7 @@ impl<I: Io> Control<I> {
         })
     }
 
-    pub(super) fn create_topic(&mut self, asker: Awaited, planned: Planned) -> Result<(), Refused> {
+    pub(crate) fn create_topic(&mut self, asker: Awaited, planned: Planned) -> Result<(), Refused> {
         self.make_topic(planned.topic.clone(), &planned.places)?;
         let (entry, orders) = self.entry(&planned.topic, 0, true);
         let left = entry.partitions.iter().map(|p| p.handle).collect();
@@ -152,7 +152,7 @@ impl<I: Io> Control<I> {
 
     /// Puts a new or grown topic into the catalogue, and has the shards open its new partitions.
     /// The request is answered when all that are `left` are open.
-    pub(super) fn open_new(
+    pub(crate) fn open_new(
         &mut self,
         (asker, left, notices): (Awaited, HashSet<Handle>, Vec<String>),
         entry: Arc<TopicEntry>,
@@ -225,7 +225,7 @@ impl<I: Io> Control<I> {
 
     /// A shard has opened a partition, or failed to. If a creation waited only for this, it is
     /// answered.
-    pub(super) fn created(&mut self, handle: Handle, error: Option<String>) {
+    pub(crate) fn created(&mut self, handle: Handle, error: Option<String>) {
         let at = self
             .waiting
             .iter()
@@ -266,7 +266,7 @@ impl<I: Io> Control<I> {
         self.delete_topic(Awaited::Own(asker), request.name).map(|()| None)
     }
 
-    pub(super) fn delete_topic(&mut self, asker: Awaited, name: &str) -> Result<(), Refused> {
+    pub(crate) fn delete_topic(&mut self, asker: Awaited, name: &str) -> Result<(), Refused> {
         let entry = self.known(name)?;
         let delay_ms = self.delete_delay_ms(name);
         let at = self.topics.position(name);
@@ -299,7 +299,7 @@ impl<I: Io> Control<I> {
     /// A shard has closed a partition. When all partitions of a deleted topic are closed, their
     /// directories are renamed. The topic file still lists the deletion, so a directory that fails
     /// now is cleared when it is back.
-    pub(super) fn dropped(&mut self, handle: Handle) {
+    pub(crate) fn dropped(&mut self, handle: Handle) {
         let at = self
             .waiting
             .iter()
@@ -324,7 +324,7 @@ impl<I: Io> Control<I> {
         self.conclude(asker, body(&DeleteResponse));
     }
 
-    pub(super) fn known(&self, name: &str) -> Result<Arc<TopicEntry>, Refused> {
+    pub(crate) fn known(&self, name: &str) -> Result<Arc<TopicEntry>, Refused> {
         legal(name)?;
         self.catalogue.topic(name).cloned().ok_or_else(|| {
             let why = format!("no topic {name:?}; `ringlog topic list` lists all topics");
@@ -333,7 +333,7 @@ impl<I: Io> Control<I> {
     }
 
     /// A topic's settings in force, with notices about invalid ones.
-    pub(super) fn resolved(&self, name: &str) -> Resolved {
+    pub(crate) fn resolved(&self, name: &str) -> Resolved {
         let Some(topic) = self.topics.find(name) else {
             return in_force(&self.defaults, &BTreeMap::new());
         };
@@ -395,7 +395,7 @@ impl<I: Io> Control<I> {
     }
 
     /// Gives the settings that are in force after these changes, or that would be.
-    pub(super) fn alter_topic(
+    pub(crate) fn alter_topic(
         &mut self,
         entry: &TopicEntry,
         changes: &[(&str, Option<&str>)],

@@ -4,16 +4,16 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::control::Control;
-use super::requests::{Refused, body, invalid};
 use crate::errors::ErrorCode;
 use crate::io::{Io, volume};
 use crate::protocol::api::Message;
 use crate::protocol::log_dirs::{DirPartition, DirTopic, LogDir, LogDirsRequest, LogDirsResponse};
+use crate::server::control::Control;
+use crate::server::control::requests::{Refused, body, invalid};
 use crate::shard::catalogue::STATE_NOT_OPEN;
 
 impl<I: Io> Control<I> {
-    pub(super) fn log_dirs(&self, bytes: &[u8]) -> Result<Vec<u8>, Refused> {
+    pub(crate) fn log_dirs(&self, bytes: &[u8]) -> Result<Vec<u8>, Refused> {
         let request = LogDirsRequest::parse(bytes).map_err(invalid)?;
         let held = self.held_by_dir(&request.topics);
         let mut dirs = Vec::new();
@@ -40,7 +40,7 @@ impl<I: Io> Control<I> {
 
     /// For each directory, its partitions of the wanted topics, by topic. If `wanted` is empty, all
     /// topics are wanted.
-    pub(super) fn held_by_dir(&self, wanted: &[&str]) -> Vec<BTreeMap<&str, Vec<DirPartition>>> {
+    pub(crate) fn held_by_dir(&self, wanted: &[&str]) -> Vec<BTreeMap<&str, Vec<DirPartition>>> {
         let mut held: Vec<BTreeMap<&str, Vec<DirPartition>>> =
             self.homes.dirs().iter().map(|_| BTreeMap::new()).collect();
         for topic in self.catalogue.topics() {
@@ -63,7 +63,7 @@ impl<I: Io> Control<I> {
 }
 
 /// Total and usable bytes of a file system; both are -1 if it does not tell.
-pub(super) fn space(path: &Path) -> (i64, i64) {
+pub(crate) fn space(path: &Path) -> (i64, i64) {
     let capped = |bytes: u64| i64::try_from(bytes).unwrap_or(i64::MAX);
     match volume::space(path) {
         Ok(space) => (capped(space.total_bytes), capped(space.usable_bytes)),

@@ -5,21 +5,21 @@
 use tokio::sync::oneshot;
 
 use super::busiest::busiest;
-use super::control::{Asker, Control, Phase, Waiting};
-use super::requests::{Refused, body, invalid};
 use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::protocol::api::Message;
 use crate::protocol::stats::{
     Counter, Histogram, PARTITIONS_MAX, StatsRequest, StatsResponse, flags,
 };
+use crate::server::control::requests::{Refused, body, invalid};
+use crate::server::control::{Asker, Control, Phase, Waiting};
 use crate::shard::catalogue::STATE_NAMES;
 use crate::shard::histograms::{Counters, Stages};
 use crate::shard::mailbox::{Figures, ToShard};
 
 /// The figures of all shards, up to the last answer of each.
 #[derive(Default)]
-pub(super) struct Counted {
+pub(crate) struct Counted {
     shards: Vec<(Stages, Counters)>,
     /// Empty histograms, which shards get in exchange for theirs.
     empty: Vec<Stages>,
@@ -62,14 +62,14 @@ enum By {
 }
 
 /// A request for figures. It is answered when all its shards have sent theirs.
-pub(super) struct StatsAsked {
+pub(crate) struct StatsAsked {
     by: By,
     shards: Vec<usize>,
     left: Vec<usize>,
 }
 
 impl<I: Io> Control<I> {
-    pub(super) fn stats_asked(
+    pub(crate) fn stats_asked(
         &mut self,
         asker: Asker,
         bytes: &[u8],
@@ -91,7 +91,7 @@ impl<I: Io> Control<I> {
 
     /// Asks for the figures for the metrics page. While the server starts or stops, the sender is
     /// dropped instead, and the page learns that there are none.
-    pub(super) fn figures_asked(&mut self, to: oneshot::Sender<Figures>) {
+    pub(crate) fn figures_asked(&mut self, to: oneshot::Sender<Figures>) {
         if self.phase() == Phase::Serving {
             self.ask_shards(By::Page(to), (0..self.shards.len()).collect());
         }
@@ -108,7 +108,7 @@ impl<I: Io> Control<I> {
     }
 
     /// A shard has sent its figures. If a request waited only for these, it is answered.
-    pub(super) fn counted(&mut self, shard: usize, since: Stages, counters: Counters) {
+    pub(crate) fn counted(&mut self, shard: usize, since: Stages, counters: Counters) {
         self.counted.add(shard, since, counters);
         let at = self
             .waiting

@@ -1,19 +1,19 @@
 //! Chooses the write method from the settings and the probed file systems: buffered I/O or
 //! `O_DIRECT`, preallocation, and flush method.
 
-use super::choices::{flush_method, page_cache, prealloc};
-use super::config::Config;
-use super::measured::Figures;
+use super::calibration::Figures;
+use super::{direct_io, flush_method, prealloc};
 use crate::io::kernel::{self, Version};
 use crate::io::probe::DirFacts;
 use crate::log::LogConfig;
 use crate::policy::flush::FlushMethod;
 use crate::policy::prealloc::Prealloc;
+use crate::server::config::Config;
 use crate::shard::JournalConfig;
 
-pub use super::choices::flush_method::FlushMethodFlag;
-pub use super::choices::page_cache::IoFlag;
-pub use super::choices::prealloc::PreallocFlag;
+pub use super::direct_io::IoFlag;
+pub use super::flush_method::FlushMethodFlag;
+pub use super::prealloc::PreallocFlag;
 
 /// Maximum `O_DIRECT` writes in flight per log.
 const DIRECT_WRITES_MAX: usize = 16;
@@ -35,7 +35,7 @@ pub struct Storage {
 impl Storage {
     /// The choice follows fixed rules, so the last argument has no effect.
     pub fn choose(config: &Config, dirs: &[DirFacts], kernel: Version, _: &Figures) -> Storage {
-        let direct = page_cache::is_direct(config.io, dirs);
+        let direct = direct_io::is_direct(config.io, dirs);
         let uses_journal = flush_method::uses_journal(config.flush_method, direct, dirs);
         Storage {
             direct,

@@ -9,13 +9,13 @@
 use ringlog_kafka::stored::OFFSETS_TOPIC;
 use uuid::Uuid;
 
-use super::topics::{NOWHERE, Topic, TopicFile};
 use crate::format::identity::render_uuid;
+use crate::server::topic_file::{NOWHERE, Topic, TopicFile};
 
-pub(super) const POLICY: &str = "cleanup.policy";
+pub(crate) const POLICY: &str = "cleanup.policy";
 
 /// Adds a topic without partitions to the topic file, and logs what the operator must decide.
-pub(super) fn adopt(file: &mut TopicFile, name: &str, id: Uuid, looks_compacted: bool) {
+pub(crate) fn adopt(file: &mut TopicFile, name: &str, id: Uuid, looks_compacted: bool) {
     let keep = ["retention.ms", "retention.bytes"].map(|key| (key.to_owned(), "-1".to_owned()));
     let mut topic = Topic {
         name: name.to_owned(),
@@ -46,7 +46,7 @@ pub(super) fn adopt(file: &mut TopicFile, name: &str, id: Uuid, looks_compacted:
 }
 
 /// Returns the notice for a topic whose compaction is paused.
-pub(super) fn pause_notice(file: &TopicFile, topic: &Topic) -> Option<String> {
+pub(crate) fn pause_notice(file: &TopicFile, topic: &Topic) -> Option<String> {
     file.compaction_paused.contains(&topic.id).then(|| {
         format!(
             "compaction is paused, because {POLICY}=compact was inferred from \

@@ -1,0 +1,10 @@
+//! The topics of a running server.
+
+mod add_partitions;
+pub(crate) mod adoption;
+pub(crate) mod internal;
+mod startup;
+pub(crate) mod window;
+
+pub use super::topic_file::{Deleted, Directory, FILE_BYTES_MAX, FILE_NAME, NOWHERE};
+pub use super::topic_file::{Topic, TopicFile};
