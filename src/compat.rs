@@ -19,15 +19,42 @@
 
 pub mod server {
     pub mod homes {
-        pub use crate::server::dirs::{Dir, Homes};
+        pub use crate::server::dirs::{DataDirs as Homes, Dir};
     }
 
     pub mod measured {
-        pub use crate::server::tuning::calibration::{FILE_NAME, Figures, Measuring, Trials, known};
+        pub use crate::server::tuning::calibration::{
+            Calibration as Trials, CalibrationThread as Measuring,
+        };
+        pub use crate::server::tuning::calibration::{FILE_NAME, Figures, known};
     }
 
     pub mod storage {
         pub use crate::server::tuning::storage::{FlushMethodFlag, IoFlag, PreallocFlag, Storage};
+    }
+}
+
+pub mod server_control {
+    pub use crate::server::control::{Requester as Asker, path_error as fault};
+}
+
+pub mod server_topics {
+    pub use crate::server::topics::StoredTopic as Topic;
+}
+
+impl crate::server::dirs::DataDirs {
+    #[doc(hidden)]
+    pub fn home(&self, at: usize) -> Option<&crate::server::dirs::LoadedDir> {
+        self.loaded(at)
+    }
+
+    #[doc(hidden)]
+    pub fn try_out<I: crate::io::Io>(
+        &mut self,
+        b: &mut crate::io::blocking::Blocking<'_, I>,
+        at: usize,
+    ) -> Result<(), crate::log::datadir::DataDirError> {
+        self.test_write(b, at)
     }
 }
 

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::control::{Control, ControlError, fault};
+use super::control::{Control, ControlError, path_error};
 use crate::errors::ErrorCode;
 use crate::io::blocking::Blocking;
 use crate::io::{Errno, Io};
@@ -47,11 +47,11 @@ impl ProducerIds {
     /// ids of other servers whose partitions may be moved here.
     pub fn load<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<ProducerIds, ControlError> {
         let path = dir.join(FILE_NAME);
-        let read = b.read_file(&path, FILE_BYTES_MAX).map_err(|errno| fault(&path, errno))?;
+        let read = b.read_file(&path, FILE_BYTES_MAX).map_err(|errno| path_error(&path, errno))?;
         let next = match read {
             Some(bytes) => parse(&bytes).map_err(|why| {
                 let help = "restore it, or write `next = N` with an N above every id in use";
-                fault(&path, format!("{why}; {help}"))
+                path_error(&path, format!("{why}; {help}"))
             })?,
             None => 0,
         };

@@ -12,11 +12,11 @@ use std::time::{Duration, Instant};
 use super::cleaner::Cleaner;
 use super::config::{Config, ConfigError, EngineFlag, Flags};
 use super::control::{Control, ControlError, Phase};
-use super::dirs::Homes;
-use super::metrics::endpoint::{self, Metrics};
-use super::shard_threads::{Found, Threads};
+use super::dirs::DataDirs;
+use super::metrics::endpoint::{self, MetricsEndpoint};
+use super::shard_threads::{ShardThreads, ShardTuning};
 use super::tuning::calibration;
-use super::tuning::descriptors::Shares;
+use super::tuning::descriptors::DescriptorBudget;
 use super::tuning::storage::Storage;
 use super::tuning::{busy_poll, write_path};
 use crate::io::blocking::Blocking;
@@ -56,7 +56,7 @@ pub struct Running {
     pub addresses: Vec<SocketAddr>,
     /// The Kafka listener of each shard; empty without `--kafka`.
     pub kafka: Vec<SocketAddr>,
-    metrics: Option<Metrics>,
+    metrics: Option<MetricsEndpoint>,
     control: SyncSender<FromShard>,
     thread: JoinHandle<Result<(), RunError>>,
 }
@@ -64,7 +64,7 @@ pub struct Running {
 impl Running {
     /// The address of the Prometheus endpoint, if enabled.
     pub fn metrics(&self) -> Option<SocketAddr> {
-        self.metrics.as_ref().map(Metrics::address)
+        self.metrics.as_ref().map(MetricsEndpoint::address)
     }
 
     /// Shuts the server down cleanly and waits for it to exit.
@@ -129,10 +129,10 @@ fn launch(
     for (key, value) in config.settings() {
         tracing::debug!("setting {key} = {value}");
     }
-    survive_limits(&config);
+    raise_limits(&config);
     let (to_control, from_shards) = sync_channel(MAILBOX_MESSAGES_MAX);
     let metrics = config.metrics.as_deref();
-    let metrics = metrics.map(|at| Metrics::start(at, to_control.clone())).transpose()?;
+    let metrics = metrics.map(|at| MetricsEndpoint::start(at, to_control.clone())).transpose()?;
     let (ready, is_ready) = sync_channel(1);
     let sender = to_control.clone();
     let thread = std::thread::Builder::new()
@@ -151,7 +151,7 @@ fn launch(
 }
 
 /// Raises the resource limits, and warns if one is too low for the settings.
-fn survive_limits(config: &Config) {
+fn raise_limits(config: &Config) {
     if let Err(errno) = signal::raise_nofile() {
         tracing::warn!("cannot raise the limit on open files: {errno}");
     }
@@ -175,25 +175,25 @@ fn serve(
     before_listening: impl FnOnce(SyncSender<FromShard>) -> Result<(), RunError>,
 ) -> Result<(), RunError> {
     let mut chosen = choose_engine(&config)?;
-    let shares = shares(&config)?;
+    let descriptors = descriptors(&config)?;
     let mut io = SyscallIo::new(SyscallOptions::inline())
         .map_err(|e| RunError::Engine(format!("the control thread's engine: {e}")))?;
     let mut blocking = Blocking::new(&mut io, Pool::new(64 << 20));
-    let (homes, topics) = Homes::open_locked(&mut blocking, &config)?;
-    let dirs = probe(&homes);
-    let at = (homes.first(), dirs.first());
+    let (data_dirs, topics) = DataDirs::open_locked(&mut blocking, &config)?;
+    let dirs = probe(&data_dirs);
+    let at = (data_dirs.first(), dirs.first());
     let (figures, mut trials) = calibration::known(&mut blocking, &config, chosen.kind, at);
     config.storage = Storage::choose(&config, &dirs, kernel::running(), &figures);
     let write_path = write_path::choose(config.write_path, chosen.kind, &dirs);
-    say_promise(&config, &dirs);
+    log_guarantee(&config, &dirs);
     let polls_busily = busy_poll::choose(config.busy_poll, chosen.kind);
-    let found = Found { write_path, polls_busily, shares, rates: figures.fetch };
-    let mut threads = start_shards(&config, &mut chosen, found, &sender)?;
-    let (addresses, boxes) = (threads.addresses.clone(), threads.boxes.clone());
-    threads.introduce(&config, hello(&config, &chosen, &homes, &addresses));
-    say_partitions(&config, shares, homes.found().count());
+    let tuning = ShardTuning { write_path, polls_busily, descriptors, rates: figures.fetch };
+    let mut threads = start_shards(&config, &mut chosen, tuning, &sender)?;
+    let (addresses, mailboxes) = (threads.addresses.clone(), threads.mailboxes.clone());
+    threads.begin_serving(&config, hello(&config, &chosen, &data_dirs, &addresses));
+    log_partition_count(&config, descriptors, data_dirs.found().count());
     let interval = config.checkpoint_interval;
-    let mut control = Control::new(io, config, homes, topics, boxes.clone())?;
+    let mut control = Control::new(io, config, data_dirs, topics, mailboxes.clone())?;
     control.set_own_mailbox(sender.clone());
     control.open_all();
     let (mut before_listening, mut measuring) = (Some(before_listening), None);
@@ -216,7 +216,7 @@ fn serve(
             begin(sender.clone())?;
             let _ = ready.send(announce(&threads));
             measuring = trials.take().map(|trials| trials.start(sender.clone()));
-            cleaner = Some(Cleaner::start(&control.config, sender.clone(), boxes.clone()));
+            cleaner = Some(Cleaner::start(&control.config, sender.clone(), mailboxes.clone()));
         }
         if matches!(control.phase(), Phase::Stopping { .. }) {
             cleaner.iter().for_each(Cleaner::stop);
@@ -231,23 +231,23 @@ fn serve(
 fn start_shards(
     config: &Config,
     chosen: &mut Chosen,
-    found: Found,
+    tuning: ShardTuning,
     sender: &SyncSender<FromShard>,
-) -> Result<Threads, RunError> {
-    match Threads::start(config, chosen, found, sender) {
+) -> Result<ShardThreads, RunError> {
+    match ShardThreads::start(config, chosen, tuning, sender) {
         // The probe's ring worked, but `RLIMIT_MEMLOCK` may not allow one per shard.
         Err(RunError::Engine(why)) if may_fall_back(config, chosen) => {
             tracing::warn!("engine syscall: running on plain system calls, which is slower: {why}");
             *chosen = Chosen { kind: EngineKind::Syscall, why, is_fallback: true };
-            Threads::start(config, chosen, found, sender)
+            ShardThreads::start(config, chosen, tuning, sender)
         }
         started => started,
     }
 }
 
 /// All partitions on disk are opened, even beyond `--partitions-max`.
-fn say_partitions(config: &Config, shares: Shares, found: usize) {
-    tracing::debug!("{}", shares.line(found));
+fn log_partition_count(config: &Config, descriptors: DescriptorBudget, found: usize) {
+    tracing::debug!("{}", descriptors.line(found));
     // The partition of `__consumer_offsets` does not count.
     if found > config.partitions_max + 1 {
         tracing::warn!(
@@ -258,7 +258,9 @@ fn say_partitions(config: &Config, shares: Shares, found: usize) {
     }
 }
 
-fn announce(Threads { addresses, kafka, .. }: &Threads) -> (Vec<SocketAddr>, Vec<SocketAddr>) {
+fn announce(
+    ShardThreads { addresses, kafka, .. }: &ShardThreads,
+) -> (Vec<SocketAddr>, Vec<SocketAddr>) {
     tracing::info!("listening on {}", listed(addresses));
     if !kafka.is_empty() {
         tracing::info!("Kafka's clients are served on {}", listed(kafka));
@@ -290,9 +292,9 @@ fn may_fall_back(config: &Config, chosen: &Chosen) -> bool {
 }
 
 /// Probes the file system of each online directory.
-fn probe(homes: &Homes) -> Vec<DirFacts> {
+fn probe(data_dirs: &DataDirs) -> Vec<DirFacts> {
     let (mut all, mut places) = (Vec::new(), Vec::new());
-    for dir in homes.dirs().iter().filter(|dir| dir.failure().is_none()) {
+    for dir in data_dirs.dirs().iter().filter(|dir| dir.failure().is_none()) {
         remove_leftovers(&dir.path);
         match DirFacts::probe(&dir.path) {
             Ok(facts) => {
@@ -317,7 +319,7 @@ fn listed(all: &[impl ToString]) -> String {
 }
 
 /// Logs the flush policy's guarantee, and warns about directories that cannot give it.
-fn say_promise(config: &Config, dirs: &[DirFacts]) {
+fn log_guarantee(config: &Config, dirs: &[DirFacts]) {
     tracing::info!("flush policy {}: {}", config.flush, config.flush.promise());
     for facts in dirs.iter().filter(|facts| !facts.durable.holds) {
         tracing::warn!(
@@ -330,7 +332,7 @@ fn say_promise(config: &Config, dirs: &[DirFacts]) {
     }
 }
 
-fn hello(config: &Config, chosen: &Chosen, homes: &Homes, at: &[SocketAddr]) -> Hello {
+fn hello(config: &Config, chosen: &Chosen, data_dirs: &DataDirs, at: &[SocketAddr]) -> Hello {
     let advertised = |(shard, at): (u16, &SocketAddr)| match config.advertised() {
         Some(address) => (address.host.to_owned(), address.port(shard, at.port())),
         None if at.ip().is_unspecified() => (String::new(), at.port()),
@@ -338,8 +340,8 @@ fn hello(config: &Config, chosen: &Chosen, homes: &Homes, at: &[SocketAddr]) -> 
     };
     Hello {
         server: config.storage.greeting(),
-        cluster_id: homes.cluster_id().to_string(),
-        node_id: homes.node_id(),
+        cluster_id: data_dirs.cluster_id().to_string(),
+        node_id: data_dirs.node_id(),
         engine: chosen.kind.to_string(),
         flush_policy: config.flush.to_string(),
         policy_level: match config.flush.promises_durable() {
@@ -351,9 +353,10 @@ fn hello(config: &Config, chosen: &Chosen, homes: &Homes, at: &[SocketAddr]) -> 
     }
 }
 
-fn shares(config: &Config) -> Result<Shares, RunError> {
+fn descriptors(config: &Config) -> Result<DescriptorBudget, RunError> {
     let metrics = config.metrics.as_ref().map_or(0, |_| endpoint::DESCRIPTORS_MAX);
     let limit = kernel::nofile().soft.map(|limit| limit.saturating_sub(metrics));
-    let shares = Shares::new(limit, u64::from(config.shards), config.connections_max as u64);
-    shares.map_err(|few| RunError::Failed(few.to_string()))
+    let descriptors =
+        DescriptorBudget::new(limit, u64::from(config.shards), config.connections_max as u64);
+    descriptors.map_err(|few| RunError::Failed(few.to_string()))
 }

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use super::RunError;
 use super::config::{ColdReadsFlag, Config, ValidateFlag};
-use super::tuning::descriptors::Shares;
+use super::tuning::descriptors::DescriptorBudget;
 use crate::format::validate::Depth;
 use crate::io::buffers::Pool;
 use crate::io::engine::{Chosen, EngineKind};
@@ -29,81 +29,81 @@ use crate::types::{Micros, ShardId};
 const ARENA_BYTES: usize = 2 << 20;
 
 /// Zero-copy sends may pin at most this fraction (1/n) of a shard's memory.
-const PINNED_PART: usize = 4;
+const PINNED_FRACTION: usize = 4;
 
 /// How long `bind` is retried on `EADDRINUSE`.
-const LISTEN_TRIES_FOR: Duration = Duration::from_secs(2);
-const LISTEN_TRY_EVERY: Duration = Duration::from_millis(50);
+const BIND_RETRY_TIMEOUT: Duration = Duration::from_secs(2);
+const BIND_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The choices that startup made for all shards.
 #[derive(Copy, Clone)]
-pub struct Found {
+pub(super) struct ShardTuning {
     pub write_path: WritePath,
     pub polls_busily: bool,
-    pub shares: Shares,
+    pub descriptors: DescriptorBudget,
     pub rates: Option<Rates>,
 }
 
 /// A shard thread's report that its engine and listeners exist.
-struct Born {
+struct ShardReady {
     waker: Waker,
     address: SocketAddr,
     kafka: Option<SocketAddr>,
 }
 
-type Introduction = (Hello, Cluster, Receiver<ToShard>);
+type StartSignal = (Hello, Cluster, Receiver<ToShard>);
 
-pub struct Threads {
+pub(super) struct ShardThreads {
     handles: Vec<JoinHandle<()>>,
-    pub boxes: Vec<ShardBox>,
+    pub mailboxes: Vec<ShardBox>,
     inboxes: Vec<Receiver<ToShard>>,
-    introductions: Vec<SyncSender<Introduction>>,
+    start_senders: Vec<SyncSender<StartSignal>>,
     pub addresses: Vec<SocketAddr>,
     /// Empty without `--kafka`.
     pub kafka: Vec<SocketAddr>,
 }
 
-impl Threads {
+impl ShardThreads {
     pub fn start(
         config: &Config,
         chosen: &Chosen,
-        found: Found,
+        tuning: ShardTuning,
         control: &SyncSender<FromShard>,
-    ) -> Result<Threads, RunError> {
-        let mut threads = Threads {
+    ) -> Result<ShardThreads, RunError> {
+        let mut threads = ShardThreads {
             handles: Vec::new(),
-            boxes: Vec::new(),
+            mailboxes: Vec::new(),
             inboxes: Vec::new(),
-            introductions: Vec::new(),
+            start_senders: Vec::new(),
             addresses: Vec::new(),
             kafka: Vec::new(),
         };
         for (shard, &core) in config.cores.iter().enumerate() {
             let id = ShardId(shard as u16);
-            let (born, is_born) = sync_channel(1);
-            let (introduce, introduction) = sync_channel(1);
-            let seed = Seed {
+            let (ready, is_ready) = sync_channel(1);
+            let (start, start_signal) = sync_channel(1);
+            let thread = ShardThread {
                 id,
                 core,
                 config: config.clone(),
                 kind: chosen.kind,
-                found,
+                tuning,
                 control: control.clone(),
-                born,
-                introduction,
+                ready,
+                start_signal,
             };
             let handle = std::thread::Builder::new()
                 .name(format!("shard-{shard}"))
-                .spawn(move || seed.grow())
+                .spawn(move || thread.run())
                 .map_err(|e| RunError::Failed(format!("starting shard {shard}: {e}")))?;
-            let Born { waker, address, kafka } = is_born
+            let ShardReady { waker, address, kafka } = is_ready
                 .recv()
                 .unwrap_or_else(|_| Err(RunError::Failed(format!("shard {shard} died"))))?;
             let (mailbox, inbox) = ShardBox::new(waker);
             threads.handles.push(handle);
-            threads.boxes.push(mailbox);
+            threads.mailboxes.push(mailbox);
             threads.inboxes.push(inbox);
-            threads.introductions.push(introduce);
+            threads.start_senders.push(start);
             threads.addresses.push(address);
             threads.kafka.extend(kafka);
         }
@@ -111,7 +111,7 @@ impl Threads {
     }
 
     /// Sends all shards the server's addresses, which starts their event loops.
-    pub fn introduce(&mut self, config: &Config, hello: Hello) {
+    pub fn begin_serving(&mut self, config: &Config, hello: Hello) {
         let (host, first_port) = config.kafka.advertised().unzip();
         let port = |(shard, at): (u16, &SocketAddr)| {
             first_port.flatten().map_or(at.port(), |first| first + shard)
@@ -124,8 +124,8 @@ impl Threads {
             creates_topics: config.kafka.creates_topics,
         };
         let inboxes = self.inboxes.drain(..);
-        for (inbox, introduce) in inboxes.zip(self.introductions.drain(..)) {
-            let _ = introduce.send((hello.clone(), cluster.clone(), inbox));
+        for (inbox, start) in inboxes.zip(self.start_senders.drain(..)) {
+            let _ = start.send((hello.clone(), cluster.clone(), inbox));
         }
     }
 
@@ -138,28 +138,28 @@ impl Threads {
 }
 
 /// The arguments of a shard thread.
-struct Seed {
+struct ShardThread {
     id: ShardId,
     core: usize,
     config: Config,
     kind: EngineKind,
-    found: Found,
+    tuning: ShardTuning,
     control: SyncSender<FromShard>,
-    born: SyncSender<Result<Born, RunError>>,
-    introduction: Receiver<Introduction>,
+    ready: SyncSender<Result<ShardReady, RunError>>,
+    start_signal: Receiver<StartSignal>,
 }
 
-impl Seed {
-    fn grow(self) {
+impl ShardThread {
+    fn run(self) {
         if let Err(errno) = affinity::pin(self.core) {
             tracing::warn!("shard {} is not pinned to core {}: {errno}", self.id, self.core);
         }
         let (id, control) = (self.id, self.control.clone());
-        let lived = std::panic::catch_unwind(AssertUnwindSafe(|| match self.kind {
-            EngineKind::Syscall => self.on_calls(),
-            EngineKind::Auto | EngineKind::Uring => self.on_ring(),
+        let result = std::panic::catch_unwind(AssertUnwindSafe(|| match self.kind {
+            EngineKind::Syscall => self.run_on_syscalls(),
+            EngineKind::Auto | EngineKind::Uring => self.run_on_uring(),
         }));
-        let why = match lived {
+        let why = match result {
             Ok(Ok(())) => return,
             Ok(Err(why)) => why,
             Err(_) => "it panicked; see the log above".to_string(),
@@ -167,31 +167,31 @@ impl Seed {
         let _ = control.send(FromShard::Failed { shard: id, why });
     }
 
-    fn on_calls(self) -> Result<(), String> {
+    fn run_on_syscalls(self) -> Result<(), String> {
         let pool = Pool::new(self.config.shard_memory_bytes);
-        let pipes_max = self.found.shares.pipes_per_shard();
-        let options = SyscallOptions::for_sockets(self.found.shares.connections_per_shard);
+        let pipes_max = self.tuning.descriptors.pipes_per_shard();
+        let options = SyscallOptions::for_sockets(self.tuning.descriptors.connections_per_shard);
         match SyscallIo::new(SyscallOptions { pipes_max, ..options }) {
-            Ok(io) => self.live(io, pool),
-            Err(errno) => self.stillborn(&format!("system calls: {errno}")),
+            Ok(io) => self.serve(io, pool),
+            Err(errno) => self.report_engine_error(&format!("system calls: {errno}")),
         }
     }
 
-    fn on_ring(self) -> Result<(), String> {
+    fn run_on_uring(self) -> Result<(), String> {
         let pool = Pool::with_arena(self.config.shard_memory_bytes, ARENA_BYTES);
         let options = UringOptions {
-            write_path: self.found.write_path,
-            pinned_bytes_max: self.config.shard_memory_bytes / PINNED_PART,
-            pipes_max: self.found.shares.pipes_per_shard(),
+            write_path: self.tuning.write_path,
+            pinned_bytes_max: self.config.shard_memory_bytes / PINNED_FRACTION,
+            pipes_max: self.tuning.descriptors.pipes_per_shard(),
             ..UringOptions::default()
         };
-        let connections = self.found.shares.connections_per_shard;
+        let connections = self.tuning.descriptors.connections_per_shard;
         let locked = kernel::memlock().soft.unwrap_or(u64::MAX) / u64::from(self.config.shards);
         let mut io = match UringIo::for_sockets(options, connections, locked) {
             Ok(io) => io,
-            Err(error) => return self.stillborn(&error.to_string()),
+            Err(error) => return self.report_engine_error(&error.to_string()),
         };
-        if self.found.polls_busily {
+        if self.tuning.polls_busily {
             io.poll_busily();
         }
         if let Some(arena) = pool.arena()
@@ -199,11 +199,11 @@ impl Seed {
         {
             tracing::info!("shard {}: {why}", self.id);
         }
-        self.live(io, pool)
+        self.serve(io, pool)
     }
 
-    fn stillborn(self, why: &str) -> Result<(), String> {
-        let _ = self.born.send(Err(RunError::Engine(why.to_string())));
+    fn report_engine_error(self, why: &str) -> Result<(), String> {
+        let _ = self.ready.send(Err(RunError::Engine(why.to_string())));
         Ok(())
     }
 
@@ -227,7 +227,7 @@ impl Seed {
         Ok((listener, bound))
     }
 
-    fn live<I: Io>(self, mut io: I, pool: Pool) -> Result<(), String> {
+    fn serve<I: Io>(self, mut io: I, pool: Pool) -> Result<(), String> {
         let listening = self.listen(&mut io, self.config.listen, "listen").and_then(|own| {
             let kafka = self.config.kafka.listen.map(|first| self.listen(&mut io, first, "kafka"));
             Ok((own, kafka.transpose()?.unzip()))
@@ -235,15 +235,15 @@ impl Seed {
         let ((listener, address), (kafka_listener, kafka)) = match listening {
             Ok(listening) => listening,
             Err(error) => {
-                let _ = self.born.send(Err(error));
+                let _ = self.ready.send(Err(error));
                 return Ok(());
             }
         };
-        let _ = self.born.send(Ok(Born { waker: io.waker(), address, kafka }));
+        let _ = self.ready.send(Ok(ShardReady { waker: io.waker(), address, kafka }));
         // The channel closes if startup failed elsewhere.
-        let Ok((hello, cluster, inbox)) = self.introduction.recv() else { return Ok(()) };
-        let fetch = fetch_config(&self.config, self.kind, self.found.rates);
-        let config = shard_config(self.id, &self.config, self.found.shares, fetch, hello);
+        let Ok((hello, cluster, inbox)) = self.start_signal.recv() else { return Ok(()) };
+        let fetch = fetch_config(&self.config, self.kind, self.tuning.rates);
+        let config = shard_config(self.id, &self.config, self.tuning.descriptors, fetch, hello);
         let control = ControlBox::new(self.control.clone());
         let wanted = config.connections_max;
         let mut shard = Shard::new(io, pool, config, listener, inbox, control);
@@ -275,11 +275,11 @@ impl Seed {
 
 /// Retries on `EADDRINUSE`, because the ring of a killed server holds its listeners for a moment.
 fn listen<I: Io>(io: &mut I, addr: SocketAddr) -> Result<(FileId, SocketAddr), Errno> {
-    let until = Instant::now() + LISTEN_TRIES_FOR;
+    let until = Instant::now() + BIND_RETRY_TIMEOUT;
     loop {
         match io.listen(addr) {
             Err(Errno(libc::EADDRINUSE)) if Instant::now() < until => {
-                std::thread::sleep(LISTEN_TRY_EVERY);
+                std::thread::sleep(BIND_RETRY_INTERVAL);
             }
             result => return result,
         }
@@ -301,7 +301,7 @@ fn fetch_config(config: &Config, kind: EngineKind, rates: Option<Rates>) -> Fetc
 fn shard_config(
     id: ShardId,
     config: &Config,
-    shares: Shares,
+    descriptors: DescriptorBudget,
     fetch: FetchConfig,
     hello: Hello,
 ) -> ShardConfig {
@@ -316,12 +316,12 @@ fn shard_config(
         frame_bytes_max: config.frame_bytes_max as u32,
         fetch_bytes_max: config.fetch_bytes_max,
         in_flight_max: config.in_flight_max,
-        connections_max: shares.connections_per_shard,
+        connections_max: descriptors.connections_per_shard,
         stop_timeout: Micros(config.stop_timeout.min(Duration::from_secs(3600)).as_micros() as u64),
         retention_interval: Micros(config.retention_check_interval.as_micros() as u64),
         syncfs_by: (config.storage.flushes_together() && config.autotune.is_on())
             .then(|| config.data_dirs[0].join(META)),
-        files_max: shares.files_per_shard - 2 * shares.pipes_per_shard(),
+        files_max: descriptors.files_per_shard - 2 * descriptors.pipes_per_shard(),
         hello,
     }
 }

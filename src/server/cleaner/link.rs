@@ -28,12 +28,12 @@ impl Link<'_> {
     /// Asks the control thread for all compacted logs and their settings.
     pub fn compacted_logs(&mut self) -> Vec<ToCompact> {
         let (to, answer) = sync_channel(1);
-        self.tell_control(FromShard::CompactionAsked(to));
+        self.send_to_control(FromShard::CompactionAsked(to));
         self.receive(&answer).unwrap_or_default()
     }
 
     /// Retries while the control thread's mailbox is full. Drops the message on shutdown.
-    pub fn tell_control(&mut self, mut message: FromShard) {
+    pub fn send_to_control(&mut self, mut message: FromShard) {
         while let Err(TrySendError::Full(back)) = self.mailboxes.control.try_send(message) {
             if (self.sleep)(self.mailboxes.timeout) {
                 return;
@@ -44,7 +44,7 @@ impl Link<'_> {
 
     /// Asks a shard for a log's state. Returns `None` if the log is not open, or if its settings
     /// changed since the last request and must be fetched again.
-    pub fn look(&mut self, log: &ToCompact, wants_producers: bool) -> Option<LogToCompact> {
+    pub fn query_log(&mut self, log: &ToCompact, wants_producers: bool) -> Option<LogToCompact> {
         let (to, answer) = sync_channel(1);
         self.order(log, CompactionOrder::Look { wants_producers, to });
         self.receive(&answer)

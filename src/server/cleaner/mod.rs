@@ -28,7 +28,7 @@ use rounds::Rounds;
 const STOP_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Dropping this stops the thread.
-pub struct Cleaner {
+pub(super) struct Cleaner {
     is_stopped: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
 }

@@ -55,14 +55,14 @@ pub(super) struct DueLog<'a> {
 }
 
 /// Asks a shard for a log's state. Returns `None` if the topic's settings differ from `log`'s.
-pub(super) fn look_with_same_settings(
+pub(super) fn query_if_unchanged(
     link: &mut Link<'_>,
     log: &ToCompact,
     wants_producers: bool,
 ) -> Option<LogToCompact> {
-    link.look(log, wants_producers).or_else(|| {
+    link.query_log(log, wants_producers).or_else(|| {
         let current = link.compacted_logs().into_iter().find(|one| one.handle == log.handle)?;
-        (current.settings == log.settings).then(|| link.look(log, wants_producers))?
+        (current.settings == log.settings).then(|| link.query_log(log, wants_producers))?
     })
 }
 
@@ -102,7 +102,9 @@ pub(super) fn run<I: Io>(
     let budget = PassBudget::new(resources.memory_bytes, producers.len());
     match compaction::run_within(b, &job, budget, &mut host) {
         // Retention may delete a segment before the pass has opened it.
-        Err(Error::Io { errno: Errno::ENOENT, .. }) if has_lost_front(link, log, &segments) => {
+        Err(Error::Io { errno: Errno::ENOENT, .. })
+            if has_lost_first_segment(link, log, &segments) =>
+        {
             Err(Error::Changed)
         }
         result => result,
@@ -110,9 +112,9 @@ pub(super) fn run<I: Io>(
 }
 
 /// Returns true if the log no longer starts with the first of `segments`, or is not open.
-fn has_lost_front(link: &mut Link<'_>, log: &ToCompact, segments: &[OldSegment]) -> bool {
+fn has_lost_first_segment(link: &mut Link<'_>, log: &ToCompact, segments: &[OldSegment]) -> bool {
     let first = segments.first().map(|segment| segment.base);
-    let state = link.look(log, false);
+    let state = link.query_log(log, false);
     state.is_none_or(|state| state.closed.segments.first().map(|segment| segment.base) != first)
 }
 
@@ -144,7 +146,7 @@ struct ServedLog<'a, 'l> {
 impl ServedLog<'_, '_> {
     fn check_settings(&mut self, now: Micros) -> Result<(), Error> {
         self.checked_at = now;
-        look_with_same_settings(self.link, self.log, false).map(drop).ok_or(Error::Changed)
+        query_if_unchanged(self.link, self.log, false).map(drop).ok_or(Error::Changed)
     }
 }
 

@@ -54,7 +54,7 @@ impl Rounds {
         let mut has_progress = false;
         for log in due_logs(b, link, &self.failures.uncleanable) {
             // The log and its settings may have changed during earlier passes.
-            let Some(state) = pass::look_with_same_settings(link, &log, true) else { continue };
+            let Some(state) = pass::query_if_unchanged(link, &log, true) else { continue };
             let Some(part) = due_part(b, &log, &state) else { continue };
             let mut resources = self.resources;
             if self.failures.large_batches.contains(&log.handle) {
@@ -106,7 +106,7 @@ fn due_logs<I: Io>(
             if uncleanable.contains(&log.handle) || answered.contains(&log.handle) {
                 continue;
             }
-            let Some(state) = link.look(&log, false) else {
+            let Some(state) = link.query_log(&log, false) else {
                 is_complete = false;
                 continue;
             };
@@ -165,5 +165,5 @@ fn report(link: &mut Link<'_>, log: &ToCompact, done: Done) {
         done.records.removed()
     );
     link.order(log, CompactionOrder::Count(Box::new(done)));
-    link.tell_control(FromShard::Compacted { handle: log.handle, clean_to });
+    link.send_to_control(FromShard::Compacted { handle: log.handle, clean_to });
 }

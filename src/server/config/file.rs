@@ -43,9 +43,10 @@ impl Sources {
         };
         let bytes = std::fs::read(path)
             .map_err(|error| ConfigError::File(fault(None, error.to_string())))?;
-        let read = decode(&bytes).map_err(|mistake| vec![mistake]).and_then(|text| parse(&text));
-        let (below, mut lines) = read.map_err(|mistakes| {
-            let all = mistakes.into_iter().map(|(line, why)| fault(Some(line), why));
+        let read =
+            decode(&bytes).map_err(|first_error| vec![first_error]).and_then(|text| parse(&text));
+        let (below, mut lines) = read.map_err(|errors| {
+            let all = errors.into_iter().map(|(line, why)| fault(Some(line), why));
             ConfigError::File(all.collect::<Vec<_>>().join("\n"))
         })?;
         lines.retain(|key, _| !flags.has(key));
@@ -78,21 +79,21 @@ impl Sources {
 }
 
 /// A line number, counted from 1, and a message.
-type Mistake = (usize, String);
+type LineError = (usize, String);
 
 /// Returns the settings and their line numbers, or all errors.
-pub(super) fn parse(text: &str) -> Result<(Flags, BTreeMap<String, usize>), Vec<Mistake>> {
+pub(super) fn parse(text: &str) -> Result<(Flags, BTreeMap<String, usize>), Vec<LineError>> {
     let mut reader = Reader::default();
     reader.document(text);
-    reader.mistakes.sort();
-    match reader.mistakes.is_empty() {
+    reader.errors.sort();
+    match reader.errors.is_empty() {
         true => Ok((reader.flags, reader.lines)),
-        false => Err(reader.mistakes),
+        false => Err(reader.errors),
     }
 }
 
 /// Decodes UTF-8, with or without a byte-order mark, or UTF-16 with one.
-fn decode(bytes: &[u8]) -> Result<String, Mistake> {
+fn decode(bytes: &[u8]) -> Result<String, LineError> {
     let utf16 = |number: fn([u8; 2]) -> u16| {
         let pairs = bytes.chunks(2).skip(1).map(|pair| match pair {
             [first, second] => number([*first, *second]),
@@ -122,7 +123,7 @@ fn decode(bytes: &[u8]) -> Result<String, Mistake> {
 struct Reader {
     flags: Flags,
     lines: BTreeMap<String, usize>,
-    mistakes: Vec<Mistake>,
+    errors: Vec<LineError>,
 }
 
 impl Reader {
@@ -136,7 +137,7 @@ impl Reader {
                     true => " (text needs quotes, as in flush = \"group\")",
                     false => "",
                 };
-                return self.mistakes.push((line(at), format!("{}{hint}", error.message())));
+                return self.errors.push((line(at), format!("{}{hint}", error.message())));
             }
         };
         for (key, value) in table.get_ref() {
@@ -154,7 +155,7 @@ impl Reader {
                     self.lines.insert(name.to_string(), at);
                     self.flags = std::mem::take(&mut self.flags).or(flags);
                 }
-                Err(why) => self.mistakes.push((at, why)),
+                Err(why) => self.errors.push((at, why)),
             }
         }
     }
@@ -181,7 +182,7 @@ impl Reader {
                     let all = self.flags.topic_default.get_or_insert_default();
                     all.push(TopicDefault(name, value));
                 }
-                Err(why) => self.mistakes.push((at, why)),
+                Err(why) => self.errors.push((at, why)),
             }
         }
     }
@@ -215,7 +216,7 @@ fn setting(name: &str, value: &DeValue<'_>) -> Result<Flags, String> {
     let command = command.mut_args(|arg| arg.env(Resettable::Reset));
     let read = command.try_get_matches_from([format!("--{name}={text}")]);
     read.and_then(|matches| Flags::from_arg_matches(&matches))
-        .map_err(|error| format!("{name}: {}", why_not(&text, &error)))
+        .map_err(|error| format!("{name}: {}", explain_rejection(&text, &error)))
 }
 
 fn scalar(value: &DeValue<'_>) -> Option<String> {
@@ -231,7 +232,7 @@ fn scalar(value: &DeValue<'_>) -> Option<String> {
 }
 
 /// Explains why a value is rejected, and what is accepted.
-fn why_not(text: &str, error: &clap::Error) -> String {
+fn explain_rejection(text: &str, error: &clap::Error) -> String {
     if let Some(ContextValue::Strings(words)) = error.get(ContextKind::ValidValue)
         && !words.is_empty()
     {
@@ -279,7 +280,7 @@ mod tests {
     use crate::server::config::Config;
 
     /// The first error in a file.
-    fn mistake(text: &str) -> Mistake {
+    fn first_error(text: &str) -> LineError {
         parse(text).map(|(flags, _)| flags).expect_err(text).remove(0)
     }
 
@@ -303,7 +304,7 @@ mod tests {
             ("[topic-defaults]\n\nflush = \"os\"", 3, ["server setting", "above [topic-defaults]"]),
             ("[topic-defaults]\nsegment.ms = \"soon\"", 2, ["segment.ms", "7days"]),
         ] {
-            let (at, why) = mistake(text);
+            let (at, why) = first_error(text);
             assert_eq!(at, line, "{text}: {why}");
             assert!(hints.iter().all(|hint| why.contains(hint)), "{text}: {why}");
         }

@@ -8,7 +8,7 @@ use std::str::FromStr;
 use clap::ValueEnum;
 use serde::Serialize;
 
-use super::units::{Size, Span};
+use super::units::{ByteSize, TimeSpan};
 use super::{BusyPollFlag, FetchPathFlag, FlushMethodFlag, IoFlag, PreallocFlag, WritePathFlag};
 use crate::policy::flush::FlushPolicy;
 
@@ -114,10 +114,10 @@ flags! {
     kafka_auto_create: bool, "RINGLOG_KAFKA_AUTO_CREATE"
         [num_args = 0..=1, default_missing_value = "true"];
     /// Forget the offsets of a consumer group that had no members for this long [default: 7days]
-    group_retention: Span, "RINGLOG_GROUP_RETENTION" [value_name = "TIME"];
+    group_retention: TimeSpan, "RINGLOG_GROUP_RETENTION" [value_name = "TIME"];
     /// Time that a group without members waits for further ones when one joins, so that consumers
     /// who start together need only one rebalance [default: 0s]
-    group_join_delay: Span, "RINGLOG_GROUP_JOIN_DELAY" [value_name = "TIME"];
+    group_join_delay: TimeSpan, "RINGLOG_GROUP_JOIN_DELAY" [value_name = "TIME"];
     /// Serve metrics for Prometheus at http://HOST:PORT/metrics; port 0 takes a free port [default:
     /// off]
     metrics: String, "RINGLOG_METRICS" [value_name = "HOST:PORT"];
@@ -156,9 +156,9 @@ flags! {
     validate: ValidateFlag, "RINGLOG_VALIDATE" [];
     /// Largest request, without its length prefix [default: 8MiB, or less in little memory; 100MiB
     /// for Kafka's clients]
-    frame_max: Size, "RINGLOG_FRAME_MAX" [value_name = "SIZE"];
+    frame_max: ByteSize, "RINGLOG_FRAME_MAX" [value_name = "SIZE"];
     /// Most bytes that one fetch returns [default: 8MiB, or less in little memory]
-    fetch_max: Size, "RINGLOG_FETCH_MAX" [value_name = "SIZE"];
+    fetch_max: ByteSize, "RINGLOG_FETCH_MAX" [value_name = "SIZE"];
     /// Requests of one connection that may wait for an answer at the same time [default: 256]
     in_flight_max: u32, "RINGLOG_IN_FLIGHT_MAX" [value_name = "N"];
     /// Connections that each shard accepts; any more are closed at once. The limit on open files
@@ -166,38 +166,38 @@ flags! {
     connections_max: u32, "RINGLOG_CONNECTIONS_MAX" [value_name = "N"];
     /// Memory of each shard for requests, writes and replies [default: 256MiB, or less in little
     /// memory]
-    shard_memory: Size, "RINGLOG_SHARD_MEMORY" [value_name = "SIZE"];
+    shard_memory: ByteSize, "RINGLOG_SHARD_MEMORY" [value_name = "SIZE"];
     /// Most partitions that the whole server can have [default: 65536, or less in little memory]
     partitions_max: u32, "RINGLOG_PARTITIONS_MAX" [value_name = "N"];
     /// Segment size of topics that do not set one [default: 1GiB]
-    segment_bytes: Size, "RINGLOG_SEGMENT_BYTES" [value_name = "SIZE"];
+    segment_bytes: ByteSize, "RINGLOG_SEGMENT_BYTES" [value_name = "SIZE"];
     /// Space in each partition's directory for damaged log ends, which recovery cuts off and keeps.
     /// When it is used up, nothing more is cut and the partition is read-only [default: 8GiB]
-    cut_bytes_max: Size, "RINGLOG_CUT_BYTES_MAX" [value_name = "SIZE"];
+    cut_bytes_max: ByteSize, "RINGLOG_CUT_BYTES_MAX" [value_name = "SIZE"];
     /// Default for a setting of topics, such as retention.ms=-1 to keep records for ever (without
     /// it they are deleted after 7 days, as in Kafka). May be repeated, and is the table
     /// [topic-defaults] in the settings file
     topic_default: Vec<TopicDefault>, "RINGLOG_TOPIC_DEFAULT"
         [value_name = "KEY=VALUE", value_delimiter = ';'];
     /// Time between checkpoints; after a crash, recovery begins at the last one [default: 60s]
-    checkpoint_interval: Span, "RINGLOG_CHECKPOINT_INTERVAL" [value_name = "TIME"];
+    checkpoint_interval: TimeSpan, "RINGLOG_CHECKPOINT_INTERVAL" [value_name = "TIME"];
     /// Time between checks for segments that retention no longer keeps; after a start, the first
     /// check may come up to 30 s later than that [default: 5m]
-    retention_check_interval: Span, "RINGLOG_RETENTION_CHECK_INTERVAL" [value_name = "TIME"];
+    retention_check_interval: TimeSpan, "RINGLOG_RETENTION_CHECK_INTERVAL" [value_name = "TIME"];
     /// Time between looks for logs to compact (cleanup.policy=compact) [default: 15s]
-    compaction_interval: Span, "RINGLOG_COMPACTION_INTERVAL" [value_name = "TIME"];
+    compaction_interval: TimeSpan, "RINGLOG_COMPACTION_INTERVAL" [value_name = "TIME"];
     /// Memory for the keys of a log that is compacted; if they need more, it takes more passes
     /// [default: 128MiB, or less in little memory]
-    compaction_memory: Size, "RINGLOG_COMPACTION_MEMORY" [value_name = "SIZE"];
+    compaction_memory: ByteSize, "RINGLOG_COMPACTION_MEMORY" [value_name = "SIZE"];
     /// Bytes that compaction reads and writes in a second at most [default: 64MiB]
-    compaction_rate: Size, "RINGLOG_COMPACTION_RATE" [value_name = "SIZE"];
+    compaction_rate: ByteSize, "RINGLOG_COMPACTION_RATE" [value_name = "SIZE"];
     /// Forget a producer that was silent for this long; its next batch is then accepted with any
     /// sequence number [default: 1day]
-    producer_expiration: Span, "RINGLOG_PRODUCER_EXPIRATION" [value_name = "TIME"];
+    producer_expiration: TimeSpan, "RINGLOG_PRODUCER_EXPIRATION" [value_name = "TIME"];
     /// Time between checks for silent producers [default: 10min]
-    producer_check_interval: Span, "RINGLOG_PRODUCER_CHECK_INTERVAL" [value_name = "TIME"];
+    producer_check_interval: TimeSpan, "RINGLOG_PRODUCER_CHECK_INTERVAL" [value_name = "TIME"];
     /// Longest time that a stop waits for connections before it cuts them [default: 10s]
-    stop_timeout: Span, "RINGLOG_STOP_TIMEOUT" [value_name = "TIME"];
+    stop_timeout: TimeSpan, "RINGLOG_STOP_TIMEOUT" [value_name = "TIME"];
     /// Start even if the file system cannot lock files; a second server on the same directory would
     /// then destroy the data
     allow_unlocked: bool, "RINGLOG_ALLOW_UNLOCKED"

@@ -7,7 +7,8 @@ use serde::Serialize;
 
 use super::advertised::{AdvertisedAddress, check_ports, checked};
 use super::{
-    ConfigError, DAY, DEFAULT_LISTEN, Flags, PARTITIONS_MAX, as_span, at_least_ms, counted,
+    ConfigError, DAY, DEFAULT_LISTEN, Flags, PARTITIONS_MAX, as_duration, count_within,
+    duration_within,
 };
 
 #[derive(Clone, Debug, Serialize)]
@@ -21,10 +22,10 @@ pub struct KafkaConfig {
     pub partitions: u32,
     #[serde(rename = "kafka-auto-create")]
     pub creates_topics: bool,
-    #[serde(rename = "group-retention", serialize_with = "as_span")]
+    #[serde(rename = "group-retention", serialize_with = "as_duration")]
     pub group_retention: Duration,
     /// Kafka's `group.initial.rebalance.delay.ms`.
-    #[serde(rename = "group-join-delay", serialize_with = "as_span")]
+    #[serde(rename = "group-join-delay", serialize_with = "as_duration")]
     pub group_join_delay: Duration,
 }
 
@@ -40,13 +41,15 @@ impl KafkaConfig {
         let advertise = checked("kafka-advertise", given(&flags.kafka_advertise), shards)?;
         let most = flags.partitions_max.unwrap_or(PARTITIONS_MAX).max(1);
         let join_delay = flags.group_join_delay.filter(|span| !span.0.is_zero());
-        let join_delay = join_delay.map(|span| at_least_ms("group-join-delay", Some(span), DAY));
+        let join_delay =
+            join_delay.map(|span| duration_within("group-join-delay", Some(span), DAY));
         Ok(KafkaConfig {
             listen: listen.transpose()?,
             advertise,
-            partitions: counted("kafka-partitions", flags.kafka_partitions, 1, (1, most))? as u32,
+            partitions: count_within("kafka-partitions", flags.kafka_partitions, 1, (1, most))?
+                as u32,
             creates_topics: flags.kafka_auto_create.unwrap_or(true),
-            group_retention: at_least_ms("group-retention", flags.group_retention, 7 * DAY)?,
+            group_retention: duration_within("group-retention", flags.group_retention, 7 * DAY)?,
             group_join_delay: join_delay.transpose()?.unwrap_or_default(),
         })
     }

@@ -15,9 +15,9 @@
 //! Each share is an upper bound, and most are capped on large machines. Unused memory serves as
 //! page cache. A flag overrides its own share and changes no other.
 
-use super::units::Size;
+use super::units::ByteSize;
 use super::{Config, ConfigError, FRAME_MAX, Flags, GIB, KIB, MIB, PARTITIONS_MAX};
-use super::{bounded, counted};
+use super::{count_within, size_within};
 use crate::server::DECOMPRESSED_BYTES_MAX;
 use crate::shard::ShardLimits;
 
@@ -85,13 +85,15 @@ impl Buffers {
             32..64 => (8 * MIB, 4 * MIB),
             _ => (8 * MIB, 8 * MIB),
         };
-        let frame = bounded("frame-max", flags.frame_max, usual_frame, (64 * KIB, FRAME_MAX))?;
-        let fetch = bounded("fetch-max", flags.fetch_max, usual_fetch, (4 * KIB, FRAME_MAX / 2))?;
+        let frame = size_within("frame-max", flags.frame_max, usual_frame, (64 * KIB, FRAME_MAX))?;
+        let fetch =
+            size_within("fetch-max", flags.fetch_max, usual_fetch, (4 * KIB, FRAME_MAX / 2))?;
         let least = 2 * frame + fetch;
         let usual_pool = share.max(least).min(POOL_BYTES_MAX);
-        let pool = bounded("shard-memory", flags.shard_memory, usual_pool, (4 * MIB, 1024 * GIB))?;
+        let pool =
+            size_within("shard-memory", flags.shard_memory, usual_pool, (4 * MIB, 1024 * GIB))?;
         if pool < least {
-            return Err(ConfigError::Memory { given: Size(pool), least: Size(least) });
+            return Err(ConfigError::Memory { given: ByteSize(pool), least: ByteSize(least) });
         }
         Ok(Buffers { pool_bytes: pool, frame_bytes_max: frame, fetch_bytes_max: fetch })
     }
@@ -112,12 +114,13 @@ impl MemoryBudget {
         let groups = (limit_bytes / 8).min(GROUPS_BYTES_MAX);
         let usual_keys = (limit_bytes / 32 / MIB * MIB).clamp(MIB, COMPACTION_KEYS_BYTES_MAX);
         let range = (MIB, 1024 * GIB);
-        let keys = bounded("compaction-memory", flags.compaction_memory, usual_keys, range)?;
+        let keys = size_within("compaction-memory", flags.compaction_memory, usual_keys, range)?;
         let compaction = (limit_bytes / 16).max(2 * usual_keys) - usual_keys + keys;
         let usual = (per_shard / (128 * KIB)).clamp(16, CONNECTIONS_MAX) as u32;
-        let connections = counted("connections-max", flags.connections_max, usual, (1, 65536))?;
+        let connections =
+            count_within("connections-max", flags.connections_max, usual, (1, 65536))?;
         let usual = (limit_bytes / (128 * KIB)).clamp(64, PARTITIONS_MAX.into()) as u32;
-        let partitions = counted("partitions-max", flags.partitions_max, usual, (1, 1 << 20))?;
+        let partitions = count_within("partitions-max", flags.partitions_max, usual, (1, 1 << 20))?;
         let decompressed = (per_shard / 16).clamp(4 * MIB, DECOMPRESSED_BYTES_MAX);
         let shard = shard_limits(flags, &buffers, limit_bytes, per_shard);
         let shard_total = shard_peak_bytes(&shard, buffers.pool_bytes, decompressed)
@@ -179,7 +182,7 @@ impl Config {
     /// operator set them explicitly.
     pub(crate) fn contradictions(&self) -> Vec<String> {
         let MemoryBudget { limit_bytes, total_bytes, shard, .. } = self.memory;
-        let (frame, mut found) = (Size(self.frame_bytes_max as u64), Vec::new());
+        let (frame, mut found) = (ByteSize(self.frame_bytes_max as u64), Vec::new());
         if total_bytes > limit_bytes {
             found.push(format!(
                 "memory: these settings may take {} MiB under load, but the limit is {} MiB, so \
@@ -189,8 +192,8 @@ impl Config {
                 total_bytes.div_ceil(MIB),
                 limit_bytes / MIB,
                 self.shards,
-                Size(self.shard_memory_bytes as u64),
-                Size(self.compaction_memory_bytes as u64),
+                ByteSize(self.shard_memory_bytes as u64),
+                ByteSize(self.compaction_memory_bytes as u64),
                 self.connections_max,
                 self.partitions_max,
             ));
@@ -201,11 +204,11 @@ impl Config {
                 "--frame-max {frame} also limits Kafka's requests, and some stock clients send up \
                  to {}: they would lose their connection and retry forever. Remove the setting, \
                  or limit the request size of the clients",
-                Size(KAFKA_REQUEST_BYTES)
+                ByteSize(KAFKA_REQUEST_BYTES)
             ));
         }
         let message = self.topic_defaults.get("max.message.bytes");
-        let message = message.and_then(|bytes| bytes.parse().ok()).map(Size);
+        let message = message.and_then(|bytes| bytes.parse().ok()).map(ByteSize);
         if let Some(message) = message.filter(|message| *message > frame) {
             found.push(format!(
                 "max.message.bytes is {message} by default, but a batch of more than {frame} may \
@@ -253,11 +256,11 @@ mod tests {
 
     #[test]
     fn a_flag_is_kept_and_a_sum_that_cannot_fit_is_said() {
-        let size = Some(Size(200 * MIB));
+        let size = Some(ByteSize(200 * MIB));
         for flags in [
             Flags { shard_memory: size, ..Flags::default() },
             Flags { compaction_memory: size, ..Flags::default() },
-            Flags { frame_max: Some(Size(64 * MIB)), ..Flags::default() },
+            Flags { frame_max: Some(ByteSize(64 * MIB)), ..Flags::default() },
             Flags { connections_max: Some(8192), ..Flags::default() },
             Flags { partitions_max: Some(65536), ..Flags::default() },
             Flags { shards: Some(16), ..Flags::default() },

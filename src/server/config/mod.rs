@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use super::topic_config::{Defaults, canonical};
+use super::topic_config::{TopicDefaults, canonical};
 pub use super::tuning::busy_poll::BusyPollFlag;
 use super::tuning::direct_io::IoFlag;
 pub use super::tuning::fetch_path::FetchPathFlag;
@@ -27,7 +27,7 @@ use super::tuning::storage::Storage;
 pub use super::tuning::write_path::WritePathFlag;
 use crate::log::LogConfig;
 use crate::policy::flush::FlushPolicy;
-use units::{Size, Span};
+use units::{ByteSize, TimeSpan};
 
 pub(crate) use advertised::AdvertisedAddress;
 pub use file::Sources;
@@ -87,24 +87,24 @@ pub struct Config {
     pub cut_bytes_max: u64,
     /// Defaults for topic settings, by name, including `--flush` and `--segment-bytes`.
     pub topic_defaults: BTreeMap<String, String>,
-    #[serde(serialize_with = "as_span")]
+    #[serde(serialize_with = "as_duration")]
     pub checkpoint_interval: Duration,
     /// Kafka's `log.retention.check.interval.ms`.
-    #[serde(serialize_with = "as_span")]
+    #[serde(serialize_with = "as_duration")]
     pub retention_check_interval: Duration,
     /// Kafka's `log.cleaner.backoff.ms`, `log.cleaner.dedupe.buffer.size` and
     /// `log.cleaner.io.max.bytes.per.second`.
-    #[serde(serialize_with = "as_span")]
+    #[serde(serialize_with = "as_duration")]
     pub compaction_interval: Duration,
     #[serde(rename = "compaction-memory", serialize_with = "as_size")]
     pub compaction_memory_bytes: usize,
     #[serde(rename = "compaction-rate", serialize_with = "as_size")]
     pub compaction_rate_bytes: u64,
-    #[serde(serialize_with = "as_span")]
+    #[serde(serialize_with = "as_duration")]
     pub producer_expiration: Duration,
-    #[serde(serialize_with = "as_span")]
+    #[serde(serialize_with = "as_duration")]
     pub producer_check_interval: Duration,
-    #[serde(serialize_with = "as_span")]
+    #[serde(serialize_with = "as_duration")]
     pub stop_timeout: Duration,
     pub allow_unlocked: bool,
 }
@@ -118,7 +118,7 @@ where
     T: Copy + TryInto<u64>,
     S: serde::Serializer,
 {
-    s.collect_str(&Size((*bytes).try_into().unwrap_or(u64::MAX)))
+    s.collect_str(&ByteSize((*bytes).try_into().unwrap_or(u64::MAX)))
 }
 
 fn as_list<S: serde::Serializer>(cores: &[usize], s: S) -> Result<S::Ok, S::Error> {
@@ -126,8 +126,8 @@ fn as_list<S: serde::Serializer>(cores: &[usize], s: S) -> Result<S::Ok, S::Erro
     s.collect_str(&cores.join(","))
 }
 
-fn as_span<S: serde::Serializer>(v: &Duration, s: S) -> Result<S::Ok, S::Error> {
-    s.collect_str(&Span(*v))
+fn as_duration<S: serde::Serializer>(v: &Duration, s: S) -> Result<S::Ok, S::Error> {
+    s.collect_str(&TimeSpan(*v))
 }
 
 /// An invalid setting. The message names the setting and the accepted values.
@@ -151,7 +151,7 @@ pub enum ConfigError {
     #[error("{0}")]
     File(String),
     #[error("--shard-memory {given} is below {least}, which is twice --frame-max plus --fetch-max")]
-    Memory { given: Size, least: Size },
+    Memory { given: ByteSize, least: ByteSize },
 }
 
 const KIB: u64 = 1 << 10;
@@ -162,9 +162,9 @@ const PARTITIONS_MAX: u32 = 65536;
 /// The largest frame that the native protocol allows.
 const FRAME_MAX: u64 = 256 * MIB;
 
-fn bounded(
+fn size_within(
     name: &'static str,
-    given: Option<Size>,
+    given: Option<ByteSize>,
     default: u64,
     bounds: (u64, u64),
 ) -> Result<u64, ConfigError> {
@@ -172,12 +172,12 @@ fn bounded(
     if (bounds.0..=bounds.1).contains(&value) {
         return Ok(value);
     }
-    let (low, high) = (Size(bounds.0), Size(bounds.1));
+    let (low, high) = (ByteSize(bounds.0), ByteSize(bounds.1));
     let bounds = format!("{low} to {high}");
-    Err(ConfigError::OutOfBounds { name, given: Size(value).to_string(), bounds })
+    Err(ConfigError::OutOfBounds { name, given: ByteSize(value).to_string(), bounds })
 }
 
-fn counted(
+fn count_within(
     name: &'static str,
     given: Option<u32>,
     default: u32,
@@ -218,9 +218,9 @@ fn resolve_metrics(given: Option<String>) -> Result<Option<String>, ConfigError>
 const DAY: Duration = Duration::from_secs(24 * 3600);
 
 /// Validates a duration that Kafka counts in milliseconds: 1 ms to 100 years.
-fn at_least_ms(
+fn duration_within(
     name: &'static str,
-    given: Option<Span>,
+    given: Option<TimeSpan>,
     default: Duration,
 ) -> Result<Duration, ConfigError> {
     let value = given.map_or(default, |span| span.0);
@@ -228,8 +228,8 @@ fn at_least_ms(
     if (Duration::from_millis(1)..=most).contains(&value) {
         return Ok(value);
     }
-    let bounds = format!("1ms to {}", Span(most));
-    Err(ConfigError::OutOfBounds { name, given: Span(value).to_string(), bounds })
+    let bounds = format!("1ms to {}", TimeSpan(most));
+    Err(ConfigError::OutOfBounds { name, given: TimeSpan(value).to_string(), bounds })
 }
 
 fn resolve_cores(
@@ -297,19 +297,22 @@ impl Config {
         allowed: &[usize],
         limit_bytes: u64,
     ) -> Result<Config, ConfigError> {
-        let shards = counted("shards", flags.shards.map(u32::from), 1, (1, 64))?;
+        let shards = count_within("shards", flags.shards.map(u32::from), 1, (1, 64))?;
         let cores =
             resolve_cores(flags.cores.as_deref(), flags.shards.map(|_| shards as u16), allowed)?;
         let memory = MemoryBudget::split(&flags, limit_bytes, cores.len() as u64)?;
-        bounded("segment-bytes", flags.segment_bytes, GIB, (KIB, 2 * GIB - 1))?;
-        let compaction_interval =
-            at_least_ms("compaction-interval", flags.compaction_interval, Duration::from_secs(15))?;
+        size_within("segment-bytes", flags.segment_bytes, GIB, (KIB, 2 * GIB - 1))?;
+        let compaction_interval = duration_within(
+            "compaction-interval",
+            flags.compaction_interval,
+            Duration::from_secs(15),
+        )?;
         let compaction_rate_bytes =
-            bounded("compaction-rate", flags.compaction_rate, 64 * MIB, (MIB, 1024 * GIB))?;
+            size_within("compaction-rate", flags.compaction_rate, 64 * MIB, (MIB, 1024 * GIB))?;
         let producer_expiration =
-            at_least_ms("producer-expiration", flags.producer_expiration, DAY)?;
+            duration_within("producer-expiration", flags.producer_expiration, DAY)?;
         let topic_defaults = topic_defaults(&flags)?;
-        let defaults = Defaults::new(LogConfig::default(), &topic_defaults);
+        let defaults = TopicDefaults::new(LogConfig::default(), &topic_defaults);
         let defaults = defaults.map_err(ConfigError::TopicDefault)?.settings();
         Ok(Config {
             kafka: KafkaConfig::resolve(&flags, cores.len() as u16)?,
@@ -336,7 +339,7 @@ impl Config {
             validate: flags.validate.unwrap_or(ValidateFlag::Deep),
             frame_bytes_max: memory.frame_bytes_max,
             fetch_bytes_max: memory.fetch_bytes_max,
-            in_flight_max: counted("in-flight-max", flags.in_flight_max, 256, (1, 65536))?,
+            in_flight_max: count_within("in-flight-max", flags.in_flight_max, 256, (1, 65536))?,
             connections_max: memory.connections_max,
             shard_memory_bytes: memory.pool_bytes,
             partitions_max: memory.partitions_max,
@@ -354,7 +357,7 @@ impl Config {
             compaction_memory_bytes: memory.compaction_keys_bytes,
             compaction_rate_bytes,
             producer_expiration,
-            producer_check_interval: at_least_ms(
+            producer_check_interval: duration_within(
                 "producer-check-interval",
                 flags.producer_check_interval,
                 Duration::from_secs(600),
@@ -383,7 +386,7 @@ impl Config {
             .filter(|(_, value)| is_said(value))
             .map(|(key, value)| (key.clone(), value.to_string()))
             .collect();
-        let segment = Size(self.segment_bytes());
+        let segment = ByteSize(self.segment_bytes());
         settings.push(("segment-bytes".to_string(), format!("\"{segment}\"")));
         // These are already listed as `segment-bytes` and `flush`.
         let told = |name: &str| name == "segment.bytes" || name.starts_with("flush.");
@@ -428,7 +431,7 @@ mod tests {
 
     #[test]
     fn what_is_out_of_bounds_is_named_with_its_bounds() {
-        let big = Flags { frame_max: Some(Size(2 << 30)), ..flags() };
+        let big = Flags { frame_max: Some(ByteSize(2 << 30)), ..flags() };
         let error = Config::resolve(big, &[0]).expect_err("too big").to_string();
         assert_eq!(error, "--frame-max: 2GiB is outside 64KiB to 256MiB");
         let core = Flags { cores: Some("0,9".into()), ..flags() };

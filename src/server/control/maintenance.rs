@@ -9,7 +9,7 @@ use super::{Control, Phase};
 use crate::io::Io;
 use crate::io::blocking::Blocking;
 use crate::log::datadir::DataDirError;
-use crate::server::dirs::loaded_dir::{LogStart, Point};
+use crate::server::dirs::loaded_dir::{CheckpointRow, LogStart};
 use crate::server::dirs::reserve;
 use crate::shard::catalogue::{PartitionEntry, STATE_NOT_OPEN};
 use crate::shard::mailbox::{FromShard, MAILBOX_MESSAGES_MAX, ToCompact, ToShard};
@@ -35,7 +35,7 @@ impl<I: Io> Control<I> {
                     continue;
                 }
                 let offset = |raw| Offset::new(raw).unwrap_or(Offset::ZERO);
-                points.push(Point {
+                points.push(CheckpointRow {
                     topic: topic.name.clone(),
                     index: partition.index,
                     recovery_point: offset(marks.recovery_point),
@@ -46,7 +46,7 @@ impl<I: Io> Control<I> {
             }
         }
         let mut blocking = Blocking::patient(&mut self.io, self.pool.clone());
-        let failed = self.homes.write_checkpoints(&mut blocking, points);
+        let failed = self.data_dirs.write_checkpoints(&mut blocking, points);
         let is_written = !failed.iter().any(|(_, error)| error.is_of_process());
         self.storage_failed(failed);
         if self.topics_changed
@@ -64,9 +64,9 @@ impl<I: Io> Control<I> {
         if self.io.now() < self.full_until {
             return;
         }
-        let online = |at: &usize| self.homes.is_online(*at);
-        for at in (0..self.homes.dirs().len()).filter(online).collect::<Vec<_>>() {
-            let dir = self.homes.dirs()[at].path.clone();
+        let online = |at: &usize| self.data_dirs.is_online(*at);
+        for at in (0..self.data_dirs.dirs().len()).filter(online).collect::<Vec<_>>() {
+            let dir = self.data_dirs.dirs()[at].path.clone();
             if let Err(errno) = reserve::keep(&mut self.blocking(), &dir) {
                 tracing::debug!("{}: cannot reserve space: {errno}", dir.display());
             }
@@ -108,11 +108,11 @@ impl<I: Io> Control<I> {
         }
         let rows: Vec<LogStart> = starts.values().cloned().collect();
         let mut blocking = Blocking::patient(&mut self.io, self.pool.clone()).with_reserve();
-        let failed = self.homes.write_log_starts(&mut blocking, &rows);
+        let failed = self.data_dirs.write_log_starts(&mut blocking, &rows);
         for (shard, handle) in asked {
             let saved = starts.get(&handle).filter(|start| {
-                let at = self.homes.place(&start.topic, start.index);
-                let is_online = |at: &usize| self.homes.is_online(*at);
+                let at = self.data_dirs.place(&start.topic, start.index);
+                let is_online = |at: &usize| self.data_dirs.is_online(*at);
                 at.filter(is_online).is_some_and(|at| failed.iter().all(|(dir, _)| *dir != at))
             });
             self.send(shard, ToShard::StartSaved(handle, saved.map(|start| start.offset)));
@@ -132,18 +132,20 @@ impl<I: Io> Control<I> {
                 continue;
             }
             let Some(entry) = self.catalogue.topic(&topic.name) else { continue };
-            let settings = self.defaults.what_holds(&topic.configs).settings;
+            let settings = self.defaults.resolve_lenient(&topic.configs).settings;
             for PartitionEntry { index, handle, shard, .. } in &entry.partitions {
-                let place = self.homes.place(&topic.name, *index);
-                let home = place.filter(|at| self.homes.is_online(*at));
-                let Some(home) = home.and_then(|at| self.homes.home(at)) else { continue };
+                let place = self.data_dirs.place(&topic.name, *index);
+                let loaded = place.filter(|at| self.data_dirs.is_online(*at));
+                let Some(loaded) = loaded.and_then(|at| self.data_dirs.loaded(at)) else {
+                    continue;
+                };
                 found.push(ToCompact {
                     handle: *handle,
                     shard: *shard,
                     name: format!("{}-{index}", topic.name),
-                    dir: home.log_dir(&topic.name, *index),
+                    dir: loaded.log_dir(&topic.name, *index),
                     settings: settings.clone(),
-                    clean_to: home.clean_to(&topic.name, *index).map(Offset::get),
+                    clean_to: loaded.clean_to(&topic.name, *index).map(Offset::get),
                 });
             }
         }
@@ -159,7 +161,7 @@ impl<I: Io> Control<I> {
         });
         let Some((partition, clean_to)) = found.zip(Offset::new(clean_to)) else { return };
         let mut blocking = Blocking::patient(&mut self.io, self.pool.clone());
-        if let Err(failed) = self.homes.write_clean_to(&mut blocking, partition, clean_to) {
+        if let Err(failed) = self.data_dirs.write_clean_to(&mut blocking, partition, clean_to) {
             self.storage_failed(vec![failed]);
         }
     }
@@ -204,27 +206,29 @@ impl<I: Io> Control<I> {
         let catalogue = Arc::clone(&self.catalogue);
         let place = catalogue.topics().iter().find_map(|topic| {
             let partition = topic.partitions.iter().find(|one| one.handle == handle)?;
-            self.homes.place(&topic.name, partition.index)
+            self.data_dirs.place(&topic.name, partition.index)
         });
         let Some(at) = place else { return };
         let mut blocking = Blocking::patient(&mut self.io, self.pool.clone());
-        if let Err(error) = self.homes.try_out(&mut blocking, at) {
+        if let Err(error) = self.data_dirs.test_write(&mut blocking, at) {
             self.storage_failed(vec![(at, error)]);
         }
     }
 
     fn take_offline(&mut self, at: usize, why: &str) {
-        if self.homes.dirs()[at].failure().is_some() {
+        if self.data_dirs.dirs()[at].failure().is_some() {
             return;
         }
         let why = format!("{why}; fix it and restart the server");
-        self.homes.fail(at, why.clone());
-        let why =
-            format!("its data directory {} failed: {why}", self.homes.dirs()[at].path.display());
+        self.data_dirs.fail(at, why.clone());
+        let why = format!(
+            "its data directory {} failed: {why}",
+            self.data_dirs.dirs()[at].path.display()
+        );
         let catalogue = Arc::clone(&self.catalogue);
         for topic in catalogue.topics() {
             for partition in &topic.partitions {
-                if self.homes.place(&topic.name, partition.index) == Some(at) {
+                if self.data_dirs.place(&topic.name, partition.index) == Some(at) {
                     let handle = partition.handle;
                     self.offline.insert(handle, why.clone());
                     let order = ToShard::Offline { handle, why: why.as_str().into() };
@@ -232,7 +236,7 @@ impl<I: Io> Control<I> {
                 }
             }
         }
-        if self.homes.all_failed() && self.failed.is_none() {
+        if self.data_dirs.all_failed() && self.failed.is_none() {
             tracing::error!("no data directory is left: stopping");
             self.failed = Some(format!("no data directory is left: {why}"));
             self.stop();
@@ -244,17 +248,17 @@ impl<I: Io> Control<I> {
     pub(crate) fn write_clean_markers(&mut self) {
         let clean: HashSet<Handle> =
             self.closed.iter().filter(|one| one.clean).map(|one| one.handle).collect();
-        let mut unclean = vec![0; self.homes.dirs().len()];
+        let mut unclean = vec![0; self.data_dirs.dirs().len()];
         for topic in self.catalogue.topics() {
             for partition in &topic.partitions {
-                if let Some(at) = self.homes.place(&topic.name, partition.index)
+                if let Some(at) = self.data_dirs.place(&topic.name, partition.index)
                     && !clean.contains(&partition.handle)
                 {
                     unclean[at] += 1;
                 }
             }
         }
-        for (dir, unclean) in self.homes.dirs().iter().zip(&unclean) {
+        for (dir, unclean) in self.data_dirs.dirs().iter().zip(&unclean) {
             if *unclean > 0 {
                 tracing::warn!(
                     "{}: {unclean} partitions did not close cleanly, so the next start will \
@@ -264,7 +268,7 @@ impl<I: Io> Control<I> {
             }
         }
         let mut blocking = Blocking::patient(&mut self.io, self.pool.clone());
-        let failed = self.homes.write_clean_markers(&mut blocking, |at| unclean[at] == 0);
+        let failed = self.data_dirs.write_clean_markers(&mut blocking, |at| unclean[at] == 0);
         for (_, error) in failed {
             tracing::error!("clean marker: {error}");
         }

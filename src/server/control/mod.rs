@@ -15,12 +15,12 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use super::config::Config;
-use super::dirs::Homes;
+use super::dirs::DataDirs;
 use super::dirs::removal::Removals;
 use super::kafka::Job;
 use super::metrics::collector::{Counted, StatsAsked};
 use super::producer_ids::ProducerIds;
-use super::topic_config::Defaults;
+use super::topic_config::TopicDefaults;
 use super::topic_file::TopicFile;
 use super::topic_file::change_log::TopicWriter;
 use super::topics::internal::InternalTopics;
@@ -40,6 +40,9 @@ use crate::shard::mailbox::{Closed, FromShard, Recovered, ShardBox, ToShard, Wai
 use crate::throttle::LogThrottle;
 use crate::types::{Handle, Micros, ShardId};
 
+#[doc(hidden)]
+pub use crate::compat::server_control::*;
+
 /// An error of the control thread: the path or the flag that it is about, and the reason.
 #[derive(Debug, thiserror::Error)]
 #[error("{path}: {why}")]
@@ -48,13 +51,13 @@ pub struct ControlError {
     pub why: String,
 }
 
-pub fn fault(path: &Path, why: impl std::fmt::Display) -> ControlError {
+pub fn path_error(path: &Path, why: impl std::fmt::Display) -> ControlError {
     ControlError { path: path.display().to_string(), why: why.to_string() }
 }
 
 /// The client request that is answered once the shards have done their part.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Asker {
+pub struct Requester {
     pub shard: ShardId,
     pub waiter: Waiter,
 }
@@ -62,7 +65,7 @@ pub struct Asker {
 /// The request that waits for a topic to be created or deleted.
 #[derive(Copy, Clone)]
 pub(super) enum Awaited {
-    Own(Asker),
+    Own(Requester),
     /// A Kafka request, and the number of the topic in its response.
     Kafka(Caller, usize),
     /// The server has created the topic for itself.
@@ -72,14 +75,14 @@ pub(super) enum Awaited {
 /// A request that waits until shards have done their part.
 pub(super) enum Waiting {
     Create {
-        asker: Awaited,
+        requester: Awaited,
         name: String,
         left: HashSet<Handle>,
         failed: Option<String>,
         notices: Vec<String>,
     },
     Delete {
-        asker: Awaited,
+        requester: Awaited,
         entry: Arc<TopicEntry>,
         left: HashSet<Handle>,
         /// Time until the files are removed: Kafka's `file.delete.delay.ms`.
@@ -101,8 +104,8 @@ pub struct Control<I: Io> {
     pub(super) io: I,
     pub(super) pool: Pool,
     pub(super) config: Config,
-    pub(super) homes: Homes,
-    pub(super) defaults: Defaults,
+    pub(super) data_dirs: DataDirs,
+    pub(super) defaults: TopicDefaults,
     pub(super) topics: TopicFile,
     pub(super) topic_writer: TopicWriter,
     pub(super) producer_ids: ProducerIds,
@@ -137,12 +140,12 @@ pub struct Control<I: Io> {
 
 impl<I: Io> Control<I> {
     /// Completes changes of topics that a crash interrupted, and adopts partitions that the topic
-    /// file does not know, because a broker wrote them. `homes` and `topics` come from
-    /// [`Homes::open`].
+    /// file does not know, because a broker wrote them. `data_dirs` and `topics` come from
+    /// [`DataDirs::open`].
     pub fn new(
         io: I,
         config: Config,
-        homes: Homes,
+        data_dirs: DataDirs,
         topics: TopicFile,
         shards: Vec<ShardBox>,
     ) -> Result<Control<I>, ControlError> {
@@ -152,8 +155,8 @@ impl<I: Io> Control<I> {
             producer_check_interval_ms: config.producer_check_interval.as_millis() as u64,
             ..config.storage.apply(LogConfig::default())
         };
-        let defaults = Defaults::new(log, &config.topic_defaults)
-            .map_err(|why| fault(Path::new("--topic-default"), why))?;
+        let defaults = TopicDefaults::new(log, &config.topic_defaults)
+            .map_err(|why| path_error(Path::new("--topic-default"), why))?;
         for notice in defaults.notices() {
             tracing::warn!("--topic-default {notice}");
         }
@@ -161,7 +164,7 @@ impl<I: Io> Control<I> {
             io,
             pool: Pool::new(64 << 20),
             config,
-            homes,
+            data_dirs,
             defaults,
             topics,
             topic_writer: TopicWriter::default(),
@@ -187,7 +190,7 @@ impl<I: Io> Control<I> {
             recovered: Recovered::default(),
             failed: None,
         };
-        let first = control.homes.first().to_path_buf();
+        let first = control.data_dirs.first().to_path_buf();
         control.producer_ids = ProducerIds::load(&mut control.blocking(), &first)?;
         control.settle_topics()?;
         control.replay_journals()?;
@@ -222,7 +225,7 @@ impl<I: Io> Control<I> {
             FromShard::Dropped { handle, .. } => self.dropped(handle),
             FromShard::SaveStart { shard, handle } => self.starts_asked.push((shard, handle)),
             FromShard::Request { shard, waiter, api, body } => {
-                self.request(Asker { shard, waiter }, api, &body);
+                self.request(Requester { shard, waiter }, api, &body);
             }
             FromShard::Kafka(call) => self.kafka_request(call),
             FromShard::Poisoned { handle } => self.poisoned(handle),
@@ -275,19 +278,24 @@ impl<I: Io> Control<I> {
         }
     }
 
-    pub(super) fn answer(&self, asker: Asker, error: ErrorCode, body: Vec<u8>) {
-        self.send(asker.shard, ToShard::Reply { to: asker.waiter, error, body });
+    pub(super) fn answer(&self, requester: Requester, error: ErrorCode, body: Vec<u8>) {
+        self.send(requester.shard, ToShard::Reply { to: requester.waiter, error, body });
     }
 
-    pub(super) fn refuse(&self, asker: Asker, code: ErrorCode, why: impl std::fmt::Display) {
-        self.answer(asker, code, why.to_string().into_bytes());
+    pub(super) fn refuse(
+        &self,
+        requester: Requester,
+        code: ErrorCode,
+        why: impl std::fmt::Display,
+    ) {
+        self.answer(requester, code, why.to_string().into_bytes());
     }
 
     /// Ends a request that has waited for shards. The body is that of the own protocol.
     pub(super) fn conclude(&mut self, awaited: Awaited, result: Result<Vec<u8>, Refused>) {
         match (awaited, result) {
-            (Awaited::Own(asker), Ok(body)) => self.answer(asker, ErrorCode::None, body),
-            (Awaited::Own(asker), Err((code, why))) => self.refuse(asker, code, why),
+            (Awaited::Own(requester), Ok(body)) => self.answer(requester, ErrorCode::None, body),
+            (Awaited::Own(requester), Err((code, why))) => self.refuse(requester, code, why),
             (Awaited::Kafka(caller, item), result) => self.job_advanced(caller, item, result.err()),
             (Awaited::Nobody, _) => {}
         }
@@ -340,21 +348,21 @@ mod tests {
     use crate::io::sim::World;
     use crate::server::config::Flags;
     use crate::server::dirs::loaded_dir::random_id;
-    use crate::server::topic_file::Topic;
+    use crate::server::topic_file::StoredTopic;
 
     fn control(world: &World) -> Result<Control<crate::io::sim::SimIo>, ControlError> {
         let mut io = world.engine();
         let mut b = Blocking::new(&mut io, Pool::new(16 << 20));
-        let (homes, topics) = Homes::open(&mut b, &["/data".into()], &mut |_| Ok(None))?;
+        let (data_dirs, topics) = DataDirs::open(&mut b, &["/data".into()], &mut |_| Ok(None))?;
         let flags = Flags { data_dir: Some(vec!["/data".into()]), ..Flags::default() };
-        Control::new(io, Config::resolve(flags, &[0]).unwrap(), homes, topics, Vec::new())
+        Control::new(io, Config::resolve(flags, &[0]).unwrap(), data_dirs, topics, Vec::new())
     }
 
     #[test]
     fn a_full_disk_does_not_keep_the_server_from_starting() {
         let world = World::new(9);
         let mut first = control(&world).unwrap();
-        let topic = Topic {
+        let topic = StoredTopic {
             name: "t".into(),
             id: render_uuid(random_id()),
             partitions: 1,
@@ -385,7 +393,7 @@ mod tests {
         for n in 0..60 {
             let world = World::new(n);
             let mut first = control(&world).unwrap();
-            first.topics.topics.push(Topic {
+            first.topics.topics.push(StoredTopic {
                 name: "t".into(),
                 id: render_uuid(random_id()),
                 partitions: 1,

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use ringlog_kafka::stored::OFFSETS_TOPIC;
 use uuid::Uuid;
 
-use super::{Asker, Awaited, Control, Waiting, legal, topic_id};
+use super::{Awaited, Control, Requester, Waiting, legal, topic_id};
 use crate::errors::ErrorCode;
 use crate::format::identity::render_uuid;
 use crate::io::Io;
@@ -26,8 +26,10 @@ use crate::protocol::topics::{
     DeleteResponse, DescribeRequest, DescribeResponse, Notices, PartitionInfo, Placed,
 };
 use crate::server::dirs::loaded_dir::random_id;
-use crate::server::topic_config::{Defaults, Resolved, Row, canonical, known_name};
-use crate::server::topic_file::{Deleted, Topic};
+use crate::server::topic_config::{
+    EffectiveSettings, SettingRow, TopicDefaults, canonical, known_name,
+};
+use crate::server::topic_file::{Deleted, StoredTopic};
 use crate::server::topics::adoption;
 use crate::server::topics::window;
 use crate::shard::catalogue::{Catalogue, PartitionEntry, STATE_NAMES, TopicEntry, handle_index};
@@ -54,35 +56,35 @@ pub(crate) fn body<'a, M: Message<'a>>(message: &M) -> Result<Vec<u8>, Refused> 
 
 /// A topic that was checked and can be created.
 pub(crate) struct Planned {
-    pub topic: Topic,
-    pub resolved: Resolved,
+    pub topic: StoredTopic,
+    pub resolved: EffectiveSettings,
     /// The data directory of each partition.
     places: Vec<usize>,
 }
 
 impl<I: Io> Control<I> {
-    pub(crate) fn request(&mut self, asker: Asker, api: u8, bytes: &[u8]) {
+    pub(crate) fn request(&mut self, requester: Requester, api: u8, bytes: &[u8]) {
         let done = match Api::from_wire(api) {
-            Some(Api::CreateTopic) => self.create(asker, bytes),
-            Some(Api::DeleteTopic) => self.delete(asker, bytes),
+            Some(Api::CreateTopic) => self.create(requester, bytes),
+            Some(Api::DeleteTopic) => self.delete(requester, bytes),
             Some(Api::DescribeTopic) => self.describe(bytes).map(Some),
             Some(Api::AlterTopic) => self.alter(bytes).map(Some),
             Some(Api::InitProducer) => self.init_producer(bytes).map(Some),
             Some(Api::LogDirs) => self.log_dirs(bytes).map(Some),
-            Some(Api::Stats) => self.stats_asked(asker, bytes),
+            Some(Api::Stats) => self.stats_asked(requester, bytes),
             _ => Err(invalid(format!("api {api} is not a control request"))),
         };
         match done {
-            Ok(Some(body)) => self.answer(asker, ErrorCode::None, body),
+            Ok(Some(body)) => self.answer(requester, ErrorCode::None, body),
             Ok(None) => {}
-            Err((code, why)) => self.refuse(asker, code, why),
+            Err((code, why)) => self.refuse(requester, code, why),
         }
     }
 
-    fn create(&mut self, asker: Asker, bytes: &[u8]) -> Result<Option<Vec<u8>>, Refused> {
+    fn create(&mut self, requester: Requester, bytes: &[u8]) -> Result<Option<Vec<u8>>, Refused> {
         let request = CreateRequest::parse(bytes).map_err(invalid)?;
         let planned = self.plan_topic(request.name, request.partitions, &request.configs)?;
-        self.create_topic(Awaited::Own(asker), planned).map(|()| None)
+        self.create_topic(Awaited::Own(requester), planned).map(|()| None)
     }
 
     pub(crate) fn plan_topic(
@@ -111,12 +113,12 @@ impl<I: Io> Control<I> {
         }
         let resolved = self.defaults.resolve(&configs).map_err(wrong)?;
         let settings = &resolved.settings;
-        let topic = Topic {
+        let topic = StoredTopic {
             name,
             id: render_uuid(random_id()),
             partitions,
             making: true,
-            dirs: self.topics.numbers_of(places.iter().filter_map(|&at| self.homes.number(at))),
+            dirs: self.topics.numbers_of(places.iter().filter_map(|&at| self.data_dirs.number(at))),
             configs,
             unflushed_bytes: window::of(settings, self.config.frame_bytes_max),
             shows_durable: settings.log.flush.promises_durable(),
@@ -137,16 +139,20 @@ impl<I: Io> Control<I> {
     }
 
     fn choose_places(&self, partitions: u32) -> Result<Vec<usize>, Refused> {
-        self.homes.choose(partitions).ok_or_else(|| {
+        self.data_dirs.choose(partitions).ok_or_else(|| {
             (ErrorCode::KafkaStorageError, "every data directory is offline".to_string())
         })
     }
 
-    pub(crate) fn create_topic(&mut self, asker: Awaited, planned: Planned) -> Result<(), Refused> {
+    pub(crate) fn create_topic(
+        &mut self,
+        requester: Awaited,
+        planned: Planned,
+    ) -> Result<(), Refused> {
         self.make_topic(planned.topic.clone(), &planned.places)?;
         let (entry, orders) = self.entry(&planned.topic, 0, true);
         let left = entry.partitions.iter().map(|p| p.handle).collect();
-        self.open_new((asker, left, planned.resolved.notices), entry, orders);
+        self.open_new((requester, left, planned.resolved.notices), entry, orders);
         Ok(())
     }
 
@@ -154,13 +160,13 @@ impl<I: Io> Control<I> {
     /// The request is answered when all that are `left` are open.
     pub(crate) fn open_new(
         &mut self,
-        (asker, left, notices): (Awaited, HashSet<Handle>, Vec<String>),
+        (requester, left, notices): (Awaited, HashSet<Handle>, Vec<String>),
         entry: Arc<TopicEntry>,
         orders: Vec<(ShardId, ToShard)>,
     ) {
         let name = entry.name.clone();
         self.catalogue = Arc::new(self.catalogue.with(entry));
-        self.waiting.push(Waiting::Create { asker, name, left, failed: None, notices });
+        self.waiting.push(Waiting::Create { requester, name, left, failed: None, notices });
         self.broadcast_catalogue();
         for (shard, order) in orders {
             self.send(shard, order);
@@ -169,7 +175,7 @@ impl<I: Io> Control<I> {
 
     /// Writes a topic and all its partitions to the disk. If that fails, it deletes what exists of
     /// them.
-    fn make_topic(&mut self, topic: Topic, places: &[usize]) -> Result<(), Refused> {
+    fn make_topic(&mut self, topic: StoredTopic, places: &[usize]) -> Result<(), Refused> {
         let (name, id) = (topic.name.clone(), topic_id(&topic.id));
         self.topics.topics.push(topic);
         if let Err(error) = self.save_topic(&name) {
@@ -178,7 +184,8 @@ impl<I: Io> Control<I> {
         }
         let together = self.config.storage.flushes_together();
         let mut b = Blocking::patient(&mut self.io, self.pool.clone());
-        if let Err((at, error)) = self.homes.create_topic(&mut b, (&name, places), id, together) {
+        if let Err((at, error)) = self.data_dirs.create_topic(&mut b, (&name, places), id, together)
+        {
             let why = format!("creating {name:?}: {error}");
             self.unmake_topic(&name);
             self.storage_failed(vec![(at, error)]);
@@ -211,7 +218,7 @@ impl<I: Io> Control<I> {
     /// when no directory can hold anything of the topic any more, and no group an offset in it.
     fn set_aside(&mut self, name: &str, id: &str, delay_ms: i64) {
         let mut b = Blocking::patient(&mut self.io, self.pool.clone()).with_reserve();
-        let (gone, failed) = self.homes.delete(&mut b, name);
+        let (gone, failed) = self.data_dirs.delete(&mut b, name);
         let due = self.removal_time(delay_ms);
         for path in gone {
             self.removals.add(path, due);
@@ -231,7 +238,8 @@ impl<I: Io> Control<I> {
             .iter()
             .position(|w| matches!(w, Waiting::Create { left, .. } if left.contains(&handle)));
         let Some(at) = at else { return };
-        let Waiting::Create { asker, name, left, failed, notices } = &mut self.waiting[at] else {
+        let Waiting::Create { requester, name, left, failed, notices } = &mut self.waiting[at]
+        else {
             return;
         };
         left.remove(&handle);
@@ -239,7 +247,7 @@ impl<I: Io> Control<I> {
         if !left.is_empty() {
             return;
         }
-        let (asker, name, failed) = (*asker, name.clone(), failed.take());
+        let (requester, name, failed) = (*requester, name.clone(), failed.take());
         let notices = std::mem::take(notices);
         self.waiting.remove(at);
         let result = match (failed, self.catalogue.topic(&name)) {
@@ -258,15 +266,15 @@ impl<I: Io> Control<I> {
                 Err((ErrorCode::UnknownTopicOrPartition, why))
             }
         };
-        self.conclude(asker, result);
+        self.conclude(requester, result);
     }
 
-    fn delete(&mut self, asker: Asker, bytes: &[u8]) -> Result<Option<Vec<u8>>, Refused> {
+    fn delete(&mut self, requester: Requester, bytes: &[u8]) -> Result<Option<Vec<u8>>, Refused> {
         let request = DeleteRequest::parse(bytes).map_err(invalid)?;
-        self.delete_topic(Awaited::Own(asker), request.name).map(|()| None)
+        self.delete_topic(Awaited::Own(requester), request.name).map(|()| None)
     }
 
-    pub(crate) fn delete_topic(&mut self, asker: Awaited, name: &str) -> Result<(), Refused> {
+    pub(crate) fn delete_topic(&mut self, requester: Awaited, name: &str) -> Result<(), Refused> {
         let entry = self.known(name)?;
         let delay_ms = self.delete_delay_ms(name);
         let at = self.topics.position(name);
@@ -288,7 +296,7 @@ impl<I: Io> Control<I> {
         for partition in &entry.partitions {
             self.send(partition.shard, ToShard::Drop(partition.handle));
         }
-        self.waiting.push(Waiting::Delete { asker, entry, left, delay_ms });
+        self.waiting.push(Waiting::Delete { requester, entry, left, delay_ms });
         Ok(())
     }
 
@@ -305,14 +313,14 @@ impl<I: Io> Control<I> {
             .iter()
             .position(|w| matches!(w, Waiting::Delete { left, .. } if left.contains(&handle)));
         let Some(at) = at else { return };
-        let Waiting::Delete { asker, entry, left, delay_ms } = &mut self.waiting[at] else {
+        let Waiting::Delete { requester, entry, left, delay_ms } = &mut self.waiting[at] else {
             return;
         };
         left.remove(&handle);
         if !left.is_empty() {
             return;
         }
-        let (asker, entry, delay_ms) = (*asker, Arc::clone(entry), *delay_ms);
+        let (requester, entry, delay_ms) = (*requester, Arc::clone(entry), *delay_ms);
         self.waiting.remove(at);
         for partition in &entry.partitions {
             self.free.push(handle_index(partition.handle) as u32);
@@ -321,7 +329,7 @@ impl<I: Io> Control<I> {
         }
         let id = render_uuid(Uuid::from_bytes(entry.id));
         self.set_aside(&entry.name, &id, delay_ms);
-        self.conclude(asker, body(&DeleteResponse));
+        self.conclude(requester, body(&DeleteResponse));
     }
 
     pub(crate) fn known(&self, name: &str) -> Result<Arc<TopicEntry>, Refused> {
@@ -333,7 +341,7 @@ impl<I: Io> Control<I> {
     }
 
     /// A topic's settings in force, with notices about invalid ones.
-    pub(crate) fn resolved(&self, name: &str) -> Resolved {
+    pub(crate) fn resolved(&self, name: &str) -> EffectiveSettings {
         let Some(topic) = self.topics.find(name) else {
             return in_force(&self.defaults, &BTreeMap::new());
         };
@@ -399,14 +407,14 @@ impl<I: Io> Control<I> {
         &mut self,
         entry: &TopicEntry,
         changes: &[(&str, Option<&str>)],
-        only_checks: bool,
-    ) -> Result<Resolved, Refused> {
+        validate_only: bool,
+    ) -> Result<EffectiveSettings, Refused> {
         let at = self.topics.position(&entry.name);
         let topic = &mut self.topics.topics[at];
         let before = topic.clone();
         let altered = changed(&self.defaults, &topic.configs, changes).map_err(wrong)?;
         let resolved = in_force(&self.defaults, &altered);
-        if only_checks {
+        if validate_only {
             return Ok(resolved);
         }
         // Recovery relies on this window, so it must be on disk before any shard uses the new
@@ -432,7 +440,7 @@ impl<I: Io> Control<I> {
 
 /// The settings of a topic after these changes.
 fn changed(
-    defaults: &Defaults,
+    defaults: &TopicDefaults,
     before: &BTreeMap<String, String>,
     changes: &[(&str, Option<&str>)],
 ) -> Result<BTreeMap<String, String>, String> {
@@ -454,13 +462,13 @@ fn changed(
 }
 
 /// The settings that result from these overrides, without the invalid ones.
-fn in_force(defaults: &Defaults, overrides: &BTreeMap<String, String>) -> Resolved {
-    defaults.resolve(overrides).unwrap_or_else(|_| defaults.what_holds(overrides))
+fn in_force(defaults: &TopicDefaults, overrides: &BTreeMap<String, String>) -> EffectiveSettings {
+    defaults.resolve(overrides).unwrap_or_else(|_| defaults.resolve_lenient(overrides))
 }
 
-fn config_entries(resolved: &Resolved) -> (Vec<ConfigEntry<'_>>, Notices<'_>) {
+fn config_entries(resolved: &EffectiveSettings) -> (Vec<ConfigEntry<'_>>, Notices<'_>) {
     let rows = resolved.rows.iter();
-    let configs = rows.map(|Row { name, value, source, default }| ConfigEntry {
+    let configs = rows.map(|SettingRow { name, value, source, default }| ConfigEntry {
         key: name,
         value,
         source: *source,

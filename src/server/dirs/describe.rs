@@ -18,8 +18,8 @@ impl<I: Io> Control<I> {
         let held = self.held_by_dir(&request.topics);
         let mut dirs = Vec::new();
         let paths: Vec<String> =
-            self.homes.dirs().iter().map(|dir| dir.path.display().to_string()).collect();
-        for ((dir, path), topics) in self.homes.dirs().iter().zip(&paths).zip(held) {
+            self.data_dirs.dirs().iter().map(|dir| dir.path.display().to_string()).collect();
+        for ((dir, path), topics) in self.data_dirs.dirs().iter().zip(&paths).zip(held) {
             let (total_bytes, usable_bytes) = space(&dir.path);
             let topics = topics.into_iter();
             dirs.push(LogDir {
@@ -42,13 +42,13 @@ impl<I: Io> Control<I> {
     /// topics are wanted.
     pub(crate) fn held_by_dir(&self, wanted: &[&str]) -> Vec<BTreeMap<&str, Vec<DirPartition>>> {
         let mut held: Vec<BTreeMap<&str, Vec<DirPartition>>> =
-            self.homes.dirs().iter().map(|_| BTreeMap::new()).collect();
+            self.data_dirs.dirs().iter().map(|_| BTreeMap::new()).collect();
         for topic in self.catalogue.topics() {
             if !wanted.is_empty() && !wanted.contains(&topic.name.as_str()) {
                 continue;
             }
             for partition in &topic.partitions {
-                let Some(at) = self.homes.place(&topic.name, partition.index) else { continue };
+                let Some(at) = self.data_dirs.place(&topic.name, partition.index) else { continue };
                 let marks = partition.marks.now();
                 let lag = match marks.state {
                     STATE_NOT_OPEN => -1,

@@ -21,7 +21,7 @@ use crate::io::blocking::Blocking;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Io, Op, kernel};
 use crate::log::datadir::{DataDirError, io};
-use crate::server::control::{Control, ControlError, fault, topic_id};
+use crate::server::control::{Control, ControlError, path_error, topic_id};
 use crate::types::Offset;
 
 /// With less free space than this, journal files are truncated before the replay.
@@ -58,19 +58,19 @@ struct Replay<'r, 'b, I: Io> {
 struct Replayed {
     targets: Vec<(u32, Target)>,
     /// Journal files whose entries are all applied or copied to another file.
-    spent: Vec<PathBuf>,
+    applied: Vec<PathBuf>,
     damaged: BTreeSet<PathBuf>,
 }
 
 impl<I: Io> Control<I> {
     pub(crate) fn replay_journals(&mut self) -> Result<(), ControlError> {
-        for at in 0..self.homes.dirs().len() {
-            let path = self.homes.dirs()[at].path.clone();
-            match self.homes.is_online(at).then(|| self.replay_journal(at, &path)) {
+        for at in 0..self.data_dirs.dirs().len() {
+            let path = self.data_dirs.dirs()[at].path.clone();
+            match self.data_dirs.is_online(at).then(|| self.replay_journal(at, &path)) {
                 Some(Err(error)) if at == 0 || error.is_of_process() => {
-                    return Err(fault(&path, error));
+                    return Err(path_error(&path, error));
                 }
-                Some(Err(error)) => self.homes.fail(at, error.to_string()),
+                Some(Err(error)) => self.data_dirs.fail(at, error.to_string()),
                 None | Some(Ok(())) => {}
             }
         }
@@ -80,7 +80,7 @@ impl<I: Io> Control<I> {
     fn replay_journal(&mut self, at: usize, data_dir: &Path) -> Result<(), DataDirError> {
         let dir = data_dir.join(DIR_NAME);
         let Some(files) = list(&mut self.blocking(), &dir)? else { return Ok(()) };
-        let Replayed { targets, spent, damaged } = self.apply(at, &dir, &files)?;
+        let Replayed { targets, applied, damaged } = self.apply(at, &dir, &files)?;
         if !damaged.is_empty() {
             // Readers may have seen records that are gone, so every log gets a new leader epoch.
             self.topics.topics.iter_mut().for_each(|topic| topic.shows_durable = false);
@@ -101,17 +101,17 @@ impl<I: Io> Control<I> {
             }
         }
         let b = &mut Blocking::patient(&mut self.io, self.pool.clone());
-        self.homes.note_replayed(b, &ends)?;
+        self.data_dirs.record_replayed(b, &ends)?;
         for path in &damaged {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
             let aside = data_dir.join(format!("ringlog-{name}.damaged"));
-            if spent.contains(path) {
+            if applied.contains(path) {
                 b.rename(path, &aside).map_err(io("renaming", path))?;
                 b.sync_dir(data_dir).map_err(io("syncing", data_dir))?;
                 tracing::error!("the damaged journal file is kept as {}", aside.display());
             }
         }
-        for path in spent.iter().filter(|path| !damaged.contains(*path)) {
+        for path in applied.iter().filter(|path| !damaged.contains(*path)) {
             b.unlink(path).map_err(io("removing", path))?;
         }
         b.sync_dir(&dir).map_err(io("syncing", &dir))?;
@@ -124,26 +124,28 @@ impl<I: Io> Control<I> {
         dir: &Path,
         files: &[PathBuf],
     ) -> Result<Replayed, DataDirError> {
-        let Control { io, pool, topics, homes, unfit, .. } = self;
+        let Control { io, pool, topics, data_dirs, unfit, .. } = self;
         let key = |name: &str, id: &str| PartitionKey::new(topic_id(id).into_bytes(), name, 0);
         let by_key: HashMap<_, _> =
             topics.topics.iter().map(|t| (key(&t.name, &t.id), t)).collect();
-        let home = homes.home(at).expect("it is online");
+        let loaded = data_dirs.loaded(at).expect("it is online");
         let resolve = |partition: PartitionKey| {
             let index = partition.index;
             let Some(topic) = by_key.get(&PartitionKey { index: 0, ..partition }) else {
-                return stranger(home.partitions(), unfit, partition);
+                return unlisted_partition(loaded.partitions(), unfit, partition);
             };
-            let dir =
-                match (unfit.get(&(topic.name.clone(), index)), homes.place(&topic.name, index)) {
-                    (Some(why), _) => Err(why.clone()),
-                    (None, Some(place)) if place == at => Ok(home.log_dir(&topic.name, index)),
-                    // The partition may have taken appends there while this journal was offline.
-                    (None, Some(_)) => {
-                        Err("it was moved to another data directory: move it back".into())
-                    }
-                    (None, None) => Err(homes.why_missing(topics, topic, index)),
-                };
+            let dir = match (
+                unfit.get(&(topic.name.clone(), index)),
+                data_dirs.place(&topic.name, index),
+            ) {
+                (Some(why), _) => Err(why.clone()),
+                (None, Some(place)) if place == at => Ok(loaded.log_dir(&topic.name, index)),
+                // The partition may have taken appends there while this journal was offline.
+                (None, Some(_)) => {
+                    Err("it was moved to another data directory: move it back".into())
+                }
+                (None, None) => Err(data_dirs.why_missing(topics, topic, index)),
+            };
             Some(Target { topic: topic.name.clone(), dir, end: 0 })
         };
         let started = io.now();
@@ -162,7 +164,7 @@ impl<I: Io> Control<I> {
         if replay.bytes > 0 {
             let took = std::time::Duration::from_millis(replay.b.io.now().since(started).0 / 1000);
             let (bytes, partitions, path) =
-                (replay.bytes, replayed.targets.len(), &homes.dirs()[at].path);
+                (replay.bytes, replayed.targets.len(), &data_dirs.dirs()[at].path);
             tracing::info!(
                 "{}: replayed {bytes} bytes of the journal into {partitions} logs in {took:?}",
                 path.display()
@@ -174,7 +176,7 @@ impl<I: Io> Control<I> {
 
 /// Finds a partition that is on disk although its topic id is not in the topic file. It was not
 /// deleted, so its entries are kept.
-fn stranger(
+fn unlisted_partition(
     found: &[FoundPartition],
     unfit: &HashMap<(String, u32), String>,
     key: PartitionKey,
@@ -229,7 +231,7 @@ impl<I: Io> Replay<'_, '_, I> {
         let targets = std::mem::take(&mut self.targets).into_iter();
         Ok(Replayed {
             targets: targets.filter_map(|(key, target)| Some((key.index, target?))).collect(),
-            spent: std::mem::take(&mut self.live),
+            applied: std::mem::take(&mut self.live),
             damaged: std::mem::take(&mut self.damaged),
         })
     }

@@ -32,7 +32,7 @@ pub struct FoundPartition {
 
 /// A partition's offsets for the checkpoint files.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Point {
+pub struct CheckpointRow {
     pub topic: String,
     pub index: u32,
     pub recovery_point: Offset,
@@ -69,7 +69,7 @@ impl Rows {
 
 /// The in-memory state of a locked data directory.
 #[derive(Debug)]
-pub struct Home {
+pub struct LoadedDir {
     dir: DataDir,
     id: Uuid,
     was_clean: bool,
@@ -80,13 +80,13 @@ pub struct Home {
     rows: [Rows; 4],
 }
 
-impl Home {
+impl LoadedDir {
     /// Reads a locked directory without modifying it.
     pub fn read<I: Io>(
         b: &mut Blocking<'_, I>,
         path: &Path,
         id: Uuid,
-    ) -> Result<Home, DataDirError> {
+    ) -> Result<LoadedDir, DataDirError> {
         let dir = DataDir::new(path);
         let mut rows: [Rows; 4] = Default::default();
         let was_clean = dir.has_clean_marker(b);
@@ -99,10 +99,16 @@ impl Home {
                 Err(error) => return Err(error),
             }
         }
-        let mut home =
-            Home { dir, id, was_clean: false, partitions: Vec::new(), leftovers: Vec::new(), rows };
-        home.find(b)?;
-        Ok(home)
+        let mut loaded = LoadedDir {
+            dir,
+            id,
+            was_clean: false,
+            partitions: Vec::new(),
+            leftovers: Vec::new(),
+            rows,
+        };
+        loaded.find(b)?;
+        Ok(loaded)
     }
 
     /// Scans for live and deleted partitions. A broker's `-future` and `-stray` directories are
@@ -166,15 +172,15 @@ impl Home {
         b: &mut Blocking<'_, I>,
         deleted: &HashSet<Uuid>,
     ) -> Result<(), DataDirError> {
-        let doomed = |found: &FoundPartition| match &found.topic_id {
+        let is_removable = |found: &FoundPartition| match &found.topic_id {
             Ok(Some(id)) => deleted.contains(id),
             _ => found.is_unfinished,
         };
         let (gone, stay): (Vec<_>, Vec<_>) =
-            std::mem::take(&mut self.partitions).into_iter().partition(doomed);
+            std::mem::take(&mut self.partitions).into_iter().partition(is_removable);
         self.partitions = stay;
         for found in &gone {
-            let aside = self.set_aside(b, &found.topic, found.index)?;
+            let aside = self.mark_deleted(b, &found.topic, found.index)?;
             self.leftovers.extend(aside);
         }
         if !gone.is_empty() {
@@ -189,12 +195,12 @@ impl Home {
         }
         // A full disk must not abort startup: existing records can still be read.
         let made = self.dir.make_checkpoints(b).and_then(|()| self.write_changed(b));
-        self.unless_full(made)?;
+        self.ignore_enospc(made)?;
         self.was_clean = self.dir.take_clean_marker(b)?;
         Ok(())
     }
 
-    fn unless_full(&self, done: Result<(), DataDirError>) -> Result<(), DataDirError> {
+    fn ignore_enospc(&self, done: Result<(), DataDirError>) -> Result<(), DataDirError> {
         match done {
             Err(error) if error.is_no_space() => {
                 tracing::error!("{error}; continuing without this write");
@@ -260,7 +266,7 @@ impl Home {
 
     /// Raises recovery points to the end offsets of a journal replay, so that recovery never
     /// mistakes a replayed record for a torn tail.
-    pub(crate) fn note_replayed<'e, I: Io>(
+    pub(crate) fn record_replayed<'e, I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
         ends: impl Iterator<Item = &'e (String, u32, Offset)>,
@@ -273,7 +279,7 @@ impl Home {
             last.into_iter().for_each(|last| rows.set(key(topic, *index), last));
         }
         let written = self.write_changed(b);
-        self.unless_full(written)
+        self.ignore_enospc(written)
     }
 
     /// Durably creates a partition's directory and files.
@@ -313,12 +319,12 @@ impl Home {
     ) -> Result<(), DataDirError> {
         let path = self.log_dir(topic, index).join(METADATA_NAME);
         let text = render_partition_metadata(id);
-        self.unless_full(b.replace_file(&path, text.as_bytes()).map_err(io("writing", &path)))
+        self.ignore_enospc(b.replace_file(&path, text.as_bytes()).map_err(io("writing", &path)))
     }
 
     /// Renames a partition's directory to `*-delete`, without a sync, and drops its checkpoint
     /// rows. Returns the new path, or `None` if the directory does not exist.
-    fn set_aside<I: Io>(
+    fn mark_deleted<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
         topic: &str,
@@ -345,11 +351,11 @@ impl Home {
     ) -> Result<Vec<PathBuf>, DataDirError> {
         let mut gone = Vec::new();
         for &index in indexes {
-            gone.extend(self.set_aside(b, topic, index)?);
+            gone.extend(self.mark_deleted(b, topic, index)?);
         }
         self.dir.sync(b)?;
         let written = self.write_changed(b);
-        self.unless_full(written)?;
+        self.ignore_enospc(written)?;
         Ok(gone)
     }
 
@@ -357,7 +363,7 @@ impl Home {
     pub fn write_checkpoints<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
-        points: &[Point],
+        points: &[CheckpointRow],
     ) -> Result<(), DataDirError> {
         let [recovery_points, log_starts, high_watermarks, _] = &mut self.rows;
         for point in points {
@@ -383,10 +389,10 @@ impl Home {
     }
 
     /// Tests that the directory is writable by rewriting a checkpoint. `ENOSPC` is not an error.
-    pub fn try_out<I: Io>(&mut self, b: &mut Blocking<'_, I>) -> Result<(), DataDirError> {
+    pub fn test_write<I: Io>(&mut self, b: &mut Blocking<'_, I>) -> Result<(), DataDirError> {
         self.rows[Checkpoint::RecoveryPoint as usize].is_written = false;
         let written = self.write_changed(b);
-        self.unless_full(written)
+        self.ignore_enospc(written)
     }
 
     /// Updates log start offsets and rewrites their checkpoint file.
@@ -418,7 +424,10 @@ fn key(topic: &str, index: u32) -> (String, i32) {
 }
 
 /// Creates a directory and its missing parents, and syncs each new directory entry.
-pub fn make<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<(), DataDirError> {
+pub(crate) fn create_dir_all<I: Io>(
+    b: &mut Blocking<'_, I>,
+    path: &Path,
+) -> Result<(), DataDirError> {
     let parent = match path.parent() {
         Some(parent) if parent.as_os_str().is_empty() => Path::new("."),
         Some(parent) => parent,
@@ -435,13 +444,13 @@ pub fn make<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<(), DataDirEr
         Err(Errno::ENOENT) => {}
         Err(errno) => return Err(io("inspecting", path)(errno)),
     }
-    make(b, parent)?;
+    create_dir_all(b, parent)?;
     b.create_dir(path).map_err(io("creating", path))?;
     b.sync_dir(parent).map_err(io("syncing", parent))
 }
 
 /// Reads `meta.properties`. Returns `None` for an unused directory.
-pub fn read_meta<I: Io>(
+pub(crate) fn read_meta<I: Io>(
     b: &mut Blocking<'_, I>,
     path: &Path,
 ) -> Result<Option<MetaProperties>, DataDirError> {
@@ -449,7 +458,7 @@ pub fn read_meta<I: Io>(
 }
 
 /// Returns the directory id, after writing `meta.properties` if that is missing or incomplete.
-pub fn settle_meta<I: Io>(
+pub(crate) fn ensure_meta<I: Io>(
     b: &mut Blocking<'_, I>,
     path: &Path,
     found: Option<&MetaProperties>,
@@ -473,7 +482,7 @@ pub fn settle_meta<I: Io>(
 }
 
 /// Returns a random id whose text, as in Kafka, does not begin with a dash.
-pub fn random_id() -> Uuid {
+pub(crate) fn random_id() -> Uuid {
     loop {
         let id = Uuid::new_v4();
         if !render_uuid(id).starts_with('-') {
@@ -483,15 +492,15 @@ pub fn random_id() -> Uuid {
 }
 
 fn read_topic_id<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<Option<Uuid>, String> {
-    let fault = |why: &dyn std::fmt::Display| {
+    let invalid = |why: &dyn std::fmt::Display| {
         format!("{}: {why}; restore a valid copy, or remove it", path.display())
     };
     match b.read_file(path, FILE_BYTES_MAX) {
         Ok(None) => Ok(None),
         // A power cut during creation left the file without its contents.
         Ok(Some(bytes)) if bytes.iter().all(|byte| *byte == 0) => Ok(None),
-        Ok(Some(bytes)) => parse_partition_metadata(&bytes).map(Some).map_err(|e| fault(&e)),
-        Err(errno) => Err(fault(&errno)),
+        Ok(Some(bytes)) => parse_partition_metadata(&bytes).map(Some).map_err(|e| invalid(&e)),
+        Err(errno) => Err(invalid(&errno)),
     }
 }
 

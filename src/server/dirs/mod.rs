@@ -15,17 +15,17 @@ use std::path::{Path, PathBuf};
 
 use uuid::Uuid;
 
-use super::topic_file::{Topic, TopicFile};
+use super::topic_file::{StoredTopic, TopicFile};
 use crate::io::blocking::Blocking;
 use crate::io::lock::DirLock;
 use crate::io::{Errno, Io};
 use crate::log::datadir::{DataDirError, io};
 use crate::types::Offset;
-use loaded_dir::{FoundPartition, Home, LogStart, Point};
+pub(crate) use loaded_dir::{CheckpointRow, FoundPartition, LoadedDir, LogStart};
 
 /// From this many partitions on, one `syncfs` makes a new topic durable. For fewer it does not pay,
 /// because it also writes back the dirty pages of all other files.
-pub(super) const MANY: usize = 8;
+pub(super) const SYNCFS_PARTITIONS_MIN: usize = 8;
 
 #[derive(Debug)]
 pub struct Dir {
@@ -33,9 +33,9 @@ pub struct Dir {
     /// The directory's number in the topic file; `None` if it failed before its first use.
     pub(super) number: Option<u16>,
     /// `None` if the directory was unreadable at startup.
-    pub(super) home: Option<Home>,
+    pub(super) loaded: Option<LoadedDir>,
     pub(super) failed: Option<String>,
-    pub(super) held: usize,
+    pub(super) partition_count: usize,
     pub(super) _lock: Option<DirLock>,
 }
 
@@ -47,31 +47,31 @@ impl Dir {
 
     /// The number of partitions in this directory.
     pub fn partitions(&self) -> usize {
-        self.held
+        self.partition_count
     }
 
     pub fn id(&self) -> Option<Uuid> {
-        self.home.as_ref().map(Home::id)
+        self.loaded.as_ref().map(LoadedDir::id)
     }
 
-    pub(super) fn online(&mut self) -> Option<&mut Home> {
+    pub(super) fn online(&mut self) -> Option<&mut LoadedDir> {
         match self.failed {
-            None => self.home.as_mut(),
+            None => self.loaded.as_mut(),
             Some(_) => None,
         }
     }
 }
 
 #[derive(Debug)]
-pub struct Homes {
+pub struct DataDirs {
     pub(super) dirs: Vec<Dir>,
     pub(super) cluster_id: String,
     pub(super) node_id: i32,
     /// Maps topic and partition index to a directory.
-    pub(super) lies: HashMap<String, BTreeMap<u32, usize>>,
+    pub(super) placement: HashMap<String, BTreeMap<u32, usize>>,
 }
 
-impl Homes {
+impl DataDirs {
     pub fn dirs(&self) -> &[Dir] {
         &self.dirs
     }
@@ -91,29 +91,29 @@ impl Homes {
 
     /// The partitions that startup found in online directories, each with its directory.
     pub fn found(&self) -> impl Iterator<Item = (usize, &FoundPartition)> {
-        let online = |(at, dir): (usize, &'_ Dir)| match (&dir.failed, &dir.home) {
+        let online = |(at, dir): (usize, &'_ Dir)| match (&dir.failed, &dir.loaded) {
             (None, Some(_)) => Some(at),
             _ => None,
         };
         let places: Vec<usize> = self.dirs.iter().enumerate().filter_map(online).collect();
         places.into_iter().flat_map(move |at| {
-            let home = self.dirs[at].home.as_ref().expect("it is online");
-            home.partitions().iter().map(move |found| (at, found))
+            let loaded = self.dirs[at].loaded.as_ref().expect("it is online");
+            loaded.partitions().iter().map(move |found| (at, found))
         })
     }
 
     pub fn is_online(&self, at: usize) -> bool {
-        self.dirs[at].failed.is_none() && self.dirs[at].home.is_some()
+        self.dirs[at].failed.is_none() && self.dirs[at].loaded.is_some()
     }
 
     /// The directory that holds a partition, online or not.
     pub fn place(&self, topic: &str, index: u32) -> Option<usize> {
-        self.lies.get(topic)?.get(&index).copied()
+        self.placement.get(topic)?.get(&index).copied()
     }
 
     /// The state of a directory; `None` if it was unreadable at startup.
-    pub fn home(&self, at: usize) -> Option<&Home> {
-        self.dirs[at].home.as_ref()
+    pub fn loaded(&self, at: usize) -> Option<&LoadedDir> {
+        self.dirs[at].loaded.as_ref()
     }
 
     /// The number of a directory in the topic file.
@@ -127,7 +127,7 @@ impl Homes {
     }
 
     /// Explains why a partition is in no directory, and what to do.
-    pub fn why_missing(&self, file: &TopicFile, topic: &Topic, index: u32) -> String {
+    pub fn why_missing(&self, file: &TopicFile, topic: &StoredTopic, index: u32) -> String {
         let Some(known) = file.place_of(topic, index) else {
             let why = "it is in no data directory. If another broker or disk has it, copy its \
                        directory here and restart";
@@ -152,7 +152,7 @@ impl Homes {
     pub fn choose(&self, count: u32) -> Option<Vec<usize>> {
         let mut loads: Vec<(usize, usize)> = (0..self.dirs.len())
             .filter(|&at| self.dirs[at].failed.is_none())
-            .map(|at| (self.dirs[at].held, at))
+            .map(|at| (self.dirs[at].partition_count, at))
             .collect();
         let mut chosen = Vec::new();
         for _ in 0..count {
@@ -173,12 +173,12 @@ impl Homes {
     ) -> Result<(), DataDirError> {
         let dir = &mut self.dirs[at];
         let path = dir.path.clone();
-        let Some(home) = dir.online() else { return Err(io("using", &path)(Errno::EIO)) };
-        let created = home.create(b, topic, index, id);
+        let Some(loaded) = dir.online() else { return Err(io("using", &path)(Errno::EIO)) };
+        let created = loaded.create(b, topic, index, id);
         // A failed creation may leave files. Record the partition, so that the caller can delete
         // it.
         if !matches!(created, Err(DataDirError::Exists { .. })) {
-            self.note(topic, index, at);
+            self.record_placement(topic, index, at);
         }
         created
     }
@@ -192,7 +192,7 @@ impl Homes {
         id: Uuid,
         together: bool,
     ) -> Result<(), (usize, DataDirError)> {
-        if !together || places.len() < MANY {
+        if !together || places.len() < SYNCFS_PARTITIONS_MIN {
             let mut each = (0..).zip(places);
             return each.try_for_each(|(index, &at)| {
                 self.create(b, at, (topic, index), id).map_err(|error| (at, error))
@@ -204,7 +204,7 @@ impl Homes {
             let path = self.dirs[at].path.clone();
             let created = match self.dirs[at].online() {
                 _ if indexes.is_empty() => continue,
-                Some(home) => home.create_many(b, topic, &indexes, id),
+                Some(loaded) => loaded.create_many(b, topic, &indexes, id),
                 None => Err(io("using", &path)(Errno::EIO)),
             };
             let others = match &created {
@@ -212,9 +212,9 @@ impl Homes {
                 _ => None,
             };
             for index in indexes {
-                let home = self.dirs[at].home.as_ref().expect("it was used above");
-                if others.as_ref() != Some(&home.log_dir(topic, index)) {
-                    self.note(topic, index, at);
+                let loaded = self.dirs[at].loaded.as_ref().expect("it was used above");
+                if others.as_ref() != Some(&loaded.log_dir(topic, index)) {
+                    self.record_placement(topic, index, at);
                 }
             }
             created.map_err(|error| (at, error))?;
@@ -222,9 +222,9 @@ impl Homes {
         Ok(())
     }
 
-    fn note(&mut self, topic: &str, index: u32, at: usize) {
-        let was_known = set_place(&mut self.lies, topic, index, at).is_some();
-        self.dirs[at].held += usize::from(!was_known);
+    fn record_placement(&mut self, topic: &str, index: u32, at: usize) {
+        let was_known = set_placement(&mut self.placement, topic, index, at).is_some();
+        self.dirs[at].partition_count += usize::from(!was_known);
     }
 
     /// Durably renames a topic's partitions to `*-delete` in all online directories. Returns the
@@ -234,16 +234,16 @@ impl Homes {
         b: &mut Blocking<'_, I>,
         topic: &str,
     ) -> (Vec<PathBuf>, Vec<(usize, DataDirError)>) {
-        let places = self.lies.remove(topic).unwrap_or_default();
+        let places = self.placement.remove(topic).unwrap_or_default();
         let (mut gone, mut failed) = (Vec::new(), Vec::new());
         for at in 0..self.dirs.len() {
             let here = |(index, place): (&u32, &usize)| (*place == at).then_some(*index);
             let indexes: Vec<u32> = places.iter().filter_map(here).collect();
-            self.dirs[at].held -= indexes.len();
-            let Some(home) = self.dirs[at].online().filter(|_| !indexes.is_empty()) else {
+            self.dirs[at].partition_count -= indexes.len();
+            let Some(loaded) = self.dirs[at].online().filter(|_| !indexes.is_empty()) else {
                 continue;
             };
-            match home.delete(b, topic, &indexes) {
+            match loaded.delete(b, topic, &indexes) {
                 Ok(mut paths) => gone.append(&mut paths),
                 Err(error) => failed.push((at, error)),
             }
@@ -259,8 +259,8 @@ impl Homes {
         (topic, index): (&str, u32),
         id: Uuid,
     ) -> Result<(), DataDirError> {
-        match &self.dirs[at].home {
-            Some(home) => home.write_topic_id(b, topic, index, id),
+        match &self.dirs[at].loaded {
+            Some(loaded) => loaded.write_topic_id(b, topic, index, id),
             None => Ok(()),
         }
     }
@@ -269,15 +269,15 @@ impl Homes {
     pub fn write_checkpoints<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
-        points: Vec<Point>,
+        points: Vec<CheckpointRow>,
     ) -> Vec<(usize, DataDirError)> {
-        let mut by_dir: Vec<Vec<Point>> = self.dirs.iter().map(|_| Vec::new()).collect();
+        let mut by_dir: Vec<Vec<CheckpointRow>> = self.dirs.iter().map(|_| Vec::new()).collect();
         for point in points {
             if let Some(at) = self.place(&point.topic, point.index) {
                 by_dir[at].push(point);
             }
         }
-        self.each_online(|at, home| home.write_checkpoints(b, &by_dir[at]))
+        self.each_online(|at, loaded| loaded.write_checkpoints(b, &by_dir[at]))
     }
 
     /// Checkpoints the log start offsets of these partitions.
@@ -292,23 +292,23 @@ impl Homes {
                 by_dir[at].push(start.clone());
             }
         }
-        self.each_online(|at, home| match by_dir[at].is_empty() {
+        self.each_online(|at, loaded| match by_dir[at].is_empty() {
             true => Ok(()),
-            false => home.write_log_starts(b, &by_dir[at]),
+            false => loaded.write_log_starts(b, &by_dir[at]),
         })
     }
 
     /// Records the end offsets of a journal replay.
-    pub(super) fn note_replayed<I: Io>(
+    pub(super) fn record_replayed<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
         ends: &[(String, u32, Offset)],
     ) -> Result<(), DataDirError> {
         let places: Vec<_> =
             ends.iter().map(|(topic, index, _)| self.place(topic, *index)).collect();
-        let failed = self.each_online(|at, home| {
+        let failed = self.each_online(|at, loaded| {
             let here = ends.iter().zip(&places).filter(|(_, place)| **place == Some(at));
-            home.note_replayed(b, here.map(|(end, _)| end))
+            loaded.record_replayed(b, here.map(|(end, _)| end))
         });
         failed.into_iter().next().map_or(Ok(()), |(_, error)| Err(error))
     }
@@ -322,7 +322,9 @@ impl Homes {
     ) -> Result<(), (usize, DataDirError)> {
         let Some(at) = self.place(partition.0, partition.1) else { return Ok(()) };
         match self.dirs[at].online() {
-            Some(home) => home.write_clean_to(b, partition, clean_to).map_err(|error| (at, error)),
+            Some(loaded) => {
+                loaded.write_clean_to(b, partition, clean_to).map_err(|error| (at, error))
+            }
             None => Ok(()),
         }
     }
@@ -334,20 +336,20 @@ impl Homes {
         b: &mut Blocking<'_, I>,
         is_clean: impl Fn(usize) -> bool,
     ) -> Vec<(usize, DataDirError)> {
-        self.each_online(|at, home| {
-            let has_no_journal = journal_replay::remove_if_empty(b, home.path())?;
-            if has_no_journal && is_clean(at) { home.write_clean_marker(b) } else { Ok(()) }
+        self.each_online(|at, loaded| {
+            let has_no_journal = journal_replay::remove_if_empty(b, loaded.path())?;
+            if has_no_journal && is_clean(at) { loaded.write_clean_marker(b) } else { Ok(()) }
         })
     }
 
     fn each_online(
         &mut self,
-        mut act: impl FnMut(usize, &mut Home) -> Result<(), DataDirError>,
+        mut act: impl FnMut(usize, &mut LoadedDir) -> Result<(), DataDirError>,
     ) -> Vec<(usize, DataDirError)> {
         let mut failed = Vec::new();
         for (at, dir) in self.dirs.iter_mut().enumerate() {
-            if let Some(home) = dir.online()
-                && let Err(error) = act(at, home)
+            if let Some(loaded) = dir.online()
+                && let Err(error) = act(at, loaded)
             {
                 failed.push((at, error));
             }
@@ -356,13 +358,13 @@ impl Homes {
     }
 
     /// Tests that a directory is still writable.
-    pub fn try_out<I: Io>(
+    pub fn test_write<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
         at: usize,
     ) -> Result<(), DataDirError> {
         match self.dirs[at].online() {
-            Some(home) => home.try_out(b),
+            Some(loaded) => loaded.test_write(b),
             None => Ok(()),
         }
     }
@@ -379,21 +381,21 @@ impl Homes {
 
     /// Takes the directories of deleted partitions found at startup, for the caller to remove.
     pub fn take_leftovers(&mut self) -> Vec<PathBuf> {
-        self.dirs.iter_mut().filter_map(Dir::online).flat_map(Home::take_leftovers).collect()
+        self.dirs.iter_mut().filter_map(Dir::online).flat_map(LoadedDir::take_leftovers).collect()
     }
 }
 
 /// Sets a partition's directory and returns the previous one.
-pub(super) fn set_place(
-    lies: &mut HashMap<String, BTreeMap<u32, usize>>,
+pub(super) fn set_placement(
+    placement: &mut HashMap<String, BTreeMap<u32, usize>>,
     topic: &str,
     index: u32,
     at: usize,
 ) -> Option<usize> {
-    match lies.get_mut(topic) {
+    match placement.get_mut(topic) {
         Some(places) => places.insert(index, at),
         None => {
-            lies.insert(topic.to_string(), BTreeMap::from([(index, at)]));
+            placement.insert(topic.to_string(), BTreeMap::from([(index, at)]));
             None
         }
     }

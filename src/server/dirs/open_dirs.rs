@@ -14,8 +14,8 @@ use std::path::{Path, PathBuf};
 
 use uuid::Uuid;
 
-use super::loaded_dir::{self, Home, random_id};
-use super::{Dir, Homes, set_place};
+use super::loaded_dir::{self, LoadedDir, random_id};
+use super::{DataDirs, Dir, set_placement};
 use crate::format::identity::{MetaProperties, parse_uuid, render_uuid};
 use crate::io::blocking::Blocking;
 use crate::io::lock::{DirLock, LockError, WithoutLocks};
@@ -23,7 +23,7 @@ use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
 use crate::log::datadir::DataDirError;
 use crate::server::config::Config;
-use crate::server::control::{ControlError, fault};
+use crate::server::control::{ControlError, path_error};
 use crate::server::topic_file::change_log;
 use crate::server::topic_file::{self, TopicFile};
 
@@ -31,7 +31,7 @@ use crate::server::topic_file::{self, TopicFile};
 pub type Locker<'l> = &'l mut dyn FnMut(&Path) -> Result<Option<DirLock>, LockError>;
 
 /// The result of reading a directory's `meta.properties`.
-enum Met {
+enum MetaState {
     New,
     Known(MetaProperties),
     Failed(String),
@@ -41,19 +41,19 @@ enum Met {
 struct Candidate {
     path: PathBuf,
     lock: Option<DirLock>,
-    met: Met,
+    meta_state: MetaState,
 }
 
-impl Homes {
+impl DataDirs {
     /// Locks and opens the configured data directories.
     pub fn open_locked<I: Io>(
         b: &mut Blocking<'_, I>,
         config: &Config,
-    ) -> Result<(Homes, TopicFile), ControlError> {
+    ) -> Result<(DataDirs, TopicFile), ControlError> {
         let without =
             if config.allow_unlocked { WithoutLocks::Proceed } else { WithoutLocks::Refuse };
         let mut lock = |dir: &Path| DirLock::acquire(dir, without).map(Some);
-        Homes::open(b, &config.data_dirs, &mut lock)
+        DataDirs::open(b, &config.data_dirs, &mut lock)
     }
 
     /// Locks and reads the directories, and initializes new ones. Removes the clean-shutdown
@@ -62,50 +62,52 @@ impl Homes {
         b: &mut Blocking<'_, I>,
         paths: &[PathBuf],
         lock: Locker<'_>,
-    ) -> Result<(Homes, TopicFile), ControlError> {
+    ) -> Result<(DataDirs, TopicFile), ControlError> {
         let (first, others) = paths.split_first().expect("the settings have a directory");
-        let met = meet(b, first, false, lock)?;
-        if let Met::Failed(why) = &met.met {
+        let meta_state = lock_and_read_meta(b, first, false, lock)?;
+        if let MetaState::Failed(why) = &meta_state.meta_state {
             let why = format!("{why} (this directory holds the topic file)");
-            return Err(fault(first, why));
+            return Err(path_error(first, why));
         }
         let read = read_topics(b, first)?;
         let mut file = read.clone().unwrap_or_default();
-        let mut found = vec![met];
+        let mut found = vec![meta_state];
         for path in others {
             let is_remembered = file.directory_at(path).is_some();
-            found.push(meet(b, path, is_remembered, lock)?);
+            found.push(lock_and_read_meta(b, path, is_remembered, lock)?);
         }
-        must_be_first(b, &found, read.is_none())?;
+        check_order(b, &found, read.is_none())?;
         let (cluster_id, node_id) = identity(&found)?;
-        let mut homes = Homes { dirs: Vec::new(), cluster_id, node_id, lies: HashMap::new() };
+        let mut data_dirs =
+            DataDirs { dirs: Vec::new(), cluster_id, node_id, placement: HashMap::new() };
         for candidate in found {
-            let dir = homes.read(b, candidate, &mut file)?;
-            homes.dirs.push(dir);
+            let dir = data_dirs.read(b, candidate, &mut file)?;
+            data_dirs.dirs.push(dir);
         }
-        homes.find_all()?;
-        homes.prepare(b, &file)?;
-        Ok((homes, file))
+        data_dirs.index_partitions()?;
+        data_dirs.prepare(b, &file)?;
+        Ok((data_dirs, file))
     }
 
     /// Loads a directory and registers it in the topic file.
     fn read<I: Io>(
         &self,
         b: &mut Blocking<'_, I>,
-        Candidate { path, lock, met }: Candidate,
+        Candidate { path, lock, meta_state }: Candidate,
         file: &mut TopicFile,
     ) -> Result<Dir, ControlError> {
-        let read = match met {
-            Met::Failed(why) => Err(why),
-            Met::New => self.read_home(b, &path, None)?,
-            Met::Known(meta) => self.read_home(b, &path, Some(&meta))?,
+        let read = match meta_state {
+            MetaState::Failed(why) => Err(why),
+            MetaState::New => self.load(b, &path, None)?,
+            MetaState::Known(meta) => self.load(b, &path, Some(&meta))?,
         };
-        let mut dir = Dir { path, number: None, home: None, failed: None, held: 0, _lock: lock };
+        let mut dir =
+            Dir { path, number: None, loaded: None, failed: None, partition_count: 0, _lock: lock };
         match read {
-            Ok(home) => {
-                self.must_be_single(&dir.path, home.id())?;
-                dir.number = Some(file.number_of(&render_uuid(home.id()), &dir.path));
-                dir.home = Some(home);
+            Ok(loaded) => {
+                self.check_unique_id(&dir.path, loaded.id())?;
+                dir.number = Some(file.number_of(&render_uuid(loaded.id()), &dir.path));
+                dir.loaded = Some(loaded);
             }
             Err(why) => {
                 tracing::error!("data directory {} is offline: {why}", dir.path.display());
@@ -117,46 +119,52 @@ impl Homes {
     }
 
     /// The inner error takes this directory offline; the outer error aborts startup.
-    fn read_home<I: Io>(
+    fn load<I: Io>(
         &self,
         b: &mut Blocking<'_, I>,
         path: &Path,
         meta: Option<&MetaProperties>,
-    ) -> Result<Result<Home, String>, ControlError> {
-        let settled = loaded_dir::settle_meta(b, path, meta, &self.cluster_id, self.node_id);
-        match settled.and_then(|id| Home::read(b, path, id)) {
-            Ok(home) => Ok(Ok(home)),
+    ) -> Result<Result<LoadedDir, String>, ControlError> {
+        let settled = loaded_dir::ensure_meta(b, path, meta, &self.cluster_id, self.node_id);
+        match settled.and_then(|id| LoadedDir::read(b, path, id)) {
+            Ok(loaded) => Ok(Ok(loaded)),
             Err(error)
                 if !self.dirs.is_empty() && (error.is_of_storage() || error.is_no_space()) =>
             {
                 Ok(Err(error.to_string()))
             }
-            Err(error) => Err(fault(path, error)),
+            Err(error) => Err(path_error(path, error)),
         }
     }
 
-    fn must_be_single(&self, path: &Path, id: Uuid) -> Result<(), ControlError> {
-        let Some(twin) = self.dirs.iter().find(|dir| dir.id() == Some(id)) else { return Ok(()) };
+    fn check_unique_id(&self, path: &Path, id: Uuid) -> Result<(), ControlError> {
+        let Some(duplicate) = self.dirs.iter().find(|dir| dir.id() == Some(id)) else {
+            return Ok(());
+        };
         let why = format!(
             "it has the directory.id of {}, so one is a copy of the other: name only one of them",
-            twin.path.display()
+            duplicate.path.display()
         );
-        Err(fault(path, why))
+        Err(path_error(path, why))
     }
 
     /// Builds the placement map. A partition in two directories aborts startup.
-    fn find_all(&mut self) -> Result<(), ControlError> {
-        let Homes { dirs, lies, .. } = self;
+    fn index_partitions(&mut self) -> Result<(), ControlError> {
+        let DataDirs { dirs, placement, .. } = self;
         for at in 0..dirs.len() {
-            let Some(home) = &dirs[at].home else { continue };
-            for found in home.partitions() {
-                let twin = set_place(lies, &found.topic, found.index, at);
-                let Some(twin) = twin.and_then(|twin| dirs[twin].home.as_ref()) else { continue };
-                let path = home.log_dir(&found.topic, found.index);
-                let other = twin.log_dir(&found.topic, found.index);
-                return Err(fault(home.path(), DataDirError::Twice { path, other }));
+            let Some(loaded) = &dirs[at].loaded else { continue };
+            for found in loaded.partitions() {
+                let duplicate = set_placement(placement, &found.topic, found.index, at);
+                let Some(duplicate) =
+                    duplicate.and_then(|duplicate| dirs[duplicate].loaded.as_ref())
+                else {
+                    continue;
+                };
+                let path = loaded.log_dir(&found.topic, found.index);
+                let other = duplicate.log_dir(&found.topic, found.index);
+                return Err(path_error(loaded.path(), DataDirError::Twice { path, other }));
             }
-            dirs[at].held = home.partitions().len();
+            dirs[at].partition_count = loaded.partitions().len();
         }
         Ok(())
     }
@@ -169,64 +177,64 @@ impl Homes {
         let deleted: HashSet<Uuid> =
             file.deleted.iter().filter_map(|one| parse_uuid(&one.id)).collect();
         for at in 0..self.dirs.len() {
-            let Some(home) = self.dirs[at].online() else { continue };
-            match home.prepare(b, &deleted) {
+            let Some(loaded) = self.dirs[at].online() else { continue };
+            match loaded.prepare(b, &deleted) {
                 Ok(()) => {}
                 Err(error) if at > 0 && !error.is_of_process() => self.fail(at, error.to_string()),
-                Err(error) => return Err(fault(&self.dirs[at].path, error)),
+                Err(error) => return Err(path_error(&self.dirs[at].path, error)),
             }
         }
         // `prepare` has renamed the directories of deleted partitions.
-        self.lies.clear();
-        self.find_all()
+        self.placement.clear();
+        self.index_partitions()
     }
 }
 
 /// Locks a directory and reads its `meta.properties`. If a `remembered` directory, one that the
 /// topic file lists, is missing or empty, its file system is probably not mounted, so nothing is
 /// created there.
-fn meet<I: Io>(
+fn lock_and_read_meta<I: Io>(
     b: &mut Blocking<'_, I>,
     path: &Path,
     remembered: bool,
     lock: Locker<'_>,
 ) -> Result<Candidate, ControlError> {
-    let candidate = |lock, met| Ok(Candidate { path: path.to_path_buf(), lock, met });
-    let failed = |why: String| candidate(None, Met::Failed(why));
+    let candidate = |lock, meta_state| Ok(Candidate { path: path.to_path_buf(), lock, meta_state });
+    let failed = |why: String| candidate(None, MetaState::Failed(why));
     if remembered {
         if let Err(errno) = b.stat(path) {
-            unless_of_process(path, errno)?;
+            abort_on_resource_error(path, errno)?;
             return failed(format!("{errno}; {}", not_mounted(path)));
         }
-    } else if let Err(error) = loaded_dir::make(b, path) {
-        error.errno().map_or(Ok(()), |errno| unless_of_process(path, errno))?;
+    } else if let Err(error) = loaded_dir::create_dir_all(b, path) {
+        error.errno().map_or(Ok(()), |errno| abort_on_resource_error(path, errno))?;
         return failed(error.to_string());
     }
-    let held = match lock(path) {
-        Ok(held) => held,
+    let guard = match lock(path) {
+        Ok(guard) => guard,
         Err(LockError::Failed { path, errno }) => {
-            unless_of_process(&path, errno)?;
+            abort_on_resource_error(&path, errno)?;
             return failed(format!("{}: {errno}", path.display()));
         }
-        Err(error) => return Err(fault(path, error)),
+        Err(error) => return Err(path_error(path, error)),
     };
-    let met = match loaded_dir::read_meta(b, path) {
-        Ok(Some(meta)) => Met::Known(meta),
+    let meta_state = match loaded_dir::read_meta(b, path) {
+        Ok(Some(meta)) => MetaState::Known(meta),
         Ok(None) if remembered => {
-            Met::Failed(format!("its meta.properties is missing; {}", not_mounted(path)))
+            MetaState::Failed(format!("its meta.properties is missing; {}", not_mounted(path)))
         }
-        Ok(None) => Met::New,
+        Ok(None) => MetaState::New,
         Err(error) => {
-            error.errno().map_or(Ok(()), |errno| unless_of_process(path, errno))?;
-            Met::Failed(error.to_string())
+            error.errno().map_or(Ok(()), |errno| abort_on_resource_error(path, errno))?;
+            MetaState::Failed(error.to_string())
         }
     };
-    candidate(held, met)
+    candidate(guard, meta_state)
 }
 
 /// Aborts startup if the process is out of file descriptors or memory.
-fn unless_of_process(path: &Path, errno: Errno) -> Result<(), ControlError> {
-    if errno.is_of_process() { Err(fault(path, errno)) } else { Ok(()) }
+fn abort_on_resource_error(path: &Path, errno: Errno) -> Result<(), ControlError> {
+    if errno.is_of_process() { Err(path_error(path, errno)) } else { Ok(()) }
 }
 
 fn not_mounted(path: &Path) -> String {
@@ -243,58 +251,59 @@ fn read_topics<I: Io>(
     dir: &Path,
 ) -> Result<Option<TopicFile>, ControlError> {
     let path = dir.join(topic_file::FILE_NAME);
-    let bytes = b.read_file(&path, topic_file::FILE_BYTES_MAX).map_err(|e| fault(&path, e))?;
+    let bytes = b.read_file(&path, topic_file::FILE_BYTES_MAX).map_err(|e| path_error(&path, e))?;
     let Some(bytes) = bytes else { return Ok(None) };
     let mut file = TopicFile::parse(&bytes).map_err(|why| {
         let remedy = "restore the file, or move it away: the server then finds the topics by their \
                       directories, without their settings";
-        fault(&path, format!("{why}; {remedy}"))
+        path_error(&path, format!("{why}; {remedy}"))
     })?;
     let path = dir.join(change_log::FILE_NAME);
-    let changes = b.read_file(&path, topic_file::FILE_BYTES_MAX).map_err(|e| fault(&path, e))?;
+    let changes =
+        b.read_file(&path, topic_file::FILE_BYTES_MAX).map_err(|e| path_error(&path, e))?;
     if changes.is_none() && file.change_log.is_some() {
         let why = format!(
             "it is missing, and may hold the latest changes of topics. Restore it. To start \
              without those changes, remove the line change_log from {}",
             topic_file::FILE_NAME
         );
-        return Err(fault(&path, why));
+        return Err(path_error(&path, why));
     }
     change_log::replay(&mut file, &changes.unwrap_or_default()).map_err(|why| {
         let remedy = "remove that line, start the server, and check the settings of the topics \
                       that were changed in the minute before it stopped";
-        fault(&path, format!("{why}; {remedy}"))
+        path_error(&path, format!("{why}; {remedy}"))
     })?;
     // Startup completes these deletions, so they must be durable first. After a `kill -9` they may
     // be in the page cache only.
     if !file.deleted.is_empty() {
         if let Ok(log) = b.open(&path, OpenHow::default()) {
             let flushed = b.fdatasync(log);
-            flushed.and(b.close(log)).map_err(|errno| fault(&path, errno))?;
+            flushed.and(b.close(log)).map_err(|errno| path_error(&path, errno))?;
         }
-        b.sync_dir(dir).map_err(|errno| fault(dir, errno))?;
+        b.sync_dir(dir).map_err(|errno| path_error(dir, errno))?;
     }
     Ok(Some(file))
 }
 
 /// Checks the order of the directories: only the first may hold the topic file, and the first must
 /// not be new if another is in use.
-fn must_be_first<I: Io>(
+fn check_order<I: Io>(
     b: &mut Blocking<'_, I>,
     found: &[Candidate],
     has_none: bool,
 ) -> Result<(), ControlError> {
     let Some((first, others)) = found.split_first() else { return Ok(()) };
-    for Candidate { path, met, .. } in others {
-        let Met::Known(_) = met else { continue };
+    for Candidate { path, meta_state, .. } in others {
+        let MetaState::Known(_) = meta_state else { continue };
         let topics = path.join(topic_file::FILE_NAME);
-        if matches!(first.met, Met::New) {
+        if matches!(first.meta_state, MetaState::New) {
             let why = format!(
                 "it is new, but {} is in use already. Keep the original first --data-dir first (is \
                  its file system mounted?), and list new directories last",
                 path.display()
             );
-            return Err(fault(&first.path, why));
+            return Err(path_error(&first.path, why));
         }
         if b.stat(&topics).is_ok() {
             let why = match has_none {
@@ -304,7 +313,7 @@ fn must_be_first<I: Io>(
                     first.path.display()
                 ),
             };
-            return Err(fault(&topics, why));
+            return Err(path_error(&topics, why));
         }
     }
     Ok(())
@@ -314,8 +323,8 @@ fn must_be_first<I: Io>(
 fn identity(found: &[Candidate]) -> Result<(String, i32), ControlError> {
     let mut cluster: Option<(&str, &Path)> = None;
     let mut node: Option<(i32, &Path)> = None;
-    for Candidate { path, met, .. } in found {
-        let Met::Known(meta) = met else { continue };
+    for Candidate { path, meta_state, .. } in found {
+        let MetaState::Known(meta) = meta_state else { continue };
         if let Some(id) = meta.cluster_id.as_deref() {
             let (known, other) = *cluster.get_or_insert((id, path));
             agree(path, "cluster.id", &id, other, &known)?;
@@ -344,5 +353,5 @@ fn agree<T: PartialEq + std::fmt::Display>(
          servers: name only the directories of one server",
         other.display()
     );
-    Err(fault(path, why))
+    Err(path_error(path, why))
 }

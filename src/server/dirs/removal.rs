@@ -19,7 +19,7 @@ enum Step {
 }
 
 #[derive(Debug, Default)]
-pub struct Removals {
+pub(crate) struct Removals {
     waiting: BinaryHeap<Reverse<(Micros, PathBuf)>>,
     /// The remaining steps for the directory that is being removed. The last one comes next.
     left: Vec<Step>,

@@ -12,7 +12,7 @@ use super::DeletedTopic;
 use super::budget::{ADVICE, Budget, ResponseBudget, TooLarge};
 use super::loader::Loader;
 use super::member::join_refused;
-use super::members::{Claim, JoinRoom, Joining, NAME_BYTES_MAX};
+use super::members::{JoinCall, JoinCapacity, MemberClaim, NAME_BYTES_MAX};
 use super::offsets::{CommitRules, Expiry, TopicIndex};
 use super::placement::{COORDINATOR_NOT_AVAILABLE, Placement};
 use super::queries::Query;
@@ -38,7 +38,7 @@ const RELOAD_PAUSE_FACTOR: i64 = 10;
 const REQUEST_WORK_FACTOR: usize = 8;
 const EXPIRED_PER_ROUND_MAX: usize = 1024;
 
-pub struct Coordinator {
+pub(super) struct Coordinator {
     table: GroupTable,
     placement: Placement,
     budget: Budget,
@@ -234,7 +234,7 @@ impl Coordinator {
                     peer.parse().map_or(peer, |at: SocketAddr| format!("/{}", at.ip()));
                 let delay_ms = self.join_delay_ms;
                 self.join(
-                    Joining { caller, client_id, client_host, request, delay_ms },
+                    JoinCall { caller, client_id, client_host, request, delay_ms },
                     request_bytes,
                     round,
                 );
@@ -318,22 +318,24 @@ impl Coordinator {
         );
     }
 
-    fn join(&mut self, joining: Joining, request_bytes: usize, round: &mut Round<'_>) {
+    fn join(&mut self, joining: JoinCall, request_bytes: usize, round: &mut Round<'_>) {
         let (name, caller) = (joining.request.group_id.clone(), joining.caller);
         let (all, own) =
             (self.table.bytes() + request_bytes, self.members_bytes(&name) + request_bytes);
         let own_max = self.budget.members_bytes_max();
-        let room = JoinRoom {
+        let capacity = JoinCapacity {
             // A quarter is reserved for assignments.
             for_new: all <= self.budget.state_bytes() && own <= own_max / 4 * 3,
             for_known: all <= self.budget.state_bytes_max() && own <= own_max,
         };
         let member_id = joining.request.member_id.clone();
         let joined = legal(&name).and_then(|()| {
-            self.update(&name, round, |group, _, round| group.members.join(joining, room, round))?
+            self.update(&name, round, |group, _, round| {
+                group.members.join(joining, capacity, round)
+            })?
         });
         if let Err(code) = joined {
-            if code == Code::GROUP_MAX_SIZE_REACHED && !room.for_new {
+            if code == Code::GROUP_MAX_SIZE_REACHED && !capacity.for_new {
                 self.log_no_memory(&name, "a member is");
             }
             round.respond(caller, join_refused(code, &member_id));
@@ -367,7 +369,7 @@ impl Coordinator {
         round: &mut Round<'_>,
     ) -> HeartbeatResponse {
         let (member, instance) = (&request.member_id, request.group_instance_id.as_deref());
-        let claim = Claim { member, instance, generation: request.generation_id };
+        let claim = MemberClaim { member, instance, generation: request.generation_id };
         let heard = self.update(&request.group_id, round, |group, _, round| {
             group.members.heartbeat(claim, round.now)
         });
@@ -384,15 +386,15 @@ impl Coordinator {
         if self.placement.locate(&name, &self.table).is_err() {
             return commit_refused(request, COORDINATOR_NOT_AVAILABLE);
         }
-        let room_bytes = self.budget.state_bytes().saturating_sub(self.table.bytes());
+        let available_bytes = self.budget.state_bytes().saturating_sub(self.table.bytes());
         let committed = self.update(&name, round, |group, index, round| {
             let (member, instance) = (&request.member_id, request.group_instance_id.as_deref());
             let claim =
-                Claim { member, instance, generation: request.generation_id_or_member_epoch };
+                MemberClaim { member, instance, generation: request.generation_id_or_member_epoch };
             let allowed = legal(&name).and(group.members.may_commit(claim, round.now));
             group.offsets.commit(
                 request,
-                CommitRules { catalogue, allowed, room_bytes },
+                CommitRules { catalogue, allowed, available_bytes },
                 index,
                 round,
             )

@@ -59,7 +59,7 @@ impl Loader<'_> {
                 break;
             }
         }
-        self.make_room_for_rebalances();
+        self.evict_for_rebalances();
         self.placement.infer_partitions(self.table);
         self.follow_truncations(catalogue);
         true
@@ -173,7 +173,7 @@ impl Loader<'_> {
     }
 
     /// Evicts groups until the remaining ones have the memory to rebalance.
-    fn make_room_for_rebalances(&mut self) {
+    fn evict_for_rebalances(&mut self) {
         if self.placement.oversized.is_empty() {
             return;
         }

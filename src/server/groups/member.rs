@@ -9,7 +9,7 @@ use crate::shard::groups_mailbox::{allocated, string_bytes, vec_bytes};
 use crate::shard::kafka::Caller;
 
 #[derive(Default)]
-pub struct Member {
+pub(super) struct Member {
     /// `subscription` stays empty here: it is the metadata of the selected protocol.
     pub stored: StoredMember,
     /// The member's assignment protocols, in order of preference.
@@ -19,7 +19,7 @@ pub struct Member {
     pub syncing: Option<Caller>,
     /// The member has not sent SyncGroup in this generation.
     pub owes_sync: bool,
-    pub heard_at: MonotonicMs,
+    pub last_heartbeat: MonotonicMs,
 }
 
 impl Member {
@@ -30,7 +30,7 @@ impl Member {
     /// A member with a pending request sends no heartbeats, so its session does not expire.
     pub fn expires_at(&self) -> Option<MonotonicMs> {
         let waits = self.joining.is_some() || self.syncing.is_some();
-        (!waits).then_some(self.heard_at + i64::from(self.stored.session_timeout))
+        (!waits).then_some(self.last_heartbeat + i64::from(self.stored.session_timeout))
     }
 
     /// The member's heap size, including its id as a map key.
@@ -54,13 +54,13 @@ impl Member {
 
     pub fn refuse_sync(&mut self, error_code: Code, round: &mut Round<'_>) {
         if let Some(caller) = self.syncing.take() {
-            self.heard_at = round.now;
+            self.last_heartbeat = round.now;
             round.respond(caller, SyncGroupResponse { error_code, ..Default::default() });
         }
     }
 }
 
-pub fn join_refused(error_code: Code, member: &str) -> JoinGroupResponse {
+pub(super) fn join_refused(error_code: Code, member: &str) -> JoinGroupResponse {
     let (protocol_name, member_id) = (Some(String::new()), member.to_owned());
     JoinGroupResponse { error_code, protocol_name, member_id, ..Default::default() }
 }

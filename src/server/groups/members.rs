@@ -32,11 +32,11 @@ const SUBSCRIBED_MAX: usize = 16_384;
 /// Kafka's `group.max.session.timeout.ms`.
 const SESSION_MS_MAX: i32 = 1_800_000;
 /// The length limit of group, instance and protocol names.
-pub const NAME_BYTES_MAX: usize = 1024;
+pub(super) const NAME_BYTES_MAX: usize = 1024;
 
 /// Variant names are the state names that Kafka's tools show.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub enum State {
+pub(super) enum State {
     #[default]
     Empty,
     PreparingRebalance,
@@ -46,14 +46,14 @@ pub enum State {
 
 /// The member identity that a request claims.
 #[derive(Copy, Clone)]
-pub struct Claim<'a> {
+pub(super) struct MemberClaim<'a> {
     pub member: &'a str,
     pub instance: Option<&'a str>,
     pub generation: i32,
 }
 
 /// A JoinGroup request and its client.
-pub struct Joining {
+pub(super) struct JoinCall {
     pub caller: Caller,
     pub client_id: String,
     pub client_host: String,
@@ -64,27 +64,27 @@ pub struct Joining {
 
 /// Whether there is memory for a new member, and for a rejoining one.
 #[derive(Copy, Clone)]
-pub struct JoinRoom {
+pub(super) struct JoinCapacity {
     pub for_new: bool,
     pub for_known: bool,
 }
 
 #[derive(Default)]
-pub struct Members {
+pub(super) struct Members {
     group: Rc<str>,
     state: State,
     /// When the group entered its state, on both clocks.
     since: MonotonicMs,
     since_wall: WallMs,
     /// The end of the initial rebalance delay.
-    gathers_until: Option<MonotonicMs>,
+    delayed_until: Option<MonotonicMs>,
     generation: i32,
     protocol_type: String,
     protocol: String,
     leader: String,
     members: BTreeMap<String, Member>,
     /// Member ids that were issued but have not joined yet, with their expiry times.
-    promised: BTreeMap<String, MonotonicMs>,
+    pending_ids: BTreeMap<String, MonotonicMs>,
 }
 
 impl Members {
@@ -136,19 +136,19 @@ impl Members {
 
     /// Gives each member a full session timeout to reconnect after a restart.
     pub fn resume(&mut self, now: MonotonicMs) {
-        self.members.values_mut().for_each(|member| member.heard_at = now);
+        self.members.values_mut().for_each(|member| member.last_heartbeat = now);
     }
 
     /// Handles JoinGroup. On an error, the caller sends the response.
     pub fn join(
         &mut self,
-        joining: Joining,
-        room: JoinRoom,
+        joining: JoinCall,
+        capacity: JoinCapacity,
         round: &mut Round<'_>,
     ) -> Result<(), Code> {
-        let Joining { caller, request, client_id, .. } = &joining;
+        let JoinCall { caller, request, client_id, .. } = &joining;
         let instance = request.group_instance_id.as_deref();
-        let known = self.may_join(request, room)?;
+        let known = self.may_join(request, capacity)?;
         let mut id = request.member_id.clone();
         if id.is_empty() {
             let name = instance.unwrap_or(client_id);
@@ -157,20 +157,24 @@ impl Members {
             // The client rejoins with this id, so that its retries cannot add a second member.
             if instance.is_none() && caller.head.version >= 4 {
                 round.respond(*caller, join_refused(Code::MEMBER_ID_REQUIRED, &id));
-                self.promised.insert(id, round.now + i64::from(request.session_timeout_ms));
+                self.pending_ids.insert(id, round.now + i64::from(request.session_timeout_ms));
                 return Ok(());
             }
         }
-        self.promised.remove(&id);
-        if joining.delay_ms > 0 && (self.state == State::Empty || self.gathers_until.is_some()) {
-            self.gathers_until = Some(round.now + joining.delay_ms);
+        self.pending_ids.remove(&id);
+        if joining.delay_ms > 0 && (self.state == State::Empty || self.delayed_until.is_some()) {
+            self.delayed_until = Some(round.now + joining.delay_ms);
         }
         self.admit(id, known, joining, round);
         Ok(())
     }
 
     /// Validates JoinGroup. Returns the member's current id if the group knows it.
-    fn may_join(&self, request: &JoinGroupRequest, room: JoinRoom) -> Result<Option<String>, Code> {
+    fn may_join(
+        &self,
+        request: &JoinGroupRequest,
+        capacity: JoinCapacity,
+    ) -> Result<Option<String>, Code> {
         let (id, instance) = (&request.member_id, request.group_instance_id.as_deref());
         if !(1..=SESSION_MS_MAX).contains(&request.session_timeout_ms) {
             return Err(Code::INVALID_SESSION_TIMEOUT);
@@ -180,8 +184,8 @@ impl Members {
         if request.protocols.len() > PROTOCOLS_MAX || names.any(|one| one.len() > NAME_BYTES_MAX) {
             return Err(Code::INVALID_REQUEST);
         }
-        let is_promised = self.promised.contains_key(id);
-        let known = match id.is_empty() || is_promised {
+        let is_pending = self.pending_ids.contains_key(id);
+        let known = match id.is_empty() || is_pending {
             true => instance.and_then(|instance| self.by_instance(instance)),
             false => Some(self.identify(id, instance).map(|()| id)?),
         };
@@ -193,9 +197,9 @@ impl Members {
         {
             return Err(Code::INCONSISTENT_GROUP_PROTOCOL);
         }
-        let is_full = self.members.len() + self.promised.len() >= MEMBERS_MAX;
-        let has_room = if known.is_some() { room.for_known } else { room.for_new };
-        if !has_room || (is_full && known.is_none() && !is_promised) {
+        let is_full = self.members.len() + self.pending_ids.len() >= MEMBERS_MAX;
+        let fits = if known.is_some() { capacity.for_known } else { capacity.for_new };
+        if !fits || (is_full && known.is_none() && !is_pending) {
             return Err(Code::GROUP_MAX_SIZE_REACHED);
         }
         Ok(known.cloned())
@@ -206,10 +210,10 @@ impl Members {
         &mut self,
         id: String,
         known: Option<String>,
-        joining: Joining,
+        joining: JoinCall,
         round: &mut Round<'_>,
     ) {
-        let Joining { caller, client_id, client_host, request, .. } = joining;
+        let JoinCall { caller, client_id, client_host, request, .. } = joining;
         let replaces = known.as_ref().is_some_and(|known| *known != id);
         let mut member = known.as_ref().and_then(|id| self.members.remove(id)).unwrap_or_default();
         let why = if replaces { Code::FENCED_INSTANCE_ID } else { Code::REBALANCE_IN_PROGRESS };
@@ -225,7 +229,7 @@ impl Members {
             session_timeout: request.session_timeout_ms,
             ..member.stored
         };
-        (member.protocols, member.heard_at) = (request.protocols, round.now);
+        (member.protocols, member.last_heartbeat) = (request.protocols, round.now);
         let has_same_topics = topics_before.is_some_and(|before| before == self.topics_of(&member));
         self.protocol_type = request.protocol_type;
         self.members.insert(id.clone(), member);
@@ -266,7 +270,7 @@ impl Members {
                 member.refuse_sync(Code::REBALANCE_IN_PROGRESS, round);
             }
         }
-        let expects_more = !self.promised.is_empty() || self.gathers_until.is_some();
+        let expects_more = !self.pending_ids.is_empty() || self.delayed_until.is_some();
         if !expects_more && self.members.values().all(|one| one.joining.is_some()) {
             self.next_generation(round);
         }
@@ -277,7 +281,7 @@ impl Members {
     fn next_generation(&mut self, round: &mut Round<'_>) {
         self.members
             .retain(|_, one| one.joining.is_some() || one.stored.group_instance_id.is_some());
-        (self.since, self.gathers_until) = (round.now, None);
+        (self.since, self.delayed_until) = (round.now, None);
         let joined = self.members.iter().filter_map(|(id, one)| Some((id.clone(), one.joining?)));
         let joined: BTreeMap<String, Caller> = joined.collect();
         if joined.is_empty() && !self.members.is_empty() {
@@ -295,7 +299,8 @@ impl Members {
         self.enter(State::CompletingRebalance, round);
         for member in self.members.values_mut() {
             member.owes_sync = member.joining.take().is_some();
-            member.heard_at = if member.owes_sync { round.now } else { member.heard_at };
+            member.last_heartbeat =
+                if member.owes_sync { round.now } else { member.last_heartbeat };
         }
         for (id, caller) in joined {
             round.respond(caller, self.joined(&id));
@@ -342,7 +347,7 @@ impl Members {
     ) -> Result<(), Code> {
         let (id, instance) = (&request.member_id, request.group_instance_id.as_deref());
         self.heartbeat(
-            Claim { member: id, instance, generation: request.generation_id },
+            MemberClaim { member: id, instance, generation: request.generation_id },
             round.now,
         )?;
         if request.protocol_type.is_some_and(|named| named != self.protocol_type)
@@ -363,7 +368,7 @@ impl Members {
         }
         for member in self.members.values_mut().filter(|_| self.state == State::Stable) {
             let Some(caller) = member.syncing.take() else { continue };
-            member.heard_at = round.now;
+            member.last_heartbeat = round.now;
             let response = SyncGroupResponse {
                 protocol_type: Some(self.protocol_type.clone()),
                 protocol_name: Some(self.protocol.clone()),
@@ -375,26 +380,31 @@ impl Members {
         Ok(())
     }
 
-    pub fn heartbeat(&mut self, claim: Claim<'_>, now: MonotonicMs) -> Result<(), Code> {
-        self.hear(claim, now, State::PreparingRebalance)
+    pub fn heartbeat(&mut self, claim: MemberClaim<'_>, now: MonotonicMs) -> Result<(), Code> {
+        self.validate_member(claim, now, State::PreparingRebalance)
     }
 
     /// A non-member may commit while the group is empty. A member may commit except between the end
     /// of the join phase and its new assignment.
-    pub fn may_commit(&mut self, claim: Claim<'_>, now: MonotonicMs) -> Result<(), Code> {
+    pub fn may_commit(&mut self, claim: MemberClaim<'_>, now: MonotonicMs) -> Result<(), Code> {
         match claim.generation < 0 && self.state == State::Empty {
             true => Ok(()),
-            false => self.hear(claim, now, State::CompletingRebalance),
+            false => self.validate_member(claim, now, State::CompletingRebalance),
         }
     }
 
     /// Validates a member and its generation, and extends its session.
-    fn hear(&mut self, claim: Claim<'_>, now: MonotonicMs, refused_in: State) -> Result<(), Code> {
+    fn validate_member(
+        &mut self,
+        claim: MemberClaim<'_>,
+        now: MonotonicMs,
+        refused_in: State,
+    ) -> Result<(), Code> {
         self.identify(claim.member, claim.instance)?;
         if claim.generation != self.generation {
             return Err(Code::ILLEGAL_GENERATION);
         }
-        self.members.get_mut(claim.member).expect("it was identified").heard_at = now;
+        self.members.get_mut(claim.member).expect("it was identified").last_heartbeat = now;
         if self.state == refused_in { Err(Code::REBALANCE_IN_PROGRESS) } else { Ok(()) }
     }
 
@@ -420,7 +430,7 @@ impl Members {
     ) -> Result<(), Code> {
         let holder = instance.filter(|_| id.is_empty()).and_then(|one| self.by_instance(one));
         let id = holder.map_or(id, String::as_str).to_owned();
-        if self.promised.remove(&id).is_none() {
+        if self.pending_ids.remove(&id).is_none() {
             self.identify(&id, instance)?;
         }
         self.remove(|member| member.stored.member_id == id, round);
@@ -451,15 +461,15 @@ impl Members {
 
     pub fn next_deadline(&self) -> Option<MonotonicMs> {
         let sessions = self.members.values().filter_map(Member::expires_at);
-        let waits = self.promised.values().copied().chain(self.gathers_until);
+        let waits = self.pending_ids.values().copied().chain(self.delayed_until);
         sessions.chain(waits).chain(self.step_ends_at()).min()
     }
 
     /// Handles expired sessions and rebalance timeouts.
     pub fn expire(&mut self, round: &mut Round<'_>) {
         let now = round.now;
-        self.promised.retain(|_, until| *until > now);
-        self.gathers_until.take_if(|until| *until <= now);
+        self.pending_ids.retain(|_, until| *until > now);
+        self.delayed_until.take_if(|until| *until <= now);
         self.remove(|member| member.expires_at().is_some_and(|at| at <= now), round);
         match self.state {
             _ if self.step_ends_at().is_none_or(|at| at > now) => {}
@@ -548,7 +558,7 @@ impl Members {
 
     /// Returns true if no member has ever joined or is about to.
     pub fn is_unused(&self) -> bool {
-        self.protocol_type.is_empty() && self.promised.is_empty()
+        self.protocol_type.is_empty() && self.pending_ids.is_empty()
     }
 
     pub fn waiting(&self) -> impl Iterator<Item = Caller> {
@@ -558,9 +568,9 @@ impl Members {
     /// The heap size of the members and the group's strings.
     pub fn bytes(&self) -> usize {
         let texts = [&self.protocol_type, &self.protocol, &self.leader].into_iter();
-        let texts: usize = texts.chain(self.promised.keys()).map(string_bytes).sum();
+        let texts: usize = texts.chain(self.pending_ids.keys()).map(string_bytes).sum();
         let maps = btree_bytes(self.members.len(), size_of::<(String, Member)>())
-            + btree_bytes(self.promised.len(), size_of::<(String, MonotonicMs)>());
+            + btree_bytes(self.pending_ids.len(), size_of::<(String, MonotonicMs)>());
         texts + maps + self.members.values().map(Member::bytes).sum::<usize>()
     }
 
@@ -573,8 +583,8 @@ impl Members {
         if self.members.is_empty() {
             self.members = BTreeMap::new();
         }
-        if self.promised.is_empty() {
-            self.promised = BTreeMap::new();
+        if self.pending_ids.is_empty() {
+            self.pending_ids = BTreeMap::new();
         }
     }
 }

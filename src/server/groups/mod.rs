@@ -46,7 +46,7 @@ use worker::Worker;
 
 /// A topic whose offsets are to be deleted.
 #[derive(Clone, Debug)]
-pub(super) struct DeletedTopic {
+pub(crate) struct DeletedTopic {
     pub name: String,
     pub id: TopicId,
 }
@@ -68,25 +68,25 @@ impl SharedUpdates {
 }
 
 /// A handle to the coordinator thread, which exits when all its mailbox senders are dropped.
-pub struct Groups {
+pub(crate) struct CoordinatorHandle {
     mailbox: GroupsMailbox,
     updates: SharedUpdates,
 }
 
-impl Groups {
+impl CoordinatorHandle {
     /// The offsets of `deleted` topics are purged before any request is served.
     pub(super) fn start(
         config: &Config,
         mailboxes: Mailboxes,
         catalogue: Arc<Catalogue>,
         deleted: Vec<DeletedTopic>,
-    ) -> std::io::Result<Groups> {
+    ) -> std::io::Result<CoordinatorHandle> {
         let budget = Budget::new(config.memory.groups_bytes);
         let (mailbox, inbox) = GroupsMailbox::new(budget.queue_bytes());
         let updates = SharedUpdates(Arc::new(Mutex::new(TopicUpdates { catalogue, deleted })));
         let worker = Worker::new(config, budget, inbox, updates.clone(), mailboxes);
         std::thread::Builder::new().name("groups".into()).spawn(move || worker.run())?;
-        Ok(Groups { mailbox, updates })
+        Ok(CoordinatorHandle { mailbox, updates })
     }
 
     pub fn mailbox(&self) -> &GroupsMailbox {

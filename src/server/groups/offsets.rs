@@ -143,7 +143,7 @@ pub(super) struct CommitRules<'a> {
     /// An error here applies to all partitions.
     pub allowed: Result<(), Code>,
     /// The memory that the commit may add. An offset that does not grow always fits.
-    pub room_bytes: usize,
+    pub available_bytes: usize,
 }
 
 #[derive(Copy, Clone)]
@@ -155,7 +155,7 @@ pub(super) struct Expiry<'a> {
     pub subscribed: &'a HashSet<String>,
 }
 
-pub struct Offsets {
+pub(super) struct Offsets {
     group: Rc<str>,
     /// Sorted by name. Among topics that share a name, at most one has a given partition.
     topics: Vec<TopicOffsets>,
@@ -301,7 +301,7 @@ impl Offsets {
         index: &mut TopicIndex,
         round: &mut Round<'_>,
     ) -> OffsetCommitResponse {
-        let bytes_max = self.bytes() + rules.room_bytes;
+        let bytes_max = self.bytes() + rules.available_bytes;
         let (wall, retention_ms) = (round.wall, request.retention_time_ms);
         let expire_timestamp =
             if retention_ms < 0 { -1 } else { wall.saturating_add(retention_ms) };

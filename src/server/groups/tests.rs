@@ -23,7 +23,7 @@ use crate::format::batch::{self, Attributes, Codec};
 use crate::format::builder::BatchBuilder;
 use crate::format::stored::parse_header;
 use crate::server::config::{Config, Flags};
-use crate::server::state_store::{StateStore, StoreLimits, Transport};
+use crate::server::state_store::{StateStore, StoreLimits, StoreTransport};
 use crate::shard::catalogue::{Catalogue, PartitionEntry, TopicEntry, handle};
 use crate::shard::groups_mailbox::GroupsMailbox;
 use crate::shard::internal::{InternalError, InternalReply, InternalRequest, InternalResult};
@@ -78,7 +78,7 @@ impl MemoryLog {
     }
 }
 
-impl Transport for MemoryLog {
+impl StoreTransport for MemoryLog {
     fn exchange(&self, requests: Vec<(ShardId, InternalRequest)>) -> Vec<InternalResult> {
         let results = requests.into_iter().map(|(_, request)| match request {
             InternalRequest::Append { batch, .. } => {

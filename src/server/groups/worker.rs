@@ -15,7 +15,7 @@ use super::{DeletedTopic, SharedUpdates};
 use crate::errors::ErrorCode;
 use crate::protocol::produce::BATCHES_AT;
 use crate::server::config::{Config, KafkaConfig};
-use crate::server::state_store::{Mailboxes, StateStore, StoreLimits, Transport};
+use crate::server::state_store::{Mailboxes, StateStore, StoreLimits, StoreTransport};
 use crate::shard::catalogue::Catalogue;
 use crate::shard::groups_mailbox::{GroupsInbox, QueuedCall};
 use crate::shard::internal::InternalRequest;

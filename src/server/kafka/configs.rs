@@ -6,11 +6,11 @@ use std::collections::{BTreeMap, HashSet};
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 
-use super::{Fault, counted, reported};
+use super::{ItemError, distinct, error_fields};
 use crate::io::Io;
 use crate::protocol::topics::ConfigSource;
 use crate::server::control::Control;
-use crate::server::topic_config::{Kind, Row, broker_name, kind_of};
+use crate::server::topic_config::{SettingKind, SettingRow, broker_name, kind_of};
 use crate::shard::kafka::cluster::Cluster;
 use crate::shard::kafka::named::once_each;
 
@@ -39,17 +39,22 @@ pub(super) fn source_number(source: ConfigSource) -> i8 {
 fn type_number(name: &str) -> i8 {
     match kind_of(name) {
         None => 2,
-        Some(Kind::Flag) => 1,
-        Some(Kind::OneOf(_) | Kind::Policy) => 2,
-        Some(Kind::Int { high: i64::MAX, .. }) => 5,
-        Some(Kind::Int { .. } | Kind::GzipLevel) => 3,
-        Some(Kind::Ratio) => 6,
-        Some(Kind::List(_) | Kind::Replicas) => 7,
+        Some(SettingKind::Flag) => 1,
+        Some(SettingKind::OneOf(_) | SettingKind::Policy) => 2,
+        Some(SettingKind::Int { high: i64::MAX, .. }) => 5,
+        Some(SettingKind::Int { .. } | SettingKind::GzipLevel) => 3,
+        Some(SettingKind::Ratio) => 6,
+        Some(SettingKind::List(_) | SettingKind::Replicas) => 7,
     }
 }
 
 /// Describes a setting. Its synonyms are the effective value and the values it overrides.
-fn described(name: &str, row: &Row, server: &Row, read_only: bool) -> DescribedConfig {
+fn described(
+    name: &str,
+    row: &SettingRow,
+    server: &SettingRow,
+    read_only: bool,
+) -> DescribedConfig {
     let of_broker = broker_name(row.name);
     let layers = [
         (row.source == ConfigSource::Topic, name, &*row.value, ConfigSource::Topic),
@@ -77,7 +82,7 @@ impl<I: Io> Control<I> {
         cluster: &Cluster,
         request: DescribeConfigsRequest,
     ) -> DescribeConfigsResponse {
-        let server = self.defaults.what_holds(&BTreeMap::new()).rows;
+        let server = self.defaults.resolve_lenient(&BTreeMap::new()).rows;
         let asked =
             once_each(request.resources, |one| (one.resource_type, one.resource_name.clone()));
         let results = asked.map(|asked| {
@@ -86,12 +91,12 @@ impl<I: Io> Control<I> {
             let all = match resource_type {
                 TOPIC => self.topic_configs(&resource_name, &server),
                 BROKER => self.broker_configs(cluster, &resource_name, &server),
-                _ => Err(Fault(
+                _ => Err(ItemError(
                     Code::INVALID_REQUEST,
                     "only topics and brokers have settings".into(),
                 )),
             };
-            let (error_code, error_message) = reported(&all);
+            let (error_code, error_message) = error_fields(&all);
             let keys: HashSet<String> = configuration_keys.into_iter().flatten().collect();
             let mut configs = all.unwrap_or_default();
             configs.retain(|one| keys.is_empty() || keys.contains(&one.name));
@@ -127,7 +132,11 @@ impl<I: Io> Control<I> {
         ListConfigResourcesResponse { config_resources: all.collect(), ..Default::default() }
     }
 
-    fn topic_configs(&self, name: &str, server: &[Row]) -> Result<Vec<DescribedConfig>, Fault> {
+    fn topic_configs(
+        &self,
+        name: &str,
+        server: &[SettingRow],
+    ) -> Result<Vec<DescribedConfig>, ItemError> {
         let rows = self.resolved(&self.known(name)?.name).rows;
         Ok(rows.iter().zip(server).map(|(row, of)| described(row.name, row, of, false)).collect())
     }
@@ -136,14 +145,14 @@ impl<I: Io> Control<I> {
         &self,
         cluster: &Cluster,
         id: &str,
-        server: &[Row],
-    ) -> Result<Vec<DescribedConfig>, Fault> {
+        server: &[SettingRow],
+    ) -> Result<Vec<DescribedConfig>, ItemError> {
         // The empty name asks for cluster-wide dynamic settings.
         if id.is_empty() {
             return Ok(Vec::new());
         }
         let node = cluster.nodes().find(|node| node.node_id.to_string() == id);
-        let node = node.ok_or(Fault(Code::INVALID_REQUEST, "no broker has this id".into()))?;
+        let node = node.ok_or(ItemError(Code::INVALID_REQUEST, "no broker has this id".into()))?;
         let (config, kafka) = (&self.config, &self.config.kafka);
         let dirs: Vec<_> = config.data_dirs.iter().map(|dir| dir.to_string_lossy()).collect();
         let own = [
@@ -160,15 +169,19 @@ impl<I: Io> Control<I> {
             ("offsets.retention.minutes", (kafka.group_retention.as_secs() / 60).to_string()),
             ("socket.request.max.bytes", config.frame_bytes_max.to_string()),
         ];
-        let own =
-            own.map(|(name, value)| Row { name, value, source: ConfigSource::Server, default: "" });
+        let own = own.map(|(name, value)| SettingRow {
+            name,
+            value,
+            source: ConfigSource::Server,
+            default: "",
+        });
         let rows = own.iter().chain(server);
         Ok(rows.map(|row| described(broker_name(row.name), row, row, true)).collect())
     }
 
     /// Handles AlterConfigs, which removes all overrides that the request omits.
     pub(super) fn replace_configs(&mut self, request: AlterConfigsRequest) -> AlterConfigsResponse {
-        let asked = counted(&request.resources, |one| (one.resource_type, &one.resource_name));
+        let asked = distinct(&request.resources, |one| (one.resource_type, &one.resource_name));
         let responses = asked.map(|(asked, is_once)| {
             let own = self.topics.find(&asked.resource_name).map(|topic| topic.configs.keys());
             let mut changes: Changes =
@@ -184,7 +197,7 @@ impl<I: Io> Control<I> {
         &mut self,
         request: IncrementalAlterConfigsRequest,
     ) -> IncrementalAlterConfigsResponse {
-        let asked = counted(&request.resources, |one| (one.resource_type, &one.resource_name));
+        let asked = distinct(&request.resources, |one| (one.resource_type, &one.resource_name));
         let responses = asked.map(|(asked, is_once)| {
             let resource = (asked.resource_type, asked.resource_name.clone());
             self.alter_resource(resource, request.validate_only, |rows| {
@@ -203,27 +216,27 @@ impl<I: Io> Control<I> {
     fn alter_resource(
         &mut self,
         (resource_type, resource_name): (i8, String),
-        only_checks: bool,
-        changes: impl FnOnce(&[Row]) -> Result<Changes, Fault>,
+        validate_only: bool,
+        changes: impl FnOnce(&[SettingRow]) -> Result<Changes, ItemError>,
     ) -> AlteredResource {
         let alter = || {
             if resource_type != TOPIC {
                 let why = "only topics can be altered; other settings are flags of `ringlog serve`";
-                return Err(Fault(Code::INVALID_REQUEST, why.into()));
+                return Err(ItemError(Code::INVALID_REQUEST, why.into()));
             }
             let entry = self.known(&resource_name)?;
             let changes = changes(&self.resolved(&entry.name).rows)?;
             let changes: Vec<_> = changes.iter().map(|(k, v)| (k.as_str(), v.as_deref())).collect();
-            Ok(self.alter_topic(&entry, &changes, only_checks)?)
+            Ok(self.alter_topic(&entry, &changes, validate_only)?)
         };
-        let (error_code, error_message) = reported(&alter());
+        let (error_code, error_message) = error_fields(&alter());
         AlteredResource { error_code, error_message, resource_type, resource_name }
     }
 }
 
-fn new_value(change: &ConfigChange, rows: &[Row]) -> Result<Option<String>, Fault> {
+fn new_value(change: &ConfigChange, rows: &[SettingRow]) -> Result<Option<String>, ItemError> {
     let name = &change.name;
-    let is_list = matches!(kind_of(name), Some(Kind::List(_) | Kind::Replicas));
+    let is_list = matches!(kind_of(name), Some(SettingKind::List(_) | SettingKind::Replicas));
     match (change.config_operation, &change.value) {
         (DELETE, _) => Ok(None),
         (SET, Some(value)) => Ok(Some(value.clone())),
@@ -236,8 +249,11 @@ fn new_value(change: &ConfigChange, rows: &[Row]) -> Result<Option<String>, Faul
             Ok(Some(kept.collect::<Vec<_>>().join(",")))
         }
         (APPEND | SUBTRACT, Some(_)) => {
-            Err(Fault(Code::INVALID_CONFIG, format!("{name:?} is not a list: set it instead")))
+            Err(ItemError(Code::INVALID_CONFIG, format!("{name:?} is not a list: set it instead")))
         }
-        _ => Err(Fault(Code::INVALID_REQUEST, format!("{name:?} needs an operation and a value"))),
+        _ => Err(ItemError(
+            Code::INVALID_REQUEST,
+            format!("{name:?} needs an operation and a value"),
+        )),
     }
 }

@@ -23,29 +23,34 @@ use crate::types::ShardId;
 pub(super) use topic_file::Job;
 
 /// The error code and message for one item of a request.
-struct Fault(Code, String);
+struct ItemError(Code, String);
 
-impl From<Refused> for Fault {
-    fn from((error, why): Refused) -> Fault {
-        Fault(code(error), why)
+impl From<Refused> for ItemError {
+    fn from((error, why): Refused) -> ItemError {
+        ItemError(code(error), why)
     }
 }
 
 /// Converts a result to the fields `error_code` and `error_message`.
-fn reported<T>(result: &Result<T, Fault>) -> (Code, Option<String>) {
-    result.as_ref().err().map_or((Code::NONE, None), |Fault(code, why)| (*code, Some(why.clone())))
+fn error_fields<T>(result: &Result<T, ItemError>) -> (Code, Option<String>) {
+    result
+        .as_ref()
+        .err()
+        .map_or((Code::NONE, None), |ItemError(code, why)| (*code, Some(why.clone())))
 }
 
 /// Yields each distinct item of a request, with an error if it is listed more than once.
-fn counted<'r, T, K: Hash + Eq>(
+fn distinct<'r, T, K: Hash + Eq>(
     items: &'r [T],
     key: fn(&'r T) -> K,
-) -> impl Iterator<Item = (&'r T, Result<(), Fault>)> {
+) -> impl Iterator<Item = (&'r T, Result<(), ItemError>)> {
     let mut times: HashMap<K, usize> = HashMap::new();
     items.iter().for_each(|item| *times.entry(key(item)).or_default() += 1);
     items.iter().filter_map(move |item| match times.remove(&key(item))? {
         1 => Some((item, Ok(()))),
-        _ => Some((item, Err(Fault(Code::INVALID_REQUEST, "the request lists it twice".into())))),
+        _ => {
+            Some((item, Err(ItemError(Code::INVALID_REQUEST, "the request lists it twice".into()))))
+        }
     })
 }
 
@@ -113,7 +118,7 @@ impl<I: Io> Control<I> {
             (is_asked || request.topics.is_none())
                 && shard_of(topic, index, self.shards.len() as u16) == shard
         };
-        let results = self.homes.dirs().iter().zip(self.held_by_dir(&[])).map(|(dir, held)| {
+        let results = self.data_dirs.dirs().iter().zip(self.held_by_dir(&[])).map(|(dir, held)| {
             let topics = held.into_iter().map(|(name, all)| {
                 let wanted = all.into_iter().filter(|one| is_wanted(name, one.index));
                 let partitions = wanted.map(|one| DescribeLogDirsPartition {

@@ -8,11 +8,11 @@ use ringlog_kafka::stored::OFFSETS_TOPIC;
 use ringlog_kafka::{Code, Response};
 
 use super::configs::source_number;
-use super::{Fault, counted, reported};
+use super::{ItemError, distinct, error_fields};
 use crate::io::Io;
 use crate::server::control::requests::Refused;
 use crate::server::control::{Awaited, Control, topic_id};
-use crate::server::topic_config::Row;
+use crate::server::topic_config::SettingRow;
 use crate::shard::kafka::Caller;
 use crate::shard::kafka::cluster::Cluster;
 use crate::shard::kafka::named::{NO_ID, Named, once_each};
@@ -39,8 +39,8 @@ enum Outcome {
 }
 
 impl Outcome {
-    fn fail(&mut self, item: usize, fault: Fault) {
-        let error = (fault.0, Some(fault.1));
+    fn fail(&mut self, item: usize, error: ItemError) {
+        let error = (error.0, Some(error.1));
         match self {
             Outcome::Created(all) => {
                 (all.topics[item].error_code, all.topics[item].error_message) = error
@@ -119,14 +119,14 @@ impl<I: Io> Control<I> {
         request: CreateTopicsRequest,
     ) {
         let (mut response, mut begun) = (CreateTopicsResponse::default(), 0);
-        for (item, (asked, is_once)) in counted(&request.topics, |one| &one.name).enumerate() {
+        for (item, (asked, is_once)) in distinct(&request.topics, |one| &one.name).enumerate() {
             let awaited = (!request.validate_only).then_some(Awaited::Kafka(caller, item));
             let created = match request.topics.len() {
                 0..=CREATED_MAX => is_once.and_then(|()| self.create_one(cluster, asked, awaited)),
                 _ => Err(invalid(&format!("name at most {CREATED_MAX} topics in a request"))),
             };
             begun += usize::from(created.is_ok() && awaited.is_some());
-            let (name, (error_code, error_message)) = (asked.name.clone(), reported(&created));
+            let (name, (error_code, error_message)) = (asked.name.clone(), error_fields(&created));
             let told = created.unwrap_or_default();
             response.topics.push(CreatableTopicResult { name, error_code, error_message, ..told });
         }
@@ -139,16 +139,16 @@ impl<I: Io> Control<I> {
         cluster: &Cluster,
         asked: &CreatableTopic,
         awaited: Option<Awaited>,
-    ) -> Result<CreatableTopicResult, Fault> {
+    ) -> Result<CreatableTopicResult, ItemError> {
         not_internal(&asked.name)?;
         let partitions = partitions_of(cluster, asked)?.unwrap_or(self.config.kafka.partitions);
         let mut configs = Vec::new();
         for CreatableTopicConfig { name, value } in &asked.configs {
-            let missing = || Fault(Code::INVALID_CONFIG, format!("{name:?} needs a value"));
+            let missing = || ItemError(Code::INVALID_CONFIG, format!("{name:?} needs a value"));
             configs.push((name.as_str(), value.as_deref().ok_or_else(missing)?));
         }
         let planned = self.plan_topic(&asked.name, partitions, &configs)?;
-        let setting = |row: &Row| CreatableTopicConfigs {
+        let setting = |row: &SettingRow| CreatableTopicConfigs {
             name: row.name.to_owned(),
             value: Some(row.value.clone()),
             config_source: source_number(row.source),
@@ -172,11 +172,11 @@ impl<I: Io> Control<I> {
         request: CreatePartitionsRequest,
     ) {
         let (mut response, mut begun) = (CreatePartitionsResponse::default(), 0);
-        for (item, (asked, is_once)) in counted(&request.topics, |one| &one.name).enumerate() {
+        for (item, (asked, is_once)) in distinct(&request.topics, |one| &one.name).enumerate() {
             let awaited = (!request.validate_only).then_some(Awaited::Kafka(caller, item));
             let grown = is_once.and_then(|()| self.grow_one(cluster, asked, awaited));
             begun += usize::from(grown.is_ok() && awaited.is_some());
-            let (name, (error_code, error_message)) = (asked.name.clone(), reported(&grown));
+            let (name, (error_code, error_message)) = (asked.name.clone(), error_fields(&grown));
             response.results.push(CreatePartitionsTopicResult { name, error_code, error_message });
         }
         self.respond_after(begun, caller, Outcome::Grown(response));
@@ -187,13 +187,13 @@ impl<I: Io> Control<I> {
         cluster: &Cluster,
         asked: &CreatePartitionsTopic,
         awaited: Option<Awaited>,
-    ) -> Result<(), Fault> {
+    ) -> Result<(), ItemError> {
         not_internal(&asked.name)?;
         let entry = self.known(&asked.name)?;
         let has = entry.partitions.len() as i32;
         if asked.count <= has {
             let why = format!("topic {} has {has} partitions: give a greater number", entry.name);
-            return Err(Fault(Code::INVALID_PARTITIONS, why));
+            return Err(ItemError(Code::INVALID_PARTITIONS, why));
         }
         let more = (asked.count - has) as u32;
         if let Some(assigned) = &asked.assignments {
@@ -211,13 +211,13 @@ impl<I: Io> Control<I> {
         for (item, (name, id)) in once_each(asked, Clone::clone).enumerate() {
             let catalogue = Arc::clone(&self.catalogue);
             let found = Named::find(&catalogue, name.as_deref().unwrap_or_default(), id).0;
-            let known = found.map_err(|code| Fault(code, "there is no such topic".into()));
+            let known = found.map_err(|code| ItemError(code, "there is no such topic".into()));
             let deleted = known.and_then(|topic| {
                 not_internal(&topic.name)?;
                 Ok(self.delete_topic(Awaited::Kafka(caller, item), &topic.name)?)
             });
             begun += usize::from(deleted.is_ok());
-            let (error_code, error_message) = reported(&deleted);
+            let (error_code, error_message) = error_fields(&deleted);
             let (name, topic_id) = found.map_or((name, id), |t| (Some(t.name.clone()), t.id));
             response.responses.push(DeletableTopicResult {
                 name,
@@ -230,29 +230,29 @@ impl<I: Io> Control<I> {
     }
 }
 
-fn invalid(why: &str) -> Fault {
-    Fault(Code::INVALID_REQUEST, why.to_owned())
+fn invalid(why: &str) -> ItemError {
+    ItemError(Code::INVALID_REQUEST, why.to_owned())
 }
 
-fn not_internal(name: &str) -> Result<(), Fault> {
+fn not_internal(name: &str) -> Result<(), ItemError> {
     let why = "this internal topic holds the consumer groups and is managed by the server";
     if name == OFFSETS_TOPIC { Err(invalid(why)) } else { Ok(()) }
 }
 
 /// Returns the requested partition count; `None` means the server's default.
-fn partitions_of(cluster: &Cluster, asked: &CreatableTopic) -> Result<Option<u32>, Fault> {
+fn partitions_of(cluster: &Cluster, asked: &CreatableTopic) -> Result<Option<u32>, ItemError> {
     match (&asked.assignments[..], asked.num_partitions, asked.replication_factor) {
         ([], -1, -1 | 1) => Ok(None),
         ([], count @ 1.., -1 | 1) => Ok(Some(count as u32)),
         ([], count, -1 | 1) => {
-            Err(Fault(Code::INVALID_PARTITIONS, format!("{count} partitions: give 1 or more")))
+            Err(ItemError(Code::INVALID_PARTITIONS, format!("{count} partitions: give 1 or more")))
         }
         ([], _, factor) => {
             let why = format!(
                 "replication factor {factor}: ringlog has no replication, and the brokers that it \
                  reports are the shards of one server; give 1"
             );
-            Err(Fault(Code::INVALID_REPLICATION_FACTOR, why))
+            Err(ItemError(Code::INVALID_REPLICATION_FACTOR, why))
         }
         (assigned, -1, -1) => {
             let mut indexes: Vec<i32> = assigned.iter().map(|one| one.partition_index).collect();
@@ -272,11 +272,11 @@ fn check_replicas<'a>(
     cluster: &Cluster,
     mut brokers: impl Iterator<Item = &'a [i32]>,
     is_whole: bool,
-) -> Result<(), Fault> {
+) -> Result<(), ItemError> {
     let nodes: Vec<i32> = cluster.nodes().map(|node| node.node_id).collect();
     if is_whole && brokers.all(|ids| matches!(ids, [only] if nodes.contains(only))) {
         return Ok(());
     }
     let why = format!("ringlog has no replication: name one of {nodes:?} for each new partition");
-    Err(Fault(Code::INVALID_REPLICA_ASSIGNMENT, why))
+    Err(ItemError(Code::INVALID_REPLICA_ASSIGNMENT, why))
 }

@@ -12,7 +12,7 @@ use crate::protocol::stats::{
     Counter, Histogram, PARTITIONS_MAX, StatsRequest, StatsResponse, flags,
 };
 use crate::server::control::requests::{Refused, body, invalid};
-use crate::server::control::{Asker, Control, Phase, Waiting};
+use crate::server::control::{Control, Phase, Requester, Waiting};
 use crate::shard::catalogue::STATE_NAMES;
 use crate::shard::histograms::{Counters, Stages};
 use crate::shard::mailbox::{Figures, ToShard};
@@ -57,7 +57,7 @@ impl Counted {
 }
 
 enum By {
-    Client(Asker, StatsRequest),
+    Client(Requester, StatsRequest),
     Page(oneshot::Sender<Figures>),
 }
 
@@ -71,19 +71,19 @@ pub(crate) struct StatsAsked {
 impl<I: Io> Control<I> {
     pub(crate) fn stats_asked(
         &mut self,
-        asker: Asker,
+        requester: Requester,
         bytes: &[u8],
     ) -> Result<Option<Vec<u8>>, Refused> {
         let request = StatsRequest::parse(bytes).map_err(invalid)?;
         let shards = match request.flags & flags::THIS_SHARD {
             0 => (0..self.shards.len()).collect(),
-            _ => vec![usize::from(asker.shard.0)],
+            _ => vec![usize::from(requester.shard.0)],
         };
         match request.flags & (flags::COUNTERS | flags::HISTOGRAMS) {
             // The shards publish the figures of partitions all the time, so none has to be asked.
             0 => self.stats(&request, &shards).map(Some),
             _ => {
-                self.ask_shards(By::Client(asker, request), shards);
+                self.ask_shards(By::Client(requester, request), shards);
                 Ok(None)
             }
         }
@@ -123,9 +123,9 @@ impl<I: Io> Control<I> {
         }
         let Waiting::Stats(StatsAsked { by, shards, .. }) = self.waiting.remove(at) else { return };
         match by {
-            By::Client(asker, request) => match self.stats(&request, &shards) {
-                Ok(body) => self.answer(asker, ErrorCode::None, body),
-                Err((code, why)) => self.refuse(asker, code, why),
+            By::Client(requester, request) => match self.stats(&request, &shards) {
+                Ok(body) => self.answer(requester, ErrorCode::None, body),
+                Err((code, why)) => self.refuse(requester, code, why),
             },
             // The page may have given up, and then nobody needs the figures.
             By::Page(to) => drop(to.send(self.figures())),
@@ -160,7 +160,7 @@ impl<I: Io> Control<I> {
         for partition in self.catalogue.topics().iter().flat_map(|topic| &topic.partitions) {
             states[partition.marks.now().state as usize] += 1;
         }
-        let dirs = self.homes.dirs().iter();
+        let dirs = self.data_dirs.dirs().iter();
         Figures {
             states,
             dirs: dirs.map(|dir| (dir.path.clone(), dir.failure().is_none())).collect(),

@@ -18,28 +18,28 @@ use crate::server::run::RunError;
 use crate::shard::mailbox::FromShard;
 
 /// At this limit, a new connection evicts the oldest one that is waiting for its client.
-const GUESTS_MAX: usize = 32;
+const CONNECTIONS_MAX: usize = 32;
 /// File descriptors for the connections, the listener and the tokio runtime.
-pub(crate) const DESCRIPTORS_MAX: u64 = GUESTS_MAX as u64 + 8;
-const GUEST_STAYS_MAX: Duration = Duration::from_secs(10);
+pub(crate) const DESCRIPTORS_MAX: u64 = CONNECTIONS_MAX as u64 + 8;
+const CONNECTION_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the shards may take to send their metrics.
-const FIGURES_WITHIN: Duration = Duration::from_secs(5);
+const COLLECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// A page is cached for this long, which bounds the load that scrapers put on the shards.
-const PAGE_FRESH: Duration = Duration::from_millis(100);
+const PAGE_CACHE_TIME: Duration = Duration::from_millis(100);
 /// Retry delay for a new connection while all others are waiting for the page.
-const PAGE_TAKES: Duration = Duration::from_millis(1);
+const EVICT_RETRY: Duration = Duration::from_millis(1);
 /// Retry delay after a failed `accept`, such as `EMFILE`.
-const ACCEPT_AGAIN: Duration = Duration::from_millis(100);
+const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 
 /// Dropping this stops the endpoint's thread.
-pub(crate) struct Metrics {
+pub(crate) struct MetricsEndpoint {
     address: SocketAddr,
     stop: Option<oneshot::Sender<()>>,
     thread: Option<JoinHandle<()>>,
 }
 
-impl Metrics {
-    pub fn start(at: &str, control: SyncSender<FromShard>) -> Result<Metrics, RunError> {
+impl MetricsEndpoint {
+    pub fn start(at: &str, control: SyncSender<FromShard>) -> Result<MetricsEndpoint, RunError> {
         let failed = |why| RunError::Metrics { address: at.to_string(), why };
         let listener = std::net::TcpListener::bind(at).map_err(failed)?;
         listener.set_nonblocking(true).map_err(failed)?;
@@ -53,15 +53,15 @@ impl Metrics {
                     Ok(listener) => listener,
                     Err(error) => return tracing::error!("metrics are not served: {error}"),
                 };
-                let source = Source { control, last: Mutex::new(None) };
-                tokio::spawn(welcome(listener, Arc::new(source)));
+                let cache = PageCache { control, last: Mutex::new(None) };
+                tokio::spawn(accept_loop(listener, Arc::new(cache)));
                 let _ = stopped.await; // the wait ends when the sender is dropped
             });
         };
         let thread = std::thread::Builder::new().name("metrics".to_string()).spawn(serve);
         let thread = thread.map_err(failed)?;
         tracing::info!("metrics on http://{address}/metrics");
-        Ok(Metrics { address, stop: Some(stop), thread: Some(thread) })
+        Ok(MetricsEndpoint { address, stop: Some(stop), thread: Some(thread) })
     }
 
     pub fn address(&self) -> SocketAddr {
@@ -69,7 +69,7 @@ impl Metrics {
     }
 }
 
-impl Drop for Metrics {
+impl Drop for MetricsEndpoint {
     fn drop(&mut self) {
         drop(self.stop.take());
         if let Some(thread) = self.thread.take() {
@@ -78,82 +78,87 @@ impl Drop for Metrics {
     }
 }
 
-struct Guest {
+struct Connection {
     task: AbortHandle,
     /// The request has been read, and the client is waiting for the page.
-    is_owed: Arc<AtomicBool>,
+    awaits_page: Arc<AtomicBool>,
 }
 
-async fn welcome(listener: TcpListener, source: Arc<Source>) {
-    let mut guests: Vec<Guest> = Vec::with_capacity(GUESTS_MAX);
+async fn accept_loop(listener: TcpListener, cache: Arc<PageCache>) {
+    let mut connections: Vec<Connection> = Vec::with_capacity(CONNECTIONS_MAX);
     loop {
         let socket = match listener.accept().await {
             Ok((socket, _)) => socket,
             Err(_) => {
-                sleep(ACCEPT_AGAIN).await;
+                sleep(ACCEPT_RETRY).await;
                 continue;
             }
         };
-        make_room(&mut guests).await;
-        let is_owed = Arc::new(AtomicBool::new(false));
-        let (source, owed) = (Arc::clone(&source), Arc::clone(&is_owed));
-        let visit = async move { timeout(GUEST_STAYS_MAX, attend(socket, &source, &owed)).await };
-        guests.push(Guest { task: tokio::spawn(visit).abort_handle(), is_owed });
+        evict_if_full(&mut connections).await;
+        let awaits_page = Arc::new(AtomicBool::new(false));
+        let (cache, flag) = (Arc::clone(&cache), Arc::clone(&awaits_page));
+        let task = async move {
+            timeout(CONNECTION_TIMEOUT, serve_connection(socket, &cache, &flag)).await
+        };
+        connections.push(Connection { task: tokio::spawn(task).abort_handle(), awaits_page });
     }
 }
 
 /// Waits until fewer than the maximum number of connections are open.
-async fn make_room(guests: &mut Vec<Guest>) {
+async fn evict_if_full(connections: &mut Vec<Connection>) {
     loop {
         // Let the other tasks read their requests before any connection is evicted.
         yield_now().await;
-        guests.retain(|guest| !guest.task.is_finished());
-        if guests.len() < GUESTS_MAX {
+        connections.retain(|connection| !connection.task.is_finished());
+        if connections.len() < CONNECTIONS_MAX {
             return;
         }
         // Connections are in arrival order, so the first slow one has had the most time.
-        match guests.iter().position(|guest| !guest.is_owed.load(Ordering::Relaxed)) {
-            Some(slowest) => guests.remove(slowest).task.abort(),
-            None => sleep(PAGE_TAKES).await,
+        match connections
+            .iter()
+            .position(|connection| !connection.awaits_page.load(Ordering::Relaxed))
+        {
+            Some(slowest) => connections.remove(slowest).task.abort(),
+            None => sleep(EVICT_RETRY).await,
         }
     }
 }
 
-async fn attend(mut socket: TcpStream, source: &Source, is_owed: &AtomicBool) {
-    let Some(asked) = http::read(&mut socket).await else { return };
-    let answer = match asked {
-        Err(refusal) => http::Answer::refusal(refusal),
-        Ok(asked) => {
-            is_owed.store(true, Ordering::Relaxed);
-            let page = source.page().await;
-            is_owed.store(false, Ordering::Relaxed);
-            http::Answer::page(asked, page)
+async fn serve_connection(mut socket: TcpStream, cache: &PageCache, awaits_page: &AtomicBool) {
+    let Some(request) = http::read(&mut socket).await else { return };
+    let response = match request {
+        Err(rejection) => http::Response::rejection(rejection),
+        Ok(request) => {
+            awaits_page.store(true, Ordering::Relaxed);
+            let page = cache.page().await;
+            awaits_page.store(false, Ordering::Relaxed);
+            http::Response::page(request, page)
         }
     };
-    answer.write(&mut socket).await;
+    response.write(&mut socket).await;
 }
 
 /// Renders one page at a time, shared by all waiting clients.
-struct Source {
+struct PageCache {
     control: SyncSender<FromShard>,
     last: Mutex<Option<(Instant, Arc<str>)>>,
 }
 
-impl Source {
+impl PageCache {
     /// Returns `None` if the control thread does not answer, for example during shutdown.
     async fn page(&self) -> Option<Arc<str>> {
         let mut last = self.last.lock().await;
         if let Some((begun, page)) = &*last
-            && begun.elapsed() < PAGE_FRESH
+            && begun.elapsed() < PAGE_CACHE_TIME
         {
             return Some(Arc::clone(page));
         }
         let begun = Instant::now();
-        let (to, figures) = oneshot::channel();
+        let (to, metrics) = oneshot::channel();
         // Blocking on a full mailbox would stall all connections.
         self.control.try_send(FromShard::FiguresAsked(to)).ok()?;
-        let figures = timeout(FIGURES_WITHIN, figures).await.ok()?.ok()?;
-        let page: Arc<str> = prometheus::text(figures).into();
+        let metrics = timeout(COLLECT_TIMEOUT, metrics).await.ok()?.ok()?;
+        let page: Arc<str> = prometheus::text(metrics).into();
         *last = Some((begun, Arc::clone(&page)));
         Some(page)
     }

@@ -11,104 +11,104 @@ const HEAD_BYTES_MAX: usize = 8 << 10;
 const HEADERS_MAX: usize = 64;
 /// Bytes drained after a rejected request. Closing a socket with unread data resets the connection,
 /// and the client might miss the response.
-const LEFT_BYTES_MAX: usize = 64 << 10;
+const DRAIN_BYTES_MAX: usize = 64 << 10;
 
 const PATH: &str = "/metrics";
 
 /// A valid GET or HEAD request for the metrics.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Asked {
+pub(super) struct Request {
     head_only: bool,
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Refusal {
-    Garbage,
+pub(super) enum Rejection {
+    Malformed,
     NotFound,
     Method,
     TooLong,
 }
 
 /// Reads a request. Returns `None` if the connection closes first.
-pub async fn read(socket: &mut TcpStream) -> Option<Result<Asked, Refusal>> {
+pub(super) async fn read(socket: &mut TcpStream) -> Option<Result<Request, Rejection>> {
     let mut head = [0; HEAD_BYTES_MAX];
     let mut len = 0;
     loop {
-        let came = socket.read(&mut head[len..]).await.ok().filter(|came| *came > 0)?;
-        len += came;
-        if let Some(asked) = parse(&head[..len]) {
-            return Some(asked);
+        let received = socket.read(&mut head[len..]).await.ok().filter(|received| *received > 0)?;
+        len += received;
+        if let Some(request) = parse(&head[..len]) {
+            return Some(request);
         }
         if len == head.len() {
-            return Some(Err(Refusal::TooLong));
+            return Some(Err(Rejection::TooLong));
         }
     }
 }
 
 /// Returns `None` if the request is incomplete.
-fn parse(head: &[u8]) -> Option<Result<Asked, Refusal>> {
+fn parse(head: &[u8]) -> Option<Result<Request, Rejection>> {
     let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
     let mut request = httparse::Request::new(&mut headers);
     match request.parse(head) {
         Ok(httparse::Status::Partial) => return None,
         Ok(httparse::Status::Complete(_)) => {}
-        Err(httparse::Error::TooManyHeaders) => return Some(Err(Refusal::TooLong)),
-        Err(_) => return Some(Err(Refusal::Garbage)),
+        Err(httparse::Error::TooManyHeaders) => return Some(Err(Rejection::TooLong)),
+        Err(_) => return Some(Err(Rejection::Malformed)),
     }
     let path = request.path.unwrap_or_default();
     Some(match (path.split('?').next(), request.method) {
-        (Some(PATH), Some("GET")) => Ok(Asked { head_only: false }),
-        (Some(PATH), Some("HEAD")) => Ok(Asked { head_only: true }),
-        (Some(PATH), _) => Err(Refusal::Method),
-        _ => Err(Refusal::NotFound),
+        (Some(PATH), Some("GET")) => Ok(Request { head_only: false }),
+        (Some(PATH), Some("HEAD")) => Ok(Request { head_only: true }),
+        (Some(PATH), _) => Err(Rejection::Method),
+        _ => Err(Rejection::NotFound),
     })
 }
 
-pub struct Answer {
+pub(super) struct Response {
     status: &'static str,
     content_type: &'static str,
     body: Arc<str>,
     head_only: bool,
     /// The request was rejected, possibly before it was fully read.
-    is_refusal: bool,
+    is_rejection: bool,
 }
 
-impl Answer {
+impl Response {
     /// `page` is `None` if the metrics are unavailable.
-    pub fn page(asked: Asked, page: Option<Arc<str>>) -> Answer {
-        let head_only = asked.head_only;
+    pub fn page(request: Request, page: Option<Arc<str>>) -> Response {
+        let head_only = request.head_only;
         match page {
             Some(body) => {
                 let (status, content_type) = ("200 OK", CONTENT_TYPE);
-                Answer { status, content_type, body, head_only, is_refusal: false }
+                Response { status, content_type, body, head_only, is_rejection: false }
             }
             None => {
                 let body = "the server is starting, stopping or busy: try again\n";
-                Answer { head_only, ..Answer::text("503 Service Unavailable", body) }
+                Response { head_only, ..Response::text("503 Service Unavailable", body) }
             }
         }
     }
 
-    pub fn refusal(refusal: Refusal) -> Answer {
-        let (status, body) = match refusal {
-            Refusal::Garbage => ("400 Bad Request", "this is not an HTTP/1 request\n"),
-            Refusal::NotFound => ("404 Not Found", "metrics are at /metrics\n"),
-            Refusal::Method => ("405 Method Not Allowed", "use GET to read the metrics\n"),
-            Refusal::TooLong => {
+    pub fn rejection(rejection: Rejection) -> Response {
+        let (status, body) = match rejection {
+            Rejection::Malformed => ("400 Bad Request", "this is not an HTTP/1 request\n"),
+            Rejection::NotFound => ("404 Not Found", "metrics are at /metrics\n"),
+            Rejection::Method => ("405 Method Not Allowed", "use GET to read the metrics\n"),
+            Rejection::TooLong => {
                 ("431 Request Header Fields Too Large", "the headers are too long\n")
             }
         };
-        Answer { is_refusal: true, ..Answer::text(status, body) }
+        Response { is_rejection: true, ..Response::text(status, body) }
     }
 
-    fn text(status: &'static str, body: &'static str) -> Answer {
+    fn text(status: &'static str, body: &'static str) -> Response {
         let content_type = "text/plain; charset=utf-8";
-        Answer { status, content_type, body: body.into(), head_only: false, is_refusal: false }
+        Response { status, content_type, body: body.into(), head_only: false, is_rejection: false }
     }
 
     /// Sends the response and closes the connection. An error only means that the client is gone.
     pub async fn write(&self, socket: &mut TcpStream) {
-        let Answer { status, content_type, body, .. } = self;
+        let Response { status, content_type, body, .. } = self;
         let allow = if status.starts_with("405") { "Allow: GET, HEAD\r\n" } else { "" };
         let len = body.len();
         let head = format!(
@@ -121,17 +121,17 @@ impl Answer {
             socket.write_all(body.as_bytes()).await?;
             socket.shutdown().await
         };
-        if sent.await.is_ok() && self.is_refusal {
-            read_the_rest(socket).await;
+        if sent.await.is_ok() && self.is_rejection {
+            drain(socket).await;
         }
     }
 }
 
-async fn read_the_rest(socket: &mut TcpStream) {
-    let (mut thrown, mut read) = ([0; 4096], 0);
-    while read < LEFT_BYTES_MAX {
-        match socket.read(&mut thrown).await {
-            Ok(came) if came > 0 => read += came,
+async fn drain(socket: &mut TcpStream) {
+    let (mut discarded, mut read) = ([0; 4096], 0);
+    while read < DRAIN_BYTES_MAX {
+        match socket.read(&mut discarded).await {
+            Ok(received) if received > 0 => read += received,
             _ => return,
         }
     }
@@ -143,19 +143,19 @@ mod tests {
 
     #[test]
     fn requests_are_told_apart() {
-        let page = |head_only| Some(Ok(Asked { head_only }));
+        let page = |head_only| Some(Ok(Request { head_only }));
         for (head, want) in [
             ("GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n", page(false)),
             ("GET /metrics?name[]=x HTTP/1.0\r\n\r\n", page(false)),
             ("HEAD /metrics HTTP/1.1\r\n\r\n", page(true)),
             ("GET /metrics HTTP/1.1\r\nHost: x\r\n", None),
-            ("GET /metricsx HTTP/1.1\r\n\r\n", Some(Err(Refusal::NotFound))),
-            ("POST /metrics HTTP/1.1\r\n\r\n", Some(Err(Refusal::Method))),
-            ("\x16\x03\x01", Some(Err(Refusal::Garbage))),
+            ("GET /metricsx HTTP/1.1\r\n\r\n", Some(Err(Rejection::NotFound))),
+            ("POST /metrics HTTP/1.1\r\n\r\n", Some(Err(Rejection::Method))),
+            ("\x16\x03\x01", Some(Err(Rejection::Malformed))),
         ] {
             assert_eq!(parse(head.as_bytes()), want, "{head:?}");
         }
         let many = format!("GET /metrics HTTP/1.1\r\n{}\r\n", "a: b\r\n".repeat(HEADERS_MAX + 1));
-        assert_eq!(parse(many.as_bytes()), Some(Err(Refusal::TooLong)));
+        assert_eq!(parse(many.as_bytes()), Some(Err(Rejection::TooLong)));
     }
 }

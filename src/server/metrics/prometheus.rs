@@ -12,9 +12,9 @@ use crate::shard::catalogue::STATE_NAMES;
 use crate::shard::histograms::{BUCKETS_US, Buckets, COUNTERS, Kind, STAGES};
 use crate::shard::mailbox::Figures;
 
-pub fn text(figures: Figures) -> String {
+pub(super) fn text(metrics: Figures) -> String {
     let mut registry = Registry::with_prefix("ringlog");
-    registry.register_collector(Box::new(Page(figures)));
+    registry.register_collector(Box::new(Page(metrics)));
     let mut text = String::new();
     prometheus_client::encoding::prometheus_text::encode(&mut text, &registry)
         .expect("writing to memory does not fail");
@@ -69,8 +69,8 @@ impl Page {
             (path.display().to_string(), u64::from(*is_online), space)
         });
         let dirs: Vec<(String, u64, Option<volume::Space>)> = dirs.collect();
-        type Figure = fn(u64, Option<&volume::Space>) -> Option<u64>;
-        let figures: [(&str, &str, Figure); 3] = [
+        type Gauge = fn(u64, Option<&volume::Space>) -> Option<u64>;
+        let metrics: [(&str, &str, Gauge); 3] = [
             ("data_dir_online", "1: in use; 0: offline, and the log says why.", |on, _| Some(on)),
             ("data_dir_usable_bytes", "Free bytes in the data directory.", |_, space| {
                 space.map(|space| space.usable_bytes)
@@ -79,10 +79,10 @@ impl Page {
                 space.map(|space| space.total_bytes)
             }),
         ];
-        for (name, help, figure) in figures {
+        for (name, help, value_of) in metrics {
             let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
             for (path, is_online, space) in &dirs {
-                if let Some(value) = figure(*is_online, space.as_ref()) {
+                if let Some(value) = value_of(*is_online, space.as_ref()) {
                     let labels = [("dir", path.as_str())];
                     let one = family.encode_family(&labels)?;
                     ConstGauge::new(value).encode(one)?;

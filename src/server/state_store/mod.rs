@@ -23,7 +23,7 @@ use crate::shard::mailbox::InternalTopic;
 use crate::types::WallMs;
 
 pub(crate) use replay::LoadedRecord;
-pub(crate) use transport::{Mailboxes, Transport};
+pub(crate) use transport::{Mailboxes, StoreTransport};
 
 /// Buffered records are appended at this size, which bounds the memory of a large change.
 pub(crate) const BUFFER_BYTES: usize = 256 << 10;
@@ -46,7 +46,7 @@ pub(crate) struct NewRecord<'a> {
 }
 
 pub(crate) struct StateStore {
-    transport: Rc<dyn Transport>,
+    transport: Rc<dyn StoreTransport>,
     spec: InternalTopic,
     limits: StoreLimits,
     /// `None` until the first append, if the topic did not exist.
@@ -62,7 +62,7 @@ pub(crate) struct StateStore {
 
 impl StateStore {
     pub fn new(
-        transport: Rc<dyn Transport>,
+        transport: Rc<dyn StoreTransport>,
         spec: InternalTopic,
         limits: StoreLimits,
         catalogue: &Catalogue,
@@ -79,7 +79,7 @@ impl StateStore {
         }
     }
 
-    pub fn transport(&self) -> &dyn Transport {
+    pub fn transport(&self) -> &dyn StoreTransport {
         &*self.transport
     }
 
@@ -193,7 +193,12 @@ mod tests {
     const LIMITS: StoreLimits = StoreLimits { append_bytes_max: 1 << 20, load_bytes_max: 1 << 20 };
 
     fn open(server: &Rc<SimulatedServer>, limits: StoreLimits) -> StateStore {
-        StateStore::new(Rc::clone(server) as Rc<dyn Transport>, TOPIC, limits, &server.catalogue)
+        StateStore::new(
+            Rc::clone(server) as Rc<dyn StoreTransport>,
+            TOPIC,
+            limits,
+            &server.catalogue,
+        )
     }
 
     fn put(store: &mut StateStore, partition: usize, key: &[u8], value: &[u8]) {

@@ -7,7 +7,7 @@
 use std::collections::HashMap;
 use std::rc::Rc;
 
-use super::Transport;
+use super::StoreTransport;
 use crate::errors::ErrorCode;
 use crate::format::batch::Found;
 use crate::format::codec::CodecError;
@@ -33,7 +33,7 @@ pub(crate) struct LoadedRecord<'a> {
 }
 
 pub(super) fn replay(
-    transport: &dyn Transport,
+    transport: &dyn StoreTransport,
     partition: &PartitionEntry,
     bytes_max: usize,
     apply: &mut dyn FnMut(LoadedRecord<'_>),

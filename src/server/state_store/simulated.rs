@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, TryRecvError, sync_channel};
 
-use super::Transport;
+use super::StoreTransport;
 use crate::format::name::{FileKind, file_name};
 use crate::format::validate::Depth;
 use crate::io::Io;
@@ -146,7 +146,7 @@ impl SimulatedServer {
     }
 }
 
-impl Transport for SimulatedServer {
+impl StoreTransport for SimulatedServer {
     fn exchange(&self, requests: Vec<(ShardId, InternalRequest)>) -> Vec<InternalResult> {
         let replies = requests.into_iter().map(|(_, request)| {
             let (call, reply) = InternalCall::new(request);

@@ -14,7 +14,7 @@ use crate::shard::mailbox::{ShardBox, ToShard};
 use crate::types::ShardId;
 
 /// Tests implement this with a shard on the simulator.
-pub(crate) trait Transport {
+pub(crate) trait StoreTransport {
     /// Sends all requests, then waits for their results, returned in the same order.
     fn exchange(&self, requests: Vec<(ShardId, InternalRequest)>) -> Vec<InternalResult>;
 
@@ -35,7 +35,7 @@ impl Mailboxes {
     }
 }
 
-impl Transport for Mailboxes {
+impl StoreTransport for Mailboxes {
     fn exchange(&self, requests: Vec<(ShardId, InternalRequest)>) -> Vec<InternalResult> {
         let mut replies = Vec::with_capacity(requests.len());
         for (shard, request) in requests {

@@ -1,6 +1,6 @@
 //! Rejects contradictory topic settings. The message gives both names, values and sources.
 
-use super::layers::{Given, Values};
+use super::layers::{Layer, Values};
 use super::value::Value;
 use crate::policy::FlushPolicy;
 use crate::types::Micros;
@@ -20,7 +20,7 @@ fn policy_of(messages: i64, ms: i64) -> FlushPolicy {
 }
 
 /// The flush policy that a layer sets. `flush.policy` takes precedence over Kafka's settings.
-pub fn flush_of(given: &Given) -> Option<FlushPolicy> {
+pub(super) fn flush_of(given: &Layer) -> Option<FlushPolicy> {
     if let Some(Value::Policy(policy)) = given.get("flush.policy") {
         return Some(*policy);
     }
@@ -36,7 +36,7 @@ pub fn flush_of(given: &Given) -> Option<FlushPolicy> {
 }
 
 /// Rejects a layer that sets both `flush.policy` and one of Kafka's flush settings.
-fn one_flush(given: &Given) -> Result<(), String> {
+fn one_flush(given: &Layer) -> Result<(), String> {
     let Some(policy) = given.get("flush.policy") else { return Ok(()) };
     for name in ["flush.messages", "flush.ms"] {
         if let Some(value) = given.get(name) {
@@ -54,7 +54,11 @@ fn shown(values: &Values, name: &str) -> String {
 }
 
 /// Returns the first contradiction as an error.
-pub fn agree(server: &Given, topic: &Given, values: &Values) -> Result<(), String> {
+pub(super) fn check_conflicts(
+    server: &Layer,
+    topic: &Layer,
+    values: &Values,
+) -> Result<(), String> {
     one_flush(server)?;
     one_flush(topic)?;
     let (low, high) = ("min.compaction.lag.ms", "max.compaction.lag.ms");

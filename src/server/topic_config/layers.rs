@@ -16,7 +16,7 @@ use crate::protocol::topics::ConfigSource;
 use crate::shard::mailbox::Settings;
 
 /// The settings that one layer defines.
-pub(super) type Given = BTreeMap<&'static str, Value>;
+pub(super) type Layer = BTreeMap<&'static str, Value>;
 
 /// The effective value and source of every setting.
 #[derive(Clone, Debug, PartialEq)]
@@ -47,7 +47,7 @@ impl Values {
 
     /// Caps `max.message.bytes` at `segment.bytes`. A larger topic override yields a notice and not
     /// an error, because Kafka accepts it.
-    fn fit_batches(&mut self) -> Option<String> {
+    fn cap_batch_size(&mut self) -> Option<String> {
         let (segment, wanted) = (self.int("segment.bytes"), self.int("max.message.bytes"));
         if wanted <= segment {
             return None;
@@ -141,7 +141,7 @@ impl Values {
 /// The settings that define the flush policy together.
 const FLUSH: [&str; 3] = ["flush.messages", "flush.ms", "flush.policy"];
 
-fn lay(server: &Given, topic: &Given) -> Values {
+fn merge(server: &Layer, topic: &Layer) -> Values {
     let topics_flush = checks::flush_of(topic);
     let own_flush = topics_flush.is_some();
     let mut values = BTreeMap::new();
@@ -169,7 +169,7 @@ fn lay(server: &Given, topic: &Given) -> Values {
 
 /// A setting as `ringlog topic describe` shows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Row {
+pub(crate) struct SettingRow {
     pub name: &'static str,
     pub value: String,
     pub source: ConfigSource,
@@ -178,33 +178,33 @@ pub struct Row {
 
 /// The effective settings of a topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Resolved {
+pub(crate) struct EffectiveSettings {
     pub settings: Settings,
-    pub rows: Vec<Row>,
+    pub rows: Vec<SettingRow>,
     /// Notices about values that are invalid or have no effect.
     pub notices: Vec<String>,
 }
 
-impl Resolved {
-    fn new(values: &Values, base: &LogConfig, notices: Vec<String>) -> Resolved {
-        let row = |setting: &'static super::table::Setting| Row {
+impl EffectiveSettings {
+    fn new(values: &Values, base: &LogConfig, notices: Vec<String>) -> EffectiveSettings {
+        let row = |setting: &'static super::table::Setting| SettingRow {
             name: setting.name,
             value: values.get(setting.name).to_string(),
             source: values.source(setting.name),
             default: setting.default,
         };
         let rows = SETTINGS.iter().map(row).collect();
-        Resolved { settings: values.settings(base), rows, notices }
+        EffectiveSettings { settings: values.settings(base), rows, notices }
     }
 }
 
 /// Validates a setting and returns its value in stored form.
-pub fn canonical(name: &str, text: &str) -> Result<String, String> {
+pub(crate) fn canonical(name: &str, text: &str) -> Result<String, String> {
     parse(name, text).map(|(_, value)| value.to_string())
 }
 
 /// Checks that a topic setting exists. The error suggests the closest name.
-pub fn known_name(name: &str) -> Result<(), String> {
+pub(crate) fn known_name(name: &str) -> Result<(), String> {
     find(name).map(|_| ())
 }
 
@@ -214,68 +214,71 @@ fn parse(name: &str, text: &str) -> Result<(&'static str, Value), String> {
     Ok((setting.name, value))
 }
 
-fn parse_all(texts: &BTreeMap<String, String>) -> Result<Given, String> {
+fn parse_all(texts: &BTreeMap<String, String>) -> Result<Layer, String> {
     texts.iter().map(|(name, text)| parse(name, text)).collect()
 }
 
 /// The server's defaults for topic settings.
 #[derive(Clone, Debug)]
-pub struct Defaults {
+pub(crate) struct TopicDefaults {
     /// Log settings that topics cannot override.
     base: LogConfig,
-    given: Given,
+    given: Layer,
 }
 
-impl Defaults {
-    /// Fails for the same reasons as [`Defaults::resolve`].
-    pub fn new(base: LogConfig, texts: &BTreeMap<String, String>) -> Result<Defaults, String> {
+impl TopicDefaults {
+    /// Fails for the same reasons as [`TopicDefaults::resolve`].
+    pub fn new(base: LogConfig, texts: &BTreeMap<String, String>) -> Result<TopicDefaults, String> {
         let mut given = parse_all(texts)?;
-        let values = lay(&given, &Given::new());
+        let values = merge(&given, &Layer::new());
         let segment = values.int("segment.bytes");
         if values.int("max.message.bytes") > segment {
             given.insert("max.message.bytes", Value::Int(segment));
         }
-        checks::agree(&given, &Given::new(), &lay(&given, &Given::new()))?;
-        Ok(Defaults { base, given })
+        checks::check_conflicts(&given, &Layer::new(), &merge(&given, &Layer::new()))?;
+        Ok(TopicDefaults { base, given })
     }
 
     /// The settings of a topic without overrides.
     pub fn settings(&self) -> Settings {
-        lay(&self.given, &Given::new()).settings(&self.base)
+        merge(&self.given, &Layer::new()).settings(&self.base)
     }
 
     /// Notices about defaults that have no effect.
     pub fn notices(&self) -> Vec<String> {
-        notices::of(&lay(&self.given, &Given::new()), ConfigSource::Server)
+        notices::of(&merge(&self.given, &Layer::new()), ConfigSource::Server)
     }
 
     /// Applies a topic's overrides. Fails if one is unknown, invalid or contradictory.
-    pub fn resolve(&self, overrides: &BTreeMap<String, String>) -> Result<Resolved, String> {
+    pub fn resolve(
+        &self,
+        overrides: &BTreeMap<String, String>,
+    ) -> Result<EffectiveSettings, String> {
         let topic = parse_all(overrides)?;
-        let mut values = lay(&self.given, &topic);
-        let mut notices: Vec<String> = values.fit_batches().into_iter().collect();
-        checks::agree(&self.given, &topic, &values)?;
+        let mut values = merge(&self.given, &topic);
+        let mut notices: Vec<String> = values.cap_batch_size().into_iter().collect();
+        checks::check_conflicts(&self.given, &topic, &values)?;
         notices.extend(notices::of(&values, ConfigSource::Topic));
-        Ok(Resolved::new(&values, &self.base, notices))
+        Ok(EffectiveSettings::new(&values, &self.base, notices))
     }
 
     /// Like `resolve`, but skips invalid overrides with a notice. One bad setting, from an edited
     /// file or changed server defaults, must not cost an existing topic its flush policy.
-    pub fn what_holds(&self, overrides: &BTreeMap<String, String>) -> Resolved {
-        let (mut topic, mut broken) = (Given::new(), Vec::new());
+    pub fn resolve_lenient(&self, overrides: &BTreeMap<String, String>) -> EffectiveSettings {
+        let (mut topic, mut broken) = (Layer::new(), Vec::new());
         for (name, text) in overrides {
             match parse(name, text) {
                 Ok((name, value)) => _ = topic.insert(name, value),
                 Err(why) => broken.push(format!("{name}={text} is ignored: {why}")),
             }
         }
-        let mut values = lay(&self.given, &topic);
-        broken.extend(values.fit_batches());
-        if let Err(why) = checks::agree(&self.given, &topic, &values) {
+        let mut values = merge(&self.given, &topic);
+        broken.extend(values.cap_batch_size());
+        if let Err(why) = checks::check_conflicts(&self.given, &topic, &values) {
             broken.push(format!("settings contradict each other: {why}"));
         }
         broken.extend(notices::of(&values, ConfigSource::Topic));
-        Resolved::new(&values, &self.base, broken)
+        EffectiveSettings::new(&values, &self.base, broken)
     }
 }
 
@@ -287,11 +290,11 @@ mod tests {
         list.iter().map(|(k, v)| (k.to_string(), v.to_string())).collect()
     }
 
-    fn defaults(list: &[(&str, &str)]) -> Defaults {
-        Defaults::new(LogConfig::default(), &texts(list)).expect("valid")
+    fn defaults(list: &[(&str, &str)]) -> TopicDefaults {
+        TopicDefaults::new(LogConfig::default(), &texts(list)).expect("valid")
     }
 
-    fn row(resolved: &Resolved, name: &str) -> (String, ConfigSource) {
+    fn row(resolved: &EffectiveSettings, name: &str) -> (String, ConfigSource) {
         let row = resolved.rows.iter().find(|row| row.name == name).expect("a setting");
         (row.value.clone(), row.source)
     }
@@ -341,10 +344,10 @@ mod tests {
                 topic = vec![(setting.name, "7"), ("compression.type", codec)];
             } else if setting.effect == Effect::None("a partition has one replica here") {
                 topic = vec![];
-            } else if setting.kind == super::super::value::Kind::Flag {
+            } else if setting.kind == super::super::value::SettingKind::Flag {
                 topic =
                     vec![(setting.name, if setting.default == "true" { "false" } else { "true" })];
-            } else if setting.kind == super::super::value::Kind::Ratio {
+            } else if setting.kind == super::super::value::SettingKind::Ratio {
                 topic = vec![(setting.name, "0.25")];
             }
             let given = texts(&topic);
@@ -360,8 +363,8 @@ mod tests {
             }
             assert_eq!(row(&resolved, setting.name).1, ConfigSource::Topic);
             match setting.effect {
-                Effect::None(_) | Effect::Gone(_) => assert!(told && !acts, "{}", setting.name),
-                Effect::Here => assert!(acts || told, "{}", setting.name),
+                Effect::None(_) | Effect::Removed(_) => assert!(told && !acts, "{}", setting.name),
+                Effect::Applied => assert!(acts || told, "{}", setting.name),
             }
         }
     }
@@ -426,7 +429,9 @@ mod tests {
             let why = defaults(&[]).resolve(&texts(given)).expect_err("refused");
             assert!(hints.iter().all(|hint| why.contains(hint)), "{why}");
         }
-        assert!(Defaults::new(LogConfig::default(), &texts(&[("retention.ms", "-2")])).is_err());
+        assert!(
+            TopicDefaults::new(LogConfig::default(), &texts(&[("retention.ms", "-2")])).is_err()
+        );
     }
 
     #[test]
@@ -439,7 +444,7 @@ mod tests {
             ("gone.setting", "1"),
         ]);
         assert!(defaults(&[]).resolve(&given).is_err());
-        let held = defaults(&[]).what_holds(&given);
+        let held = defaults(&[]).resolve_lenient(&given);
         let log = &held.settings.log;
         assert_eq!(log.flush, FlushPolicy::Each);
         assert_eq!((log.segment_bytes, log.max_message_bytes), (4096, 4096));

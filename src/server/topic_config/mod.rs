@@ -7,6 +7,6 @@ mod notices;
 mod table;
 mod value;
 
-pub use layers::{Defaults, Resolved, Row, canonical, known_name};
-pub use table::{broker_name, kind_of, with_effect};
-pub use value::Kind;
+pub(super) use layers::{EffectiveSettings, SettingRow, TopicDefaults, canonical, known_name};
+pub(super) use table::{broker_name, kind_of, with_effect};
+pub(super) use value::SettingKind;

@@ -6,19 +6,19 @@ use super::table::{Effect, SETTINGS};
 use crate::protocol::topics::ConfigSource;
 
 /// Returns the notices for values that come from `source`.
-pub fn of(values: &Values, source: ConfigSource) -> Vec<String> {
+pub(super) fn of(values: &Values, source: ConfigSource) -> Vec<String> {
     let mut notices = Vec::new();
     for setting in SETTINGS {
         let (name, value) = (setting.name, values.get(setting.name).to_string());
-        let is_gone = matches!(setting.effect, Effect::Gone(_));
+        let is_gone = matches!(setting.effect, Effect::Removed(_));
         if values.source(name) != source || (value == setting.default && !is_gone) {
             continue;
         }
         match setting.effect {
-            Effect::None(why) | Effect::Gone(why) => {
+            Effect::None(why) | Effect::Removed(why) => {
                 notices.push(format!("{name}={value} has no effect: {why}"))
             }
-            Effect::Here => notices.extend(without_effect(values, name, &value)),
+            Effect::Applied => notices.extend(without_effect(values, name, &value)),
         }
     }
     notices

@@ -1,23 +1,23 @@
 //! The table of topic settings, with bounds and defaults: those of Kafka 4.x and ringlog's own.
 
-use super::value::{Kind, Unit};
+use super::value::{SettingKind, SettingUnit};
 use crate::text::did_you_mean;
 
 /// The effect of a setting in ringlog.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Effect {
-    Here,
+pub(super) enum Effect {
+    Applied,
     /// Stored but ignored, for this reason. A non-default value yields a notice.
     None(&'static str),
     /// Removed in Kafka 4.0, but accepted because migrated topics may have it. Any value yields a
     /// notice.
-    Gone(&'static str),
+    Removed(&'static str),
 }
 
 #[derive(Debug)]
-pub struct Setting {
+pub(super) struct Setting {
     pub name: &'static str,
-    pub kind: Kind,
+    pub kind: SettingKind,
     pub default: &'static str,
     pub effect: Effect,
 }
@@ -25,32 +25,32 @@ pub struct Setting {
 const REPLICAS: Effect = Effect::None("a partition has one replica here");
 const TIERED: Effect = Effect::None("there is no remote storage here");
 const CONVERSION: Effect =
-    Effect::Gone("Kafka 4.0 removed it, and batches are never converted to old formats");
+    Effect::Removed("Kafka 4.0 removed it, and batches are never converted to old formats");
 
 const NEVER: &str = "9223372036854775807";
 const I32_MAX: i64 = i32::MAX as i64;
 
 const fn number(name: &'static str, low: i64, high: i64, default: &'static str) -> Setting {
-    let kind = Kind::Int { low, high, unit: Unit::None };
-    Setting { name, kind, default, effect: Effect::Here }
+    let kind = SettingKind::Int { low, high, unit: SettingUnit::None };
+    Setting { name, kind, default, effect: Effect::Applied }
 }
 
 const fn size(name: &'static str, low: i64, high: i64, default: &'static str) -> Setting {
-    let kind = Kind::Int { low, high, unit: Unit::Bytes };
-    Setting { name, kind, default, effect: Effect::Here }
+    let kind = SettingKind::Int { low, high, unit: SettingUnit::Bytes };
+    Setting { name, kind, default, effect: Effect::Applied }
 }
 
 const fn time(name: &'static str, low: i64, default: &'static str) -> Setting {
-    let kind = Kind::Int { low, high: i64::MAX, unit: Unit::Millis };
-    Setting { name, kind, default, effect: Effect::Here }
+    let kind = SettingKind::Int { low, high: i64::MAX, unit: SettingUnit::Millis };
+    Setting { name, kind, default, effect: Effect::Applied }
 }
 
-const fn of(name: &'static str, kind: Kind, default: &'static str) -> Setting {
-    Setting { name, kind, default, effect: Effect::Here }
+const fn of(name: &'static str, kind: SettingKind, default: &'static str) -> Setting {
+    Setting { name, kind, default, effect: Effect::Applied }
 }
 
 const fn flag(name: &'static str, default: &'static str) -> Setting {
-    of(name, Kind::Flag, default)
+    of(name, SettingKind::Flag, default)
 }
 
 impl Setting {
@@ -59,13 +59,14 @@ impl Setting {
     }
 }
 
-const CODECS: Kind = Kind::OneOf(&["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"]);
-const CLOCKS: Kind = Kind::OneOf(&["CreateTime", "LogAppendTime"]);
+const CODECS: SettingKind =
+    SettingKind::OneOf(&["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"]);
+const CLOCKS: SettingKind = SettingKind::OneOf(&["CreateTime", "LogAppendTime"]);
 
 /// All settings, sorted by name.
-pub const SETTINGS: &[Setting] = &[
-    of("cleanup.policy", Kind::List(&["compact", "delete"]), "delete"),
-    of("compression.gzip.level", Kind::GzipLevel, "-1"),
+pub(super) const SETTINGS: &[Setting] = &[
+    of("cleanup.policy", SettingKind::List(&["compact", "delete"]), "delete"),
+    of("compression.gzip.level", SettingKind::GzipLevel, "-1"),
     number("compression.lz4.level", 1, 17, "9"),
     of("compression.type", CODECS, "producer"),
     number("compression.zstd.level", -131_072, 22, "3"),
@@ -73,10 +74,10 @@ pub const SETTINGS: &[Setting] = &[
     time("file.delete.delay.ms", 0, "60000"),
     number("flush.messages", 1, i64::MAX, NEVER),
     time("flush.ms", 0, NEVER),
-    of("flush.policy", Kind::Policy, "group"),
-    of("follower.replication.throttled.replicas", Kind::Replicas, "").but(REPLICAS),
+    of("flush.policy", SettingKind::Policy, "group"),
+    of("follower.replication.throttled.replicas", SettingKind::Replicas, "").but(REPLICAS),
     size("index.interval.bytes", 0, I32_MAX, "4096"),
-    of("leader.replication.throttled.replicas", Kind::Replicas, "").but(REPLICAS),
+    of("leader.replication.throttled.replicas", SettingKind::Replicas, "").but(REPLICAS),
     size("local.retention.bytes", -2, i64::MAX, "-2").but(TIERED),
     time("local.retention.ms", -2, "-2").but(TIERED),
     time("max.compaction.lag.ms", 1, NEVER),
@@ -85,7 +86,7 @@ pub const SETTINGS: &[Setting] = &[
     time("message.timestamp.after.max.ms", 0, "3600000"),
     time("message.timestamp.before.max.ms", 0, NEVER),
     of("message.timestamp.type", CLOCKS, "CreateTime"),
-    of("min.cleanable.dirty.ratio", Kind::Ratio, "0.5"),
+    of("min.cleanable.dirty.ratio", SettingKind::Ratio, "0.5"),
     time("min.compaction.lag.ms", 0, "0"),
     number("min.insync.replicas", 1, I32_MAX, "1").but(REPLICAS),
     flag("preallocate", "false"),
@@ -105,8 +106,8 @@ pub const SETTINGS: &[Setting] = &[
 ];
 
 /// The names and defaults of the settings that have an effect.
-pub fn with_effect() -> impl Iterator<Item = (&'static str, &'static str)> {
-    let here = SETTINGS.iter().filter(|setting| setting.effect == Effect::Here);
+pub(crate) fn with_effect() -> impl Iterator<Item = (&'static str, &'static str)> {
+    let here = SETTINGS.iter().filter(|setting| setting.effect == Effect::Applied);
     here.map(|setting| (setting.name, setting.default))
 }
 
@@ -153,18 +154,18 @@ const SYNONYMS: &[(&str, &str)] = &[
 ];
 
 /// The broker setting that holds the default for a topic setting, in the same unit.
-pub fn broker_name(name: &'static str) -> &'static str {
+pub(crate) fn broker_name(name: &'static str) -> &'static str {
     let has_same_unit = |brokers: &str| brokers.ends_with(".ms") == name.ends_with(".ms");
     let found = SYNONYMS.iter().find(|(brokers, topics)| *topics == name && has_same_unit(brokers));
     found.map_or(name, |(brokers, _)| brokers)
 }
 
-pub fn kind_of(name: &str) -> Option<Kind> {
+pub(crate) fn kind_of(name: &str) -> Option<SettingKind> {
     SETTINGS.iter().find(|setting| setting.name == name).map(|setting| setting.kind)
 }
 
 /// Finds a setting. The error suggests the closest name or the replacement.
-pub fn find(name: &str) -> Result<&'static Setting, String> {
+pub(super) fn find(name: &str) -> Result<&'static Setting, String> {
     if let Some(setting) = SETTINGS.iter().find(|setting| setting.name == name) {
         return Ok(setting);
     }

@@ -7,18 +7,18 @@ use crate::policy::units::{parse_size, parse_time};
 
 /// The unit of an integer. A value with a unit may be written like `64KiB` or `10s`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Unit {
+pub(crate) enum SettingUnit {
     None,
     Bytes,
     Millis,
 }
 
 #[derive(Copy, Clone, Debug, PartialEq)]
-pub enum Kind {
+pub(crate) enum SettingKind {
     Int {
         low: i64,
         high: i64,
-        unit: Unit,
+        unit: SettingUnit,
     },
     /// A level from 1 to 9, or -1 for the codec's default.
     GzipLevel,
@@ -35,7 +35,7 @@ pub enum Kind {
 
 /// A validated value.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Value {
+pub(super) enum Value {
     Int(i64),
     Ratio(f64),
     Flag(bool),
@@ -56,50 +56,52 @@ impl fmt::Display for Value {
     }
 }
 
-impl Kind {
+impl SettingKind {
     /// Parses a value. The error says what is accepted.
-    pub fn parse(self, text: &str) -> Result<Value, String> {
+    pub(super) fn parse(self, text: &str) -> Result<Value, String> {
         let text = text.trim();
         match self {
-            Kind::Int { low, high, unit } => int(text, unit, low, high).map(Value::Int),
-            Kind::GzipLevel => match int(text, Unit::None, -1, 9)? {
+            SettingKind::Int { low, high, unit } => int(text, unit, low, high).map(Value::Int),
+            SettingKind::GzipLevel => match int(text, SettingUnit::None, -1, 9)? {
                 0 => Err("0 is not a level: write 1 to 9, or -1 for the default".to_string()),
                 level => Ok(Value::Int(level)),
             },
-            Kind::Ratio => match text.parse::<f64>() {
+            SettingKind::Ratio => match text.parse::<f64>() {
                 Ok(ratio) if (0.0..=1.0).contains(&ratio) => Ok(Value::Ratio(ratio)),
                 Ok(ratio) => Err(format!("{ratio} is outside 0 to 1")),
                 Err(_) => Err(format!("{text:?} is not a number from 0 to 1")),
             },
-            Kind::Flag => match text.to_ascii_lowercase().as_str() {
+            SettingKind::Flag => match text.to_ascii_lowercase().as_str() {
                 "true" => Ok(Value::Flag(true)),
                 "false" => Ok(Value::Flag(false)),
                 _ => Err(format!("{text:?} is neither true nor false")),
             },
-            Kind::OneOf(names) => match names.contains(&text) {
+            SettingKind::OneOf(names) => match names.contains(&text) {
                 true => Ok(Value::Text(text.to_string())),
                 false => Err(format!("{text:?} is not one of {}", names.join(", "))),
             },
-            Kind::List(names) => list(text, names).map(Value::Text),
-            Kind::Replicas => replicas(text).map(Value::Text),
-            Kind::Policy => text.parse().map(Value::Policy).map_err(|e| format!("{e}")),
+            SettingKind::List(names) => list(text, names).map(Value::Text),
+            SettingKind::Replicas => replicas(text).map(Value::Text),
+            SettingKind::Policy => text.parse().map(Value::Policy).map_err(|e| format!("{e}")),
         }
     }
 }
 
 /// As in Kafka, a plain integer counts bytes or milliseconds.
-fn int(text: &str, unit: Unit, low: i64, high: i64) -> Result<i64, String> {
+fn int(text: &str, unit: SettingUnit, low: i64, high: i64) -> Result<i64, String> {
     let with_unit = || match unit {
-        Unit::None => None,
-        Unit::Bytes => parse_size(text).and_then(|bytes| i64::try_from(bytes).ok()),
-        Unit::Millis => parse_time(text)
+        SettingUnit::None => None,
+        SettingUnit::Bytes => parse_size(text).and_then(|bytes| i64::try_from(bytes).ok()),
+        SettingUnit::Millis => parse_time(text)
             .filter(|time| time.0.is_multiple_of(1000))
             .and_then(|time| i64::try_from(time.0 / 1000).ok()),
     };
     let value = text.parse::<i64>().ok().or_else(with_unit).ok_or_else(|| match unit {
-        Unit::None => format!("{text:?} is not a whole number"),
-        Unit::Bytes => format!("{text:?} is not a size: a whole number of bytes, or 64KiB, 1GiB"),
-        Unit::Millis => {
+        SettingUnit::None => format!("{text:?} is not a whole number"),
+        SettingUnit::Bytes => {
+            format!("{text:?} is not a size: a whole number of bytes, or 64KiB, 1GiB")
+        }
+        SettingUnit::Millis => {
             format!("{text:?} is not a time: a whole number of milliseconds, or 10s, 7days")
         }
     })?;
@@ -142,8 +144,10 @@ fn replicas(text: &str) -> Result<String, String> {
 mod tests {
     use super::*;
 
-    const SIZE: Kind = Kind::Int { low: 0, high: i32::MAX as i64, unit: Unit::Bytes };
-    const TIME: Kind = Kind::Int { low: -1, high: i64::MAX, unit: Unit::Millis };
+    const SIZE: SettingKind =
+        SettingKind::Int { low: 0, high: i32::MAX as i64, unit: SettingUnit::Bytes };
+    const TIME: SettingKind =
+        SettingKind::Int { low: -1, high: i64::MAX, unit: SettingUnit::Millis };
 
     #[test]
     fn plain_numbers_are_kafkas_and_units_are_read() {
@@ -154,14 +158,18 @@ mod tests {
             (TIME, "9223372036854775807", "9223372036854775807"),
             (TIME, "7days", "604800000"),
             (TIME, "1500", "1500"),
-            (Kind::Ratio, "1", "1.0"),
-            (Kind::Flag, "TRUE", "true"),
-            (Kind::GzipLevel, "-1", "-1"),
-            (Kind::List(&["compact", "delete"]), "compact, delete,compact", "compact,delete"),
-            (Kind::List(&["compact", "delete"]), "", ""),
-            (Kind::Replicas, "0:1, 1:1", "0:1,1:1"),
-            (Kind::Replicas, "*", "*"),
-            (Kind::Policy, "bytes:1048576", "bytes:1MiB"),
+            (SettingKind::Ratio, "1", "1.0"),
+            (SettingKind::Flag, "TRUE", "true"),
+            (SettingKind::GzipLevel, "-1", "-1"),
+            (
+                SettingKind::List(&["compact", "delete"]),
+                "compact, delete,compact",
+                "compact,delete",
+            ),
+            (SettingKind::List(&["compact", "delete"]), "", ""),
+            (SettingKind::Replicas, "0:1, 1:1", "0:1,1:1"),
+            (SettingKind::Replicas, "*", "*"),
+            (SettingKind::Policy, "bytes:1048576", "bytes:1MiB"),
         ] {
             let value = kind.parse(text).unwrap_or_else(|why| panic!("{text}: {why}"));
             assert_eq!(value.to_string(), shown);
@@ -177,16 +185,16 @@ mod tests {
             (TIME, "-2", "-1 to"),
             (TIME, "500us", "milliseconds"),
             (TIME, "soon", "7days"),
-            (Kind::Ratio, "1.5", "0 to 1"),
-            (Kind::Ratio, "NaN", "0 to 1"),
-            (Kind::Flag, "yes", "true"),
-            (Kind::GzipLevel, "0", "-1"),
-            (Kind::GzipLevel, "10", "-1 to 9"),
-            (Kind::List(&["compact", "delete"]), "delete,", "compact, delete"),
-            (Kind::List(&["compact", "delete"]), "compact,keep", "keep"),
-            (Kind::Replicas, "1", "partition:broker"),
-            (Kind::OneOf(&["a", "b"]), "A", "a, b"),
-            (Kind::Policy, "never", "group"),
+            (SettingKind::Ratio, "1.5", "0 to 1"),
+            (SettingKind::Ratio, "NaN", "0 to 1"),
+            (SettingKind::Flag, "yes", "true"),
+            (SettingKind::GzipLevel, "0", "-1"),
+            (SettingKind::GzipLevel, "10", "-1 to 9"),
+            (SettingKind::List(&["compact", "delete"]), "delete,", "compact, delete"),
+            (SettingKind::List(&["compact", "delete"]), "compact,keep", "keep"),
+            (SettingKind::Replicas, "1", "partition:broker"),
+            (SettingKind::OneOf(&["a", "b"]), "A", "a, b"),
+            (SettingKind::Policy, "never", "group"),
         ] {
             let why = kind.parse(text).expect_err(text);
             assert!(why.contains(hint), "{text}: {why}");

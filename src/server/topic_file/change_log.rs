@@ -10,7 +10,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Deleted, Topic, TopicFile};
+use super::{Deleted, StoredTopic, TopicFile};
 use crate::format::checksum::crc32c;
 use crate::format::identity::render_uuid;
 use crate::io::blocking::Blocking;
@@ -30,7 +30,7 @@ struct Change {
     log: String,
     generation: u32,
     name: String,
-    topic: Option<Topic>,
+    topic: Option<StoredTopic>,
     is_compaction_paused: bool,
     deleted: Vec<Deleted>,
 }
@@ -142,7 +142,7 @@ pub(crate) fn replay(file: &mut TopicFile, bytes: &[u8]) -> Result<(), String> {
     }
     let names = file.topics.iter().enumerate().map(|(at, topic)| (topic.name.clone(), at));
     let mut slot_of: HashMap<String, usize> = names.collect();
-    let mut slots: Vec<Option<Topic>> = file.topics.drain(..).map(Some).collect();
+    let mut slots: Vec<Option<StoredTopic>> = file.topics.drain(..).map(Some).collect();
     for Change { generation, name, topic, is_compaction_paused, deleted, .. } in changes {
         if let Some(topic) = topic.as_ref().filter(|_| !is_compaction_paused) {
             file.compaction_paused.remove(&topic.id);

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-/// The entry in [`Topic::dirs`] for a partition whose directory is unknown.
+/// The entry in [`StoredTopic::dirs`] for a partition whose directory is unknown.
 pub const NOWHERE: u16 = u16::MAX;
 pub const FILE_NAME: &str = "ringlog-topics.toml";
 /// Size limit for reading the topic file.
@@ -38,14 +38,14 @@ pub struct TopicFile {
     #[serde(default, rename = "deleted", skip_serializing_if = "Vec::is_empty")]
     pub deleted: Vec<Deleted>,
     #[serde(default, rename = "topic")]
-    pub topics: Vec<Topic>,
+    pub topics: Vec<StoredTopic>,
 }
 
 /// A data directory, recognized by its id wherever it is mounted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Directory {
-    /// The directory's number in [`Topic::dirs`]. Numbers are never reused.
+    /// The directory's number in [`StoredTopic::dirs`]. Numbers are never reused.
     pub number: u16,
     /// The `directory.id` in its `meta.properties`.
     pub id: String,
@@ -62,7 +62,7 @@ pub struct Deleted {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Topic {
+pub struct StoredTopic {
     pub name: String,
     /// The topic id as in `partition.metadata`: base64url, 22 characters.
     pub id: String,
@@ -125,7 +125,7 @@ impl TopicFile {
         )
     }
 
-    pub fn find(&self, name: &str) -> Option<&Topic> {
+    pub fn find(&self, name: &str) -> Option<&StoredTopic> {
         self.topics.iter().find(|topic| topic.name == name)
     }
 
@@ -161,13 +161,13 @@ impl TopicFile {
         number
     }
 
-    /// Returns [`Topic::dirs`] for a new topic.
+    /// Returns [`StoredTopic::dirs`] for a new topic.
     pub fn numbers_of(&self, numbers: impl Iterator<Item = u16>) -> Vec<u16> {
         if self.directories.len() < 2 { Vec::new() } else { numbers.collect() }
     }
 
     /// The directory that holds a partition, according to this file.
-    pub fn place_of(&self, topic: &Topic, index: u32) -> Option<&Directory> {
+    pub fn place_of(&self, topic: &StoredTopic, index: u32) -> Option<&Directory> {
         match (topic.dirs.get(index as usize), self.directories.as_slice()) {
             (Some(number), _) => self.directory(*number),
             (None, [only]) if topic.dirs.is_empty() => Some(only),
@@ -182,7 +182,7 @@ mod tests {
 
     #[test]
     fn what_is_written_is_read_back() {
-        let topic = Topic {
+        let topic = StoredTopic {
             name: "a.b".into(),
             id: "AAAAAAAAAAAAAAAAAAAAAQ".into(),
             partitions: 3,

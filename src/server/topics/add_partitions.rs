@@ -27,14 +27,14 @@ impl<I: Io> Control<I> {
         for (index, &place) in (first..).zip(places) {
             let mut b = Blocking::patient(&mut self.io, self.pool.clone());
             // An earlier attempt may have begun it. A partition in two places would stop a start.
-            let place = self.homes.place(&topic.name, index).unwrap_or(place);
-            if let Err(error) = self.homes.create(&mut b, place, (&topic.name, index), id) {
+            let place = self.data_dirs.place(&topic.name, index).unwrap_or(place);
+            if let Err(error) = self.data_dirs.create(&mut b, place, (&topic.name, index), id) {
                 let why = format!("creating partition {index} of {:?}: {error}", topic.name);
                 self.storage_failed(vec![(place, error)]);
                 return Err((ErrorCode::KafkaStorageError, why));
             }
             topic.partitions += 1;
-            topic.dirs.extend(self.topics.numbers_of(self.homes.number(place).into_iter()));
+            topic.dirs.extend(self.topics.numbers_of(self.data_dirs.number(place).into_iter()));
         }
         let before = std::mem::replace(&mut self.topics.topics[at], topic.clone());
         if let Err(error) = self.save_topic(&topic.name) {

@@ -10,14 +10,14 @@ use ringlog_kafka::stored::OFFSETS_TOPIC;
 use uuid::Uuid;
 
 use crate::format::identity::render_uuid;
-use crate::server::topic_file::{NOWHERE, Topic, TopicFile};
+use crate::server::topic_file::{NOWHERE, StoredTopic, TopicFile};
 
 pub(crate) const POLICY: &str = "cleanup.policy";
 
 /// Adds a topic without partitions to the topic file, and logs what the operator must decide.
 pub(crate) fn adopt(file: &mut TopicFile, name: &str, id: Uuid, looks_compacted: bool) {
     let keep = ["retention.ms", "retention.bytes"].map(|key| (key.to_owned(), "-1".to_owned()));
-    let mut topic = Topic {
+    let mut topic = StoredTopic {
         name: name.to_owned(),
         id: render_uuid(id),
         partitions: 0,
@@ -46,7 +46,7 @@ pub(crate) fn adopt(file: &mut TopicFile, name: &str, id: Uuid, looks_compacted:
 }
 
 /// Returns the notice for a topic whose compaction is paused.
-pub(crate) fn pause_notice(file: &TopicFile, topic: &Topic) -> Option<String> {
+pub(crate) fn pause_notice(file: &TopicFile, topic: &StoredTopic) -> Option<String> {
     file.compaction_paused.contains(&topic.id).then(|| {
         format!(
             "compaction is paused, because {POLICY}=compact was inferred from \

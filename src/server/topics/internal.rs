@@ -13,7 +13,7 @@ use ringlog_kafka::stored::OFFSETS_TOPIC;
 
 use crate::io::Io;
 use crate::server::control::{Awaited, Control, Phase, topic_id};
-use crate::server::groups::{DeletedTopic, Groups};
+use crate::server::groups::{CoordinatorHandle, DeletedTopic};
 use crate::server::state_store::Mailboxes;
 use crate::shard::catalogue::TopicEntry;
 use crate::shard::internal::InternalError;
@@ -24,7 +24,7 @@ pub(crate) struct InternalTopics {
     /// The control thread's own mailbox, for the threads that it starts.
     control: Option<SyncSender<FromShard>>,
     /// The thread of the consumer groups, once it is needed.
-    groups: Option<Groups>,
+    groups: Option<CoordinatorHandle>,
     /// The deleted topics in which groups may still have offsets.
     deletions: HashMap<TopicId, Deletion>,
 }
@@ -36,7 +36,7 @@ struct Deletion {
 }
 
 impl InternalTopics {
-    pub fn groups(&self) -> Option<&Groups> {
+    pub fn groups(&self) -> Option<&CoordinatorHandle> {
         self.groups.as_ref()
     }
 }
@@ -47,13 +47,13 @@ impl<I: Io> Control<I> {
     }
 
     /// Starts the groups' thread unless it runs. From then on the shards send it their requests.
-    pub(crate) fn groups(&mut self) -> Result<&Groups, String> {
+    pub(crate) fn groups(&mut self) -> Result<&CoordinatorHandle, String> {
         if self.internal.groups.is_none() {
             let control = self.internal.control.clone().ok_or("this server has no groups")?;
             let mailboxes = Mailboxes { shards: self.shards.clone(), control };
             let deleted = self.internal.deletions.iter();
             let deleted = deleted.map(|(id, one)| DeletedTopic { name: one.name.clone(), id: *id });
-            let groups = Groups::start(
+            let groups = CoordinatorHandle::start(
                 &self.config,
                 mailboxes,
                 Arc::clone(&self.catalogue),

@@ -7,4 +7,6 @@ mod startup;
 pub(crate) mod window;
 
 pub use super::topic_file::{Deleted, Directory, FILE_BYTES_MAX, FILE_NAME, NOWHERE};
-pub use super::topic_file::{Topic, TopicFile};
+pub use super::topic_file::{StoredTopic, TopicFile};
+#[doc(hidden)]
+pub use crate::compat::server_topics::*;

@@ -18,10 +18,10 @@ use crate::io::{Errno, Io};
 use crate::log::Shown;
 use crate::log::datadir::DataDirError;
 use crate::policy::place::shard_of;
-use crate::server::control::{Control, ControlError, Phase, fault, topic_id};
-use crate::server::dirs::MANY;
-use crate::server::dirs::loaded_dir::{FoundPartition, Home, random_id};
-use crate::server::topic_file::{self, Directory, NOWHERE, Topic};
+use crate::server::control::{Control, ControlError, Phase, path_error, topic_id};
+use crate::server::dirs::SYNCFS_PARTITIONS_MIN;
+use crate::server::dirs::loaded_dir::{FoundPartition, LoadedDir, random_id};
+use crate::server::topic_file::{self, Directory, NOWHERE, StoredTopic};
 use crate::shard::catalogue::{
     self, Catalogue, HANDLE_INDEX_BITS, MarksNow, PartitionEntry, STATE_NOT_OPEN, TopicEntry,
 };
@@ -37,12 +37,12 @@ const MAKING_TOLD_EVERY: u32 = 1_000;
 
 impl<I: Io> Control<I> {
     fn topic_file(&self) -> PathBuf {
-        self.homes.first().join(topic_file::FILE_NAME)
+        self.data_dirs.first().join(topic_file::FILE_NAME)
     }
 
     /// Rewrites the whole topic file.
     pub(crate) fn save_topics(&mut self) -> Result<(), ControlError> {
-        self.rewrite_topics(false).map_err(|errno| fault(&self.topic_file(), errno))
+        self.rewrite_topics(false).map_err(|errno| path_error(&self.topic_file(), errno))
     }
 
     /// Makes a change of one topic durable.
@@ -58,16 +58,16 @@ impl<I: Io> Control<I> {
     fn write_topic(&mut self, name: &str, uses_reserve: bool) -> Result<(), ControlError> {
         self.topics_changed = true;
         let mut b = Blocking::patient(&mut self.io, self.pool.clone());
-        if self.topic_writer.append(&mut b, self.homes.first(), &self.topics, name) {
+        if self.topic_writer.append(&mut b, self.data_dirs.first(), &self.topics, name) {
             return Ok(());
         }
-        self.rewrite_topics(uses_reserve).map_err(|errno| fault(&self.topic_file(), errno))
+        self.rewrite_topics(uses_reserve).map_err(|errno| path_error(&self.topic_file(), errno))
     }
 
     fn rewrite_topics(&mut self, uses_reserve: bool) -> Result<(), Errno> {
         let b = Blocking::patient(&mut self.io, self.pool.clone());
         let mut b = if uses_reserve { b.with_reserve() } else { b };
-        let (dir, is_final) = (self.homes.first(), self.phase == Phase::Ended);
+        let (dir, is_final) = (self.data_dirs.first(), self.phase == Phase::Ended);
         let written = self.topic_writer.rewrite(&mut b, dir, &mut self.topics, is_final);
         self.topics_changed = written.is_err();
         written
@@ -79,7 +79,7 @@ impl<I: Io> Control<I> {
         let total: u64 = self.topics.topics.iter().map(|t| u64::from(t.partitions)).sum();
         if total > PARTITIONS_MAX {
             let why = format!("{total} partitions; this server can have {PARTITIONS_MAX}");
-            return Err(fault(&self.topic_file(), why));
+            return Err(path_error(&self.topic_file(), why));
         }
         let ids: HashSet<&String> = self.topics.topics.iter().map(|topic| &topic.id).collect();
         self.topics.compaction_paused.retain(|id| ids.contains(id));
@@ -91,7 +91,7 @@ impl<I: Io> Control<I> {
             self.topics.deleted.clear();
         }
         let due = self.removal_time(self.defaults.settings().log.file_delete_delay_ms);
-        for path in self.homes.take_leftovers() {
+        for path in self.data_dirs.take_leftovers() {
             self.removals.add(path, due);
         }
         self.topics.generation = self.topics.generation.wrapping_add(1);
@@ -104,7 +104,7 @@ impl<I: Io> Control<I> {
                 tracing::error!("{}: {errno}; starting without writing it", path.display());
                 Ok(())
             }
-            saved => saved.map_err(|errno| fault(&path, errno)),
+            saved => saved.map_err(|errno| path_error(&path, errno)),
         }
     }
 
@@ -112,7 +112,7 @@ impl<I: Io> Control<I> {
     /// into partitions that have none. A partition with another topic's id is not served.
     fn adopt(&mut self) {
         let found: Vec<(usize, FoundPartition)> =
-            self.homes.found().map(|(at, found)| (at, found.clone())).collect();
+            self.data_dirs.found().map(|(at, found)| (at, found.clone())).collect();
         let compacted = self.compacted_before();
         let names = self.topics.topics.iter().enumerate();
         let mut by_name: HashMap<String, usize> =
@@ -142,7 +142,9 @@ impl<I: Io> Control<I> {
                 }
                 Ok(None) => {
                     let mut b = Blocking::patient(&mut self.io, self.pool.clone());
-                    if let Err(error) = self.homes.write_topic_id(&mut b, at, (&name, index), id) {
+                    if let Err(error) =
+                        self.data_dirs.write_topic_id(&mut b, at, (&name, index), id)
+                    {
                         self.storage_failed(vec![(at, error)]);
                     }
                 }
@@ -157,9 +159,11 @@ impl<I: Io> Control<I> {
             return HashSet::new();
         }
         let is_named = |(at, one): &(usize, &FoundPartition)| {
-            self.homes.home(*at).is_some_and(|home| home.clean_to(&one.topic, one.index).is_some())
+            self.data_dirs
+                .loaded(*at)
+                .is_some_and(|loaded| loaded.clean_to(&one.topic, one.index).is_some())
         };
-        self.homes.found().filter(is_named).map(|(_, one)| one.topic.clone()).collect()
+        self.data_dirs.found().filter(is_named).map(|(_, one)| one.topic.clone()).collect()
     }
 
     /// Completes the creation of topics that a crash interrupted.
@@ -197,9 +201,9 @@ impl<I: Io> Control<I> {
     /// the topic in the topic file.
     fn place_to_make(&self, at: usize, index: u32) -> Option<usize> {
         let topic = &self.topics.topics[at];
-        self.homes.place(&topic.name, index).or_else(|| {
+        self.data_dirs.place(&topic.name, index).or_else(|| {
             let number = self.topics.place_of(topic, index)?.number;
-            self.homes.online_by_number(number)
+            self.data_dirs.online_by_number(number)
         })
     }
 
@@ -210,17 +214,17 @@ impl<I: Io> Control<I> {
         let (name, id) = (topic.name.clone(), topic_id(&topic.id));
         let places = (0..topic.partitions).map(|index| self.place_to_make(at, index));
         let Some(places) = places.collect::<Option<Vec<usize>>>() else { return false };
-        if !self.config.storage.flushes_together() || places.len() < MANY {
+        if !self.config.storage.flushes_together() || places.len() < SYNCFS_PARTITIONS_MIN {
             return false;
         }
         let mut b = Blocking::patient(&mut self.io, self.pool.clone());
-        self.homes.create_topic(&mut b, (&name, &places), id, true).is_ok()
+        self.data_dirs.create_topic(&mut b, (&name, &places), id, true).is_ok()
     }
 
     /// Creates a partition. Returns true if it exists afterwards.
     fn make_partition(&mut self, dir: usize, name: &str, index: u32, id: Uuid) -> bool {
         let mut b = Blocking::patient(&mut self.io, self.pool.clone());
-        match self.homes.create(&mut b, dir, (name, index), id) {
+        match self.data_dirs.create(&mut b, dir, (name, index), id) {
             Ok(()) | Err(DataDirError::Exists { .. }) => true,
             Err(error) => {
                 self.storage_failed(vec![(dir, error)]);
@@ -238,8 +242,8 @@ impl<I: Io> Control<I> {
             let was_alone = topic.dirs.is_empty();
             let known = std::mem::take(&mut topic.dirs);
             let number = |index: u32| {
-                let place = self.homes.place(&topic.name, index);
-                let here = place.and_then(|at| self.homes.number(at));
+                let place = self.data_dirs.place(&topic.name, index);
+                let here = place.and_then(|at| self.data_dirs.number(at));
                 let before = known.get(index as usize).copied();
                 here.or(before).unwrap_or(if was_alone { first } else { NOWHERE })
             };
@@ -252,7 +256,7 @@ impl<I: Io> Control<I> {
 
     /// Returns true if every directory that was ever used is online.
     pub(crate) fn all_in_sight(&self) -> bool {
-        let in_sight = |dir: &Directory| self.homes.online_by_number(dir.number).is_some();
+        let in_sight = |dir: &Directory| self.data_dirs.online_by_number(dir.number).is_some();
         self.topics.directories.iter().all(in_sight)
     }
 
@@ -279,11 +283,11 @@ impl<I: Io> Control<I> {
     }
 
     /// The settings in force for a topic. Invalid ones are logged and left out.
-    pub(crate) fn settings_of(&self, topic: &Topic) -> Settings {
+    pub(crate) fn settings_of(&self, topic: &StoredTopic) -> Settings {
         let resolved = self.defaults.resolve(&topic.configs).unwrap_or_else(|why| {
             let name = &topic.name;
             tracing::error!("topic {name:?}: {why}; serving it with its other settings");
-            self.defaults.what_holds(&topic.configs)
+            self.defaults.resolve_lenient(&topic.configs)
         });
         // Whoever chose these settings got the notices in the response.
         for notice in &resolved.notices {
@@ -299,7 +303,7 @@ impl<I: Io> Control<I> {
     /// has the partitions from `first` on. If `is_new`, they need no recovery.
     pub(crate) fn entry(
         &mut self,
-        topic: &Topic,
+        topic: &StoredTopic,
         first: u32,
         is_new: bool,
     ) -> (Arc<TopicEntry>, Vec<(ShardId, ToShard)>) {
@@ -329,27 +333,27 @@ impl<I: Io> Control<I> {
     /// The message that tells a shard to open this partition, or why it stays offline.
     fn order(
         &mut self,
-        topic: &Topic,
+        topic: &StoredTopic,
         entry: &PartitionEntry,
         settings: &Settings,
         is_new: bool,
     ) -> ToShard {
         let PartitionEntry { index, handle, marks, .. } = entry;
         match self.open_spec(topic, *index) {
-            Ok((dir, home)) => ToShard::Open(Box::new(PartitionSpec {
+            Ok((dir, loaded)) => ToShard::Open(Box::new(PartitionSpec {
                 handle: *handle,
                 dir,
                 topic: topic.name.clone(),
                 index: *index,
                 settings: settings.clone(),
-                clean: is_new || home.was_clean(),
+                clean: is_new || loaded.was_clean(),
                 unflushed_max: topic.unflushed_bytes,
                 shown: match topic.shows_durable {
                     true => Shown::Durable,
                     false => Shown::Written,
                 },
-                recovery_point: home.recovery_point(&topic.name, *index),
-                log_start: home.log_start(&topic.name, *index),
+                recovery_point: loaded.recovery_point(&topic.name, *index),
+                log_start: loaded.log_start(&topic.name, *index),
                 marks: Arc::clone(marks),
             })),
             Err(why) => {
@@ -362,15 +366,15 @@ impl<I: Io> Control<I> {
     }
 
     /// The directory in which a partition is opened. The error says why it cannot be opened.
-    fn open_spec(&self, topic: &Topic, index: u32) -> Result<(PathBuf, &Home), String> {
+    fn open_spec(&self, topic: &StoredTopic, index: u32) -> Result<(PathBuf, &LoadedDir), String> {
         if let Some(why) = self.unfit.get(&(topic.name.clone(), index)) {
             return Err(why.clone());
         }
-        let missing = || self.homes.why_missing(&self.topics, topic, index);
-        let at = self.homes.place(&topic.name, index).ok_or_else(missing)?;
-        let dir = &self.homes.dirs()[at];
-        match (dir.failure(), self.homes.home(at)) {
-            (None, Some(home)) => Ok((home.log_dir(&topic.name, index), home)),
+        let missing = || self.data_dirs.why_missing(&self.topics, topic, index);
+        let at = self.data_dirs.place(&topic.name, index).ok_or_else(missing)?;
+        let dir = &self.data_dirs.dirs()[at];
+        match (dir.failure(), self.data_dirs.loaded(at)) {
+            (None, Some(loaded)) => Ok((loaded.log_dir(&topic.name, index), loaded)),
             (why, _) => {
                 let why = why.unwrap_or("it was not read");
                 Err(format!("its data directory {} is offline: {why}", dir.path.display()))

@@ -17,7 +17,7 @@ const WINDOW_MAX: u64 = i64::MAX as u64;
 
 /// Computes the window. An append of any size is accepted when no other is pending, so the window
 /// includes the largest append: one request, or one segment if batches are recompressed.
-pub fn of(settings: &Settings, frame_bytes_max: usize) -> Option<u64> {
+pub(crate) fn of(settings: &Settings, frame_bytes_max: usize) -> Option<u64> {
     let log = &settings.log;
     let append_max = match settings.compression {
         None => log.segment_bytes.min(frame_bytes_max as u64),
@@ -27,7 +27,7 @@ pub fn of(settings: &Settings, frame_bytes_max: usize) -> Option<u64> {
     log.flush.unflushed_max(unsettled_max).filter(|bytes| *bytes <= WINDOW_MAX)
 }
 
-pub fn larger(one: Option<u64>, other: Option<u64>) -> Option<u64> {
+pub(crate) fn larger(one: Option<u64>, other: Option<u64>) -> Option<u64> {
     one.zip(other).map(|(one, other)| one.max(other))
 }
 
@@ -41,7 +41,8 @@ impl<I: Io> Control<I> {
             let topic = &self.topics.topics[at];
             let Some(entry) = self.catalogue.topic(&topic.name) else { continue };
             let resolved = self.defaults.resolve(&topic.configs);
-            let resolved = resolved.unwrap_or_else(|_| self.defaults.what_holds(&topic.configs));
+            let resolved =
+                resolved.unwrap_or_else(|_| self.defaults.resolve_lenient(&topic.configs));
             let now = of(&resolved.settings, self.config.frame_bytes_max);
             let is_durable = resolved.settings.log.flush.promises_durable();
             let (window, shows_durable) = match entry.partitions.iter().all(recovered) {
@@ -75,7 +76,7 @@ mod tests {
     use crate::protocol::api::{Api, Message};
     use crate::protocol::topics::AlterRequest;
     use crate::server::config::{Config, Flags};
-    use crate::server::dirs::Homes;
+    use crate::server::dirs::DataDirs;
     use crate::shard::mailbox::{FromShard, Recovered, ShardBox, ToShard, Waiter};
     use crate::types::ShardId;
 
@@ -91,11 +92,12 @@ mod tests {
     fn control(world: &World) -> Option<(Control<SimIo>, Receiver<ToShard>)> {
         let mut io = world.engine();
         let mut b = Blocking::new(&mut io, Pool::new(16 << 20));
-        let (homes, topics) = Homes::open(&mut b, &["/data".into()], &mut |_| Ok(None)).ok()?;
+        let (data_dirs, topics) =
+            DataDirs::open(&mut b, &["/data".into()], &mut |_| Ok(None)).ok()?;
         let flags = Flags { data_dir: Some(vec!["/data".into()]), ..Flags::default() };
         let (shard, inbox) = ShardBox::new(io.waker());
         let config = Config::resolve(flags, &[0]).unwrap();
-        Some((Control::new(io, config, homes, topics, vec![shard]).ok()?, inbox))
+        Some((Control::new(io, config, data_dirs, topics, vec![shard]).ok()?, inbox))
     }
 
     /// Creates a partition of topic "t" on the disk.

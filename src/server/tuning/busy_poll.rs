@@ -3,7 +3,7 @@
 use clap::ValueEnum;
 use serde::Serialize;
 
-use super::{ASKED_FOR, log};
+use super::{CONFIGURED, log};
 use crate::io::affinity;
 use crate::io::cgroup::Quota;
 use crate::io::engine::EngineKind;
@@ -24,7 +24,7 @@ impl BusyPollFlag {
     /// Resolves `Auto` from this thread's CPU affinity and quota. Call it before pinning the server
     /// to one core.
     pub fn decided(self) -> BusyPollFlag {
-        match by_machine(self, EngineKind::Uring, cores(), Quota::read()) {
+        match choose_for_machine(self, EngineKind::Uring, cores(), Quota::read()) {
             (true, _) => BusyPollFlag::On,
             (false, _) => BusyPollFlag::Off,
         }
@@ -35,22 +35,22 @@ fn cores() -> usize {
     affinity::allowed_cores().map_or(1, |cores| cores.len())
 }
 
-pub fn choose(asked: BusyPollFlag, engine: EngineKind) -> bool {
-    let (is_on, why) = by_machine(asked, engine, cores(), Quota::read());
+pub(crate) fn choose(flag: BusyPollFlag, engine: EngineKind) -> bool {
+    let (is_on, why) = choose_for_machine(flag, engine, cores(), Quota::read());
     log("busy poll", if is_on { "on" } else { "off" }, why);
     is_on
 }
 
-fn by_machine(
-    asked: BusyPollFlag,
+fn choose_for_machine(
+    flag: BusyPollFlag,
     engine: EngineKind,
     cores: usize,
     quota: Quota,
 ) -> (bool, &'static str) {
-    match asked {
-        BusyPollFlag::Off => (false, ASKED_FOR),
+    match flag {
+        BusyPollFlag::Off => (false, CONFIGURED),
         _ if engine == EngineKind::Syscall => (false, "the engine is not io_uring"),
-        BusyPollFlag::On => (true, ASKED_FOR),
+        BusyPollFlag::On => (true, CONFIGURED),
         BusyPollFlag::Auto if cores < 2 => (false, "clients need the only core"),
         BusyPollFlag::Auto if quota.cores.is_some() => (false, "the cgroup has a CPU quota"),
         BusyPollFlag::Auto => (true, "it saves a lone client the wake-up latency"),
@@ -64,7 +64,8 @@ mod tests {
     #[test]
     fn nobody_polls_on_a_core_that_others_need() {
         let (free, limited) = (Quota::default(), Quota { cores: Some(1.5), ..Quota::default() });
-        let choose = |asked, cores, quota| by_machine(asked, EngineKind::Uring, cores, quota).0;
+        let choose =
+            |flag, cores, quota| choose_for_machine(flag, EngineKind::Uring, cores, quota).0;
         assert!(choose(BusyPollFlag::Auto, 2, free));
         assert!(!choose(BusyPollFlag::Auto, 1, free));
         assert!(!choose(BusyPollFlag::Auto, 2, limited));

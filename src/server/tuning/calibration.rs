@@ -31,13 +31,13 @@ pub use crate::io::probe::Figures;
 pub const FILE_NAME: &str = "ringlog-measured.toml";
 const FILE_BYTES_MAX: usize = 64 << 10;
 
-const TURNS: usize = 5;
+const TRIALS: usize = 5;
 /// The pause before each trial, which leaves disk and CPU to clients.
 const PAUSE: Duration = Duration::from_millis(150);
 /// How long shutdown waits for a running trial. The thread has low priority and may take longer.
-const PATIENCE: Duration = Duration::from_millis(100);
+const STOP_TIMEOUT: Duration = Duration::from_millis(100);
 /// Attempts at a measurement whose trials give implausible results.
-const TRIES: usize = 3;
+const ATTEMPTS: usize = 3;
 
 /// Identifies the machine. Results from a different one are discarded.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,7 +67,7 @@ pub fn known<I: Io>(
     config: &Config,
     engine: EngineKind,
     (dir, facts): (&Path, Option<&DirFacts>),
-) -> (Figures, Option<Trials>) {
+) -> (Figures, Option<Calibration>) {
     if config.fetch_path != FetchPathFlag::Auto || !config.autotune.is_on() {
         return (Figures::default(), None);
     }
@@ -78,7 +78,8 @@ pub fn known<I: Io>(
     let is_due =
         fetch.is_none() || file.is_some_and(|file| file.again.iter().any(|one| one == FETCH));
     let figures = Figures { fetch, ..Figures::default() };
-    let trials = Trials { dir: dir.to_path_buf(), engine, machine, figures, again: Vec::new() };
+    let trials =
+        Calibration { dir: dir.to_path_buf(), engine, machine, figures, again: Vec::new() };
     (figures, is_due.then_some(trials))
 }
 
@@ -86,7 +87,7 @@ pub fn known<I: Io>(
 struct Stopped;
 
 /// A calibration that has not started yet.
-pub struct Trials {
+pub struct Calibration {
     dir: PathBuf,
     engine: EngineKind,
     machine: Machine,
@@ -94,9 +95,9 @@ pub struct Trials {
     again: Vec<String>,
 }
 
-impl Trials {
+impl Calibration {
     /// Starts the calibration thread, which sends its results to the control thread.
-    pub fn start(self, control: SyncSender<FromShard>) -> Measuring {
+    pub fn start(self, control: SyncSender<FromShard>) -> CalibrationThread {
         let (stop, is_stopped) = sync_channel(0);
         let run = move || {
             affinity::let_others_first();
@@ -110,11 +111,12 @@ impl Trials {
         };
         let thread = std::thread::Builder::new().name("measure".to_string()).spawn(run);
         let thread = thread.inspect_err(|error| tracing::warn!("cannot calibrate: {error}"));
-        Measuring { stop: Some(stop), thread: thread.ok() }
+        CalibrationThread { stop: Some(stop), thread: thread.ok() }
     }
 
     fn run(mut self, stop: &Receiver<()>) -> Result<Figures, Stopped> {
-        if let Some((rates, agree)) = settle(stop, || sending::measure(self.engine, &self.dir))? {
+        if let Some((rates, agree)) = run_trials(stop, || sending::measure(self.engine, &self.dir))?
+        {
             self.figures.fetch = Some(rates);
             self.again.extend((!agree).then(|| FETCH.to_owned()));
         }
@@ -143,25 +145,25 @@ impl Trials {
 
 /// Runs the trials of one measurement. Returns the result and whether the trials agree, or `None`
 /// if measuring failed (a full disk, for example) or gave implausible results.
-fn settle<T: Measured>(
+fn run_trials<T: Measured>(
     stop: &Receiver<()>,
     measure: impl Fn() -> Result<T, Errno>,
 ) -> Result<Option<(T, bool)>, Stopped> {
-    for _ in 0..TRIES {
-        let mut turns = Vec::new();
-        for _ in 0..TURNS {
+    for _ in 0..ATTEMPTS {
+        let mut trials = Vec::new();
+        for _ in 0..TRIALS {
             let Err(RecvTimeoutError::Timeout) = stop.recv_timeout(PAUSE) else {
                 return Err(Stopped);
             };
             match measure() {
-                Ok(turn) => turns.push(turn),
+                Ok(trial) => trials.push(trial),
                 Err(errno) => {
                     tracing::warn!("fetch path auto: calibration failed: {errno}");
                     return Ok(None);
                 }
             }
         }
-        if let Some((found, agree)) = combine(&turns) {
+        if let Some((found, agree)) = combine(&trials) {
             if !agree {
                 tracing::debug!("fetch path auto: noisy calibration; the next start repeats it");
             }
@@ -173,19 +175,19 @@ fn settle<T: Measured>(
 }
 
 /// The calibration thread. Dropping this stops it; a running trial finishes and is discarded.
-pub struct Measuring {
+pub struct CalibrationThread {
     stop: Option<SyncSender<()>>,
     thread: Option<JoinHandle<()>>,
 }
 
-impl Drop for Measuring {
+impl Drop for CalibrationThread {
     fn drop(&mut self) {
         drop(self.stop.take());
-        let until = Instant::now() + PATIENCE;
+        let until = Instant::now() + STOP_TIMEOUT;
         while self.thread.as_ref().is_some_and(|thread| !thread.is_finished())
             && Instant::now() < until
         {
-            std::thread::sleep(PATIENCE / 20);
+            std::thread::sleep(STOP_TIMEOUT / 20);
         }
     }
 }

@@ -15,7 +15,7 @@ const PIPES_PER_SHARD: usize = 8;
 const FILES_FOR_PIPES: usize = 128;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Shares {
+pub(crate) struct DescriptorBudget {
     pub limit: u64,
     pub files_per_shard: usize,
     pub connections_per_shard: usize,
@@ -26,26 +26,30 @@ pub struct Shares {
     "the limit on open files is {limit}, but {shards} shards need at least {needed}: raise \
      `ulimit -n`, or run fewer --shards"
 )]
-pub struct TooFew {
+pub(crate) struct TooFewDescriptors {
     limit: u64,
     shards: u64,
     needed: u64,
 }
 
-impl Shares {
+impl DescriptorBudget {
     /// Divides `limit` descriptors (`None`: unlimited). Connections get at most half, and segment
     /// files get the rest.
-    pub fn new(limit: Option<u64>, shards: u64, connections_max: u64) -> Result<Shares, TooFew> {
+    pub fn new(
+        limit: Option<u64>,
+        shards: u64,
+        connections_max: u64,
+    ) -> Result<DescriptorBudget, TooFewDescriptors> {
         // The cap keeps the sums below from overflowing.
         let limit = limit.unwrap_or(1 << 30).min(1 << 30);
         let fixed = FIXED + (FIXED_PER_SHARD + RESERVE_PER_SHARD) * shards;
         let needed = fixed + (FILES_MIN + CONNECTIONS_MIN) * shards;
         if limit < needed {
-            return Err(TooFew { limit, shards, needed });
+            return Err(TooFewDescriptors { limit, shards, needed });
         }
         let each = (limit - fixed) / shards.max(1);
         let connections = connections_max.min(each / 2).min(each - FILES_MIN);
-        Ok(Shares {
+        Ok(DescriptorBudget {
             limit,
             files_per_shard: (each - connections) as usize,
             connections_per_shard: connections as usize,
@@ -77,25 +81,29 @@ mod tests {
         for limit in [128, 256, 1024, 4096, 65_536, 1 << 20] {
             for shards in [1, 2, 7, 64] {
                 for connections_max in [1, 64, 4096, 65_536] {
-                    let Ok(shares) = Shares::new(Some(limit), shards, connections_max) else {
+                    let Ok(descriptors) =
+                        DescriptorBudget::new(Some(limit), shards, connections_max)
+                    else {
                         let needed = FIXED + shards * (FIXED_PER_SHARD + RESERVE_PER_SHARD);
                         assert!(limit < needed + shards * (FILES_MIN + CONNECTIONS_MIN));
                         continue;
                     };
-                    let (files, connections) =
-                        (shares.files_per_shard as u64, shares.connections_per_shard as u64);
+                    let (files, connections) = (
+                        descriptors.files_per_shard as u64,
+                        descriptors.connections_per_shard as u64,
+                    );
                     let each = FIXED_PER_SHARD + RESERVE_PER_SHARD + files + connections;
-                    assert!(FIXED + each * shards <= limit, "{limit} {shards}: {shares:?}");
+                    assert!(FIXED + each * shards <= limit, "{limit} {shards}: {descriptors:?}");
                     assert!(files >= FILES_MIN && connections <= connections_max);
-                    assert!(connections >= CONNECTIONS_MIN.min(connections_max), "{shares:?}");
+                    assert!(connections >= CONNECTIONS_MIN.min(connections_max), "{descriptors:?}");
                 }
             }
         }
-        let shares = Shares::new(Some(4096), 2, 4096).unwrap();
-        assert_eq!((shares.files_per_shard, shares.connections_per_shard), (1000, 1000));
-        assert!(shares.line(10_000).contains("limit 4096"), "{}", shares.line(10_000));
-        assert!(Shares::new(None, 1, 4096).unwrap().files_per_shard > 1_000_000);
-        let few = Shares::new(Some(64), 2, 4096).unwrap_err().to_string();
+        let descriptors = DescriptorBudget::new(Some(4096), 2, 4096).unwrap();
+        assert_eq!((descriptors.files_per_shard, descriptors.connections_per_shard), (1000, 1000));
+        assert!(descriptors.line(10_000).contains("limit 4096"), "{}", descriptors.line(10_000));
+        assert!(DescriptorBudget::new(None, 1, 4096).unwrap().files_per_shard > 1_000_000);
+        let few = DescriptorBudget::new(Some(64), 2, 4096).unwrap_err().to_string();
         assert!(few.contains("64") && few.contains("ulimit -n"), "{few}");
     }
 }

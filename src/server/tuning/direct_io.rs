@@ -3,7 +3,7 @@
 use clap::ValueEnum;
 use serde::Serialize;
 
-use super::{ASKED_FOR, log};
+use super::{CONFIGURED, log};
 use crate::io::probe::DirFacts;
 
 /// The I/O mode of appends.
@@ -17,13 +17,13 @@ pub enum IoFlag {
 }
 
 /// Returns true if appends use `O_DIRECT`, which every data directory must support.
-pub fn is_direct(asked: IoFlag, dirs: &[DirFacts]) -> bool {
-    if asked == IoFlag::Buffered {
-        log("io", "buffered", ASKED_FOR);
+pub(crate) fn is_direct(flag: IoFlag, dirs: &[DirFacts]) -> bool {
+    if flag == IoFlag::Buffered {
+        log("io", "buffered", CONFIGURED);
         return false;
     }
     let Some(cannot) = dirs.iter().find(|facts| !facts.direct.works) else {
-        log("io", "direct", ASKED_FOR);
+        log("io", "direct", CONFIGURED);
         return true;
     };
     tracing::warn!(

@@ -3,7 +3,7 @@
 use clap::ValueEnum;
 use serde::Serialize;
 
-use super::{ASKED_FOR, log};
+use super::{CONFIGURED, log};
 use crate::io::kernel::Version;
 use crate::io::probe::{DirFacts, journal};
 use crate::policy::flush::FlushMethod;
@@ -30,29 +30,29 @@ const EXT4_GROWS_DURABLY: Version = Version::new(6, 7);
 
 /// The first kernel whose `syncfs` reports every error: writeback errors since 5.8, journal and
 /// cache flush errors since 5.17 (commit "vfs: make sync_filesystem return errors from ->sync_fs").
-const SYNCFS_TELLS: Version = Version::new(5, 17);
+const SYNCFS_REPORTS_ERRORS: Version = Version::new(5, 17);
 
 /// The method that flushes a segment file.
-pub fn in_place(asked: FlushMethodFlag) -> FlushMethod {
-    if asked == FlushMethodFlag::Dsync { FlushMethod::Dsync } else { FlushMethod::Fdatasync }
+pub(crate) fn in_place(flag: FlushMethodFlag) -> FlushMethod {
+    if flag == FlushMethodFlag::Dsync { FlushMethod::Dsync } else { FlushMethod::Fdatasync }
 }
 
 /// Returns true if the shards use journals. The choice applies to all data directories.
-pub fn uses_journal(asked: FlushMethodFlag, direct: bool, dirs: &[DirFacts]) -> bool {
+pub(crate) fn uses_journal(flag: FlushMethodFlag, direct: bool, dirs: &[DirFacts]) -> bool {
     let unsuited = dirs.iter().map(DirFacts::suits_journal).find(|verdict| !verdict.holds);
-    let (uses, why) = match (asked, &unsuited) {
-        (FlushMethodFlag::Fdatasync | FlushMethodFlag::Dsync, _) => (false, ASKED_FOR),
+    let (uses, why) = match (flag, &unsuited) {
+        (FlushMethodFlag::Fdatasync | FlushMethodFlag::Dsync, _) => (false, CONFIGURED),
         (FlushMethodFlag::Journal, _) if direct => {
             tracing::warn!("--flush-method journal needs --io buffered; using fdatasync");
             return false;
         }
-        (FlushMethodFlag::Journal, _) => (true, ASKED_FOR),
+        (FlushMethodFlag::Journal, _) => (true, CONFIGURED),
         (FlushMethodFlag::Auto, _) if direct => (false, "the journal needs --io buffered"),
         (FlushMethodFlag::Auto, Some(verdict)) => (false, verdict.why.as_str()),
         (FlushMethodFlag::Auto, None) if dirs.is_empty() => (false, "no directory was probed"),
         (FlushMethodFlag::Auto, None) => (true, "one commit serves all partitions"),
     };
-    log("flush method", if uses { "journal" } else { in_place(asked).text() }, why);
+    log("flush method", if uses { "journal" } else { in_place(flag).text() }, why);
     uses
 }
 
@@ -62,10 +62,14 @@ pub fn uses_journal(asked: FlushMethodFlag, direct: bool, dirs: &[DirFacts]) -> 
 /// Without one, it flushes the device before it writes the extent blocks (`sync_filesystem`). So
 /// the I/O layer follows each `syncfs` with an `fdatasync`, which flushes the device again whatever
 /// the file (`ext4_sync_file`).
-pub fn may_flush_together(asked: FlushMethodFlag, dirs: &[DirFacts], kernel: Version) -> bool {
+pub(crate) fn may_flush_together(
+    flag: FlushMethodFlag,
+    dirs: &[DirFacts],
+    kernel: Version,
+) -> bool {
     let is_same = |dir: &DirFacts| dir.source == dirs[0].source && dir.has_journal.is_some();
-    matches!(asked, FlushMethodFlag::Auto | FlushMethodFlag::Journal)
-        && kernel >= SYNCFS_TELLS
+    matches!(flag, FlushMethodFlag::Auto | FlushMethodFlag::Journal)
+        && kernel >= SYNCFS_REPORTS_ERRORS
         && !dirs.is_empty()
         && dirs.iter().all(|dir| is_same(dir) && dir.durable.holds)
 }
@@ -73,7 +77,7 @@ pub fn may_flush_together(asked: FlushMethodFlag, dirs: &[DirFacts], kernel: Ver
 /// Returns true if an extending `O_DIRECT` write with `RWF_DSYNC` also makes the new file size
 /// durable: on XFS, and on ext4 since Linux 6.7. Elsewhere (btrfs has had races between syncs and
 /// concurrent writes), a plain write is followed by `fdatasync`.
-pub fn grows_durably(dir: &DirFacts, kernel: Version) -> bool {
+pub(crate) fn grows_durably(dir: &DirFacts, kernel: Version) -> bool {
     match dir.fs.as_str() {
         "xfs" => true,
         fs => journal::is_ext4(fs) && kernel >= EXT4_GROWS_DURABLY && dir.durable.holds,

@@ -13,8 +13,8 @@ pub mod storage;
 pub mod write_path;
 
 /// The logged reason for a choice that a flag or its default dictates.
-const ASKED_FOR: &str = "as configured";
+const CONFIGURED: &str = "as configured";
 
-fn log(setting: &str, way: &str, why: &str) {
-    tracing::debug!("{setting}: {way}: {why}");
+fn log(setting: &str, method: &str, why: &str) {
+    tracing::debug!("{setting}: {method}: {why}");
 }

@@ -4,7 +4,7 @@
 use clap::ValueEnum;
 use serde::Serialize;
 
-use super::{ASKED_FOR, log};
+use super::{CONFIGURED, log};
 use crate::io::probe::DirFacts;
 use crate::policy::prealloc::Prealloc;
 
@@ -28,14 +28,14 @@ pub enum PreallocFlag {
 /// Zero-fill speeds up each flush but costs bandwidth, so it pays only for flushes below this size.
 const WORTH_BELOW: u64 = 96 << 10;
 
-pub fn choose(asked: PreallocFlag, dirs: &[DirFacts], direct: bool) -> Prealloc {
+pub(crate) fn choose(flag: PreallocFlag, dirs: &[DirFacts], direct: bool) -> Prealloc {
     // A copy-on-write file system never overwrites in place, so preallocation is useless.
     let copies = dirs.iter().find(|facts| facts.copies_on_write);
-    if let Some(facts) = copies.filter(|_| asked != PreallocFlag::None) {
+    if let Some(facts) = copies.filter(|_| flag != PreallocFlag::None) {
         log("prealloc", "none", &format!("{} is copy-on-write", facts.fs));
         return Prealloc::None;
     }
-    let way = match asked {
+    let method = match flag {
         PreallocFlag::Auto => Prealloc::Auto { worth_below: WORTH_BELOW },
         PreallocFlag::None => Prealloc::None,
         PreallocFlag::Fallocate => Prealloc::Fallocate,
@@ -47,12 +47,12 @@ pub fn choose(asked: PreallocFlag, dirs: &[DirFacts], direct: bool) -> Prealloc 
         }
         PreallocFlag::Recycle => Prealloc::Recycle,
     };
-    log("prealloc", &text(way, direct), ASKED_FOR);
-    way
+    log("prealloc", &text(method, direct), CONFIGURED);
+    method
 }
 
-pub fn text(way: Prealloc, direct: bool) -> String {
-    match way {
+pub(crate) fn text(method: Prealloc, direct: bool) -> String {
+    match method {
         Prealloc::Auto { .. } => {
             format!("zero-fill for small flushes, else {}", Prealloc::without_zeros(direct).text())
         }

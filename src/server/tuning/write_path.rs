@@ -3,7 +3,7 @@
 use clap::ValueEnum;
 use serde::Serialize;
 
-use super::{ASKED_FOR, log};
+use super::{CONFIGURED, log};
 use crate::io::engine::EngineKind;
 use crate::io::probe::DirFacts;
 use crate::io::uring::WritePath;
@@ -23,21 +23,21 @@ pub enum WritePathFlag {
 
 /// One ring serves all directories, so `auto` uses it only if no file system punts buffered writes
 /// to an io_uring worker thread.
-pub fn choose(asked: WritePathFlag, engine: EngineKind, dirs: &[DirFacts]) -> WritePath {
+pub(crate) fn choose(flag: WritePathFlag, engine: EngineKind, dirs: &[DirFacts]) -> WritePath {
     let slowest = dirs.iter().find(|facts| !facts.inline_writes.inline).or(dirs.first());
-    let (way, why) = match (asked, slowest) {
+    let (method, why) = match (flag, slowest) {
         _ if engine == EngineKind::Syscall => (WritePath::Direct, "the engine is not io_uring"),
-        (WritePathFlag::Ring, _) => (WritePath::Ring, ASKED_FOR),
-        (WritePathFlag::Direct, _) => (WritePath::Direct, ASKED_FOR),
+        (WritePathFlag::Ring, _) => (WritePath::Ring, CONFIGURED),
+        (WritePathFlag::Direct, _) => (WritePath::Direct, CONFIGURED),
         (WritePathFlag::Auto, Some(facts)) => {
             (facts.write_path(), facts.inline_writes.why.as_str())
         }
         (WritePathFlag::Auto, None) => (WritePath::Direct, "no data directory could be probed"),
     };
-    let text = match way {
+    let text = match method {
         WritePath::Ring => "io_uring",
         WritePath::Direct => "pwritev2",
     };
     log("write path", text, why);
-    way
+    method
 }
