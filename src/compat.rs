@@ -30,7 +30,7 @@ pub mod server {
     }
 
     pub mod storage {
-        pub use crate::server::tuning::storage::{FlushMethodFlag, IoFlag, PreallocFlag, Storage};
+        pub use crate::server::config::{FlushMethodFlag, IoFlag, PreallocFlag, Storage};
     }
 }
 

@@ -10,14 +10,13 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use super::cleaner::Cleaner;
-use super::config::{Config, ConfigError, EngineFlag, Flags};
+use super::config::{Config, ConfigError, EngineFlag, Flags, Storage};
 use super::control::{Control, ControlError, Phase};
 use super::dirs::DataDirs;
 use super::metrics::endpoint::{self, MetricsEndpoint};
 use super::shard_threads::{ShardThreads, ShardTuning};
 use super::tuning::calibration;
 use super::tuning::descriptors::DescriptorBudget;
-use super::tuning::storage::Storage;
 use super::tuning::{busy_poll, write_path};
 use crate::io::blocking::Blocking;
 use crate::io::buffers::Pool;

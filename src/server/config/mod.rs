@@ -8,6 +8,7 @@ mod flags;
 mod kafka;
 mod memory;
 mod sample;
+mod storage;
 mod units;
 
 use std::collections::BTreeMap;
@@ -19,11 +20,10 @@ use serde::Serialize;
 
 use super::topic_config::{TopicDefaults, canonical};
 pub use super::tuning::busy_poll::BusyPollFlag;
-use super::tuning::direct_io::IoFlag;
+pub use super::tuning::direct_io::IoFlag;
 pub use super::tuning::fetch_path::FetchPathFlag;
-use super::tuning::flush_method::FlushMethodFlag;
-use super::tuning::prealloc::PreallocFlag;
-use super::tuning::storage::Storage;
+pub use super::tuning::flush_method::FlushMethodFlag;
+pub use super::tuning::prealloc::PreallocFlag;
 pub use super::tuning::write_path::WritePathFlag;
 use crate::log::LogConfig;
 use crate::policy::flush::FlushPolicy;
@@ -35,6 +35,7 @@ pub use flags::{AutotuneFlag, ColdReadsFlag, EngineFlag, Flags, TopicDefault, Va
 pub use kafka::KafkaConfig;
 pub(crate) use memory::MemoryBudget;
 pub use sample::sample;
+pub use storage::Storage;
 
 pub const DEFAULT_LISTEN: &str = "127.0.0.1:7440";
 

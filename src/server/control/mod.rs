@@ -23,7 +23,7 @@ use super::producer_ids::ProducerIds;
 use super::topic_config::TopicDefaults;
 use super::topic_file::TopicFile;
 use super::topic_file::change_log::TopicWriter;
-use super::topics::internal::InternalTopics;
+use super::topics::groups_link::InternalTopics;
 use crate::errors::ErrorCode;
 use requests::Refused;
 use uuid::Uuid;

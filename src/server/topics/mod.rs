@@ -2,7 +2,7 @@
 
 mod add_partitions;
 pub(crate) mod adoption;
-pub(crate) mod internal;
+pub(crate) mod groups_link;
 mod startup;
 pub(crate) mod window;
 

@@ -1,5 +1,5 @@
 //! Adapts the server to the machine. Each I/O option has a file with its flag values and the rule
-//! for `auto`; `storage` combines those for writes. The engine is chosen in `io::engine`, which
+//! for `auto`; `config::Storage` holds the result for writes. The engine is chosen in `io::engine`, which
 //! `ringlog probe` also uses.
 
 pub mod busy_poll;
@@ -9,7 +9,6 @@ pub mod direct_io;
 pub mod fetch_path;
 pub mod flush_method;
 pub mod prealloc;
-pub mod storage;
 pub mod write_path;
 
 /// The logged reason for a choice that a flag or its default dictates.

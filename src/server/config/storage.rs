@@ -1,19 +1,15 @@
 //! Chooses the write method from the settings and the probed file systems: buffered I/O or
 //! `O_DIRECT`, preallocation, and flush method.
 
-use super::calibration::Figures;
-use super::{direct_io, flush_method, prealloc};
+use super::{Config, FlushMethodFlag};
 use crate::io::kernel::{self, Version};
 use crate::io::probe::DirFacts;
+use crate::io::probe::Figures;
 use crate::log::LogConfig;
 use crate::policy::flush::FlushMethod;
 use crate::policy::prealloc::Prealloc;
-use crate::server::config::Config;
+use crate::server::tuning::{direct_io, flush_method, prealloc};
 use crate::shard::JournalConfig;
-
-pub use super::direct_io::IoFlag;
-pub use super::flush_method::FlushMethodFlag;
-pub use super::prealloc::PreallocFlag;
 
 /// Maximum `O_DIRECT` writes in flight per log.
 const DIRECT_WRITES_MAX: usize = 16;
