@@ -26,7 +26,16 @@ pub mod server {
         pub use crate::server::tuning::calibration::{
             Calibration as Trials, CalibrationThread as Measuring,
         };
-        pub use crate::server::tuning::calibration::{FILE_NAME, Figures, known};
+        pub use crate::server::tuning::calibration::{FILE_NAME, Figures};
+
+        pub fn known<I: crate::io::Io>(
+            b: &mut crate::io::blocking::Blocking<'_, I>,
+            config: &crate::server::config::Config,
+            engine: crate::io::engine::EngineKind,
+            dir: (&std::path::Path, Option<&crate::io::probe::DirFacts>),
+        ) -> (Figures, Option<Trials>) {
+            crate::server::tuning::calibration::load(b, config, engine, dir.0, dir.1)
+        }
     }
 
     pub mod storage {
@@ -35,7 +44,8 @@ pub mod server {
 }
 
 pub mod server_control {
-    pub use crate::server::control::{Requester as Asker, path_error as fault};
+    pub use crate::server::context::Requester as Asker;
+    pub use crate::server::error::path_error as fault;
 }
 
 pub mod server_topics {

@@ -154,6 +154,18 @@ const CLOSED_STRUCTS: &[(&str, &str)] = &[
     ("src/log/lookup/mod.rs", "Lookup"),
     ("src/log/lookup/damage.rs", "KnownDamage"),
     ("src/log/health.rs", "Health"),
+    ("src/server/control/mod.rs", "Control"),
+    ("src/server/control/lifecycle.rs", "Lifecycle"),
+    ("src/server/dirs/mod.rs", "DataDirs"),
+    ("src/server/dirs/loaded_dir.rs", "LoadedDir"),
+    ("src/server/dirs/removal.rs", "Removals"),
+    ("src/server/kafka/topics.rs", "TopicJobs"),
+    ("src/server/metrics/collector.rs", "StatsCollector"),
+    ("src/server/producer_ids.rs", "ProducerIds"),
+    ("src/server/topics/mod.rs", "Topics"),
+    ("src/server/topics/groups_link.rs", "GroupsLink"),
+    ("src/server/topics/partitions.rs", "PartitionTable"),
+    ("src/server/topics/store.rs", "TopicStore"),
     ("src/server/groups/coordinator.rs", "Coordinator"),
     ("src/server/groups/members.rs", "Members"),
     ("src/server/groups/offsets.rs", "Offsets"),
@@ -182,6 +194,26 @@ const CLOSED_STRUCTS: &[(&str, &str)] = &[
 /// A layer, the struct that holds its parts, and the only files there that may give it methods: a
 /// method elsewhere would be a part that reaches into all others.
 const METHODS_STAND_IN: &[(&str, &str, &[&str])] = &[
+    (
+        "src/server/",
+        "Control",
+        &[
+            "src/server/control/mod.rs",
+            "src/server/control/requests.rs",
+            "src/server/control/maintenance.rs",
+        ],
+    ),
+    (
+        "src/server/",
+        "Topics",
+        &[
+            "src/server/topics/mod.rs",
+            "src/server/topics/create.rs",
+            "src/server/topics/add_partitions.rs",
+            "src/server/topics/alter.rs",
+            "src/server/topics/delete.rs",
+        ],
+    ),
     (
         "src/log/",
         "Partition",

@@ -1,11 +1,15 @@
-//! The server process: its settings, its threads, and the order in which it starts and stops. This
-//! folder has everything that exists once in a server, above all the control thread. Appends and
-//! fetches are carried out in `shard`.
+//! Everything that exists once per server; appends and fetches are in `shard`.
+//!
+//! `run` starts the threads and stops them. The control thread (`control`) coordinates `topics`,
+//! `dirs`, `producer_ids` and `metrics`, and serves admin requests, Kafka's through `kafka`. The
+//! group coordinator (`groups`) and the log cleaner (`cleaner`) have their own threads.
 
 mod cleaner;
 pub mod config;
+pub(crate) mod context;
 pub mod control;
 pub mod dirs;
+pub(crate) mod error;
 mod groups;
 mod kafka;
 mod metrics;
@@ -20,7 +24,5 @@ pub(crate) mod tuning;
 
 #[doc(hidden)]
 pub use crate::compat::server::*;
-pub use run::{RunError, Running, run, start};
-
-/// Largest size of one batch after decompression, in bytes. A hostile one could fill the memory.
-const DECOMPRESSED_BYTES_MAX: u64 = 256 << 20;
+pub use error::RunError;
+pub use run::{Running, run, start};

@@ -11,11 +11,10 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::control::{Control, ControlError, path_error};
+use super::error::{AdminResult, ControlError, invalid_request, path_error, storage_error};
 use crate::errors::ErrorCode;
 use crate::io::blocking::Blocking;
 use crate::io::{Errno, Io};
-use crate::protocol::api::Message;
 use crate::protocol::offsets::{InitProducerRequest, InitProducerResponse};
 
 /// The reservation file, next to the topic file. Brokers ignore it.
@@ -33,7 +32,7 @@ struct File {
     next: i64,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct ProducerIds {
     path: PathBuf,
     next: i64,
@@ -78,6 +77,43 @@ impl ProducerIds {
         Ok(self.next - 1)
     }
 
+    pub fn allocate<I: Io>(&mut self, b: &mut Blocking<'_, I>) -> AdminResult<i64> {
+        self.take(b).map_err(|errno| {
+            let why = format!("reserving producer ids in {}: {errno}", self.path.display());
+            tracing::error!("{why}");
+            storage_error(why)
+        })
+    }
+
+    /// Handles the native InitProducer. A client without an id gets a new one with epoch 0, and
+    /// one with an id gets its next epoch. A retried request gets the same epoch.
+    pub fn init_producer<I: Io>(
+        &mut self,
+        b: &mut Blocking<'_, I>,
+        request: InitProducerRequest<'_>,
+    ) -> AdminResult<InitProducerResponse> {
+        if request.transactional_id.is_some() {
+            return Err(invalid_request(
+                "transactions are not supported: omit the transactional id",
+            ));
+        }
+        let (producer_id, epoch) = match (request.producer_id, request.epoch) {
+            (-1, -1) => (self.allocate(b)?, 0),
+            (id, epoch) if id < 0 || epoch < 0 => {
+                let why = format!("producer id {id}, epoch {epoch}: send both or none");
+                return Err(invalid_request(why));
+            }
+            (id, _) if !self.was_handed_out(id) => {
+                let why = format!("producer id {id} is not from this server: ask for a new one");
+                return Err((ErrorCode::InvalidProducerIdMapping, why));
+            }
+            // As in Kafka, the highest epoch is never used.
+            (_, epoch) if epoch >= i16::MAX - 1 => (self.allocate(b)?, 0),
+            (id, epoch) => (id, epoch + 1),
+        };
+        Ok(InitProducerResponse { producer_id, epoch })
+    }
+
     fn was_handed_out(&self, id: i64) -> bool {
         (0..self.next).contains(&id)
     }
@@ -88,50 +124,6 @@ pub fn parse(bytes: &[u8]) -> Result<i64, String> {
     let text = std::str::from_utf8(bytes).map_err(|e| e.to_string())?;
     let file: File = toml::from_str(text).map_err(|e| e.message().to_string())?;
     if file.next < 0 { Err(format!("next = {} is negative", file.next)) } else { Ok(file.next) }
-}
-
-impl<I: Io> Control<I> {
-    /// Answers a request for a producer id. A client without an id gets a new one with epoch 0. A
-    /// client with an id gets the same id and the next epoch. Only the owner of an id may ask for
-    /// that, and a repeated request gets the same answer.
-    pub(super) fn init_producer(&mut self, bytes: &[u8]) -> Result<Vec<u8>, (ErrorCode, String)> {
-        let invalid = |why: String| (ErrorCode::InvalidRequest, why);
-        let request = InitProducerRequest::parse(bytes).map_err(|e| invalid(e.to_string()))?;
-        if request.transactional_id.is_some() {
-            return Err(invalid(
-                "transactions are not supported: omit the transactional id".into(),
-            ));
-        }
-        let response = match (request.producer_id, request.epoch) {
-            (-1, -1) => self.new_producer()?,
-            (id, epoch) if id < 0 || epoch < 0 => {
-                return Err(invalid(format!("producer id {id}, epoch {epoch}: send both or none")));
-            }
-            (id, _) if !self.producer_ids.was_handed_out(id) => {
-                let why = format!("producer id {id} is not from this server: ask for a new one");
-                return Err((ErrorCode::InvalidProducerIdMapping, why));
-            }
-            // As in Kafka, the highest epoch is never used.
-            (_, epoch) if epoch >= i16::MAX - 1 => self.new_producer()?,
-            (producer_id, epoch) => InitProducerResponse { producer_id, epoch: epoch + 1 },
-        };
-        let mut body = Vec::new();
-        response.encode(&mut body).map_err(|e| invalid(e.to_string()))?;
-        Ok(body)
-    }
-
-    pub(super) fn new_producer(&mut self) -> Result<InitProducerResponse, (ErrorCode, String)> {
-        let mut b = Blocking::patient(&mut self.io, self.pool.clone());
-        match self.producer_ids.take(&mut b) {
-            Ok(producer_id) => Ok(InitProducerResponse { producer_id, epoch: 0 }),
-            Err(errno) => {
-                let path = self.producer_ids.path.display();
-                let why = format!("reserving producer ids in {path}: {errno}");
-                tracing::error!("{why}");
-                Err((ErrorCode::KafkaStorageError, why))
-            }
-        }
-    }
 }
 
 #[cfg(test)]

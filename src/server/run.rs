@@ -10,10 +10,11 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use super::cleaner::Cleaner;
-use super::config::{Config, ConfigError, EngineFlag, Flags, Storage};
-use super::control::{Control, ControlError, Phase};
+use super::config::{Config, EngineFlag, Flags, Storage};
+use super::control::{Control, Phase};
 use super::dirs::DataDirs;
-use super::metrics::endpoint::{self, MetricsEndpoint};
+use super::error::RunError;
+use super::metrics::{self, MetricsEndpoint};
 use super::shard_threads::{ShardThreads, ShardTuning};
 use super::tuning::calibration;
 use super::tuning::descriptors::DescriptorBudget;
@@ -31,23 +32,6 @@ use crate::types::AckLevel;
 
 /// Retry delay for a checkpoint that failed for lack of file descriptors or memory.
 const CHECKPOINT_RETRY: Duration = Duration::from_secs(1);
-
-/// The reason why the server failed to start or stopped.
-#[derive(Debug, thiserror::Error)]
-pub enum RunError {
-    #[error(transparent)]
-    Config(#[from] ConfigError),
-    #[error(transparent)]
-    Control(#[from] ControlError),
-    #[error("engine: {0}")]
-    Engine(String),
-    #[error("listening on {addr}: {why}")]
-    Listen { addr: SocketAddr, why: String },
-    #[error("metrics on {address}: {why}; choose another address with --metrics")]
-    Metrics { address: String, why: std::io::Error },
-    #[error("{0}")]
-    Failed(String),
-}
 
 /// A running server.
 pub struct Running {
@@ -180,8 +164,9 @@ fn serve(
     let mut blocking = Blocking::new(&mut io, Pool::new(64 << 20));
     let (data_dirs, topics) = DataDirs::open_locked(&mut blocking, &config)?;
     let dirs = probe(&data_dirs);
-    let at = (data_dirs.first(), dirs.first());
-    let (figures, mut trials) = calibration::known(&mut blocking, &config, chosen.kind, at);
+
+    let (figures, mut trials) =
+        calibration::load(&mut blocking, &config, chosen.kind, data_dirs.first(), dirs.first());
     config.storage = Storage::choose(&config, &dirs, kernel::running(), &figures);
     let write_path = write_path::choose(config.write_path, chosen.kind, &dirs);
     log_guarantee(&config, &dirs);
@@ -215,7 +200,7 @@ fn serve(
             begin(sender.clone())?;
             let _ = ready.send(announce(&threads));
             measuring = trials.take().map(|trials| trials.start(sender.clone()));
-            cleaner = Some(Cleaner::start(&control.config, sender.clone(), mailboxes.clone()));
+            cleaner = Some(Cleaner::start(control.config(), sender.clone(), mailboxes.clone()));
         }
         if matches!(control.phase(), Phase::Stopping { .. }) {
             cleaner.iter().for_each(Cleaner::stop);
@@ -353,7 +338,7 @@ fn hello(config: &Config, chosen: &Chosen, data_dirs: &DataDirs, at: &[SocketAdd
 }
 
 fn descriptors(config: &Config) -> Result<DescriptorBudget, RunError> {
-    let metrics = config.metrics.as_ref().map_or(0, |_| endpoint::DESCRIPTORS_MAX);
+    let metrics = config.metrics.as_ref().map_or(0, |_| metrics::DESCRIPTORS_MAX);
     let limit = kernel::nofile().soft.map(|limit| limit.saturating_sub(metrics));
     let descriptors =
         DescriptorBudget::new(limit, u64::from(config.shards), config.connections_max as u64);

@@ -7,8 +7,8 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use super::RunError;
 use super::config::{ColdReadsFlag, Config, ValidateFlag};
+use super::error::RunError;
 use super::tuning::descriptors::DescriptorBudget;
 use crate::format::validate::Depth;
 use crate::io::buffers::Pool;

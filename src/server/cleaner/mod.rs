@@ -16,13 +16,11 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use super::config::Config;
-use super::control::Control;
-use crate::io::Io;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::shard::mailbox::{FromShard, ShardBox};
 use link::Mailboxes;
 use pass::Resources;
-use rounds::Rounds;
+pub(super) use rounds::Rounds;
 
 /// How often the cleaner checks for shutdown while it waits for another thread.
 const STOP_CHECK_INTERVAL: Duration = Duration::from_millis(20);
@@ -65,16 +63,6 @@ impl Drop for Cleaner {
         {
             tracing::error!("the log cleaner panicked");
         }
-    }
-}
-
-impl<I: Io> Control<I> {
-    /// Makes a cleaner without a thread, for tests that run all threads in turn. Its messages for
-    /// the control thread go to `control`.
-    #[doc(hidden)]
-    pub fn simulated_cleaner(&self, control: SyncSender<FromShard>, memory_bytes: usize) -> Rounds {
-        let mailboxes = Mailboxes { control, shards: self.shards.clone(), timeout: Duration::ZERO };
-        Rounds::new(Resources { memory_bytes, ..Resources::of(&self.config) }, mailboxes)
     }
 }
 

@@ -5,6 +5,7 @@
 
 use std::cmp::Reverse;
 use std::collections::HashSet;
+use std::sync::mpsc::SyncSender;
 use std::time::Duration;
 
 use super::link::{Link, Mailboxes};
@@ -18,7 +19,8 @@ use crate::io::blocking::Blocking;
 use crate::io::buffers::Pool;
 use crate::io::op::OpenHow;
 use crate::policy::compaction::{Cleanable, Ends, Segment, cleanable};
-use crate::shard::mailbox::{CompactionOrder, FromShard, LogToCompact, ToCompact};
+use crate::server::config::Config;
+use crate::shard::mailbox::{CompactionOrder, FromShard, LogToCompact, ShardBox, ToCompact};
 use crate::types::Handle;
 
 /// The size of the buffer pool. A pass has one operation in flight.
@@ -44,6 +46,17 @@ struct Failures {
 impl Rounds {
     pub(super) fn new(resources: Resources, mailboxes: Mailboxes) -> Rounds {
         Rounds { mailboxes, resources, failures: Failures::default() }
+    }
+
+    /// Creates a cleaner that never blocks, for the simulator.
+    pub(crate) fn simulated(
+        config: &Config,
+        control: SyncSender<FromShard>,
+        shards: Vec<ShardBox>,
+        memory_bytes: usize,
+    ) -> Rounds {
+        let mailboxes = Mailboxes { control, shards, timeout: Duration::ZERO };
+        Rounds::new(Resources { memory_bytes, ..Resources::of(config) }, mailboxes)
     }
 
     /// Runs one round, and returns true if the next should follow at once. `sleep` waits for the

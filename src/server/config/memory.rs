@@ -18,12 +18,13 @@
 use super::units::ByteSize;
 use super::{Config, ConfigError, FRAME_MAX, Flags, GIB, KIB, MIB, PARTITIONS_MAX};
 use super::{count_within, size_within};
-use crate::server::DECOMPRESSED_BYTES_MAX;
 use crate::shard::ShardLimits;
 
 /// Kafka's default `socket.request.max.bytes`, on which stock clients rely.
 const KAFKA_REQUEST_BYTES: u64 = 100 * MIB;
 
+/// Bounds the memory that one hostile batch can take when decompressed.
+const DECOMPRESSED_BYTES_MAX: u64 = 256 * MIB;
 const POOL_BYTES_MIN: u64 = 6 * MIB;
 const POOL_BYTES_MAX: u64 = 256 * MIB;
 /// Half of this holds offsets and members, enough for all that version 0.2.0 could store.

@@ -1,72 +1,59 @@
-//! Answers requests about the data directories: the state of each, its free space, and the sizes of
-//! its partitions.
+//! Describes the data directories for LogDirs requests: state, free space and partition sizes.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use super::DataDirs;
 use crate::errors::ErrorCode;
-use crate::io::{Io, volume};
-use crate::protocol::api::Message;
-use crate::protocol::log_dirs::{DirPartition, DirTopic, LogDir, LogDirsRequest, LogDirsResponse};
-use crate::server::control::Control;
-use crate::server::control::requests::{Refused, body, invalid};
-use crate::shard::catalogue::STATE_NOT_OPEN;
+use crate::io::volume;
+use crate::protocol::log_dirs::{DirPartition, DirTopic, LogDir};
+use crate::shard::catalogue::{Catalogue, STATE_NOT_OPEN};
 
-impl<I: Io> Control<I> {
-    pub(crate) fn log_dirs(&self, bytes: &[u8]) -> Result<Vec<u8>, Refused> {
-        let request = LogDirsRequest::parse(bytes).map_err(invalid)?;
-        let held = self.held_by_dir(&request.topics);
-        let mut dirs = Vec::new();
-        let paths: Vec<String> =
-            self.data_dirs.dirs().iter().map(|dir| dir.path.display().to_string()).collect();
-        for ((dir, path), topics) in self.data_dirs.dirs().iter().zip(&paths).zip(held) {
-            let (total_bytes, usable_bytes) = space(&dir.path);
-            let topics = topics.into_iter();
-            dirs.push(LogDir {
-                path,
-                id: dir.id().unwrap_or_default().into_bytes(),
-                error: match dir.failure() {
-                    None => ErrorCode::None.code(),
-                    Some(_) => ErrorCode::KafkaStorageError.code(),
-                },
-                why: dir.failure().unwrap_or_default(),
-                total_bytes,
-                usable_bytes,
-                topics: topics.map(|(name, partitions)| DirTopic { name, partitions }).collect(),
-            });
-        }
-        body(&LogDirsResponse { dirs })
-    }
-
-    /// For each directory, its partitions of the wanted topics, by topic. If `wanted` is empty, all
-    /// topics are wanted.
-    pub(crate) fn held_by_dir(&self, wanted: &[&str]) -> Vec<BTreeMap<&str, Vec<DirPartition>>> {
-        let mut held: Vec<BTreeMap<&str, Vec<DirPartition>>> =
-            self.data_dirs.dirs().iter().map(|_| BTreeMap::new()).collect();
-        for topic in self.catalogue.topics() {
-            if !wanted.is_empty() && !wanted.contains(&topic.name.as_str()) {
-                continue;
-            }
+impl DataDirs {
+    /// Lists the partitions of the `wanted` topics, or of all if that is empty. The result borrows
+    /// its directory names from `paths`.
+    pub(crate) fn describe<'a>(
+        &'a self,
+        catalogue: &'a Catalogue,
+        wanted: &[&str],
+        paths: &'a [String],
+    ) -> Vec<LogDir<'a>> {
+        let mut by_dir = vec![BTreeMap::<&str, Vec<DirPartition>>::new(); self.dirs.len()];
+        let is_wanted = |name: &str| wanted.is_empty() || wanted.contains(&name);
+        for topic in catalogue.topics().iter().filter(|topic| is_wanted(&topic.name)) {
             for partition in &topic.partitions {
-                let Some(at) = self.data_dirs.place(&topic.name, partition.index) else { continue };
+                let Some(at) = self.place(&topic.name, partition.index) else { continue };
                 let marks = partition.marks.now();
                 let lag = match marks.state {
                     STATE_NOT_OPEN => -1,
                     _ => (marks.staged - marks.high_watermark).max(0),
                 };
                 let one = DirPartition { index: partition.index, bytes: marks.bytes as u64, lag };
-                held[at].entry(&topic.name).or_default().push(one);
+                by_dir[at].entry(&topic.name).or_default().push(one);
             }
         }
-        held
+        let dirs = self.dirs.iter().zip(paths).zip(by_dir).map(|((dir, path), topics)| {
+            let (total_bytes, usable_bytes) = disk_space(&dir.path);
+            let topics = topics.into_iter().map(|(name, partitions)| DirTopic { name, partitions });
+            LogDir {
+                path,
+                id: dir.id().unwrap_or_default().into_bytes(),
+                error: dir
+                    .failure()
+                    .map_or(ErrorCode::None, |_| ErrorCode::KafkaStorageError)
+                    .code(),
+                why: dir.failure().unwrap_or_default(),
+                total_bytes,
+                usable_bytes,
+                topics: topics.collect(),
+            }
+        });
+        dirs.collect()
     }
 }
 
-/// Total and usable bytes of a file system; both are -1 if it does not tell.
-pub(crate) fn space(path: &Path) -> (i64, i64) {
+/// The total and usable bytes of a file system, or -1 for both if `statvfs` fails.
+fn disk_space(path: &Path) -> (i64, i64) {
     let capped = |bytes: u64| i64::try_from(bytes).unwrap_or(i64::MAX);
-    match volume::space(path) {
-        Ok(space) => (capped(space.total_bytes), capped(space.usable_bytes)),
-        Err(_) => (-1, -1),
-    }
+    volume::space(path).map_or((-1, -1), |it| (capped(it.total_bytes), capped(it.usable_bytes)))
 }

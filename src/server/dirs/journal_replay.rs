@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
-use super::loaded_dir::FoundPartition;
+use super::{DataDirs, DirResult, FoundPartition, Unservable};
 use crate::format::journal::{
     self, CommitEnd, HeaderError, JournalEntry, JournalFile, PartitionKey,
 };
@@ -20,8 +20,8 @@ use crate::format::name::{FileKind, SegmentFile, file_name};
 use crate::io::blocking::Blocking;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Io, Op, kernel};
-use crate::log::datadir::{DataDirError, io};
-use crate::server::control::{Control, ControlError, path_error, topic_id};
+use crate::log::datadir::io;
+use crate::server::topic_file::{TopicFile, topic_id};
 use crate::types::Offset;
 
 /// With less free space than this, journal files are truncated before the replay.
@@ -53,39 +53,85 @@ struct Replay<'r, 'b, I: Io> {
     bytes: u64,
 }
 
-/// The result of the replay in one data directory.
-#[derive(Default)]
-struct Replayed {
+/// A data directory's journal whose entries are flushed to their segments, and whose files are not
+/// removed yet.
+pub(crate) struct ReplayedJournal {
     targets: Vec<(u32, Target)>,
     /// Journal files whose entries are all applied or copied to another file.
     applied: Vec<PathBuf>,
     damaged: BTreeSet<PathBuf>,
 }
 
-impl<I: Io> Control<I> {
-    pub(crate) fn replay_journals(&mut self) -> Result<(), ControlError> {
-        for at in 0..self.data_dirs.dirs().len() {
-            let path = self.data_dirs.dirs()[at].path.clone();
-            match self.data_dirs.is_online(at).then(|| self.replay_journal(at, &path)) {
-                Some(Err(error)) if at == 0 || error.is_of_process() => {
-                    return Err(path_error(&path, error));
+impl ReplayedJournal {
+    /// Replays the journal of directory `at`. Returns `None` if it has none or is offline.
+    pub fn apply<I: Io>(
+        mut b: Blocking<'_, I>,
+        dirs: &DataDirs,
+        at: usize,
+        file: &TopicFile,
+        unservable: &Unservable,
+    ) -> DirResult<Option<ReplayedJournal>> {
+        let Some(data_dir) = dirs.online(at) else { return Ok(None) };
+        let dir = data_dir.path().join(DIR_NAME);
+        let Some(files) = list(&mut b, &dir)? else { return Ok(None) };
+        let key = |name: &str, id: &str| PartitionKey::new(topic_id(id).into_bytes(), name, 0);
+        let by_key: HashMap<_, _> = file.topics.iter().map(|t| (key(&t.name, &t.id), t)).collect();
+        let resolve = |partition: PartitionKey| {
+            let Some(topic) = by_key.get(&PartitionKey { index: 0, ..partition }) else {
+                return unlisted_partition(data_dir.partitions(), unservable, partition);
+            };
+            let (name, index) = (&topic.name, partition.index);
+            let dir = match (unservable.get(&(name.clone(), index)), dirs.place(name, index)) {
+                (Some(why), _) => Err(why.clone()),
+                (None, Some(place)) if place == at => Ok(data_dir.log_dir(name, index)),
+                // The partition may have taken appends there while this journal was offline.
+                (None, Some(_)) => {
+                    Err("it was moved to another data directory: move it back".into())
                 }
-                Some(Err(error)) => self.data_dirs.fail(at, error.to_string()),
-                None | Some(Ok(())) => {}
-            }
+                (None, None) => Err(dirs.why_missing(file, topic, index)),
+            };
+            Some(Target { topic: name.clone(), dir, end: 0 })
+        };
+        let started = b.io.now();
+        let mut replay = Replay {
+            b,
+            dir,
+            resolve: &resolve,
+            targets: BTreeMap::new(),
+            open: BTreeMap::new(),
+            open_max: kernel::nofile().soft.map_or(8192, |limit| (limit / 2).min(8192)) as usize,
+            live: Vec::new(),
+            damaged: BTreeSet::new(),
+            bytes: 0,
+        };
+        let replayed = replay.run(&files)?;
+        if replay.bytes > 0 {
+            let took = std::time::Duration::from_millis(replay.b.io.now().since(started).0 / 1000);
+            let (bytes, partitions) = (replay.bytes, replayed.targets.len());
+            tracing::info!(
+                "{}: replayed {bytes} bytes of the journal into {partitions} logs in {took:?}",
+                data_dir.path().display()
+            );
         }
-        Ok(())
+        Ok(Some(replayed))
     }
 
-    fn replay_journal(&mut self, at: usize, data_dir: &Path) -> Result<(), DataDirError> {
+    pub fn has_damage(&self) -> bool {
+        !self.damaged.is_empty()
+    }
+
+    /// Checkpoints the replayed offsets, then removes the journal files. Partitions whose entries
+    /// could not be applied become unservable.
+    pub fn finish<I: Io>(
+        self,
+        b: &mut Blocking<'_, I>,
+        dirs: &mut DataDirs,
+        at: usize,
+        unservable: &mut Unservable,
+    ) -> DirResult {
+        let ReplayedJournal { targets, applied, damaged } = self;
+        let data_dir = &dirs.dirs[at].path.clone();
         let dir = data_dir.join(DIR_NAME);
-        let Some(files) = list(&mut self.blocking(), &dir)? else { return Ok(()) };
-        let Replayed { targets, applied, damaged } = self.apply(at, &dir, &files)?;
-        if !damaged.is_empty() {
-            // Readers may have seen records that are gone, so every log gets a new leader epoch.
-            self.topics.topics.iter_mut().for_each(|topic| topic.shows_durable = false);
-            self.save_topics().unwrap_or_else(|error| tracing::error!("{error}"));
-        }
         let mut ends = Vec::new();
         for (index, Target { topic, dir: outcome, end }) in targets {
             match outcome {
@@ -96,20 +142,17 @@ impl<I: Io> Control<I> {
                          and restart, or delete the topic",
                         dir.display()
                     );
-                    self.unfit.insert((topic, index), why);
+                    unservable.insert((topic, index), why);
                 }
             }
         }
-        let b = &mut Blocking::patient(&mut self.io, self.pool.clone());
-        self.data_dirs.record_replayed(b, &ends)?;
-        for path in &damaged {
+        dirs.record_replayed(b, &ends)?;
+        for path in damaged.iter().filter(|path| applied.contains(path)) {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
-            let aside = data_dir.join(format!("ringlog-{name}.damaged"));
-            if applied.contains(path) {
-                b.rename(path, &aside).map_err(io("renaming", path))?;
-                b.sync_dir(data_dir).map_err(io("syncing", data_dir))?;
-                tracing::error!("the damaged journal file is kept as {}", aside.display());
-            }
+            let kept = data_dir.join(format!("ringlog-{name}.damaged"));
+            b.rename(path, &kept).map_err(io("renaming", path))?;
+            b.sync_dir(data_dir).map_err(io("syncing", data_dir))?;
+            tracing::error!("the damaged journal file is kept as {}", kept.display());
         }
         for path in applied.iter().filter(|path| !damaged.contains(*path)) {
             b.unlink(path).map_err(io("removing", path))?;
@@ -117,68 +160,13 @@ impl<I: Io> Control<I> {
         b.sync_dir(&dir).map_err(io("syncing", &dir))?;
         remove_if_empty(b, data_dir).map(drop)
     }
-
-    fn apply(
-        &mut self,
-        at: usize,
-        dir: &Path,
-        files: &[PathBuf],
-    ) -> Result<Replayed, DataDirError> {
-        let Control { io, pool, topics, data_dirs, unfit, .. } = self;
-        let key = |name: &str, id: &str| PartitionKey::new(topic_id(id).into_bytes(), name, 0);
-        let by_key: HashMap<_, _> =
-            topics.topics.iter().map(|t| (key(&t.name, &t.id), t)).collect();
-        let loaded = data_dirs.loaded(at).expect("it is online");
-        let resolve = |partition: PartitionKey| {
-            let index = partition.index;
-            let Some(topic) = by_key.get(&PartitionKey { index: 0, ..partition }) else {
-                return unlisted_partition(loaded.partitions(), unfit, partition);
-            };
-            let dir = match (
-                unfit.get(&(topic.name.clone(), index)),
-                data_dirs.place(&topic.name, index),
-            ) {
-                (Some(why), _) => Err(why.clone()),
-                (None, Some(place)) if place == at => Ok(loaded.log_dir(&topic.name, index)),
-                // The partition may have taken appends there while this journal was offline.
-                (None, Some(_)) => {
-                    Err("it was moved to another data directory: move it back".into())
-                }
-                (None, None) => Err(data_dirs.why_missing(topics, topic, index)),
-            };
-            Some(Target { topic: topic.name.clone(), dir, end: 0 })
-        };
-        let started = io.now();
-        let mut replay = Replay {
-            b: Blocking::patient(io, pool.clone()),
-            dir: dir.to_path_buf(),
-            resolve: &resolve,
-            targets: BTreeMap::new(),
-            open: BTreeMap::new(),
-            open_max: kernel::nofile().soft.map_or(8192, |limit| (limit / 2).min(8192)) as usize,
-            live: Vec::new(),
-            damaged: BTreeSet::new(),
-            bytes: 0,
-        };
-        let replayed = replay.run(files)?;
-        if replay.bytes > 0 {
-            let took = std::time::Duration::from_millis(replay.b.io.now().since(started).0 / 1000);
-            let (bytes, partitions, path) =
-                (replay.bytes, replayed.targets.len(), &data_dirs.dirs()[at].path);
-            tracing::info!(
-                "{}: replayed {bytes} bytes of the journal into {partitions} logs in {took:?}",
-                path.display()
-            );
-        }
-        Ok(replayed)
-    }
 }
 
 /// Finds a partition that is on disk although its topic id is not in the topic file. It was not
 /// deleted, so its entries are kept.
 fn unlisted_partition(
     found: &[FoundPartition],
-    unfit: &HashMap<(String, u32), String>,
+    unservable: &Unservable,
     key: PartitionKey,
 ) -> Option<Target> {
     let is_owner = |one: &&FoundPartition| {
@@ -186,12 +174,12 @@ fn unlisted_partition(
         one.index == key.index && PartitionKey::new(id, &one.topic, one.index) == key
     };
     let topic = found.iter().find(is_owner)?.topic.clone();
-    let why = unfit.get(&(topic.clone(), key.index))?.clone();
+    let why = unservable.get(&(topic.clone(), key.index))?.clone();
     Some(Target { topic, dir: Err(why), end: 0 })
 }
 
 impl<I: Io> Replay<'_, '_, I> {
-    fn run(&mut self, files: &[PathBuf]) -> Result<Replayed, DataDirError> {
+    fn run(&mut self, files: &[PathBuf]) -> DirResult<ReplayedJournal> {
         let (mut ends, mut named) = (Vec::new(), Vec::new());
         files.iter().try_for_each(|path| self.free_space(path))?;
         for path in files {
@@ -229,7 +217,7 @@ impl<I: Io> Replay<'_, '_, I> {
             self.live.clear();
         }
         let targets = std::mem::take(&mut self.targets).into_iter();
-        Ok(Replayed {
+        Ok(ReplayedJournal {
             targets: targets.filter_map(|(key, target)| Some((key.index, target?))).collect(),
             applied: std::mem::take(&mut self.live),
             damaged: std::mem::take(&mut self.damaged),
@@ -237,7 +225,7 @@ impl<I: Io> Replay<'_, '_, I> {
     }
 
     /// On a nearly full disk, truncates a journal file after its last commit.
-    fn free_space(&mut self, path: &Path) -> Result<(), DataDirError> {
+    fn free_space(&mut self, path: &Path) -> DirResult {
         if self.b.io.usable_bytes(&self.dir).is_none_or(|bytes| bytes >= SPACE_BYTES_MIN) {
             return Ok(());
         }
@@ -353,7 +341,7 @@ impl<I: Io> Replay<'_, '_, I> {
     }
 
     /// Copies the entries of failed partitions into new journal files.
-    fn save_unapplied(&mut self) -> Result<(), DataDirError> {
+    fn save_unapplied(&mut self) -> DirResult {
         let has_failed = |target: &Option<Target>| target.as_ref().is_some_and(|t| t.dir.is_err());
         if !self.targets.values().any(has_failed) {
             return Ok(());
@@ -391,12 +379,12 @@ impl Target {
     }
 }
 
-fn read<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<Vec<u8>, DataDirError> {
+fn read<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> DirResult<Vec<u8>> {
     Ok(b.read_file(path, FILE_BYTES_MAX).map_err(io("reading", path))?.unwrap_or_default())
 }
 
 /// Lists the journal files. Returns `None` if `dir` does not exist.
-fn list<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Option<Vec<PathBuf>>, DataDirError> {
+fn list<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> DirResult<Option<Vec<PathBuf>>> {
     let entries = match b.list(dir) {
         Err(Errno::ENOENT) => return Ok(None),
         entries => entries.map_err(io("listing", dir))?,
@@ -407,10 +395,7 @@ fn list<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Option<Vec<PathBuf
 
 /// Removes the journal directory unless it holds journal files, so that a Kafka broker or an older
 /// ringlog can open the data. Returns true if no journal file is left.
-pub(crate) fn remove_if_empty<I: Io>(
-    b: &mut Blocking<'_, I>,
-    data_dir: &Path,
-) -> Result<bool, DataDirError> {
+pub(super) fn remove_if_empty<I: Io>(b: &mut Blocking<'_, I>, data_dir: &Path) -> DirResult<bool> {
     let dir = data_dir.join(DIR_NAME);
     match list(b, &dir)? {
         None => return Ok(true),

@@ -6,14 +6,16 @@ use std::path::{Path, PathBuf};
 
 use uuid::Uuid;
 
+use super::DirResult;
 use crate::format::identity::{
-    MetaProperties, parse_partition_metadata, render_partition_metadata, render_uuid,
+    MetaProperties, parse_partition_metadata, render_partition_metadata,
 };
 use crate::format::name::{DirState, FileKind, SegmentFile, check_topic, is_of_system};
 use crate::io::blocking::Blocking;
 use crate::io::{Errno, Io};
 use crate::log::datadir::{Checkpoint, DataDir, DataDirError, LogDir, Offsets, holds_log, io};
 use crate::log::{METADATA_NAME, is_only_begun};
+use crate::server::topic_file::random_id;
 use crate::types::Offset;
 
 /// Size limit for reading `partition.metadata`.
@@ -82,11 +84,7 @@ pub struct LoadedDir {
 
 impl LoadedDir {
     /// Reads a locked directory without modifying it.
-    pub fn read<I: Io>(
-        b: &mut Blocking<'_, I>,
-        path: &Path,
-        id: Uuid,
-    ) -> Result<LoadedDir, DataDirError> {
+    pub fn read<I: Io>(b: &mut Blocking<'_, I>, path: &Path, id: Uuid) -> DirResult<LoadedDir> {
         let dir = DataDir::new(path);
         let mut rows: [Rows; 4] = Default::default();
         let was_clean = dir.has_clean_marker(b);
@@ -113,7 +111,7 @@ impl LoadedDir {
 
     /// Scans for live and deleted partitions. A broker's `-future` and `-stray` directories are
     /// ignored.
-    fn find<I: Io>(&mut self, b: &mut Blocking<'_, I>) -> Result<(), DataDirError> {
+    fn find<I: Io>(&mut self, b: &mut Blocking<'_, I>) -> DirResult {
         let (logs, mut others) = self.dir.scan_all(b)?;
         for LogDir { topic, partition, path, state } in logs {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
@@ -171,7 +169,7 @@ impl LoadedDir {
         &mut self,
         b: &mut Blocking<'_, I>,
         deleted: &HashSet<Uuid>,
-    ) -> Result<(), DataDirError> {
+    ) -> DirResult {
         let is_removable = |found: &FoundPartition| match &found.topic_id {
             Ok(Some(id)) => deleted.contains(id),
             _ => found.is_unfinished,
@@ -200,7 +198,7 @@ impl LoadedDir {
         Ok(())
     }
 
-    fn ignore_enospc(&self, done: Result<(), DataDirError>) -> Result<(), DataDirError> {
+    fn ignore_enospc(&self, done: DirResult) -> DirResult {
         match done {
             Err(error) if error.is_no_space() => {
                 tracing::error!("{error}; continuing without this write");
@@ -257,20 +255,21 @@ impl LoadedDir {
     pub fn write_clean_to<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
-        (topic, index): (&str, u32),
+        topic: &str,
+        index: u32,
         clean_to: Offset,
-    ) -> Result<(), DataDirError> {
+    ) -> DirResult {
         self.rows[Checkpoint::Cleaner as usize].set(key(topic, index), clean_to);
         self.write_changed(b)
     }
 
     /// Raises recovery points to the end offsets of a journal replay, so that recovery never
     /// mistakes a replayed record for a torn tail.
-    pub(crate) fn record_replayed<'e, I: Io>(
+    pub(super) fn record_replayed<'e, I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
         ends: impl Iterator<Item = &'e (String, u32, Offset)>,
-    ) -> Result<(), DataDirError> {
+    ) -> DirResult {
         for (topic, index, end) in ends {
             self.was_clean = false;
             // With `end` itself, recovery could start in the next segment and skip this one.
@@ -289,7 +288,7 @@ impl LoadedDir {
         topic: &str,
         index: u32,
         id: Uuid,
-    ) -> Result<(), DataDirError> {
+    ) -> DirResult {
         // Rows of a deleted topic with the same name must leave the disk first, or the next startup
         // would apply them to the new partition.
         self.write_changed(b)?;
@@ -303,7 +302,7 @@ impl LoadedDir {
         topic: &str,
         indexes: &[u32],
         id: Uuid,
-    ) -> Result<(), DataDirError> {
+    ) -> DirResult {
         self.write_changed(b)?;
         let dirs: Vec<PathBuf> = indexes.iter().map(|at| self.log_dir(topic, *at)).collect();
         Ok(crate::log::create_many(b, &dirs, id, 0)?)
@@ -316,7 +315,7 @@ impl LoadedDir {
         topic: &str,
         index: u32,
         id: Uuid,
-    ) -> Result<(), DataDirError> {
+    ) -> DirResult {
         let path = self.log_dir(topic, index).join(METADATA_NAME);
         let text = render_partition_metadata(id);
         self.ignore_enospc(b.replace_file(&path, text.as_bytes()).map_err(io("writing", &path)))
@@ -329,7 +328,7 @@ impl LoadedDir {
         b: &mut Blocking<'_, I>,
         topic: &str,
         index: u32,
-    ) -> Result<Option<PathBuf>, DataDirError> {
+    ) -> DirResult<Option<PathBuf>> {
         let from = self.log_dir(topic, index);
         let aside = match self.dir.set_aside(b, topic, index as i32, &from) {
             Ok(to) => Some(to),
@@ -348,7 +347,7 @@ impl LoadedDir {
         b: &mut Blocking<'_, I>,
         topic: &str,
         indexes: &[u32],
-    ) -> Result<Vec<PathBuf>, DataDirError> {
+    ) -> DirResult<Vec<PathBuf>> {
         let mut gone = Vec::new();
         for &index in indexes {
             gone.extend(self.mark_deleted(b, topic, index)?);
@@ -364,7 +363,7 @@ impl LoadedDir {
         &mut self,
         b: &mut Blocking<'_, I>,
         points: &[CheckpointRow],
-    ) -> Result<(), DataDirError> {
+    ) -> DirResult {
         let [recovery_points, log_starts, high_watermarks, _] = &mut self.rows;
         for point in points {
             let key = key(&point.topic, point.index);
@@ -378,7 +377,7 @@ impl LoadedDir {
         self.write_changed(b)
     }
 
-    fn write_changed<I: Io>(&mut self, b: &mut Blocking<'_, I>) -> Result<(), DataDirError> {
+    fn write_changed<I: Io>(&mut self, b: &mut Blocking<'_, I>) -> DirResult {
         for (rows, which) in self.rows.iter_mut().zip(Checkpoint::ALL) {
             if !rows.is_written {
                 self.dir.replace_checkpoint(b, which, &rows.offsets)?;
@@ -389,7 +388,7 @@ impl LoadedDir {
     }
 
     /// Tests that the directory is writable by rewriting a checkpoint. `ENOSPC` is not an error.
-    pub fn test_write<I: Io>(&mut self, b: &mut Blocking<'_, I>) -> Result<(), DataDirError> {
+    pub fn test_write<I: Io>(&mut self, b: &mut Blocking<'_, I>) -> DirResult {
         self.rows[Checkpoint::RecoveryPoint as usize].is_written = false;
         let written = self.write_changed(b);
         self.ignore_enospc(written)
@@ -400,7 +399,7 @@ impl LoadedDir {
         &mut self,
         b: &mut Blocking<'_, I>,
         starts: &[LogStart],
-    ) -> Result<(), DataDirError> {
+    ) -> DirResult {
         let rows = &mut self.rows[Checkpoint::LogStart as usize];
         for start in starts {
             rows.set(key(&start.topic, start.index), start.offset);
@@ -414,7 +413,7 @@ impl LoadedDir {
 
     /// Writes the clean-shutdown marker. This must be the last write: the next startup skips
     /// recovery.
-    pub fn write_clean_marker<I: Io>(&self, b: &mut Blocking<'_, I>) -> Result<(), DataDirError> {
+    pub fn write_clean_marker<I: Io>(&self, b: &mut Blocking<'_, I>) -> DirResult {
         self.dir.write_clean_marker(b)
     }
 }
@@ -424,10 +423,7 @@ fn key(topic: &str, index: u32) -> (String, i32) {
 }
 
 /// Creates a directory and its missing parents, and syncs each new directory entry.
-pub(crate) fn create_dir_all<I: Io>(
-    b: &mut Blocking<'_, I>,
-    path: &Path,
-) -> Result<(), DataDirError> {
+pub(super) fn create_dir_all<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> DirResult {
     let parent = match path.parent() {
         Some(parent) if parent.as_os_str().is_empty() => Path::new("."),
         Some(parent) => parent,
@@ -450,21 +446,21 @@ pub(crate) fn create_dir_all<I: Io>(
 }
 
 /// Reads `meta.properties`. Returns `None` for an unused directory.
-pub(crate) fn read_meta<I: Io>(
+pub(super) fn read_meta<I: Io>(
     b: &mut Blocking<'_, I>,
     path: &Path,
-) -> Result<Option<MetaProperties>, DataDirError> {
+) -> DirResult<Option<MetaProperties>> {
     DataDir::new(path).read_meta(b)
 }
 
 /// Returns the directory id, after writing `meta.properties` if that is missing or incomplete.
-pub(crate) fn ensure_meta<I: Io>(
+pub(super) fn ensure_meta<I: Io>(
     b: &mut Blocking<'_, I>,
     path: &Path,
     found: Option<&MetaProperties>,
     cluster_id: &str,
     node_id: i32,
-) -> Result<Uuid, DataDirError> {
+) -> DirResult<Uuid> {
     let id = found.and_then(|meta| meta.directory_id);
     let complete = found.is_some_and(|meta| meta.version == 1);
     if let (Some(id), true) = (id, complete) {
@@ -481,16 +477,6 @@ pub(crate) fn ensure_meta<I: Io>(
     Ok(id)
 }
 
-/// Returns a random id whose text, as in Kafka, does not begin with a dash.
-pub(crate) fn random_id() -> Uuid {
-    loop {
-        let id = Uuid::new_v4();
-        if !render_uuid(id).starts_with('-') {
-            return id;
-        }
-    }
-}
-
 fn read_topic_id<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<Option<Uuid>, String> {
     let invalid = |why: &dyn std::fmt::Display| {
         format!("{}: {why}; restore a valid copy, or remove it", path.display())
@@ -504,7 +490,7 @@ fn read_topic_id<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<Option<U
     }
 }
 
-fn has_log<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<bool, DataDirError> {
+fn has_log<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> DirResult<bool> {
     let is_log = |name: &str| SegmentFile::parse(name).is_some_and(|f| f.kind == FileKind::Log);
     let entries = b.list(dir).map_err(io("listing", dir))?;
     Ok(entries.iter().any(|entry| is_log(&entry.name)))

@@ -3,12 +3,12 @@
 //!
 //! A directory is identified by its index in `--data-dir` order, called `at`.
 
-pub(crate) mod describe;
+mod describe;
 mod journal_replay;
-pub(crate) mod loaded_dir;
+mod loaded_dir;
 mod open_dirs;
-pub(crate) mod removal;
-pub(crate) mod reserve;
+mod removal;
+mod reserve;
 
 use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
@@ -21,7 +21,18 @@ use crate::io::lock::DirLock;
 use crate::io::{Errno, Io};
 use crate::log::datadir::{DataDirError, io};
 use crate::types::Offset;
+
+pub(super) use journal_replay::ReplayedJournal;
 pub(crate) use loaded_dir::{CheckpointRow, FoundPartition, LoadedDir, LogStart};
+pub(super) use removal::Removals;
+
+pub type DirResult<T = ()> = Result<T, DataDirError>;
+/// An I/O error and the directory in which it occurred.
+pub type DirFailure = (usize, DataDirError);
+/// A topic name and a partition index.
+pub type PartitionName<'a> = (&'a str, u32);
+/// Partitions on disk that must not be served, each with the reason.
+pub(super) type Unservable = HashMap<(String, u32), String>;
 
 /// From this many partitions on, one `syncfs` makes a new topic durable. For fewer it does not pay,
 /// because it also writes back the dirty pages of all other files.
@@ -31,12 +42,12 @@ pub(super) const SYNCFS_PARTITIONS_MIN: usize = 8;
 pub struct Dir {
     pub path: PathBuf,
     /// The directory's number in the topic file; `None` if it failed before its first use.
-    pub(super) number: Option<u16>,
+    number: Option<u16>,
     /// `None` if the directory was unreadable at startup.
-    pub(super) loaded: Option<LoadedDir>,
-    pub(super) failed: Option<String>,
-    pub(super) partition_count: usize,
-    pub(super) _lock: Option<DirLock>,
+    loaded: Option<LoadedDir>,
+    failed: Option<String>,
+    partition_count: usize,
+    _lock: Option<DirLock>,
 }
 
 impl Dir {
@@ -54,21 +65,20 @@ impl Dir {
         self.loaded.as_ref().map(LoadedDir::id)
     }
 
-    pub(super) fn online(&mut self) -> Option<&mut LoadedDir> {
-        match self.failed {
-            None => self.loaded.as_mut(),
-            Some(_) => None,
-        }
+    fn online_mut(&mut self) -> Option<&mut LoadedDir> {
+        self.loaded.as_mut().filter(|_| self.failed.is_none())
     }
 }
 
 #[derive(Debug)]
 pub struct DataDirs {
-    pub(super) dirs: Vec<Dir>,
-    pub(super) cluster_id: String,
-    pub(super) node_id: i32,
+    dirs: Vec<Dir>,
+    cluster_id: String,
+    node_id: i32,
     /// Maps topic and partition index to a directory.
-    pub(super) placement: HashMap<String, BTreeMap<u32, usize>>,
+    placement: HashMap<String, BTreeMap<u32, usize>>,
+    /// The latest error that took a directory offline after it was opened.
+    last_failure: Option<String>,
 }
 
 impl DataDirs {
@@ -91,19 +101,36 @@ impl DataDirs {
 
     /// The partitions that startup found in online directories, each with its directory.
     pub fn found(&self) -> impl Iterator<Item = (usize, &FoundPartition)> {
-        let online = |(at, dir): (usize, &'_ Dir)| match (&dir.failed, &dir.loaded) {
-            (None, Some(_)) => Some(at),
-            _ => None,
-        };
-        let places: Vec<usize> = self.dirs.iter().enumerate().filter_map(online).collect();
-        places.into_iter().flat_map(move |at| {
-            let loaded = self.dirs[at].loaded.as_ref().expect("it is online");
-            loaded.partitions().iter().map(move |found| (at, found))
-        })
+        let online = (0..self.dirs.len()).filter_map(|at| Some((at, self.online(at)?)));
+        online.flat_map(|(at, dir)| dir.partitions().iter().map(move |found| (at, found)))
     }
 
     pub fn is_online(&self, at: usize) -> bool {
-        self.dirs[at].failed.is_none() && self.dirs[at].loaded.is_some()
+        self.online(at).is_some()
+    }
+
+    pub(super) fn online(&self, at: usize) -> Option<&LoadedDir> {
+        self.loaded(at).filter(|_| self.dirs[at].failed.is_none())
+    }
+
+    /// Returns true if every directory that was ever used is online.
+    pub(super) fn are_all_online(&self, file: &TopicFile) -> bool {
+        file.directories.iter().all(|dir| self.online_by_number(dir.number).is_some())
+    }
+
+    /// Returns the online directory of a partition, or the reason why it cannot be opened.
+    pub(super) fn locate(
+        &self,
+        file: &TopicFile,
+        topic: &StoredTopic,
+        index: u32,
+    ) -> Result<&LoadedDir, String> {
+        let missing = || self.why_missing(file, topic, index);
+        let at = self.place(&topic.name, index).ok_or_else(missing)?;
+        self.online(at).ok_or_else(|| {
+            let why = self.dirs[at].failure().unwrap_or("it was not read");
+            format!("its data directory {} is offline: {why}", self.dirs[at].path.display())
+        })
     }
 
     /// The directory that holds a partition, online or not.
@@ -168,12 +195,13 @@ impl DataDirs {
         &mut self,
         b: &mut Blocking<'_, I>,
         at: usize,
-        (topic, index): (&str, u32),
+        partition: PartitionName<'_>,
         id: Uuid,
-    ) -> Result<(), DataDirError> {
+    ) -> DirResult {
+        let (topic, index) = partition;
         let dir = &mut self.dirs[at];
         let path = dir.path.clone();
-        let Some(loaded) = dir.online() else { return Err(io("using", &path)(Errno::EIO)) };
+        let Some(loaded) = dir.online_mut() else { return Err(io("using", &path)(Errno::EIO)) };
         let created = loaded.create(b, topic, index, id);
         // A failed creation may leave files. Record the partition, so that the caller can delete
         // it.
@@ -188,10 +216,11 @@ impl DataDirs {
     pub fn create_topic<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
-        (topic, places): (&str, &[usize]),
+        topic_and_dirs: (&str, &[usize]),
         id: Uuid,
         together: bool,
-    ) -> Result<(), (usize, DataDirError)> {
+    ) -> Result<(), DirFailure> {
+        let (topic, places) = topic_and_dirs;
         if !together || places.len() < SYNCFS_PARTITIONS_MIN {
             let mut each = (0..).zip(places);
             return each.try_for_each(|(index, &at)| {
@@ -202,7 +231,7 @@ impl DataDirs {
             let here = (0..).zip(places).filter(|(_, place)| **place == at);
             let indexes: Vec<u32> = here.map(|(index, _)| index).collect();
             let path = self.dirs[at].path.clone();
-            let created = match self.dirs[at].online() {
+            let created = match self.dirs[at].online_mut() {
                 _ if indexes.is_empty() => continue,
                 Some(loaded) => loaded.create_many(b, topic, &indexes, id),
                 None => Err(io("using", &path)(Errno::EIO)),
@@ -233,14 +262,14 @@ impl DataDirs {
         &mut self,
         b: &mut Blocking<'_, I>,
         topic: &str,
-    ) -> (Vec<PathBuf>, Vec<(usize, DataDirError)>) {
+    ) -> (Vec<PathBuf>, Vec<DirFailure>) {
         let places = self.placement.remove(topic).unwrap_or_default();
         let (mut gone, mut failed) = (Vec::new(), Vec::new());
         for at in 0..self.dirs.len() {
             let here = |(index, place): (&u32, &usize)| (*place == at).then_some(*index);
             let indexes: Vec<u32> = places.iter().filter_map(here).collect();
             self.dirs[at].partition_count -= indexes.len();
-            let Some(loaded) = self.dirs[at].online().filter(|_| !indexes.is_empty()) else {
+            let Some(loaded) = self.dirs[at].online_mut().filter(|_| !indexes.is_empty()) else {
                 continue;
             };
             match loaded.delete(b, topic, &indexes) {
@@ -256,11 +285,11 @@ impl DataDirs {
         &self,
         b: &mut Blocking<'_, I>,
         at: usize,
-        (topic, index): (&str, u32),
+        partition: PartitionName<'_>,
         id: Uuid,
-    ) -> Result<(), DataDirError> {
+    ) -> DirResult {
         match &self.dirs[at].loaded {
-            Some(loaded) => loaded.write_topic_id(b, topic, index, id),
+            Some(loaded) => loaded.write_topic_id(b, partition.0, partition.1, id),
             None => Ok(()),
         }
     }
@@ -270,7 +299,7 @@ impl DataDirs {
         &mut self,
         b: &mut Blocking<'_, I>,
         points: Vec<CheckpointRow>,
-    ) -> Vec<(usize, DataDirError)> {
+    ) -> Vec<DirFailure> {
         let mut by_dir: Vec<Vec<CheckpointRow>> = self.dirs.iter().map(|_| Vec::new()).collect();
         for point in points {
             if let Some(at) = self.place(&point.topic, point.index) {
@@ -285,7 +314,7 @@ impl DataDirs {
         &mut self,
         b: &mut Blocking<'_, I>,
         starts: &[LogStart],
-    ) -> Vec<(usize, DataDirError)> {
+    ) -> Vec<DirFailure> {
         let mut by_dir: Vec<Vec<LogStart>> = self.dirs.iter().map(|_| Vec::new()).collect();
         for start in starts {
             if let Some(at) = self.place(&start.topic, start.index) {
@@ -299,11 +328,11 @@ impl DataDirs {
     }
 
     /// Records the end offsets of a journal replay.
-    pub(super) fn record_replayed<I: Io>(
+    fn record_replayed<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
         ends: &[(String, u32, Offset)],
-    ) -> Result<(), DataDirError> {
+    ) -> DirResult {
         let places: Vec<_> =
             ends.iter().map(|(topic, index, _)| self.place(topic, *index)).collect();
         let failed = self.each_online(|at, loaded| {
@@ -317,13 +346,14 @@ impl DataDirs {
     pub fn write_clean_to<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
-        partition: (&str, u32),
+        partition: PartitionName<'_>,
         clean_to: Offset,
-    ) -> Result<(), (usize, DataDirError)> {
-        let Some(at) = self.place(partition.0, partition.1) else { return Ok(()) };
-        match self.dirs[at].online() {
+    ) -> Result<(), DirFailure> {
+        let (topic, index) = partition;
+        let Some(at) = self.place(topic, index) else { return Ok(()) };
+        match self.dirs[at].online_mut() {
             Some(loaded) => {
-                loaded.write_clean_to(b, partition, clean_to).map_err(|error| (at, error))
+                loaded.write_clean_to(b, topic, index, clean_to).map_err(|error| (at, error))
             }
             None => Ok(()),
         }
@@ -335,7 +365,7 @@ impl DataDirs {
         &mut self,
         b: &mut Blocking<'_, I>,
         is_clean: impl Fn(usize) -> bool,
-    ) -> Vec<(usize, DataDirError)> {
+    ) -> Vec<DirFailure> {
         self.each_online(|at, loaded| {
             let has_no_journal = journal_replay::remove_if_empty(b, loaded.path())?;
             if has_no_journal && is_clean(at) { loaded.write_clean_marker(b) } else { Ok(()) }
@@ -344,11 +374,11 @@ impl DataDirs {
 
     fn each_online(
         &mut self,
-        mut act: impl FnMut(usize, &mut LoadedDir) -> Result<(), DataDirError>,
-    ) -> Vec<(usize, DataDirError)> {
+        mut act: impl FnMut(usize, &mut LoadedDir) -> DirResult,
+    ) -> Vec<DirFailure> {
         let mut failed = Vec::new();
         for (at, dir) in self.dirs.iter_mut().enumerate() {
-            if let Some(loaded) = dir.online()
+            if let Some(loaded) = dir.online_mut()
                 && let Err(error) = act(at, loaded)
             {
                 failed.push((at, error));
@@ -358,12 +388,8 @@ impl DataDirs {
     }
 
     /// Tests that a directory is still writable.
-    pub fn test_write<I: Io>(
-        &mut self,
-        b: &mut Blocking<'_, I>,
-        at: usize,
-    ) -> Result<(), DataDirError> {
-        match self.dirs[at].online() {
+    pub fn test_write<I: Io>(&mut self, b: &mut Blocking<'_, I>, at: usize) -> DirResult {
+        match self.dirs[at].online_mut() {
             Some(loaded) => loaded.test_write(b),
             None => Ok(()),
         }
@@ -375,18 +401,50 @@ impl DataDirs {
         self.dirs[at].failed = Some(why);
     }
 
+    /// Logs an I/O error. A storage error also takes the directory offline, and then the reason to
+    /// give for its partitions is returned. `ENOSPC`, `EMFILE` and `ENOMEM` may pass.
+    pub(super) fn on_error(&mut self, at: usize, error: &DataDirError) -> Option<String> {
+        if !error.is_of_storage() {
+            tracing::error!("{error}");
+        } else if self.dirs[at].failed.is_none() {
+            let why = format!("{error}; fix it and restart the server");
+            let path = self.dirs[at].path.display();
+            self.last_failure = Some(format!("its data directory {path} failed: {why}"));
+            self.fail(at, why);
+            return self.last_failure.clone();
+        }
+        None
+    }
+
+    /// Returns the error that took the last directory offline, once none is left.
+    pub(super) fn fatal_failure(&self) -> Option<&str> {
+        self.last_failure.as_deref().filter(|_| self.all_failed())
+    }
+
+    pub(super) fn refill_reserves<I: Io>(&self, b: &mut Blocking<'_, I>) {
+        for dir in (0..self.dirs.len()).filter_map(|at| self.online(at)) {
+            if let Err(errno) = reserve::refill(b, dir.path()) {
+                tracing::debug!("{}: cannot reserve space: {errno}", dir.path().display());
+            }
+        }
+    }
+
     pub fn all_failed(&self) -> bool {
         self.dirs.iter().all(|dir| dir.failed.is_some())
     }
 
     /// Takes the directories of deleted partitions found at startup, for the caller to remove.
     pub fn take_leftovers(&mut self) -> Vec<PathBuf> {
-        self.dirs.iter_mut().filter_map(Dir::online).flat_map(LoadedDir::take_leftovers).collect()
+        self.dirs
+            .iter_mut()
+            .filter_map(Dir::online_mut)
+            .flat_map(LoadedDir::take_leftovers)
+            .collect()
     }
 }
 
 /// Sets a partition's directory and returns the previous one.
-pub(super) fn set_placement(
+fn set_placement(
     placement: &mut HashMap<String, BTreeMap<u32, usize>>,
     topic: &str,
     index: u32,

@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 
 use uuid::Uuid;
 
-use super::loaded_dir::{self, LoadedDir, random_id};
+use super::loaded_dir::{self, LoadedDir};
 use super::{DataDirs, Dir, set_placement};
 use crate::format::identity::{MetaProperties, parse_uuid, render_uuid};
 use crate::io::blocking::Blocking;
@@ -23,9 +23,8 @@ use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
 use crate::log::datadir::DataDirError;
 use crate::server::config::Config;
-use crate::server::control::{ControlError, path_error};
-use crate::server::topic_file::change_log;
-use crate::server::topic_file::{self, TopicFile};
+use crate::server::error::{ControlError, path_error};
+use crate::server::topic_file::{self, TopicFile, change_log, random_id};
 
 /// Locks a directory. Returns `None` if locks are unavailable, as in the simulator.
 pub type Locker<'l> = &'l mut dyn FnMut(&Path) -> Result<Option<DirLock>, LockError>;
@@ -78,8 +77,13 @@ impl DataDirs {
         }
         check_order(b, &found, read.is_none())?;
         let (cluster_id, node_id) = identity(&found)?;
-        let mut data_dirs =
-            DataDirs { dirs: Vec::new(), cluster_id, node_id, placement: HashMap::new() };
+        let mut data_dirs = DataDirs {
+            dirs: Vec::new(),
+            cluster_id,
+            node_id,
+            placement: HashMap::new(),
+            last_failure: None,
+        };
         for candidate in found {
             let dir = data_dirs.read(b, candidate, &mut file)?;
             data_dirs.dirs.push(dir);
@@ -93,9 +97,10 @@ impl DataDirs {
     fn read<I: Io>(
         &self,
         b: &mut Blocking<'_, I>,
-        Candidate { path, lock, meta_state }: Candidate,
+        candidate: Candidate,
         file: &mut TopicFile,
     ) -> Result<Dir, ControlError> {
+        let Candidate { path, lock, meta_state } = candidate;
         let read = match meta_state {
             MetaState::Failed(why) => Err(why),
             MetaState::New => self.load(b, &path, None)?,
@@ -177,7 +182,7 @@ impl DataDirs {
         let deleted: HashSet<Uuid> =
             file.deleted.iter().filter_map(|one| parse_uuid(&one.id)).collect();
         for at in 0..self.dirs.len() {
-            let Some(loaded) = self.dirs[at].online() else { continue };
+            let Some(loaded) = self.dirs[at].online_mut() else { continue };
             match loaded.prepare(b, &deleted) {
                 Ok(()) => {}
                 Err(error) if at > 0 && !error.is_of_process() => self.fail(at, error.to_string()),
@@ -238,7 +243,7 @@ fn abort_on_resource_error(path: &Path, errno: Errno) -> Result<(), ControlError
 }
 
 fn not_mounted(path: &Path) -> String {
-    let path = std::path::absolute(path).unwrap_or_else(|_| path.to_path_buf());
+    let path = topic_file::absolute(path);
     format!(
         "is its file system mounted? Mount it and start again. If its data is lost, remove the \
          [[directory]] with path {path:?} from {}",

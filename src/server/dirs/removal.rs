@@ -1,6 +1,5 @@
-//! Removes deleted files in the background, one at a time, so that no request ever waits for a
-//! deletion. `datadir` has renamed the directories before. Their names tell the next start what is
-//! still to be removed.
+//! Removes deleted partitions in the background, one file at a time, so that no request waits for
+//! a large deletion. Their `*-delete` names tell the next startup what is left to remove.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -10,35 +9,46 @@ use crate::io::blocking::Blocking;
 use crate::io::{Errno, Io};
 use crate::types::Micros;
 
+/// How long a disk counts as full after `ENOSPC`. Shards repeat their report every second.
+const FULL_FOR: Micros = Micros(3_000_000);
+
 #[derive(Debug)]
 enum Step {
-    /// Lists a directory, and plans the removal of what is in it.
-    Look(PathBuf),
-    File(PathBuf),
-    EmptyDir(PathBuf),
+    List(PathBuf),
+    Unlink(PathBuf),
+    RemoveDir(PathBuf),
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct Removals {
     waiting: BinaryHeap<Reverse<(Micros, PathBuf)>>,
-    /// The remaining steps for the directory that is being removed. The last one comes next.
-    left: Vec<Step>,
+    /// A stack of the remaining steps for the current directory.
+    steps: Vec<Step>,
+    full_until: Micros,
 }
 
 impl Removals {
-    pub fn add(&mut self, path: PathBuf, due: Micros) {
-        self.waiting.push(Reverse((due, path)));
+    /// Schedules directories for removal. The delay is skipped while the disk is full.
+    pub fn schedule(&mut self, paths: Vec<PathBuf>, now: Micros, delay_ms: i64) {
+        let delay_ms = if self.is_disk_full(now) { 0 } else { delay_ms };
+        let due = now.plus(Micros::from_ms(u64::try_from(delay_ms).unwrap_or(0)));
+        self.waiting.extend(paths.into_iter().map(|path| Reverse((due, path))));
     }
 
-    /// Makes everything that waits due now.
-    pub fn hurry(&mut self) {
+    /// Makes all scheduled removals due at once.
+    pub fn on_disk_full(&mut self, now: Micros) {
+        self.full_until = now.plus(FULL_FOR);
         let waiting = std::mem::take(&mut self.waiting).into_iter();
         self.waiting = waiting.map(|Reverse((_, path))| Reverse((Micros(0), path))).collect();
     }
 
-    /// The time at which there is something to do, or [`Micros::NEVER`].
+    pub fn is_disk_full(&self, now: Micros) -> bool {
+        now < self.full_until
+    }
+
+    /// The time of the next step, or [`Micros::NEVER`].
     pub fn due(&self) -> Micros {
-        match (self.left.is_empty(), self.waiting.peek()) {
+        match (self.steps.is_empty(), self.waiting.peek()) {
             (false, _) => Micros(0),
             (true, Some(Reverse((due, _)))) => *due,
             (true, None) => Micros::NEVER,
@@ -47,43 +57,34 @@ impl Removals {
 
     /// Removes one file or empty directory, if something is due.
     pub fn step<I: Io>(&mut self, b: &mut Blocking<'_, I>) {
-        if self.left.is_empty()
+        if self.steps.is_empty()
             && self.due() <= b.io.now()
             && let Some(Reverse((_, path))) = self.waiting.pop()
         {
             tracing::info!("removing {}", path.display());
-            self.left.push(Step::Look(path));
+            self.steps.push(Step::List(path));
         }
-        let Some(step) = self.left.pop() else { return };
-        let (path, done) = match step {
-            Step::Look(path) => {
-                let listed = self.look(b, &path);
-                (path, listed)
-            }
-            Step::File(path) => {
-                let gone = b.unlink(&path);
-                (path, gone)
-            }
-            Step::EmptyDir(path) => {
-                let gone = b.remove_dir(&path);
-                (path, gone)
-            }
+        let Some(step) = self.steps.pop() else { return };
+        let (path, done) = match &step {
+            Step::List(path) => (path, self.list(b, path)),
+            Step::Unlink(path) => (path, b.unlink(path)),
+            Step::RemoveDir(path) => (path, b.remove_dir(path)),
         };
         match done {
             Ok(()) | Err(Errno::ENOENT) => {}
             Err(errno) => {
                 tracing::warn!("removing {}: {errno}; the next start tries again", path.display());
-                self.left.clear();
+                self.steps.clear();
             }
         }
     }
 
-    fn look<I: Io>(&mut self, b: &mut Blocking<'_, I>, path: &Path) -> Result<(), Errno> {
+    fn list<I: Io>(&mut self, b: &mut Blocking<'_, I>, path: &Path) -> Result<(), Errno> {
         let entries = b.list(path)?;
-        self.left.push(Step::EmptyDir(path.to_path_buf()));
-        self.left.extend(entries.into_iter().map(|entry| {
+        self.steps.push(Step::RemoveDir(path.to_path_buf()));
+        self.steps.extend(entries.into_iter().map(|entry| {
             let path = path.join(&entry.name);
-            if entry.is_dir { Step::Look(path) } else { Step::File(path) }
+            if entry.is_dir { Step::List(path) } else { Step::Unlink(path) }
         }));
         Ok(())
     }

@@ -6,12 +6,11 @@ use std::collections::{BTreeMap, HashSet};
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 
-use super::{ItemError, distinct, error_fields};
+use super::{Admin, ItemError, ItemResult, distinct, error_fields, invalid};
 use crate::io::Io;
 use crate::protocol::topics::ConfigSource;
-use crate::server::control::Control;
 use crate::server::topic_config::{SettingKind, SettingRow, broker_name, kind_of};
-use crate::shard::kafka::cluster::Cluster;
+use crate::server::topics::Topics;
 use crate::shard::kafka::named::once_each;
 
 /// Kafka's resource types.
@@ -26,6 +25,8 @@ const SUBTRACT: i8 = 3;
 
 /// New values by setting name; `None` removes the override.
 type Changes = BTreeMap<String, Option<String>>;
+
+type Configs = Vec<DescribedConfig>;
 
 pub(super) fn source_number(source: ConfigSource) -> i8 {
     match source {
@@ -76,165 +77,142 @@ fn described(
     }
 }
 
-impl<I: Io> Control<I> {
-    pub(super) fn describe_configs(
-        &self,
-        cluster: &Cluster,
-        request: DescribeConfigsRequest,
-    ) -> DescribeConfigsResponse {
-        let server = self.defaults.resolve_lenient(&BTreeMap::new()).rows;
-        let asked =
-            once_each(request.resources, |one| (one.resource_type, one.resource_name.clone()));
-        let results = asked.map(|asked| {
-            let DescribeConfigsResource { resource_type, resource_name, configuration_keys } =
-                asked;
-            let all = match resource_type {
-                TOPIC => self.topic_configs(&resource_name, &server),
-                BROKER => self.broker_configs(cluster, &resource_name, &server),
-                _ => Err(ItemError(
-                    Code::INVALID_REQUEST,
-                    "only topics and brokers have settings".into(),
-                )),
-            };
-            let (error_code, error_message) = error_fields(&all);
-            let keys: HashSet<String> = configuration_keys.into_iter().flatten().collect();
-            let mut configs = all.unwrap_or_default();
-            configs.retain(|one| keys.is_empty() || keys.contains(&one.name));
-            if !request.include_synonyms {
-                configs.iter_mut().for_each(|one| one.synonyms = Vec::new());
-            }
-            DescribeConfigsResult {
-                error_code,
-                error_message,
-                resource_type,
-                resource_name,
-                configs,
-            }
-        });
-        DescribeConfigsResponse { throttle_time_ms: 0, results: results.collect() }
-    }
-
-    /// Version 0 lists only client metrics subscriptions, of which there are none.
-    pub(super) fn list_resources(
-        &self,
-        cluster: &Cluster,
-        types: &[i8],
-        version: i16,
-    ) -> ListConfigResourcesResponse {
-        let [has_topics, has_brokers] =
-            [TOPIC, BROKER].map(|kind| version > 0 && (types.is_empty() || types.contains(&kind)));
-        let topics = self.catalogue.topics().iter().filter(|_| has_topics);
-        let brokers = cluster.nodes().filter(|_| has_brokers);
-        let named = |resource_type, resource_name| ConfigResource { resource_name, resource_type };
-        let all = topics
-            .map(|topic| named(TOPIC, topic.name.clone()))
-            .chain(brokers.map(|node| named(BROKER, node.node_id.to_string())));
-        ListConfigResourcesResponse { config_resources: all.collect(), ..Default::default() }
-    }
-
-    fn topic_configs(
-        &self,
-        name: &str,
-        server: &[SettingRow],
-    ) -> Result<Vec<DescribedConfig>, ItemError> {
-        let rows = self.resolved(&self.known(name)?.name).rows;
-        Ok(rows.iter().zip(server).map(|(row, of)| described(row.name, row, of, false)).collect())
-    }
-
-    fn broker_configs(
-        &self,
-        cluster: &Cluster,
-        id: &str,
-        server: &[SettingRow],
-    ) -> Result<Vec<DescribedConfig>, ItemError> {
-        // The empty name asks for cluster-wide dynamic settings.
-        if id.is_empty() {
-            return Ok(Vec::new());
-        }
-        let node = cluster.nodes().find(|node| node.node_id.to_string() == id);
-        let node = node.ok_or(ItemError(Code::INVALID_REQUEST, "no broker has this id".into()))?;
-        let (config, kafka) = (&self.config, &self.config.kafka);
-        let dirs: Vec<_> = config.data_dirs.iter().map(|dir| dir.to_string_lossy()).collect();
-        let own = [
-            ("advertised.listeners", format!("PLAINTEXT://{}:{}", node.host, node.port)),
-            ("auto.create.topics.enable", kafka.creates_topics.to_string()),
-            ("broker.id", id.to_owned()),
-            ("default.replication.factor", "1".into()),
-            ("delete.topic.enable", "true".into()),
-            ("fetch.max.bytes", config.fetch_bytes_max.to_string()),
-            ("group.initial.rebalance.delay.ms", kafka.group_join_delay.as_millis().to_string()),
-            ("log.dirs", dirs.join(",")),
-            ("node.id", id.to_owned()),
-            ("num.partitions", kafka.partitions.to_string()),
-            ("offsets.retention.minutes", (kafka.group_retention.as_secs() / 60).to_string()),
-            ("socket.request.max.bytes", config.frame_bytes_max.to_string()),
-        ];
-        let own = own.map(|(name, value)| SettingRow {
-            name,
-            value,
-            source: ConfigSource::Server,
-            default: "",
-        });
-        let rows = own.iter().chain(server);
-        Ok(rows.map(|row| described(broker_name(row.name), row, row, true)).collect())
-    }
-
-    /// Handles AlterConfigs, which removes all overrides that the request omits.
-    pub(super) fn replace_configs(&mut self, request: AlterConfigsRequest) -> AlterConfigsResponse {
-        let asked = distinct(&request.resources, |one| (one.resource_type, &one.resource_name));
-        let responses = asked.map(|(asked, is_once)| {
-            let own = self.topics.find(&asked.resource_name).map(|topic| topic.configs.keys());
-            let mut changes: Changes =
-                own.into_iter().flatten().map(|k| (k.clone(), None)).collect();
-            changes.extend(asked.configs.iter().cloned().map(|one| (one.name, one.value)));
-            let resource = (asked.resource_type, asked.resource_name.clone());
-            self.alter_resource(resource, request.validate_only, |_| is_once.map(|()| changes))
-        });
-        AlterConfigsResponse { throttle_time_ms: 0, responses: responses.collect() }
-    }
-
-    pub(super) fn change_configs(
-        &mut self,
-        request: IncrementalAlterConfigsRequest,
-    ) -> IncrementalAlterConfigsResponse {
-        let asked = distinct(&request.resources, |one| (one.resource_type, &one.resource_name));
-        let responses = asked.map(|(asked, is_once)| {
-            let resource = (asked.resource_type, asked.resource_name.clone());
-            self.alter_resource(resource, request.validate_only, |rows| {
-                is_once?;
-                asked
-                    .configs
-                    .iter()
-                    .map(|one| Ok((one.name.clone(), new_value(one, rows)?)))
-                    .collect()
-            })
-        });
-        IncrementalAlterConfigsResponse { throttle_time_ms: 0, responses: responses.collect() }
-    }
-
-    /// `changes` receives the topic's effective settings.
-    fn alter_resource(
-        &mut self,
-        (resource_type, resource_name): (i8, String),
-        validate_only: bool,
-        changes: impl FnOnce(&[SettingRow]) -> Result<Changes, ItemError>,
-    ) -> AlteredResource {
-        let alter = || {
-            if resource_type != TOPIC {
-                let why = "only topics can be altered; other settings are flags of `ringlog serve`";
-                return Err(ItemError(Code::INVALID_REQUEST, why.into()));
-            }
-            let entry = self.known(&resource_name)?;
-            let changes = changes(&self.resolved(&entry.name).rows)?;
-            let changes: Vec<_> = changes.iter().map(|(k, v)| (k.as_str(), v.as_deref())).collect();
-            Ok(self.alter_topic(&entry, &changes, validate_only)?)
+pub(super) fn describe<I>(
+    admin: &Admin<'_, I>,
+    request: DescribeConfigsRequest,
+) -> DescribeConfigsResponse {
+    let server = admin.topics.default_settings().rows;
+    let asked = once_each(request.resources, |one| (one.resource_type, one.resource_name.clone()));
+    let results = asked.map(|asked| {
+        let DescribeConfigsResource { resource_type, resource_name, configuration_keys } = asked;
+        let all = match resource_type {
+            TOPIC => topic_configs(admin.topics, &resource_name, &server),
+            BROKER => broker_configs(admin, &resource_name, &server),
+            _ => Err(invalid("only topics and brokers have settings")),
         };
-        let (error_code, error_message) = error_fields(&alter());
-        AlteredResource { error_code, error_message, resource_type, resource_name }
-    }
+        let (error_code, error_message) = error_fields(&all);
+        let keys: HashSet<String> = configuration_keys.into_iter().flatten().collect();
+        let mut configs = all.unwrap_or_default();
+        configs.retain(|one| keys.is_empty() || keys.contains(&one.name));
+        if !request.include_synonyms {
+            configs.iter_mut().for_each(|one| one.synonyms = Vec::new());
+        }
+        DescribeConfigsResult { error_code, error_message, resource_type, resource_name, configs }
+    });
+    DescribeConfigsResponse { throttle_time_ms: 0, results: results.collect() }
 }
 
-fn new_value(change: &ConfigChange, rows: &[SettingRow]) -> Result<Option<String>, ItemError> {
+/// Version 0 lists only client metrics subscriptions, of which there are none.
+pub(super) fn list<I>(admin: &Admin<'_, I>, types: &[i8]) -> ListConfigResourcesResponse {
+    let version = admin.caller.head.version;
+    let [has_topics, has_brokers] =
+        [TOPIC, BROKER].map(|kind| version > 0 && (types.is_empty() || types.contains(&kind)));
+    let topics = admin.topics.catalogue().topics().iter().filter(|_| has_topics);
+    let brokers = admin.cluster.nodes().filter(|_| has_brokers);
+    let named = |resource_type, resource_name| ConfigResource { resource_name, resource_type };
+    let all = topics
+        .map(|topic| named(TOPIC, topic.name.clone()))
+        .chain(brokers.map(|node| named(BROKER, node.node_id.to_string())));
+    ListConfigResourcesResponse { config_resources: all.collect(), ..Default::default() }
+}
+
+fn topic_configs(topics: &Topics, name: &str, server: &[SettingRow]) -> ItemResult<Configs> {
+    let rows = topics.settings(&topics.get(name)?.name).rows;
+    Ok(rows.iter().zip(server).map(|(row, of)| described(row.name, row, of, false)).collect())
+}
+
+fn broker_configs<I>(admin: &Admin<'_, I>, id: &str, server: &[SettingRow]) -> ItemResult<Configs> {
+    // The empty name asks for cluster-wide dynamic settings.
+    if id.is_empty() {
+        return Ok(Vec::new());
+    }
+    let node = admin.cluster.nodes().find(|node| node.node_id.to_string() == id);
+    let node = node.ok_or_else(|| invalid("no broker has this id"))?;
+    let (config, kafka) = (&admin.cx.config, &admin.cx.config.kafka);
+    let dirs: Vec<_> = config.data_dirs.iter().map(|dir| dir.to_string_lossy()).collect();
+    let own = [
+        ("advertised.listeners", format!("PLAINTEXT://{}:{}", node.host, node.port)),
+        ("auto.create.topics.enable", kafka.creates_topics.to_string()),
+        ("broker.id", id.to_owned()),
+        ("default.replication.factor", "1".into()),
+        ("delete.topic.enable", "true".into()),
+        ("fetch.max.bytes", config.fetch_bytes_max.to_string()),
+        ("group.initial.rebalance.delay.ms", kafka.group_join_delay.as_millis().to_string()),
+        ("log.dirs", dirs.join(",")),
+        ("node.id", id.to_owned()),
+        ("num.partitions", kafka.partitions.to_string()),
+        ("offsets.retention.minutes", (kafka.group_retention.as_secs() / 60).to_string()),
+        ("socket.request.max.bytes", config.frame_bytes_max.to_string()),
+    ];
+    let own = own.map(|(name, value)| SettingRow {
+        name,
+        value,
+        source: ConfigSource::Server,
+        default: "",
+    });
+    let rows = own.iter().chain(server);
+    Ok(rows.map(|row| described(broker_name(row.name), row, row, true)).collect())
+}
+
+/// Handles AlterConfigs, which removes all overrides that the request omits.
+pub(super) fn replace<I: Io>(
+    admin: &mut Admin<'_, I>,
+    request: AlterConfigsRequest,
+) -> AlterConfigsResponse {
+    let asked = distinct(&request.resources, |one| (one.resource_type, &one.resource_name));
+    let responses = asked.map(|(asked, is_once)| {
+        let (kind, name) = (asked.resource_type, &asked.resource_name);
+        let own = admin.topics.file().find(name).map(|topic| topic.configs.keys());
+        let mut changes: Changes = own.into_iter().flatten().map(|k| (k.clone(), None)).collect();
+        changes.extend(asked.configs.iter().cloned().map(|one| (one.name, one.value)));
+        alter(admin, kind, name, request.validate_only, |_| is_once.map(|()| changes))
+    });
+    AlterConfigsResponse { throttle_time_ms: 0, responses: responses.collect() }
+}
+
+/// Handles IncrementalAlterConfigs.
+pub(super) fn update<I: Io>(
+    admin: &mut Admin<'_, I>,
+    request: IncrementalAlterConfigsRequest,
+) -> IncrementalAlterConfigsResponse {
+    let asked = distinct(&request.resources, |one| (one.resource_type, &one.resource_name));
+    let responses = asked.map(|(asked, is_once)| {
+        let (kind, name) = (asked.resource_type, &asked.resource_name);
+        alter(admin, kind, name, request.validate_only, |rows| {
+            is_once?;
+            asked.configs.iter().map(|one| Ok((one.name.clone(), new_value(one, rows)?))).collect()
+        })
+    });
+    IncrementalAlterConfigsResponse { throttle_time_ms: 0, responses: responses.collect() }
+}
+
+/// `changes` receives the topic's effective settings.
+fn alter<I: Io>(
+    admin: &mut Admin<'_, I>,
+    resource_type: i8,
+    name: &str,
+    validate_only: bool,
+    changes: impl FnOnce(&[SettingRow]) -> ItemResult<Changes>,
+) -> AlteredResource {
+    let alter = || {
+        if resource_type != TOPIC {
+            let why = "only topics can be altered; other settings are flags of `ringlog serve`";
+            return Err(invalid(why));
+        }
+        let changes = changes(&admin.topics.settings(&admin.topics.get(name)?.name).rows)?;
+        let changes: Vec<_> = changes.iter().map(|(k, v)| (k.as_str(), v.as_deref())).collect();
+        if validate_only {
+            admin.topics.plan_alter(name, &changes)?;
+        } else {
+            admin.topics.alter(admin.cx, name, &changes)?;
+        }
+        Ok(())
+    };
+    let (error_code, error_message) = error_fields(&alter());
+    AlteredResource { error_code, error_message, resource_type, resource_name: name.to_owned() }
+}
+
+fn new_value(change: &ConfigChange, rows: &[SettingRow]) -> ItemResult<Option<String>> {
     let name = &change.name;
     let is_list = matches!(kind_of(name), Some(SettingKind::List(_) | SettingKind::Replicas));
     match (change.config_operation, &change.value) {
@@ -251,9 +229,6 @@ fn new_value(change: &ConfigChange, rows: &[SettingRow]) -> Result<Option<String
         (APPEND | SUBTRACT, Some(_)) => {
             Err(ItemError(Code::INVALID_CONFIG, format!("{name:?} is not a list: set it instead")))
         }
-        _ => Err(ItemError(
-            Code::INVALID_REQUEST,
-            format!("{name:?} needs an operation and a value"),
-        )),
+        _ => Err(invalid(&format!("{name:?} needs an operation and a value"))),
     }
 }

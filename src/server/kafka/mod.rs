@@ -6,33 +6,42 @@ mod topics;
 
 use std::collections::{HashMap, HashSet};
 use std::hash::Hash;
+use std::sync::Arc;
 
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, Request, Response};
 
-use super::control::Control;
-use super::control::requests::Refused;
-use super::dirs::describe::space;
+use super::context::Context;
+use super::error::AdminError;
+use super::producer_ids::ProducerIds;
+use super::topic_file::absolute;
+use super::topics::Topics;
 use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::policy::place::shard_of;
-use crate::shard::kafka::Call;
+use crate::shard::kafka::cluster::Cluster;
 use crate::shard::kafka::named::code;
-use crate::types::ShardId;
+use crate::shard::kafka::{Call, Caller};
 
-pub(super) use topic_file::Job;
+pub(super) use topics::TopicJobs;
 
 /// The error code and message for one item of a request.
 struct ItemError(Code, String);
 
-impl From<Refused> for ItemError {
-    fn from((error, why): Refused) -> ItemError {
-        ItemError(code(error), why)
+impl From<AdminError> for ItemError {
+    fn from(error: AdminError) -> ItemError {
+        ItemError(code(error.0), error.1)
     }
 }
 
+type ItemResult<T = ()> = Result<T, ItemError>;
+
+fn invalid(why: &str) -> ItemError {
+    ItemError(Code::INVALID_REQUEST, why.to_owned())
+}
+
 /// Converts a result to the fields `error_code` and `error_message`.
-fn error_fields<T>(result: &Result<T, ItemError>) -> (Code, Option<String>) {
+fn error_fields<T>(result: &ItemResult<T>) -> (Code, Option<String>) {
     result
         .as_ref()
         .err()
@@ -43,101 +52,113 @@ fn error_fields<T>(result: &Result<T, ItemError>) -> (Code, Option<String>) {
 fn distinct<'r, T, K: Hash + Eq>(
     items: &'r [T],
     key: fn(&'r T) -> K,
-) -> impl Iterator<Item = (&'r T, Result<(), ItemError>)> {
+) -> impl Iterator<Item = (&'r T, ItemResult)> {
     let mut times: HashMap<K, usize> = HashMap::new();
     items.iter().for_each(|item| *times.entry(key(item)).or_default() += 1);
     items.iter().filter_map(move |item| match times.remove(&key(item))? {
         1 => Some((item, Ok(()))),
-        _ => {
-            Some((item, Err(ItemError(Code::INVALID_REQUEST, "the request lists it twice".into()))))
-        }
+        _ => Some((item, Err(invalid("the request lists it twice")))),
     })
 }
 
-impl<I: Io> Control<I> {
-    pub(super) fn kafka_request(&mut self, call: Box<Call>) {
-        let caller = call.caller;
-        if caller.head.api.is_about_groups() {
-            if let Err(why) = self.pass_to_groups(call) {
-                caller.fail(&self.shards, ErrorCode::Overloaded, &why);
-            }
-            return;
-        }
-        let cluster = call.cluster.expect("the native protocol carries only group requests");
-        let response: Response = match call.request {
-            Request::Metadata(request) => {
-                return self.create_for_metadata(caller, cluster, request);
-            }
-            Request::CreateTopics(request) => return self.create_topics(caller, &cluster, request),
-            Request::CreatePartitions(request) => {
-                return self.grow_topics(caller, &cluster, request);
-            }
-            Request::DeleteTopics(request) => return self.delete_topics(caller, request),
-            Request::DescribeConfigs(request) => self.describe_configs(&cluster, request).into(),
-            Request::ListConfigResources(request) => {
-                self.list_resources(&cluster, &request.resource_types, caller.head.version).into()
-            }
-            Request::AlterConfigs(request) => self.replace_configs(request).into(),
-            Request::IncrementalAlterConfigs(request) => self.change_configs(request).into(),
-            Request::InitProducerId(request) => self.producer_id(&request).into(),
-            Request::DescribeLogDirs(request) => self.dirs_of(caller.shard, &request).into(),
-            _ => unreachable!("shards answer {:?}", caller.head.api),
-        };
-        caller.respond(&self.shards, &response);
-    }
+/// A request in progress, and the parts that serve it.
+struct Admin<'a, I> {
+    cx: &'a mut Context<I>,
+    topics: &'a mut Topics,
+    caller: Caller,
+    cluster: &'a Arc<Cluster>,
+}
 
-    /// Only the first requests come this way, until the shards know the groups' thread.
-    fn pass_to_groups(&mut self, call: Box<Call>) -> Result<(), String> {
-        let sent = self.groups()?.mailbox().try_send(call);
-        sent.map_err(|_| "the group coordinator is busy: try again".into())
-    }
-
-    /// Without transactions, a broker allocates a new id even to a producer that has one.
-    fn producer_id(&mut self, request: &InitProducerIdRequest) -> InitProducerIdResponse {
-        let given = match request.transactional_id {
-            Some(_) => Err(Code::UNSUPPORTED_VERSION),
-            None => self.new_producer().map_err(|(error, _)| code(error)),
-        };
-        InitProducerIdResponse {
-            throttle_time_ms: 0,
-            error_code: Code::of(given),
-            producer_id: given.map_or(-1, |given| given.producer_id),
-            producer_epoch: given.map_or(-1, |given| given.epoch),
-        }
-    }
-
-    /// Kafka's tools add up the responses of all brokers, so each shard reports only its
-    /// partitions.
-    fn dirs_of(&self, shard: ShardId, request: &DescribeLogDirsRequest) -> DescribeLogDirsResponse {
-        let mut asked: HashMap<&str, HashSet<i32>> = HashMap::new();
-        for topic in request.topics.iter().flatten() {
-            asked.entry(&topic.topic).or_default().extend(&topic.partitions);
-        }
-        let is_wanted = |topic: &str, index: u32| {
-            let is_asked = asked.get(topic).is_some_and(|all| all.contains(&(index as i32)));
-            (is_asked || request.topics.is_none())
-                && shard_of(topic, index, self.shards.len() as u16) == shard
-        };
-        let results = self.data_dirs.dirs().iter().zip(self.held_by_dir(&[])).map(|(dir, held)| {
-            let topics = held.into_iter().map(|(name, all)| {
-                let wanted = all.into_iter().filter(|one| is_wanted(name, one.index));
-                let partitions = wanted.map(|one| DescribeLogDirsPartition {
-                    partition_index: one.index as i32,
-                    partition_size: one.bytes as i64,
-                    ..Default::default()
-                });
-                DescribeLogDirsTopic { name: name.to_owned(), partitions: partitions.collect() }
-            });
-            let (total_bytes, usable_bytes) = space(&dir.path);
-            DescribeLogDirsResult {
-                error_code: dir.failure().map_or(Code::NONE, |_| Code::KAFKA_STORAGE_ERROR),
-                log_dir: super::topic_file::absolute(&dir.path).display().to_string(),
-                topics: topics.filter(|topic| !topic.partitions.is_empty()).collect(),
-                total_bytes,
-                usable_bytes,
-                is_cordoned: false,
-            }
+pub(super) fn handle<I: Io>(
+    call: Box<Call>,
+    cx: &mut Context<I>,
+    topics: &mut Topics,
+    jobs: &mut TopicJobs,
+    producer_ids: &mut ProducerIds,
+) {
+    let caller = call.caller;
+    // Group requests come here only until the shards know the coordinator's mailbox.
+    if caller.head.api.is_about_groups() {
+        let sent = topics.coordinator(cx).and_then(|coordinator| {
+            let busy = |_| "the group coordinator is busy: try again".into();
+            coordinator.mailbox().try_send(call).map_err(busy)
         });
-        DescribeLogDirsResponse { results: results.collect(), ..Default::default() }
+        return sent.unwrap_or_else(|why| caller.fail(&cx.shards, ErrorCode::Overloaded, &why));
     }
+    let cluster = &call.cluster.expect("the native protocol carries only group requests");
+    let admin = &mut Admin { cx, topics, caller, cluster };
+    let response: Response = match call.request {
+        Request::Metadata(request) => return jobs.auto_create(admin, request),
+        Request::CreateTopics(request) => return jobs.create(admin, request),
+        Request::CreatePartitions(request) => return jobs.grow(admin, request),
+        Request::DeleteTopics(request) => return jobs.delete(admin, request),
+        Request::DescribeConfigs(request) => configs::describe(admin, request).into(),
+        Request::ListConfigResources(request) => {
+            configs::list(admin, &request.resource_types).into()
+        }
+        Request::AlterConfigs(request) => configs::replace(admin, request).into(),
+        Request::IncrementalAlterConfigs(request) => configs::update(admin, request).into(),
+        Request::InitProducerId(request) => init_producer_id(cx, producer_ids, &request).into(),
+        Request::DescribeLogDirs(request) => describe_log_dirs(admin, &request).into(),
+        _ => unreachable!("shards answer {:?}", caller.head.api),
+    };
+    caller.respond(&cx.shards, &response);
+}
+
+/// Without transactions, a broker allocates a new id even to a producer that has one.
+fn init_producer_id<I: Io>(
+    cx: &mut Context<I>,
+    producer_ids: &mut ProducerIds,
+    request: &InitProducerIdRequest,
+) -> InitProducerIdResponse {
+    let id = match request.transactional_id {
+        Some(_) => Err(Code::UNSUPPORTED_VERSION),
+        None => producer_ids.allocate(&mut cx.disk.blocking()).map_err(|(error, _)| code(error)),
+    };
+    InitProducerIdResponse {
+        throttle_time_ms: 0,
+        error_code: Code::of(id),
+        producer_id: id.unwrap_or(-1),
+        producer_epoch: if id.is_ok() { 0 } else { -1 },
+    }
+}
+
+/// Kafka's tools add up the responses of all brokers, so each shard reports only its partitions.
+fn describe_log_dirs<I>(
+    admin: &Admin<'_, I>,
+    request: &DescribeLogDirsRequest,
+) -> DescribeLogDirsResponse {
+    let (cx, shard) = (&*admin.cx, admin.caller.shard);
+    let mut asked: HashMap<&str, HashSet<i32>> = HashMap::new();
+    for topic in request.topics.iter().flatten() {
+        asked.entry(&topic.topic).or_default().extend(&topic.partitions);
+    }
+    let is_wanted = |topic: &str, index: u32| {
+        let is_asked = asked.get(topic).is_some_and(|all| all.contains(&(index as i32)));
+        (is_asked || request.topics.is_none())
+            && shard_of(topic, index, cx.shards.len() as u16) == shard
+    };
+    let paths: Vec<String> =
+        cx.dirs.dirs().iter().map(|dir| absolute(&dir.path).display().to_string()).collect();
+    let results = cx.dirs.describe(admin.topics.catalogue(), &[], &paths).into_iter().map(|dir| {
+        let topics = dir.topics.iter().map(|topic| {
+            let wanted = topic.partitions.iter().filter(|one| is_wanted(topic.name, one.index));
+            let partitions = wanted.map(|one| DescribeLogDirsPartition {
+                partition_index: one.index as i32,
+                partition_size: one.bytes as i64,
+                ..Default::default()
+            });
+            DescribeLogDirsTopic { name: topic.name.to_owned(), partitions: partitions.collect() }
+        });
+        let is_online = dir.error == ErrorCode::None.code();
+        DescribeLogDirsResult {
+            error_code: if is_online { Code::NONE } else { Code::KAFKA_STORAGE_ERROR },
+            log_dir: dir.path.to_owned(),
+            topics: topics.filter(|topic| !topic.partitions.is_empty()).collect(),
+            total_bytes: dir.total_bytes,
+            usable_bytes: dir.usable_bytes,
+            is_cordoned: false,
+        }
+    });
+    DescribeLogDirsResponse { results: results.collect(), ..Default::default() }
 }

@@ -1,5 +1,5 @@
-//! Kafka's requests that create, grow and delete topics. One request may name many topics. It is a
-//! [`Job`] until the shards have done their part for all of them.
+//! CreateTopics, CreatePartitions, DeleteTopics, and auto-creation by Metadata. A request may list
+//! many topics, and stays a [`Job`] until the shards have opened or closed all of them.
 
 use std::sync::Arc;
 
@@ -8,14 +8,17 @@ use ringlog_kafka::stored::OFFSETS_TOPIC;
 use ringlog_kafka::{Code, Response};
 
 use super::configs::source_number;
-use super::{ItemError, distinct, error_fields};
+use super::{Admin, ItemError, ItemResult, distinct, error_fields, invalid};
 use crate::io::Io;
-use crate::server::control::requests::Refused;
-use crate::server::control::{Awaited, Control, topic_id};
+use crate::server::context::Context;
+use crate::server::error::AdminError;
 use crate::server::topic_config::SettingRow;
+use crate::server::topic_file::topic_id;
+use crate::server::topics::{ReplyTo, Topics};
 use crate::shard::kafka::Caller;
 use crate::shard::kafka::cluster::Cluster;
 use crate::shard::kafka::named::{NO_ID, Named, once_each};
+use crate::throttle::LogThrottle;
 
 /// The topic limit of CreateTopics, whose response lists all settings of each topic.
 const CREATED_MAX: usize = 10_000;
@@ -23,7 +26,13 @@ const CREATED_MAX: usize = 10_000;
 /// control thread serves other requests in between.
 const AUTO_CREATED_MAX: usize = 100;
 
-pub struct Job {
+#[derive(Default)]
+pub(in crate::server) struct TopicJobs {
+    jobs: Vec<Job>,
+    auto_create_log: LogThrottle,
+}
+
+struct Job {
     caller: Caller,
     /// Topics that the shards are still opening or closing.
     left: usize,
@@ -56,52 +65,57 @@ impl Outcome {
     }
 }
 
-impl<I: Io> Control<I> {
-    /// The shards have done their part for one topic of a request.
-    pub(in crate::server) fn job_advanced(
+impl TopicJobs {
+    /// Records the result for one topic of a request, and responds after the last.
+    pub fn finish_item<I>(
         &mut self,
+        cx: &Context<I>,
+        topics: &Topics,
         caller: Caller,
         item: usize,
-        refused: Option<Refused>,
+        error: Option<AdminError>,
     ) {
-        let Some(at) = self.kafka_jobs.iter().position(|job| job.caller == caller) else { return };
-        let Job { left, mut outcome, .. } = self.kafka_jobs.swap_remove(at);
-        if let Some(refused) = refused {
-            outcome.fail(item, refused.into());
+        let Some(at) = self.jobs.iter().position(|job| job.caller == caller) else { return };
+        let mut job = self.jobs.swap_remove(at);
+        if let Some(error) = error {
+            job.outcome.fail(item, error.into());
         }
-        self.respond_after(left - 1, caller, outcome);
+        self.respond_or_wait(cx, topics, Job { left: job.left - 1, ..job });
     }
 
-    fn respond_after(&mut self, left: usize, caller: Caller, outcome: Outcome) {
-        let response: Response = match outcome {
-            _ if left > 0 => return self.kafka_jobs.push(Job { caller, left, outcome }),
+    fn respond_or_wait<I>(&mut self, cx: &Context<I>, topics: &Topics, job: Job) {
+        let response: Response = match job.outcome {
+            _ if job.left > 0 => return self.jobs.push(job),
             Outcome::Created(response) => response.into(),
             Outcome::Grown(response) => response.into(),
             Outcome::Deleted(response) => response.into(),
             Outcome::Metadata(cluster, request) => {
-                cluster.metadata(&self.catalogue, &request, caller.head.version).into()
+                cluster.metadata(topics.catalogue(), &request, job.caller.head.version).into()
             }
         };
-        caller.respond(&self.shards, &response);
+        job.caller.respond(&cx.shards, &response);
     }
 
-    pub(super) fn create_for_metadata(
+    fn start<I>(&mut self, admin: &Admin<'_, I>, left: usize, outcome: Outcome) {
+        self.respond_or_wait(admin.cx, admin.topics, Job { caller: admin.caller, left, outcome });
+    }
+
+    pub(super) fn auto_create<I: Io>(
         &mut self,
-        caller: Caller,
-        cluster: Arc<Cluster>,
+        admin: &mut Admin<'_, I>,
         request: MetadataRequest,
     ) {
-        let (catalogue, mut begun) = (Arc::clone(&self.catalogue), 0);
-        for name in cluster.to_create(&catalogue, &request).take(AUTO_CREATED_MAX) {
-            let planned = self.plan_topic(name, self.config.kafka.partitions, &[]);
-            match planned.and_then(|planned| self.create_topic(Awaited::Kafka(caller, 0), planned))
-            {
+        let (catalogue, mut left) = (Arc::clone(admin.topics.catalogue()), 0);
+        for name in admin.cluster.to_create(&catalogue, &request).take(AUTO_CREATED_MAX) {
+            let plan = admin.topics.plan(admin.cx, name, admin.cx.config.kafka.partitions, &[]);
+            let reply_to = ReplyTo::Kafka { caller: admin.caller, item: 0 };
+            match plan.and_then(|plan| admin.topics.create(admin.cx, reply_to, plan)) {
                 Ok(()) => {
-                    begun += 1;
+                    left += 1;
                     tracing::info!("created topic {name}, which a Kafka client asked for");
                 }
                 // A Metadata response has no field for the reason.
-                Err((_, why)) if self.log_not_created.allow(self.io.now()).is_some() => {
+                Err((_, why)) if self.auto_create_log.allow(admin.cx.disk.now()).is_some() => {
                     tracing::warn!(
                         "topic {name}, which a Kafka client asks for, is not created: {why}"
                     );
@@ -109,138 +123,133 @@ impl<I: Io> Control<I> {
                 Err(_) => {}
             }
         }
-        self.respond_after(begun, caller, Outcome::Metadata(cluster, request));
+        let outcome = Outcome::Metadata(Arc::clone(admin.cluster), request);
+        self.start(admin, left, outcome);
     }
 
-    pub(super) fn create_topics(
-        &mut self,
-        caller: Caller,
-        cluster: &Cluster,
-        request: CreateTopicsRequest,
-    ) {
-        let (mut response, mut begun) = (CreateTopicsResponse::default(), 0);
+    pub(super) fn create<I: Io>(&mut self, admin: &mut Admin<'_, I>, request: CreateTopicsRequest) {
+        let (mut response, mut left) = (CreateTopicsResponse::default(), 0);
         for (item, (asked, is_once)) in distinct(&request.topics, |one| &one.name).enumerate() {
-            let awaited = (!request.validate_only).then_some(Awaited::Kafka(caller, item));
-            let created = match request.topics.len() {
-                0..=CREATED_MAX => is_once.and_then(|()| self.create_one(cluster, asked, awaited)),
-                _ => Err(invalid(&format!("name at most {CREATED_MAX} topics in a request"))),
+            let reply_to =
+                (!request.validate_only).then_some(ReplyTo::Kafka { caller: admin.caller, item });
+            let created = if request.topics.len() <= CREATED_MAX {
+                is_once.and_then(|()| create_one(admin, asked, reply_to))
+            } else {
+                Err(invalid(&format!("name at most {CREATED_MAX} topics in a request")))
             };
-            begun += usize::from(created.is_ok() && awaited.is_some());
+            left += usize::from(created.is_ok() && reply_to.is_some());
             let (name, (error_code, error_message)) = (asked.name.clone(), error_fields(&created));
-            let told = created.unwrap_or_default();
-            response.topics.push(CreatableTopicResult { name, error_code, error_message, ..told });
+            let rest = created.unwrap_or_default();
+            response.topics.push(CreatableTopicResult { name, error_code, error_message, ..rest });
         }
-        self.respond_after(begun, caller, Outcome::Created(response));
+        self.start(admin, left, Outcome::Created(response));
     }
 
-    /// Without `awaited`, the request is only validated.
-    fn create_one(
+    pub(super) fn grow<I: Io>(
         &mut self,
-        cluster: &Cluster,
-        asked: &CreatableTopic,
-        awaited: Option<Awaited>,
-    ) -> Result<CreatableTopicResult, ItemError> {
-        not_internal(&asked.name)?;
-        let partitions = partitions_of(cluster, asked)?.unwrap_or(self.config.kafka.partitions);
-        let mut configs = Vec::new();
-        for CreatableTopicConfig { name, value } in &asked.configs {
-            let missing = || ItemError(Code::INVALID_CONFIG, format!("{name:?} needs a value"));
-            configs.push((name.as_str(), value.as_deref().ok_or_else(missing)?));
-        }
-        let planned = self.plan_topic(&asked.name, partitions, &configs)?;
-        let setting = |row: &SettingRow| CreatableTopicConfigs {
-            name: row.name.to_owned(),
-            value: Some(row.value.clone()),
-            config_source: source_number(row.source),
-            ..Default::default()
-        };
-        let result = CreatableTopicResult {
-            topic_id: awaited.map_or(NO_ID, |_| topic_id(&planned.topic.id).into_bytes()),
-            num_partitions: partitions as i32,
-            replication_factor: 1,
-            configs: Some(planned.resolved.rows.iter().map(setting).collect()),
-            ..Default::default()
-        };
-        awaited.map_or(Ok(()), |awaited| self.create_topic(awaited, planned))?;
-        Ok(result)
-    }
-
-    pub(super) fn grow_topics(
-        &mut self,
-        caller: Caller,
-        cluster: &Cluster,
+        admin: &mut Admin<'_, I>,
         request: CreatePartitionsRequest,
     ) {
-        let (mut response, mut begun) = (CreatePartitionsResponse::default(), 0);
+        let (mut response, mut left) = (CreatePartitionsResponse::default(), 0);
         for (item, (asked, is_once)) in distinct(&request.topics, |one| &one.name).enumerate() {
-            let awaited = (!request.validate_only).then_some(Awaited::Kafka(caller, item));
-            let grown = is_once.and_then(|()| self.grow_one(cluster, asked, awaited));
-            begun += usize::from(grown.is_ok() && awaited.is_some());
+            let reply_to =
+                (!request.validate_only).then_some(ReplyTo::Kafka { caller: admin.caller, item });
+            let grown = is_once.and_then(|()| grow_one(admin, asked, reply_to));
+            left += usize::from(grown.is_ok() && reply_to.is_some());
             let (name, (error_code, error_message)) = (asked.name.clone(), error_fields(&grown));
             response.results.push(CreatePartitionsTopicResult { name, error_code, error_message });
         }
-        self.respond_after(begun, caller, Outcome::Grown(response));
+        self.start(admin, left, Outcome::Grown(response));
     }
 
-    fn grow_one(
-        &mut self,
-        cluster: &Cluster,
-        asked: &CreatePartitionsTopic,
-        awaited: Option<Awaited>,
-    ) -> Result<(), ItemError> {
-        not_internal(&asked.name)?;
-        let entry = self.known(&asked.name)?;
-        let has = entry.partitions.len() as i32;
-        if asked.count <= has {
-            let why = format!("topic {} has {has} partitions: give a greater number", entry.name);
-            return Err(ItemError(Code::INVALID_PARTITIONS, why));
-        }
-        let more = (asked.count - has) as u32;
-        if let Some(assigned) = &asked.assignments {
-            let brokers = assigned.iter().map(|one| &one.broker_ids[..]);
-            check_replicas(cluster, brokers, assigned.len() == more as usize)?;
-        }
-        let places = self.places_for(more)?;
-        Ok(awaited.map_or(Ok(()), |awaited| self.add_partitions(awaited, &entry, &places))?)
-    }
-
-    pub(super) fn delete_topics(&mut self, caller: Caller, request: DeleteTopicsRequest) {
+    pub(super) fn delete<I: Io>(&mut self, admin: &mut Admin<'_, I>, request: DeleteTopicsRequest) {
         let by_name = request.topic_names.into_iter().map(|name| (Some(name), NO_ID));
         let asked = request.topics.into_iter().map(|one| (one.name, one.topic_id)).chain(by_name);
-        let (mut response, mut begun) = (DeleteTopicsResponse::default(), 0);
+        let (mut responses, mut left) = (Vec::new(), 0);
         for (item, (name, id)) in once_each(asked, Clone::clone).enumerate() {
-            let catalogue = Arc::clone(&self.catalogue);
+            let catalogue = Arc::clone(admin.topics.catalogue());
             let found = Named::find(&catalogue, name.as_deref().unwrap_or_default(), id).0;
             let known = found.map_err(|code| ItemError(code, "there is no such topic".into()));
             let deleted = known.and_then(|topic| {
                 not_internal(&topic.name)?;
-                Ok(self.delete_topic(Awaited::Kafka(caller, item), &topic.name)?)
+                Ok(admin.topics.delete(
+                    admin.cx,
+                    ReplyTo::Kafka { caller: admin.caller, item },
+                    &topic.name,
+                )?)
             });
-            begun += usize::from(deleted.is_ok());
+            left += usize::from(deleted.is_ok());
             let (error_code, error_message) = error_fields(&deleted);
             let (name, topic_id) = found.map_or((name, id), |t| (Some(t.name.clone()), t.id));
-            response.responses.push(DeletableTopicResult {
-                name,
-                topic_id,
-                error_code,
-                error_message,
-            });
+            responses.push(DeletableTopicResult { name, topic_id, error_code, error_message });
         }
-        self.respond_after(begun, caller, Outcome::Deleted(response));
+        let outcome = Outcome::Deleted(DeleteTopicsResponse { responses, ..Default::default() });
+        self.start(admin, left, outcome);
     }
 }
 
-fn invalid(why: &str) -> ItemError {
-    ItemError(Code::INVALID_REQUEST, why.to_owned())
+/// Without `reply_to`, the request is only validated.
+fn create_one<I: Io>(
+    admin: &mut Admin<'_, I>,
+    asked: &CreatableTopic,
+    reply_to: Option<ReplyTo>,
+) -> ItemResult<CreatableTopicResult> {
+    not_internal(&asked.name)?;
+    let partitions =
+        partitions_of(admin.cluster, asked)?.unwrap_or(admin.cx.config.kafka.partitions);
+    let mut configs = Vec::new();
+    for CreatableTopicConfig { name, value } in &asked.configs {
+        let missing = || ItemError(Code::INVALID_CONFIG, format!("{name:?} needs a value"));
+        configs.push((name.as_str(), value.as_deref().ok_or_else(missing)?));
+    }
+    let plan = admin.topics.plan(admin.cx, &asked.name, partitions, &configs)?;
+    let setting = |row: &SettingRow| CreatableTopicConfigs {
+        name: row.name.to_owned(),
+        value: Some(row.value.clone()),
+        config_source: source_number(row.source),
+        ..Default::default()
+    };
+    let result = CreatableTopicResult {
+        topic_id: reply_to.map_or(NO_ID, |_| topic_id(&plan.topic.id).into_bytes()),
+        num_partitions: partitions as i32,
+        replication_factor: 1,
+        configs: Some(plan.settings.rows.iter().map(setting).collect()),
+        ..Default::default()
+    };
+    reply_to.map_or(Ok(()), |reply_to| admin.topics.create(admin.cx, reply_to, plan))?;
+    Ok(result)
 }
 
-fn not_internal(name: &str) -> Result<(), ItemError> {
+fn grow_one<I: Io>(
+    admin: &mut Admin<'_, I>,
+    asked: &CreatePartitionsTopic,
+    reply_to: Option<ReplyTo>,
+) -> ItemResult {
+    not_internal(&asked.name)?;
+    let entry = admin.topics.get(&asked.name)?;
+    let has = entry.partitions.len() as i32;
+    if asked.count <= has {
+        let why = format!("topic {} has {has} partitions: give a greater number", entry.name);
+        return Err(ItemError(Code::INVALID_PARTITIONS, why));
+    }
+    let more = (asked.count - has) as u32;
+    if let Some(assigned) = &asked.assignments {
+        let brokers = assigned.iter().map(|one| &one.broker_ids[..]);
+        check_replicas(admin.cluster, brokers, assigned.len() == more as usize)?;
+    }
+    let dirs = admin.topics.plan_partitions(admin.cx, more)?;
+    Ok(reply_to.map_or(Ok(()), |reply_to| {
+        admin.topics.add_partitions(admin.cx, reply_to, &entry, &dirs)
+    })?)
+}
+
+fn not_internal(name: &str) -> ItemResult {
     let why = "this internal topic holds the consumer groups and is managed by the server";
     if name == OFFSETS_TOPIC { Err(invalid(why)) } else { Ok(()) }
 }
 
 /// Returns the requested partition count; `None` means the server's default.
-fn partitions_of(cluster: &Cluster, asked: &CreatableTopic) -> Result<Option<u32>, ItemError> {
+fn partitions_of(cluster: &Cluster, asked: &CreatableTopic) -> ItemResult<Option<u32>> {
     match (&asked.assignments[..], asked.num_partitions, asked.replication_factor) {
         ([], -1, -1 | 1) => Ok(None),
         ([], count @ 1.., -1 | 1) => Ok(Some(count as u32)),
@@ -272,7 +281,7 @@ fn check_replicas<'a>(
     cluster: &Cluster,
     mut brokers: impl Iterator<Item = &'a [i32]>,
     is_whole: bool,
-) -> Result<(), ItemError> {
+) -> ItemResult {
     let nodes: Vec<i32> = cluster.nodes().map(|node| node.node_id).collect();
     if is_whole && brokers.all(|ids| matches!(ids, [only] if nodes.contains(only))) {
         return Ok(());

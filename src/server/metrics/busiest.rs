@@ -10,7 +10,7 @@ use crate::types::Micros;
 
 /// Returns the `max` busiest partitions. Ties are broken by total bytes in and out, then by topic
 /// and partition index.
-pub(crate) fn busiest(catalogue: &Catalogue, max: usize, now: Micros) -> Busiest<'_> {
+pub(super) fn busiest(catalogue: &Catalogue, max: usize, now: Micros) -> Busiest<'_> {
     let mut best = BinaryHeap::with_capacity(max.saturating_add(1));
     let mut of = 0;
     for (topic_at, topic) in catalogue.topics().iter().enumerate() {

@@ -1,171 +1,155 @@
-//! Collects the figures of the shards, for clients that ask for statistics and for the metrics
-//! page. A shard hands over its histograms and gets empty ones back, so that it never has to copy
-//! them or wait.
+//! Collects the shards' counters and histograms for Stats requests and Prometheus scrapes. A shard
+//! swaps its histograms for empty ones, so it never copies them or blocks.
+
+use std::time::Instant;
 
 use tokio::sync::oneshot;
 
 use super::busiest::busiest;
-use crate::errors::ErrorCode;
 use crate::io::Io;
-use crate::protocol::api::Message;
 use crate::protocol::stats::{
     Counter, Histogram, PARTITIONS_MAX, StatsRequest, StatsResponse, flags,
 };
-use crate::server::control::requests::{Refused, body, invalid};
-use crate::server::control::{Control, Phase, Requester, Waiting};
-use crate::shard::catalogue::STATE_NAMES;
+use crate::server::context::{Context, Requester, encode};
+use crate::shard::catalogue::{Catalogue, STATE_NAMES};
 use crate::shard::histograms::{Counters, Stages};
 use crate::shard::mailbox::{Figures, ToShard};
+use crate::types::ShardId;
 
-/// The figures of all shards, up to the last answer of each.
-#[derive(Default)]
-pub(crate) struct Counted {
-    shards: Vec<(Stages, Counters)>,
-    /// Empty histograms, which shards get in exchange for theirs.
-    empty: Vec<Stages>,
-}
-
-impl Counted {
-    fn add(&mut self, shard: usize, mut since: Stages, counters: Counters) {
-        if self.shards.len() <= shard {
-            self.shards.resize_with(shard + 1, Default::default);
-        }
-        let (stages, last) = &mut self.shards[shard];
-        stages.merge(&since);
-        *last = counters;
-        if self.empty.len() < self.shards.len() {
-            since.clear();
-            self.empty.push(since);
-        }
-    }
-
-    fn of<'a>(&'a self, shards: &'a [usize]) -> impl Iterator<Item = &'a (Stages, Counters)> {
-        shards.iter().filter_map(|&shard| self.shards.get(shard))
-    }
-
-    fn counters(&self, shards: &[usize]) -> Vec<(&'static str, u64)> {
-        let mut sum = Counters::default();
-        self.of(shards).for_each(|(_, counters)| sum.add(counters));
-        sum.named()
-    }
-
-    fn histograms(&self, shards: &[usize]) -> Vec<(&'static str, Vec<u8>)> {
-        let mut sum = Stages::default();
-        self.of(shards).for_each(|(stages, _)| sum.merge(stages));
-        sum.export()
-    }
-}
-
-enum By {
+enum Recipient {
     Client(Requester, StatsRequest),
-    Page(oneshot::Sender<Figures>),
+    Prometheus(oneshot::Sender<Figures>),
 }
 
-/// A request for figures. It is answered when all its shards have sent theirs.
-pub(crate) struct StatsAsked {
-    by: By,
+/// A request that waits for a snapshot from each of its shards.
+struct PendingRequest {
+    recipient: Recipient,
     shards: Vec<usize>,
-    left: Vec<usize>,
+    missing: Vec<usize>,
 }
 
-impl<I: Io> Control<I> {
-    pub(crate) fn stats_asked(
+pub(in crate::server) struct StatsCollector {
+    started: Instant,
+    /// Each shard's totals up to its latest snapshot.
+    totals: Vec<(Stages, Counters)>,
+    /// Empty histograms for the next swaps.
+    spare: Vec<Stages>,
+    pending: Vec<PendingRequest>,
+}
+
+impl StatsCollector {
+    pub fn new() -> StatsCollector {
+        let (totals, spare, pending) = Default::default();
+        StatsCollector { started: Instant::now(), totals, spare, pending }
+    }
+
+    pub fn on_request<I: Io>(
         &mut self,
-        requester: Requester,
-        bytes: &[u8],
-    ) -> Result<Option<Vec<u8>>, Refused> {
-        let request = StatsRequest::parse(bytes).map_err(invalid)?;
+        cx: &Context<I>,
+        catalogue: &Catalogue,
+        from: Requester,
+        request: StatsRequest,
+    ) {
         let shards = match request.flags & flags::THIS_SHARD {
-            0 => (0..self.shards.len()).collect(),
-            _ => vec![usize::from(requester.shard.0)],
+            0 => (0..cx.shards.len()).collect(),
+            _ => vec![usize::from(from.shard.0)],
         };
         match request.flags & (flags::COUNTERS | flags::HISTOGRAMS) {
-            // The shards publish the figures of partitions all the time, so none has to be asked.
-            0 => self.stats(&request, &shards).map(Some),
-            _ => {
-                self.ask_shards(By::Client(requester, request), shards);
-                Ok(None)
-            }
+            // Shards publish partition metrics continuously, so no snapshot is needed.
+            0 => self.respond(cx, catalogue, from, &request, &shards),
+            _ => self.request_snapshots(cx, Recipient::Client(from, request), shards),
         }
     }
 
-    /// Asks for the figures for the metrics page. While the server starts or stops, the sender is
-    /// dropped instead, and the page learns that there are none.
-    pub(crate) fn figures_asked(&mut self, to: oneshot::Sender<Figures>) {
-        if self.phase() == Phase::Serving {
-            self.ask_shards(By::Page(to), (0..self.shards.len()).collect());
-        }
+    pub fn on_scrape<I>(&mut self, cx: &Context<I>, to: oneshot::Sender<Figures>) {
+        self.request_snapshots(cx, Recipient::Prometheus(to), (0..cx.shards.len()).collect());
     }
 
-    fn ask_shards(&mut self, by: By, shards: Vec<usize>) {
-        // Answers do not say which request they belong to. If two requests wait, each gets one
-        // answer from every shard.
+    fn request_snapshots<I>(&mut self, cx: &Context<I>, recipient: Recipient, shards: Vec<usize>) {
         for &shard in &shards {
-            let empty = self.counted.empty.pop().unwrap_or_default();
-            self.shards[shard].send(ToShard::Snapshot(empty));
+            cx.shards[shard].send(ToShard::Snapshot(self.spare.pop().unwrap_or_default()));
         }
-        self.waiting.push(Waiting::Stats(StatsAsked { by, left: shards.clone(), shards }));
+        self.pending.push(PendingRequest { recipient, missing: shards.clone(), shards });
     }
 
-    /// A shard has sent its figures. If a request waited only for these, it is answered.
-    pub(crate) fn counted(&mut self, shard: usize, since: Stages, counters: Counters) {
-        self.counted.add(shard, since, counters);
-        let at = self
-            .waiting
-            .iter()
-            .position(|w| matches!(w, Waiting::Stats(asked) if asked.left.contains(&shard)));
-        let Some(at) = at else { return };
-        if let Waiting::Stats(asked) = &mut self.waiting[at] {
-            asked.left.retain(|one| *one != shard);
-            if !asked.left.is_empty() {
-                return;
+    /// Snapshots carry no request id: each counts for the oldest request that lacks its shard.
+    pub fn on_snapshot<I: Io>(
+        &mut self,
+        cx: &Context<I>,
+        catalogue: &Catalogue,
+        shard: ShardId,
+        mut delta: Stages,
+        counters: Counters,
+    ) {
+        let shard = usize::from(shard.0);
+        if self.totals.len() <= shard {
+            self.totals.resize_with(shard + 1, Default::default);
+        }
+        self.totals[shard].0.merge(&delta);
+        self.totals[shard].1 = counters;
+        if self.spare.len() < self.totals.len() {
+            delta.clear();
+            self.spare.push(delta);
+        }
+        let Some(at) = self.pending.iter().position(|one| one.missing.contains(&shard)) else {
+            return;
+        };
+        self.pending[at].missing.retain(|one| *one != shard);
+        if self.pending[at].missing.is_empty() {
+            let PendingRequest { recipient, shards, .. } = self.pending.remove(at);
+            match recipient {
+                Recipient::Client(to, request) => {
+                    self.respond(cx, catalogue, to, &request, &shards)
+                }
+                // The send fails only if the scrape has timed out.
+                Recipient::Prometheus(to) => drop(to.send(self.server_metrics(cx, catalogue))),
             }
         }
-        let Waiting::Stats(StatsAsked { by, shards, .. }) = self.waiting.remove(at) else { return };
-        match by {
-            By::Client(requester, request) => match self.stats(&request, &shards) {
-                Ok(body) => self.answer(requester, ErrorCode::None, body),
-                Err((code, why)) => self.refuse(requester, code, why),
-            },
-            // The page may have given up, and then nobody needs the figures.
-            By::Page(to) => drop(to.send(self.figures())),
-        }
     }
 
-    fn stats(&self, request: &StatsRequest, shards: &[usize]) -> Result<Vec<u8>, Refused> {
-        let (mut named, mut exported) = (Vec::new(), Vec::new());
+    fn respond<I: Io>(
+        &self,
+        cx: &Context<I>,
+        catalogue: &Catalogue,
+        to: Requester,
+        request: &StatsRequest,
+        shards: &[usize],
+    ) {
+        let totals = || shards.iter().filter_map(|&shard| self.totals.get(shard));
+        let (mut counters, mut histograms) = (Vec::new(), Vec::new());
         if request.flags & flags::COUNTERS != 0 {
-            named = self.counted.counters(shards);
+            let mut sum = Counters::default();
+            totals().for_each(|(_, counters)| sum.add(counters));
+            counters = sum.named();
         }
         if request.flags & flags::HISTOGRAMS != 0 {
-            exported = self.counted.histograms(shards);
+            let mut sum = Stages::default();
+            totals().for_each(|(stages, _)| sum.merge(stages));
+            histograms = sum.export();
         }
+        let histograms = histograms.iter().map(|(name, data)| Histogram { name, unit: "us", data });
         let partitions_max = request.partitions_max.map(|max| max.min(PARTITIONS_MAX));
-        body(&StatsResponse {
+        let response = StatsResponse {
             uptime_ms: self.started.elapsed().as_millis() as u64,
             shards: shards.len() as u16,
-            counters: named.iter().map(|&(name, value)| Counter { name, value }).collect(),
-            histograms: exported
-                .iter()
-                .map(|(name, data)| Histogram { name, unit: "us", data })
-                .collect(),
-            busiest: partitions_max
-                .map(|max| busiest(&self.catalogue, usize::from(max), self.io.now())),
-        })
+            counters: counters.iter().map(|&(name, value)| Counter { name, value }).collect(),
+            histograms: histograms.collect(),
+            busiest: partitions_max.map(|max| busiest(catalogue, usize::from(max), cx.disk.now())),
+        };
+        cx.respond(to, encode(&response));
     }
 
-    fn figures(&self) -> Figures {
-        let shards = self.counted.shards.iter();
+    fn server_metrics<I>(&self, cx: &Context<I>, catalogue: &Catalogue) -> Figures {
         let mut states = [0; STATE_NAMES.len()];
-        for partition in self.catalogue.topics().iter().flat_map(|topic| &topic.partitions) {
+        for partition in catalogue.topics().iter().flat_map(|topic| &topic.partitions) {
             states[partition.marks.now().state as usize] += 1;
         }
-        let dirs = self.data_dirs.dirs().iter();
+        let (dirs, shards) = (cx.dirs.dirs().iter(), self.totals.iter());
         Figures {
             states,
             dirs: dirs.map(|dir| (dir.path.clone(), dir.failure().is_none())).collect(),
             uptime: self.started.elapsed(),
-            partitions: self.catalogue.topics().iter().map(|topic| topic.partitions.len()).sum(),
+            partitions: states.iter().sum(),
             shards: shards.map(|(stages, counters)| (*counters, stages.buckets())).collect(),
         }
     }

@@ -14,7 +14,7 @@ use tokio::task::{AbortHandle, yield_now};
 use tokio::time::{sleep, timeout};
 
 use super::{http, prometheus};
-use crate::server::run::RunError;
+use crate::server::error::RunError;
 use crate::shard::mailbox::FromShard;
 
 /// At this limit, a new connection evicts the oldest one that is waiting for its client.

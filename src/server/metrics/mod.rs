@@ -2,7 +2,10 @@
 //! histograms on the control thread; `endpoint` serves them over HTTP from its own thread.
 
 mod busiest;
-pub(crate) mod collector;
-pub(crate) mod endpoint;
+mod collector;
+mod endpoint;
 mod http;
 mod prometheus;
+
+pub(super) use collector::StatsCollector;
+pub(super) use endpoint::{DESCRIPTORS_MAX, MetricsEndpoint};

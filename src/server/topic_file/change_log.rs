@@ -10,13 +10,12 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Deleted, StoredTopic, TopicFile};
+use super::{Deleted, StoredTopic, TopicFile, random_id};
 use crate::format::checksum::crc32c;
 use crate::format::identity::render_uuid;
 use crate::io::blocking::Blocking;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
-use crate::server::dirs::loaded_dir::random_id;
 
 pub(crate) const FILE_NAME: &str = "ringlog-topics.changes";
 

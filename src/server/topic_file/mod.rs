@@ -10,6 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use crate::format::identity::{parse_uuid, render_uuid};
 
 /// The entry in [`StoredTopic::dirs`] for a partition whose directory is unknown.
 pub const NOWHERE: u16 = u16::MAX;
@@ -83,6 +86,21 @@ pub struct StoredTopic {
     /// True if consumers have seen only durable records since the last recovery.
     #[serde(default, skip_serializing_if = "is_false")]
     pub shows_durable: bool,
+}
+
+/// Returns a random id whose text, as in Kafka, does not begin with a dash.
+pub(crate) fn random_id() -> Uuid {
+    loop {
+        let id = Uuid::new_v4();
+        if !render_uuid(id).starts_with('-') {
+            return id;
+        }
+    }
+}
+
+/// Parses a topic id. An invalid one, from an edited file, counts as zero.
+pub(crate) fn topic_id(text: &str) -> Uuid {
+    parse_uuid(text).unwrap_or_default()
 }
 
 /// Makes a path independent of the working directory.

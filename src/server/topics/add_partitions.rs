@@ -1,51 +1,39 @@
-//! Adds partitions to a topic.
-//!
-//! Their directories are created first, in the order of their numbers, and the topic file is
-//! written afterwards. A start adopts partitions that the topic file does not know, so after a
-//! crash the topic has some of the new ones, without a gap.
+//! Adds partitions to a topic: creates their directories in index order, then updates the topic
+//! file. Startup adopts partitions that the file does not list, so after a crash the topic has a
+//! gapless prefix of the new ones.
 
-use std::sync::Arc;
-
-use crate::errors::ErrorCode;
+use super::{ReplyTo, Topics};
 use crate::io::Io;
-use crate::io::blocking::Blocking;
-use crate::server::control::requests::Refused;
-use crate::server::control::{Awaited, Control, topic_id};
+use crate::server::context::Context;
+use crate::server::error::{AdminResult, storage_error};
+use crate::server::topic_file::topic_id;
 use crate::shard::catalogue::TopicEntry;
 
-impl<I: Io> Control<I> {
-    /// `places` has the data directory of each new partition.
-    pub(crate) fn add_partitions(
+impl Topics {
+    /// `dirs` comes from [`Topics::plan_partitions`].
+    pub fn add_partitions<I: Io>(
         &mut self,
-        awaited: Awaited,
+        cx: &mut Context<I>,
+        reply_to: ReplyTo,
         entry: &TopicEntry,
-        places: &[usize],
-    ) -> Result<(), Refused> {
-        let at = self.topics.position(&entry.name);
-        let mut topic = self.topics.topics[at].clone();
-        let (first, id) = (topic.partitions, topic_id(&topic.id));
-        for (index, &place) in (first..).zip(places) {
-            let mut b = Blocking::patient(&mut self.io, self.pool.clone());
-            // An earlier attempt may have begun it. A partition in two places would stop a start.
-            let place = self.data_dirs.place(&topic.name, index).unwrap_or(place);
-            if let Err(error) = self.data_dirs.create(&mut b, place, (&topic.name, index), id) {
-                let why = format!("creating partition {index} of {:?}: {error}", topic.name);
-                self.storage_failed(vec![(place, error)]);
-                return Err((ErrorCode::KafkaStorageError, why));
+        dirs: &[usize],
+    ) -> AdminResult {
+        let mut topic = self.file().topics[self.file().position(&entry.name)].clone();
+        let (name, id) = (entry.name.as_str(), topic_id(&topic.id));
+        for (index, &at) in (topic.partitions..).zip(dirs) {
+            // Reuse the directory of a failed attempt: a partition in two would abort startup.
+            let at = cx.dirs.place(name, index).unwrap_or(at);
+            let created = cx.dirs.create(&mut cx.disk.blocking(), at, (name, index), id);
+            if let Err(error) = created {
+                let why = format!("creating partition {index} of {name:?}: {error}");
+                self.on_dir_errors(cx, [(at, error)]);
+                return Err(storage_error(why));
             }
             topic.partitions += 1;
-            topic.dirs.extend(self.topics.numbers_of(self.data_dirs.number(place).into_iter()));
+            topic.dirs.extend(self.file().numbers_of(cx.dirs.number(at).into_iter()));
         }
-        let before = std::mem::replace(&mut self.topics.topics[at], topic.clone());
-        if let Err(error) = self.save_topic(&topic.name) {
-            self.topics.topics[at] = before;
-            return Err((ErrorCode::KafkaStorageError, error.to_string()));
-        }
-        let (added, orders) = self.entry(&topic, first, true);
-        let left = added.partitions.iter().map(|partition| partition.handle).collect();
-        let partitions = [&entry.partitions[..], &added.partitions].concat();
-        let grown = Arc::new(TopicEntry { partitions, ..entry.clone() });
-        self.open_new((awaited, left, Vec::new()), grown, orders);
+        self.store.grow(&mut cx.disk, &topic).map_err(storage_error)?;
+        self.open_new(cx, reply_to, &topic, Some(entry), Vec::new());
         Ok(())
     }
 }

@@ -12,10 +12,10 @@ use uuid::Uuid;
 use crate::format::identity::render_uuid;
 use crate::server::topic_file::{NOWHERE, StoredTopic, TopicFile};
 
-pub(crate) const POLICY: &str = "cleanup.policy";
+pub(super) const CLEANUP_POLICY: &str = "cleanup.policy";
 
 /// Adds a topic without partitions to the topic file, and logs what the operator must decide.
-pub(crate) fn adopt(file: &mut TopicFile, name: &str, id: Uuid, looks_compacted: bool) {
+pub(super) fn adopt(file: &mut TopicFile, name: &str, id: Uuid, looks_compacted: bool) {
     let keep = ["retention.ms", "retention.bytes"].map(|key| (key.to_owned(), "-1".to_owned()));
     let mut topic = StoredTopic {
         name: name.to_owned(),
@@ -32,8 +32,8 @@ pub(crate) fn adopt(file: &mut TopicFile, name: &str, id: Uuid, looks_compacted:
     if name == OFFSETS_TOPIC {
         tracing::info!("{adopting}. It holds the consumer groups");
     } else if looks_compacted {
-        tracing::info!("{adopting}. It was compacted, so it gets {POLICY}=compact");
-        topic.configs.insert(POLICY.to_owned(), "compact".to_owned());
+        tracing::info!("{adopting}. It was compacted, so it gets {CLEANUP_POLICY}=compact");
+        topic.configs.insert(CLEANUP_POLICY.to_owned(), "compact".to_owned());
         file.compaction_paused.insert(topic.id.clone());
     } else {
         tracing::warn!(
@@ -46,12 +46,12 @@ pub(crate) fn adopt(file: &mut TopicFile, name: &str, id: Uuid, looks_compacted:
 }
 
 /// Returns the notice for a topic whose compaction is paused.
-pub(crate) fn pause_notice(file: &TopicFile, topic: &StoredTopic) -> Option<String> {
+pub(super) fn pause_notice(file: &TopicFile, topic: &StoredTopic) -> Option<String> {
     file.compaction_paused.contains(&topic.id).then(|| {
         format!(
-            "compaction is paused, because {POLICY}=compact was inferred from \
+            "compaction is paused, because {CLEANUP_POLICY}=compact was inferred from \
              cleaner-offset-checkpoint. To resume it: ringlog topic alter {} --config \
-             {POLICY}=compact (or =delete, if the topic is no longer compacted)",
+             {CLEANUP_POLICY}=compact (or =delete, if the topic is no longer compacted)",
             topic.name
         )
     })

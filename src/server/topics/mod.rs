@@ -1,12 +1,244 @@
-//! The topics of a running server.
+//! The topics of a running server. `Topics` has one file per operation, and none responds before
+//! its change is durable.
+//!
+//! | File                                           | Job                                         |
+//! |------------------------------------------------|---------------------------------------------|
+//! | `create`, `add_partitions`, `alter`, `delete`  | the operations, and their crash safety      |
+//! | `store`                                        | makes changes of the topic file durable     |
+//! | `partitions`                                   | the catalogue, handles, offline partitions  |
+//! | `groups_link`                                  | tells the group coordinator about topics    |
+//! | `startup`, `adoption`                          | reconcile the topic file with the disks     |
+//! | `window`                                       | the bound on unflushed bytes, for recovery  |
 
 mod add_partitions;
-pub(crate) mod adoption;
-pub(crate) mod groups_link;
+mod adoption;
+mod alter;
+mod create;
+mod delete;
+mod groups_link;
+mod partitions;
 mod startup;
-pub(crate) mod window;
+mod store;
+pub(super) mod window;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::mpsc::SyncSender;
+
+use super::context::{Context, Requester};
+use super::dirs::{DataDirs, DirFailure};
+use super::error::{AdminResult, ControlError};
+use super::groups::CoordinatorHandle;
+use super::topic_config::{EffectiveSettings, TopicDefaults};
+use crate::errors::ErrorCode;
+use crate::format::name::check_topic;
+use crate::io::Io;
+use crate::shard::catalogue::{Catalogue, PartitionEntry, TopicEntry};
+use crate::shard::kafka::Caller;
+use crate::shard::mailbox::{FromShard, ToCompact, ToShard};
+use crate::types::{Handle, Offset};
+use create::PendingCreate;
+use delete::PendingDelete;
+use groups_link::GroupsLink;
+use partitions::{OpenOrders, PartitionTable};
+use store::TopicStore;
 
 pub use super::topic_file::{Deleted, Directory, FILE_BYTES_MAX, FILE_NAME, NOWHERE};
 pub use super::topic_file::{StoredTopic, TopicFile};
 #[doc(hidden)]
 pub use crate::compat::server_topics::*;
+
+/// The request that waits for the shards to open or close a topic's partitions.
+#[derive(Copy, Clone)]
+pub(super) enum ReplyTo {
+    Native(Requester),
+    /// `item` is the topic's index in the response.
+    Kafka {
+        caller: Caller,
+        item: usize,
+    },
+    /// The server created the topic for itself.
+    Nobody,
+}
+
+pub(super) struct FinishedChange {
+    pub reply_to: ReplyTo,
+    pub result: AdminResult<ChangeOutcome>,
+}
+
+pub(super) enum ChangeOutcome {
+    Created { entry: Arc<TopicEntry>, notices: Vec<String> },
+    Deleted,
+}
+
+pub(super) struct Topics {
+    defaults: TopicDefaults,
+    store: TopicStore,
+    table: PartitionTable,
+    groups: GroupsLink,
+    creating: Vec<PendingCreate>,
+    deleting: Vec<PendingDelete>,
+}
+
+impl Topics {
+    /// Reconciles the topic file with the data directories, and replays their journals.
+    pub fn recover<I: Io>(cx: &mut Context<I>, mut file: TopicFile) -> Result<Self, ControlError> {
+        let defaults = startup::topic_defaults(&cx.config)?;
+        let mut unservable = startup::reconcile(cx, &mut file, &defaults)?;
+        let mut store = TopicStore::open(&mut cx.disk, cx.dirs.first(), file)?;
+        startup::replay_journals(cx, &mut store, &mut unservable)?;
+        let (groups, creating, deleting) = Default::default();
+        let table = PartitionTable::new(unservable);
+        Ok(Topics { defaults, store, table, groups, creating, deleting })
+    }
+
+    /// Builds the catalogue and sends every partition to its shard for recovery.
+    pub fn open_all<I>(&mut self, cx: &Context<I>) {
+        let (file, mut orders) = (self.store.file(), OpenOrders::new());
+        let entries = file.topics.iter().map(|topic| {
+            let (entry, mut more) = self.table.assign(cx, file, &self.defaults, topic, None);
+            orders.append(&mut more);
+            Arc::new(entry)
+        });
+        let catalogue = Catalogue::new(entries.collect());
+        self.publish(cx, catalogue, orders);
+    }
+
+    /// Called when all partitions are recovered and none has taken an append yet.
+    pub fn on_recovered<I: Io>(&mut self, cx: &mut Context<I>) {
+        window::reset_all(cx, &mut self.store, self.table.catalogue(), &self.defaults);
+        self.groups.resume_deletions(cx, self.store.file());
+    }
+
+    /// Replaces the catalogue on all threads, then has the shards open new partitions.
+    fn publish<I>(&mut self, cx: &Context<I>, catalogue: Catalogue, orders: OpenOrders) {
+        self.table.set_catalogue(catalogue);
+        // The coordinator comes first: a client that knows of a topic may commit offsets for it.
+        self.groups.topics_changed(self.table.catalogue());
+        cx.broadcast(|| ToShard::Catalogue(Arc::clone(self.catalogue())));
+        orders.into_iter().for_each(|(shard, order)| cx.send(shard, order));
+    }
+
+    /// Folds the change log into the topic file.
+    pub fn checkpoint<I: Io>(&mut self, cx: &mut Context<I>) {
+        self.store.checkpoint(&mut cx.disk);
+    }
+
+    /// Makes the next checkpoint the last: it leaves a topic file without a change log.
+    pub fn close(&mut self) {
+        self.store.close();
+    }
+
+    /// Logs I/O errors of data directories, and takes the partitions of failed ones offline.
+    pub fn on_dir_errors<I>(
+        &mut self,
+        cx: &mut Context<I>,
+        errors: impl IntoIterator<Item = DirFailure>,
+    ) {
+        for (at, error) in errors {
+            if let Some(why) = cx.dirs.on_error(at, &error) {
+                self.table.take_dir_offline(cx, at, &why);
+            }
+        }
+    }
+
+    pub fn set_control_mailbox(&mut self, mailbox: SyncSender<FromShard>) {
+        self.groups.set_control_mailbox(mailbox);
+    }
+
+    /// Returns the group coordinator, which is started on first use.
+    pub fn coordinator<I>(&mut self, cx: &Context<I>) -> Result<&CoordinatorHandle, String> {
+        self.groups.coordinator(cx)
+    }
+
+    pub fn catalogue(&self) -> &Arc<Catalogue> {
+        self.table.catalogue()
+    }
+
+    /// All partitions, each with its topic's name.
+    pub fn partitions(&self) -> impl Iterator<Item = (&str, &PartitionEntry)> {
+        partitions::all(self.catalogue())
+    }
+
+    /// The topic name and index of a partition.
+    pub fn name_of(&self, handle: Handle) -> Option<(&str, u32)> {
+        self.partitions().find(|(_, one)| one.handle == handle).map(|(name, one)| (name, one.index))
+    }
+
+    pub fn state_of(&self, partition: &PartitionEntry) -> String {
+        self.table.state_of(partition)
+    }
+
+    pub fn get(&self, name: &str) -> AdminResult<Arc<TopicEntry>> {
+        check_name(name)?;
+        self.catalogue().topic(name).cloned().ok_or_else(|| {
+            let why = format!("no topic {name:?}; `ringlog topic list` lists all topics");
+            (ErrorCode::UnknownTopicOrPartition, why)
+        })
+    }
+
+    pub fn file(&self) -> &TopicFile {
+        self.store.file()
+    }
+
+    /// The settings of a topic without overrides.
+    pub fn default_settings(&self) -> EffectiveSettings {
+        self.defaults.resolve_lenient(&BTreeMap::new())
+    }
+
+    pub fn settings(&self, name: &str) -> EffectiveSettings {
+        let Some(topic) = self.file().find(name) else { return self.default_settings() };
+        let mut settings = self.defaults.resolve_lenient(&topic.configs);
+        settings.notices.extend(adoption::pause_notice(self.file(), topic));
+        settings
+    }
+
+    /// The partitions that the log cleaner may compact.
+    pub fn compacted_logs(&self, dirs: &DataDirs) -> Vec<ToCompact> {
+        let (file, mut logs) = (self.file(), Vec::new());
+        let is_default = self.defaults.settings().log.compacted;
+        for StoredTopic { name, id, configs, .. } in &file.topics {
+            let policy = configs.get(adoption::CLEANUP_POLICY);
+            let is_compacted = policy.map_or(is_default, |policy| policy.contains("compact"));
+            if !is_compacted || file.compaction_paused.contains(id) {
+                continue;
+            }
+            let Some(entry) = self.catalogue().topic(name) else { continue };
+            let settings = self.defaults.resolve_lenient(configs).settings;
+            for &PartitionEntry { index, handle, shard, .. } in &entry.partitions {
+                let Some(dir) = dirs.place(name, index).and_then(|at| dirs.online(at)) else {
+                    continue;
+                };
+                logs.push(ToCompact {
+                    handle,
+                    shard,
+                    name: format!("{name}-{index}"),
+                    dir: dir.log_dir(name, index),
+                    settings: settings.clone(),
+                    clean_to: dir.clean_to(name, index).map(Offset::get),
+                });
+            }
+        }
+        logs
+    }
+}
+
+fn check_name(name: &str) -> AdminResult {
+    check_topic(name).map_err(|e| (ErrorCode::InvalidTopicException, e.to_string()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    impl Topics {
+        /// Changes the topic file and rewrites it. Returns true on success.
+        pub fn edit_file<I: Io>(
+            &mut self,
+            cx: &mut Context<I>,
+            edit: impl FnOnce(&mut TopicFile),
+        ) -> bool {
+            self.store.update(&mut cx.disk, edit).is_ok()
+        }
+    }
+}

@@ -23,8 +23,7 @@ use crate::io::probe::{DirFacts, sending};
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::io::{Errno, Io, affinity, kernel};
 use crate::server::config::Config;
-use crate::server::control::Control;
-use crate::shard::mailbox::{FromShard, Learnt, ToShard};
+use crate::shard::mailbox::FromShard;
 
 pub use crate::io::probe::Figures;
 
@@ -62,11 +61,12 @@ struct File {
 const FETCH: &str = "fetch";
 
 /// Returns the cached results, and the calibration to run if they are missing or unreliable.
-pub fn known<I: Io>(
+pub(crate) fn load<I: Io>(
     b: &mut Blocking<'_, I>,
     config: &Config,
     engine: EngineKind,
-    (dir, facts): (&Path, Option<&DirFacts>),
+    dir: &Path,
+    facts: Option<&DirFacts>,
 ) -> (Figures, Option<Calibration>) {
     if config.fetch_path != FetchPathFlag::Auto || !config.autotune.is_on() {
         return (Figures::default(), None);
@@ -188,18 +188,6 @@ impl Drop for CalibrationThread {
             && Instant::now() < until
         {
             std::thread::sleep(STOP_TIMEOUT / 20);
-        }
-    }
-}
-
-impl<I: Io> Control<I> {
-    /// Applies new results to all replies from now on.
-    pub(crate) fn learn(&mut self, figures: &Figures) {
-        let storage = self.config.storage;
-        for shard in &self.shards {
-            let (server, rates) = (storage.greeting(), figures.fetch);
-            let apply = storage.for_logs();
-            shard.send(ToShard::Learnt(Box::new(Learnt { rates, server, storage: apply })));
         }
     }
 }

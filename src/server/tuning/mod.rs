@@ -1,6 +1,5 @@
 //! Adapts the server to the machine. Each I/O option has a file with its flag values and the rule
-//! for `auto`; `config::Storage` holds the result for writes. The engine is chosen in `io::engine`, which
-//! `ringlog probe` also uses.
+//! for `auto`. The engine is chosen in `io::engine`, which `ringlog probe` also uses.
 
 pub mod busy_poll;
 pub mod calibration;

@@ -1,0 +1,73 @@
+//! Resources that the parts of the control thread share.
+
+use super::config::Config;
+use super::dirs::{DataDirs, Removals};
+use super::error::AdminResult;
+use crate::errors::ErrorCode;
+use crate::io::Io;
+use crate::io::blocking::Blocking;
+use crate::io::buffers::Pool;
+use crate::protocol::api::Message;
+use crate::shard::mailbox::{ShardBox, ToShard, Waiter};
+use crate::types::{Micros, ShardId};
+
+pub(super) struct Context<I> {
+    pub config: Config,
+    pub disk: Disk<I>,
+    pub dirs: DataDirs,
+    pub removals: Removals,
+    pub shards: Vec<ShardBox>,
+}
+
+/// A native request that a shard has forwarded, as the address for its response.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct Requester {
+    pub shard: ShardId,
+    pub waiter: Waiter,
+}
+
+impl<I> Context<I> {
+    pub fn send(&self, shard: ShardId, message: ToShard) {
+        self.shards[usize::from(shard.0)].send(message);
+    }
+
+    pub fn broadcast(&self, message: impl Fn() -> ToShard) {
+        self.shards.iter().for_each(|shard| shard.send(message()));
+    }
+
+    pub fn respond(&self, to: Requester, result: AdminResult<Vec<u8>>) {
+        let (error, body) = match result {
+            Ok(body) => (ErrorCode::None, body),
+            Err((code, why)) => (code, why.into_bytes()),
+        };
+        self.send(to.shard, ToShard::Reply { to: to.waiter, error, body });
+    }
+}
+
+/// Encodes the body of a native response.
+pub(super) fn encode<'a>(message: &impl Message<'a>) -> AdminResult<Vec<u8>> {
+    let mut body = Vec::new();
+    let too_long = |e| (ErrorCode::UnknownServerError, format!("the response is too long: {e}"));
+    message.encode(&mut body).map_err(too_long)?;
+    Ok(body)
+}
+
+/// The control thread's own I/O engine. It runs one operation at a time and blocks on it.
+pub(super) struct Disk<I> {
+    io: I,
+    pool: Pool,
+}
+
+impl<I: Io> Disk<I> {
+    pub fn new(io: I) -> Disk<I> {
+        Disk { io, pool: Pool::new(64 << 20) }
+    }
+
+    pub fn blocking(&mut self) -> Blocking<'_, I> {
+        Blocking::patient(&mut self.io, self.pool.clone())
+    }
+
+    pub fn now(&self) -> Micros {
+        self.io.now()
+    }
+}

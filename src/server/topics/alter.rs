@@ -1,0 +1,56 @@
+//! Changes a topic's settings: durably in the topic file first, then on the shards.
+
+use super::{Topics, adoption, window};
+use crate::io::Io;
+use crate::server::context::Context;
+use crate::server::error::{AdminResult, invalid_config, storage_error};
+use crate::server::topic_config::{EffectiveSettings, canonical, known_name};
+use crate::server::topic_file::StoredTopic;
+use crate::shard::mailbox::ToShard;
+
+/// New values by setting name; `None` removes the override.
+type Changes<'a> = [(&'a str, Option<&'a str>)];
+
+impl Topics {
+    /// Validates the changes, and returns the topic as it would be with them.
+    pub fn plan_alter(&self, name: &str, changes: &Changes<'_>) -> AdminResult<StoredTopic> {
+        self.get(name)?;
+        let before = &self.file().topics[self.file().position(name)];
+        let mut topic = before.clone();
+        for &(key, value) in changes {
+            if let Some(value) = value {
+                topic
+                    .configs
+                    .insert(key.to_owned(), canonical(key, value).map_err(invalid_config)?);
+            } else if topic.configs.remove(key).is_none() && !before.configs.contains_key(key) {
+                // There is nothing to remove, but a mistyped name is still an error.
+                known_name(key).map_err(invalid_config)?;
+            }
+        }
+        match self.defaults.resolve(&topic.configs) {
+            // Settings that were already invalid, from an edited file, must not block a change.
+            Err(why) if self.defaults.resolve(&before.configs).is_ok() => Err(invalid_config(why)),
+            _ => Ok(topic),
+        }
+    }
+
+    /// Applies the changes and returns the effective settings.
+    pub fn alter<I: Io>(
+        &mut self,
+        cx: &mut Context<I>,
+        name: &str,
+        changes: &Changes<'_>,
+    ) -> AdminResult<EffectiveSettings> {
+        let (entry, mut topic) = (self.get(name)?, self.plan_alter(name, changes)?);
+        let effective = self.defaults.resolve_lenient(&topic.configs);
+        // Recovery relies on the window, so it must be durable before a shard uses the new policy.
+        window::widen(&mut topic, &effective.settings, cx.config.frame_bytes_max);
+        let sets_policy = changes.iter().any(|(key, _)| *key == adoption::CLEANUP_POLICY);
+        self.store.alter(&mut cx.disk, &topic, sets_policy).map_err(storage_error)?;
+        for partition in &entry.partitions {
+            let settings = Box::new(effective.settings.clone());
+            cx.send(partition.shard, ToShard::Alter(partition.handle, settings));
+        }
+        Ok(effective)
+    }
+}

@@ -1,0 +1,152 @@
+//! The catalogue of partitions that all threads share: assigns each its handle and shard, and
+//! records why a partition is offline.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use super::adoption;
+use crate::log::Shown;
+use crate::policy::place::shard_of;
+use crate::server::context::Context;
+use crate::server::dirs::Unservable;
+use crate::server::topic_config::TopicDefaults;
+use crate::server::topic_file::{StoredTopic, TopicFile, topic_id};
+use crate::shard::catalogue::{self, Catalogue, MarksNow, PartitionEntry, TopicEntry};
+use crate::shard::catalogue::{STATE_NAMES, STATE_NOT_OPEN};
+use crate::shard::mailbox::{PartitionSpec, Settings, ToShard};
+use crate::types::{Handle, ShardId};
+
+/// Messages that tell shards to open partitions, or why those stay offline.
+pub(super) type OpenOrders = Vec<(ShardId, ToShard)>;
+
+#[derive(Default)]
+pub(super) struct PartitionTable {
+    catalogue: Arc<Catalogue>,
+    /// Handle indexes of deleted partitions, for reuse.
+    free_indexes: Vec<u32>,
+    next_index: u32,
+    unservable: Unservable,
+    offline: HashMap<Handle, String>,
+}
+
+impl PartitionTable {
+    pub fn new(unservable: Unservable) -> PartitionTable {
+        PartitionTable { unservable, ..PartitionTable::default() }
+    }
+
+    pub fn catalogue(&self) -> &Arc<Catalogue> {
+        &self.catalogue
+    }
+
+    pub fn set_catalogue(&mut self, catalogue: Catalogue) {
+        self.catalogue = Arc::new(catalogue);
+    }
+
+    /// Assigns handles to a topic's partitions: to all at startup, or with `first_new` to the newly
+    /// created ones, which need no recovery. The returned entry holds only those.
+    pub fn assign<I>(
+        &mut self,
+        cx: &Context<I>,
+        file: &TopicFile,
+        defaults: &TopicDefaults,
+        topic: &StoredTopic,
+        first_new: Option<u32>,
+    ) -> (TopicEntry, OpenOrders) {
+        let (name, settings) = (&topic.name, resolve_and_log(file, defaults, topic));
+        let (mut partitions, mut orders) = (Vec::new(), Vec::new());
+        for index in first_new.unwrap_or(0)..topic.partitions {
+            let handle = catalogue::handle(self.allocate_index(), file.generation);
+            let shard = shard_of(name, index, cx.shards.len() as u16);
+            let entry = PartitionEntry { index, handle, shard, marks: Arc::default() };
+            let unservable = self.unservable.get(&(name.clone(), index)).cloned();
+            let order = match unservable.map_or_else(|| cx.dirs.locate(file, topic, index), Err) {
+                Ok(dir) => ToShard::Open(Box::new(PartitionSpec {
+                    handle,
+                    dir: dir.log_dir(name, index),
+                    topic: name.clone(),
+                    index,
+                    settings: settings.clone(),
+                    clean: first_new.is_some() || dir.was_clean(),
+                    unflushed_max: topic.unflushed_bytes,
+                    shown: if topic.shows_durable { Shown::Durable } else { Shown::Written },
+                    recovery_point: dir.recovery_point(name, index),
+                    log_start: dir.log_start(name, index),
+                    marks: Arc::clone(&entry.marks),
+                })),
+                Err(why) => {
+                    tracing::error!("{name}-{index} stays offline: {why}");
+                    entry.marks.publish(MarksNow { state: STATE_NOT_OPEN, ..MarksNow::default() });
+                    self.set_offline(handle, why.clone());
+                    ToShard::Offline { handle, why: why.into() }
+                }
+            };
+            orders.push((shard, order));
+            partitions.push(entry);
+        }
+        let id = topic_id(&topic.id).into_bytes();
+        let configs = topic.configs.clone().into_iter().collect();
+        (TopicEntry { name: name.clone(), id, configs, partitions }, orders)
+    }
+
+    fn allocate_index(&mut self) -> u32 {
+        self.free_indexes.pop().unwrap_or_else(|| {
+            self.next_index += 1;
+            self.next_index - 1
+        })
+    }
+
+    /// Frees the handles of a deleted topic whose partitions are closed.
+    pub fn release(&mut self, topic: &TopicEntry) {
+        for partition in &topic.partitions {
+            self.free_indexes.push(catalogue::handle_index(partition.handle) as u32);
+            self.offline.remove(&partition.handle);
+            self.unservable.remove(&(topic.name.clone(), partition.index));
+        }
+    }
+
+    pub fn set_offline(&mut self, handle: Handle, why: String) {
+        self.offline.insert(handle, why);
+    }
+
+    pub fn take_dir_offline<I>(&mut self, cx: &Context<I>, at: usize, why: &str) {
+        for (topic, &PartitionEntry { index, handle, shard, .. }) in all(&self.catalogue) {
+            if cx.dirs.place(topic, index) == Some(at) {
+                self.offline.insert(handle, why.to_owned());
+                cx.send(shard, ToShard::Offline { handle, why: why.into() });
+            }
+        }
+    }
+
+    /// The state of a partition as text, or the reason why it is offline.
+    pub fn state_of(&self, partition: &PartitionEntry) -> String {
+        if let Some(why) = self.offline.get(&partition.handle) {
+            return why.clone();
+        }
+        let marks = partition.marks.now();
+        let state = STATE_NAMES.get(marks.state as usize).copied().unwrap_or("unknown");
+        match (marks.damaged, marks.damaged_from) {
+            (0, _) => state.to_string(),
+            (ranges, from) => format!("{state}; damaged: {ranges}, first at offset {from}"),
+        }
+    }
+}
+
+pub(super) fn all(catalogue: &Catalogue) -> impl Iterator<Item = (&str, &PartitionEntry)> {
+    let topics = catalogue.topics().iter();
+    topics.flat_map(|topic| topic.partitions.iter().map(|one| (topic.name.as_str(), one)))
+}
+
+/// Returns a topic's effective settings. Invalid ones are logged and skipped.
+fn resolve_and_log(file: &TopicFile, defaults: &TopicDefaults, topic: &StoredTopic) -> Settings {
+    let name = &topic.name;
+    let resolved = defaults.resolve(&topic.configs).unwrap_or_else(|why| {
+        tracing::error!("topic {name:?}: {why}; serving it with its other settings");
+        defaults.resolve_lenient(&topic.configs)
+    });
+    // The client that chose these settings already got the notices in its response.
+    resolved.notices.iter().for_each(|notice| tracing::debug!("topic {name:?}: {notice}"));
+    if let Some(notice) = adoption::pause_notice(file, topic) {
+        tracing::warn!("topic {name:?}: {notice}");
+    }
+    resolved.settings
+}
