@@ -54,10 +54,7 @@ impl ProducerIds {
             })?,
             None => 0,
         };
-        let next = match next < FIRST {
-            true => b.io.wall_ms().saturating_mul(1000).max(FIRST),
-            false => next,
-        };
+        let next = if next < FIRST { b.io.wall_ms().saturating_mul(1000).max(FIRST) } else { next };
         Ok(ProducerIds { path, next, reserved: next })
     }
 

@@ -33,6 +33,9 @@ use crate::types::AckLevel;
 /// Retry delay for a checkpoint that failed for lack of file descriptors or memory.
 const CHECKPOINT_RETRY: Duration = Duration::from_secs(1);
 
+/// The native and the Kafka address of each shard.
+type Listeners = (Vec<SocketAddr>, Vec<SocketAddr>);
+
 /// A running server.
 pub struct Running {
     /// The listening address of each shard, in order.
@@ -59,10 +62,9 @@ impl Running {
 
     /// Waits for the server to exit.
     pub fn wait(self) -> Result<(), RunError> {
-        match self.thread.join() {
-            Ok(ended) => ended,
-            Err(_) => Err(RunError::Failed("the control thread panicked".to_string())),
-        }
+        self.thread
+            .join()
+            .map_err(|_| RunError::Failed("the control thread panicked".to_string()))?
     }
 }
 
@@ -154,7 +156,7 @@ fn serve(
     mut config: Config,
     sender: SyncSender<FromShard>,
     messages: &Receiver<FromShard>,
-    ready: &SyncSender<(Vec<SocketAddr>, Vec<SocketAddr>)>,
+    ready: &SyncSender<Listeners>,
     before_listening: impl FnOnce(SyncSender<FromShard>) -> Result<(), RunError>,
 ) -> Result<(), RunError> {
     let mut chosen = choose_engine(&config)?;
@@ -165,13 +167,13 @@ fn serve(
     let (data_dirs, topics) = DataDirs::open_locked(&mut blocking, &config)?;
     let dirs = probe(&data_dirs);
 
-    let (figures, mut trials) =
+    let (results, mut calibration) =
         calibration::load(&mut blocking, &config, chosen.kind, data_dirs.first(), dirs.first());
-    config.storage = Storage::choose(&config, &dirs, kernel::running(), &figures);
+    config.storage = Storage::choose(&config, &dirs, kernel::running(), &results);
     let write_path = write_path::choose(config.write_path, chosen.kind, &dirs);
     log_guarantee(&config, &dirs);
     let polls_busily = busy_poll::choose(config.busy_poll, chosen.kind);
-    let tuning = ShardTuning { write_path, polls_busily, descriptors, rates: figures.fetch };
+    let tuning = ShardTuning { write_path, polls_busily, descriptors, rates: results.fetch };
     let mut threads = start_shards(&config, &mut chosen, tuning, &sender)?;
     let (addresses, mailboxes) = (threads.addresses.clone(), threads.mailboxes.clone());
     threads.begin_serving(&config, hello(&config, &chosen, &data_dirs, &addresses));
@@ -180,7 +182,7 @@ fn serve(
     let mut control = Control::new(io, config, data_dirs, topics, mailboxes.clone())?;
     control.set_own_mailbox(sender.clone());
     control.open_all();
-    let (mut before_listening, mut measuring) = (Some(before_listening), None);
+    let (mut before_listening, mut calibrating) = (Some(before_listening), None);
     let mut cleaner = None;
     let mut next = Instant::now() + interval;
     while control.phase() != Phase::Ended {
@@ -189,7 +191,8 @@ fn serve(
         match messages.recv_timeout(wait) {
             Ok(message) => control.handle_all(message, messages.try_iter()),
             Err(RecvTimeoutError::Timeout) if Instant::now() >= next => {
-                next = Instant::now() + pause_after(control.checkpoint(), interval);
+                let pause = if control.checkpoint() { interval } else { CHECKPOINT_RETRY };
+                next = Instant::now() + pause.min(interval);
             }
             Err(RecvTimeoutError::Timeout) => control.remove_some(),
             Err(RecvTimeoutError::Disconnected) => break,
@@ -199,14 +202,14 @@ fn serve(
         {
             begin(sender.clone())?;
             let _ = ready.send(announce(&threads));
-            measuring = trials.take().map(|trials| trials.start(sender.clone()));
+            calibrating = calibration.take().map(|pending| pending.start(sender.clone()));
             cleaner = Some(Cleaner::start(control.config(), sender.clone(), mailboxes.clone()));
         }
         if matches!(control.phase(), Phase::Stopping { .. }) {
             cleaner.iter().for_each(Cleaner::stop);
         }
     }
-    drop((measuring, cleaner));
+    drop((calibrating, cleaner));
     threads.join();
     // Dropping `control` releases the directory locks.
     control.failure().map_or(Ok(()), |why| Err(RunError::Failed(why)))
@@ -218,9 +221,10 @@ fn start_shards(
     tuning: ShardTuning,
     sender: &SyncSender<FromShard>,
 ) -> Result<ShardThreads, RunError> {
+    let may_fall_back = config.engine == EngineFlag::Auto && chosen.kind != EngineKind::Syscall;
     match ShardThreads::start(config, chosen, tuning, sender) {
         // The probe's ring worked, but `RLIMIT_MEMLOCK` may not allow one per shard.
-        Err(RunError::Engine(why)) if may_fall_back(config, chosen) => {
+        Err(RunError::Engine(why)) if may_fall_back => {
             tracing::warn!("engine syscall: running on plain system calls, which is slower: {why}");
             *chosen = Chosen { kind: EngineKind::Syscall, why, is_fallback: true };
             ShardThreads::start(config, chosen, tuning, sender)
@@ -242,18 +246,13 @@ fn log_partition_count(config: &Config, descriptors: DescriptorBudget, found: us
     }
 }
 
-fn announce(
-    ShardThreads { addresses, kafka, .. }: &ShardThreads,
-) -> (Vec<SocketAddr>, Vec<SocketAddr>) {
+fn announce(threads: &ShardThreads) -> Listeners {
+    let ShardThreads { addresses, kafka, .. } = threads;
     tracing::info!("listening on {}", listed(addresses));
     if !kafka.is_empty() {
         tracing::info!("Kafka's clients are served on {}", listed(kafka));
     }
     (addresses.clone(), kafka.clone())
-}
-
-fn pause_after(is_saved: bool, interval: Duration) -> Duration {
-    if is_saved { interval } else { interval.min(CHECKPOINT_RETRY) }
 }
 
 fn choose_engine(config: &Config) -> Result<Chosen, RunError> {
@@ -264,15 +263,12 @@ fn choose_engine(config: &Config) -> Result<Chosen, RunError> {
     };
     let chosen = engine::choose(kind, &Features::probe());
     let chosen = chosen.map_err(|e| RunError::Engine(e.to_string()))?;
-    match chosen.is_fallback {
-        true => tracing::warn!("engine {}: {}", chosen.kind, chosen.why),
-        false => tracing::debug!("engine {}: {}", chosen.kind, chosen.why),
+    if chosen.is_fallback {
+        tracing::warn!("engine {}: {}", chosen.kind, chosen.why)
+    } else {
+        tracing::debug!("engine {}: {}", chosen.kind, chosen.why)
     }
     Ok(chosen)
-}
-
-fn may_fall_back(config: &Config, chosen: &Chosen) -> bool {
-    config.engine == EngineFlag::Auto && chosen.kind != EngineKind::Syscall
 }
 
 /// Probes the file system of each online directory.
@@ -304,14 +300,12 @@ fn listed(all: &[impl ToString]) -> String {
 
 /// Logs the flush policy's guarantee, and warns about directories that cannot give it.
 fn log_guarantee(config: &Config, dirs: &[DirFacts]) {
-    tracing::info!("flush policy {}: {}", config.flush, config.flush.promise());
+    let (policy, guarantee) = (config.flush, config.flush.promise());
+    tracing::info!("flush policy {policy}: {guarantee}");
     for facts in dirs.iter().filter(|facts| !facts.durable.holds) {
+        let (path, why) = (facts.path.display(), &facts.durable.why);
         tracing::warn!(
-            "flush policy {}: {} - but this does not hold in {}: {}",
-            config.flush,
-            config.flush.promise(),
-            facts.path.display(),
-            facts.durable.why
+            "flush policy {policy}: {guarantee} - but this does not hold in {path}: {why}"
         );
     }
 }
@@ -328,9 +322,10 @@ fn hello(config: &Config, chosen: &Chosen, data_dirs: &DataDirs, at: &[SocketAdd
         node_id: data_dirs.node_id(),
         engine: chosen.kind.to_string(),
         flush_policy: config.flush.to_string(),
-        policy_level: match config.flush.promises_durable() {
-            true => AckLevel::Durable,
-            false => AckLevel::Written,
+        policy_level: if config.flush.promises_durable() {
+            AckLevel::Durable
+        } else {
+            AckLevel::Written
         },
         promise: config.flush.promise(),
         shards: (0..).zip(at).map(advertised).collect(),

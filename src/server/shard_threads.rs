@@ -53,6 +53,7 @@ struct ShardReady {
 
 type StartSignal = (Hello, Cluster, Receiver<ToShard>);
 
+#[derive(Default)]
 pub(super) struct ShardThreads {
     handles: Vec<JoinHandle<()>>,
     pub mailboxes: Vec<ShardBox>,
@@ -70,14 +71,7 @@ impl ShardThreads {
         tuning: ShardTuning,
         control: &SyncSender<FromShard>,
     ) -> Result<ShardThreads, RunError> {
-        let mut threads = ShardThreads {
-            handles: Vec::new(),
-            mailboxes: Vec::new(),
-            inboxes: Vec::new(),
-            start_senders: Vec::new(),
-            addresses: Vec::new(),
-            kafka: Vec::new(),
-        };
+        let mut threads = ShardThreads::default();
         for (shard, &core) in config.cores.iter().enumerate() {
             let id = ShardId(shard as u16);
             let (ready, is_ready) = sync_channel(1);
@@ -227,6 +221,39 @@ impl ShardThread {
         Ok((listener, bound))
     }
 
+    fn shard_config(&self, hello: Hello) -> ShardConfig {
+        let (config, descriptors) = (&self.config, self.tuning.descriptors);
+        ShardConfig {
+            id: self.id,
+            fetch: FetchConfig {
+                forced_path: config.fetch_path.forced(),
+                cold_reads: match config.cold_reads {
+                    ColdReadsFlag::Cached => ColdReads::Cached,
+                    ColdReadsFlag::Dontcache => ColdReads::Dontcache,
+                },
+                rates: self.tuning.rates,
+                has_send_zc: self.kind != EngineKind::Syscall,
+            },
+            depth: match config.validate {
+                ValidateFlag::Deep => Depth::Deep,
+                ValidateFlag::Records => Depth::Records,
+            },
+            decompressed_bytes_max: config.memory.decompressed_bytes_max,
+            frame_bytes_max: config.frame_bytes_max as u32,
+            fetch_bytes_max: config.fetch_bytes_max,
+            in_flight_max: config.in_flight_max,
+            connections_max: descriptors.connections_per_shard,
+            stop_timeout: Micros(
+                config.stop_timeout.min(Duration::from_secs(3600)).as_micros() as u64
+            ),
+            retention_interval: Micros(config.retention_check_interval.as_micros() as u64),
+            syncfs_by: (config.storage.flushes_together() && config.autotune.is_on())
+                .then(|| config.data_dirs[0].join(META)),
+            files_max: descriptors.files_per_shard - 2 * descriptors.pipes_per_shard(),
+            hello,
+        }
+    }
+
     fn serve<I: Io>(self, mut io: I, pool: Pool) -> Result<(), String> {
         let listening = self.listen(&mut io, self.config.listen, "listen").and_then(|own| {
             let kafka = self.config.kafka.listen.map(|first| self.listen(&mut io, first, "kafka"));
@@ -242,8 +269,8 @@ impl ShardThread {
         let _ = self.ready.send(Ok(ShardReady { waker: io.waker(), address, kafka }));
         // The channel closes if startup failed elsewhere.
         let Ok((hello, cluster, inbox)) = self.start_signal.recv() else { return Ok(()) };
-        let fetch = fetch_config(&self.config, self.kind, self.tuning.rates);
-        let config = shard_config(self.id, &self.config, self.tuning.descriptors, fetch, hello);
+
+        let config = self.shard_config(hello);
         let control = ControlBox::new(self.control.clone());
         let wanted = config.connections_max;
         let mut shard = Shard::new(io, pool, config, listener, inbox, control);
@@ -283,45 +310,5 @@ fn listen<I: Io>(io: &mut I, addr: SocketAddr) -> Result<(FileId, SocketAddr), E
             }
             result => return result,
         }
-    }
-}
-
-fn fetch_config(config: &Config, kind: EngineKind, rates: Option<Rates>) -> FetchConfig {
-    FetchConfig {
-        forced_path: config.fetch_path.forced(),
-        cold_reads: match config.cold_reads {
-            ColdReadsFlag::Cached => ColdReads::Cached,
-            ColdReadsFlag::Dontcache => ColdReads::Dontcache,
-        },
-        rates,
-        has_send_zc: kind != EngineKind::Syscall,
-    }
-}
-
-fn shard_config(
-    id: ShardId,
-    config: &Config,
-    descriptors: DescriptorBudget,
-    fetch: FetchConfig,
-    hello: Hello,
-) -> ShardConfig {
-    ShardConfig {
-        id,
-        fetch,
-        depth: match config.validate {
-            ValidateFlag::Deep => Depth::Deep,
-            ValidateFlag::Records => Depth::Records,
-        },
-        decompressed_bytes_max: config.memory.decompressed_bytes_max,
-        frame_bytes_max: config.frame_bytes_max as u32,
-        fetch_bytes_max: config.fetch_bytes_max,
-        in_flight_max: config.in_flight_max,
-        connections_max: descriptors.connections_per_shard,
-        stop_timeout: Micros(config.stop_timeout.min(Duration::from_secs(3600)).as_micros() as u64),
-        retention_interval: Micros(config.retention_check_interval.as_micros() as u64),
-        syncfs_by: (config.storage.flushes_together() && config.autotune.is_on())
-            .then(|| config.data_dirs[0].join(META)),
-        files_max: descriptors.files_per_shard - 2 * descriptors.pipes_per_shard(),
-        hello,
     }
 }

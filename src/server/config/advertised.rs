@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, Ipv6Addr};
 
-use super::ConfigError;
+use super::{ConfigError, ConfigResult};
 
 /// The longest DNS name.
 const HOST_BYTES_MAX: usize = 255;
@@ -64,7 +64,7 @@ pub(super) fn checked(
     name: &'static str,
     given: Option<String>,
     shards: u16,
-) -> Result<Option<String>, ConfigError> {
+) -> ConfigResult<Option<String>> {
     let Some(given) = given.filter(|text| !text.is_empty()) else { return Ok(None) };
     let how = "write HOST or HOST:PORT as clients can reach it, for example log.example:9092";
     let parsed = AdvertisedAddress::parse(&given).map_err(|why| format!("{why}; {how}"));

@@ -86,10 +86,7 @@ pub(super) fn parse(text: &str) -> Result<(Flags, BTreeMap<String, usize>), Vec<
     let mut reader = Reader::default();
     reader.document(text);
     reader.errors.sort();
-    match reader.errors.is_empty() {
-        true => Ok((reader.flags, reader.lines)),
-        false => Err(reader.errors),
-    }
+    if reader.errors.is_empty() { Ok((reader.flags, reader.lines)) } else { Err(reader.errors) }
 }
 
 /// Decodes UTF-8, with or without a byte-order mark, or UTF-16 with one.
@@ -133,9 +130,10 @@ impl Reader {
             Ok(table) => table,
             Err(error) => {
                 let at = error.span().map_or(0, |span| span.start);
-                let hint = match error.message().contains("quote") {
-                    true => " (text needs quotes, as in flush = \"group\")",
-                    false => "",
+                let hint = if error.message().contains("quote") {
+                    " (text needs quotes, as in flush = \"group\")"
+                } else {
+                    ""
                 };
                 return self.errors.push((line(at), format!("{}{hint}", error.message())));
             }
@@ -171,9 +169,12 @@ impl Reader {
             }
             let text = scalar(value.get_ref());
             let read = text.ok_or_else(|| format!("{name} takes one value")).and_then(|text| {
-                canonical(&name, &text).map_err(|why| match keys().contains(&name) {
-                    true => format!("{name} is a server setting: put it above [{TOPICS}]"),
-                    false => why,
+                canonical(&name, &text).map_err(|why| {
+                    if keys().contains(&name) {
+                        format!("{name} is a server setting: put it above [{TOPICS}]")
+                    } else {
+                        why
+                    }
                 })
             });
             match read {

@@ -6,10 +6,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 use super::advertised::{AdvertisedAddress, check_ports, checked};
-use super::{
-    ConfigError, DAY, DEFAULT_LISTEN, Flags, PARTITIONS_MAX, as_duration, count_within,
-    duration_within,
-};
+use super::{ConfigError, DAY, DEFAULT_LISTEN, Flags, PARTITIONS_MAX, as_duration, millis, within};
 
 #[derive(Clone, Debug, Serialize)]
 pub struct KafkaConfig {
@@ -41,15 +38,13 @@ impl KafkaConfig {
         let advertise = checked("kafka-advertise", given(&flags.kafka_advertise), shards)?;
         let most = flags.partitions_max.unwrap_or(PARTITIONS_MAX).max(1);
         let join_delay = flags.group_join_delay.filter(|span| !span.0.is_zero());
-        let join_delay =
-            join_delay.map(|span| duration_within("group-join-delay", Some(span), DAY));
+        let join_delay = join_delay.map(|span| millis("group-join-delay", Some(span), DAY));
         Ok(KafkaConfig {
             listen: listen.transpose()?,
             advertise,
-            partitions: count_within("kafka-partitions", flags.kafka_partitions, 1, (1, most))?
-                as u32,
+            partitions: within("kafka-partitions", flags.kafka_partitions.unwrap_or(1), 1..=most)?,
             creates_topics: flags.kafka_auto_create.unwrap_or(true),
-            group_retention: duration_within("group-retention", flags.group_retention, 7 * DAY)?,
+            group_retention: millis("group-retention", flags.group_retention, 7 * DAY)?,
             group_join_delay: join_delay.transpose()?.unwrap_or_default(),
         })
     }

@@ -16,8 +16,8 @@
 //! page cache. A flag overrides its own share and changes no other.
 
 use super::units::ByteSize;
-use super::{Config, ConfigError, FRAME_MAX, Flags, GIB, KIB, MIB, PARTITIONS_MAX};
-use super::{count_within, size_within};
+use super::{Config, ConfigError, ConfigResult, FRAME_MAX, Flags, GIB, KIB, MIB, PARTITIONS_MAX};
+use super::{size_within, within};
 use crate::shard::ShardLimits;
 
 /// Kafka's default `socket.request.max.bytes`, on which stock clients rely.
@@ -75,7 +75,7 @@ struct Buffers {
 }
 
 impl Buffers {
-    fn new(flags: &Flags, pool_share_bytes: u64) -> Result<Buffers, ConfigError> {
+    fn new(flags: &Flags, pool_share_bytes: u64) -> ConfigResult<Buffers> {
         let share = (pool_share_bytes / MIB * MIB).clamp(POOL_BYTES_MIN, POOL_BYTES_MAX);
         // A response takes a whole pool chunk, so fetch sizes are chunk sizes. A frame must hold a
         // batch of the default `max.message.bytes`, just over 1 MiB.
@@ -119,15 +119,16 @@ impl MemoryBudget {
         let compaction = (limit_bytes / 16).max(2 * usual_keys) - usual_keys + keys;
         let usual = (per_shard / (128 * KIB)).clamp(16, CONNECTIONS_MAX) as u32;
         let connections =
-            count_within("connections-max", flags.connections_max, usual, (1, 65536))?;
+            within("connections-max", flags.connections_max.unwrap_or(usual), 1..=65536)?;
         let usual = (limit_bytes / (128 * KIB)).clamp(64, PARTITIONS_MAX.into()) as u32;
-        let partitions = count_within("partitions-max", flags.partitions_max, usual, (1, 1 << 20))?;
+        let partitions =
+            within("partitions-max", flags.partitions_max.unwrap_or(usual), 1..=1 << 20)?;
         let decompressed = (per_shard / 16).clamp(4 * MIB, DECOMPRESSED_BYTES_MAX);
         let shard = shard_limits(flags, &buffers, limit_bytes, per_shard);
         let shard_total = shard_peak_bytes(&shard, buffers.pool_bytes, decompressed)
-            + connections as u64 * CONNECTION_BYTES;
+            + u64::from(connections) * CONNECTION_BYTES;
         let shared_total =
-            PROCESS_BYTES + groups + compaction + partitions as u64 * PARTITION_BYTES;
+            PROCESS_BYTES + groups + compaction + u64::from(partitions) * PARTITION_BYTES;
         Ok(MemoryBudget {
             limit_bytes,
             groups_bytes: groups as usize,
@@ -138,8 +139,8 @@ impl MemoryBudget {
             frame_bytes_max: buffers.frame_bytes_max as usize,
             fetch_bytes_max: buffers.fetch_bytes_max as usize,
             compaction_keys_bytes: keys as usize,
-            connections_max: connections,
-            partitions_max: partitions,
+            connections_max: connections as usize,
+            partitions_max: partitions as usize,
             total_bytes: shared_total + shards * shard_total,
         })
     }

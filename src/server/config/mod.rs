@@ -12,11 +12,13 @@ mod storage;
 mod units;
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::net::SocketAddr;
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 
 use super::topic_config::{TopicDefaults, canonical};
 pub use super::tuning::busy_poll::BusyPollFlag;
@@ -110,24 +112,20 @@ pub struct Config {
     pub allow_unlocked: bool,
 }
 
-fn as_text<T: std::fmt::Display, S: serde::Serializer>(v: &T, s: S) -> Result<S::Ok, S::Error> {
+fn as_text<T: Display, S: Serializer>(v: &T, s: S) -> Result<S::Ok, S::Error> {
     s.collect_str(v)
 }
 
-fn as_size<T, S>(bytes: &T, s: S) -> Result<S::Ok, S::Error>
-where
-    T: Copy + TryInto<u64>,
-    S: serde::Serializer,
-{
+fn as_size<T: Copy + TryInto<u64>, S: Serializer>(bytes: &T, s: S) -> Result<S::Ok, S::Error> {
     s.collect_str(&ByteSize((*bytes).try_into().unwrap_or(u64::MAX)))
 }
 
-fn as_list<S: serde::Serializer>(cores: &[usize], s: S) -> Result<S::Ok, S::Error> {
+fn as_list<S: Serializer>(cores: &[usize], s: S) -> Result<S::Ok, S::Error> {
     let cores: Vec<String> = cores.iter().map(usize::to_string).collect();
     s.collect_str(&cores.join(","))
 }
 
-fn as_duration<S: serde::Serializer>(v: &Duration, s: S) -> Result<S::Ok, S::Error> {
+fn as_duration<S: Serializer>(v: &Duration, s: S) -> Result<S::Ok, S::Error> {
     s.collect_str(&TimeSpan(*v))
 }
 
@@ -155,6 +153,9 @@ pub enum ConfigError {
     Memory { given: ByteSize, least: ByteSize },
 }
 
+type ConfigResult<T> = Result<T, ConfigError>;
+
+const DAY: Duration = Duration::from_secs(24 * 3600);
 const KIB: u64 = 1 << 10;
 const MIB: u64 = 1 << 20;
 const GIB: u64 = 1 << 30;
@@ -163,36 +164,38 @@ const PARTITIONS_MAX: u32 = 65536;
 /// The largest frame that the native protocol allows.
 const FRAME_MAX: u64 = 256 * MIB;
 
+/// Checks the value of the flag `name`.
+fn within<T>(name: &'static str, value: T, bounds: RangeInclusive<T>) -> ConfigResult<T>
+where
+    T: PartialOrd + Display,
+{
+    if bounds.contains(&value) {
+        return Ok(value);
+    }
+    let bounds = format!("{} to {}", bounds.start(), bounds.end());
+    Err(ConfigError::OutOfBounds { name, given: value.to_string(), bounds })
+}
+
 fn size_within(
     name: &'static str,
     given: Option<ByteSize>,
     default: u64,
     bounds: (u64, u64),
-) -> Result<u64, ConfigError> {
-    let value = given.map_or(default, |size| size.0);
-    if (bounds.0..=bounds.1).contains(&value) {
-        return Ok(value);
-    }
-    let (low, high) = (ByteSize(bounds.0), ByteSize(bounds.1));
-    let bounds = format!("{low} to {high}");
-    Err(ConfigError::OutOfBounds { name, given: ByteSize(value).to_string(), bounds })
+) -> ConfigResult<u64> {
+    Ok(within(name, given.unwrap_or(ByteSize(default)), ByteSize(bounds.0)..=ByteSize(bounds.1))?.0)
 }
 
-fn count_within(
+/// Validates a duration that Kafka counts in milliseconds: 1 ms to 100 years.
+fn millis(
     name: &'static str,
-    given: Option<u32>,
-    default: u32,
-    bounds: (u32, u32),
-) -> Result<usize, ConfigError> {
-    let value = given.unwrap_or(default);
-    if (bounds.0..=bounds.1).contains(&value) {
-        return Ok(value as usize);
-    }
-    let bounds = format!("{} to {}", bounds.0, bounds.1);
-    Err(ConfigError::OutOfBounds { name, given: value.to_string(), bounds })
+    given: Option<TimeSpan>,
+    default: Duration,
+) -> ConfigResult<Duration> {
+    let bounds = TimeSpan(Duration::from_millis(1))..=TimeSpan(DAY * 36_500);
+    Ok(within(name, given.unwrap_or(TimeSpan(default)), bounds)?.0)
 }
 
-fn resolve_data_dirs(given: Vec<PathBuf>) -> Result<Vec<PathBuf>, ConfigError> {
+fn resolve_data_dirs(given: Vec<PathBuf>) -> ConfigResult<Vec<PathBuf>> {
     let given: Vec<PathBuf> = given.into_iter().filter(|dir| !dir.as_os_str().is_empty()).collect();
     if given.is_empty() {
         return Err(ConfigError::NoDataDir);
@@ -205,10 +208,10 @@ fn resolve_data_dirs(given: Vec<PathBuf>) -> Result<Vec<PathBuf>, ConfigError> {
     Ok(given)
 }
 
-fn resolve_metrics(given: Option<String>) -> Result<Option<String>, ConfigError> {
-    let is_address = |text: &str| match text.rsplit_once(':') {
-        Some((host, port)) => !host.is_empty() && port.parse::<u16>().is_ok(),
-        None => false,
+fn resolve_metrics(given: Option<String>) -> ConfigResult<Option<String>> {
+    let is_address = |text: &str| {
+        text.rsplit_once(':')
+            .is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok())
     };
     match given.filter(|text| !text.is_empty()) {
         Some(text) if !is_address(&text) => Err(ConfigError::Metrics(text)),
@@ -216,28 +219,11 @@ fn resolve_metrics(given: Option<String>) -> Result<Option<String>, ConfigError>
     }
 }
 
-const DAY: Duration = Duration::from_secs(24 * 3600);
-
-/// Validates a duration that Kafka counts in milliseconds: 1 ms to 100 years.
-fn duration_within(
-    name: &'static str,
-    given: Option<TimeSpan>,
-    default: Duration,
-) -> Result<Duration, ConfigError> {
-    let value = given.map_or(default, |span| span.0);
-    let most = DAY * 36_500;
-    if (Duration::from_millis(1)..=most).contains(&value) {
-        return Ok(value);
-    }
-    let bounds = format!("1ms to {}", TimeSpan(most));
-    Err(ConfigError::OutOfBounds { name, given: TimeSpan(value).to_string(), bounds })
-}
-
 fn resolve_cores(
     given: Option<&str>,
     shards: Option<u16>,
     allowed: &[usize],
-) -> Result<Vec<usize>, ConfigError> {
+) -> ConfigResult<Vec<usize>> {
     let fault = |why: String| ConfigError::Cores {
         given: given.unwrap_or_default().to_string(),
         why,
@@ -262,7 +248,7 @@ fn resolve_cores(
 }
 
 /// Merges `--topic-default`, `--flush` and `--segment-bytes`.
-fn topic_defaults(flags: &Flags) -> Result<BTreeMap<String, String>, ConfigError> {
+fn topic_defaults(flags: &Flags) -> ConfigResult<BTreeMap<String, String>> {
     let twice = |name: &str, flag: &str| {
         ConfigError::TopicDefault(format!("{name} is given twice{flag}: set one of them"))
     };
@@ -298,23 +284,21 @@ impl Config {
         allowed: &[usize],
         limit_bytes: u64,
     ) -> Result<Config, ConfigError> {
-        let shards = count_within("shards", flags.shards.map(u32::from), 1, (1, 64))?;
-        let cores =
-            resolve_cores(flags.cores.as_deref(), flags.shards.map(|_| shards as u16), allowed)?;
+        let shards = flags.shards.map(|shards| within("shards", shards, 1..=64)).transpose()?;
+        let cores = resolve_cores(flags.cores.as_deref(), shards, allowed)?;
         let memory = MemoryBudget::split(&flags, limit_bytes, cores.len() as u64)?;
         size_within("segment-bytes", flags.segment_bytes, GIB, (KIB, 2 * GIB - 1))?;
-        let compaction_interval = duration_within(
-            "compaction-interval",
-            flags.compaction_interval,
-            Duration::from_secs(15),
-        )?;
+        let compaction_interval =
+            millis("compaction-interval", flags.compaction_interval, Duration::from_secs(15))?;
         let compaction_rate_bytes =
             size_within("compaction-rate", flags.compaction_rate, 64 * MIB, (MIB, 1024 * GIB))?;
-        let producer_expiration =
-            duration_within("producer-expiration", flags.producer_expiration, DAY)?;
+        let producer_expiration = millis("producer-expiration", flags.producer_expiration, DAY)?;
         let topic_defaults = topic_defaults(&flags)?;
         let defaults = TopicDefaults::new(LogConfig::default(), &topic_defaults);
         let defaults = defaults.map_err(ConfigError::TopicDefault)?.settings();
+        let in_flight_max = within("in-flight-max", flags.in_flight_max.unwrap_or(256), 1..=65536)?;
+        let or_secs =
+            |given: Option<TimeSpan>, secs| given.map_or(Duration::from_secs(secs), |t| t.0);
         Ok(Config {
             kafka: KafkaConfig::resolve(&flags, cores.len() as u16)?,
             data_dirs: resolve_data_dirs(flags.data_dir.unwrap_or_default())?,
@@ -340,30 +324,26 @@ impl Config {
             validate: flags.validate.unwrap_or(ValidateFlag::Deep),
             frame_bytes_max: memory.frame_bytes_max,
             fetch_bytes_max: memory.fetch_bytes_max,
-            in_flight_max: count_within("in-flight-max", flags.in_flight_max, 256, (1, 65536))?,
+            in_flight_max: in_flight_max as usize,
             connections_max: memory.connections_max,
             shard_memory_bytes: memory.pool_bytes,
             partitions_max: memory.partitions_max,
             memory,
             cut_bytes_max: flags.cut_bytes_max.map_or(8 * GIB, |size| size.0),
             topic_defaults,
-            checkpoint_interval: flags
-                .checkpoint_interval
-                .map_or(Duration::from_secs(60), |span| span.0),
-            retention_check_interval: flags
-                .retention_check_interval
-                .map_or(Duration::from_secs(300), |span| span.0)
-                .clamp(Duration::from_millis(1), Duration::from_secs(366 * 24 * 3600)),
+            checkpoint_interval: or_secs(flags.checkpoint_interval, 60),
+            retention_check_interval: or_secs(flags.retention_check_interval, 300)
+                .clamp(Duration::from_millis(1), 366 * DAY),
             compaction_interval,
             compaction_memory_bytes: memory.compaction_keys_bytes,
             compaction_rate_bytes,
             producer_expiration,
-            producer_check_interval: duration_within(
+            producer_check_interval: millis(
                 "producer-check-interval",
                 flags.producer_check_interval,
                 Duration::from_secs(600),
             )?,
-            stop_timeout: flags.stop_timeout.map_or(Duration::from_secs(10), |span| span.0),
+            stop_timeout: or_secs(flags.stop_timeout, 10),
             allow_unlocked: flags.allow_unlocked.unwrap_or(false),
         })
     }

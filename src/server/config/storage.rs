@@ -87,9 +87,10 @@ impl Storage {
             prealloc: self.prealloc,
             flush_method: self.method,
             grows_durably: self.grows_durably,
-            writes_in_flight_max: match self.direct {
-                true => DIRECT_WRITES_MAX,
-                false => log.writes_in_flight_max,
+            writes_in_flight_max: if self.direct {
+                DIRECT_WRITES_MAX
+            } else {
+                log.writes_in_flight_max
             },
             ..log
         }

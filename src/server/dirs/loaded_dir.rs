@@ -113,6 +113,8 @@ impl LoadedDir {
     /// ignored.
     fn find<I: Io>(&mut self, b: &mut Blocking<'_, I>) -> DirResult {
         let (logs, mut others) = self.dir.scan_all(b)?;
+        let ignore =
+            |path: &Path, why| tracing::warn!("{} is kept and not served: {why}", path.display());
         for LogDir { topic, partition, path, state } in logs {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
             if is_of_system(&name) && !holds_log(b, &path) {
@@ -120,18 +122,8 @@ impl LoadedDir {
             }
             match state {
                 DirState::Delete => self.leftovers.push(path),
-                DirState::Future => {
-                    tracing::warn!(
-                        "{} is kept and not served: a broker was moving a partition here",
-                        path.display()
-                    );
-                }
-                DirState::Stray => {
-                    tracing::warn!(
-                        "{} is kept and not served: a broker set it aside as stray",
-                        path.display()
-                    );
-                }
+                DirState::Future => ignore(&path, "a broker was moving a partition here"),
+                DirState::Stray => ignore(&path, "a broker set it aside as stray"),
                 DirState::Current if check_topic(&topic).is_err() => {
                     tracing::warn!("{} is not served: its topic name is illegal", path.display());
                 }
@@ -265,10 +257,10 @@ impl LoadedDir {
 
     /// Raises recovery points to the end offsets of a journal replay, so that recovery never
     /// mistakes a replayed record for a torn tail.
-    pub(super) fn record_replayed<'e, I: Io>(
+    pub(super) fn record_replayed<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
-        ends: impl Iterator<Item = &'e (String, u32, Offset)>,
+        ends: &[(String, u32, Offset)],
     ) -> DirResult {
         for (topic, index, end) in ends {
             self.was_clean = false;
@@ -368,9 +360,10 @@ impl LoadedDir {
         for point in points {
             let key = key(&point.topic, point.index);
             recovery_points.set(key.clone(), point.recovery_point);
-            match point.log_start > point.first_base {
-                true => log_starts.set(key.clone(), point.log_start),
-                false => log_starts.remove(&key),
+            if point.log_start > point.first_base {
+                log_starts.set(key.clone(), point.log_start)
+            } else {
+                log_starts.remove(&key)
             }
             high_watermarks.set(key, point.high_watermark);
         }
@@ -443,14 +436,6 @@ pub(super) fn create_dir_all<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Dir
     create_dir_all(b, parent)?;
     b.create_dir(path).map_err(io("creating", path))?;
     b.sync_dir(parent).map_err(io("syncing", parent))
-}
-
-/// Reads `meta.properties`. Returns `None` for an unused directory.
-pub(super) fn read_meta<I: Io>(
-    b: &mut Blocking<'_, I>,
-    path: &Path,
-) -> DirResult<Option<MetaProperties>> {
-    DataDir::new(path).read_meta(b)
 }
 
 /// Returns the directory id, after writing `meta.properties` if that is missing or incomplete.

@@ -199,12 +199,8 @@ impl DataDirs {
         id: Uuid,
     ) -> DirResult {
         let (topic, index) = partition;
-        let dir = &mut self.dirs[at];
-        let path = dir.path.clone();
-        let Some(loaded) = dir.online_mut() else { return Err(io("using", &path)(Errno::EIO)) };
-        let created = loaded.create(b, topic, index, id);
-        // A failed creation may leave files. Record the partition, so that the caller can delete
-        // it.
+        let created = self.writable(at)?.create(b, topic, index, id);
+        // A failed creation may leave files, which the caller must be able to delete.
         if !matches!(created, Err(DataDirError::Exists { .. })) {
             self.record_placement(topic, index, at);
         }
@@ -230,19 +226,14 @@ impl DataDirs {
         for at in 0..self.dirs.len() {
             let here = (0..).zip(places).filter(|(_, place)| **place == at);
             let indexes: Vec<u32> = here.map(|(index, _)| index).collect();
-            let path = self.dirs[at].path.clone();
-            let created = match self.dirs[at].online_mut() {
-                _ if indexes.is_empty() => continue,
-                Some(loaded) => loaded.create_many(b, topic, &indexes, id),
-                None => Err(io("using", &path)(Errno::EIO)),
-            };
-            let others = match &created {
-                Err(DataDirError::Exists { path }) => Some(path.clone()),
-                _ => None,
-            };
+            if indexes.is_empty() {
+                continue;
+            }
+            let created = self.writable(at).and_then(|dir| dir.create_many(b, topic, &indexes, id));
             for index in indexes {
-                let loaded = self.dirs[at].loaded.as_ref().expect("it was used above");
-                if others.as_ref() != Some(&loaded.log_dir(topic, index)) {
+                let own = self.loaded(at).map(|dir| dir.log_dir(topic, index));
+                if !matches!(&created, Err(DataDirError::Exists { path }) if Some(path) == own.as_ref())
+                {
                     self.record_placement(topic, index, at);
                 }
             }
@@ -251,9 +242,14 @@ impl DataDirs {
         Ok(())
     }
 
+    fn writable(&mut self, at: usize) -> DirResult<&mut LoadedDir> {
+        let offline = io("using", &self.dirs[at].path)(Errno::EIO);
+        self.dirs[at].online_mut().ok_or(offline)
+    }
+
     fn record_placement(&mut self, topic: &str, index: u32, at: usize) {
-        let was_known = set_placement(&mut self.placement, topic, index, at).is_some();
-        self.dirs[at].partition_count += usize::from(!was_known);
+        let previous = self.placement.entry(topic.to_owned()).or_default().insert(index, at);
+        self.dirs[at].partition_count += usize::from(previous.is_none());
     }
 
     /// Durably renames a topic's partitions to `*-delete` in all online directories. Returns the
@@ -288,10 +284,7 @@ impl DataDirs {
         partition: PartitionName<'_>,
         id: Uuid,
     ) -> DirResult {
-        match &self.dirs[at].loaded {
-            Some(loaded) => loaded.write_topic_id(b, partition.0, partition.1, id),
-            None => Ok(()),
-        }
+        self.loaded(at).map_or(Ok(()), |dir| dir.write_topic_id(b, partition.0, partition.1, id))
     }
 
     /// Writes the checkpoint files of every online directory.
@@ -300,12 +293,7 @@ impl DataDirs {
         b: &mut Blocking<'_, I>,
         points: Vec<CheckpointRow>,
     ) -> Vec<DirFailure> {
-        let mut by_dir: Vec<Vec<CheckpointRow>> = self.dirs.iter().map(|_| Vec::new()).collect();
-        for point in points {
-            if let Some(at) = self.place(&point.topic, point.index) {
-                by_dir[at].push(point);
-            }
-        }
+        let by_dir = self.by_dir(&points, |row| (&row.topic, row.index));
         self.each_online(|at, loaded| loaded.write_checkpoints(b, &by_dir[at]))
     }
 
@@ -315,15 +303,9 @@ impl DataDirs {
         b: &mut Blocking<'_, I>,
         starts: &[LogStart],
     ) -> Vec<DirFailure> {
-        let mut by_dir: Vec<Vec<LogStart>> = self.dirs.iter().map(|_| Vec::new()).collect();
-        for start in starts {
-            if let Some(at) = self.place(&start.topic, start.index) {
-                by_dir[at].push(start.clone());
-            }
-        }
-        self.each_online(|at, loaded| match by_dir[at].is_empty() {
-            true => Ok(()),
-            false => loaded.write_log_starts(b, &by_dir[at]),
+        let by_dir = self.by_dir(starts, |row| (&row.topic, row.index));
+        self.each_online(|at, loaded| {
+            if by_dir[at].is_empty() { Ok(()) } else { loaded.write_log_starts(b, &by_dir[at]) }
         })
     }
 
@@ -333,12 +315,8 @@ impl DataDirs {
         b: &mut Blocking<'_, I>,
         ends: &[(String, u32, Offset)],
     ) -> DirResult {
-        let places: Vec<_> =
-            ends.iter().map(|(topic, index, _)| self.place(topic, *index)).collect();
-        let failed = self.each_online(|at, loaded| {
-            let here = ends.iter().zip(&places).filter(|(_, place)| **place == Some(at));
-            loaded.record_replayed(b, here.map(|(end, _)| end))
-        });
+        let by_dir = self.by_dir(ends, |(topic, index, _)| (topic, *index));
+        let failed = self.each_online(|at, loaded| loaded.record_replayed(b, &by_dir[at]));
         failed.into_iter().next().map_or(Ok(()), |(_, error)| Err(error))
     }
 
@@ -351,12 +329,8 @@ impl DataDirs {
     ) -> Result<(), DirFailure> {
         let (topic, index) = partition;
         let Some(at) = self.place(topic, index) else { return Ok(()) };
-        match self.dirs[at].online_mut() {
-            Some(loaded) => {
-                loaded.write_clean_to(b, topic, index, clean_to).map_err(|error| (at, error))
-            }
-            None => Ok(()),
-        }
+        let Some(dir) = self.dirs[at].online_mut() else { return Ok(()) };
+        dir.write_clean_to(b, topic, index, clean_to).map_err(|error| (at, error))
     }
 
     /// Writes the clean-shutdown marker of each directory that `is_clean` and has no journal files
@@ -370,6 +344,16 @@ impl DataDirs {
             let has_no_journal = journal_replay::remove_if_empty(b, loaded.path())?;
             if has_no_journal && is_clean(at) { loaded.write_clean_marker(b) } else { Ok(()) }
         })
+    }
+
+    /// Groups per-partition rows by the directory that holds the partition.
+    fn by_dir<T: Clone>(&self, rows: &[T], name: fn(&T) -> PartitionName<'_>) -> Vec<Vec<T>> {
+        let mut by_dir = vec![Vec::new(); self.dirs.len()];
+        for row in rows {
+            let (topic, index) = name(row);
+            self.place(topic, index).into_iter().for_each(|at| by_dir[at].push(row.clone()));
+        }
+        by_dir
     }
 
     fn each_online(
@@ -389,10 +373,7 @@ impl DataDirs {
 
     /// Tests that a directory is still writable.
     pub fn test_write<I: Io>(&mut self, b: &mut Blocking<'_, I>, at: usize) -> DirResult {
-        match self.dirs[at].online_mut() {
-            Some(loaded) => loaded.test_write(b),
-            None => Ok(()),
-        }
+        self.dirs[at].online_mut().map_or(Ok(()), |dir| dir.test_write(b))
     }
 
     /// Takes a directory offline until the next restart.
@@ -435,26 +416,7 @@ impl DataDirs {
 
     /// Takes the directories of deleted partitions found at startup, for the caller to remove.
     pub fn take_leftovers(&mut self) -> Vec<PathBuf> {
-        self.dirs
-            .iter_mut()
-            .filter_map(Dir::online_mut)
-            .flat_map(LoadedDir::take_leftovers)
-            .collect()
-    }
-}
-
-/// Sets a partition's directory and returns the previous one.
-fn set_placement(
-    placement: &mut HashMap<String, BTreeMap<u32, usize>>,
-    topic: &str,
-    index: u32,
-    at: usize,
-) -> Option<usize> {
-    match placement.get_mut(topic) {
-        Some(places) => places.insert(index, at),
-        None => {
-            placement.insert(topic.to_string(), BTreeMap::from([(index, at)]));
-            None
-        }
+        let online = self.dirs.iter_mut().filter_map(Dir::online_mut);
+        online.flat_map(LoadedDir::take_leftovers).collect()
     }
 }

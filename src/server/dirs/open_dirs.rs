@@ -9,25 +9,27 @@
 //! - any error in the first directory, which holds the topic file;
 //! - a lack of file descriptors or memory, which says nothing about the directory.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 use uuid::Uuid;
 
 use super::loaded_dir::{self, LoadedDir};
-use super::{DataDirs, Dir, set_placement};
+use super::{DataDirs, Dir, FoundPartition};
 use crate::format::identity::{MetaProperties, parse_uuid, render_uuid};
 use crate::io::blocking::Blocking;
 use crate::io::lock::{DirLock, LockError, WithoutLocks};
 use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
-use crate::log::datadir::DataDirError;
+use crate::log::datadir::{DataDir, DataDirError};
 use crate::server::config::Config;
 use crate::server::error::{ControlError, path_error};
 use crate::server::topic_file::{self, TopicFile, change_log, random_id};
 
 /// Locks a directory. Returns `None` if locks are unavailable, as in the simulator.
 pub type Locker<'l> = &'l mut dyn FnMut(&Path) -> Result<Option<DirLock>, LockError>;
+
+type OpenResult<T = ()> = Result<T, ControlError>;
 
 /// The result of reading a directory's `meta.properties`.
 enum MetaState {
@@ -63,27 +65,22 @@ impl DataDirs {
         lock: Locker<'_>,
     ) -> Result<(DataDirs, TopicFile), ControlError> {
         let (first, others) = paths.split_first().expect("the settings have a directory");
-        let meta_state = lock_and_read_meta(b, first, false, lock)?;
-        if let MetaState::Failed(why) = &meta_state.meta_state {
+        let candidate = lock_and_read_meta(b, first, false, lock)?;
+        if let MetaState::Failed(why) = &candidate.meta_state {
             let why = format!("{why} (this directory holds the topic file)");
             return Err(path_error(first, why));
         }
         let read = read_topics(b, first)?;
         let mut file = read.clone().unwrap_or_default();
-        let mut found = vec![meta_state];
+        let mut found = vec![candidate];
         for path in others {
             let is_remembered = file.directory_at(path).is_some();
             found.push(lock_and_read_meta(b, path, is_remembered, lock)?);
         }
         check_order(b, &found, read.is_none())?;
         let (cluster_id, node_id) = identity(&found)?;
-        let mut data_dirs = DataDirs {
-            dirs: Vec::new(),
-            cluster_id,
-            node_id,
-            placement: HashMap::new(),
-            last_failure: None,
-        };
+        let (dirs, placement, last_failure) = Default::default();
+        let mut data_dirs = DataDirs { dirs, cluster_id, node_id, placement, last_failure };
         for candidate in found {
             let dir = data_dirs.read(b, candidate, &mut file)?;
             data_dirs.dirs.push(dir);
@@ -99,7 +96,7 @@ impl DataDirs {
         b: &mut Blocking<'_, I>,
         candidate: Candidate,
         file: &mut TopicFile,
-    ) -> Result<Dir, ControlError> {
+    ) -> OpenResult<Dir> {
         let Candidate { path, lock, meta_state } = candidate;
         let read = match meta_state {
             MetaState::Failed(why) => Err(why),
@@ -129,9 +126,9 @@ impl DataDirs {
         b: &mut Blocking<'_, I>,
         path: &Path,
         meta: Option<&MetaProperties>,
-    ) -> Result<Result<LoadedDir, String>, ControlError> {
-        let settled = loaded_dir::ensure_meta(b, path, meta, &self.cluster_id, self.node_id);
-        match settled.and_then(|id| LoadedDir::read(b, path, id)) {
+    ) -> OpenResult<Result<LoadedDir, String>> {
+        let id = loaded_dir::ensure_meta(b, path, meta, &self.cluster_id, self.node_id);
+        match id.and_then(|id| LoadedDir::read(b, path, id)) {
             Ok(loaded) => Ok(Ok(loaded)),
             Err(error)
                 if !self.dirs.is_empty() && (error.is_of_storage() || error.is_no_space()) =>
@@ -142,7 +139,7 @@ impl DataDirs {
         }
     }
 
-    fn check_unique_id(&self, path: &Path, id: Uuid) -> Result<(), ControlError> {
+    fn check_unique_id(&self, path: &Path, id: Uuid) -> OpenResult {
         let Some(duplicate) = self.dirs.iter().find(|dir| dir.id() == Some(id)) else {
             return Ok(());
         };
@@ -154,31 +151,24 @@ impl DataDirs {
     }
 
     /// Builds the placement map. A partition in two directories aborts startup.
-    fn index_partitions(&mut self) -> Result<(), ControlError> {
-        let DataDirs { dirs, placement, .. } = self;
-        for at in 0..dirs.len() {
-            let Some(loaded) = &dirs[at].loaded else { continue };
-            for found in loaded.partitions() {
-                let duplicate = set_placement(placement, &found.topic, found.index, at);
-                let Some(duplicate) =
-                    duplicate.and_then(|duplicate| dirs[duplicate].loaded.as_ref())
-                else {
-                    continue;
-                };
-                let path = loaded.log_dir(&found.topic, found.index);
-                let other = duplicate.log_dir(&found.topic, found.index);
-                return Err(path_error(loaded.path(), DataDirError::Twice { path, other }));
+    fn index_partitions(&mut self) -> OpenResult {
+        self.placement.clear();
+        for at in 0..self.dirs.len() {
+            let Some(loaded) = &self.dirs[at].loaded else { continue };
+            for FoundPartition { topic, index, .. } in loaded.partitions() {
+                let previous = self.placement.entry(topic.clone()).or_default().insert(*index, at);
+                if let Some(other) = previous.and_then(|at| self.dirs[at].loaded.as_ref()) {
+                    let (path, other) =
+                        (loaded.log_dir(topic, *index), other.log_dir(topic, *index));
+                    return Err(path_error(loaded.path(), DataDirError::Twice { path, other }));
+                }
             }
-            dirs[at].partition_count = loaded.partitions().len();
+            self.dirs[at].partition_count = loaded.partitions().len();
         }
         Ok(())
     }
 
-    fn prepare<I: Io>(
-        &mut self,
-        b: &mut Blocking<'_, I>,
-        file: &TopicFile,
-    ) -> Result<(), ControlError> {
+    fn prepare<I: Io>(&mut self, b: &mut Blocking<'_, I>, file: &TopicFile) -> OpenResult {
         let deleted: HashSet<Uuid> =
             file.deleted.iter().filter_map(|one| parse_uuid(&one.id)).collect();
         for at in 0..self.dirs.len() {
@@ -190,7 +180,6 @@ impl DataDirs {
             }
         }
         // `prepare` has renamed the directories of deleted partitions.
-        self.placement.clear();
         self.index_partitions()
     }
 }
@@ -203,7 +192,7 @@ fn lock_and_read_meta<I: Io>(
     path: &Path,
     remembered: bool,
     lock: Locker<'_>,
-) -> Result<Candidate, ControlError> {
+) -> OpenResult<Candidate> {
     let candidate = |lock, meta_state| Ok(Candidate { path: path.to_path_buf(), lock, meta_state });
     let failed = |why: String| candidate(None, MetaState::Failed(why));
     if remembered {
@@ -223,7 +212,7 @@ fn lock_and_read_meta<I: Io>(
         }
         Err(error) => return Err(path_error(path, error)),
     };
-    let meta_state = match loaded_dir::read_meta(b, path) {
+    let meta_state = match DataDir::new(path).read_meta(b) {
         Ok(Some(meta)) => MetaState::Known(meta),
         Ok(None) if remembered => {
             MetaState::Failed(format!("its meta.properties is missing; {}", not_mounted(path)))
@@ -238,7 +227,7 @@ fn lock_and_read_meta<I: Io>(
 }
 
 /// Aborts startup if the process is out of file descriptors or memory.
-fn abort_on_resource_error(path: &Path, errno: Errno) -> Result<(), ControlError> {
+fn abort_on_resource_error(path: &Path, errno: Errno) -> OpenResult {
     if errno.is_of_process() { Err(path_error(path, errno)) } else { Ok(()) }
 }
 
@@ -251,10 +240,7 @@ fn not_mounted(path: &Path) -> String {
     )
 }
 
-fn read_topics<I: Io>(
-    b: &mut Blocking<'_, I>,
-    dir: &Path,
-) -> Result<Option<TopicFile>, ControlError> {
+fn read_topics<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> OpenResult<Option<TopicFile>> {
     let path = dir.join(topic_file::FILE_NAME);
     let bytes = b.read_file(&path, topic_file::FILE_BYTES_MAX).map_err(|e| path_error(&path, e))?;
     let Some(bytes) = bytes else { return Ok(None) };
@@ -293,11 +279,7 @@ fn read_topics<I: Io>(
 
 /// Checks the order of the directories: only the first may hold the topic file, and the first must
 /// not be new if another is in use.
-fn check_order<I: Io>(
-    b: &mut Blocking<'_, I>,
-    found: &[Candidate],
-    has_none: bool,
-) -> Result<(), ControlError> {
+fn check_order<I: Io>(b: &mut Blocking<'_, I>, found: &[Candidate], has_none: bool) -> OpenResult {
     let Some((first, others)) = found.split_first() else { return Ok(()) };
     for Candidate { path, meta_state, .. } in others {
         let MetaState::Known(_) = meta_state else { continue };
@@ -311,12 +293,10 @@ fn check_order<I: Io>(
             return Err(path_error(&first.path, why));
         }
         if b.stat(&topics).is_ok() {
-            let why = match has_none {
-                true => format!("list {} first: it holds the topic file", path.display()),
-                false => format!(
-                    "{} also has a topic file: move the older one away",
-                    first.path.display()
-                ),
+            let why = if has_none {
+                format!("list {} first: it holds the topic file", path.display())
+            } else {
+                format!("{} also has a topic file: move the older one away", first.path.display())
             };
             return Err(path_error(&topics, why));
         }
@@ -325,36 +305,25 @@ fn check_order<I: Io>(
 }
 
 /// Returns the cluster id and node id, on which all directories must agree.
-fn identity(found: &[Candidate]) -> Result<(String, i32), ControlError> {
-    let mut cluster: Option<(&str, &Path)> = None;
-    let mut node: Option<(i32, &Path)> = None;
-    for Candidate { path, meta_state, .. } in found {
-        let MetaState::Known(meta) = meta_state else { continue };
-        if let Some(id) = meta.cluster_id.as_deref() {
-            let (known, other) = *cluster.get_or_insert((id, path));
-            agree(path, "cluster.id", &id, other, &known)?;
-        }
-        if let Some(id) = meta.node_id {
-            let (known, other) = *node.get_or_insert((id, path));
-            agree(path, "node.id", &id, other, &known)?;
-        }
-    }
-    let cluster = cluster.map_or_else(|| render_uuid(random_id()), |(id, _)| id.to_string());
-    Ok((cluster, node.map_or(1, |(id, _)| id)))
+fn identity(found: &[Candidate]) -> OpenResult<(String, i32)> {
+    let cluster = common_id(found, "cluster.id", |meta| meta.cluster_id.clone())?;
+    let node = common_id(found, "node.id", |meta| meta.node_id)?;
+    Ok((cluster.unwrap_or_else(|| render_uuid(random_id())), node.unwrap_or(1)))
 }
 
-fn agree<T: PartialEq + std::fmt::Display>(
-    path: &Path,
-    what: &str,
-    id: &T,
-    other: &Path,
-    known: &T,
-) -> Result<(), ControlError> {
-    if id == known {
-        return Ok(());
-    }
+fn common_id<T: PartialEq + std::fmt::Display>(
+    found: &[Candidate],
+    key: &str,
+    id_of: fn(&MetaProperties) -> Option<T>,
+) -> OpenResult<Option<T>> {
+    let mut ids = found.iter().filter_map(|one| match &one.meta_state {
+        MetaState::Known(meta) => Some((&one.path, id_of(meta)?)),
+        _ => None,
+    });
+    let Some((other, known)) = ids.next() else { return Ok(None) };
+    let Some((path, id)) = ids.find(|(_, id)| *id != known) else { return Ok(Some(known)) };
     let why = format!(
-        "its meta.properties has {what} {id}, that of {} has {known}. They belong to different \
+        "its meta.properties has {key} {id}, that of {} has {known}. They belong to different \
          servers: name only the directories of one server",
         other.display()
     );

@@ -86,11 +86,7 @@ impl ResponseBudget {
 
 /// An upper bound of a `BTreeMap`'s heap size. A node holds 5 to 11 entries.
 pub(super) const fn btree_bytes(entries: usize, entry_bytes: usize) -> usize {
-    if entries == 0 {
-        0
-    } else {
-        4 * btree_entry_bytes(entry_bytes) + entries * btree_entry_bytes(entry_bytes)
-    }
+    if entries == 0 { 0 } else { (4 + entries) * btree_entry_bytes(entry_bytes) }
 }
 
 /// The amortized heap size of one `BTreeMap` entry.

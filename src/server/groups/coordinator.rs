@@ -201,10 +201,8 @@ impl Coordinator {
     fn unavailable(&self, request: &Request) -> Option<String> {
         let check = |name: &String| {
             let why = self.placement.locate(name, &self.table).err()?;
-            Some(format!(
-                "group {:?} is not served: {why}",
-                &name[..name.floor_char_boundary(NAME_BYTES_MAX)]
-            ))
+            let name = &name[..name.floor_char_boundary(NAME_BYTES_MAX)];
+            Some(format!("group {name:?} is not served: {why}"))
         };
         match request {
             Request::OffsetFetch(request) if request.groups.is_empty() => check(&request.group_id),
@@ -233,11 +231,8 @@ impl Coordinator {
                 let client_host =
                     peer.parse().map_or(peer, |at: SocketAddr| format!("/{}", at.ip()));
                 let delay_ms = self.join_delay_ms;
-                self.join(
-                    JoinCall { caller, client_id, client_host, request, delay_ms },
-                    request_bytes,
-                    round,
-                );
+                let joining = JoinCall { caller, client_id, client_host, request, delay_ms };
+                self.join(joining, request_bytes, round);
                 return Ok(());
             }
             Request::SyncGroup(request) => {
@@ -253,9 +248,8 @@ impl Coordinator {
             Request::DeleteGroups(request) => self.delete(request, round).into(),
             Request::OffsetFetch(request) => {
                 let names = request.groups.iter().map(|one| &one.group_id);
-                round.select(
-                    self.common_partition(names.chain((version < 8).then_some(&request.group_id))),
-                );
+                let names = names.chain((version < 8).then_some(&request.group_id));
+                round.select(self.common_partition(names));
                 query.offsets(request)?.into()
             }
             Request::DescribeGroups(request) => {
@@ -269,11 +263,9 @@ impl Coordinator {
                 }
                 // The CLI prints the groups, and the error code tells it that some are missing.
                 None => {
-                    let error_code = if placement.is_complete() {
-                        Code::NONE
-                    } else {
-                        COORDINATOR_NOT_AVAILABLE
-                    };
+                    let is_complete = placement.is_complete();
+                    let error_code =
+                        if is_complete { Code::NONE } else { COORDINATOR_NOT_AVAILABLE };
                     ListGroupsResponse { error_code, ..query.list(&request, |_| true) }.into()
                 }
             },
@@ -392,12 +384,8 @@ impl Coordinator {
             let claim =
                 MemberClaim { member, instance, generation: request.generation_id_or_member_epoch };
             let allowed = legal(&name).and(group.members.may_commit(claim, round.now));
-            group.offsets.commit(
-                request,
-                CommitRules { catalogue, allowed, available_bytes },
-                index,
-                round,
-            )
+            let rules = CommitRules { catalogue, allowed, available_bytes };
+            group.offsets.commit(request, rules, index, round)
         });
         let response = committed.expect("the group is available");
         let mut results = response.topics.iter().flat_map(|topic| &topic.partitions);
@@ -477,11 +465,8 @@ impl Coordinator {
                 group.delete(index, round);
                 Ok(())
             });
-            DeletableGroupResult {
-                group_id,
-                error_code: Code::of(deleted.flatten()),
-                error_message: None,
-            }
+            let error_code = Code::of(deleted.flatten());
+            DeletableGroupResult { group_id, error_code, error_message: None }
         });
         let results = results.collect();
         round.select(partition);
@@ -500,11 +485,8 @@ fn expire_offsets(
     round.select(Some(group.partition));
     if let Some(not_before) = group.members.empty_since() {
         let had_offsets = !group.offsets.is_empty();
-        group.offsets.expire(
-            Expiry { retention_ms, not_before, subscribed: &HashSet::new() },
-            index,
-            round,
-        );
+        let expiry = Expiry { retention_ms, not_before, subscribed: &HashSet::new() };
+        group.offsets.expire(expiry, index, round);
         if group.offsets.is_empty() {
             group.delete(index, round);
             if had_offsets {

@@ -228,9 +228,9 @@ impl Loader<'_> {
         queries: HashMap<PartitionEpoch, ShardId>,
     ) -> HashMap<PartitionEpoch, i64> {
         let mut by_shard: BTreeMap<u16, Vec<PartitionEpoch>> = BTreeMap::new();
-        queries
-            .into_iter()
-            .for_each(|(query, shard)| by_shard.entry(shard.0).or_default().push(query));
+        for (query, shard) in queries {
+            by_shard.entry(shard.0).or_default().push(query);
+        }
         let requests = by_shard
             .iter()
             .map(|(shard, all)| (ShardId(*shard), InternalRequest::EpochEnds(all.clone())));

@@ -185,9 +185,10 @@ impl Members {
             return Err(Code::INVALID_REQUEST);
         }
         let is_pending = self.pending_ids.contains_key(id);
-        let known = match id.is_empty() || is_pending {
-            true => instance.and_then(|instance| self.by_instance(instance)),
-            false => Some(self.identify(id, instance).map(|()| id)?),
+        let known = if id.is_empty() || is_pending {
+            instance.and_then(|instance| self.by_instance(instance))
+        } else {
+            Some(self.identify(id, instance).map(|()| id)?)
         };
         let others = || self.members.iter().filter(|(id, _)| Some(*id) != known);
         let is_shared = |name| others().all(|(_, other)| other.metadata(name).is_some());
@@ -346,10 +347,8 @@ impl Members {
         round: &mut Round<'_>,
     ) -> Result<(), Code> {
         let (id, instance) = (&request.member_id, request.group_instance_id.as_deref());
-        self.heartbeat(
-            MemberClaim { member: id, instance, generation: request.generation_id },
-            round.now,
-        )?;
+        let claim = MemberClaim { member: id, instance, generation: request.generation_id };
+        self.heartbeat(claim, round.now)?;
         if request.protocol_type.is_some_and(|named| named != self.protocol_type)
             || request.protocol_name.is_some_and(|named| named != self.protocol)
         {
@@ -387,9 +386,10 @@ impl Members {
     /// A non-member may commit while the group is empty. A member may commit except between the end
     /// of the join phase and its new assignment.
     pub fn may_commit(&mut self, claim: MemberClaim<'_>, now: MonotonicMs) -> Result<(), Code> {
-        match claim.generation < 0 && self.state == State::Empty {
-            true => Ok(()),
-            false => self.validate_member(claim, now, State::CompletingRebalance),
+        if claim.generation < 0 && self.state == State::Empty {
+            Ok(())
+        } else {
+            self.validate_member(claim, now, State::CompletingRebalance)
         }
     }
 

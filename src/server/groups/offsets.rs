@@ -248,12 +248,8 @@ impl Offsets {
         log_epoch: Option<i32>,
         index: &mut TopicIndex,
     ) {
-        self.insert(
-            &key.topic,
-            stored.topic_id,
-            Offset::new(key.partition, stored, log_epoch),
-            index,
-        );
+        let offset = Offset::new(key.partition, stored, log_epoch);
+        self.insert(&key.topic, stored.topic_id, offset, index);
     }
 
     /// Applies a loaded offset of an open transaction.
@@ -386,11 +382,8 @@ impl Offsets {
                     partitions.push(fetched(partition, found, error_code, budget)?);
                 }
             }
-            topics.push(OffsetFetchResponseTopic {
-                name,
-                topic_id: id.unwrap_or(topic_id),
-                partitions,
-            });
+            let topic_id = id.unwrap_or(topic_id);
+            topics.push(OffsetFetchResponseTopic { name, topic_id, partitions });
         }
         Ok(topics)
     }
@@ -444,12 +437,8 @@ impl Offsets {
         index: &mut TopicIndex,
         round: &mut Round<'_>,
     ) {
-        self.delete_if(
-            self.named(&deleted.name),
-            |topic, _| topic.belongs_to(deleted.id),
-            index,
-            round,
-        );
+        let named = self.named(&deleted.name);
+        self.delete_if(named, |topic, _| topic.belongs_to(deleted.id), index, round);
     }
 
     pub fn expire(&mut self, expiry: Expiry<'_>, index: &mut TopicIndex, round: &mut Round<'_>) {

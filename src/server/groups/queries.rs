@@ -124,10 +124,10 @@ impl<'a> Query<'a> {
         let here = self.table.iter().filter(|(name, _)| is_here(name));
         let mut groups = Vec::with_capacity(here.clone().count());
         let listed = here.map(|(_, group)| group.members.listed());
-        groups
-            .extend(listed.filter(|one| {
-                passes(&states, &one.group_state) && passes(&types, &one.group_type)
-            }));
+        let is_wanted = |one: &ListedGroup| {
+            passes(&states, &one.group_state) && passes(&types, &one.group_type)
+        };
+        groups.extend(listed.filter(is_wanted));
         ListGroupsResponse { groups, ..Default::default() }
     }
 }

@@ -1,6 +1,6 @@
 //! Rejects contradictory topic settings. The message gives both names, values and sources.
 
-use super::layers::{Layer, Values};
+use super::effective::{Layer, Values};
 use super::value::Value;
 use crate::policy::FlushPolicy;
 use crate::types::Micros;

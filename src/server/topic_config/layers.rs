@@ -2,141 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::checks;
-use super::notices;
-use super::table::{SETTINGS, find};
+use super::effective::{Layer, Values};
+use super::table::{SETTINGS, Setting, find};
 use super::value::Value;
-use crate::format::batch::Codec;
-use crate::format::reencode::Target;
+use super::{checks, notices};
 use crate::log::LogConfig;
-use crate::policy::FlushPolicy;
-use crate::policy::compaction::CompactionConfig;
-use crate::policy::prealloc::Prealloc;
 use crate::protocol::topics::ConfigSource;
 use crate::shard::mailbox::Settings;
-
-/// The settings that one layer defines.
-pub(super) type Layer = BTreeMap<&'static str, Value>;
-
-/// The effective value and source of every setting.
-#[derive(Clone, Debug, PartialEq)]
-pub(super) struct Values(BTreeMap<&'static str, (Value, ConfigSource)>);
-
-impl Values {
-    pub fn get(&self, name: &str) -> &Value {
-        &self.0[name].0
-    }
-
-    pub fn source(&self, name: &str) -> ConfigSource {
-        self.0[name].1
-    }
-
-    pub fn int(&self, name: &str) -> i64 {
-        match self.get(name) {
-            Value::Int(number) => *number,
-            other => unreachable!("{name} is no number but {other}"),
-        }
-    }
-
-    fn ratio(&self, name: &str) -> f64 {
-        match self.get(name) {
-            Value::Ratio(ratio) => *ratio,
-            other => unreachable!("{name} is no ratio but {other}"),
-        }
-    }
-
-    /// Caps `max.message.bytes` at `segment.bytes`. A larger topic override yields a notice and not
-    /// an error, because Kafka accepts it.
-    fn cap_batch_size(&mut self) -> Option<String> {
-        let (segment, wanted) = (self.int("segment.bytes"), self.int("max.message.bytes"));
-        if wanted <= segment {
-            return None;
-        }
-        let is_own = self.source("max.message.bytes") == ConfigSource::Topic;
-        let source = self.source("segment.bytes");
-        self.0.insert("max.message.bytes", (Value::Int(segment), source));
-        is_own.then(|| {
-            format!("max.message.bytes={wanted} counts as {segment}: a batch must fit in a segment")
-        })
-    }
-
-    pub fn is_on(&self, name: &str) -> bool {
-        *self.get(name) == Value::Flag(true)
-    }
-
-    pub fn text(&self, name: &str) -> &str {
-        match self.get(name) {
-            Value::Text(text) => text,
-            other => unreachable!("{name} is no text but {other}"),
-        }
-    }
-
-    /// Returns true if `cleanup.policy` contains `name`.
-    pub fn cleans_by(&self, name: &str) -> bool {
-        self.text("cleanup.policy").split(',').any(|one| one == name)
-    }
-
-    fn flush(&self) -> FlushPolicy {
-        match self.get("flush.policy") {
-            Value::Policy(policy) => *policy,
-            other => unreachable!("flush.policy is no policy but {other}"),
-        }
-    }
-
-    fn compression(&self) -> Option<Target> {
-        let name = self.text("compression.type");
-        let level = |name| i32::try_from(self.int(name)).ok();
-        let (codec, level) = match name {
-            "producer" => return None,
-            "uncompressed" => (Codec::None, None),
-            "gzip" => (Codec::Gzip, level("compression.gzip.level").filter(|level| *level > 0)),
-            "zstd" => (Codec::Zstd, level("compression.zstd.level")),
-            // Snappy has no levels, and ringlog's lz4 has only one.
-            other => (Codec::from_name(other).expect("a name of the table"), None),
-        };
-        Some(Target { codec, level })
-    }
-
-    /// Converts to the shard's settings. Fields that topics cannot set come from `base`.
-    fn settings(&self, base: &LogConfig) -> Settings {
-        // `preallocate` asks for `fallocate` only, so a stronger server-wide method stays.
-        let reserves = matches!(base.prealloc, Prealloc::Auto { .. } | Prealloc::None);
-        let prealloc = match self.is_on("preallocate") && reserves {
-            true => Prealloc::Fallocate,
-            false => base.prealloc,
-        };
-        let log = LogConfig {
-            prealloc,
-            segment_bytes: self.int("segment.bytes") as u64,
-            segment_index_bytes: self.int("segment.index.bytes") as usize,
-            index_interval_bytes: self.int("index.interval.bytes") as u32,
-            segment_ms: self.int("segment.ms"),
-            segment_jitter_ms: self.int("segment.jitter.ms"),
-            max_message_bytes: self.int("max.message.bytes") as usize,
-            flush: self.flush(),
-            compacted: self.cleans_by("compact"),
-            deletes: self.cleans_by("delete"),
-            retention_ms: self.int("retention.ms"),
-            retention_bytes: self.int("retention.bytes"),
-            file_delete_delay_ms: self.int("file.delete.delay.ms"),
-            max_compaction_lag_ms: self.int("max.compaction.lag.ms"),
-            ..base.clone()
-        };
-        Settings {
-            log,
-            timestamp_before_max_ms: self.int("message.timestamp.before.max.ms"),
-            timestamp_after_max_ms: self.int("message.timestamp.after.max.ms"),
-            log_append_time: self.text("message.timestamp.type") == "LogAppendTime",
-            compression: self.compression(),
-            compaction: CompactionConfig {
-                dirty_millionths: (self.ratio("min.cleanable.dirty.ratio") * 1e6) as u32,
-                lag_min_ms: self.int("min.compaction.lag.ms"),
-                lag_max_ms: self.int("max.compaction.lag.ms"),
-                delete_retention_ms: self.int("delete.retention.ms"),
-            },
-        }
-    }
-}
 
 /// The settings that define the flush policy together.
 const FLUSH: [&str; 3] = ["flush.messages", "flush.ms", "flush.policy"];
@@ -183,19 +55,6 @@ pub(crate) struct EffectiveSettings {
     pub rows: Vec<SettingRow>,
     /// Notices about values that are invalid or have no effect.
     pub notices: Vec<String>,
-}
-
-impl EffectiveSettings {
-    fn new(values: &Values, base: &LogConfig, notices: Vec<String>) -> EffectiveSettings {
-        let row = |setting: &'static super::table::Setting| SettingRow {
-            name: setting.name,
-            value: values.get(setting.name).to_string(),
-            source: values.source(setting.name),
-            default: setting.default,
-        };
-        let rows = SETTINGS.iter().map(row).collect();
-        EffectiveSettings { settings: values.settings(base), rows, notices }
-    }
 }
 
 /// Validates a setting and returns its value in stored form.
@@ -259,7 +118,17 @@ impl TopicDefaults {
         let mut notices: Vec<String> = values.cap_batch_size().into_iter().collect();
         checks::check_conflicts(&self.given, &topic, &values)?;
         notices.extend(notices::of(&values, ConfigSource::Topic));
-        Ok(EffectiveSettings::new(&values, &self.base, notices))
+        Ok(self.effective(&values, notices))
+    }
+
+    fn effective(&self, values: &Values, notices: Vec<String>) -> EffectiveSettings {
+        let rows = SETTINGS.iter().map(|&Setting { name, default, .. }| SettingRow {
+            name,
+            value: values.get(name).to_string(),
+            source: values.source(name),
+            default,
+        });
+        EffectiveSettings { settings: values.settings(&self.base), rows: rows.collect(), notices }
     }
 
     /// Like `resolve`, but skips invalid overrides with a notice. One bad setting, from an edited
@@ -278,13 +147,17 @@ impl TopicDefaults {
             broken.push(format!("settings contradict each other: {why}"));
         }
         broken.extend(notices::of(&values, ConfigSource::Topic));
-        EffectiveSettings::new(&values, &self.base, broken)
+        self.effective(&values, broken)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::format::batch::Codec;
+    use crate::format::reencode::Target;
+    use crate::policy::FlushPolicy;
+    use crate::policy::prealloc::Prealloc;
 
     fn texts(list: &[(&str, &str)]) -> BTreeMap<String, String> {
         list.iter().map(|(k, v)| (k.to_string(), v.to_string())).collect()

@@ -2,6 +2,7 @@
 //! topic are stored in the topic file.
 
 mod checks;
+mod effective;
 mod layers;
 mod notices;
 mod table;

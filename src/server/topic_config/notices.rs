@@ -1,7 +1,7 @@
 //! Notices for settings that have no effect in ringlog. They are still accepted and stored, so that
 //! a topic can move from Kafka and back with all its settings.
 
-use super::layers::Values;
+use super::effective::Values;
 use super::table::{Effect, SETTINGS};
 use crate::protocol::topics::ConfigSource;
 

@@ -31,18 +31,15 @@ const NEVER: &str = "9223372036854775807";
 const I32_MAX: i64 = i32::MAX as i64;
 
 const fn number(name: &'static str, low: i64, high: i64, default: &'static str) -> Setting {
-    let kind = SettingKind::Int { low, high, unit: SettingUnit::None };
-    Setting { name, kind, default, effect: Effect::Applied }
+    of(name, SettingKind::Int { low, high, unit: SettingUnit::None }, default)
 }
 
 const fn size(name: &'static str, low: i64, high: i64, default: &'static str) -> Setting {
-    let kind = SettingKind::Int { low, high, unit: SettingUnit::Bytes };
-    Setting { name, kind, default, effect: Effect::Applied }
+    of(name, SettingKind::Int { low, high, unit: SettingUnit::Bytes }, default)
 }
 
 const fn time(name: &'static str, low: i64, default: &'static str) -> Setting {
-    let kind = SettingKind::Int { low, high: i64::MAX, unit: SettingUnit::Millis };
-    Setting { name, kind, default, effect: Effect::Applied }
+    of(name, SettingKind::Int { low, high: i64::MAX, unit: SettingUnit::Millis }, default)
 }
 
 const fn of(name: &'static str, kind: SettingKind, default: &'static str) -> Setting {

@@ -76,10 +76,13 @@ impl SettingKind {
                 "false" => Ok(Value::Flag(false)),
                 _ => Err(format!("{text:?} is neither true nor false")),
             },
-            SettingKind::OneOf(names) => match names.contains(&text) {
-                true => Ok(Value::Text(text.to_string())),
-                false => Err(format!("{text:?} is not one of {}", names.join(", "))),
-            },
+            SettingKind::OneOf(names) => {
+                if names.contains(&text) {
+                    Ok(Value::Text(text.to_string()))
+                } else {
+                    Err(format!("{text:?} is not one of {}", names.join(", ")))
+                }
+            }
             SettingKind::List(names) => list(text, names).map(Value::Text),
             SettingKind::Replicas => replicas(text).map(Value::Text),
             SettingKind::Policy => text.parse().map(Value::Policy).map_err(|e| format!("{e}")),
@@ -105,9 +108,10 @@ fn int(text: &str, unit: SettingUnit, low: i64, high: i64) -> Result<i64, String
             format!("{text:?} is not a time: a whole number of milliseconds, or 10s, 7days")
         }
     })?;
-    match (low..=high).contains(&value) {
-        true => Ok(value),
-        false => Err(format!("{value} is outside {low} to {high}")),
+    if (low..=high).contains(&value) {
+        Ok(value)
+    } else {
+        Err(format!("{value} is outside {low} to {high}"))
     }
 }
 

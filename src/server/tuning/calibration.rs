@@ -78,9 +78,8 @@ pub(crate) fn load<I: Io>(
     let is_due =
         fetch.is_none() || file.is_some_and(|file| file.again.iter().any(|one| one == FETCH));
     let figures = Figures { fetch, ..Figures::default() };
-    let trials =
-        Calibration { dir: dir.to_path_buf(), engine, machine, figures, again: Vec::new() };
-    (figures, is_due.then_some(trials))
+    let calibration = Calibration { dir: dir.to_path_buf(), engine, machine, figures };
+    (figures, is_due.then_some(calibration))
 }
 
 /// The server is shutting down.
@@ -92,7 +91,6 @@ pub struct Calibration {
     engine: EngineKind,
     machine: Machine,
     figures: Figures,
-    again: Vec<String>,
 }
 
 impl Calibration {
@@ -115,21 +113,19 @@ impl Calibration {
     }
 
     fn run(mut self, stop: &Receiver<()>) -> Result<Figures, Stopped> {
-        if let Some((rates, agree)) = run_trials(stop, || sending::measure(self.engine, &self.dir))?
-        {
-            self.figures.fetch = Some(rates);
-            self.again.extend((!agree).then(|| FETCH.to_owned()));
-        }
+        let measured = run_trials(stop, || sending::measure(self.engine, &self.dir))?;
+        self.figures.fetch = measured.map(|(rates, _)| rates).or(self.figures.fetch);
         // A stopped server has released the directory lock and must not write there.
         if let Err(TryRecvError::Disconnected) = stop.try_recv() {
             return Err(Stopped);
         }
-        self.save();
+        self.save(measured.is_some_and(|(_, agree)| !agree));
         Ok(self.figures)
     }
 
-    fn save(&self) {
-        let (again, machine) = (self.again.clone(), self.machine.clone());
+    fn save(&self, is_noisy: bool) {
+        let (again, machine) =
+            (Vec::from_iter(is_noisy.then(|| FETCH.to_owned())), self.machine.clone());
         let text = toml::to_string(&File { again, machine, figures: self.figures });
         let head = "# Calibration results for `--fetch-path auto`. Safe to delete.\n";
         let text = format!("{head}{}", text.expect("plain values"));
