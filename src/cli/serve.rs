@@ -11,7 +11,7 @@ use crate::io::affinity;
 use crate::server::RunError;
 use crate::server::config::{Config, ConfigError, Flags, Sources, sample};
 
-/// The common flags, in help order. The rest appear under "Advanced", and only with `--help`.
+/// The common flags, in help order. The rest appear by subject, and only with `--help`.
 const FIRST: [&str; 8] =
     ["data_dir", "listen", "kafka", "flush", "topic_default", "metrics", "config", "check"];
 
@@ -45,12 +45,12 @@ pub struct ServeArgs {
     flags: Flags,
 }
 
-/// Lists the flags in [`FIRST`] first, and the others under "Advanced".
+/// Lists the flags in [`FIRST`] first, and hides the others from `-h`.
 pub fn arrange(command: Command) -> Command {
     command.mut_args(|arg| match FIRST.iter().position(|first| arg.get_id() == first) {
-        Some(place) => arg.display_order(place),
+        Some(place) => arg.display_order(place).help_heading(None::<&str>),
         None if arg.get_id() == "help" => arg,
-        None => arg.help_heading("Advanced").hide_short_help(true),
+        None => arg.hide_short_help(true),
     })
 }
 

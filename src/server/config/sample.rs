@@ -10,13 +10,13 @@ use crate::text::wrap;
 const COLUMNS: usize = 80;
 
 const HEAD: &str = "\
-Settings of `ringlog serve --config FILE`. A line that begins with # has the
-default of a machine with plenty of memory. A flag wins over its RINGLOG_*
-variable, and that over this file.";
+Settings for `ringlog serve --config FILE`. Commented-out values are the defaults
+without a memory limit. A flag overrides its RINGLOG_* environment variable, and
+the variable overrides this file.";
 
 const TOPICS: &str = "\
-For topics that do not set these themselves. `ringlog topic describe` tells what
-holds for a topic, and lists the settings that are not here.";
+Defaults for topic settings, under Kafka's names. `ringlog topic describe` shows
+a topic's effective settings, including those not listed here.";
 
 /// Returns a settings file that documents every setting. The data directory and non-default values
 /// are set; the rest are commented out.
@@ -25,8 +25,13 @@ pub fn sample(config: &Config, defaults: &Config) -> String {
     let mut text = String::new();
     comment(&mut text, HEAD);
     let command = Flags::augment_args(Command::new("settings"));
+    let mut subject = None;
     for flag in command.get_arguments() {
         let Some(key) = flag.get_long().filter(|key| *key != "topic-default") else { continue };
+        if let Some(next) = flag.get_help_heading().filter(|next| Some(*next) != subject) {
+            text.push_str(&format!("\n# {:-<1$}\n", format!("--- {next} "), COLUMNS - 2));
+            subject = Some(next);
+        }
         text.push('\n');
         comment(&mut text, &flag.get_help().map_or(String::new(), ToString::to_string));
         flag.get_possible_values().iter().for_each(|value| choice(&mut text, value));
@@ -40,15 +45,14 @@ pub fn sample(config: &Config, defaults: &Config) -> String {
     comment(&mut text, TOPICS);
     text.push_str("[topic-defaults]\n");
     for (name, usual) in topic_config::with_effect() {
-        match config.topic_defaults.get(name) {
-            // These are printed above as `flush` and `segment-bytes`.
-            _ if ["flush.policy", "segment.bytes"].contains(&name) => {}
-            Some(value) if !name.starts_with("flush.") => {
-                text.push_str(&format!("{name} = {value:?}\n"));
-            }
-            _ if name.starts_with("flush.") => {}
-            _ => text.push_str(&format!("# {name} = {usual:?}\n")),
+        // These are printed above as `flush` and `segment-bytes`.
+        if name.starts_with("flush.") || name == "segment.bytes" {
+            continue;
         }
+        text.push_str(&match config.topic_defaults.get(name) {
+            Some(value) => format!("{name} = {value:?}\n"),
+            None => format!("# {name} = {usual:?}\n"),
+        });
     }
     text
 }
@@ -56,7 +60,7 @@ pub fn sample(config: &Config, defaults: &Config) -> String {
 fn choice(text: &mut String, value: &PossibleValue) {
     let help = value.get_help().map_or(String::new(), |help| format!(": {help}"));
     if !["true", "false"].contains(&value.get_name()) {
-        comment(text, &format!("- {}{help}", value.get_name()));
+        text.push_str(&wrap(&format!("{}{help}", value.get_name()), COLUMNS, "# - ", "#   "));
     }
 }
 
