@@ -9,7 +9,7 @@
 //! | `link.rs`       | remembers which files name a partition                    |
 //!
 //! This file also ends write-behind, by age. The log's side is in `log::partition::journaled`, the
-//! format in `format::journal`, and the replay in `server::replay`.
+//! format in `format::journal`, and the replay in `server::dirs`.
 
 mod checkpoint;
 mod commit;
