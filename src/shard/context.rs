@@ -5,15 +5,15 @@ use super::ShardConfig;
 use super::catalogue::Catalogue;
 use super::connections::Connections;
 use super::event_loop::EventLoop;
-use super::figures::Figures;
 use super::mailbox::ControlBox;
+use super::metrics::ShardMetrics;
 use super::partitions::Partitions;
 use crate::io::Io;
 use crate::io::buffers::Pool;
 
 pub struct Context<'a, I: Io> {
     pub events: &'a mut EventLoop<I>,
-    pub figures: &'a mut Figures,
+    pub metrics: &'a mut ShardMetrics,
     /// The way to the control thread.
     pub control: &'a mut ControlBox,
     pub config: &'a ShardConfig,
@@ -23,7 +23,7 @@ pub struct Context<'a, I: Io> {
 }
 
 /// The [`Context`] together with the two parts that fetches work with.
-pub struct Lent<'a, I: Io> {
+pub struct ShardRefs<'a, I: Io> {
     pub cx: Context<'a, I>,
     pub connections: &'a mut Connections,
     pub partitions: &'a mut Partitions,

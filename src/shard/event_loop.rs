@@ -1,7 +1,7 @@
 //! A shard's I/O engine and clock: submits labelled operations and reaps their completions.
 //!
 //! The clock is read once per event-loop iteration. The shard sleeps in the kernel between
-//! iterations, unless a part has called [`EventLoop::turn_again`].
+//! iterations, unless a part has called [`EventLoop::stay_awake`].
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -22,9 +22,9 @@ pub struct EventLoop<I: Io> {
     done: Vec<Done>,
     now: Micros,
     wall: WallMs,
-    needs_turn: bool,
+    has_work: bool,
     /// A buffer allocation failed in this iteration.
-    memory_refused: bool,
+    pool_exhausted: bool,
 }
 
 impl<I: Io> EventLoop<I> {
@@ -35,8 +35,8 @@ impl<I: Io> EventLoop<I> {
             io,
             backlog: VecDeque::new(),
             done: Vec::new(),
-            needs_turn: false,
-            memory_refused: false,
+            has_work: false,
+            pool_exhausted: false,
         }
     }
 
@@ -88,7 +88,7 @@ impl<I: Io> EventLoop<I> {
     pub fn reap(&mut self, wait: Wait) -> Result<Micros, Errno> {
         self.submit_backlog();
         self.io.do_postponed()?;
-        self.needs_turn = false;
+        self.has_work = false;
         // A busy iteration reads the clock once; one that sleeps can afford a second read.
         let asleep_since = (!matches!(wait, Wait::No)).then(|| self.io.now());
         self.io.reap(wait, &mut self.done)?;
@@ -108,21 +108,21 @@ impl<I: Io> EventLoop<I> {
     }
 
     /// Keeps the next iteration from sleeping, for work that no completion will trigger.
-    pub fn turn_again(&mut self) {
-        self.needs_turn = true;
+    pub fn stay_awake(&mut self) {
+        self.has_work = true;
     }
 
-    pub fn needs_turn(&self) -> bool {
-        self.needs_turn
+    pub fn has_work(&self) -> bool {
+        self.has_work
     }
 
-    pub fn memory_was_refused(&mut self) {
-        self.memory_refused = true;
+    pub fn note_pool_exhausted(&mut self) {
+        self.pool_exhausted = true;
     }
 
     /// Returns true if a buffer allocation has failed since the last call.
-    pub fn take_memory_refused(&mut self) -> bool {
-        std::mem::take(&mut self.memory_refused)
+    pub fn take_pool_exhausted(&mut self) -> bool {
+        std::mem::take(&mut self.pool_exhausted)
     }
 
     pub fn has_no_backlog(&self) -> bool {
@@ -168,12 +168,16 @@ impl<I: Io> EventLoop<I> {
 
     /// Runs blocking file work, such as opening a log. The next iteration does not sleep: the wait
     /// may have reaped other completions, or consumed the wake-up of a message.
-    pub fn wait_for<R>(&mut self, pool: &Pool, work: impl FnOnce(&mut Blocking<'_, I>) -> R) -> R {
+    pub fn run_blocking<R>(
+        &mut self,
+        pool: &Pool,
+        work: impl FnOnce(&mut Blocking<'_, I>) -> R,
+    ) -> R {
         let mut blocking = Blocking::new(&mut self.io, pool.clone());
         let result = work(&mut blocking);
         let of_others = std::mem::take(&mut blocking.foreign);
         self.done.extend(of_others);
-        self.needs_turn = true;
+        self.has_work = true;
         result
     }
 }

@@ -90,38 +90,42 @@ impl Buckets {
 /// The latencies of one stage. The requests of one iteration mostly take equally long, so repeats
 /// of the last value are only counted, and recorded when the value changes.
 #[derive(Clone, Debug)]
-struct Timed {
+struct StageHistogram {
     histogram: Histogram<u64>,
     last_us: u64,
     repeats: u64,
 }
 
-impl Timed {
-    fn new() -> Timed {
+impl StageHistogram {
+    fn new() -> StageHistogram {
         let histogram = Histogram::new_with_bounds(1, LATENCY_US_MAX, SIGNIFICANT_DIGITS);
-        Timed { histogram: histogram.expect("constant bounds are valid"), last_us: 1, repeats: 0 }
+        StageHistogram {
+            histogram: histogram.expect("constant bounds are valid"),
+            last_us: 1,
+            repeats: 0,
+        }
     }
 
     fn record(&mut self, took: Micros, count: u64) {
         let us = took.0.max(1);
         if us != self.last_us {
-            self.settle();
+            self.record_repeats();
             self.last_us = us;
         }
         self.repeats += count;
     }
 
-    fn settle(&mut self) {
+    fn record_repeats(&mut self) {
         let count = std::mem::take(&mut self.repeats);
         if count > 0 {
             self.histogram.saturating_record_n(self.last_us, count);
         }
     }
 
-    fn merge(&mut self, other: &Timed) {
+    fn merge(&mut self, other: &StageHistogram) {
         self.histogram.add(&other.histogram).expect("same bounds everywhere");
         self.record(Micros(other.last_us), other.repeats);
-        self.settle();
+        self.record_repeats();
     }
 
     /// The histogram including the repeats that are not recorded yet.
@@ -130,18 +134,18 @@ impl Timed {
             return Cow::Borrowed(&self.histogram);
         }
         let mut settled = self.clone();
-        settled.settle();
+        settled.record_repeats();
         Cow::Owned(settled.histogram)
     }
 }
 
 /// One histogram for each stage, in microseconds.
 #[derive(Clone, Debug)]
-pub struct Stages(Vec<Timed>);
+pub struct Stages(Vec<StageHistogram>);
 
 impl Default for Stages {
     fn default() -> Self {
-        Stages(STAGES.iter().map(|_| Timed::new()).collect())
+        Stages(STAGES.iter().map(|_| StageHistogram::new()).collect())
     }
 }
 
@@ -435,8 +439,8 @@ counters! {
 }
 
 impl Counters {
-    pub fn count_sent(&mut self, way: SendPath, bytes: u64) {
-        *match way {
+    pub fn count_sent(&mut self, path: SendPath, bytes: u64) {
+        *match path {
             SendPath::Send => &mut self.fetch_bytes_send,
             SendPath::SendZc => &mut self.fetch_bytes_send_zc,
             SendPath::Sendfile => &mut self.fetch_bytes_sendfile,
@@ -445,8 +449,8 @@ impl Counters {
     }
 
     /// Adds the result of a trial run of one send path.
-    pub fn charge(&mut self, way: SendPath, bytes: u64, took: Micros) {
-        let (all, us) = match way {
+    pub fn charge(&mut self, path: SendPath, bytes: u64, took: Micros) {
+        let (all, us) = match path {
             SendPath::Send => (&mut self.trial_bytes_send, &mut self.trial_us_send),
             SendPath::SendZc => (&mut self.trial_bytes_send_zc, &mut self.trial_us_send_zc),
             SendPath::Sendfile => (&mut self.trial_bytes_sendfile, &mut self.trial_us_sendfile),

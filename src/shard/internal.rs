@@ -7,11 +7,11 @@
 use std::collections::{HashMap, VecDeque};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
-use super::answer::Refused;
-use super::context::Lent;
+use super::context::ShardRefs;
 use super::label::Label;
 use super::mailbox;
-use super::produce::{Append, Produce, Taken, code_of_failure};
+use super::produce::{Append, Produce, ProduceOutcome, code_of_failure};
+use super::response::Refused;
 use crate::errors::ErrorCode;
 use crate::io::buffers::{DIRECT_BLOCK, Slice, Window, blocks_around};
 use crate::io::{Errno, Io, Op, Outcome};
@@ -141,12 +141,12 @@ impl InternalRequests {
     /// not block offset commits.
     pub fn append<I: Io>(
         &mut self,
-        lent: &Lent<'_, I>,
+        refs: &ShardRefs<'_, I>,
         handle: Handle,
         batch: &[u8],
         reply: ReplySender,
     ) {
-        let batch = lent.cx.pool.copied_past_bound(batch);
+        let batch = refs.cx.pool.copied_past_bound(batch);
         self.queued.push_back(QueuedAppend { handle, batch, reply });
     }
 
@@ -155,21 +155,23 @@ impl InternalRequests {
     }
 
     /// Stages the queued appends whose partitions can take them.
-    pub fn stage_appends<I: Io>(&mut self, lent: &mut Lent<'_, I>, produce: &mut Produce) {
+    pub fn stage_appends<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, produce: &mut Produce) {
         for _ in 0..self.queued.len() {
             let Some(QueuedAppend { handle, batch, reply }) = self.queued.pop_front() else {
                 break;
             };
             let waiter = self.free_waiter();
             let append = Append { handle, level: AckLevel::Durable, waiter, batches_at: 0 };
-            match produce.append(&mut lent.cx, lent.partitions, append, batch) {
-                Taken::Staged { .. } => drop(self.staged.insert(waiter, reply)),
-                Taken::NoRoom(batch) => {
+            match produce.append(&mut refs.cx, refs.partitions, append, batch) {
+                ProduceOutcome::Staged { .. } => drop(self.staged.insert(waiter, reply)),
+                ProduceOutcome::Backpressure(batch) => {
                     self.queued.push_back(QueuedAppend { handle, batch, reply })
                 }
-                Taken::Refused(refused) => reply.send(Err(refused.into())),
-                Taken::Keyless(keyless) => reply.send(Err(keyless.0.into())),
-                Taken::Answered(_) => unreachable!("a durable append is answered by its ack"),
+                ProduceOutcome::Refused(refused) => reply.send(Err(refused.into())),
+                ProduceOutcome::Keyless(keyless) => reply.send(Err(keyless.0.into())),
+                ProduceOutcome::Answered(_) => {
+                    unreachable!("a durable append is answered by its ack")
+                }
             }
         }
     }
@@ -192,17 +194,26 @@ impl InternalRequests {
         reply.send(ack.result.map(|()| InternalReply::Done).map_err(failed));
     }
 
-    pub fn read<I: Io>(&mut self, lent: &mut Lent<'_, I>, read: InternalRead, reply: ReplySender) {
+    pub fn read<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        read: InternalRead,
+        reply: ReplySender,
+    ) {
         self.reads.push_back((read, reply));
         if self.reads.len() == 1 {
-            self.advance_reads(lent, None);
+            self.advance_reads(refs, None);
         }
     }
 
     /// Continues the first read, and starts the next one when that has finished.
-    pub fn advance_reads<I: Io>(&mut self, lent: &mut Lent<'_, I>, mut done: Option<Completion>) {
+    pub fn advance_reads<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        mut done: Option<Completion>,
+    ) {
         while let Some((read, _)) = self.reads.front_mut() {
-            let Some(result) = read.advance(lent, done.take()).transpose() else { return };
+            let Some(result) = read.advance(refs, done.take()).transpose() else { return };
             let (_, reply) = self.reads.pop_front().expect("it is the first read");
             reply.send(result);
         }
@@ -217,11 +228,11 @@ impl InternalRequests {
 }
 
 pub(super) fn epoch_ends<I: Io>(
-    lent: &mut Lent<'_, I>,
+    refs: &mut ShardRefs<'_, I>,
     epochs: &[PartitionEpoch],
 ) -> InternalReply {
     let ends = epochs.iter().map(|&PartitionEpoch { handle, epoch }| {
-        let found = lent.partitions.with(handle, |open| open.log().end_offset_for_epoch(epoch));
+        let found = refs.partitions.with(handle, |open| open.log().end_offset_for_epoch(epoch));
         found.flatten().map(|(_, end)| end.get())
     });
     InternalReply::EpochEnds(ends.collect())
@@ -248,11 +259,15 @@ impl InternalRead {
         InternalRead { handle, offset, batch_bytes_max, end: 0, lookup, range, failure }
     }
 
-    fn advance<I: Io>(&mut self, lent: &mut Lent<'_, I>, done: Option<Completion>) -> ReadProgress {
-        let (handle, cx) = (self.handle, &mut lent.cx);
-        if self.failure.is_none() && lent.partitions.with(handle, |_| ()).is_none() {
+    fn advance<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        done: Option<Completion>,
+    ) -> ReadProgress {
+        let (handle, cx) = (self.handle, &mut refs.cx);
+        if self.failure.is_none() && refs.partitions.with(handle, |_| ()).is_none() {
             self.failure =
-                Some(lent.partitions.not_here(handle, cx.catalogue, cx.config.id).into());
+                Some(refs.partitions.not_open_error(handle, cx.catalogue, cx.config.id).into());
         }
         if let Some(failure) = self.failure.take() {
             if let Some(Completion { result: Ok(Outcome::File(file)), .. }) = done {
@@ -261,11 +276,11 @@ impl InternalRead {
             return Err(failure);
         }
         if self.range.is_some() {
-            return self.range_read(lent, done.expect("a range has a read in flight"));
+            return self.range_read(refs, done.expect("a range has a read in flight"));
         }
-        let step = lent.partitions.with(handle, |open| self.look_up(open.log(), done));
+        let step = refs.partitions.with(handle, |open| self.look_up(open.log(), done));
         let op = match step.expect("the partition is open")? {
-            Step::Ready(located) => return self.located(lent, located),
+            Step::Ready(located) => return self.located(refs, located),
             Step::Failed { path, errno } => {
                 return Err(InternalError::storage(format!("{}: {errno}", path.display())));
             }
@@ -306,7 +321,7 @@ impl InternalRead {
         Ok(lookup.step(log, None))
     }
 
-    fn located<I: Io>(&mut self, lent: &mut Lent<'_, I>, located: Located) -> ReadProgress {
+    fn located<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, located: Located) -> ReadProgress {
         let mut range = match located {
             Located::Range(range) => range,
             Located::AtEnd => return Ok(Some(InternalReply::EndOfLog)),
@@ -322,19 +337,19 @@ impl InternalRead {
             return Err(InternalError { code: ErrorCode::MessageTooLarge, why });
         }
         let unwritten =
-            lent.partitions.with(self.handle, |open| open.log().split_unwritten(&mut range));
+            refs.partitions.with(self.handle, |open| open.log().split_unwritten(&mut range));
         if range.len == 0 {
             let pieces = unwritten.iter().flatten();
             let bytes = pieces.flat_map(|piece| piece.iter().copied()).collect();
             return Ok(Some(InternalReply::Batches { bytes, end: self.end }));
         }
-        let into = lent.cx.pool.window_past_bound(span(&range).1 as usize);
-        submit_rest(lent, &range, into);
+        let into = refs.cx.pool.window_past_bound(span(&range).1 as usize);
+        submit_rest(refs, &range, into);
         self.range = Some(range);
         Ok(None)
     }
 
-    fn range_read<I: Io>(&mut self, lent: &mut Lent<'_, I>, done: Completion) -> ReadProgress {
+    fn range_read<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, done: Completion) -> ReadProgress {
         let range = self.range.as_ref().expect("a range is being read");
         let Op::Read { into, .. } = done.op else { unreachable!("a range is only read") };
         let skipped = (range.pos - span(range).0) as usize;
@@ -348,7 +363,7 @@ impl InternalRead {
             Err(errno) if errno.is_transient() => {}
             result => return Err(read_failed(result)),
         }
-        submit_rest(lent, range, into);
+        submit_rest(refs, range, into);
         Ok(None)
     }
 }
@@ -362,10 +377,10 @@ fn span(range: &FileRange) -> (u64, u64) {
     }
 }
 
-fn submit_rest<I: Io>(lent: &mut Lent<'_, I>, range: &FileRange, into: Window) {
+fn submit_rest<I: Io>(refs: &mut ShardRefs<'_, I>, range: &FileRange, into: Window) {
     let ((pos, len), have) = (span(range), into.len() as u64);
     let op = Op::Read { file: range.file.id(), pos: pos + have, max: (len - have) as u32, into };
-    lent.cx.events.submit(op, Label::InternalRead);
+    refs.cx.events.submit(op, Label::InternalRead);
 }
 
 fn read_failed(result: Result<Outcome, Errno>) -> InternalError {

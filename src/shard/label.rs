@@ -1,7 +1,7 @@
 //! The label of an operation names the part that awaits it. It is packed into the operation's tag
 //! (io_uring's `user_data`), and routes the completion.
 
-use super::connections::Dialect;
+use super::connections::Listener;
 use super::connections::connection::ConnId;
 use crate::io::Tag;
 use crate::log::LocalTag;
@@ -10,9 +10,9 @@ use crate::log::LocalTag;
 pub enum Label {
     /// The completion is dropped.
     Ignore,
-    Accept(Dialect),
+    Accept(Listener),
     /// The timeout after a failed accept.
-    AcceptAgain(Dialect),
+    AcceptAgain(Listener),
     Receive(ConnId),
     Send(ConnId),
     /// An operation of a partition's log; `local` is the log's own tag for it.
@@ -43,8 +43,8 @@ impl Label {
     pub fn to_tag(self) -> Tag {
         let (kind, rest) = match self {
             Label::Ignore => (0u64, 0u64),
-            Label::Accept(dialect) => (1, dialect as u64),
-            Label::AcceptAgain(dialect) => (2, dialect as u64),
+            Label::Accept(kind) => (1, kind as u64),
+            Label::AcceptAgain(kind) => (2, kind as u64),
             Label::Receive(id) => (3, u64::from(id.to_bits())),
             Label::Send(id) => (4, u64::from(id.to_bits())),
             Label::Log { slot, local } => {
@@ -66,8 +66,8 @@ impl Label {
         let low = tag.0 as u32;
         match tag.0 >> KIND_SHIFT {
             0 => Label::Ignore,
-            1 => Label::Accept(Dialect::ALL[low as usize]),
-            2 => Label::AcceptAgain(Dialect::ALL[low as usize]),
+            1 => Label::Accept(Listener::ALL[low as usize]),
+            2 => Label::AcceptAgain(Listener::ALL[low as usize]),
             3 => Label::Receive(ConnId::from_bits(low)),
             4 => Label::Send(ConnId::from_bits(low)),
             5 => {
@@ -94,8 +94,8 @@ mod tests {
         let id = ConnId::new(9, 3);
         for label in [
             Label::Ignore,
-            Label::Accept(Dialect::Own),
-            Label::AcceptAgain(Dialect::Kafka),
+            Label::Accept(Listener::Native),
+            Label::AcceptAgain(Listener::Kafka),
             Label::Receive(id),
             Label::Send(id),
             Label::Log { slot: SLOT_MASK as u32, local: LocalTag(u32::MAX) },

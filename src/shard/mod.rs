@@ -2,7 +2,7 @@
 //! Shards share nothing. A client connects to the shard that has its partition, and the control
 //! thread sends each shard messages.
 //!
-//! [`Shard::tick`] is one turn of the thread, and `turn.rs` has its order. An append and a fetch
+//! [`Shard::tick`] is one turn of the thread, and `iteration.rs` has its order. An append and a fetch
 //! pass through these files:
 //!
 //! ```text
@@ -20,7 +20,7 @@
 //! | group commit across partitions                     | `partitions/journal/`     |
 //! | a small request, or a new one                      | `requests.rs`             |
 //! | requests of Kafka's clients                        | `kafka/`                  |
-//! | messages of the control thread                     | `mail.rs`, `mailbox.rs`   |
+//! | messages of the control thread                     | `inbox.rs`, `mailbox.rs`  |
 //! | appends and reads for internal topics              | `internal.rs`             |
 //! | counters and latencies                             | `histograms.rs`           |
 //!
@@ -35,20 +35,20 @@ pub mod mailbox;
 pub(crate) mod groups_mailbox;
 pub(crate) mod internal;
 
-mod answer;
 mod config;
 mod connections;
 mod context;
 mod event_loop;
 mod fetch;
-mod figures;
+mod inbox;
+mod iteration;
 mod label;
-mod mail;
+mod metrics;
 mod partitions;
 mod produce;
 mod requests;
+mod response;
 mod stop;
-mod turn;
 
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
@@ -61,15 +61,15 @@ use crate::types::Micros;
 use catalogue::Catalogue;
 use connections::Connections;
 use connections::connection::CHUNK_BYTES_MIN;
-use context::{Context, Lent};
+use context::{Context, ShardRefs};
 use event_loop::EventLoop;
 use fetch::Fetches;
-use figures::Figures;
 use internal::InternalRequests;
 use kafka::Forwarder;
 use kafka::cluster::Cluster;
 use mailbox::{ControlBox, ToShard};
-use partitions::{Heard, Partitions};
+use metrics::ShardMetrics;
+use partitions::{LogEvents, Partitions};
 use produce::Produce;
 
 pub(crate) use config::ShardLimits;
@@ -80,7 +80,7 @@ pub use partitions::{JournalConfig, traffic};
 const IDLE_PART: usize = 4;
 
 #[derive(Debug)]
-enum Life {
+enum Lifecycle {
     /// Partitions are being recovered; no connections are accepted yet.
     Opening,
     Serving,
@@ -94,14 +94,14 @@ enum Life {
 /// A shard. Create it on the thread that runs it: its engine belongs to that thread.
 pub struct Shard<I: Io> {
     events: EventLoop<I>,
-    figures: Figures,
+    metrics: ShardMetrics,
     connections: Connections,
     partitions: Partitions,
     produce: Produce,
     fetches: Fetches,
     forwarder: Forwarder,
     internal: InternalRequests,
-    heard: Heard,
+    log_events: LogEvents,
     config: ShardConfig,
     pool: Pool,
     /// The time at which unused buffer memory is next returned to the system.
@@ -109,16 +109,16 @@ pub struct Shard<I: Io> {
     catalogue: Arc<Catalogue>,
     inbox: Receiver<ToShard>,
     control: ControlBox,
-    life: Life,
+    lifecycle: Lifecycle,
 }
 
-/// The parts that only [`Shard`] itself uses. Other parts may be given those in [`Lent`].
+/// The parts that only [`Shard`] itself uses. Other parts may be given those in [`ShardRefs`].
 struct Parts<'a> {
     produce: &'a mut Produce,
     fetches: &'a mut Fetches,
     forwarder: &'a mut Forwarder,
     internal: &'a mut InternalRequests,
-    heard: &'a mut Heard,
+    log_events: &'a mut LogEvents,
 }
 
 impl<I: Io> Shard<I> {
@@ -142,24 +142,24 @@ impl<I: Io> Shard<I> {
         config.connections_max = config.connections_max.min(io.sockets_max()).min(by_memory);
         let mut events = EventLoop::new(io);
         // The blocking open above may have consumed the wake-up of a message.
-        events.turn_again();
+        events.stay_awake();
         Shard {
             events,
-            figures: Figures::default(),
+            metrics: ShardMetrics::default(),
             connections: Connections::new(listener, config.connections_max, config.frame_bytes_max),
             partitions: Partitions::new(syncfs_file),
             produce: Produce::new(),
             fetches: Fetches::new(&config.fetch, config.id),
             forwarder: Forwarder::default(),
             internal: InternalRequests::default(),
-            heard: Heard::default(),
+            log_events: LogEvents::default(),
             config,
             pool,
             trim_at: Micros::NEVER,
             catalogue: Arc::default(),
             inbox,
             control,
-            life: Life::Opening,
+            lifecycle: Lifecycle::Opening,
         }
     }
 
@@ -195,25 +195,25 @@ impl<I: Io> Shard<I> {
     }
 
     /// Borrows all parts separately.
-    fn split(&mut self) -> (Lent<'_, I>, Parts<'_>) {
+    fn split(&mut self) -> (ShardRefs<'_, I>, Parts<'_>) {
         let cx = Context {
             events: &mut self.events,
-            figures: &mut self.figures,
+            metrics: &mut self.metrics,
             control: &mut self.control,
             config: &self.config,
             pool: &self.pool,
             catalogue: &self.catalogue,
         };
-        let lent =
-            Lent { cx, connections: &mut self.connections, partitions: &mut self.partitions };
+        let refs =
+            ShardRefs { cx, connections: &mut self.connections, partitions: &mut self.partitions };
         let parts = Parts {
             produce: &mut self.produce,
             fetches: &mut self.fetches,
             forwarder: &mut self.forwarder,
             internal: &mut self.internal,
-            heard: &mut self.heard,
+            log_events: &mut self.log_events,
         };
-        (lent, parts)
+        (refs, parts)
     }
 
     /// The effective connection limit: the configured one, lowered to fit the engine and the
@@ -223,6 +223,6 @@ impl<I: Io> Shard<I> {
     }
 
     pub fn is_ended(&self) -> bool {
-        matches!(self.life, Life::Ended)
+        matches!(self.lifecycle, Lifecycle::Ended)
     }
 }

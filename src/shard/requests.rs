@@ -7,12 +7,12 @@
 use std::hash::{BuildHasher, RandomState};
 use std::sync::LazyLock;
 
-use super::answer::{Answer, Refused};
 use super::catalogue::{STATE_NOT_OPEN, TopicEntry};
 use super::connections::connection::{ConnId, State};
-use super::fetch::request::Ask;
+use super::fetch::request::FetchSpec;
 use super::mailbox::FromShard;
-use super::produce::Taken;
+use super::produce::ProduceOutcome;
+use super::response::{Answer, Refused};
 use super::{Shard, kafka};
 use crate::errors::ErrorCode;
 use crate::io::Io;
@@ -43,19 +43,19 @@ impl<I: Io> Shard<I> {
             let Some(id) = self.connections.next_to_read() else { break };
             self.take_requests_of(id);
         }
-        let (lent, parts) = &mut self.split();
-        parts.produce.time_staged(&mut lent.cx);
+        let (refs, parts) = &mut self.split();
+        parts.produce.time_staged(&mut refs.cx);
     }
 
     fn take_requests_of(&mut self, id: ConnId) {
         let is_kafka = self.connections.kafka(id).is_some();
         for taken in 0.. {
-            let (lent, parts) = &mut self.split();
-            let Some(frame) = lent.connections.next_request(&mut lent.cx, id, taken) else {
+            let (refs, parts) = &mut self.split();
+            let Some(frame) = refs.connections.next_request(&mut refs.cx, id, taken) else {
                 return;
             };
             let goes_on = match is_kafka {
-                true => kafka::take(lent, parts, id, frame),
+                true => kafka::take(refs, parts, id, frame),
                 false => self.take_request(id, frame),
             };
             if !goes_on {
@@ -66,24 +66,24 @@ impl<I: Io> Shard<I> {
 
     /// One whole request frame. False: nothing more is read from this connection for now.
     fn take_request(&mut self, id: ConnId, frame: Slice) -> bool {
-        let (lent, parts) = &mut self.split();
+        let (refs, parts) = &mut self.split();
         let split = RequestHeader::split(&Frame { content: &frame[PREFIX..] });
         let Ok((header, body)) = split else {
-            lent.connections.close(&mut lent.cx, id);
+            refs.connections.close(&mut refs.cx, id);
             return false;
         };
         match header.admit(body.len()) {
             Ok(Api::Produce) => return self.produce(id, &header, frame),
-            Ok(Api::Groups) => return parts.forwarder.take_wrapped(lent, id, &header, frame),
+            Ok(Api::Groups) => return parts.forwarder.take_wrapped(refs, id, &header, frame),
             Ok(api) => self.take_other(id, api, &header, &frame[BODY_AT..]),
             Err(refusal) => {
                 let mut frame = Vec::new();
                 refusal.encode(&mut frame);
                 self.answer(id, &header, Answer::Frame(frame));
                 if refusal.close {
-                    let (lent, _) = &mut self.split();
-                    lent.connections.send(&mut lent.cx, id);
-                    lent.connections.close_because(&mut lent.cx, id, &refusal.message);
+                    let (refs, _) = &mut self.split();
+                    refs.connections.send(&mut refs.cx, id);
+                    refs.connections.close_because(&mut refs.cx, id, &refusal.message);
                     return false;
                 }
             }
@@ -93,16 +93,16 @@ impl<I: Io> Shard<I> {
 
     fn produce(&mut self, id: ConnId, header: &RequestHeader, frame: Slice) -> bool {
         let waiter = self.connections.next_waiter(id);
-        let (lent, parts) = &mut self.split();
-        match parts.produce.take(&mut lent.cx, lent.partitions, waiter, frame) {
-            Taken::Staged { append_time } => {
+        let (refs, parts) = &mut self.split();
+        match parts.produce.take(&mut refs.cx, refs.partitions, waiter, frame) {
+            ProduceOutcome::Staged { append_time } => {
                 self.expect(id, header, State::Produce { append_time });
             }
-            Taken::Answered(answer) => self.answer(id, header, answer),
-            Taken::Refused(refused) => self.refuse(id, header, &refused),
-            Taken::Keyless(keyless) => self.refuse(id, header, &keyless.0),
-            Taken::NoRoom(frame) => {
-                lent.connections.wait_for_room(&mut lent.cx, id, frame);
+            ProduceOutcome::Answered(answer) => self.answer(id, header, answer),
+            ProduceOutcome::Refused(refused) => self.refuse(id, header, &refused),
+            ProduceOutcome::Keyless(keyless) => self.refuse(id, header, &keyless.0),
+            ProduceOutcome::Backpressure(frame) => {
+                refs.connections.pause_reading(&mut refs.cx, id, frame);
                 return false;
             }
         }
@@ -186,12 +186,12 @@ impl<I: Io> Shard<I> {
     }
 
     fn fetch(&mut self, id: ConnId, header: &RequestHeader, body: &[u8]) -> Result<(), WireError> {
-        let ask = Ask::of(&FetchRequest::parse(body)?, self.config.fetch_bytes_max);
-        self.figures.count(|sum| sum.fetch_requests += 1);
-        self.expect(id, header, State::FetchQueued(Box::new(ask)));
+        let spec = FetchSpec::of(&FetchRequest::parse(body)?, self.config.fetch_bytes_max);
+        self.metrics.count(|sum| sum.fetch_requests += 1);
+        self.expect(id, header, State::FetchQueued(Box::new(spec)));
         // It begins at once if no request before it is unanswered.
-        let (lent, parts) = &mut self.split();
-        parts.fetches.start_next(lent, id);
+        let (refs, parts) = &mut self.split();
+        parts.fetches.start_next(refs, id);
         Ok(())
     }
 
@@ -203,8 +203,8 @@ impl<I: Io> Shard<I> {
     ) -> Result<(), WireError> {
         let request = ListOffsetsRequest::parse(body)?;
         let sequence = self.expect(id, header, State::Control);
-        let (lent, parts) = &mut self.split();
-        parts.fetches.start_search(lent, (id, sequence), header.correlation, &request);
+        let (refs, parts) = &mut self.split();
+        parts.fetches.start_search(refs, (id, sequence), header.correlation, &request);
         Ok(())
     }
 
@@ -216,8 +216,8 @@ impl<I: Io> Shard<I> {
     ) -> Result<(), WireError> {
         let request = AbortedRequest::parse(body)?;
         let sequence = self.expect(id, header, State::Control);
-        let (lent, parts) = &mut self.split();
-        parts.fetches.start_aborted(lent, (id, sequence), header.correlation, &request);
+        let (refs, parts) = &mut self.split();
+        parts.fetches.start_aborted(refs, (id, sequence), header.correlation, &request);
         Ok(())
     }
 
@@ -306,7 +306,7 @@ impl<I: Io> Shard<I> {
     }
 
     fn refuse_not_here(&mut self, id: ConnId, header: &RequestHeader, handle: Handle) {
-        let refused = self.partitions.not_here(handle, &self.catalogue, self.config.id);
+        let refused = self.partitions.not_open_error(handle, &self.catalogue, self.config.id);
         self.refuse(id, header, &refused);
     }
 

@@ -2,20 +2,20 @@
 //! sent.
 
 use super::mailbox::FromShard;
-use super::{Life, Shard};
+use super::{Lifecycle, Shard};
 use crate::io::Io;
 use crate::types::Micros;
 
 /// The kernel may take this long to complete the operations of closed connections.
-const LET_GO_TIMEOUT: Micros = Micros(1_000_000);
+const CLOSE_TIMEOUT: Micros = Micros(1_000_000);
 
 impl<I: Io> Shard<I> {
     pub(super) fn begin_stop(&mut self) {
-        if matches!(self.life, Life::Stopping { .. } | Life::Ended) {
+        if matches!(self.lifecycle, Lifecycle::Stopping { .. } | Lifecycle::Ended) {
             return;
         }
         let now = self.events.now();
-        self.life = Life::Stopping { deadline: now.plus(self.config.stop_timeout) };
+        self.lifecycle = Lifecycle::Stopping { deadline: now.plus(self.config.stop_timeout) };
         self.connections.stop();
         self.fetches.cancel_waiting();
         self.partitions.stop(self.config.files_max, now);
@@ -23,19 +23,19 @@ impl<I: Io> Shard<I> {
 
     /// Ends the shard once every partition is closed and every response is sent, or on timeout.
     pub(super) fn step_stop(&mut self) {
-        let Life::Stopping { deadline } = self.life else { return };
+        let Lifecycle::Stopping { deadline } = self.lifecycle else { return };
         let now = self.events.now();
         let is_late = now >= deadline;
         if !is_late && !self.partitions.all_closed() {
             return;
         }
-        let (lent, _) = &mut self.split();
-        let all_closed = lent.connections.close_answered(&mut lent.cx, is_late);
+        let (refs, _) = &mut self.split();
+        let all_closed = refs.connections.close_answered(&mut refs.cx, is_late);
         let is_quiet = all_closed && self.events.has_no_backlog();
-        if is_quiet || now >= deadline.plus(LET_GO_TIMEOUT) {
+        if is_quiet || now >= deadline.plus(CLOSE_TIMEOUT) {
             let closed = self.partitions.take_closed();
             self.control.send(FromShard::Stopped { shard: self.config.id, closed });
-            self.life = Life::Ended;
+            self.lifecycle = Lifecycle::Ended;
         }
     }
 }

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use super::connection::{ConnId, Connection};
-use super::{Connections, Dialect, find};
+use super::{Connections, Listener, find};
 use crate::io::{Errno, FileId, Io, Op, Outcome};
 use crate::shard::context::Context;
-use crate::shard::kafka::KafkaPeer;
+use crate::shard::kafka::KafkaProtocol;
 use crate::shard::kafka::cluster::Cluster;
 use crate::shard::label::Label;
 use crate::types::Micros;
@@ -27,32 +27,32 @@ impl Connections {
     /// Starts accepting, once the partitions are open.
     pub fn serve<I: Io>(&mut self, cx: &mut Context<'_, I>) {
         if !std::mem::replace(&mut self.is_serving, true) {
-            Dialect::ALL.into_iter().for_each(|dialect| self.accept(cx, dialect));
+            Listener::ALL.into_iter().for_each(|kind| self.accept(cx, kind));
         }
     }
 
     /// Submits an accept. Each listener has one in flight.
-    pub fn accept<I: Io>(&mut self, cx: &mut Context<'_, I>, dialect: Dialect) {
-        let listener = match dialect {
-            Dialect::Own => Some(self.listener),
-            Dialect::Kafka => self.kafka.as_ref().map(|(listener, _)| *listener),
+    pub fn accept<I: Io>(&mut self, cx: &mut Context<'_, I>, kind: Listener) {
+        let listener = match kind {
+            Listener::Native => Some(self.listener),
+            Listener::Kafka => self.kafka.as_ref().map(|(listener, _)| *listener),
         };
         if let Some(listener) = listener.filter(|_| self.is_serving) {
-            cx.events.submit(Op::Accept { listener }, Label::Accept(dialect));
+            cx.events.submit(Op::Accept { listener }, Label::Accept(kind));
         }
     }
 
     pub fn accepted<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
-        dialect: Dialect,
+        kind: Listener,
         result: Result<Outcome, Errno>,
     ) {
         let now = cx.events.now();
         match result {
             Ok(Outcome::Accepted { socket, peer, is_near }) => {
                 let peer = peer.map_or("unknown".to_string(), |peer| peer.to_string());
-                self.welcome(cx, dialect, socket, peer, is_near);
+                self.admit_socket(cx, kind, socket, peer, is_near);
             }
             Ok(other) => unreachable!("accept gave {other:?}"),
             Err(Errno::ECANCELED) => return,
@@ -63,40 +63,40 @@ impl Connections {
                     tracing::warn!(shard = %cx.config.id, times, "accept failed: {errno}");
                 }
                 let at = now.plus(ACCEPT_AGAIN_AFTER);
-                cx.events.submit(Op::Timeout { at }, Label::AcceptAgain(dialect));
+                cx.events.submit(Op::Timeout { at }, Label::AcceptAgain(kind));
                 return;
             }
         }
-        self.accept(cx, dialect);
+        self.accept(cx, kind);
     }
 
-    fn welcome<I: Io>(
+    fn admit_socket<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
-        dialect: Dialect,
+        kind: Listener,
         socket: FileId,
         peer: String,
         is_near: bool,
     ) {
         let now = cx.events.now();
-        for id in self.in_the_way(now) {
-            cx.figures.count(|sum| sum.stalled_closed += 1);
+        for id in self.silent_to_evict(now) {
+            cx.metrics.count(|sum| sum.stalled_closed += 1);
             self.close(cx, id);
         }
         if let Some(id) = self.add(socket, peer, is_near, now) {
-            cx.figures.count(|sum| sum.connections_accepted += 1);
+            cx.metrics.count(|sum| sum.connections_accepted += 1);
             if let Some(bytes) = self.limits.larger_socket_buffer_bytes(self.open()) {
                 cx.events.enlarge_socket_buffers(socket, bytes);
             }
-            if let (Dialect::Kafka, Some((_, cluster))) = (dialect, &self.kafka)
+            if let (Listener::Kafka, Some((_, cluster))) = (kind, &self.kafka)
                 && let Some(connection) = find(&mut self.slots, id)
             {
-                connection.kafka = Some(KafkaPeer::new(seen_from(cx, cluster, socket)));
+                connection.kafka = Some(KafkaProtocol::new(seen_from(cx, cluster, socket)));
             }
             self.to_read.push_back(id);
             return;
         }
-        cx.figures.count(|sum| sum.connections_refused += 1);
+        cx.metrics.count(|sum| sum.connections_refused += 1);
         if let Some(unsaid) = self.log_too_many.allow(now) {
             let (times, shard, max) = (unsaid + 1, cx.config.id, self.slots_max);
             tracing::warn!(
@@ -125,7 +125,7 @@ impl Connections {
 
     /// Picks connections to evict when nearly all slots are taken: those that never sent a byte,
     /// oldest first, and only enough to restore the spare slots.
-    fn in_the_way(&mut self, now: Micros) -> Vec<ConnId> {
+    fn silent_to_evict(&mut self, now: Micros) -> Vec<ConnId> {
         let spare = self.slots_max.div_ceil(SPARE_PART);
         let needed = (self.open() + spare).saturating_sub(self.slots_max);
         if needed == 0 || now < self.next_search || now < SILENT_FOR {

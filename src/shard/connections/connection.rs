@@ -11,11 +11,11 @@ use super::streaming::StreamedRequest;
 use crate::io::buffers::{CLASS_BYTES, Group, Pool, Slice, Window};
 use crate::io::{FileId, Op};
 use crate::log::HeldFile;
-use crate::shard::answer::{Answer, Piece};
-use crate::shard::fetch::read_ahead::Reader;
-use crate::shard::fetch::request::Ask;
-use crate::shard::kafka::KafkaPeer;
+use crate::shard::fetch::read_ahead::ReadAheadState;
+use crate::shard::fetch::request::FetchSpec;
+use crate::shard::kafka::KafkaProtocol;
 use crate::shard::mailbox::Waiter;
+use crate::shard::response::{Answer, Piece};
 use crate::types::{Micros, WallMs};
 
 /// Smallest and largest buffer that a connection receives into. Its size follows the traffic. Even
@@ -36,7 +36,7 @@ const SEND_SLICES_MAX: usize = 64;
 const OWED_BYTES_MAX: u64 = 64 << 10;
 /// Shorter sends are copied even where a send without a copy was chosen: that takes two
 /// completions, which cost more than the copy.
-const BY_REFERENCE_BYTES_MIN: usize = 16 << 10;
+const SEND_ZC_BYTES_MIN: usize = 16 << 10;
 /// The buffer shrinks after this many receives in a row that used less than an eighth of it.
 const SMALL_RECEIVES: u8 = 16;
 
@@ -89,7 +89,7 @@ pub enum State {
     /// The log start that it moved, which has to be on the disk.
     DeleteRecords,
     /// Its turn: a fetch begins when all requests before it are answered.
-    FetchQueued(Box<Ask>),
+    FetchQueued(Box<FetchSpec>),
     /// The fetch, or the search for an offset, that was begun for it.
     Fetch(u32),
     /// The control thread's answer.
@@ -130,15 +130,15 @@ pub struct Connection {
     pub socket: FileId,
     pub peer: String,
     /// Present if the connection came through the Kafka listener.
-    pub kafka: Option<Box<KafkaPeer>>,
+    pub kafka: Option<Box<KafkaProtocol>>,
     /// No further request is taken until all that were taken are answered.
     pub is_paused: bool,
     /// The peer is on this machine.
     pub is_near: bool,
     /// Notes of fetches about the reader behind this connection.
-    pub reader: Reader,
+    pub reader: ReadAheadState,
     /// Its last fetch wants to leave without a copy.
-    pub by_reference: bool,
+    pub zero_copy: bool,
     /// The buffer that it receives into. Absent while a receive owns it.
     pub window: Option<Window>,
     pub receiving: bool,
@@ -190,8 +190,8 @@ impl Connection {
             kafka: None,
             is_paused: false,
             is_near,
-            reader: Reader::default(),
-            by_reference: false,
+            reader: ReadAheadState::default(),
+            zero_copy: false,
             window: None,
             receiving: false,
             sending: false,
@@ -398,7 +398,7 @@ impl Connection {
         }
         self.sending = true;
         let (socket, more) = (self.socket, !self.out.is_empty());
-        Some(match self.by_reference && bufs.len() >= BY_REFERENCE_BYTES_MIN {
+        Some(match self.zero_copy && bufs.len() >= SEND_ZC_BYTES_MIN {
             true => Op::SendZc { socket, bufs, more },
             false => Op::Send { socket, bufs, more },
         })

@@ -19,13 +19,13 @@ use std::sync::Arc;
 use ringlog_kafka::ProduceStep;
 
 use super::ShardLimits;
-use super::answer::Answer;
 use super::context::Context;
-use super::fetch::read_ahead::Reader;
-use super::fetch::request::Ask;
-use super::kafka::KafkaPeer;
+use super::fetch::read_ahead::ReadAheadState;
+use super::fetch::request::FetchSpec;
+use super::kafka::KafkaProtocol;
 use super::kafka::cluster::Cluster;
 use super::label::Label;
+use super::response::Answer;
 use crate::io::{FileId, Io, Op};
 use crate::log::Waiter;
 use crate::protocol::api::RequestHeader;
@@ -38,13 +38,13 @@ use stalled::Shortage;
 
 /// The protocol that a connection speaks. It is known from the listener that accepted it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Dialect {
-    Own,
+pub enum Listener {
+    Native,
     Kafka,
 }
 
-impl Dialect {
-    pub const ALL: [Dialect; 2] = [Dialect::Own, Dialect::Kafka];
+impl Listener {
+    pub const ALL: [Listener; 2] = [Listener::Native, Listener::Kafka];
 }
 
 pub struct Connections {
@@ -66,7 +66,7 @@ pub struct Connections {
     to_read: VecDeque<ConnId>,
     /// Connections that wait for room: in the buffer memory, or in a partition. They try again in
     /// the next turn, which comes when something has ended, or soon.
-    waiting_for_room: Vec<ConnId>,
+    blocked: Vec<ConnId>,
     /// The connection that may go past the bound on buffer memory until its frame is whole.
     past_bound: Option<ConnId>,
     /// Connections with answers to send, each once.
@@ -89,7 +89,7 @@ pub struct Connections {
 pub struct NextFetch {
     pub sequence: u32,
     pub correlation: u32,
-    pub ask: Box<Ask>,
+    pub spec: Box<FetchSpec>,
 }
 
 impl Connections {
@@ -106,7 +106,7 @@ impl Connections {
             kafka: None,
             is_serving: false,
             to_read: VecDeque::new(),
-            waiting_for_room: Vec::new(),
+            blocked: Vec::new(),
             past_bound: None,
             to_answer: VecDeque::new(),
             encoded: Encoded::default(),
@@ -191,8 +191,8 @@ impl Connections {
         let sequence = connection.front_sequence();
         let request = connection.pending_mut(sequence)?;
         match std::mem::replace(&mut request.state, State::Control) {
-            State::FetchQueued(ask) => {
-                Some(NextFetch { sequence, correlation: request.correlation, ask })
+            State::FetchQueued(spec) => {
+                Some(NextFetch { sequence, correlation: request.correlation, spec })
             }
             other => {
                 request.state = other;
@@ -214,7 +214,7 @@ impl Connections {
     }
 
     /// The state of a Kafka client's connection; `None` for all others.
-    pub fn kafka(&mut self, id: ConnId) -> Option<&mut KafkaPeer> {
+    pub fn kafka(&mut self, id: ConnId) -> Option<&mut KafkaProtocol> {
         self.get(id)?.kafka.as_deref_mut()
     }
 
@@ -254,7 +254,7 @@ impl Connections {
     }
 
     /// Notes of fetches about the reader behind a connection.
-    pub fn reader(&mut self, id: ConnId) -> Option<&mut Reader> {
+    pub fn reader(&mut self, id: ConnId) -> Option<&mut ReadAheadState> {
         self.get(id).map(|connection| &mut connection.reader)
     }
 

@@ -13,7 +13,7 @@ use crate::shard::context::Context;
 use crate::shard::label::Label;
 
 /// Requests one connection gets done in a turn before others have theirs.
-const REQUESTS_PER_TURN: usize = 64;
+const REQUESTS_PER_ITERATION: usize = 64;
 
 /// A connection may begin to exceed the pool's bound while the pool exceeds it by at most one part
 /// in this many. Otherwise one complete frame after the other could pile up before a slow disk.
@@ -88,7 +88,7 @@ impl Connections {
         if connection.pending() >= cx.config.in_flight_max || connection.owes_too_much() {
             return None;
         }
-        if taken >= REQUESTS_PER_TURN {
+        if taken >= REQUESTS_PER_ITERATION {
             self.to_read.push_back(id);
             return None;
         }
@@ -104,7 +104,7 @@ impl Connections {
             Ok(Front::Incomplete(missing)) => self.receive(cx, id, missing),
             Ok(Front::Complete(len, cost)) => return self.take_request(cx, id, len, cost),
             Err(why) => {
-                cx.figures.count(|sum| sum.frames_refused += 1);
+                cx.metrics.count(|sum| sum.frames_refused += 1);
                 self.close_because(cx, id, &why);
             }
         }
@@ -142,7 +142,7 @@ impl Connections {
             self.past_bound = None;
             self.shortage.frame_completed = cx.events.now();
         }
-        cx.figures.count(|sum| sum.requests += 1);
+        cx.metrics.count(|sum| sum.requests += 1);
         frame
     }
 
@@ -171,28 +171,28 @@ impl Connections {
 
     /// The connection tries again soon: writes and replies in flight will give memory back.
     fn wait_for_memory<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId) {
-        cx.figures.count(|sum| sum.backpressure += 1);
-        cx.events.memory_was_refused();
-        self.waiting_for_room.push(id);
+        cx.metrics.count(|sum| sum.backpressure += 1);
+        cx.events.note_pool_exhausted();
+        self.blocked.push(id);
     }
 
     /// The partition of this request has no room. It is tried again, and until it succeeds nothing
     /// more is read from its connection: TCP slows the peer down.
-    pub fn wait_for_room<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId, frame: Slice) {
-        cx.figures.count(|sum| sum.backpressure += 1);
+    pub fn pause_reading<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId, frame: Slice) {
+        cx.metrics.count(|sum| sum.backpressure += 1);
         if let Some(connection) = self.get(id) {
             connection.waiting_frame = Some(frame);
         }
-        self.waiting_for_room.push(id);
+        self.blocked.push(id);
     }
 
-    pub fn has_waiting_for_room(&self) -> bool {
-        !self.waiting_for_room.is_empty()
+    pub fn has_blocked(&self) -> bool {
+        !self.blocked.is_empty()
     }
 
     /// Something may have made room: those who wait for it try again in this turn.
-    pub fn try_again(&mut self) {
-        self.to_read.extend(self.waiting_for_room.drain(..));
+    pub fn retry_blocked(&mut self) {
+        self.to_read.extend(self.blocked.drain(..));
     }
 
     /// Closes a connection for what it sent, and says why now and then.

@@ -5,12 +5,12 @@ use super::{Connections, find};
 use crate::io::buffers::Pool;
 use crate::io::{Errno, FileId, Io, Op, Outcome};
 use crate::protocol::produce::response_frame;
-use crate::shard::answer::{Answer, Piece};
 use crate::shard::context::Context;
-use crate::shard::figures::Figures;
 use crate::shard::histograms::Stage;
 use crate::shard::kafka::gather::Gathered;
 use crate::shard::label::Label;
+use crate::shard::metrics::ShardMetrics;
+use crate::shard::response::{Answer, Piece};
 use crate::types::Micros;
 
 /// Small answers of one connection that leave as one slice. The memory is used again.
@@ -128,8 +128,8 @@ impl Connections {
                     encoded.push(&frame, ResponseKind::Produce, received, settled);
                 }
                 Answer::Frame(frame) => encoded.push(&frame, ResponseKind::Other, received, now),
-                Answer::Pieces { pieces, began, by_reference } => {
-                    connection.by_reference = by_reference;
+                Answer::Pieces { pieces, began, zero_copy } => {
+                    connection.zero_copy = zero_copy;
                     encoded.queue_in(connection, cx.pool);
                     pieces.into_iter().for_each(|piece| connection.queue(piece));
                     connection.mark_response(ResponseKind::Fetch, began, now);
@@ -173,7 +173,7 @@ impl Connections {
         connection.moved_at = cx.events.now();
         let has_ready = connection.has_ready();
         while let Some(left) = connection.pop_left() {
-            time(cx.figures, &left, cx.events.now());
+            time(cx.metrics, &left, cx.events.now());
         }
         let next = rest.or_else(|| connection.next_send());
         if connection.closing && connection.is_idle() && next.is_none() {
@@ -193,12 +193,12 @@ impl Connections {
 }
 
 /// Records the times of a response whose last byte has left.
-fn time(figures: &mut Figures, left: &ResponseEnd, now: Micros) {
+fn time(metrics: &mut ShardMetrics, left: &ResponseEnd, now: Micros) {
     let (answering, whole) = match left.kind {
         ResponseKind::Produce => (Stage::Ack, Stage::Produce),
         ResponseKind::Fetch => (Stage::Send, Stage::Fetch),
         ResponseKind::Other => return,
     };
-    figures.time(answering, now.since(left.settled));
-    figures.time(whole, now.since(left.received));
+    metrics.record_latency(answering, now.since(left.settled));
+    metrics.record_latency(whole, now.since(left.received));
 }

@@ -36,7 +36,7 @@ impl Connections {
         let now = cx.events.now();
         let shortage = &mut self.shortage;
         // A blocked fetch retries on a timer, so one iteration without a failure proves nothing.
-        if !cx.events.take_memory_refused() {
+        if !cx.events.take_pool_exhausted() {
             if now.since(shortage.last) > PASSED_AFTER {
                 shortage.since = Micros::NEVER;
             }
@@ -50,7 +50,7 @@ impl Connections {
         let Some(connection) = self.stalled(Micros(now.0 - STALLED_AFTER.0)) else { return };
         let (id, peer, shard) = (connection.id, &connection.peer, cx.config.id);
         tracing::warn!(%shard, "{peer} closed: it stands still and holds memory that others need");
-        cx.figures.count(|sum| sum.stalled_closed += 1);
+        cx.metrics.count(|sum| sum.stalled_closed += 1);
         self.shortage.since = now;
         self.close(cx, id);
     }

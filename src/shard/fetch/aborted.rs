@@ -9,9 +9,9 @@ use crate::log::{AbortedList, AbortedLookup, LostIndex, Partition};
 use crate::protocol::aborted::{AbortedRequest, AbortedResponse, AbortedTransaction};
 use crate::protocol::api::Api;
 use crate::protocol::error::Detail;
-use crate::shard::answer::{Answer, Refused};
 use crate::shard::connections::connection::ConnId;
-use crate::shard::context::Lent;
+use crate::shard::context::ShardRefs;
+use crate::shard::response::{Answer, Refused};
 use crate::types::{Handle, Offset};
 
 #[derive(Debug)]
@@ -41,15 +41,15 @@ impl AbortedSearch {
 
     pub fn step<I: Io>(
         &mut self,
-        lent: &mut Lent<'_, I>,
+        refs: &mut ShardRefs<'_, I>,
         id: u32,
         came: Option<Came>,
     ) -> Option<Answer> {
-        let (cx, lookup) = (&mut lent.cx, &mut self.lookup);
-        let step = lent.partitions.with(self.handle, |open| advance(cx, lookup, open.log(), came));
+        let (cx, lookup) = (&mut refs.cx, &mut self.lookup);
+        let step = refs.partitions.with(self.handle, |open| advance(cx, lookup, open.log(), came));
         let failed = |why| (ErrorCode::KafkaStorageError, why, Detail::None);
         let refused = match step {
-            None => lent.partitions.not_here(self.handle, cx.catalogue, cx.config.id),
+            None => refs.partitions.not_open_error(self.handle, cx.catalogue, cx.config.id),
             Some(Err(why)) => failed(why),
             Some(Ok(step)) => match carry_out(cx, id, step)? {
                 Ok(Ok(list)) => return Some(self.found(&list)),

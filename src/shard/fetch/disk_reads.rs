@@ -17,28 +17,28 @@ pub struct DiskReadBudget {
 }
 
 impl DiskReadBudget {
-    fn has_room(&self, bytes: u32) -> bool {
+    fn fits(&self, bytes: u32) -> bool {
         self.in_flight == 0 || self.in_flight + u64::from(bytes) <= BYTES_MAX
     }
 
     /// Takes `bytes` from the budget. If they do not fit, queues the fetch and returns false.
     pub fn take(&mut self, fetch: u32, bytes: u32) -> bool {
-        let has = self.has_room(bytes);
-        match has {
+        let fits = self.fits(bytes);
+        match fits {
             true => self.in_flight += u64::from(bytes),
             false => self.waiting.push_back((fetch, bytes)),
         }
-        has
+        fits
     }
 
     /// Takes `bytes` from the budget if they fit and no fetch is queued.
     pub fn take_spare(&mut self, bytes: u32) -> bool {
-        let has = self.waiting.is_empty() && self.has_room(bytes);
-        self.in_flight += if has { u64::from(bytes) } else { 0 };
-        has
+        let fits = self.waiting.is_empty() && self.fits(bytes);
+        self.in_flight += if fits { u64::from(bytes) } else { 0 };
+        fits
     }
 
-    pub fn give_back(&mut self, bytes: u32) {
+    pub fn release(&mut self, bytes: u32) {
         assert!(self.in_flight >= u64::from(bytes), "{bytes} of {} came back", self.in_flight);
         self.in_flight -= u64::from(bytes);
     }
@@ -46,7 +46,7 @@ impl DiskReadBudget {
     /// Dequeues the next fetch if its read fits the budget.
     pub fn next(&mut self) -> Option<u32> {
         let (_, bytes) = *self.waiting.front()?;
-        if !self.has_room(bytes) {
+        if !self.fits(bytes) {
             return None;
         }
         self.waiting.pop_front().map(|(fetch, _)| fetch)
@@ -62,14 +62,14 @@ mod tests {
         let mut budget = DiskReadBudget::default();
         assert!(budget.take(0, 100 << 20), "one that is larger than all goes alone");
         assert!(!budget.take(1, 1));
-        budget.give_back(100 << 20);
+        budget.release(100 << 20);
         let step = STEP_BYTES;
         for job in 2..10 {
             assert!(budget.take(job, step));
         }
         assert!(!budget.take(10, step) && !budget.take_spare(1));
         assert_eq!(budget.next(), None);
-        budget.give_back(step);
+        budget.release(step);
         assert_eq!((budget.next(), budget.next()), (Some(1), Some(10)));
     }
 }

@@ -12,9 +12,9 @@ use crate::log::{Partition, Step, TimeLookup, Timed, View, When};
 use crate::protocol::api::Api;
 use crate::protocol::error::Detail;
 use crate::protocol::offsets::{ListOffsetsRequest, ListOffsetsResponse, special};
-use crate::shard::answer::{Answer, Refused};
 use crate::shard::connections::connection::ConnId;
-use crate::shard::context::{Context, Lent};
+use crate::shard::context::{Context, ShardRefs};
+use crate::shard::response::{Answer, Refused};
 use crate::types::Handle;
 
 /// A lookup by time holds a whole batch and an index, and one request may start a lookup in every
@@ -77,14 +77,14 @@ impl OffsetSearch {
 
     pub fn step<I: Io>(
         &mut self,
-        lent: &mut Lent<'_, I>,
+        refs: &mut ShardRefs<'_, I>,
         id: u32,
         came: Option<Came>,
     ) -> Option<Answer> {
-        let cx = &mut lent.cx;
-        let looked = lent.partitions.with(self.handle, |open| self.look(cx, open.log(), came));
+        let cx = &mut refs.cx;
+        let looked = refs.partitions.with(self.handle, |open| self.look(cx, open.log(), came));
         let looked = looked.unwrap_or_else(|| {
-            let refused = lent.partitions.not_here(self.handle, cx.catalogue, cx.config.id);
+            let refused = refs.partitions.not_open_error(self.handle, cx.catalogue, cx.config.id);
             Looked::Refused(refused)
         });
         let step = match looked {

@@ -10,7 +10,7 @@
 
 use super::aborted::why_lost;
 use super::reply::Source;
-use super::request::{AskPart, Fetch, Found, NextPart, Phase};
+use super::request::{Fetch, NextPart, PartResult, PartSpec, Phase};
 use super::{Came, Fetches};
 use crate::errors::ErrorCode;
 use crate::io::{Io, Op};
@@ -20,11 +20,11 @@ use crate::log::{
 };
 use crate::protocol::error::Detail;
 use crate::shard::ColdReads;
-use crate::shard::answer::Answer;
-use crate::shard::context::{Context, Lent};
+use crate::shard::context::{Context, ShardRefs};
 use crate::shard::histograms::Stage;
 use crate::shard::label::Label;
 use crate::shard::partitions::watchers::LogOffsets;
+use crate::shard::response::Answer;
 use crate::types::Offset;
 
 /// Reads from the page cache that a lookup may do before other requests are served. Each costs less
@@ -34,53 +34,55 @@ const READS_AT_ONCE_MAX: usize = 8;
 impl Fetches {
     pub(super) fn step_fetch<I: Io>(
         &mut self,
-        lent: &mut Lent<'_, I>,
+        refs: &mut ShardRefs<'_, I>,
         id: u32,
         fetch: &mut Fetch,
         came: Option<Came>,
     ) -> Option<Answer> {
         match fetch.phase {
             Phase::New => {
-                if let Some(refusal) = self.begin(lent, id, fetch) {
+                if let Some(refusal) = self.begin(refs, id, fetch) {
                     return Some(refusal);
                 }
             }
-            Phase::Reading { .. } => return self.fill(lent, id, fetch, came?),
-            Phase::WaitsForDisk { at, have } => return self.read_part(lent, id, fetch, at, have),
-            Phase::WaitsForMemory => return self.reply(lent, id, fetch),
-            Phase::Locating | Phase::Probing | Phase::WaitsForRecords => {}
+            Phase::Reading { .. } => return self.on_read(refs, id, fetch, came?),
+            Phase::AwaitingReadBudget { at, have } => {
+                return self.read_part(refs, id, fetch, at, have);
+            }
+            Phase::AwaitingMemory => return self.reply(refs, id, fetch),
+            Phase::Locating | Phase::Probing | Phase::LongPolling => {}
         }
-        let (now, mut came) = (lent.cx.events.now(), came);
+        let (now, mut came) = (refs.cx.events.now(), came);
         loop {
             if !matches!(fetch.phase, Phase::Locating) {
-                if !self.probe(lent, id, fetch, came.take()) {
+                if !self.probe(refs, id, fetch, came.take()) {
                     return None;
                 }
                 fetch.restart(now);
             }
-            while self.has_next_part(lent, fetch) {
-                let found = locate(lent, id, fetch, came.take())?;
+            while self.has_next_part(refs, fetch) {
+                let found = locate(refs, id, fetch, came.take())?;
                 fetch.push(found);
             }
             if fetch.is_enough(now) {
                 break;
             }
-            self.park(lent, id, fetch);
+            self.park(refs, id, fetch);
         }
         fetch.located = now;
-        lent.cx.figures.time(Stage::Lookup, now.since(fetch.began));
-        self.reply(lent, id, fetch)
+        refs.cx.metrics.record_latency(Stage::Lookup, now.since(fetch.began));
+        self.reply(refs, id, fetch)
     }
 
     /// A session supplies its parts one by one, so that a full reply can leave the rest alone.
-    fn has_next_part<I: Io>(&mut self, lent: &Lent<'_, I>, fetch: &mut Fetch) -> bool {
-        if fetch.parts_found() < fetch.ask.parts.len() {
+    fn has_next_part<I: Io>(&mut self, refs: &ShardRefs<'_, I>, fetch: &mut Fetch) -> bool {
+        if fetch.parts_found() < fetch.spec.parts.len() {
             return true;
         }
         let is_full = fetch.is_full();
-        let Some(envelope) = &mut fetch.ask.kafka else { return false };
-        let part = envelope.next_session_part(&lent.cx, &mut self.sessions, is_full);
-        fetch.ask.parts.extend(part);
+        let Some(envelope) = &mut fetch.spec.kafka else { return false };
+        let part = envelope.next_session_part(&refs.cx, &mut self.sessions, is_full);
+        fetch.spec.parts.extend(part);
         part.is_some()
     }
 }
@@ -88,48 +90,48 @@ impl Fetches {
 /// Looks up the next part of a fetch. `None`: the lookup waits for what it asked for.
 #[inline]
 pub(super) fn locate<I: Io>(
-    lent: &mut Lent<'_, I>,
+    refs: &mut ShardRefs<'_, I>,
     id: u32,
     fetch: &mut Fetch,
     came: Option<Came>,
-) -> Option<Found> {
+) -> Option<PartResult> {
     let next = fetch.next_part().expect("a part is left to look up");
     if fetch.lookup.is_none() && fetch.committed.is_none() {
-        lent.cx.figures.count(|sum| sum.fetch_lookups += 1);
-        let log = lent.partitions.log(next.part.handle);
-        if let Some(found) = log.and_then(|log| without_records(log, next, fetch.ask.view)) {
+        refs.cx.metrics.count(|sum| sum.fetch_lookups += 1);
+        let log = refs.partitions.log(next.part.handle);
+        if let Some(found) = log.and_then(|log| without_records(log, next, fetch.spec.view)) {
             return Some(found);
         }
     }
-    search(lent, id, fetch, next, came)
+    search(refs, id, fetch, next, came)
 }
 
 /// The result for a part that gets neither records nor an error, which the log's offsets decide.
 /// This is the case for most parts of a large fetch.
 #[inline]
-fn without_records(log: &Partition, next: NextPart, view: View) -> Option<Found> {
+fn without_records(log: &Partition, next: NextPart, view: View) -> Option<PartResult> {
     let NextPart { part, max_bytes, whole_first } = next;
     let offsets = LogOffsets::of(log);
     let has_records = part.offset < offsets.end(view);
     let is_empty = (!has_records || (max_bytes == 0 && !whole_first))
         && (offsets.start..=offsets.high_watermark).contains(&part.offset)
         && log.diverged(Offset::new(part.offset)?, part.last_epoch).is_none();
-    is_empty.then_some(Found::Empty { offsets, limited: has_records })
+    is_empty.then_some(PartResult::Empty { offsets, limited: has_records })
 }
 
 fn search<I: Io>(
-    lent: &mut Lent<'_, I>,
+    refs: &mut ShardRefs<'_, I>,
     id: u32,
     fetch: &mut Fetch,
     next: NextPart,
     came: Option<Came>,
-) -> Option<Found> {
-    let (cx, part) = (&mut lent.cx, next.part);
-    let looked = lent.partitions.with(part.handle, |partition| {
+) -> Option<PartResult> {
+    let (cx, part) = (&mut refs.cx, next.part);
+    let looked = refs.partitions.with(part.handle, |partition| {
         let log = partition.log();
         let (at, step) = (fetch.parts_found(), next_step(cx, fetch, next, log, came));
         if let (Some(envelope), Some(lookup), Ok(Step::Ready(_)), Phase::Locating) =
-            (&mut fetch.ask.kafka, &fetch.committed, &step, &fetch.phase)
+            (&mut fetch.spec.kafka, &fetch.committed, &step, &fetch.phase)
         {
             envelope.add_aborted(at, lookup.aborted());
         }
@@ -137,7 +139,7 @@ fn search<I: Io>(
     });
     let Some((step, offsets)) = looked else {
         let (code, message, detail) =
-            lent.partitions.not_here(part.handle, cx.catalogue, cx.config.id);
+            refs.partitions.not_open_error(part.handle, cx.catalogue, cx.config.id);
         return Some(failed(code, message, detail, LogOffsets::UNKNOWN));
     };
     let step = match step {
@@ -152,10 +154,10 @@ fn search<I: Io>(
         Located::Range(range) => {
             let limited = !range.at_end;
             let source = Source::default();
-            Found::Range { range, offsets, limited, source, unwritten: Box::default() }
+            PartResult::Range { range, offsets, limited, source, unwritten: Box::default() }
         }
-        Located::AtEnd => Found::Empty { offsets, limited: false },
-        Located::NoRoom => Found::Empty { offsets, limited: true },
+        Located::AtEnd => PartResult::Empty { offsets, limited: false },
+        Located::NoRoom => PartResult::Empty { offsets, limited: true },
         Located::OutOfRange { end, .. } => {
             out_of_range(part.offset, LogOffsets { high_watermark: end.get(), ..offsets })
         }
@@ -178,7 +180,7 @@ fn next_step<I: Io>(
     NextPart { part, max_bytes: max, whole_first }: NextPart,
     log: &mut Partition,
     came: Option<Came>,
-) -> Result<Step<Located>, Found> {
+) -> Result<Step<Located>, PartResult> {
     let offsets = LogOffsets::of(log);
     let Some(offset) = Offset::new(part.offset) else {
         return Err(out_of_range(part.offset, offsets));
@@ -186,9 +188,9 @@ fn next_step<I: Io>(
     if let Some(cut) = log.diverged(offset, part.last_epoch) {
         return Err(cut_off(part, &cut, offsets));
     }
-    let (ask, lookup) = (&fetch.ask, &mut fetch.lookup);
+    let (spec, lookup) = (&fetch.spec, &mut fetch.lookup);
     let of_storage = |why| failed(ErrorCode::KafkaStorageError, why, Detail::None, offsets);
-    if ask.kafka.is_some() && ask.view == View::Committed {
+    if spec.kafka.is_some() && spec.view == View::Committed {
         let asked = || Box::new(CommittedLookup::new(offset, max, whole_first));
         let step = advance(cx, &mut **fetch.committed.get_or_insert_with(asked), log, came);
         return match step.map_err(of_storage)?.ready() {
@@ -196,15 +198,15 @@ fn next_step<I: Io>(
             Err(step) => Ok(step),
         };
     }
-    let asked = || OffsetLookup::new(offset, max, whole_first).with_view(ask.view);
+    let asked = || OffsetLookup::new(offset, max, whole_first).with_view(spec.view);
     advance(cx, lookup.get_or_insert_with(asked), log, came).map_err(of_storage)
 }
 
-fn failed(code: ErrorCode, message: String, detail: Detail, offsets: LogOffsets) -> Found {
-    Found::Error { code, message, detail, offsets }
+fn failed(code: ErrorCode, message: String, detail: Detail, offsets: LogOffsets) -> PartResult {
+    PartResult::Error { code, message, detail, offsets }
 }
 
-fn out_of_range(offset: i64, offsets: LogOffsets) -> Found {
+fn out_of_range(offset: i64, offsets: LogOffsets) -> PartResult {
     let LogOffsets { start, high_watermark, .. } = offsets;
     let message = format!("offset {offset} is outside {start}..={high_watermark}");
     tracing::info!("fetch: {message}");
@@ -214,7 +216,7 @@ fn out_of_range(offset: i64, offsets: LogOffsets) -> Found {
 
 /// The log was cut where this reader has been: other records may have its offsets now, and it has
 /// to be told.
-fn cut_off(part: AskPart, cut: &Diverged, offsets: LogOffsets) -> Found {
+fn cut_off(part: PartSpec, cut: &Diverged, offsets: LogOffsets) -> PartResult {
     let Diverged { epoch, end, unknown } = *cut;
     let (code, why) = match unknown {
         true => (ErrorCode::UnknownLeaderEpoch, "this log never had that epoch"),
@@ -256,12 +258,12 @@ pub(super) fn carry_out<I: Io, T>(
 
 /// A search in a log, whatever it looks for: all take the same steps.
 pub(super) trait Lookup {
-    type Found;
-    fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> Step<Self::Found>;
+    type PartResult;
+    fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> Step<Self::PartResult>;
 }
 
 impl Lookup for OffsetLookup {
-    type Found = Located;
+    type PartResult = Located;
 
     fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> Step<Located> {
         OffsetLookup::step(self, partition, bytes)
@@ -269,25 +271,25 @@ impl Lookup for OffsetLookup {
 }
 
 impl Lookup for TimeLookup {
-    type Found = Option<Timed>;
+    type PartResult = Option<Timed>;
 
-    fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> Step<Self::Found> {
+    fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> Step<Self::PartResult> {
         TimeLookup::step(self, partition, bytes)
     }
 }
 
 impl Lookup for CommittedLookup {
-    type Found = Result<Located, LostIndex>;
+    type PartResult = Result<Located, LostIndex>;
 
-    fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> Step<Self::Found> {
+    fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> Step<Self::PartResult> {
         CommittedLookup::step(self, partition, bytes)
     }
 }
 
 impl Lookup for AbortedLookup {
-    type Found = Result<AbortedList, LostIndex>;
+    type PartResult = Result<AbortedList, LostIndex>;
 
-    fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> Step<Self::Found> {
+    fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> Step<Self::PartResult> {
         AbortedLookup::step(self, partition, bytes)
     }
 }
@@ -299,7 +301,7 @@ pub(super) fn advance<I: Io, L: Lookup>(
     lookup: &mut L,
     log: &mut Partition,
     came: Option<Came>,
-) -> Result<Step<L::Found>, String> {
+) -> Result<Step<L::PartResult>, String> {
     let mut step = match came {
         None => lookup.step(log, None),
         Some((Op::Read { into, .. } | Op::ReadOnce { into, .. }, Ok(_))) => {

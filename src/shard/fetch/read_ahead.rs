@@ -23,19 +23,19 @@ struct Stream {
 
 /// The read-ahead state of one connection.
 #[derive(Debug, Default)]
-pub struct Reader {
+pub struct ReadAheadState {
     /// The streams that have needed the disk, most recently used last.
     streams: Vec<Stream>,
     /// The last response was read from the disk.
     is_behind: bool,
 }
 
-impl Reader {
+impl ReadAheadState {
     pub fn is_behind(&self) -> bool {
         self.is_behind
     }
 
-    pub fn sent_from(&mut self, disk: bool) {
+    pub fn set_behind(&mut self, disk: bool) {
         self.is_behind = disk;
     }
 
@@ -71,7 +71,7 @@ impl Reader {
     }
 
     /// Undoes the last read-ahead, which did not fit the cold-read budget.
-    pub fn refused(&mut self, from: u64) {
+    pub fn undo(&mut self, from: u64) {
         if let Some(stream) = self.streams.last_mut() {
             stream.until = from;
         }
@@ -86,7 +86,7 @@ mod tests {
 
     #[test]
     fn a_reader_in_order_gets_further_and_further_ahead() {
-        let (mut streams, mut until, reply) = (Reader::default(), 0, 1 << 20);
+        let (mut streams, mut until, reply) = (ReadAheadState::default(), 0, 1 << 20);
         assert_eq!(streams.advance(FILE, (0, reply), false), None, "what is hot stays so");
         for at in 0..20 {
             let (pos, end) = (at * reply, (at + 1) * reply);
@@ -104,7 +104,7 @@ mod tests {
 
     #[test]
     fn readers_of_one_file_do_not_disturb_each_other_and_jumps_begin_anew() {
-        let mut streams = Reader::default();
+        let mut streams = ReadAheadState::default();
         for at in 0..5 {
             for base in [0, 1 << 30] {
                 let pos = base + at * 1000;

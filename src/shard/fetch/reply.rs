@@ -17,11 +17,11 @@ use crate::io::sending::SendPath;
 use crate::io::{FileId, Io, Op, Outcome};
 use crate::log::FileRange;
 use crate::shard::ColdReads;
-use crate::shard::answer::{Answer, Piece};
 use crate::shard::connections::connection::ConnId;
-use crate::shard::context::Lent;
+use crate::shard::context::ShardRefs;
 use crate::shard::histograms::Stage;
 use crate::shard::label::Label;
+use crate::shard::response::{Answer, Piece};
 use crate::types::{Handle, Micros};
 
 /// A range this short at the end of a log was just written, and is assumed to be cached.
@@ -36,15 +36,15 @@ fn is_tail(range: &FileRange) -> bool {
 pub enum Source {
     /// The page cache: read into the reply at once.
     #[default]
-    Cache,
+    CopyFromCache,
     /// The page cache or the disk: a read that doesn't wait will tell.
-    Unasked,
+    ResidencyUnknown,
     /// The disk: read into the reply, when there is a share of it.
-    Disk,
+    CopyFromDisk,
     /// The same, for a file that is read in whole blocks: into a window of its own.
-    Blocks,
+    DirectRead,
     /// The file's cached pages, which the socket takes as they are.
-    Pages,
+    ZeroCopy,
     /// The log still has them in memory.
     Memory(Vec<Shared>),
 }
@@ -52,7 +52,7 @@ pub enum Source {
 /// A reply under way.
 #[derive(Debug, Default)]
 pub struct Draft {
-    way: Option<SendPath>,
+    path: Option<SendPath>,
     /// Finished pieces, which stand before the bytes in `window`.
     pieces: Vec<Piece>,
     /// Heads, and what is read behind them. Absent while a read fills it.
@@ -75,29 +75,32 @@ impl Fetches {
     /// Begins the response, once all parts are located.
     pub(super) fn reply<I: Io>(
         &mut self,
-        lent: &mut Lent<'_, I>,
+        refs: &mut ShardRefs<'_, I>,
         id: u32,
         fetch: &mut Fetch,
     ) -> Option<Answer> {
-        if fetch.draft.way.is_none() {
+        if fetch.draft.path.is_none() {
             fetch.seal();
-            self.find_sources(lent, fetch);
+            self.find_sources(refs, fetch);
         }
         let (mut behind_heads, mut blocks) = (0, 0);
         for at in 0..fetch.parts_found() {
             behind_heads += fetch.unwritten(at).iter().map(|piece| piece.len()).sum::<usize>();
             match fetch.records(at) {
-                Some((range, Source::Cache | Source::Unasked | Source::Disk)) => {
+                Some((
+                    range,
+                    Source::CopyFromCache | Source::ResidencyUnknown | Source::CopyFromDisk,
+                )) => {
                     behind_heads += range.len as usize;
                 }
-                Some((range, Source::Blocks)) => {
+                Some((range, Source::DirectRead)) => {
                     blocks += blocks_around(range.pos, range.len).1 as usize;
                 }
                 _ => {}
             }
         }
         let room = fetch.heads_len() + behind_heads;
-        let pool = lent.cx.pool;
+        let pool = refs.cx.pool;
         let window = match behind_heads + blocks {
             // A response without records may exceed the pool's limit.
             0 => Some(pool.window_past_bound(room)),
@@ -106,79 +109,79 @@ impl Fetches {
         };
         let Some(mut window) = window else {
             // The pool is exhausted. Responses in flight will free memory.
-            lent.cx.figures.count(|sum| sum.backpressure += 1);
-            lent.cx.events.memory_was_refused();
-            fetch.phase = Phase::WaitsForMemory;
-            self.running.wake_at(lent.cx.events.now().plus(Micros(200)), id);
+            refs.cx.metrics.count(|sum| sum.backpressure += 1);
+            refs.cx.events.note_pool_exhausted();
+            fetch.phase = Phase::AwaitingMemory;
+            self.tasks.wake_at(refs.cx.events.now().plus(Micros(200)), id);
             return None;
         };
-        lent.cx.figures.count(|sum| sum.fetch_bytes += fetch.total_bytes());
+        refs.cx.metrics.count(|sum| sum.fetch_bytes += fetch.total_bytes());
         fetch.begin_frame(&mut window);
-        self.write_on(lent, id, fetch, window, 0)
+        self.assemble(refs, id, fetch, window, 0)
     }
 
-    fn find_sources<I: Io>(&mut self, lent: &mut Lent<'_, I>, fetch: &mut Fetch) {
-        let is_near = lent.connections.is_near(fetch.conn);
-        let reads_cold = lent.connections.reader(fetch.conn).is_some_and(|one| one.is_behind());
-        let peer = if is_near { Peer::Near } else { Peer::Far };
-        let way = self.send_path.choose_for(&mut lent.cx, peer, fetch.total_bytes());
-        fetch.draft.way = Some(way);
+    fn find_sources<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, fetch: &mut Fetch) {
+        let is_near = refs.connections.is_near(fetch.conn);
+        let reads_cold = refs.connections.reader(fetch.conn).is_some_and(|one| one.is_behind());
+        let peer = if is_near { Peer::Local } else { Peer::Remote };
+        let path = self.send_path.choose_for(&mut refs.cx, peer, fetch.total_bytes());
+        fetch.draft.path = Some(path);
         for at in 0..fetch.parts_found() {
             let Some(bytes) = fetch.records(at).map(|(range, _)| range.len) else { continue };
-            let (handle, now) = (fetch.ask.parts[at].handle, lent.cx.events.now());
-            lent.partitions.with(handle, |partition| partition.count_fetched(bytes, now));
-            let unwritten = lent
+            let (handle, now) = (fetch.spec.parts[at].handle, refs.cx.events.now());
+            refs.partitions.with(handle, |partition| partition.count_fetched(bytes, now));
+            let unwritten = refs
                 .partitions
                 .log_even_if_deleted(handle)
                 .map(|log| fetch.split_unwritten(at, log));
-            lent.cx.figures.count(|sum| sum.count_sent(SendPath::Send, unwritten.unwrap_or(0)));
+            refs.cx.metrics.count(|sum| sum.count_sent(SendPath::Send, unwritten.unwrap_or(0)));
             let (range, _) = fetch.records(at).expect("it was looked at above");
             // The last part can be read without a residency check. But a miss makes the kernel load
             // the pages, so this is not tried for lagging consumers, nor with `dontcache`.
-            let tries = !reads_cold && lent.cx.config.fetch.cold_reads == ColdReads::Cached;
+            let tries = !reads_cold && refs.cx.config.fetch.cold_reads == ColdReads::Cached;
             let may_try = at + 1 == fetch.parts_found() && (tries || is_tail(range));
-            let source = source_of(lent, way, handle, range, may_try);
+            let source = source_of(refs, path, handle, range, may_try);
             let by = match source {
-                Source::Pages => way,
-                _ if way == SendPath::SendZc => way,
+                Source::ZeroCopy => path,
+                _ if path == SendPath::SendZc => path,
                 _ => SendPath::Send,
             };
-            lent.cx.figures.count(|sum| sum.count_sent(by, range.len));
-            self.found_source(lent, fetch, at, source);
+            refs.cx.metrics.count(|sum| sum.count_sent(by, range.len));
+            self.found_source(refs, fetch, at, source);
         }
     }
 
     fn found_source<I: Io>(
         &mut self,
-        lent: &mut Lent<'_, I>,
+        refs: &mut ShardRefs<'_, I>,
         fetch: &mut Fetch,
         at: usize,
         source: Source,
     ) {
         let (range, _) = fetch.records(at).expect("a part with a source has records");
-        if matches!(source, Source::Disk | Source::Blocks) {
-            lent.cx.figures.count(|sum| sum.fetch_bytes_cold += range.len);
+        if matches!(source, Source::CopyFromDisk | Source::DirectRead) {
+            refs.cx.metrics.count(|sum| sum.fetch_bytes_cold += range.len);
         }
-        if !matches!(source, Source::Unasked) {
-            if let Some(reader) = lent.connections.reader(fetch.conn) {
-                reader.sent_from(matches!(source, Source::Disk));
+        if !matches!(source, Source::ResidencyUnknown) {
+            if let Some(reader) = refs.connections.reader(fetch.conn) {
+                reader.set_behind(matches!(source, Source::CopyFromDisk));
             }
             let range = (range.file.id(), range.pos, range.pos + range.len, range.at_end);
-            self.read_ahead(lent, fetch.conn, range, &source);
+            self.read_ahead(refs, fetch.conn, range, &source);
         }
         fetch.set_source(at, source);
     }
 
     /// Appends the parts from number `from` on, until one needs a read or the response is complete.
-    fn write_on<I: Io>(
+    fn assemble<I: Io>(
         &mut self,
-        lent: &mut Lent<'_, I>,
+        refs: &mut ShardRefs<'_, I>,
         id: u32,
         fetch: &mut Fetch,
         mut window: Window,
         from: usize,
     ) -> Option<Answer> {
-        let by_splice = fetch.draft.way == Some(SendPath::Splice);
+        let by_splice = fetch.draft.path == Some(SendPath::Splice);
         let mut head = std::mem::take(&mut self.head);
         for at in from..=fetch.parts_found() {
             let unwritten = at.checked_sub(1).map_or(&[][..], |before| fetch.unwritten(before));
@@ -199,7 +202,7 @@ impl Fetches {
                     draft.pieces.extend(held.iter().cloned().map(Piece::Bytes));
                     true
                 }
-                Some((range, Source::Pages)) => {
+                Some((range, Source::ZeroCopy)) => {
                     draft.cut(&mut window);
                     let (file, pos, len) = (range.file.clone(), range.pos, range.len as u32);
                     draft.pieces.push(Piece::File { file, pos, len, by_splice });
@@ -212,25 +215,27 @@ impl Fetches {
                 self.head = head;
                 fetch.draft.window = Some(window);
                 return match fetch.records(at) {
-                    Some((_, Source::Unasked)) => self.read_unasked(lent, id, fetch, at),
-                    _ => self.read_part(lent, id, fetch, at, 0),
+                    Some((_, Source::ResidencyUnknown)) => {
+                        self.try_cached_read(refs, id, fetch, at)
+                    }
+                    _ => self.read_part(refs, id, fetch, at, 0),
                 };
             }
         }
         self.head = head;
         fetch.end_frame(&mut window);
-        lent.cx.figures.time(Stage::Read, lent.cx.events.now().since(fetch.located));
+        refs.cx.metrics.record_latency(Stage::Read, refs.cx.events.now().since(fetch.located));
         let mut draft = std::mem::take(&mut fetch.draft);
         draft.cut(&mut window);
-        let by_reference = draft.way == Some(SendPath::SendZc);
-        Some(Answer::Pieces { pieces: draft.pieces, began: fetch.began, by_reference })
+        let zero_copy = draft.path == Some(SendPath::SendZc);
+        Some(Answer::Pieces { pieces: draft.pieces, began: fetch.began, zero_copy })
     }
 
     /// Reads a part synchronously if all of it is cached. A failure needs a residency check,
     /// because some file systems do not support `RWF_NOWAIT`.
-    fn read_unasked<I: Io>(
+    fn try_cached_read<I: Io>(
         &mut self,
-        lent: &mut Lent<'_, I>,
+        refs: &mut ShardRefs<'_, I>,
         id: u32,
         fetch: &mut Fetch,
         at: usize,
@@ -238,22 +243,22 @@ impl Fetches {
         let (range, _) = fetch.records(at).expect("a part that is read has records");
         let (file, pos, max) = (range.file.id(), range.pos, range.len as u32);
         let mut into = fetch.draft.window.take().expect("no read has it");
-        if lent.cx.events.read_cached(file, pos, max, &mut into) {
-            self.found_source(lent, fetch, at, Source::Cache);
-            return self.write_on(lent, id, fetch, into, at + 1);
+        if refs.cx.events.read_cached(file, pos, max, &mut into) {
+            self.found_source(refs, fetch, at, Source::CopyFromCache);
+            return self.assemble(refs, id, fetch, into, at + 1);
         }
         fetch.draft.window = Some(into);
         let (range, _) = fetch.records(at).expect("as above");
-        let source = cache_or_disk(lent, range);
-        self.found_source(lent, fetch, at, source);
-        self.read_part(lent, id, fetch, at, 0)
+        let source = cache_or_disk(refs, range);
+        self.found_source(refs, fetch, at, source);
+        self.read_part(refs, id, fetch, at, 0)
     }
 
     /// Submits a read for the rest of a part, of which `have` bytes are read. Cold reads proceed in
     /// steps, each within the cold-read budget.
     pub(super) fn read_part<I: Io>(
         &mut self,
-        lent: &mut Lent<'_, I>,
+        refs: &mut ShardRefs<'_, I>,
         id: u32,
         fetch: &mut Fetch,
         at: usize,
@@ -262,14 +267,14 @@ impl Fetches {
         let (range, source) = fetch.records(at).expect("a part that is read has records");
         let file = range.file.id();
         let ((from, len), is_cached, in_blocks) = match source {
-            Source::Cache => ((range.pos, range.len), true, false),
-            Source::Blocks => (blocks_around(range.pos, range.len), false, true),
+            Source::CopyFromCache => ((range.pos, range.len), true, false),
+            Source::DirectRead => (blocks_around(range.pos, range.len), false, true),
             _ => ((range.pos, range.len), false, false),
         };
         let left = len as u32 - have;
         let max = if is_cached { left } else { left.min(STEP_BYTES) };
         if !is_cached && !self.disk_reads.take(id, max) {
-            fetch.phase = Phase::WaitsForDisk { at, have };
+            fetch.phase = Phase::AwaitingReadBudget { at, have };
             return None;
         }
         fetch.phase = Phase::Reading { at, have };
@@ -278,24 +283,24 @@ impl Fetches {
             // The pool had capacity for this when the response began.
             true => {
                 let blocks = fetch.draft.blocks.take();
-                blocks.unwrap_or_else(|| lent.cx.pool.window_past_bound(len as usize))
+                blocks.unwrap_or_else(|| refs.cx.pool.window_past_bound(len as usize))
             }
             false => fetch.draft.window.take().expect("no read has it"),
         };
-        let op = match lent.cx.config.fetch.cold_reads {
+        let op = match refs.cx.config.fetch.cold_reads {
             ColdReads::Dontcache if !is_cached && !in_blocks => {
                 Op::ReadOnce { file, pos, max, into }
             }
             _ => Op::Read { file, pos, max, into },
         };
-        lent.cx.events.submit(op, if is_cached { Label::Fetch(id) } else { Label::DiskRead(id) });
+        refs.cx.events.submit(op, if is_cached { Label::Fetch(id) } else { Label::DiskRead(id) });
         None
     }
 
     /// Handles the completion of a read of records.
-    pub(super) fn fill<I: Io>(
+    pub(super) fn on_read<I: Io>(
         &mut self,
-        lent: &mut Lent<'_, I>,
+        refs: &mut ShardRefs<'_, I>,
         id: u32,
         fetch: &mut Fetch,
         (op, result): Came,
@@ -309,27 +314,27 @@ impl Fetches {
         };
         let (at, have) = (*at, *have);
         let got = match result {
-            Ok(Outcome::Bytes(0)) => return Some(file_ended(lent, fetch, at, pos)),
+            Ok(Outcome::Bytes(0)) => return Some(file_ended(refs, fetch, at, pos)),
             Ok(Outcome::Bytes(bytes)) => bytes,
             Err(errno) if errno.is_transient() => 0,
             other => return Some(read_failed(fetch, at, pos, &format!("{other:?}"))),
         };
         let have = have + got;
         let (range, source) = fetch.records(at).expect("it was being read");
-        if matches!(source, Source::Blocks) {
-            return self.fill_blocks(lent, id, fetch, at, have, into);
+        if matches!(source, Source::DirectRead) {
+            return self.on_direct_read(refs, id, fetch, at, have, into);
         }
         if u64::from(have) < range.len {
             fetch.draft.window = Some(into);
-            return self.read_part(lent, id, fetch, at, have);
+            return self.read_part(refs, id, fetch, at, have);
         }
-        self.write_on(lent, id, fetch, into, at + 1)
+        self.assemble(refs, id, fetch, into, at + 1)
     }
 
     /// Handles an `O_DIRECT` read, and cuts the part out of the blocks once they are complete.
-    fn fill_blocks<I: Io>(
+    fn on_direct_read<I: Io>(
         &mut self,
-        lent: &mut Lent<'_, I>,
+        refs: &mut ShardRefs<'_, I>,
         id: u32,
         fetch: &mut Fetch,
         at: usize,
@@ -342,49 +347,49 @@ impl Fetches {
         if end < pos + len {
             if !(have as usize).is_multiple_of(DIRECT_BLOCK) {
                 // Only the end of a file yields a partial block.
-                return Some(file_ended(lent, fetch, at, end));
+                return Some(file_ended(refs, fetch, at, end));
             }
             fetch.draft.blocks = Some(blocks);
-            return self.read_part(lent, id, fetch, at, have);
+            return self.read_part(refs, id, fetch, at, have);
         }
         blocks.skip((pos - from) as usize);
         let records = blocks.take(len as usize);
         let mut window = fetch.draft.window.take().expect("blocks have a window of their own");
         fetch.draft.cut(&mut window);
         fetch.draft.pieces.push(Piece::Bytes(records.into()));
-        self.write_on(lent, id, fetch, window, at + 1)
+        self.assemble(refs, id, fetch, window, at + 1)
     }
 
     /// Reads ahead of a lagging consumer, except with `dontcache`.
     fn read_ahead<I: Io>(
         &mut self,
-        lent: &mut Lent<'_, I>,
+        refs: &mut ShardRefs<'_, I>,
         conn: ConnId,
         (file, pos, end, at_end): (FileId, u64, u64, bool),
         source: &Source,
     ) {
-        let is_cached = lent.cx.config.fetch.cold_reads == ColdReads::Cached;
-        let is_file = !matches!(source, Source::Memory(_) | Source::Blocks);
+        let is_cached = refs.cx.config.fetch.cold_reads == ColdReads::Cached;
+        let is_file = !matches!(source, Source::Memory(_) | Source::DirectRead);
         if at_end || !is_cached || !is_file {
             return;
         }
-        let Some(reader) = lent.connections.reader(conn) else { return };
-        let is_cold = matches!(source, Source::Disk);
+        let Some(reader) = refs.connections.reader(conn) else { return };
+        let is_cold = matches!(source, Source::CopyFromDisk);
         let Some((from, len)) = reader.advance(file, (pos, end), is_cold) else { return };
         match self.disk_reads.take_spare(len as u32) {
             true => {
                 let op = Op::ReadAhead { file, pos: from, len: len as u32 };
-                lent.cx.events.submit(op, Label::ReadAhead);
+                refs.cx.events.submit(op, Label::ReadAhead);
             }
-            false => reader.refused(from),
+            false => reader.undo(from),
         }
     }
 }
 
 /// Chooses the source of a part's records. `may_try` allows a read without a residency check.
 fn source_of<I: Io>(
-    lent: &mut Lent<'_, I>,
-    way: SendPath,
+    refs: &mut ShardRefs<'_, I>,
+    path: SendPath,
     handle: Handle,
     range: &FileRange,
     may_try: bool,
@@ -392,47 +397,47 @@ fn source_of<I: Io>(
     if range.len == 0 {
         return Source::Memory(Vec::new());
     }
-    let held = lent.partitions.with(handle, |partition| partition.log().in_memory(range));
+    let held = refs.partitions.with(handle, |partition| partition.log().in_memory(range));
     if let Some(held) = held.flatten() {
         return Source::Memory(held);
     }
     if range.file.is_direct() {
-        return Source::Blocks;
+        return Source::DirectRead;
     }
     // A batch that was stored under larger limits may never fit the pool, so it is sent by
     // sendfile.
-    if range.len as usize > lent.cx.config.fetch_bytes_max.max(lent.cx.pool.bytes_max() / 4) {
-        return Source::Pages;
+    if range.len as usize > refs.cx.config.fetch_bytes_max.max(refs.cx.pool.bytes_max() / 4) {
+        return Source::ZeroCopy;
     }
-    if way.is_by_page() {
-        return match lent.cx.events.is_resident(range.file.id(), range.pos, range.len as u32) {
-            true => Source::Pages,
-            false => Source::Disk,
+    if path.is_by_page() {
+        return match refs.cx.events.is_resident(range.file.id(), range.pos, range.len as u32) {
+            true => Source::ZeroCopy,
+            false => Source::CopyFromDisk,
         };
     }
-    if may_try { Source::Unasked } else { cache_or_disk(lent, range) }
+    if may_try { Source::ResidencyUnknown } else { cache_or_disk(refs, range) }
 }
 
-fn cache_or_disk<I: Io>(lent: &mut Lent<'_, I>, range: &FileRange) -> Source {
+fn cache_or_disk<I: Io>(refs: &mut ShardRefs<'_, I>, range: &FileRange) -> Source {
     let is_cached =
-        is_tail(range) || lent.cx.events.is_resident(range.file.id(), range.pos, range.len as u32);
-    if is_cached { Source::Cache } else { Source::Disk }
+        is_tail(range) || refs.cx.events.is_resident(range.file.id(), range.pos, range.len as u32);
+    if is_cached { Source::CopyFromCache } else { Source::CopyFromDisk }
 }
 
 /// Reports a segment that was truncated from outside, to its log and to the client.
-fn file_ended<I: Io>(lent: &mut Lent<'_, I>, fetch: &Fetch, at: usize, pos: u64) -> Answer {
-    let handle = fetch.ask.parts[at].handle;
+fn file_ended<I: Io>(refs: &mut ShardRefs<'_, I>, fetch: &Fetch, at: usize, pos: u64) -> Answer {
+    let handle = fetch.spec.parts[at].handle;
     let base = fetch.records(at).map(|(range, _)| range.segment);
     let why = base.and_then(|base| {
-        lent.partitions.with(handle, |partition| partition.log().file_ended(base, pos))
+        refs.partitions.with(handle, |partition| partition.log().file_ended(base, pos))
     });
     read_failed(fetch, at, pos, &why.unwrap_or_else(|| "the file ends here".to_owned()))
 }
 
 /// Fails the whole request. No byte of the response has been sent yet.
 fn read_failed(fetch: &Fetch, at: usize, pos: u64, why: &str) -> Answer {
-    let handle = fetch.ask.parts[at].handle;
-    let offset = fetch.ask.parts[at].offset;
+    let handle = fetch.spec.parts[at].handle;
+    let offset = fetch.spec.parts[at].offset;
     let message = format!("reading offset {offset} of handle {:#x} at byte {pos}: {why}", handle.0);
     tracing::error!("fetch: {message}");
     fetch.failed(handle, message)

@@ -28,7 +28,7 @@ const FIXED_SENDFILE_BYTES: u64 = 64 << 10;
 const REPLIES_BETWEEN: std::ops::RangeInclusive<u32> = 4096..=262_144;
 /// The first responses of a run are a warm-up, because the socket still holds those of the previous
 /// path. After them, a run has at least this many responses and bytes.
-const SETTLING_REPLIES: u32 = 64;
+const WARM_UP_REPLIES: u32 = 64;
 const RUN_REPLIES: u32 = 64;
 const RUN_BYTES: u64 = 4 << 20;
 /// A longer run measures the peer's pauses rather than the path.
@@ -43,13 +43,13 @@ const WINS: u8 = 2;
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Peer {
     /// On this machine, where every path copies.
-    Near,
-    Far,
+    Local,
+    Remote,
 }
 
 /// The shard's clocks and traffic at the start or end of a run.
 #[derive(Copy, Clone, Debug, Default)]
-struct Mark {
+struct Sample {
     pub now: Micros,
     pub thread_time: Micros,
     /// Bytes appended and fetched by all requests.
@@ -58,14 +58,14 @@ struct Mark {
 
 /// The result of a valid run: the bytes sent and the CPU time.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-struct Charged {
-    pub way: SendPath,
+struct RunCost {
+    pub path: SendPath,
     pub bytes: u64,
     pub took: Micros,
 }
 
-impl Charged {
-    fn beats(&self, other: &Charged) -> bool {
+impl RunCost {
+    fn beats(&self, other: &RunCost) -> bool {
         let cross = |bytes: u64, took: Micros| u128::from(bytes) * u128::from(took.0);
         cross(self.bytes, other.took) * 100 > cross(other.bytes, self.took) * u128::from(100 + LEAD)
     }
@@ -86,12 +86,12 @@ struct SizeChoice {
 #[derive(Debug)]
 struct TrialRun {
     choice: usize,
-    way: SendPath,
+    path: SendPath,
     replies: u32,
     bytes: u64,
-    begun: Option<Mark>,
+    begun: Option<Sample>,
     /// The best path's result, if this is the rival's run.
-    before: Option<Charged>,
+    before: Option<RunCost>,
 }
 
 #[derive(Debug)]
@@ -105,7 +105,7 @@ pub struct SendPathChooser {
 }
 
 fn choice_for(peer: Peer, bytes: u64) -> usize {
-    size_class(bytes) + if peer == Peer::Far { SIZES.len() } else { 0 }
+    size_class(bytes) + if peer == Peer::Remote { SIZES.len() } else { 0 }
 }
 
 impl SendPathChooser {
@@ -114,8 +114,8 @@ impl SendPathChooser {
         // All shards start with the same choice, so only one logs it.
         if shard == ShardId(0) {
             match (config.forced_path, &config.rates) {
-                (Some(way), _) => {
-                    tracing::debug!("fetch path: {} for every reply, by --fetch-path", way.name());
+                (Some(path), _) => {
+                    tracing::debug!("fetch path: {} for every reply, by --fetch-path", path.name());
                 }
                 (None, Some(rates)) => {
                     tracing::debug!("fetch path: by what was measured on this machine: {rates}");
@@ -148,15 +148,15 @@ impl SendPathChooser {
         peer: Peer,
         bytes: u64,
     ) -> SendPath {
-        let way = self.choose(peer, bytes);
-        if self.wants_mark() {
+        let path = self.choose(peer, bytes);
+        if self.wants_sample() {
             let (now, thread_time) = (cx.events.now(), cx.events.thread_time());
-            let moved = cx.figures.bytes_moved();
-            if let Some(charged) = self.mark(Mark { now, thread_time, moved }) {
-                cx.figures.count(|sum| sum.charge(charged.way, charged.bytes, charged.took));
+            let moved = cx.metrics.bytes_moved();
+            if let Some(cost) = self.sample(Sample { now, thread_time, moved }) {
+                cx.metrics.count(|sum| sum.charge(cost.path, cost.bytes, cost.took));
             }
         }
-        way
+        path
     }
 
     fn choose(&mut self, peer: Peer, bytes: u64) -> SendPath {
@@ -175,7 +175,7 @@ impl SendPathChooser {
             Some(run) if run.choice == at => {
                 run.replies += 1;
                 run.bytes += bytes;
-                return run.way;
+                return run.path;
             }
             Some(_) => {}
             None => {
@@ -189,43 +189,43 @@ impl SendPathChooser {
         choice.best
     }
 
-    /// Returns true if a run begins or ends now, and so needs [`SendPathChooser::mark`].
-    fn wants_mark(&self) -> bool {
+    /// Returns true if a run begins or ends now, and so needs [`SendPathChooser::sample`].
+    fn wants_sample(&self) -> bool {
         self.run.as_ref().is_some_and(|run| match run.begun {
-            None => run.replies >= SETTLING_REPLIES,
+            None => run.replies >= WARM_UP_REPLIES,
             Some(_) => run.is_full(),
         })
     }
 
     /// Begins or ends the measurement of a run. Returns the result of a valid run.
-    fn mark(&mut self, mark: Mark) -> Option<Charged> {
+    fn sample(&mut self, sample: Sample) -> Option<RunCost> {
         let run = self.run.as_mut()?;
         let Some(begun) = run.begun else {
-            (run.begun, run.replies, run.bytes) = (Some(mark), 0, 0);
+            (run.begun, run.replies, run.bytes) = (Some(sample), 0, 0);
             return None;
         };
         let run = self.run.take().expect("looked at above");
-        let moved = (mark.moved - begun.moved).max(1);
-        let took = mark.thread_time.since(begun.thread_time);
-        let counts = mark.now.since(begun.now) <= RUN_TIME_MAX
+        let moved = (sample.moved - begun.moved).max(1);
+        let took = sample.thread_time.since(begun.thread_time);
+        let counts = sample.now.since(begun.now) <= RUN_TIME_MAX
             && run.bytes * 100 >= moved * RUN_SHARE
             && took > Micros(0);
         if !counts {
             return None;
         }
-        let charged = Charged { way: run.way, bytes: run.bytes, took };
+        let cost = RunCost { path: run.path, bytes: run.bytes, took };
         match &run.before {
             None => {
                 let rival = self.choices[run.choice].rival;
-                self.run = Some(TrialRun::new(run.choice, rival, Some(charged)));
+                self.run = Some(TrialRun::new(run.choice, rival, Some(cost)));
             }
-            Some(best) => self.compare_send_paths(run.choice, charged.beats(best)),
+            Some(best) => self.compare_send_paths(run.choice, cost.beats(best)),
         }
-        Some(charged)
+        Some(cost)
     }
 
     fn compare_send_paths(&mut self, at: usize, rival_won: bool) {
-        let is_far = at >= SIZES.len();
+        let is_remote = at >= SIZES.len();
         let choice = &mut self.choices[at];
         choice.pause = (choice.pause * 2).min(*REPLIES_BETWEEN.end());
         if rival_won {
@@ -236,7 +236,7 @@ impl SendPathChooser {
             }
             let size = SIZES[at % SIZES.len()] >> 10;
             let (best, rival) = (choice.best.name(), choice.rival.name());
-            let peers = if is_far { "remote" } else { "local" };
+            let peers = if is_remote { "remote" } else { "local" };
             tracing::info!(
                 "fetch path: {rival} instead of {best} for replies of about {size} KiB to {peers} \
                  peers: it took less processor time twice in a row"
@@ -245,19 +245,19 @@ impl SendPathChooser {
         }
         choice.wins = 0;
         // The next rival is chosen round-robin among the available paths.
-        let by_reference = is_far && self.has_send_zc;
-        let turn = [SendPath::Send, SendPath::Sendfile, SendPath::SendZc, SendPath::Splice];
-        let from = turn.iter().position(|way| *way == choice.rival).unwrap_or(0);
+        let zero_copy = is_remote && self.has_send_zc;
+        let order = [SendPath::Send, SendPath::Sendfile, SendPath::SendZc, SendPath::Splice];
+        let from = order.iter().position(|path| *path == choice.rival).unwrap_or(0);
         let may =
-            |way: &SendPath| *way != choice.best && (*way != SendPath::SendZc || by_reference);
-        let next = (1..=turn.len()).map(|step| turn[(from + step) % turn.len()]).find(may);
+            |path: &SendPath| *path != choice.best && (*path != SendPath::SendZc || zero_copy);
+        let next = (1..=order.len()).map(|step| order[(from + step) % order.len()]).find(may);
         choice.rival = next.unwrap_or(choice.rival);
     }
 }
 
 impl TrialRun {
-    fn new(choice: usize, way: SendPath, before: Option<Charged>) -> TrialRun {
-        TrialRun { choice, way, replies: 0, bytes: 0, begun: None, before }
+    fn new(choice: usize, path: SendPath, before: Option<RunCost>) -> TrialRun {
+        TrialRun { choice, path, replies: 0, bytes: 0, begun: None, before }
     }
 
     fn is_full(&self) -> bool {
@@ -279,19 +279,19 @@ mod tests {
         replies: usize,
         cost: fn(SendPath) -> u64,
     ) -> SendPath {
-        let (mut mark, mut used) = (Mark::default(), [0_usize; 4]);
+        let (mut sample, mut used) = (Sample::default(), [0_usize; 4]);
         let bytes = 1 << 20;
         for _ in 0..replies {
-            let way = paths.choose(peer, bytes);
-            used[way as usize] += 1;
-            if paths.wants_mark() {
-                paths.mark(mark);
+            let path = paths.choose(peer, bytes);
+            used[path as usize] += 1;
+            if paths.wants_sample() {
+                paths.sample(sample);
             }
-            mark.moved += bytes;
-            mark.thread_time = mark.thread_time.plus(Micros(cost(way)));
-            mark.now = mark.now.plus(Micros(cost(way) + 50));
+            sample.moved += bytes;
+            sample.thread_time = sample.thread_time.plus(Micros(cost(path)));
+            sample.now = sample.now.plus(Micros(cost(path) + 50));
         }
-        let most = SendPath::ALL.into_iter().max_by_key(|way| used[*way as usize]);
+        let most = SendPath::ALL.into_iter().max_by_key(|path| used[*path as usize]);
         let rest = replies - used.iter().max().unwrap();
         assert!(replies != SETTLED || rest * 40 < replies, "{rest} of {replies} for trials");
         most.unwrap()
@@ -301,45 +301,47 @@ mod tests {
     fn trials_take_splice_up_and_give_it_up() {
         let lucky = Rate { bytes: 1 << 20, send: 1000, sendfile: 3000, splice: 4000 };
         let mut paths = SendPathChooser::with(None, Some(&Rates([lucky; SIZES.len()])), true);
-        assert_eq!(paths.choose(Peer::Near, 1 << 20), SendPath::Splice);
-        serve(&mut paths, Peer::Near, 20_000, |way| 100 + 50 * u64::from(way == SendPath::Splice));
-        let cheap = |way| 100 - 50 * u64::from(way == SendPath::Splice);
-        assert_ne!(serve(&mut paths, Peer::Near, 1000, cheap), SendPath::Splice);
-        assert_eq!(serve(&mut paths, Peer::Near, 200_000, cheap), SendPath::Splice);
+        assert_eq!(paths.choose(Peer::Local, 1 << 20), SendPath::Splice);
+        serve(&mut paths, Peer::Local, 20_000, |path| {
+            100 + 50 * u64::from(path == SendPath::Splice)
+        });
+        let cheap = |path| 100 - 50 * u64::from(path == SendPath::Splice);
+        assert_ne!(serve(&mut paths, Peer::Local, 1000, cheap), SendPath::Splice);
+        assert_eq!(serve(&mut paths, Peer::Local, 200_000, cheap), SendPath::Splice);
     }
 
     #[test]
     fn what_serving_costs_corrects_the_first_figures() {
         let wrong = Rate { bytes: 1 << 20, send: 1000, sendfile: 3000, splice: 10 };
         let mut paths = SendPathChooser::with(None, Some(&Rates([wrong; SIZES.len()])), true);
-        assert_eq!(paths.choose(Peer::Near, 1 << 20), SendPath::Sendfile);
-        assert_eq!(paths.choose(Peer::Near, 100), SendPath::Send, "small ones copy");
-        let cost = |way| match way {
+        assert_eq!(paths.choose(Peer::Local, 1 << 20), SendPath::Sendfile);
+        assert_eq!(paths.choose(Peer::Local, 100), SendPath::Send, "small ones copy");
+        let cost = |path| match path {
             SendPath::SendZc => 50,
             SendPath::Send => 100,
             _ => 200,
         };
-        serve(&mut paths, Peer::Near, 20_000, cost);
-        assert_eq!(serve(&mut paths, Peer::Near, SETTLED, cost), SendPath::Send);
+        serve(&mut paths, Peer::Local, 20_000, cost);
+        assert_eq!(serve(&mut paths, Peer::Local, SETTLED, cost), SendPath::Send);
         // Zero-copy sends are tried only for remote peers.
-        assert_eq!(paths.choose(Peer::Far, 1 << 20), SendPath::Sendfile);
-        serve(&mut paths, Peer::Far, 80_000, cost);
-        assert_eq!(serve(&mut paths, Peer::Far, SETTLED, cost), SendPath::SendZc);
+        assert_eq!(paths.choose(Peer::Remote, 1 << 20), SendPath::Sendfile);
+        serve(&mut paths, Peer::Remote, 80_000, cost);
+        assert_eq!(serve(&mut paths, Peer::Remote, SETTLED, cost), SendPath::SendZc);
     }
 
     #[test]
     fn runs_among_other_work_say_nothing() {
         let mut paths = SendPathChooser::with(None, None, false);
-        let mut mark = Mark::default();
+        let mut sample = Sample::default();
         for _ in 0..100_000 {
-            assert_eq!(paths.choose(Peer::Near, 1 << 20), SendPath::Send);
-            if paths.wants_mark() {
-                assert_eq!(paths.mark(mark), None);
+            assert_eq!(paths.choose(Peer::Local, 1 << 20), SendPath::Send);
+            if paths.wants_sample() {
+                assert_eq!(paths.sample(sample), None);
             }
-            mark.moved += 3 << 20;
-            mark.thread_time = mark.thread_time.plus(Micros(100));
+            sample.moved += 3 << 20;
+            sample.thread_time = sample.thread_time.plus(Micros(100));
         }
         let mut forced = SendPathChooser::with(Some(SendPath::Splice), None, false);
-        assert_eq!(forced.choose(Peer::Far, 1), SendPath::Splice);
+        assert_eq!(forced.choose(Peer::Remote, 1), SendPath::Splice);
     }
 }

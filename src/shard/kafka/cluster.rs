@@ -203,15 +203,15 @@ impl Cluster {
             false => request.topics.iter().map(|topic| &topic.name).collect(),
         };
         let from = request.cursor.clone().unwrap_or_default();
-        let mut room = request.response_partition_limit.clamp(1, PAGE_PARTITIONS) as usize;
+        let mut remaining = request.response_partition_limit.clamp(1, PAGE_PARTITIONS) as usize;
         let mut page = DescribeTopicPartitionsResponse::default();
         for name in names.into_iter().filter(|name| **name >= from.topic_name) {
             let found = Named::find(catalogue, name, NO_ID).0;
             let first = if *name == from.topic_name { from.partition_index.max(0) } else { 0 };
             let rest = found.ok().and_then(|topic| topic.partitions.get(first as usize..));
             let rest = rest.unwrap_or_default();
-            let (shown, later) = rest.split_at(room.min(rest.len()));
-            room -= shown.len();
+            let (shown, later) = rest.split_at(remaining.min(rest.len()));
+            remaining -= shown.len();
             if !shown.is_empty() || later.is_empty() {
                 page.topics.push(DescribedTopic {
                     error_code: topic_error(Some(name), Code::of(found)),

@@ -1,5 +1,5 @@
 //! The Kafka side of a fetch. It runs in `shard/fetch/` like a native one, with the same send
-//! paths. [`Envelope`] turns the partitions of a request or of a fetch session into parts to look
+//! paths. [`KafkaEnvelope`] turns the partitions of a request or of a fetch session into parts to look
 //! up, and encodes the bytes around their records.
 
 use std::sync::Arc;
@@ -12,16 +12,16 @@ use super::named::{Named, code};
 use super::offsets::isolation;
 use super::session::Session;
 use super::session_cache::{Admission, Arrival, SessionCache};
-use super::{Asking, expect};
+use super::{Origin, expect};
 use crate::errors::ErrorCode;
 use crate::format::txn_index::AbortedTxn;
 use crate::io::Io;
 use crate::log::View;
 use crate::protocol::error::Detail;
 use crate::shard::connections::connection::State;
-use crate::shard::context::{Context, Lent};
+use crate::shard::context::{Context, ShardRefs};
 use crate::shard::fetch::Fetches;
-use crate::shard::fetch::request::{Ask, AskPart, Found, WAIT_MAX, view};
+use crate::shard::fetch::request::{FetchSpec, PartResult, PartSpec, WAIT_MAX, view};
 use crate::shard::partitions::watchers::LogOffsets;
 use crate::types::{Micros, ShardId};
 
@@ -58,8 +58,8 @@ impl From<&FetchPartition> for PartitionRequest {
 }
 
 impl PartitionRequest {
-    fn resolve(self, topic: Named<'_>, shard: ShardId) -> Result<AskPart, Code> {
-        Ok(AskPart {
+    fn resolve(self, topic: Named<'_>, shard: ShardId) -> Result<PartSpec, Code> {
+        Ok(PartSpec {
             handle: topic.led_by(shard, self.index, self.current_leader_epoch)?,
             offset: self.fetch_offset,
             last_epoch: self.last_fetched_epoch,
@@ -71,7 +71,7 @@ impl PartitionRequest {
 /// One partition of the response. The rows without an error are the parts of the fetch, in order.
 #[derive(Debug)]
 struct Row {
-    /// The position of its topic in [`Envelope::topics`].
+    /// The position of its topic in [`KafkaEnvelope::topics`].
     topic: u32,
     index: i32,
     error: Code,
@@ -88,7 +88,7 @@ struct SessionPart {
 
 /// Everything of a response but its records.
 #[derive(Debug)]
-pub struct Envelope {
+pub struct KafkaEnvelope {
     head: Head,
     view: View,
     cluster: Arc<Cluster>,
@@ -112,19 +112,19 @@ pub struct Envelope {
 }
 
 pub(super) fn start<I: Io>(
-    lent: &mut Lent<'_, I>,
+    refs: &mut ShardRefs<'_, I>,
     fetches: &mut Fetches,
-    Asking { conn, head, cluster }: Asking<'_>,
+    Origin { conn, head, cluster }: Origin<'_>,
     request: FetchRequest,
 ) {
     let view = view(isolation(request.isolation_level));
-    let ask = Ask {
-        max_bytes: (request.max_bytes.max(0) as usize).min(lent.cx.config.fetch_bytes_max) as u32,
+    let spec = FetchSpec {
+        max_bytes: (request.max_bytes.max(0) as usize).min(refs.cx.config.fetch_bytes_max) as u32,
         min_bytes: request.min_bytes.max(0) as u32,
         max_wait: Micros::from_ms(request.max_wait_ms.max(0) as u64).min(WAIT_MAX),
         view,
         parts: Vec::new(),
-        kafka: Some(Box::new(Envelope {
+        kafka: Some(Box::new(KafkaEnvelope {
             head,
             view,
             cluster: Arc::clone(cluster),
@@ -141,9 +141,9 @@ pub(super) fn start<I: Io>(
             cuts: Vec::new(),
         })),
     };
-    lent.cx.figures.count(|sum| sum.fetch_requests += 1);
-    expect(lent, conn, State::FetchQueued(Box::new(ask)));
-    fetches.start_next(lent, conn);
+    refs.cx.metrics.count(|sum| sum.fetch_requests += 1);
+    expect(refs, conn, State::FetchQueued(Box::new(spec)));
+    fetches.start_next(refs, conn);
 }
 
 /// The part to look up for one partition of a session. `None`: the partition has an error.
@@ -151,34 +151,34 @@ pub(crate) fn session_part<I: Io>(
     cx: &Context<'_, I>,
     session: &Session,
     slot: u32,
-) -> Option<AskPart> {
+) -> Option<PartSpec> {
     let cached = session.partition(slot)?;
     let topic = Named::find(cx.catalogue, &cached.topic.name, cached.topic.id);
     cached.request.resolve(topic, cx.config.id).ok()
 }
 
-impl Envelope {
+impl KafkaEnvelope {
     /// Starts the request as the fetch with this id, and returns its parts. A session supplies its
-    /// parts later, by [`Envelope::next_session_part`]. An error fails the whole request.
+    /// parts later, by [`KafkaEnvelope::next_session_part`]. An error fails the whole request.
     pub fn begin<I: Io>(
         &mut self,
-        lent: &mut Lent<'_, I>,
+        refs: &mut ShardRefs<'_, I>,
         sessions: &mut SessionCache,
         fetch: u32,
-    ) -> Result<Vec<AskPart>, Code> {
+    ) -> Result<Vec<PartSpec>, Code> {
         let request = self.request.take().expect("a fetch begins once");
         let uses_topic_ids = self.head.version >= TOPIC_IDS_FROM;
-        match sessions.admit(lent, Arrival { request, fetch, view: self.view, uses_topic_ids }) {
+        match sessions.admit(refs, Arrival { request, fetch, view: self.view, uses_topic_ids }) {
             Admission::Session(id) => {
                 self.session_id = Some(id);
                 Ok(Vec::new())
             }
-            Admission::Sessionless(request) => Ok(self.add_all(&lent.cx, request)),
+            Admission::Sessionless(request) => Ok(self.add_all(&refs.cx, request)),
             Admission::Refused(error) => Err(error),
         }
     }
 
-    fn add_all<I: Io>(&mut self, cx: &Context<'_, I>, request: FetchRequest) -> Vec<AskPart> {
+    fn add_all<I: Io>(&mut self, cx: &Context<'_, I>, request: FetchRequest) -> Vec<PartSpec> {
         let count = request.topics.iter().map(|topic| topic.partitions.len()).sum();
         let mut parts = Vec::with_capacity(count);
         self.rows.reserve_exact(count);
@@ -201,7 +201,7 @@ impl Envelope {
         topic: Named<'_>,
         request: PartitionRequest,
         shard: ShardId,
-    ) -> Option<AskPart> {
+    ) -> Option<PartSpec> {
         let (part, index) = (request.resolve(topic, shard), request.index);
         let (error, mut leader) = (Code::of(part), LeaderIdAndEpoch::default());
         if part.is_err() {
@@ -231,7 +231,7 @@ impl Envelope {
         cx: &Context<'_, I>,
         sessions: &mut SessionCache,
         is_full: bool,
-    ) -> Option<AskPart> {
+    ) -> Option<PartSpec> {
         let session = sessions.session(self.session_id?);
         loop {
             let (slot, cached) = session.next_pending(self.rank, is_full)?;
@@ -258,7 +258,7 @@ impl Envelope {
     }
 
     /// Releases the session for its next request. `has_failed` means that the response is
-    /// [`Envelope::failed`].
+    /// [`KafkaEnvelope::failed`].
     pub fn end(&self, sessions: &mut SessionCache, fetch: u32, now: Micros, has_failed: bool) {
         let session = self.session_id.and_then(|id| sessions.end_fetch(id, fetch, now));
         if let Some(session) = session.filter(|_| has_failed) {
@@ -279,7 +279,7 @@ impl Envelope {
 
     /// Encodes the response around the records that were found. In a session it leaves out the
     /// partitions in which nothing has changed.
-    pub fn seal(&mut self, found: &[Found]) {
+    pub fn seal(&mut self, found: &[PartResult]) {
         let mut aborted = std::mem::take(&mut self.aborted).into_iter().peekable();
         let response = self.response(|part, partition| {
             fill_in(partition, part, &found[part]);
@@ -287,7 +287,7 @@ impl Envelope {
                 partition.aborted_transactions = Some(list);
             }
             let sent = self.session_parts.get(part).map(|one| one.sent);
-            !matches!(found[part], Found::Empty { offsets, .. } if Some(offsets) == sent)
+            !matches!(found[part], PartResult::Empty { offsets, .. } if Some(offsets) == sent)
         });
         let encoded = self.head.respond(&response.into());
         self.cuts = Vec::with_capacity(found.len() + 1);
@@ -352,7 +352,7 @@ impl Envelope {
 
     /// A complete response without records, in which the failed parts have a retriable storage
     /// error. So do the parts that were not looked up, unless a session can report them later.
-    pub fn failed(&self, found: &[Found], has_failed: impl Fn(usize) -> bool) -> Vec<u8> {
+    pub fn failed(&self, found: &[PartResult], has_failed: impl Fn(usize) -> bool) -> Vec<u8> {
         let response = self.response(|part, partition| {
             if let Some(found) = found.get(part) {
                 fill_in(partition, part, found);
@@ -372,7 +372,7 @@ impl Envelope {
     }
 }
 
-fn has_duplicates(parts: &[AskPart]) -> bool {
+fn has_duplicates(parts: &[PartSpec]) -> bool {
     if parts.len() < 2 {
         return false;
     }
@@ -382,22 +382,22 @@ fn has_duplicates(parts: &[AskPart]) -> bool {
     handles.windows(2).any(|pair| pair[0] == pair[1])
 }
 
-fn fill_in(one: &mut FetchedPartition, part: usize, found: &Found) {
+fn fill_in(one: &mut FetchedPartition, part: usize, found: &PartResult) {
     let LogOffsets { start, high_watermark, last_stable } = found.offsets();
     (one.log_start_offset, one.high_watermark) = (start, high_watermark);
     one.last_stable_offset = last_stable;
     match *found {
-        Found::Empty { .. } => {}
-        Found::Range { ref range, .. } => {
+        PartResult::Empty { .. } => {}
+        PartResult::Range { ref range, .. } => {
             one.records = Records { at: part, len: range.len as usize }
         }
         // Kafka's epoch errors refer to the leader. Log divergence is reported in these two forms.
-        Found::Error { code: ErrorCode::UnknownLeaderEpoch, .. } => {
+        PartResult::Error { code: ErrorCode::UnknownLeaderEpoch, .. } => {
             one.error_code = Code::OFFSET_OUT_OF_RANGE;
         }
-        Found::Error { detail: Detail::Diverged { epoch, end }, .. } => {
+        PartResult::Error { detail: Detail::Diverged { epoch, end }, .. } => {
             one.diverging_epoch = DivergingEpoch { epoch, end_offset: end };
         }
-        Found::Error { code: error, .. } => one.error_code = code(error),
+        PartResult::Error { code: error, .. } => one.error_code = code(error),
     }
 }

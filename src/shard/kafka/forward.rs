@@ -13,11 +13,11 @@ use crate::io::Io;
 use crate::io::buffers::Slice;
 use crate::protocol::api::{BODY_AT, RequestHeader};
 use crate::protocol::error::Detail;
-use crate::shard::answer::Answer;
 use crate::shard::connections::connection::{ConnId, State};
-use crate::shard::context::Lent;
+use crate::shard::context::ShardRefs;
 use crate::shard::groups_mailbox::GroupsMailbox;
 use crate::shard::mailbox::{FromShard, ShardBox, ToShard, Waiter};
+use crate::shard::response::Answer;
 use crate::types::ShardId;
 
 /// Large requests of one shard that may wait in the mailboxes of other threads.
@@ -80,65 +80,65 @@ impl Forwarder {
     /// backpressure.
     pub fn take_wrapped<I: Io>(
         &mut self,
-        lent: &mut Lent<'_, I>,
+        refs: &mut ShardRefs<'_, I>,
         conn: ConnId,
         header: &RequestHeader,
         frame: Slice,
     ) -> bool {
-        let items_max = lent.connections.limits().kafka_items_max;
+        let items_max = refs.connections.limits().kafka_items_max;
         let why = match Received::read_bounded(&frame[BODY_AT..], items_max) {
             Ok(received) if received.head.api.is_about_groups() => {
-                return self.forward(lent, conn, header, received, frame);
+                return self.forward(refs, conn, header, received, frame);
             }
             Ok(received) => format!("groups: {:?} is not about a group", received.head.api),
             Err(unserved) => format!("groups: {unserved}"),
         };
         let refused = (ErrorCode::InvalidRequest, why, Detail::None);
         let answer = Answer::refusal(header.api, header.correlation, &refused);
-        lent.connections.answer_new(conn, header, lent.cx.events.now(), answer);
+        refs.connections.answer_new(conn, header, refs.cx.events.now(), answer);
         true
     }
 
     /// Returns false if the mailbox is full; `frame` is then retried soon.
     pub(super) fn forward<I: Io>(
         &mut self,
-        lent: &mut Lent<'_, I>,
+        refs: &mut ShardRefs<'_, I>,
         conn: ConnId,
         header: &RequestHeader,
         Received { head, client_id, request }: Received,
         frame: Slice,
     ) -> bool {
         let is_heavy = frame.len() > LIGHT_BYTES_MAX;
-        let waiter = Waiter(lent.connections.next_waiter(conn).0);
+        let waiter = Waiter(refs.connections.next_waiter(conn).0);
         let calls_max = if frame.len() > SHARED_BYTES_MAX { 1 } else { HEAVY_CALLS_MAX };
         let has_room = !is_heavy || Arc::strong_count(&self.heavy_calls) <= calls_max;
         let call = Box::new(Call {
-            caller: Caller { shard: lent.cx.config.id, waiter, head },
+            caller: Caller { shard: refs.cx.config.id, waiter, head },
             request,
             client_id,
-            peer: lent.connections.peer(conn),
-            cluster: lent.connections.kafka(conn).map(|peer| Arc::clone(&peer.cluster)),
+            peer: refs.connections.peer(conn),
+            cluster: refs.connections.kafka(conn).map(|peer| Arc::clone(&peer.cluster)),
             counted: is_heavy.then(|| Arc::clone(&self.heavy_calls)),
         });
-        if !has_room || !self.send(lent, call) {
-            lent.connections.wait_for_room(&mut lent.cx, conn, frame);
+        if !has_room || !self.send(refs, call) {
+            refs.connections.pause_reading(&mut refs.cx, conn, frame);
             return false;
         }
-        lent.connections.expect(conn, header, lent.cx.events.now(), State::Control);
+        refs.connections.expect(conn, header, refs.cx.events.now(), State::Control);
         // Clients rely on a request taking effect before their next one starts. Offset commits keep
         // their order in the coordinator's mailbox, so several of them may share a flush.
         if is_heavy || head.api != ApiKey::OffsetCommit || self.groups.is_none() {
-            lent.connections.pause_until_answered(conn);
+            refs.connections.pause_until_answered(conn);
         }
         true
     }
 
-    fn send<I: Io>(&mut self, lent: &mut Lent<'_, I>, call: Box<Call>) -> bool {
+    fn send<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, call: Box<Call>) -> bool {
         let Some(groups) = self.groups.as_ref().filter(|_| call.caller.head.api.is_about_groups())
         else {
-            let has_room = lent.cx.control.has_room();
+            let has_room = refs.cx.control.has_room();
             if has_room {
-                lent.cx.control.send(FromShard::Kafka(call));
+                refs.cx.control.send(FromShard::Kafka(call));
             }
             return has_room;
         };

@@ -8,14 +8,14 @@
 use ringlog_kafka::messages::BatchIndexAndErrorMessage;
 use ringlog_kafka::{Code, Head, Response};
 
-use super::KafkaPeer;
+use super::KafkaProtocol;
 use super::named::code;
 use crate::errors::ErrorCode;
 use crate::protocol::api::{Message, ResponseHeader};
 use crate::protocol::error::ErrorBody;
 use crate::protocol::frame::{Frame, PREFIX};
 use crate::protocol::offsets::{DeleteRecordsResponse, ListOffsetsResponse};
-use crate::shard::answer::Answer;
+use crate::shard::response::Answer;
 use crate::types::Micros;
 
 const OWN_ANSWER: &str = "this shard has encoded the answer";
@@ -47,7 +47,7 @@ pub enum Gathered {
     Close(String),
 }
 
-impl KafkaPeer {
+impl KafkaProtocol {
     pub fn gather(&mut self, answer: Answer) -> Gathered {
         let gather = match (self.gather.take(), answer) {
             (None, Answer::Gather(gather)) => gather,

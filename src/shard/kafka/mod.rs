@@ -34,9 +34,9 @@ use std::sync::Arc;
 use ringlog_kafka::{ApiKey, Head, Received, Request, Response, Unserved};
 
 use super::Parts;
-use super::answer::Answer;
 use super::connections::connection::{ConnId, State};
-use super::context::Lent;
+use super::context::ShardRefs;
+use super::response::Answer;
 use crate::io::Io;
 use crate::io::buffers::Slice;
 use crate::protocol::api::{Api, RequestHeader, VERSION};
@@ -53,7 +53,7 @@ const LIGHT_BYTES_MAX: usize = 4 << 10;
 
 /// The state that only the connections of Kafka clients have.
 #[derive(Debug)]
-pub(super) struct KafkaPeer {
+pub(super) struct KafkaProtocol {
     /// The brokers, under the host name that this client is told.
     cluster: Arc<Cluster>,
     /// A produce request of which some partitions still wait for room.
@@ -62,15 +62,15 @@ pub(super) struct KafkaPeer {
     gather: Option<Box<Gather>>,
 }
 
-impl KafkaPeer {
-    pub fn new(cluster: Arc<Cluster>) -> Box<KafkaPeer> {
-        Box::new(KafkaPeer { cluster, staging: None, gather: None })
+impl KafkaProtocol {
+    pub fn new(cluster: Arc<Cluster>) -> Box<KafkaProtocol> {
+        Box::new(KafkaProtocol { cluster, staging: None, gather: None })
     }
 }
 
 /// A request that is being taken: its connection, and what its response needs.
 #[derive(Copy, Clone)]
-struct Asking<'a> {
+struct Origin<'a> {
     conn: ConnId,
     head: Head,
     cluster: &'a Arc<Cluster>,
@@ -78,57 +78,57 @@ struct Asking<'a> {
 
 /// Takes a frame of a Kafka connection. False: nothing more is read from it for now.
 pub(super) fn take<I: Io>(
-    lent: &mut Lent<'_, I>,
+    refs: &mut ShardRefs<'_, I>,
     parts: &mut Parts<'_>,
     conn: ConnId,
     frame: Slice,
 ) -> bool {
-    let Some(peer) = lent.connections.kafka(conn) else { return false };
+    let Some(peer) = refs.connections.kafka(conn) else { return false };
     if let Some(staging) = peer.staging.take() {
-        return staging.resume(lent, parts.produce, conn, frame);
+        return staging.resume(refs, parts.produce, conn, frame);
     }
     let cluster = Arc::clone(&peer.cluster);
-    if let Some(step) = lent.connections.take_produce_step(conn) {
-        return Staging::of_part(lent, conn, &cluster, step, frame).go_on(
-            lent,
+    if let Some(step) = refs.connections.take_produce_step(conn) {
+        return Staging::of_part(refs, conn, &cluster, step, frame).stage_all(
+            refs,
             parts.produce,
             conn,
         );
     }
-    let received = match Received::read_bounded(&frame, lent.connections.limits().kafka_items_max) {
+    let received = match Received::read_bounded(&frame, refs.connections.limits().kafka_items_max) {
         Ok(received) => received,
-        Err(unserved) => return refuse(lent, conn, &unserved),
+        Err(unserved) => return refuse(refs, conn, &unserved),
     };
-    let asking = Asking { conn, head: received.head, cluster: &cluster };
+    let origin = Origin { conn, head: received.head, cluster: &cluster };
     let is_heavy = frame.len() > LIGHT_BYTES_MAX;
     match received.request {
         Request::Produce(request) => {
-            return Staging::new(lent, asking, request, frame).go_on(lent, parts.produce, conn);
+            return Staging::new(refs, origin, request, frame).stage_all(refs, parts.produce, conn);
         }
-        Request::Fetch(request) => fetch::start(lent, parts.fetches, asking, request),
-        Request::ListOffsets(request) => offsets::list(lent, parts.fetches, asking, request),
-        Request::DeleteRecords(request) => offsets::delete_records(lent, asking, request),
-        Request::OffsetForLeaderEpoch(request) => offsets::epoch_ends(lent, asking, request),
-        Request::DescribeProducers(request) => offsets::producers(lent, asking, request),
-        _ => match cluster.answer(lent.cx.catalogue, lent.cx.config.id, &received) {
-            Some(response) => respond(lent, conn, received.head, response),
-            None => return parts.forwarder.forward(lent, conn, &NO_HEADER, received, frame),
+        Request::Fetch(request) => fetch::start(refs, parts.fetches, origin, request),
+        Request::ListOffsets(request) => offsets::list(refs, parts.fetches, origin, request),
+        Request::DeleteRecords(request) => offsets::delete_records(refs, origin, request),
+        Request::OffsetForLeaderEpoch(request) => offsets::epoch_ends(refs, origin, request),
+        Request::DescribeProducers(request) => offsets::producers(refs, origin, request),
+        _ => match cluster.answer(refs.cx.catalogue, refs.cx.config.id, &received) {
+            Some(response) => respond(refs, conn, received.head, response),
+            None => return parts.forwarder.forward(refs, conn, &NO_HEADER, received, frame),
         },
     }
     if is_heavy {
-        lent.connections.pause_until_answered(conn);
+        refs.connections.pause_until_answered(conn);
     }
     true
 }
 
 /// A request that cannot be read has no response that its client could read, so the connection is
 /// closed, as a broker closes it. Only ApiVersions has one, which names the versions to try.
-fn refuse<I: Io>(lent: &mut Lent<'_, I>, conn: ConnId, unserved: &Unserved) -> bool {
+fn refuse<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, unserved: &Unserved) -> bool {
     if let Unserved::Version { head: head @ Head { api: ApiKey::ApiVersions, .. }, .. } = unserved {
-        respond(lent, conn, Head { version: 0, ..*head }, cluster::unknown_version());
+        respond(refs, conn, Head { version: 0, ..*head }, cluster::unknown_version());
         return true;
     }
-    lent.cx.figures.count(|sum| sum.frames_refused += 1);
+    refs.cx.metrics.count(|sum| sum.frames_refused += 1);
     let why = match unserved {
         // The hello of the own protocol reads as version 0 of Produce.
         Unserved::Version { client_id, .. } if client_id.starts_with("ringlog") => {
@@ -136,7 +136,7 @@ fn refuse<I: Io>(lent: &mut Lent<'_, I>, conn: ConnId, unserved: &Unserved) -> b
         }
         _ => unserved.to_string(),
     };
-    lent.connections.close_because(&mut lent.cx, conn, &why);
+    refs.connections.close_because(&mut refs.cx, conn, &why);
     false
 }
 
@@ -145,14 +145,19 @@ const NO_HEADER: RequestHeader =
     RequestHeader { api: Api::Hello.to_wire(), version: VERSION, flags: 0, correlation: 0 };
 
 /// Adds an entry to the connection's line, and gives the number by which it is answered.
-fn expect<I: Io>(lent: &mut Lent<'_, I>, conn: ConnId, state: State) -> u32 {
-    lent.connections.expect(conn, &NO_HEADER, lent.cx.events.now(), state)
+fn expect<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, state: State) -> u32 {
+    refs.connections.expect(conn, &NO_HEADER, refs.cx.events.now(), state)
 }
 
-fn answer<I: Io>(lent: &mut Lent<'_, I>, conn: ConnId, answer: Answer) {
-    lent.connections.answer_new(conn, &NO_HEADER, lent.cx.events.now(), answer);
+fn answer<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, answer: Answer) {
+    refs.connections.answer_new(conn, &NO_HEADER, refs.cx.events.now(), answer);
 }
 
-fn respond<I: Io>(lent: &mut Lent<'_, I>, conn: ConnId, head: Head, response: impl Into<Response>) {
-    answer(lent, conn, Answer::Frame(head.respond(&response.into()).bytes));
+fn respond<I: Io>(
+    refs: &mut ShardRefs<'_, I>,
+    conn: ConnId,
+    head: Head,
+    response: impl Into<Response>,
+) {
+    answer(refs, conn, Answer::Frame(head.respond(&response.into()).bytes));
 }

@@ -8,14 +8,14 @@ use ringlog_kafka::messages::*;
 
 use super::gather::Gather;
 use super::named::{ANY_EPOCH, NO_ID, Named, code};
-use super::{Asking, expect, respond};
+use super::{Origin, expect, respond};
 use crate::format::snapshot::ProducerEntry;
 use crate::io::Io;
 use crate::log::Partition;
 use crate::protocol::fetch::Isolation;
 use crate::protocol::offsets::{self as own, special};
 use crate::shard::connections::connection::State;
-use crate::shard::context::Lent;
+use crate::shard::context::ShardRefs;
 use crate::shard::fetch::Fetches;
 use crate::shard::requests::why_not_deleted;
 use crate::types::Handle;
@@ -34,31 +34,31 @@ fn only_once(found: Result<Handle, Code>, seen: &mut HashSet<Handle>) -> Result<
 }
 
 fn with_log<I: Io, R>(
-    lent: &mut Lent<'_, I>,
+    refs: &mut ShardRefs<'_, I>,
     found: Result<Handle, Code>,
     work: impl FnOnce(&mut Partition) -> R,
 ) -> Result<R, Code> {
-    lent.partitions.with(found?, |open| work(open.log())).ok_or(Code::KAFKA_STORAGE_ERROR)
+    refs.partitions.with(found?, |open| work(open.log())).ok_or(Code::KAFKA_STORAGE_ERROR)
 }
 
 pub(super) fn list<I: Io>(
-    lent: &mut Lent<'_, I>,
+    refs: &mut ShardRefs<'_, I>,
     fetches: &mut Fetches,
-    Asking { conn, head, .. }: Asking<'_>,
+    Origin { conn, head, .. }: Origin<'_>,
     request: ListOffsetsRequest,
 ) {
-    let first = expect(lent, conn, State::Control);
+    let first = expect(refs, conn, State::Control);
     let isolation = isolation(request.isolation_level);
     let (mut topics, mut open, mut seen) = (Vec::new(), Vec::new(), HashSet::new());
     for asked in request.topics {
-        let topic = Named::find(lent.cx.catalogue, &asked.name, NO_ID);
+        let topic = Named::find(refs.cx.catalogue, &asked.name, NO_ID);
         let mut partitions = Vec::new();
         for ListOffsetsPartition { partition_index, current_leader_epoch, timestamp } in
             asked.partitions
         {
-            let found = topic.led_by(lent.cx.config.id, partition_index, current_leader_epoch);
+            let found = topic.led_by(refs.cx.config.id, partition_index, current_leader_epoch);
             let mut found = only_once(found, &mut seen);
-            if !fetches.has_room_for_search() {
+            if !fetches.can_start_search() {
                 found = found.and(Err(Code::REQUEST_TIMED_OUT));
             }
             if let Ok(handle) = found {
@@ -66,8 +66,8 @@ pub(super) fn list<I: Io>(
                 let is_remote = timestamp == EARLIEST_PENDING_UPLOAD;
                 let timestamp = if is_remote { special::LATEST_TIERED } else { timestamp };
                 let search = own::ListOffsetsRequest { handle, timestamp, isolation };
-                let sequence = expect(lent, conn, State::Control);
-                fetches.start_search(lent, (conn, sequence), 0, &search);
+                let sequence = expect(refs, conn, State::Control);
+                fetches.start_search(refs, (conn, sequence), 0, &search);
             }
             let (error_code, unknown) = (Code::of(found), Default::default());
             partitions.push(ListOffsetsPartitionResponse {
@@ -79,29 +79,29 @@ pub(super) fn list<I: Io>(
         topics.push(ListOffsetsTopicResponse { name: asked.name, partitions });
     }
     let response = ListOffsetsResponse { throttle_time_ms: 0, topics };
-    lent.connections.answer(conn, first, Gather::answer(head, response.into(), open, false));
+    refs.connections.answer(conn, first, Gather::answer(head, response.into(), open, false));
 }
 
 pub(super) fn delete_records<I: Io>(
-    lent: &mut Lent<'_, I>,
-    Asking { conn, head, .. }: Asking<'_>,
+    refs: &mut ShardRefs<'_, I>,
+    Origin { conn, head, .. }: Origin<'_>,
     request: DeleteRecordsRequest,
 ) {
-    let (first, now) = (expect(lent, conn, State::Control), lent.cx.events.now());
+    let (first, now) = (expect(refs, conn, State::Control), refs.cx.events.now());
     let (mut topics, mut open, mut seen) = (Vec::new(), Vec::new(), HashSet::new());
     for asked in request.topics {
-        let topic = Named::find(lent.cx.catalogue, &asked.name, NO_ID);
+        let topic = Named::find(refs.cx.catalogue, &asked.name, NO_ID);
         let mut partitions = Vec::new();
         for DeleteRecordsPartition { partition_index, offset } in asked.partitions {
-            let found = topic.led_by(lent.cx.config.id, partition_index, ANY_EPOCH);
-            let waiter = lent.connections.next_waiter(conn);
-            let begun = with_log(lent, only_once(found, &mut seen), |log| {
+            let found = topic.led_by(refs.cx.config.id, partition_index, ANY_EPOCH);
+            let waiter = refs.connections.next_waiter(conn);
+            let begun = with_log(refs, only_once(found, &mut seen), |log| {
                 log.delete_records(offset, waiter, now).map_err(|why| code(why_not_deleted(&why).0))
             });
             let error_code = Code::of(begun.flatten());
             if error_code == Code::NONE {
                 open.push((topics.len(), partitions.len()));
-                expect(lent, conn, State::DeleteRecords);
+                expect(refs, conn, State::DeleteRecords);
             }
             partitions.push(DeleteRecordsPartitionResult {
                 partition_index,
@@ -112,20 +112,20 @@ pub(super) fn delete_records<I: Io>(
         topics.push(DeleteRecordsTopicResult { name: asked.name, partitions });
     }
     let response = DeleteRecordsResponse { throttle_time_ms: 0, topics };
-    lent.connections.answer(conn, first, Gather::answer(head, response.into(), open, false));
+    refs.connections.answer(conn, first, Gather::answer(head, response.into(), open, false));
 }
 
 pub(super) fn epoch_ends<I: Io>(
-    lent: &mut Lent<'_, I>,
-    Asking { conn, head, .. }: Asking<'_>,
+    refs: &mut ShardRefs<'_, I>,
+    Origin { conn, head, .. }: Origin<'_>,
     request: OffsetForLeaderEpochRequest,
 ) {
     let mut topics = Vec::new();
     for asked in request.topics {
-        let topic = Named::find(lent.cx.catalogue, &asked.topic, NO_ID);
+        let topic = Named::find(refs.cx.catalogue, &asked.topic, NO_ID);
         let ends = asked.partitions.into_iter().map(|one| {
-            let found = topic.led_by(lent.cx.config.id, one.partition, one.current_leader_epoch);
-            let end = with_log(lent, found, |log| log.end_offset_for_epoch(one.leader_epoch));
+            let found = topic.led_by(refs.cx.config.id, one.partition, one.current_leader_epoch);
+            let end = with_log(refs, found, |log| log.end_offset_for_epoch(one.leader_epoch));
             let (leader_epoch, end_offset) = match end {
                 Ok(Some((epoch, end))) => (epoch, end.get()),
                 _ => (-1, -1),
@@ -135,12 +135,12 @@ pub(super) fn epoch_ends<I: Io>(
         });
         topics.push(OffsetForLeaderTopicResult { topic: asked.topic, partitions: ends.collect() });
     }
-    respond(lent, conn, head, OffsetForLeaderEpochResponse { throttle_time_ms: 0, topics });
+    respond(refs, conn, head, OffsetForLeaderEpochResponse { throttle_time_ms: 0, topics });
 }
 
 pub(super) fn producers<I: Io>(
-    lent: &mut Lent<'_, I>,
-    Asking { conn, head, .. }: Asking<'_>,
+    refs: &mut ShardRefs<'_, I>,
+    Origin { conn, head, .. }: Origin<'_>,
     request: DescribeProducersRequest,
 ) {
     let state = |entry: ProducerEntry| ProducerState {
@@ -153,10 +153,10 @@ pub(super) fn producers<I: Io>(
     };
     let (mut topics, mut seen) = (Vec::new(), HashSet::new());
     for asked in request.topics {
-        let topic = Named::find(lent.cx.catalogue, &asked.name, NO_ID);
+        let topic = Named::find(refs.cx.catalogue, &asked.name, NO_ID);
         let partitions = asked.partition_indexes.into_iter().map(|partition_index| {
-            let found = topic.led_by(lent.cx.config.id, partition_index, ANY_EPOCH);
-            let known = with_log(lent, only_once(found, &mut seen), |log| log.producers());
+            let found = topic.led_by(refs.cx.config.id, partition_index, ANY_EPOCH);
+            let known = with_log(refs, only_once(found, &mut seen), |log| log.producers());
             PartitionProducers {
                 partition_index,
                 error_code: known.as_ref().err().copied().unwrap_or_default(),
@@ -166,5 +166,5 @@ pub(super) fn producers<I: Io>(
         });
         topics.push(TopicProducers { name: asked.name, partitions: partitions.collect() });
     }
-    respond(lent, conn, head, DescribeProducersResponse { throttle_time_ms: 0, topics });
+    respond(refs, conn, head, DescribeProducersResponse { throttle_time_ms: 0, topics });
 }

@@ -11,17 +11,17 @@ use ringlog_kafka::{Code, ProduceStep};
 use super::cluster::Cluster;
 use super::gather::Gather;
 use super::named::{ANY_EPOCH, Named, code};
-use super::{Asking, LIGHT_BYTES_MAX, answer, expect};
+use super::{LIGHT_BYTES_MAX, Origin, answer, expect};
 use crate::errors::ErrorCode;
 use crate::format::batch::{Codec, parse_header};
 use crate::io::Io;
 use crate::io::buffers::Slice;
 use crate::protocol::api::Api;
-use crate::shard::answer::Answer;
 use crate::shard::connections::connection::{ConnId, State};
-use crate::shard::context::Lent;
+use crate::shard::context::ShardRefs;
 use crate::shard::histograms::RefusedFor;
-use crate::shard::produce::{Append, Produce, Taken, count_refused};
+use crate::shard::produce::{Append, Produce, ProduceOutcome, count_refused};
+use crate::shard::response::Answer;
 use crate::types::{AckLevel, Handle};
 
 /// The batches of a request that are not staged yet. After backpressure the request resumes here,
@@ -37,40 +37,40 @@ pub struct Staging {
 impl Staging {
     /// Resolves the partitions, and queues the unfinished response on the connection.
     pub(super) fn new<I: Io>(
-        lent: &mut Lent<'_, I>,
-        asking: Asking<'_>,
+        refs: &mut ShardRefs<'_, I>,
+        origin: Origin<'_>,
         request: ProduceRequest,
         frame: Slice,
     ) -> Staging {
-        Staging::of(lent, asking, request, frame, true)
+        Staging::of(refs, origin, request, frame, true)
     }
 
     /// Like [`Staging::new`], for one batch of a streamed request. The response follows the last.
     pub(super) fn of_part<I: Io>(
-        lent: &mut Lent<'_, I>,
+        refs: &mut ShardRefs<'_, I>,
         conn: ConnId,
         cluster: &Arc<Cluster>,
         step: ProduceStep,
         batch: Slice,
     ) -> Staging {
-        let (asking, is_last) = (Asking { conn, head: step.head, cluster }, step.is_last());
-        Staging::of(lent, asking, step.request, batch, is_last)
+        let (origin, is_last) = (Origin { conn, head: step.head, cluster }, step.is_last());
+        Staging::of(refs, origin, step.request, batch, is_last)
     }
 
     fn of<I: Io>(
-        lent: &mut Lent<'_, I>,
-        asking: Asking<'_>,
+        refs: &mut ShardRefs<'_, I>,
+        origin: Origin<'_>,
         request: ProduceRequest,
         mut frame: Slice,
         is_last: bool,
     ) -> Staging {
         let partitions = request.topic_data.iter().map(|topic| topic.partition_data.len()).sum();
-        lent.connections.charge_appends(asking.conn, partitions);
+        refs.connections.charge_appends(origin.conn, partitions);
         let (mut left, mut open) = (VecDeque::new(), Vec::new());
         let mut response = ProduceResponse::default();
         let (mut cut_to, mut other_bytes) = (0, frame.len());
         for TopicProduceData { name, topic_id, partition_data } in request.topic_data {
-            let topic = Named::find(lent.cx.catalogue, &name, topic_id);
+            let topic = Named::find(refs.cx.catalogue, &name, topic_id);
             let mut partition_responses = Vec::with_capacity(partition_data.len());
             for PartitionProduceData { index, records } in partition_data {
                 drop(frame.split_to(records.at - cut_to));
@@ -80,25 +80,25 @@ impl Staging {
                 let mut one =
                     PartitionProduceResponse { index, base_offset: -1, ..Default::default() };
                 let fault = if batch.len() < records.len {
-                    Some(too_large(records.len, lent.connections.limits().kafka_buffered_bytes_max))
+                    Some(too_large(records.len, refs.connections.limits().kafka_buffered_bytes_max))
                 } else {
-                    fault(topic, &batch, request.acks, asking.head.version)
+                    fault(topic, &batch, request.acks, origin.head.version)
                         .map(|(code, why)| (code, why.to_owned()))
                 };
-                match (topic.led_by(lent.cx.config.id, index, ANY_EPOCH), fault) {
+                match (topic.led_by(refs.cx.config.id, index, ANY_EPOCH), fault) {
                     (Ok(handle), None) => {
                         open.push((response.responses.len(), partition_responses.len()));
                         left.push_back((handle, Some(batch)));
                     }
                     (Ok(_), Some((code, why))) => {
-                        count_refused(&mut lent.cx, RefusedFor::Invalid);
+                        count_refused(&mut refs.cx, RefusedFor::Invalid);
                         (one.error_code, one.error_message) = (code, Some(why));
                     }
                     (Err(code), _) => {
-                        count_refused(&mut lent.cx, RefusedFor::Elsewhere);
+                        count_refused(&mut refs.cx, RefusedFor::Elsewhere);
                         let nodes = &mut response.node_endpoints;
                         one.current_leader =
-                            asking.cluster.leader(topic.partition(index), code, nodes);
+                            origin.cluster.leader(topic.partition(index), code, nodes);
                         one.error_code = code;
                     }
                 }
@@ -107,8 +107,8 @@ impl Staging {
             response.responses.push(TopicProduceResponse { name, topic_id, partition_responses });
         }
         let is_silent = request.acks == 0;
-        let gather = Gather::answer(asking.head, response.into(), open, is_silent);
-        answer(lent, asking.conn, if is_last { gather } else { Gather::continued(gather) });
+        let gather = Gather::answer(origin.head, response.into(), open, is_silent);
+        answer(refs, origin.conn, if is_last { gather } else { Gather::continued(gather) });
         // With one replica, acks=1 and acks=all are the same in Kafka, too.
         let level = if is_silent { AckLevel::None } else { AckLevel::Policy };
         Staging { level, left, is_heavy: other_bytes > LIGHT_BYTES_MAX }
@@ -117,39 +117,39 @@ impl Staging {
     /// Continues with the batch that was blocked.
     pub(super) fn resume<I: Io>(
         mut self,
-        lent: &mut Lent<'_, I>,
+        refs: &mut ShardRefs<'_, I>,
         produce: &mut Produce,
         conn: ConnId,
         batch: Slice,
     ) -> bool {
         self.left[0].1 = Some(batch);
-        self.go_on(lent, produce, conn)
+        self.stage_all(refs, produce, conn)
     }
 
     /// Stages the batches in order. Returns false under backpressure.
-    pub(super) fn go_on<I: Io>(
+    pub(super) fn stage_all<I: Io>(
         mut self,
-        lent: &mut Lent<'_, I>,
+        refs: &mut ShardRefs<'_, I>,
         produce: &mut Produce,
         conn: ConnId,
     ) -> bool {
         while let Some((handle, batch)) = self.left.pop_front() {
             let batch = batch.expect("a batch that waited was given back");
-            let waiter = lent.connections.next_waiter(conn);
+            let waiter = refs.connections.next_waiter(conn);
             let append = Append { handle, level: self.level, waiter, batches_at: 0 };
-            match produce.append(&mut lent.cx, lent.partitions, append, batch) {
-                Taken::Staged { append_time } => {
-                    expect(lent, conn, State::Produce { append_time });
+            match produce.append(&mut refs.cx, refs.partitions, append, batch) {
+                ProduceOutcome::Staged { append_time } => {
+                    expect(refs, conn, State::Produce { append_time });
                 }
-                Taken::Answered(staged) => answer(lent, conn, staged),
-                Taken::Refused(refused) => {
-                    answer(lent, conn, Answer::refusal(Api::Produce.to_wire(), 0, &refused));
+                ProduceOutcome::Answered(staged) => answer(refs, conn, staged),
+                ProduceOutcome::Refused(refused) => {
+                    answer(refs, conn, Answer::refusal(Api::Produce.to_wire(), 0, &refused));
                 }
-                Taken::Keyless(keyless) => answer(lent, conn, Answer::Keyless(keyless.1)),
-                Taken::NoRoom(batch) => {
+                ProduceOutcome::Keyless(keyless) => answer(refs, conn, Answer::Keyless(keyless.1)),
+                ProduceOutcome::Backpressure(batch) => {
                     self.left.push_front((handle, None));
-                    lent.connections.wait_for_room(&mut lent.cx, conn, batch);
-                    if let Some(peer) = lent.connections.kafka(conn) {
+                    refs.connections.pause_reading(&mut refs.cx, conn, batch);
+                    if let Some(peer) = refs.connections.kafka(conn) {
                         peer.staging = Some(self);
                     }
                     return false;
@@ -157,7 +157,7 @@ impl Staging {
             }
         }
         if self.is_heavy {
-            lent.connections.pause_until_answered(conn);
+            refs.connections.pause_until_answered(conn);
         }
         true
     }

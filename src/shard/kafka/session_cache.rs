@@ -17,7 +17,7 @@ use ringlog_kafka::messages::FetchRequest;
 use super::session::Session;
 use crate::io::Io;
 use crate::log::View;
-use crate::shard::context::Lent;
+use crate::shard::context::ShardRefs;
 use crate::types::Micros;
 
 /// The sessions may take one part in this many of a shard's memory.
@@ -81,38 +81,46 @@ pub(crate) struct SessionCache {
 impl SessionCache {
     /// Creates, updates or closes the session that a request asks for. The caller then has to
     /// answer [`SessionCache::take_superseded`].
-    pub(super) fn admit<I: Io>(&mut self, lent: &mut Lent<'_, I>, arrival: Arrival) -> Admission {
+    pub(super) fn admit<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        arrival: Arrival,
+    ) -> Admission {
         let admission = match arrival.request.session_epoch {
-            INITIAL_EPOCH | FINAL_EPOCH => self.admit_full(lent, arrival),
-            _ => self.admit_incremental(lent, arrival),
+            INITIAL_EPOCH | FINAL_EPOCH => self.admit_full(refs, arrival),
+            _ => self.admit_incremental(refs, arrival),
         };
-        lent.cx.figures.count(|sum| {
+        refs.cx.metrics.count(|sum| {
             sum.fetch_sessions = self.entries.len() as u64;
             sum.fetch_session_bytes = self.bytes as u64;
         });
         admission
     }
 
-    fn admit_full<I: Io>(&mut self, lent: &mut Lent<'_, I>, arrival: Arrival) -> Admission {
+    fn admit_full<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, arrival: Arrival) -> Admission {
         let Arrival { mut request, fetch, view, uses_topic_ids } = arrival;
         if let Some(entry) = self.remove(request.session_id, Code::FETCH_SESSION_ID_NOT_FOUND) {
-            entry.session.close(lent.partitions);
+            entry.session.close(refs.partitions);
         }
         if request.session_epoch == FINAL_EPOCH
             || request.topics.iter().all(|topic| topic.partitions.is_empty())
-            || !self.make_room(lent, Session::bytes_for(&request))
+            || !self.evict_for(refs, Session::bytes_for(&request))
         {
             return Admission::Sessionless(request);
         }
         let id = self.new_id();
         let mut session = Session::new(id, &request);
         request.forgotten_topics_data.clear();
-        session.apply(request, view, lent.partitions);
+        session.apply(request, view, refs.partitions);
         let state = State::Fetching { fetch };
         self.insert(id, Box::new(Entry { session, next_epoch: 1, uses_topic_ids, state }))
     }
 
-    fn admit_incremental<I: Io>(&mut self, lent: &mut Lent<'_, I>, arrival: Arrival) -> Admission {
+    fn admit_incremental<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        arrival: Arrival,
+    ) -> Admission {
         let Arrival { request, fetch, view, uses_topic_ids } = arrival;
         let id = request.session_id;
         match self.entries.get(&id) {
@@ -126,10 +134,10 @@ impl SessionCache {
             Some(_) => {}
         }
         let mut entry = self.remove(id, Code::INVALID_FETCH_SESSION_EPOCH).expect("it was found");
-        entry.session.apply(request, view, lent.partitions);
+        entry.session.apply(request, view, refs.partitions);
         let is_empty = entry.session.is_empty();
-        if is_empty || !self.make_room(lent, entry.session.bytes()) {
-            entry.session.close(lent.partitions);
+        if is_empty || !self.evict_for(refs, entry.session.bytes()) {
+            entry.session.close(refs.partitions);
             return match is_empty {
                 true => Admission::Sessionless(FetchRequest::default()),
                 false => Admission::Refused(Code::FETCH_SESSION_ID_NOT_FOUND),
@@ -169,17 +177,17 @@ impl SessionCache {
     }
 
     /// Evicts idle sessions until `bytes` more fit. Returns false if that is not possible.
-    fn make_room<I: Io>(&mut self, lent: &mut Lent<'_, I>, bytes: usize) -> bool {
-        let (bytes_max, now) = (lent.cx.pool.bytes_max() / MEMORY_PART, lent.cx.events.now());
+    fn evict_for<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, bytes: usize) -> bool {
+        let (bytes_max, now) = (refs.cx.pool.bytes_max() / MEMORY_PART, refs.cx.events.now());
         while self.bytes + bytes > bytes_max {
             let oldest = self.idle.values().next().filter(|_| bytes <= bytes_max);
             let Some(&(id, _)) = oldest.filter(|(_, since)| now.since(*since) >= IDLE_MIN) else {
-                lent.cx.figures.count(|sum| sum.fetch_sessions_refused += 1);
+                refs.cx.metrics.count(|sum| sum.fetch_sessions_refused += 1);
                 return false;
             };
             let entry = self.remove(id, Code::NONE).expect("an idle session is in the cache");
-            entry.session.close(lent.partitions);
-            lent.cx.figures.count(|sum| sum.fetch_sessions_evicted += 1);
+            entry.session.close(refs.partitions);
+            refs.cx.metrics.count(|sum| sum.fetch_sessions_evicted += 1);
         }
         true
     }

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use super::open_partition::Closing;
-use super::{Heard, Partitions, handle_index};
+use super::{LogEvents, Partitions, handle_index};
 use crate::io::Io;
 use crate::shard::catalogue::{MarksNow, STATE_NOT_OPEN};
 use crate::shard::context::Context;
@@ -21,12 +21,17 @@ pub struct Stopping {
     /// Slots of partitions that are still to be closed.
     left: Vec<u32>,
     /// Number of partitions that are being closed.
-    under_way: usize,
+    closing: usize,
 }
 
 impl Partitions {
     /// Closes the partition of a deleted topic. Requests no longer find it.
-    pub fn delete<I: Io>(&mut self, cx: &mut Context<'_, I>, handle: Handle, heard: &mut Heard) {
+    pub fn delete<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        handle: Handle,
+        log_events: &mut LogEvents,
+    ) {
         self.offline.remove(&handle);
         let Some(slot) = self.find(handle) else {
             cx.control.send(FromShard::Dropped { shard: cx.config.id, handle });
@@ -35,9 +40,9 @@ impl Partitions {
         if let Some(partition) = self.get(slot) {
             partition.closing = Closing::Deleted;
             partition.log.close(cx.events.now());
-            partition.watchers.notify(&mut heard.woken);
+            partition.watchers.notify(&mut log_events.woken);
         }
-        self.list(slot);
+        self.schedule(slot);
     }
 
     /// Closes a partition whose data directory failed, without further writes. Its pending and
@@ -52,7 +57,7 @@ impl Partitions {
             partition.closing = Closing::Offline;
             partition.log.close_without_flushing(now);
         }
-        self.list(slot);
+        self.schedule(slot);
     }
 
     /// Begins to close every partition: each flushes and trims its log.
@@ -60,7 +65,7 @@ impl Partitions {
         self.journals.stop();
         self.stopping.left = self.slots_in_use();
         for slot in self.slots_in_use() {
-            self.list(slot);
+            self.schedule(slot);
         }
         self.close_more(files_max, now);
     }
@@ -68,14 +73,14 @@ impl Partitions {
     /// Closes a few logs at a time, because closing opens files.
     fn close_more(&mut self, files_max: usize, now: Micros) {
         let at_once = CLOSED_AT_ONCE.min(files_max / 2).max(1);
-        while self.stopping.under_way < at_once
+        while self.stopping.closing < at_once
             && let Some(slot) = self.stopping.left.pop()
         {
             if let Some(partition) = self.get(slot) {
                 partition.closing = Closing::Stop;
                 partition.log.close(now);
-                self.stopping.under_way += 1;
-                self.list(slot);
+                self.stopping.closing += 1;
+                self.schedule(slot);
             }
         }
     }
@@ -85,7 +90,7 @@ impl Partitions {
         &mut self,
         cx: &mut Context<'_, I>,
         slot: u32,
-        heard: &mut Heard,
+        log_events: &mut LogEvents,
     ) {
         let Some(partition) = self.get(slot) else { return };
         if !partition.log.is_closed() || partition.in_flight > 0 {
@@ -94,8 +99,8 @@ impl Partitions {
         let (handle, clean) = (partition.handle, partition.log.closed_clean());
         match partition.closing {
             Closing::No => {}
-            Closing::Reopen => self.reopen(cx, slot, heard),
-            Closing::Offline => self.gone_offline(slot, handle, heard),
+            Closing::Reopen => self.reopen(cx, slot, log_events),
+            Closing::Offline => self.finish_offline(slot, handle, log_events),
             Closing::Deleted => {
                 self.slots[slot as usize].iter_mut().for_each(|one| self.journals.forget(one));
                 self.remove(slot, handle);
@@ -105,20 +110,20 @@ impl Partitions {
             Closing::Stop => {
                 self.remove(slot, handle);
                 self.closed.push(Closed { handle, clean });
-                self.stopping.under_way -= 1;
+                self.stopping.closing -= 1;
                 self.close_more(cx.config.files_max, cx.events.now());
             }
         }
     }
 
-    fn gone_offline(&mut self, slot: u32, handle: Handle, heard: &mut Heard) {
+    fn finish_offline(&mut self, slot: u32, handle: Handle, log_events: &mut LogEvents) {
         let Some(partition) = self.get(slot) else { return };
         let marks = &partition.marks;
         marks.publish(MarksNow { state: STATE_NOT_OPEN, ..marks.now() });
-        partition.watchers.notify(&mut heard.woken);
+        partition.watchers.notify(&mut log_events.woken);
         self.remove(slot, handle);
         let why = self.offline.get(&handle).map_or("offline".into(), Arc::clone);
-        heard.replaced.push((handle, why));
+        log_events.replaced.push((handle, why));
     }
 
     pub(super) fn remove(&mut self, slot: u32, handle: Handle) {

@@ -53,7 +53,7 @@ impl Partitions {
                 });
                 let Some(dir) = dir.flatten() else { return };
                 // These files were just renamed, so opening them does not wait for the disk.
-                let opened = cx.events.wait_for(cx.pool, |b| open_all(b, &dir, new));
+                let opened = cx.events.run_blocking(cx.pool, |b| open_all(b, &dir, new));
                 let exchanged = match opened {
                     Ok(new) => self.with(handle, |partition| partition.log.exchange(&old, new)),
                     Err(errno) => {
@@ -69,10 +69,10 @@ impl Partitions {
                     && let Some(partition) = self.get(slot)
                 {
                     partition.log.release(are_named);
-                    self.list(slot);
+                    self.schedule(slot);
                 }
             }
-            CompactionOrder::Count(done) => cx.figures.count(|sum| {
+            CompactionOrder::Count(done) => cx.metrics.count(|sum| {
                 sum.compactions += 1;
                 sum.compaction_bytes_read += done.bytes_before;
                 sum.compaction_bytes_freed += done.bytes_before.saturating_sub(done.bytes_after);

@@ -11,7 +11,7 @@ use crate::shard::label::Label;
 use crate::shard::mailbox::Waiter;
 
 /// An fdatasync, and the label of its log.
-pub(super) type Asked = (Op, Label);
+pub(super) type QueuedFlush = (Op, Label);
 
 /// The client that waits for a flush. Flushes without a client share one queue.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -27,9 +27,9 @@ impl Client {
 #[derive(Debug, Default)]
 pub(super) struct FlushQueue {
     /// The flushes of each client, oldest first.
-    of_clients: Vec<VecDeque<Asked>>,
+    of_clients: Vec<VecDeque<QueuedFlush>>,
     /// The clients with queued flushes, in round-robin order.
-    turns: VecDeque<usize>,
+    rotation: VecDeque<usize>,
     len: usize,
 }
 
@@ -42,39 +42,39 @@ impl FlushQueue {
         self.len == 0
     }
 
-    pub fn push(&mut self, client: Client, asked: Asked) {
+    pub fn push(&mut self, client: Client, queued: QueuedFlush) {
         let Client(client) = client;
         if self.of_clients.len() <= client {
             self.of_clients.resize_with(client + 1, VecDeque::new);
         }
         let own = &mut self.of_clients[client];
         if own.is_empty() {
-            self.turns.push_back(client);
+            self.rotation.push_back(client);
         }
-        own.push_back(asked);
+        own.push_back(queued);
         self.len += 1;
     }
 
-    pub fn pop(&mut self) -> Option<Asked> {
+    pub fn pop(&mut self) -> Option<QueuedFlush> {
         self.pop_at(0)
     }
 
     /// The next flush of a client with at most `few` queued, among the next `few` clients.
-    pub fn pop_of_few(&mut self, few: usize) -> Option<Asked> {
-        let mut next = self.turns.iter().take(few);
+    pub fn pop_of_few(&mut self, few: usize) -> Option<QueuedFlush> {
+        let mut next = self.rotation.iter().take(few);
         let at = next.position(|client| self.of_clients[*client].len() <= few)?;
         self.pop_at(at)
     }
 
-    fn pop_at(&mut self, turn: usize) -> Option<Asked> {
-        let client = self.turns.remove(turn)?;
+    fn pop_at(&mut self, at: usize) -> Option<QueuedFlush> {
+        let client = self.rotation.remove(at)?;
         let own = &mut self.of_clients[client];
-        let asked = own.pop_front();
+        let queued = own.pop_front();
         if !own.is_empty() {
-            self.turns.push_back(client);
+            self.rotation.push_back(client);
         }
         self.len -= 1;
-        asked
+        queued
     }
 }
 
@@ -94,8 +94,8 @@ mod tests {
         queue
     }
 
-    fn client_of(asked: Option<Asked>) -> Option<u32> {
-        match asked?.0 {
+    fn client_of(queued: Option<QueuedFlush>) -> Option<u32> {
+        match queued?.0 {
             Op::Fdatasync { file } => Some(file.slot),
             other => unreachable!("{other:?}"),
         }

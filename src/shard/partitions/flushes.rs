@@ -20,34 +20,34 @@
 //!   later syncfs would not report it. So each log file needs one fdatasync(2), which reports that
 //!   file's errors, before a syncfs counts for it again.
 
-use super::flush_queue::{Asked, Client, FlushQueue};
+use super::flush_queue::{Client, FlushQueue, QueuedFlush};
 use crate::io::{Errno, FileId, Io, Op, Outcome};
 use crate::shard::event_loop::EventLoop;
-use crate::shard::figures::Figures;
 use crate::shard::label::Label;
+use crate::shard::metrics::ShardMetrics;
 use crate::types::Micros;
 
 /// From this many concurrent flushes on, a syncfs may pay off: all kernel workers are busy, and
 /// each commit of the file system's journal serves fewer of them.
-const MANY: usize = 64;
+const SYNCFS_FLUSHES_MIN: usize = 64;
 /// The number of flushes over which their mean time is measured.
-const MEASURED: u32 = 64;
+const SAMPLE_FLUSHES: u32 = 64;
 /// Most fdatasync calls in flight. The kernel's workers run eight at a time; the rest keeps them
 /// busy until the shard's next iteration.
-const AT_ONCE: usize = 12;
+const FDATASYNCS_MAX: usize = 12;
 /// Most fdatasync calls beside a syncfs, for clients with few flushes. More would slow it down.
 const BESIDE_SYNCFS: usize = 4;
 /// After this many syncfs calls, the time of an fdatasync is measured again.
-const TRUSTED: u32 = 1024;
+const REMEASURE_EVERY: u32 = 1024;
 /// The cap on saved time that may offset later losses.
 const GAIN_US_MAX: i64 = 50_000;
 /// The first and the longest backoff after a syncfs that was slower than separate flushes.
 const SYNCFS_BACKOFF: [Micros; 2] = [Micros(50_000), Micros(10_000_000)];
 
 /// The method for the flushes that are queued now.
-enum Way {
-    Apart,
-    Together,
+enum Method {
+    Fdatasync,
+    Syncfs,
     /// Only the flushes of clients with few of them are submitted.
     Wait,
 }
@@ -56,19 +56,19 @@ enum Way {
 pub struct Flushes {
     /// The file for syncfs(2). Without one, only fdatasync(2) is used.
     syncfs_file: Option<FileId>,
-    asked: FlushQueue,
+    queued: FlushQueue,
     /// The flushes that the syncfs in flight covers, and the time of its submission.
-    in_syncfs: Vec<Asked>,
+    in_syncfs: Vec<QueuedFlush>,
     syncfs_since: Micros,
     suspects: Suspects,
     /// The number of fdatasync calls in flight.
-    alone: usize,
+    in_flight: usize,
     /// The start of the current measurement, and the flushes completed since.
     busy: Option<(Micros, u32)>,
     /// The measured time per flush; 0 while unknown.
     each_ns: u64,
     /// No syncfs is used before this time. `backoff` is the length of the next such pause.
-    apart_until: Micros,
+    no_syncfs_until: Micros,
     backoff: Micros,
     /// The number of syncfs calls that paid off.
     won: u32,
@@ -116,32 +116,32 @@ impl Flushes {
 
     /// Counts a completed fdatasync.
     fn ended(&mut self, now: Micros) {
-        self.alone -= 1;
+        self.in_flight -= 1;
         let wanted = self.wanted();
         let Some((since, count)) = &mut self.busy else { return };
         *count += 1;
-        if wanted < MANY / 2 {
+        if wanted < SYNCFS_FLUSHES_MIN / 2 {
             self.busy = None;
-        } else if *count == MEASURED {
-            self.each_ns = (now.since(*since).0 * 1000 / u64::from(MEASURED)).max(1);
+        } else if *count == SAMPLE_FLUSHES {
+            self.each_ns = (now.since(*since).0 * 1000 / u64::from(SAMPLE_FLUSHES)).max(1);
             self.busy = Some((now, 0));
         }
     }
 
     /// The number of flushes that are queued or in flight as an fdatasync.
     fn wanted(&self) -> usize {
-        self.alone + self.asked.len()
+        self.in_flight + self.queued.len()
     }
 
-    fn way(&self, now: Micros) -> Way {
-        let many = self.wanted() >= MANY && self.syncfs_file.is_some();
+    fn method(&self, now: Micros) -> Method {
+        let many = self.wanted() >= SYNCFS_FLUSHES_MIN && self.syncfs_file.is_some();
         if !self.in_syncfs.is_empty() {
-            return Way::Wait;
+            return Method::Wait;
         }
-        match many && self.each_ns > 0 && now >= self.apart_until {
-            false => Way::Apart,
-            true if self.alone > BESIDE_SYNCFS => Way::Wait,
-            true => Way::Together,
+        match many && self.each_ns > 0 && now >= self.no_syncfs_until {
+            false => Method::Fdatasync,
+            true if self.in_flight > BESIDE_SYNCFS => Method::Wait,
+            true => Method::Syncfs,
         }
     }
 
@@ -155,15 +155,15 @@ impl Flushes {
         let [first, _] = SYNCFS_BACKOFF;
         self.backoff = first;
         self.won += 1;
-        if self.won.is_multiple_of(TRUSTED) {
-            self.apart_until = now.plus(first);
+        if self.won.is_multiple_of(REMEASURE_EVERY) {
+            self.no_syncfs_until = now.plus(first);
         }
     }
 
     fn back_off(&mut self, now: Micros) {
         let [first, most] = SYNCFS_BACKOFF;
         self.gained_us = 0;
-        self.apart_until = now.plus(self.backoff);
+        self.no_syncfs_until = now.plus(self.backoff);
         self.backoff = Micros(2 * self.backoff.0).clamp(first, most);
     }
 }
@@ -173,14 +173,14 @@ impl Flushes {
     pub fn submit<I: Io>(
         &mut self,
         events: &mut EventLoop<I>,
-        (op, label): Asked,
+        (op, label): QueuedFlush,
         client: impl FnOnce() -> Client,
     ) {
         match op {
             Op::Fdatasync { file } if self.suspects.has(file) => {
-                self.flush_alone(events, file, label);
+                self.submit_fdatasync(events, file, label);
             }
-            Op::Fdatasync { .. } => self.asked.push(client(), (op, label)),
+            Op::Fdatasync { .. } => self.queued.push(client(), (op, label)),
             op => events.submit(op, label),
         }
     }
@@ -192,39 +192,39 @@ impl Flushes {
     }
 
     /// Submits queued flushes, up to the limit in flight.
-    pub fn submit_asked<I: Io>(&mut self, events: &mut EventLoop<I>, figures: &mut Figures) {
-        if self.asked.is_empty() {
+    pub fn submit_queued<I: Io>(&mut self, events: &mut EventLoop<I>, metrics: &mut ShardMetrics) {
+        if self.queued.is_empty() {
             return;
         }
-        if self.wanted() >= MANY && self.busy.is_none() {
+        if self.wanted() >= SYNCFS_FLUSHES_MIN && self.busy.is_none() {
             self.busy = Some((events.now(), 0));
         }
-        let (way, at_once) = match self.way(events.now()) {
-            Way::Together => return self.flush_together(events, figures),
-            Way::Wait => (Way::Wait, BESIDE_SYNCFS),
-            Way::Apart => (Way::Apart, AT_ONCE),
+        let (method, at_once) = match self.method(events.now()) {
+            Method::Syncfs => return self.submit_syncfs(events, metrics),
+            Method::Wait => (Method::Wait, BESIDE_SYNCFS),
+            Method::Fdatasync => (Method::Fdatasync, FDATASYNCS_MAX),
         };
-        while self.alone < at_once {
-            let next = match way {
-                Way::Wait => self.asked.pop_of_few(BESIDE_SYNCFS),
-                _ => self.asked.pop(),
+        while self.in_flight < at_once {
+            let next = match method {
+                Method::Wait => self.queued.pop_of_few(BESIDE_SYNCFS),
+                _ => self.queued.pop(),
             };
             let Some((op, label)) = next else { break };
-            self.flush_alone(events, file_of(&op), label);
+            self.submit_fdatasync(events, file_of(&op), label);
         }
     }
 
-    fn flush_alone<I: Io>(&mut self, events: &mut EventLoop<I>, file: FileId, label: Label) {
+    fn submit_fdatasync<I: Io>(&mut self, events: &mut EventLoop<I>, file: FileId, label: Label) {
         self.suspects.clear(file);
-        self.alone += 1;
+        self.in_flight += 1;
         events.submit(Op::Fdatasync { file }, label);
     }
 
-    fn flush_together<I: Io>(&mut self, events: &mut EventLoop<I>, figures: &mut Figures) {
+    fn submit_syncfs<I: Io>(&mut self, events: &mut EventLoop<I>, metrics: &mut ShardMetrics) {
         let file = self.syncfs_file.expect("flushes are gathered only where there is one");
-        self.in_syncfs.extend(std::iter::from_fn(|| self.asked.pop()));
+        self.in_syncfs.extend(std::iter::from_fn(|| self.queued.pop()));
         self.syncfs_since = events.now();
-        figures.count(|sum| sum.flushes_together += self.in_syncfs.len() as u64);
+        metrics.count(|sum| sum.flushes_together += self.in_syncfs.len() as u64);
         events.submit(Op::SyncFs { file }, Label::SyncFs);
     }
 
@@ -234,16 +234,12 @@ impl Flushes {
         &mut self,
         events: &mut EventLoop<I>,
         result: Result<Outcome, Errno>,
-    ) -> Vec<Asked> {
+    ) -> Vec<QueuedFlush> {
         let now = events.now();
-        let mut stood_for = std::mem::take(&mut self.in_syncfs);
+        let mut covered = std::mem::take(&mut self.in_syncfs);
         match result {
             Ok(_) => {
-                self.compare_with_single_flushes(
-                    stood_for.len(),
-                    now.since(self.syncfs_since),
-                    now,
-                );
+                self.compare_with_single_flushes(covered.len(), now.since(self.syncfs_since), now);
             }
             Err(errno) => {
                 tracing::warn!(
@@ -251,19 +247,19 @@ impl Flushes {
                 );
                 self.back_off(now);
                 self.suspects.syncfs_failed();
-                stood_for.extend(std::iter::from_fn(|| self.asked.pop()));
-                for (op, label) in stood_for.drain(..) {
-                    self.flush_alone(events, file_of(&op), label);
+                covered.extend(std::iter::from_fn(|| self.queued.pop()));
+                for (op, label) in covered.drain(..) {
+                    self.submit_fdatasync(events, file_of(&op), label);
                 }
             }
         }
-        if !self.asked.is_empty() {
-            events.turn_again();
+        if !self.queued.is_empty() {
+            events.stay_awake();
         }
-        stood_for
+        covered
     }
 
-    pub fn reuse(&mut self, flushed: Vec<Asked>) {
+    pub fn reuse(&mut self, flushed: Vec<QueuedFlush>) {
         assert!(flushed.is_empty() && self.in_syncfs.is_empty(), "a flush would be lost");
         self.in_syncfs = flushed;
     }

@@ -7,7 +7,7 @@ use crate::errors::ErrorCode;
 use crate::format::batch::scan;
 use crate::protocol::error::Detail;
 use crate::shard::ShardLimits;
-use crate::shard::answer::Refused;
+use crate::shard::response::Refused;
 use crate::types::{Handle, Micros, WallMs};
 
 /// The totals are checked as often as indexes that grow this fast would reach their bound.
@@ -78,13 +78,13 @@ impl Partitions {
         }
         let interval = Micros((self.memory.index_bytes_max / INDEX_BYTES_PER_US) as u64);
         self.memory.check_at = now.plus(interval.min(CHECK_INTERVAL_MAX));
-        let producers = self.counted().producers_known as usize;
+        let producers = self.totals().producers_known as usize;
         self.memory.is_full_of_producers = producers >= self.memory.producers_max;
         if self.memory.is_full_of_producers && now >= self.memory.sweep_at {
             self.memory.sweep_at = now.plus(SWEEP_INTERVAL);
             self.forget_silent_producers(now);
         }
-        if self.sums.index_bytes() > self.memory.index_bytes_max {
+        if self.totals.index_bytes() > self.memory.index_bytes_max {
             self.shrink_indexes(wall);
         }
     }
@@ -93,9 +93,9 @@ impl Partitions {
         for slot in self.slots_in_use() {
             let Some(partition) = self.get(slot) else { continue };
             partition.log.forget_silent_producers(now, PRODUCER_SILENCE_MS);
-            self.note_change(slot);
+            self.mark_changed(slot);
         }
-        let producers = self.counted().producers_known as usize;
+        let producers = self.totals().producers_known as usize;
         self.memory.is_full_of_producers = producers >= self.memory.producers_max;
     }
 
@@ -108,7 +108,7 @@ impl Partitions {
             let Some(partition) = self.get(slot) else { continue };
             partition.log.drop_sealed_indexes();
             active.push((partition.log.active_index_bytes(), slot));
-            self.note_change(slot);
+            self.mark_changed(slot);
         }
         let mut total: usize = active.iter().map(|(bytes, _)| bytes).sum();
         if total <= self.memory.index_bytes_max / 4 * 3 {
@@ -121,7 +121,7 @@ impl Partitions {
             }
             total -= bytes;
             if self.get(slot).is_some_and(|partition| partition.log.roll(wall).is_ok()) {
-                self.list(slot);
+                self.schedule(slot);
             }
         }
     }

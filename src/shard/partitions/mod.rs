@@ -1,7 +1,7 @@
 //! The partitions that a shard has open: finds them, plans their logs, opens and closes them.
 //!
 //! Other parts reach a partition through [`Partitions::with`], which schedules its log if that has
-//! work afterwards. This part calls no other: it reports through [`Heard`].
+//! work afterwards. This part calls no other: it reports through [`LogEvents`].
 
 pub mod traffic;
 pub(crate) mod watchers;
@@ -11,7 +11,6 @@ mod compact;
 mod flush_queue;
 mod flushes;
 mod journal;
-mod kept_bytes;
 mod log_memory;
 mod open;
 mod open_files;
@@ -19,15 +18,16 @@ mod open_partition;
 mod parallel_recovery;
 mod plan;
 mod reopen;
-mod sums;
+mod tail_caches;
+mod totals;
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
 use std::sync::Arc;
 
-use super::answer::Refused;
 use super::catalogue::{Catalogue, Owner, handle_index};
 use super::mailbox::{Closed, Recovered, Settings};
+use super::response::Refused;
 use crate::errors::ErrorCode;
 use crate::io::FileId;
 use crate::log::{Ack, OpSink, Partition, PartitionState, Waiter};
@@ -40,7 +40,7 @@ use log_memory::LogMemory;
 use open_files::OpenFiles;
 use open_partition::Closing;
 use parallel_recovery::ParallelRecovery;
-use sums::Sums;
+use totals::Totals;
 
 pub use journal::JournalConfig;
 pub use open_partition::OpenPartition;
@@ -50,7 +50,7 @@ const NOBODY: Waiter = Waiter(u64::MAX);
 
 /// The events that planning the logs produces for other parts. The allocations are reused.
 #[derive(Default)]
-pub struct Heard {
+pub struct LogEvents {
     /// Each ack, with the log start offset of its partition.
     pub acks: Vec<(Ack, Offset)>,
     /// Partitions whose log was replaced or closed, and why. Running lookups in them must fail.
@@ -65,16 +65,16 @@ pub struct Partitions {
     /// By handle index, the partition's slot + 1, or 0 if it is not open here.
     by_index: Vec<u32>,
     /// The slots to plan next, without duplicates.
-    listed: Vec<u32>,
+    scheduled: Vec<u32>,
     deadlines: BinaryHeap<Reverse<(Micros, u32)>>,
     /// Partitions that cannot be served here, and why.
     offline: HashMap<Handle, Arc<str>>,
     flushes: Flushes,
     journals: Journals,
     open_files: OpenFiles,
-    /// The clock hand of `bound_kept_bytes`.
-    next_kept_bytes: u32,
-    sums: Sums,
+    /// The clock hand of `bound_tail_caches`.
+    next_tail_cache: u32,
+    totals: Totals,
     memory: LogMemory,
     /// Scratch space for the operations and acks of the log that is being planned.
     ops: OpSink,
@@ -85,7 +85,7 @@ pub struct Partitions {
     /// The partitions that the shutdown has closed.
     closed: Vec<Closed>,
     /// The earliest time for the next [`FromShard::LacksSpace`](super::mailbox::FromShard).
-    lack_told_again: Micros,
+    report_disk_full_at: Micros,
 }
 
 impl Partitions {
@@ -95,14 +95,14 @@ impl Partitions {
             slots: Vec::new(),
             free: Vec::new(),
             by_index: Vec::new(),
-            listed: Vec::new(),
+            scheduled: Vec::new(),
             deadlines: BinaryHeap::new(),
             offline: HashMap::new(),
             flushes: Flushes::new(syncfs_file),
             journals: Journals::default(),
             open_files: OpenFiles::default(),
-            next_kept_bytes: 0,
-            sums: Sums::default(),
+            next_tail_cache: 0,
+            totals: Totals::default(),
             memory: LogMemory::default(),
             ops: OpSink::default(),
             acks: Vec::new(),
@@ -110,7 +110,7 @@ impl Partitions {
             recovery: ParallelRecovery::default(),
             stopping: Stopping::default(),
             closed: Vec::new(),
-            lack_told_again: Micros(0),
+            report_disk_full_at: Micros(0),
         }
     }
 
@@ -136,7 +136,7 @@ impl Partitions {
     }
 
     /// Runs `work` on a partition, then schedules its log if that has work. Returns `None` if the
-    /// partition is not open here; [`Partitions::not_here`] says why.
+    /// partition is not open here; [`Partitions::not_open_error`] says why.
     pub fn with<R>(
         &mut self,
         handle: Handle,
@@ -146,7 +146,7 @@ impl Partitions {
         let partition = self.get(slot)?;
         partition.used = true;
         let result = work(partition);
-        self.list_if_work(slot);
+        self.schedule_if_work(slot);
         Some(result)
     }
 
@@ -155,7 +155,7 @@ impl Partitions {
     }
 
     /// The error for a request whose partition is not open here.
-    pub fn not_here(&self, handle: Handle, catalogue: &Catalogue, here: ShardId) -> Refused {
+    pub fn not_open_error(&self, handle: Handle, catalogue: &Catalogue, here: ShardId) -> Refused {
         match catalogue.owner(handle) {
             Owner::Shard(shard) if shard != here => {
                 let message = format!("handle {:#x} belongs to shard {shard}", handle.0);
@@ -177,20 +177,20 @@ impl Partitions {
     }
 
     /// Schedules a partition for the next [`Partitions::plan`].
-    fn list(&mut self, slot: u32) {
-        self.note_change(slot);
+    fn schedule(&mut self, slot: u32) {
+        self.mark_changed(slot);
         let Some(partition) = self.get(slot) else { return };
-        if !std::mem::replace(&mut partition.is_listed, true) {
-            self.listed.push(slot);
+        if !std::mem::replace(&mut partition.is_scheduled, true) {
+            self.scheduled.push(slot);
         }
     }
 
     /// Updates a partition's accounting, and schedules it if its log has work.
-    fn list_if_work(&mut self, slot: u32) {
+    fn schedule_if_work(&mut self, slot: u32) {
         self.count_files(slot);
-        self.note_change(slot);
+        self.mark_changed(slot);
         if self.get(slot).is_some_and(|partition| partition.log.has_work()) {
-            self.list(slot);
+            self.schedule(slot);
         }
     }
 
@@ -222,7 +222,7 @@ impl Partitions {
     pub fn remove_now(&mut self) {
         for slot in self.slots_in_use() {
             if self.get(slot).is_some_and(|partition| partition.log.remove_now()) {
-                self.list(slot);
+                self.schedule(slot);
             }
         }
     }
@@ -235,7 +235,7 @@ impl Partitions {
             let partition = self.get(slot).expect("it was just listed");
             if let Some(told) = partition.log.open_file_ended(file, pos) {
                 why = Some(told);
-                self.list(slot);
+                self.schedule(slot);
             }
         }
         why

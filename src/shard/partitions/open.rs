@@ -42,9 +42,10 @@ impl Partitions {
     pub fn open_queued<I: Io>(&mut self, cx: &mut Context<'_, I>) {
         for (spec, outcome) in self.recovery.run() {
             let log = match outcome {
-                Some(outcome) => {
-                    self.note(&spec, outcome.map(|(log, report)| (log.attach(cx.pool), report)))
-                }
+                Some(outcome) => self.record_recovery(
+                    &spec,
+                    outcome.map(|(log, report)| (log.attach(cx.pool), report)),
+                ),
                 None => self.open_log(cx, &spec),
             };
             self.opened(cx, Box::new(spec), log);
@@ -77,7 +78,7 @@ impl Partitions {
                 partition.publish();
                 let slot = self.add(partition);
                 self.count_files(slot);
-                self.list(slot);
+                self.schedule(slot);
                 Ok(producer_id)
             }
             Err(why) => {
@@ -95,7 +96,7 @@ impl Partitions {
             self.slots.len() as u32 - 1
         });
         self.slots[slot as usize] = Some(partition);
-        self.sums.make_room(self.slots.len());
+        self.totals.reserve(self.slots.len());
         if self.by_index.len() <= index {
             self.by_index.resize(index + 1, 0);
         }
@@ -109,14 +110,14 @@ impl Partitions {
         cx: &mut Context<'_, I>,
         spec: &PartitionSpec,
     ) -> Result<Partition, String> {
-        let opened = cx.events.wait_for(cx.pool, |blocking| {
+        let opened = cx.events.run_blocking(cx.pool, |blocking| {
             crate::log::open_shown(blocking, &spec.dir, &open_params(spec), spec.shown, cx.pool)
         });
-        self.note(spec, opened)
+        self.record_recovery(spec, opened)
     }
 
     /// Counts a recovery, or logs its error.
-    fn note(
+    fn record_recovery(
         &mut self,
         spec: &PartitionSpec,
         opened: Result<(Partition, OpenReport), OpenError>,

@@ -3,7 +3,7 @@
 
 use super::Partitions;
 
-const LOOKS_PER_TURN: usize = 1024;
+const VISITS_PER_ITERATION: usize = 1024;
 
 /// The number of files that all logs have open, and the clock hand.
 #[derive(Debug, Default)]
@@ -34,9 +34,9 @@ impl Partitions {
 
     pub(super) fn bound_open_files(&mut self, files_max: usize) {
         let slots = self.slots.len();
-        let mut looks = LOOKS_PER_TURN.min(2 * slots);
-        while self.has_too_many_files(files_max) && looks > 0 {
-            looks -= 1;
+        let mut visits = VISITS_PER_ITERATION.min(2 * slots);
+        while self.has_too_many_files(files_max) && visits > 0 {
+            visits -= 1;
             let slot = self.open_files.next;
             self.open_files.next = (slot + 1) % slots as u32;
             let Some(partition) = self.get(slot) else { continue };
@@ -47,7 +47,7 @@ impl Partitions {
                 partition.log.close_sealed(0);
             }
             self.count_files(slot);
-            self.list(slot);
+            self.schedule(slot);
         }
     }
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::journal::JournalLink;
 use super::reopen::Reopen;
-use super::sums::Share;
+use super::totals::PartitionTotals;
 use super::traffic::Traffic;
 use super::watchers::Watchers;
 use crate::log::{Partition, PartitionState};
@@ -38,7 +38,7 @@ pub struct OpenPartition {
     pub(super) marks: Arc<Marks>,
     traffic: Traffic,
     /// The partition's share of the shard's totals, which is stale while `is_changed`.
-    pub(super) share: Share,
+    pub(super) share: PartitionTotals,
     pub(super) is_changed: bool,
     pub(super) watchers: Watchers,
     pub(super) reopen: Reopen,
@@ -50,14 +50,14 @@ pub struct OpenPartition {
     pub(super) retain_at: Micros,
     /// The earliest time for the next warning of records older than `retention.ms`.
     old_records_warned: Micros,
-    pub(super) is_listed: bool,
+    pub(super) is_scheduled: bool,
     pub(super) closing: Closing,
     /// The earliest of the partition's deadlines in the heap.
     pub(super) deadline_queued: Micros,
     /// The time of the retention pass in the heap.
     pub(super) retain_queued: Micros,
     /// The control thread knows that a write or flush failed.
-    pub(super) poison_told: bool,
+    pub(super) is_poison_reported: bool,
     /// The number of the log's operations in flight.
     pub(super) in_flight: u32,
 }
@@ -76,7 +76,7 @@ impl OpenPartition {
             spec,
             link: None,
             traffic: Traffic::default(),
-            share: Share::default(),
+            share: PartitionTotals::default(),
             is_changed: false,
             watchers: Watchers::new(&log),
             reopen: Reopen::new(now, None),
@@ -84,11 +84,11 @@ impl OpenPartition {
             used: false,
             retain_at,
             old_records_warned: Micros(0),
-            is_listed: false,
+            is_scheduled: false,
             closing: Closing::No,
             deadline_queued: Micros::NEVER,
             retain_queued: Micros::NEVER,
-            poison_told: false,
+            is_poison_reported: false,
             in_flight: 0,
             log,
         }

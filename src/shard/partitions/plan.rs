@@ -4,7 +4,7 @@
 use std::cmp::Reverse;
 
 use super::flush_queue::Client;
-use super::{Heard, Partitions};
+use super::{LogEvents, Partitions};
 use crate::io::{Errno, Io, Op, Outcome};
 use crate::log::{LocalTag, PartitionState};
 use crate::shard::context::Context;
@@ -14,7 +14,7 @@ use crate::shard::partitions::open_partition::Closing;
 use crate::types::Micros;
 
 /// The control thread is told of a full disk at most this often.
-const TELL_LACK_EVERY: Micros = Micros(1_000_000);
+const DISK_FULL_REPORT_INTERVAL: Micros = Micros(1_000_000);
 
 impl Partitions {
     /// Handles the completion of a log's operation.
@@ -26,7 +26,7 @@ impl Partitions {
         now: Micros,
     ) {
         self.flushes.count_ended(&op, now);
-        self.hand_over(slot, local, op, result, now);
+        self.deliver(slot, local, op, result, now);
     }
 
     /// Handles the completion of a syncfs(2), which completes the flushes of many logs.
@@ -36,7 +36,7 @@ impl Partitions {
             let Label::Log { slot, local } = label else {
                 unreachable!("only logs ask for flushes")
             };
-            self.hand_over(slot, local, op, Ok(Outcome::Nothing), cx.events.now());
+            self.deliver(slot, local, op, Ok(Outcome::Nothing), cx.events.now());
         }
         self.flushes.reuse(flushed);
     }
@@ -49,7 +49,7 @@ impl Partitions {
         completion: (Op, Result<Outcome, Errno>),
     ) {
         self.journals.committed(cx, &mut self.slots, journal, completion);
-        self.list_journaled();
+        self.schedule_journaled();
     }
 
     /// Handles the completion of an operation on a journal's files.
@@ -63,13 +63,13 @@ impl Partitions {
     }
 
     /// Schedules the partitions that the journals have given work.
-    fn list_journaled(&mut self) {
+    fn schedule_journaled(&mut self) {
         while let Some(slot) = self.journals.next_changed() {
-            self.list(slot);
+            self.schedule(slot);
         }
     }
 
-    fn hand_over(
+    fn deliver(
         &mut self,
         slot: u32,
         local: LocalTag,
@@ -80,11 +80,11 @@ impl Partitions {
         let Some(partition) = self.get(slot) else { return };
         partition.in_flight -= 1;
         partition.log.on_done(local, op, result, now);
-        self.list(slot);
+        self.schedule(slot);
     }
 
     pub fn has_work(&self) -> bool {
-        !self.listed.is_empty()
+        !self.scheduled.is_empty()
     }
 
     /// The earliest deadline of any log or journal.
@@ -94,7 +94,7 @@ impl Partitions {
     }
 
     /// Schedules the partitions whose deadline has passed.
-    pub fn list_due(&mut self, now: Micros) {
+    pub fn schedule_due(&mut self, now: Micros) {
         while let Some(Reverse((at, slot))) = self.deadlines.peek().copied()
             && at <= now
         {
@@ -103,28 +103,28 @@ impl Partitions {
                 if partition.deadline_queued <= now {
                     partition.deadline_queued = Micros::NEVER;
                 }
-                self.list(slot);
+                self.schedule(slot);
             }
         }
     }
 
     /// Plans every scheduled partition, and submits the resulting operations.
-    pub fn plan<I: Io>(&mut self, cx: &mut Context<'_, I>, heard: &mut Heard) {
+    pub fn plan<I: Io>(&mut self, cx: &mut Context<'_, I>, log_events: &mut LogEvents) {
         self.bound_open_files(cx.config.files_max);
-        self.bound_kept_bytes(cx.pool);
+        self.bound_tail_caches(cx.pool);
         self.bound_log_memory(cx.events.now(), cx.events.wall());
-        let mut listed = std::mem::take(&mut self.listed);
+        let mut scheduled = std::mem::take(&mut self.scheduled);
         let lacks_descriptors = self.has_too_many_files(cx.config.files_max);
-        for slot in listed.drain(..) {
-            self.plan_one(cx, slot, lacks_descriptors, heard);
+        for slot in scheduled.drain(..) {
+            self.plan_one(cx, slot, lacks_descriptors, log_events);
         }
         self.journals.plan(cx, &mut self.slots, lacks_descriptors);
-        self.list_journaled();
-        self.flushes.submit_asked(cx.events, cx.figures);
+        self.schedule_journaled();
+        self.flushes.submit_queued(cx.events, cx.metrics);
         // Partitions that were scheduled meanwhile wait for the next iteration, which does not
         // sleep.
-        listed.append(&mut self.listed);
-        self.listed = listed;
+        scheduled.append(&mut self.scheduled);
+        self.scheduled = scheduled;
     }
 
     fn plan_one<I: Io>(
@@ -132,34 +132,34 @@ impl Partitions {
         cx: &mut Context<'_, I>,
         slot: u32,
         lacks_descriptors: bool,
-        heard: &mut Heard,
+        log_events: &mut LogEvents,
     ) {
         let (now, wall) = (cx.events.now(), cx.events.wall());
         let Some(partition) = self.slots.get_mut(slot as usize).and_then(Option::as_mut) else {
             return;
         };
-        partition.is_listed = false;
+        partition.is_scheduled = false;
         partition.retain_if_due(now, wall, cx.config.retention_interval);
         self.journals.before_plan(cx, partition, slot, lacks_descriptors);
         partition.log.plan(now, &mut self.ops);
         self.journals.after_plan(partition, slot, now);
         partition.log.drain_acks(&mut self.acks);
         let log_start = partition.log.log_start();
-        heard.acks.extend(self.acks.drain(..).map(|ack| (ack, log_start)));
+        log_events.acks.extend(self.acks.drain(..).map(|ack| (ack, log_start)));
         partition.in_flight += self.ops.len() as u32;
         for (local, op) in self.ops.drain() {
             let client = || Client::of(partition.log.waits_for_flush());
             self.flushes.submit(cx.events, (op, Label::Log { slot, local }), client);
         }
         // A plan may leave work that no completion will trigger.
-        self.list_if_work(slot);
-        self.tell(cx, slot, heard);
+        self.schedule_if_work(slot);
+        self.report(cx, slot, log_events);
         self.queue_deadline(slot);
         self.begin_reopen(cx, slot);
-        self.step_closing(cx, slot, heard);
+        self.step_closing(cx, slot, log_events);
     }
 
-    /// Queues the partition's next deadline. It must follow [`Partitions::tell`], which may move
+    /// Queues the partition's next deadline. It must follow [`Partitions::report`], which may move
     /// it.
     fn queue_deadline(&mut self, slot: u32) {
         let Some(partition) = self.slots[slot as usize].as_mut() else { return };
@@ -178,14 +178,19 @@ impl Partitions {
     }
 
     /// Publishes the offsets, fires the watchers, and reports problems to the control thread.
-    pub(super) fn tell<I: Io>(&mut self, cx: &mut Context<'_, I>, slot: u32, heard: &mut Heard) {
+    pub(super) fn report<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        slot: u32,
+        log_events: &mut LogEvents,
+    ) {
         let Some(partition) = self.get(slot) else { return };
         partition.publish();
-        partition.watchers.notify_if_changed(&partition.log, &mut heard.woken);
+        partition.watchers.notify_if_changed(&partition.log, &mut log_events.woken);
         let handle = partition.handle;
         let is_poisoned = matches!(partition.log.state(), PartitionState::Poisoned { .. });
-        if is_poisoned && !partition.poison_told && partition.closing == Closing::No {
-            partition.poison_told = true;
+        if is_poisoned && !partition.is_poison_reported && partition.closing == Closing::No {
+            partition.is_poison_reported = true;
             cx.control.send(FromShard::Poisoned { handle });
         }
         // The control thread reads the log start offset from the marks, which were published above.
@@ -193,15 +198,15 @@ impl Partitions {
             cx.control.send(FromShard::SaveStart { shard: cx.config.id, handle });
         }
         if *partition.log.state() == PartitionState::NoSpace {
-            self.tell_lack_of_space(cx);
+            self.report_disk_full(cx);
         }
     }
 
     /// Asks the control thread to free disk space.
-    pub(super) fn tell_lack_of_space<I: Io>(&mut self, cx: &mut Context<'_, I>) {
+    pub(super) fn report_disk_full<I: Io>(&mut self, cx: &mut Context<'_, I>) {
         let now = cx.events.now();
-        if now >= self.lack_told_again {
-            self.lack_told_again = now.plus(TELL_LACK_EVERY);
+        if now >= self.report_disk_full_at {
+            self.report_disk_full_at = now.plus(DISK_FULL_REPORT_INTERVAL);
             cx.control.send(FromShard::LacksSpace);
         }
     }

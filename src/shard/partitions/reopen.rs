@@ -2,14 +2,14 @@
 //! periodically, until there is space for appends.
 
 use super::open_partition::{Closing, OpenPartition};
-use super::{Heard, Partitions};
+use super::{LogEvents, Partitions};
 use crate::io::Io;
 use crate::log::PartitionState;
 use crate::shard::context::Context;
 use crate::types::Micros;
 
 /// A read-only partition checks the free space this often.
-const LOOK_EVERY: Micros = Micros(2_000_000);
+const CHECK_INTERVAL: Micros = Micros(2_000_000);
 /// Enough space for the indexes and torn tails of any partition.
 const PLENTY_BYTES: u64 = 16 << 20;
 /// Reopening scans the last segment on the shard's thread, so each failure doubles the pause, up to
@@ -22,25 +22,25 @@ pub struct Reopen {
     /// The time of the last open, and the free space then, if known.
     opened_at: Micros,
     usable_then: Option<u64>,
-    look_at: Micros,
+    check_at: Micros,
     pause: Micros,
 }
 
 impl Reopen {
     pub fn new(now: Micros, usable: Option<u64>) -> Reopen {
-        let look_at = now.plus(LOOK_EVERY);
-        Reopen { opened_at: now, usable_then: usable, look_at, pause: LOOK_EVERY }
+        let check_at = now.plus(CHECK_INTERVAL);
+        Reopen { opened_at: now, usable_then: usable, check_at, pause: CHECK_INTERVAL }
     }
 
     /// The schedule after a reopen that left the partition read-only.
-    fn was_in_vain(self, now: Micros, usable: Option<u64>) -> Reopen {
+    fn after_failure(self, now: Micros, usable: Option<u64>) -> Reopen {
         let pause = Micros((2 * self.pause.0).min(PAUSE_MAX.0));
         Reopen { pause, ..Reopen::new(now, usable) }
     }
 
     /// Returns true if the free space justifies a reopen.
-    fn looks_promising(&mut self, now: Micros, usable: Option<u64>) -> bool {
-        self.look_at = now.plus(LOOK_EVERY);
+    fn is_due(&mut self, now: Micros, usable: Option<u64>) -> bool {
+        self.check_at = now.plus(CHECK_INTERVAL);
         let closed_for = now.since(self.opened_at);
         let (has_plenty, has_more) = match (usable, self.usable_then) {
             (Some(now), Some(then)) => (now >= PLENTY_BYTES && then < PLENTY_BYTES, now > then),
@@ -56,7 +56,7 @@ impl OpenPartition {
     }
 
     pub(super) fn reopen_deadline(&self) -> Micros {
-        if self.waits_for_space() { self.reopen.look_at } else { Micros::NEVER }
+        if self.waits_for_space() { self.reopen.check_at } else { Micros::NEVER }
     }
 }
 
@@ -65,36 +65,43 @@ impl Partitions {
     pub(super) fn begin_reopen<I: Io>(&mut self, cx: &mut Context<'_, I>, slot: u32) {
         let now = cx.events.now();
         let Some(partition) = self.get(slot) else { return };
-        if !partition.waits_for_space() || now < partition.reopen.look_at {
+        if !partition.waits_for_space() || now < partition.reopen.check_at {
             return;
         }
         let usable = cx.events.usable_bytes(&partition.spec.dir);
-        if partition.reopen.looks_promising(now, usable) {
+        if partition.reopen.is_due(now, usable) {
             partition.closing = Closing::Reopen;
             partition.log.close(now);
-            self.list(slot);
+            self.schedule(slot);
         } else {
-            self.tell_lack_of_space(cx);
+            self.report_disk_full(cx);
         }
     }
 
     /// Recovers the closed partition under the same handle. Waiting fetches start over; running
     /// lookups hold positions in the old log, and fail.
-    pub(super) fn reopen<I: Io>(&mut self, cx: &mut Context<'_, I>, slot: u32, heard: &mut Heard) {
+    pub(super) fn reopen<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        slot: u32,
+        log_events: &mut LogEvents,
+    ) {
         let now = cx.events.now();
         let Some(partition) = self.get(slot) else { return };
         let (mut spec, handle) = (partition.spec.clone(), partition.handle);
         spec.clean = false;
         spec.recovery_point = Some(partition.log.recovery_point());
         spec.settings = partition.settings.clone();
-        partition.watchers.notify(&mut heard.woken);
-        heard.replaced.push((handle, "the partition is being opened again: try once more".into()));
+        partition.watchers.notify(&mut log_events.woken);
+        log_events
+            .replaced
+            .push((handle, "the partition is being opened again: try once more".into()));
         let Ok(log) = self.open_log(cx, &spec) else { return self.remove(slot, handle) };
         self.retire_counts(slot);
         let Some(partition) = self.get(slot) else { return };
         let usable = cx.events.usable_bytes(&spec.dir);
         partition.reopen = match log.state() {
-            PartitionState::ReadOnly => partition.reopen.was_in_vain(now, usable),
+            PartitionState::ReadOnly => partition.reopen.after_failure(now, usable),
             _ => Reopen::new(now, usable),
         };
         if *log.state() == PartitionState::Open {
@@ -104,6 +111,6 @@ impl Partitions {
         partition.closing = Closing::No;
         // The readers that were notified above must see the new leader epoch.
         partition.publish();
-        self.list(slot);
+        self.schedule(slot);
     }
 }

@@ -9,11 +9,11 @@ pub mod acked;
 mod reencode;
 mod refusals;
 
-use super::answer::{Answer, Refused};
 use super::context::Context;
 use super::histograms::Stage;
 use super::mailbox::Settings;
 use super::partitions::{OpenPartition, Partitions};
+use super::response::{Answer, Refused};
 use super::{ShardConfig, histograms::RefusedFor};
 use crate::errors::ErrorCode;
 use crate::format::batch::claimed_len;
@@ -31,7 +31,7 @@ use reencode::Reencoding;
 pub(super) use refusals::code_of_failure;
 
 /// The result of a produce request.
-pub enum Taken {
+pub enum ProduceOutcome {
     /// Its batches are staged, and the log will ack them. `append_time` is the time that they were
     /// stamped with, or -1 if they keep the producer's.
     Staged {
@@ -44,7 +44,7 @@ pub enum Taken {
     Keyless(Box<(Refused, Vec<i32>)>),
     /// The partition has too much that is not settled. The frame is whole and unchanged, and has to
     /// come again.
-    NoRoom(Slice),
+    Backpressure(Slice),
 }
 
 /// The parameters of an append.
@@ -64,7 +64,7 @@ enum Stop {
     Keyless(Box<(Refused, Vec<i32>)>),
     /// The log doesn't take the append.
     ByLog(Refusal),
-    NoRoom(Slice),
+    Backpressure(Slice),
 }
 
 pub struct Produce {
@@ -87,7 +87,7 @@ impl Produce {
         partitions: &mut Partitions,
         waiter: Waiter,
         frame: Slice,
-    ) -> Taken {
+    ) -> ProduceOutcome {
         let request = match ProduceRequest::parse(&frame[BODY_AT..]) {
             Ok(request) => request,
             Err(error) => {
@@ -106,7 +106,7 @@ impl Produce {
         partitions: &mut Partitions,
         append: Append,
         frame: Slice,
-    ) -> Taken {
+    ) -> ProduceOutcome {
         let handle = append.handle;
         if let Err(refused) = partitions.admit_producers(handle, &frame[append.batches_at..]) {
             return refuse(cx, RefusedFor::NoResources, refused);
@@ -114,19 +114,19 @@ impl Produce {
         let staged = partitions
             .with(handle, |partition| self.stage(cx, partition, append, frame))
             .unwrap_or_else(|| {
-                Err(Stop::Refused(partitions.not_here(handle, cx.catalogue, cx.config.id)))
+                Err(Stop::Refused(partitions.not_open_error(handle, cx.catalogue, cx.config.id)))
             });
         match staged {
             Ok(taken) => taken,
             Err(Stop::Refused(refused)) => refuse(cx, refusals::reason_of_code(refused.0), refused),
             Err(Stop::Keyless(keyless)) => {
                 count_refused(cx, RefusedFor::Invalid);
-                Taken::Keyless(keyless)
+                ProduceOutcome::Keyless(keyless)
             }
             Err(Stop::ByLog(refusal)) => {
                 refuse(cx, refusals::reason(&refusal), refusals::answer(&refusal))
             }
-            Err(Stop::NoRoom(frame)) => Taken::NoRoom(frame),
+            Err(Stop::Backpressure(frame)) => ProduceOutcome::Backpressure(frame),
         }
     }
 
@@ -137,9 +137,9 @@ impl Produce {
         partition: &mut OpenPartition,
         Append { level, waiter, batches_at, .. }: Append,
         mut frame: Slice,
-    ) -> Result<Taken, Stop> {
+    ) -> Result<ProduceOutcome, Stop> {
         if !partition.log().can_accept(frame.len() - batches_at) {
-            return Err(Stop::NoRoom(frame));
+            return Err(Stop::Backpressure(frame));
         }
         let (now, wall) = (cx.events.now(), cx.events.wall());
         let settings = partition.settings();
@@ -167,7 +167,7 @@ impl Produce {
         let append_time = staged.repeats.filter(|_| append_time >= 0).unwrap_or(append_time);
         let (records, bytes) = if staged.repeats.is_none() { (records, bytes) } else { (0, 0) };
         partition.count_appended(bytes, now);
-        cx.figures.count(|sum| {
+        cx.metrics.count(|sum| {
             sum.produce_requests += 1;
             sum.records += records;
             sum.bytes_in += bytes;
@@ -178,7 +178,7 @@ impl Produce {
             warn_of_old_records(partition, old_records);
         }
         if level != AckLevel::None {
-            return Ok(Taken::Staged { append_time });
+            return Ok(ProduceOutcome::Staged { append_time });
         }
         let response = ProduceResponse {
             base: staged.base_offset,
@@ -186,7 +186,7 @@ impl Produce {
             level_met: AckLevel::None,
             log_start: partition.log().log_start(),
         };
-        Ok(Taken::Answered(Answer::Produce { response, settled: now }))
+        Ok(ProduceOutcome::Answered(Answer::Produce { response, settled: now }))
     }
 
     /// Records the parse latency of this iteration's requests, which share one clock read.
@@ -194,18 +194,18 @@ impl Produce {
         let staged = std::mem::take(&mut self.staged);
         if staged > 0 {
             let took = cx.events.read_clock().since(cx.events.now());
-            cx.figures.time_each(Stage::Parse, took, staged);
+            cx.metrics.record_latency_n(Stage::Parse, took, staged);
         }
     }
 }
 
-fn refuse<I: Io>(cx: &mut Context<'_, I>, reason: RefusedFor, refused: Refused) -> Taken {
+fn refuse<I: Io>(cx: &mut Context<'_, I>, reason: RefusedFor, refused: Refused) -> ProduceOutcome {
     count_refused(cx, reason);
-    Taken::Refused(refused)
+    ProduceOutcome::Refused(refused)
 }
 
 pub fn count_refused<I: Io>(cx: &mut Context<'_, I>, reason: RefusedFor) {
-    cx.figures.count(|sum| {
+    cx.metrics.count(|sum| {
         sum.produce_requests += 1;
         sum.produce_refused_for(reason);
     });

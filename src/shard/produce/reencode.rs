@@ -45,7 +45,7 @@ impl Reencoding {
         // ones, and are freed once written.
         let pool = cx.pool;
         if pool.in_use() > pool.bytes_max() + cx.config.frame_bytes_max as usize {
-            return Err(Stop::NoRoom(frame));
+            return Err(Stop::Backpressure(frame));
         }
         let expanded_max = pool.bytes_max() as u64 / EXPANDED_SHARE;
         let decompressed_bytes_max = limits.decompressed_bytes_max.min(expanded_max);
@@ -56,13 +56,15 @@ impl Reencoding {
         self.stored.clear();
         let checked = self.reencode_all(&frame[batches_at..], target, &limits, scratch);
         let stored = match checked {
-            Ok(_) if !partition.log().can_accept(self.stored.len()) => Err(Stop::NoRoom(frame)),
+            Ok(_) if !partition.log().can_accept(self.stored.len()) => {
+                Err(Stop::Backpressure(frame))
+            }
             checked => checked.map(|checked| (pool.copied_past_bound(&self.stored), checked)),
         };
         if self.stored.capacity() > KEPT_BYTES_MAX {
             self.stored = Vec::new();
         }
-        cx.figures.count(|sum| sum.reencoded += u64::from(stored.is_ok()));
+        cx.metrics.count(|sum| sum.reencoded += u64::from(stored.is_ok()));
         stored
     }
 

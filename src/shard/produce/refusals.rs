@@ -6,8 +6,8 @@ use crate::format::unpack::Unpacker;
 use crate::format::validate::Limits;
 use crate::log::{AckError, Refusal};
 use crate::protocol::error::Detail;
-use crate::shard::answer::Refused;
 use crate::shard::histograms::RefusedFor;
+use crate::shard::response::Refused;
 
 /// Most records that one error lists.
 const KEYLESS_MAX: usize = 1000;

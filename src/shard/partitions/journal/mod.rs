@@ -313,7 +313,7 @@ impl Journal {
                 let last = self.committer.last();
                 self.pacer.count_commit(last.bytes);
                 cx.events.submit(op, Label::JournalCommit(self.index as u16));
-                cx.figures.count(|sum| {
+                cx.metrics.count(|sum| {
                     sum.flushes += 1;
                     sum.journal_commits += 1;
                     sum.journal_entries += last.logs as u64;
@@ -326,7 +326,7 @@ impl Journal {
                     (link.is_waiting, link.appends_counted) = (false, 0);
                     log.flush_in_place();
                     changed.push(slot);
-                    cx.figures.count(|sum| sum.journal_fallbacks += 1);
+                    cx.metrics.count(|sum| sum.journal_fallbacks += 1);
                 }
             }
         }
@@ -381,7 +381,7 @@ impl Journal {
                 log.checkpoint();
                 self.flushing.push(slot);
                 changed.push(slot);
-                cx.figures.count(|sum| sum.journal_checkpoint_flushes += 1);
+                cx.metrics.count(|sum| sum.journal_checkpoint_flushes += 1);
             }
         }
     }
@@ -413,7 +413,7 @@ impl Journal {
 
     /// A failed write is never retried. The logs have their bytes, and flush them in place.
     fn fail<I: Io>(&mut self, cx: &mut Context<'_, I>, errno: Errno) {
-        cx.figures.count(|sum| sum.journal_failures += 1);
+        cx.metrics.count(|sum| sum.journal_failures += 1);
         tracing::error!(
             "shard {}: the journal in {} has failed: {errno}. Nothing is lost, but until a restart \
              each partition needs its own fdatasync. Check the disk",

@@ -47,14 +47,14 @@ impl Task {
 }
 
 #[derive(Debug, Default)]
-pub struct Running {
+pub struct Tasks {
     /// The generation and the task of each slot. A task is taken out while it is polled.
     slots: Vec<(u32, Option<Task>)>,
     free: Vec<u32>,
     deadlines: BinaryHeap<Reverse<(Micros, u32)>>,
 }
 
-impl Running {
+impl Tasks {
     pub fn add(&mut self, task: Task) -> u32 {
         let slot = self.free.pop().unwrap_or_else(|| {
             self.slots.push((0, None));
@@ -80,12 +80,12 @@ impl Running {
     }
 
     /// The tasks that hold a position in this partition's log. Long-polling fetches hold none.
-    pub fn under_way_on(&self, handle: Handle) -> Vec<u32> {
+    pub fn reading_from(&self, handle: Handle) -> Vec<u32> {
         self.ids(|task| match task {
             Task::Fetch(fetch) => match fetch.phase {
-                Phase::WaitsForRecords => false,
+                Phase::LongPolling => false,
                 Phase::Probing => fetch.wait.probe().is_some_and(|part| part.handle == handle),
-                _ => fetch.ask.parts.iter().any(|part| part.handle == handle),
+                _ => fetch.spec.parts.iter().any(|part| part.handle == handle),
             },
             Task::Search(search) => search.handle == handle,
             Task::Aborted(search) => search.handle == handle,
@@ -96,7 +96,7 @@ impl Running {
     pub fn waiting(&self) -> Vec<u32> {
         self.ids(|task| {
             let Task::Fetch(fetch) = task else { return false };
-            matches!(fetch.phase, Phase::WaitsForRecords | Phase::Probing)
+            matches!(fetch.phase, Phase::LongPolling | Phase::Probing)
         })
     }
 
@@ -107,7 +107,7 @@ impl Running {
         ids.collect()
     }
 
-    /// Takes a task out to poll it, until [`Running::put_back`].
+    /// Takes a task out to poll it, until [`Tasks::put_back`].
     pub fn take(&mut self, id: u32) -> Option<Task> {
         self.entry(id)?.1.take()
     }
@@ -159,13 +159,13 @@ impl Running {
 mod tests {
     use super::*;
     use crate::log::View;
-    use crate::shard::fetch::request::Ask;
+    use crate::shard::fetch::request::FetchSpec;
 
     #[test]
     fn deadlines_of_fetches_that_ended_early_are_swept_out() {
-        let mut running = Running::default();
+        let mut tasks = Tasks::default();
         let fetch = || {
-            let ask = Ask {
+            let spec = FetchSpec {
                 max_bytes: 1,
                 min_bytes: 1,
                 max_wait: Micros(1),
@@ -173,16 +173,16 @@ mod tests {
                 parts: Vec::new(),
                 kafka: None,
             };
-            Task::Fetch(Box::new(Fetch::new(ConnId::new(0, 0), 0, 0, Box::new(ask), Micros(0))))
+            Task::Fetch(Box::new(Fetch::new(ConnId::new(0, 0), 0, 0, Box::new(spec), Micros(0))))
         };
-        let kept = running.add(fetch());
-        running.wake_at(Micros(7), kept);
+        let kept = tasks.add(fetch());
+        tasks.wake_at(Micros(7), kept);
         for _ in 0..100_000 {
-            let id = running.add(fetch());
-            running.wake_at(Micros(300_000_000), id);
-            running.remove(id);
+            let id = tasks.add(fetch());
+            tasks.wake_at(Micros(300_000_000), id);
+            tasks.remove(id);
         }
-        assert!(running.deadlines.len() < 2 * DEAD_DEADLINES_MAX, "{}", running.deadlines.len());
-        assert_eq!(running.pop_due(Micros(7)), Some(kept), "a running fetch keeps its deadline");
+        assert!(tasks.deadlines.len() < 2 * DEAD_DEADLINES_MAX, "{}", tasks.deadlines.len());
+        assert_eq!(tasks.pop_due(Micros(7)), Some(kept), "a running fetch keeps its deadline");
     }
 }

@@ -1,39 +1,44 @@
 //! Handles the messages in a shard's mailbox: partitions to open, close or alter, responses to
 //! forwarded requests, internal requests, and requests for metrics.
 
-use super::answer::Answer;
 use super::connections::connection::ConnId;
-use super::context::Lent;
+use super::context::ShardRefs;
 use super::histograms::Stages;
 use super::internal::{self, InternalCall, InternalError, InternalRead};
 use super::internal::{InternalReply, InternalRequest};
 use super::mailbox::{FromShard, Learnt, MAILBOX_MESSAGES_MAX, ToShard, Waiter};
-use super::{Life, Shard};
+use super::response::Answer;
+use super::{Lifecycle, Shard};
 use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::protocol::api::{ResponseHeader, VERSION};
 use crate::protocol::error::Detail;
 
-const MAIL_PER_TURN: usize = 64;
+const MESSAGES_PER_ITERATION: usize = 64;
 /// Longer responses of the group coordinator are refused while the buffer pool is over its limit.
 const RESPONSE_BYTES_ASSURED: usize = 64 << 10;
 
 impl<I: Io> Shard<I> {
-    pub(super) fn read_mail(&mut self) {
+    pub(super) fn read_inbox(&mut self) {
         // During start-up, open logs must seal and close their files before more are opened.
         let has_too_many_files = self.partitions.has_too_many_files(self.config.files_max);
-        if matches!(self.life, Life::Opening) && has_too_many_files && self.events.is_busy() {
+        if matches!(self.lifecycle, Lifecycle::Opening)
+            && has_too_many_files
+            && self.events.is_busy()
+        {
             return;
         }
         let mut counted = 0;
         // Config changes do not count: a client that was told of one may already have sent a
         // request, which the new settings must govern.
         for _ in 0..=MAILBOX_MESSAGES_MAX {
-            if counted == MAIL_PER_TURN {
+            if counted == MESSAGES_PER_ITERATION {
                 break;
             }
             let is_busy = self.events.is_busy();
-            if matches!(self.life, Life::Opening) && self.partitions.waits_for_sealing(is_busy) {
+            if matches!(self.lifecycle, Lifecycle::Opening)
+                && self.partitions.waits_for_sealing(is_busy)
+            {
                 if is_busy {
                     return;
                 }
@@ -42,28 +47,28 @@ impl<I: Io> Shard<I> {
             let Ok(message) = self.inbox.try_recv() else { return };
             counted += usize::from(!matches!(message, ToShard::Alter(..)));
             let opens = matches!(message, ToShard::Open(_));
-            self.mail(message);
+            self.handle_message(message);
             // Opening blocks, so only one partition is opened per iteration while clients are
             // served or while too many files are open.
             let has_too_many_files = self.partitions.has_too_many_files(self.config.files_max);
-            if opens && (matches!(self.life, Life::Serving) || has_too_many_files) {
+            if opens && (matches!(self.lifecycle, Lifecycle::Serving) || has_too_many_files) {
                 break;
             }
         }
-        self.events.turn_again();
+        self.events.stay_awake();
     }
 
     /// Retries the messages that did not fit the control thread's mailbox.
-    pub(super) fn send_held_mail(&mut self) {
+    pub(super) fn retry_held_messages(&mut self) {
         if !self.control.push_held() {
-            self.events.turn_again();
+            self.events.stay_awake();
         }
     }
 
-    fn mail(&mut self, message: ToShard) {
+    fn handle_message(&mut self, message: ToShard) {
         let (shard, now) = (self.config.id, self.events.now());
-        let is_opening = matches!(self.life, Life::Opening);
-        let (Lent { cx, connections, partitions }, parts) = &mut self.split();
+        let is_opening = matches!(self.lifecycle, Lifecycle::Opening);
+        let (ShardRefs { cx, connections, partitions }, parts) = &mut self.split();
         if is_opening && !matches!(message, ToShard::Open(_)) {
             partitions.open_queued(cx);
         }
@@ -76,12 +81,12 @@ impl<I: Io> Shard<I> {
             }
             ToShard::Serve => {
                 connections.serve(cx);
-                self.life = Life::Serving;
+                self.lifecycle = Lifecycle::Serving;
             }
-            ToShard::Drop(handle) => partitions.delete(cx, handle, parts.heard),
+            ToShard::Drop(handle) => partitions.delete(cx, handle, parts.log_events),
             ToShard::Offline { handle, why } => partitions.take_offline(handle, why, now),
             ToShard::Alter(handle, settings) => partitions.alter(handle, *settings, now),
-            ToShard::Learnt(learnt) => self.learn(*learnt),
+            ToShard::Learnt(learnt) => self.recalibrate(*learnt),
             ToShard::StartSaved(handle, saved) => partitions.start_saved(handle, saved, now),
             ToShard::Compact(handle, order) => partitions.compact(cx, handle, *order),
             ToShard::RemoveNow => partitions.remove_now(),
@@ -95,8 +100,8 @@ impl<I: Io> Shard<I> {
     }
 
     fn internal_call(&mut self, InternalCall { request, reply }: InternalCall) {
-        let is_stopping = matches!(self.life, Life::Stopping { .. } | Life::Ended);
-        let (lent, parts) = &mut self.split();
+        let is_stopping = matches!(self.lifecycle, Lifecycle::Stopping { .. } | Lifecycle::Ended);
+        let (refs, parts) = &mut self.split();
         match request {
             InternalRequest::Respond { to, frame } => {
                 self.large_response(to, frame);
@@ -104,14 +109,14 @@ impl<I: Io> Shard<I> {
             }
             _ if is_stopping => reply.send(Err(InternalError::stopping())),
             InternalRequest::Append { handle, batch } => {
-                parts.internal.append(lent, handle, &batch, reply);
+                parts.internal.append(refs, handle, &batch, reply);
             }
             InternalRequest::Read { handle, offset, batch_bytes_max } => {
                 let read = InternalRead::new(handle, offset, batch_bytes_max);
-                parts.internal.read(lent, read, reply);
+                parts.internal.read(refs, read, reply);
             }
             InternalRequest::EpochEnds(epochs) => {
-                reply.send(Ok(internal::epoch_ends(lent, &epochs)))
+                reply.send(Ok(internal::epoch_ends(refs, &epochs)))
             }
         }
     }
@@ -134,7 +139,7 @@ impl<I: Io> Shard<I> {
         let answer = match error {
             ErrorCode::None if is_kafka => Answer::Frame(body),
             _ if is_kafka => {
-                let (Lent { cx, connections, .. }, _) = &mut self.split();
+                let (ShardRefs { cx, connections, .. }, _) = &mut self.split();
                 return connections.close_because(cx, id, &String::from_utf8_lossy(&body));
             }
             ErrorCode::None => {
@@ -153,8 +158,8 @@ impl<I: Io> Shard<I> {
 
     /// Sends the histograms and a copy of the counters to the control thread.
     fn snapshot(&mut self, empty: Stages) {
-        let mut counters = self.figures.counters();
-        counters.add(&self.partitions.counted());
+        let mut counters = self.metrics.counters();
+        counters.add(&self.partitions.totals());
         counters.connections_open = self.connections.open() as u64;
         let recovered = self.partitions.recovered();
         counters.recovery_read_bytes = recovered.scanned_bytes;
@@ -171,18 +176,18 @@ impl<I: Io> Shard<I> {
         counters.io_refused = io.refused;
         self.control.send(FromShard::Snapshot {
             shard: self.config.id,
-            stages: self.figures.swap_stages(empty),
+            stages: self.metrics.swap_stages(empty),
             counters: Box::new(counters),
         });
     }
 
     /// Applies a calibration that finished after the start.
-    fn learn(&mut self, learnt: Learnt) {
+    fn recalibrate(&mut self, learnt: Learnt) {
         let Learnt { rates, server, .. } = learnt;
         let fetch = &mut self.config.fetch;
         if rates != fetch.rates {
             fetch.rates = rates;
-            self.fetches.learn(fetch, self.config.id);
+            self.fetches.recalibrate(fetch, self.config.id);
         }
         self.config.hello.server = server;
     }

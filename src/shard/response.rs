@@ -18,9 +18,9 @@ pub enum Answer {
     Produce { response: ProduceResponse, settled: Micros },
     /// A whole response frame.
     Frame(Vec<u8>),
-    /// The response frame of a fetch, which began at `began`. `by_reference`: it is sent without a
+    /// The response frame of a fetch, which began at `began`. `zero_copy`: it is sent without a
     /// copy if it is large enough to gain by that.
-    Pieces { pieces: Vec<Piece>, began: Micros, by_reference: bool },
+    Pieces { pieces: Vec<Piece>, began: Micros, zero_copy: bool },
     /// An unfinished Kafka response, which the answers behind it in the line complete.
     Gather(Box<Gather>),
     /// A refusal for such a response, with the places of the records that lack a key.

@@ -4,13 +4,13 @@ use super::histograms::{Counters, Stage, Stages};
 use crate::types::Micros;
 
 #[derive(Default)]
-pub struct Figures {
+pub struct ShardMetrics {
     counters: Counters,
     stages: Stages,
 }
 
-impl Figures {
-    /// Updates the counters: `figures.count(|sum| sum.requests += 1)`.
+impl ShardMetrics {
+    /// Updates the counters: `metrics.count(|sum| sum.requests += 1)`.
     #[inline]
     pub fn count(&mut self, add: impl FnOnce(&mut Counters)) {
         add(&mut self.counters);
@@ -18,12 +18,12 @@ impl Figures {
 
     /// Records how long a stage of one request took.
     #[inline]
-    pub fn time(&mut self, stage: Stage, took: Micros) {
+    pub fn record_latency(&mut self, stage: Stage, took: Micros) {
         self.stages.record(stage, took);
     }
 
     /// Records the same latency for several requests.
-    pub fn time_each(&mut self, stage: Stage, took: Micros, requests: u64) {
+    pub fn record_latency_n(&mut self, stage: Stage, took: Micros, requests: u64) {
         self.stages.record_n(stage, took, requests);
     }
 

@@ -8,13 +8,13 @@ use crate::shard::histograms::Counters;
 
 /// One partition's contribution to the totals.
 #[derive(Copy, Clone, Debug, Default)]
-pub struct Share {
+pub struct PartitionTotals {
     log: LogCounters,
-    now: Now,
+    now: Gauges,
 }
 
 #[derive(Copy, Clone, Debug, Default)]
-struct Now {
+struct Gauges {
     unflushed_bytes: u64,
     records_unwritten: u64,
     records_unflushed: u64,
@@ -25,17 +25,17 @@ struct Now {
 }
 
 #[derive(Debug, Default)]
-pub struct Sums {
-    sums: Counters,
+pub struct Totals {
+    counters: Counters,
     index_bytes: usize,
     /// The slots whose share is stale, without duplicates.
     changed: Vec<u32>,
 }
 
-impl Share {
-    fn of(partition: &Partition) -> Share {
+impl PartitionTotals {
+    fn of(partition: &Partition) -> PartitionTotals {
         let (staged, written) = (partition.staged_end().get(), partition.written_end().get());
-        let now = Now {
+        let now = Gauges {
             unflushed_bytes: partition.unflushed_bytes(),
             records_unwritten: (staged - written) as u64,
             records_unflushed: (written - partition.durable_end().get()) as u64,
@@ -44,11 +44,11 @@ impl Share {
             producers_known: partition.producers_known() as u64,
             index_bytes: partition.index_bytes(),
         };
-        Share { log: partition.counters(), now }
+        PartitionTotals { log: partition.counters(), now }
     }
 
     fn counters(&self) -> Counters {
-        let Share { log, now } = self;
+        let PartitionTotals { log, now } = self;
         Counters {
             batches: log.batches,
             writes: log.writes,
@@ -74,9 +74,9 @@ impl Share {
     }
 }
 
-impl Sums {
+impl Totals {
     /// Reserves capacity for this many slots, so that marking one as changed never allocates.
-    pub fn make_room(&mut self, slots: usize) {
+    pub fn reserve(&mut self, slots: usize) {
         self.changed.reserve(slots.saturating_sub(self.changed.len()));
     }
 
@@ -84,39 +84,39 @@ impl Sums {
         self.changed.push(slot);
     }
 
-    /// Memory of all indexes, as of the last [`Partitions::counted`].
+    /// Memory of all indexes, as of the last [`Partitions::totals`].
     pub fn index_bytes(&self) -> usize {
         self.index_bytes
     }
 
-    fn replace(&mut self, old: &Share, new: &Share) {
+    fn replace(&mut self, old: &PartitionTotals, new: &PartitionTotals) {
         self.index_bytes = self.index_bytes - old.now.index_bytes + new.now.index_bytes;
-        self.sums.replace(&old.counters(), &new.counters());
+        self.counters.replace(&old.counters(), &new.counters());
     }
 }
 
 impl Partitions {
     /// Marks a partition's share as stale.
-    pub(super) fn note_change(&mut self, slot: u32) {
+    pub(super) fn mark_changed(&mut self, slot: u32) {
         if let Some(partition) = self.get(slot)
             && !std::mem::replace(&mut partition.is_changed, true)
         {
-            self.sums.note(slot);
+            self.totals.note(slot);
         }
     }
 
     /// Updates the stale shares, and returns the totals.
-    pub fn counted(&mut self) -> Counters {
-        let mut changed = std::mem::take(&mut self.sums.changed);
+    pub fn totals(&mut self) -> Counters {
+        let mut changed = std::mem::take(&mut self.totals.changed);
         for slot in changed.drain(..) {
             let Some(partition) = self.get(slot) else { continue };
             partition.is_changed = false;
-            let new = Share::of(&partition.log);
+            let new = PartitionTotals::of(&partition.log);
             let old = std::mem::replace(&mut partition.share, new);
-            self.sums.replace(&old, &new);
+            self.totals.replace(&old, &new);
         }
-        self.sums.changed = changed;
-        let mut counters = self.sums.sums;
+        self.totals.changed = changed;
+        let mut counters = self.totals.counters;
         self.journals.add_gauges(&mut counters);
         counters
     }
@@ -125,9 +125,9 @@ impl Partitions {
     pub(super) fn retire_counts(&mut self, slot: u32) {
         let Some(partition) = self.get(slot) else { return };
         partition.is_changed = false;
-        let left = Share { log: partition.log.counters(), now: Now::default() };
+        let left = PartitionTotals { log: partition.log.counters(), now: Gauges::default() };
         let old = std::mem::take(&mut partition.share);
-        self.sums.replace(&old, &left);
-        self.sums.changed.retain(|one| *one != slot);
+        self.totals.replace(&old, &left);
+        self.totals.changed.retain(|one| *one != slot);
     }
 }
