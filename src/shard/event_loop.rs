@@ -14,7 +14,7 @@ use crate::io::op::IoCounters;
 use crate::io::{Done, Errno, FileId, Io, Op, Tag, Wait};
 use crate::types::{Micros, WallMs};
 
-pub struct EventLoop<I: Io> {
+pub(super) struct EventLoop<I: Io> {
     io: I,
     /// Operations that did not fit the submission queue, in order.
     backlog: VecDeque<(Op, Tag)>,

@@ -1,18 +1,17 @@
 //! Handles the messages in a shard's mailbox: partitions to open, close or alter, responses to
 //! forwarded requests, internal requests, and requests for metrics.
 
-use super::connections::connection::ConnId;
-use super::context::ShardRefs;
+use super::error::RequestError;
 use super::histograms::Stages;
-use super::internal::{self, InternalCall, InternalError, InternalRead};
-use super::internal::{InternalReply, InternalRequest};
-use super::mailbox::{FromShard, Learnt, MAILBOX_MESSAGES_MAX, ToShard, Waiter};
-use super::response::Answer;
-use super::{Lifecycle, Shard};
+use super::ids::RequestId;
+use super::internal::{InternalCall, InternalError, InternalReply, InternalRequest};
+use super::internal_requests::{InternalRead, epoch_ends};
+use super::mailbox::{FromShard, Learnt, MAILBOX_MESSAGES_MAX, ToShard};
+use super::response::Response;
+use super::{Lifecycle, Shard, ShardRefs};
 use crate::errors::ErrorCode;
 use crate::io::Io;
-use crate::protocol::api::{ResponseHeader, VERSION};
-use crate::protocol::error::Detail;
+use crate::log::Waiter;
 
 const MESSAGES_PER_ITERATION: usize = 64;
 /// Longer responses of the group coordinator are refused while the buffer pool is over its limit.
@@ -92,7 +91,7 @@ impl<I: Io> Shard<I> {
             ToShard::RemoveNow => partitions.remove_now(),
             ToShard::Catalogue(catalogue) => self.catalogue = catalogue,
             ToShard::Groups(mailbox) => parts.forwarder.groups_started(mailbox),
-            ToShard::Reply { to, error, body } => self.control_replied(to, error, body),
+            ToShard::Reply { to, error, body } => self.forwarded_reply(to, error, body),
             ToShard::Internal(call) => self.internal_call(*call),
             ToShard::Snapshot(empty) => self.snapshot(empty),
             ToShard::Stop => self.begin_stop(),
@@ -115,9 +114,7 @@ impl<I: Io> Shard<I> {
                 let read = InternalRead::new(handle, offset, batch_bytes_max);
                 parts.internal.read(refs, read, reply);
             }
-            InternalRequest::EpochEnds(epochs) => {
-                reply.send(Ok(internal::epoch_ends(refs, &epochs)))
-            }
+            InternalRequest::EpochEnds(epochs) => reply.send(Ok(epoch_ends(refs, &epochs))),
         }
     }
 
@@ -125,35 +122,19 @@ impl<I: Io> Shard<I> {
     fn large_response(&mut self, to: Waiter, frame: Vec<u8>) {
         if frame.len() > RESPONSE_BYTES_ASSURED && self.pool.in_use() > self.pool.bytes_max() {
             let why = format!("no memory for a response of {} bytes now: try again", frame.len());
-            return self.control_replied(to, ErrorCode::Overloaded, why.into_bytes());
+            return self.forwarded_reply(to, ErrorCode::Overloaded, why.into_bytes());
         }
-        self.control_replied(to, ErrorCode::None, frame);
+        self.forwarded_reply(to, ErrorCode::None, frame);
     }
 
     /// Takes another thread's reply to a forwarded request. With an error, `body` is its message.
-    fn control_replied(&mut self, to: Waiter, error: ErrorCode, body: Vec<u8>) {
-        let (id, sequence) = ConnId::of(to);
-        let Some(request) = self.connections.pending(id, sequence) else { return };
-        let (api, correlation) = (request.api, request.correlation);
-        let is_kafka = self.connections.kafka(id).is_some();
-        let answer = match error {
-            ErrorCode::None if is_kafka => Answer::Frame(body),
-            _ if is_kafka => {
-                let (ShardRefs { cx, connections, .. }, _) = &mut self.split();
-                return connections.close_because(cx, id, &String::from_utf8_lossy(&body));
-            }
-            ErrorCode::None => {
-                let header = ResponseHeader { api, version: VERSION, error: 0, correlation };
-                let mut frame = header.head(body.len()).to_vec();
-                frame.extend_from_slice(&body);
-                Answer::Frame(frame)
-            }
-            code => {
-                let message = String::from_utf8_lossy(&body).into_owned();
-                Answer::refusal(api, correlation, &(code, message, Detail::None))
-            }
-        };
-        self.connections.answer(id, sequence, answer);
+    fn forwarded_reply(&mut self, to: Waiter, error: ErrorCode, body: Vec<u8>) {
+        let (request, (refs, _)) = (RequestId::of(to), &mut self.split());
+        if error == ErrorCode::None {
+            return refs.connections.respond(request, Response::Bytes(body));
+        }
+        let error = RequestError::new(error, String::from_utf8_lossy(&body));
+        refs.connections.fail(&mut refs.cx, request, error);
     }
 
     /// Sends the histograms and a copy of the counters to the control thread.

@@ -2,16 +2,12 @@
 //! logs plan their writes and flushes, and send the responses. The next iteration submits the
 //! resulting operations to the kernel in one batch.
 
-use super::connections::connection::ConnId;
-use super::context::ShardRefs;
-use super::internal::{Completion, is_internal};
+use super::ids::{RequestId, is_internal};
 use super::label::Label;
-use super::mailbox::Waiter;
 use super::produce::acked;
 use super::{Lifecycle, Parts, Shard};
 use crate::io::{Done, Errno, Io, Op, Wait};
-use crate::log::Ack;
-use crate::types::{Micros, Offset};
+use crate::types::Micros;
 
 /// A request under backpressure is retried this soon, even without a completion.
 const RETRY_AFTER: Micros = Micros(200);
@@ -31,7 +27,7 @@ impl<I: Io> Shard<I> {
         self.read_inbox();
         self.wake_due();
         self.stage_internal_appends();
-        self.take_requests();
+        self.handle_requests();
         self.plan_logs();
         self.send_responses();
         self.step_stop();
@@ -83,50 +79,38 @@ impl<I: Io> Shard<I> {
     }
 
     fn dispatch_completion(&mut self, done: Done) {
-        let result = done.result;
         let (refs, parts) = &mut self.split();
-        match (Label::of(done.tag), done.op) {
-            (Label::Ignore, _) => {}
-            (Label::Accept(kind), _) => refs.connections.accepted(&mut refs.cx, kind, result),
-            (Label::AcceptAgain(kind), _) => refs.connections.accept(&mut refs.cx, kind),
-            (Label::Receive(id), Op::Recv { into, .. }) => {
-                refs.connections.received(&mut refs.cx, id, into, result);
-            }
-            (Label::Send(id), op) => {
-                let Some(cut) = refs.connections.sent(&mut refs.cx, id, op, result) else { return };
+        let cx = &mut refs.cx;
+        match Label::of(done.tag) {
+            Label::Ignore => {}
+            Label::Accept(listener) => refs.connections.accepted(cx, listener, done.result),
+            Label::AcceptAgain(listener) => refs.connections.accept(cx, listener),
+            Label::Receive(id) => refs.connections.received(cx, id, done),
+            Label::Send(id) => {
+                let Some(cut) = refs.connections.sent(cx, id, done) else { return };
                 let why = refs.partitions.file_ended(cut.file, cut.pos);
                 let why = why
                     .unwrap_or_else(|| format!("a sealed segment's file ends at byte {}", cut.pos));
-                tracing::error!("fetch: the reply to {} is cut short: {why}", cut.peer);
+                tracing::error!("fetch: the response to {} is truncated: {why}", cut.peer);
             }
-            (Label::Log { slot, local }, op) => {
-                refs.partitions.done((slot, local), op, result, refs.cx.events.now());
+            Label::Log { slot, local } => refs.partitions.done(slot, local, done, cx.events.now()),
+            Label::SyncFs => refs.partitions.synced(cx, done.result),
+            Label::JournalCommit(index) => refs.partitions.committed(cx, index, done),
+            Label::JournalFile(index) => refs.partitions.journal_file_done(cx, index, done),
+            Label::Fetch(id) => parts.fetches.done(refs, id, done),
+            Label::DiskRead(id) => parts.fetches.disk_read_done(refs, id, done),
+            Label::ReadAhead => {
+                let Op::ReadAhead { len, .. } = done.op else { unreachable!("{:?}", done.op) };
+                parts.fetches.release_read_budget(refs, len);
             }
-            (Label::SyncFs, _) => refs.partitions.synced(&mut refs.cx, result),
-            (Label::JournalCommit(index), op) => {
-                refs.partitions.committed(&mut refs.cx, index, (op, result));
-            }
-            (Label::JournalFile(index), op) => {
-                refs.partitions.journal_file_done(&mut refs.cx, index, (op, result));
-            }
-            (Label::Fetch(id), op) => parts.fetches.done(refs, id, (op, result)),
-            (Label::DiskRead(id), op) => parts.fetches.disk_read_done(refs, id, (op, result)),
-            (Label::ReadAhead, Op::ReadAhead { len, .. }) => {
-                parts.fetches.release_read_budget(refs, len)
-            }
-            (Label::InternalRead, op) => {
-                parts.internal.advance_reads(refs, Some(Completion { op, result }));
-            }
-            (label, op) => unreachable!("{label:?} never submits {op:?}"),
+            Label::InternalRead => parts.internal.advance_reads(refs, Some(done)),
         }
     }
 
     /// Resumes the fetches and schedules the logs whose deadline has passed.
     fn wake_due(&mut self) {
         let (refs, parts) = &mut self.split();
-        while let Some(fetch) = parts.fetches.next_due(refs.cx.events.now()) {
-            parts.fetches.wake(refs, fetch);
-        }
+        parts.fetches.wake_due(refs);
         self.partitions.schedule_due(self.events.now());
     }
 
@@ -143,15 +127,17 @@ impl<I: Io> Shard<I> {
         let (refs, Parts { fetches, internal, log_events, .. }) = &mut self.split();
         refs.partitions.plan(&mut refs.cx, log_events);
         for (ack, log_start) in log_events.acks.drain(..) {
+            let request = RequestId::of(ack.waiter);
             if is_internal(ack.waiter) {
                 internal.acked(&ack);
-            } else {
-                acked(refs, &ack, log_start);
+            } else if let Some(state) = refs.connections.state_mut(request) {
+                let response = acked::response(&ack, log_start, state, refs.cx.metrics);
+                refs.connections.respond(request, response);
             }
         }
         // Lookups in a replaced log fail first, because the woken fetches may find the new log.
         for (handle, why) in log_events.replaced.drain(..) {
-            fetches.end_lookups(refs.connections, handle, &why);
+            fetches.fail_lookups(refs.connections, handle, &why);
             internal.log_replaced(handle, &why);
         }
         fetches.notify(refs, &mut log_events.woken);
@@ -160,16 +146,16 @@ impl<I: Io> Shard<I> {
     /// Sends the responses that are ready. Any that become ready meanwhile wait for the next
     /// iteration.
     fn send_responses(&mut self) {
-        for _ in 0..self.connections.to_answer() {
-            let Some(id) = self.connections.next_to_answer() else { break };
+        for _ in 0..self.connections.to_send() {
+            let Some(id) = self.connections.next_to_send() else { break };
             let (refs, parts) = &mut self.split();
             // A send costs more than a small fetch, so pipelined fetches share one.
             for _ in 1..FETCHES_PER_SEND_MAX {
-                if !refs.connections.has_fetch_behind_answer(id) {
+                if !refs.connections.has_fetch_behind_response(id) {
                     break;
                 }
-                refs.connections.queue_answers(&mut refs.cx, id);
-                if !refs.connections.has_room_for_answers(id) {
+                refs.connections.encode_ready(&mut refs.cx, id);
+                if !refs.connections.can_queue_more(id) {
                     break;
                 }
                 parts.fetches.start_next(refs, id);
@@ -204,12 +190,4 @@ impl<I: Io> Shard<I> {
             self.trim_at = now.plus(TRIM_EVERY);
         }
     }
-}
-
-/// Answers the request that has waited for this ack.
-fn acked<I: Io>(refs: &mut ShardRefs<'_, I>, ack: &Ack, log_start: Offset) {
-    let (id, sequence) = ConnId::of(Waiter(ack.waiter.0));
-    let Some(request) = refs.connections.pending(id, sequence) else { return };
-    let answer = acked::answer(ack, log_start, request, refs.cx.metrics);
-    refs.connections.answer(id, sequence, answer);
 }

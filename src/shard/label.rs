@@ -1,13 +1,23 @@
 //! The label of an operation names the part that awaits it. It is packed into the operation's tag
 //! (io_uring's `user_data`), and routes the completion.
 
-use super::connections::Listener;
-use super::connections::connection::ConnId;
+use super::ids::ConnId;
 use crate::io::Tag;
 use crate::log::LocalTag;
 
+/// A listening socket. It determines the protocol of the connections that it accepts.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Label {
+pub(super) enum Listener {
+    Native,
+    Kafka,
+}
+
+impl Listener {
+    pub const ALL: [Listener; 2] = [Listener::Native, Listener::Kafka];
+}
+
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(super) enum Label {
     /// The completion is dropped.
     Ignore,
     Accept(Listener),
@@ -43,8 +53,8 @@ impl Label {
     pub fn to_tag(self) -> Tag {
         let (kind, rest) = match self {
             Label::Ignore => (0u64, 0u64),
-            Label::Accept(kind) => (1, kind as u64),
-            Label::AcceptAgain(kind) => (2, kind as u64),
+            Label::Accept(listener) => (1, listener as u64),
+            Label::AcceptAgain(listener) => (2, listener as u64),
             Label::Receive(id) => (3, u64::from(id.to_bits())),
             Label::Send(id) => (4, u64::from(id.to_bits())),
             Label::Log { slot, local } => {

@@ -16,23 +16,19 @@ use crate::errors::ErrorCode;
 use crate::format::reencode::Target;
 use crate::io::op::Waker;
 use crate::io::sending::Rates;
-use crate::log::{ClosedSegments, LogConfig, Shown};
+use crate::log::{ClosedSegments, LogConfig, OpenParams, Shown};
 use crate::policy::compaction::CompactionConfig;
 use crate::policy::flush::FlushMethod;
 use crate::policy::prealloc::Prealloc;
 use crate::shard::catalogue::{Catalogue, Marks, TopicEntry};
-use crate::shard::groups_mailbox::GroupsMailbox;
 use crate::shard::histograms::{Buckets, Counters, Stages};
 use crate::shard::internal::{InternalCall, InternalError};
 use crate::shard::kafka::Call;
+use crate::shard::kafka::groups_mailbox::GroupsMailbox;
 use crate::types::{Handle, Offset, ShardId};
 
-/// The capacity of a mailbox, in messages.
-pub const MAILBOX_MESSAGES_MAX: usize = 1024;
-
-/// Identifies a request: the connection in its shard, and the number of the request there.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Waiter(pub u64);
+pub use super::config::MAILBOX_MESSAGES_MAX;
+pub use crate::log::Waiter;
 
 /// A topic's effective settings: those of its logs, and the limits for validating batches.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,6 +74,14 @@ pub struct PartitionSpec {
     pub recovery_point: Option<Offset>,
     pub log_start: Option<Offset>,
     pub marks: Arc<Marks>,
+}
+
+impl PartitionSpec {
+    pub(super) fn open_params(&self) -> OpenParams {
+        let PartitionSpec { clean, recovery_point, log_start, unflushed_max, .. } = *self;
+        let config = self.settings.log.clone();
+        OpenParams { config, clean, recovery_point, log_start, unflushed_max }
+    }
 }
 
 #[derive(Debug)]
@@ -235,9 +239,10 @@ impl Recovered {
              bytes, cut {cut_bytes} in {cuts} places, damaged ranges: {damaged}"
         );
         // After a clean shutdown nothing is scanned, and there is nothing to report.
-        match scanned_bytes + cut_bytes + damaged > 0 {
-            true => tracing::info!("{line}"),
-            false => tracing::debug!("{line}"),
+        if scanned_bytes + cut_bytes + damaged > 0 {
+            tracing::info!("{line}");
+        } else {
+            tracing::debug!("{line}");
         }
     }
 }
@@ -337,8 +342,7 @@ impl ShardBox {
     }
 
     /// Blocks while the mailbox is full. Drops the message if the shard has exited.
-    pub fn send(&self, message: ToShard) {
-        let mut message = message;
+    pub fn send(&self, mut message: ToShard) {
         loop {
             match self.sender.try_send(message) {
                 Ok(()) | Err(TrySendError::Disconnected(_)) => break,

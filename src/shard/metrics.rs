@@ -4,7 +4,7 @@ use super::histograms::{Counters, Stage, Stages};
 use crate::types::Micros;
 
 #[derive(Default)]
-pub struct ShardMetrics {
+pub(super) struct ShardMetrics {
     counters: Counters,
     stages: Stages,
 }

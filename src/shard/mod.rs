@@ -1,9 +1,8 @@
-//! A shard: one thread with an I/O engine of its own, which serves its share of the partitions.
-//! Shards share nothing. A client connects to the shard that has its partition, and the control
-//! thread sends each shard messages.
+//! A shard: one thread with its own I/O engine and its own partitions (thread-per-core, shared
+//! nothing). A client connects to the shard that owns its partition.
 //!
-//! [`Shard::tick`] is one turn of the thread, and `iteration.rs` has its order. An append and a fetch
-//! pass through these files:
+//! [`Shard::tick`] in `iteration.rs` is one iteration of the event loop. Requests pass through
+//! these files:
 //!
 //! ```text
 //! APPEND  connections/receive -> requests -> produce/mod -> the log -> produce/acked
@@ -13,34 +12,35 @@
 //!
 //! | To change                                          | go to                     |
 //! |----------------------------------------------------|---------------------------|
-//! | sockets, bounds on what clients may send or owe    | `connections/`            |
-//! | what is checked before an append, and its answer   | `produce/`                |
-//! | how fetched bytes reach the socket                 | `fetch/send_path.rs`      |
+//! | sockets, framing, encoding, backpressure           | `connections/`            |
+//! | the validation of an append, and its response      | `produce/`                |
+//! | send, sendfile or splice for fetches               | `fetch/send_path.rs`      |
 //! | when logs are planned, flushed, opened, closed     | `partitions/`             |
 //! | group commit across partitions                     | `partitions/journal/`     |
-//! | a small request, or a new one                      | `requests.rs`             |
-//! | requests of Kafka's clients                        | `kafka/`                  |
-//! | messages of the control thread                     | `inbox.rs`, `mailbox.rs`  |
-//! | appends and reads for internal topics              | `internal.rs`             |
+//! | a small native request, or a new one               | `requests.rs`             |
+//! | Kafka's requests                                   | `kafka/`                  |
+//! | messages of other threads                          | `inbox.rs`, `mailbox.rs`  |
+//! | appends and reads for internal topics              | `internal_requests.rs`    |
 //! | counters and latencies                             | `histograms.rs`           |
 //!
-//! Each folder is a part: its fields are private, and it calls no other part unless that is lent to
-//! it. [`Shard`] holds the parts and says in which order they act.
+//! Each folder is a part with private fields. [`Shard`] owns the parts and runs them in order.
 
 pub mod catalogue;
 pub mod histograms;
 pub mod kafka;
 pub mod mailbox;
 
-pub(crate) mod groups_mailbox;
 pub(crate) mod internal;
 
 mod config;
 mod connections;
 mod context;
+mod error;
 mod event_loop;
 mod fetch;
+mod ids;
 mod inbox;
+mod internal_requests;
 mod iteration;
 mod label;
 mod metrics;
@@ -60,11 +60,11 @@ use crate::io::{FileId, Io};
 use crate::types::Micros;
 use catalogue::Catalogue;
 use connections::Connections;
-use connections::connection::CHUNK_BYTES_MIN;
-use context::{Context, ShardRefs};
+use connections::receive_buffer::CHUNK_BYTES_MIN;
+use context::Context;
 use event_loop::EventLoop;
 use fetch::Fetches;
-use internal::InternalRequests;
+use internal_requests::InternalRequests;
 use kafka::Forwarder;
 use kafka::cluster::Cluster;
 use mailbox::{ControlBox, ToShard};
@@ -74,6 +74,7 @@ use produce::Produce;
 
 pub(crate) use config::ShardLimits;
 pub use config::{ColdReads, FetchConfig, Hello, ShardConfig};
+pub(crate) use kafka::groups_mailbox;
 pub use partitions::{JournalConfig, traffic};
 
 /// Receive buffers of idle connections may hold at most one part in this many of the buffer pool.
@@ -112,6 +113,13 @@ pub struct Shard<I: Io> {
     lifecycle: Lifecycle,
 }
 
+/// The [`Context`] together with the two parts that request handlers work with.
+struct ShardRefs<'a, I: Io> {
+    cx: Context<'a, I>,
+    connections: &'a mut Connections,
+    partitions: &'a mut Partitions,
+}
+
 /// The parts that only [`Shard`] itself uses. Other parts may be given those in [`ShardRefs`].
 struct Parts<'a> {
     produce: &'a mut Produce,
@@ -124,14 +132,13 @@ struct Parts<'a> {
 impl<I: Io> Shard<I> {
     /// `listener` belongs to `io`; `pool` is the shard's whole buffer memory.
     pub fn new(
-        io: I,
+        mut io: I,
         pool: Pool,
         mut config: ShardConfig,
         listener: FileId,
         inbox: Receiver<ToShard>,
         control: ControlBox,
     ) -> Shard<I> {
-        let mut io = io;
         let syncfs_file = config.syncfs_by.as_ref().and_then(|path| {
             let opened = Blocking::new(&mut io, pool.clone()).open(path, OpenHow::default());
             opened.inspect_err(|errno| tracing::warn!("{}: {errno}", path.display())).ok()

@@ -1,56 +1,84 @@
-//! Answers to requests, on their way from the part that made them to their connection.
+//! Typed responses. The part that handles a request does not know the client's protocol: the
+//! connection's `Protocol` encodes the response once, when it is sent.
 
+use super::error::RequestError;
 use super::kafka::gather::Gather;
 use crate::errors::ErrorCode;
 use crate::io::buffers::Shared;
 use crate::log::HeldFile;
-use crate::protocol::api::{Api, Message, VERSION, encode_response};
-use crate::protocol::error::{Detail, encode_error};
+use crate::protocol::api::{BODY_AT, Message};
+use crate::protocol::offsets::{DeleteRecordsResponse, ListOffsetsResponse};
 use crate::protocol::produce::ProduceResponse;
 use crate::types::Micros;
 
-/// Why a request is refused: the error, a sentence for people, and what a client can act on.
-pub type Refused = (ErrorCode, String, Detail);
-
 #[derive(Debug)]
-pub enum Answer {
-    /// The batches met their ack level at `settled`. Encoded when the answer's turn comes.
-    Produce { response: ProduceResponse, settled: Micros },
-    /// A whole response frame.
-    Frame(Vec<u8>),
-    /// The response frame of a fetch, which began at `began`. `zero_copy`: it is sent without a
-    /// copy if it is large enough to gain by that.
-    Pieces { pieces: Vec<Piece>, began: Micros, zero_copy: bool },
-    /// An unfinished Kafka response, which the answers behind it in the line complete.
+pub(super) enum Response {
+    /// An append met its ack level at `acked_at`.
+    Produced {
+        response: ProduceResponse,
+        acked_at: Micros,
+    },
+    Offset(ListOffsetsResponse),
+    Deleted(DeleteRecordsResponse),
+    Error(Box<RequestError>),
+    /// The response to a request that only one protocol has: a native body, or a Kafka frame.
+    Bytes(Vec<u8>),
+    /// The frame of a fetch that began at `began`. It is encoded already, because its records are
+    /// read in place. `send_zc` asks for zero-copy sends of the pieces in memory.
+    Fetched {
+        pieces: Vec<Piece>,
+        began: Micros,
+        send_zc: bool,
+    },
+    /// An unfinished Kafka response, which the next responses in the queue complete.
     Gather(Box<Gather>),
-    /// A refusal for such a response, with the places of the records that lack a key.
-    Keyless(Vec<i32>),
 }
 
-/// Part of a response frame: bytes in memory, or a range of a file.
+impl Response {
+    /// Encodes the body of a native response.
+    pub fn native<'a>(message: &impl Message<'a>) -> Response {
+        let mut body = Vec::new();
+        if let Err(error) = message.encode(&mut body) {
+            let why = format!("the response cannot be encoded: {error}");
+            return RequestError::new(ErrorCode::UnknownServerError, why).into();
+        }
+        Response::Bytes(body)
+    }
+
+    /// The bytes outside the buffer pool that count against the limits on unsent responses.
+    #[inline]
+    pub fn heap_bytes(&self) -> usize {
+        match self {
+            Response::Bytes(bytes) => BODY_AT + bytes.len(),
+            Response::Error(error) => BODY_AT + error.message.len(),
+            _ => 0,
+        }
+    }
+}
+
+impl From<RequestError> for Response {
+    fn from(error: RequestError) -> Response {
+        Response::Error(Box::new(error))
+    }
+}
+
+/// The result of encoding one response.
+pub(super) enum Encoding {
+    /// A frame was written.
+    Frame,
+    /// A frame was written, for appends that met their ack level at this time.
+    Ack(Micros),
+    /// There is nothing to send, or not yet.
+    Nothing,
+    /// The protocol can report this error only by closing the connection.
+    Close(String),
+}
+
+/// A part of a frame: bytes in memory, or a file range for sendfile(2) or splice(2).
 #[derive(Debug)]
-pub enum Piece {
+pub(super) enum Piece {
     Bytes(Shared),
     File { file: HeldFile, pos: u64, len: u32, by_splice: bool },
-}
-
-impl Answer {
-    pub fn of<'a, M: Message<'a>>(api: Api, correlation: u32, response: &M) -> Answer {
-        let mut frame = Vec::new();
-        if let Err(error) = encode_response(api, correlation, response, &mut frame) {
-            let message = format!("the answer does not fit the protocol: {error}");
-            let refused = (ErrorCode::UnknownServerError, message, Detail::None);
-            return Answer::refusal(api.to_wire(), correlation, &refused);
-        }
-        Answer::Frame(frame)
-    }
-
-    /// `api` as it stands on the wire: the server may not know it.
-    pub fn refusal(api: u8, correlation: u32, (code, message, detail): &Refused) -> Answer {
-        let mut frame = Vec::new();
-        encode_error(api, VERSION, *code, correlation, message, *detail, &mut frame);
-        Answer::Frame(frame)
-    }
 }
 
 impl Piece {

@@ -30,7 +30,7 @@ impl<I: Io> Shard<I> {
             return;
         }
         let (refs, _) = &mut self.split();
-        let all_closed = refs.connections.close_answered(&mut refs.cx, is_late);
+        let all_closed = refs.connections.close_finished(&mut refs.cx, is_late);
         let is_quiet = all_closed && self.events.has_no_backlog();
         if is_quiet || now >= deadline.plus(CLOSE_TIMEOUT) {
             let closed = self.partitions.take_closed();

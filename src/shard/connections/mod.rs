@@ -1,95 +1,83 @@
-//! All connections of a shard, from accept to close. Requests come in through [`receive`], and
-//! answers leave in the order of their requests through [`send`].
+//! All connections of a shard, from accept to close.
 //!
-//! This part knows no partition and doesn't look into requests. It says which connection has
-//! something to do, and is told the answers.
+//! ```text
+//! socket -> transport -> protocol (framing)  -> receive -> the request's handler
+//! socket <- transport <- protocol (encoding) <- send    <- queue, in request order
+//! ```
+//!
+//! This part knows no partition and no request body. It says which connections have work, and is
+//! given their responses.
 
-pub mod connection;
+pub(super) mod decoded;
+pub(super) mod framing;
+pub(super) mod queue;
+pub(super) mod receive_buffer;
+pub(super) mod transport;
 
 mod accept;
-mod decoded;
+mod connection;
+mod protocol;
 mod receive;
 mod send;
 mod stalled;
-mod streaming;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use ringlog_kafka::ProduceStep;
-
 use super::ShardLimits;
 use super::context::Context;
+use super::error::RequestError;
 use super::fetch::read_ahead::ReadAheadState;
 use super::fetch::request::FetchSpec;
-use super::kafka::KafkaProtocol;
+use super::ids::{ConnId, RequestId};
 use super::kafka::cluster::Cluster;
+use super::kafka::protocol::KafkaProtocol;
 use super::label::Label;
-use super::response::Answer;
+use super::response::Response;
 use crate::io::{FileId, Io, Op};
 use crate::log::Waiter;
 use crate::protocol::api::RequestHeader;
 use crate::throttle::LogThrottle;
 use crate::types::Micros;
-use connection::{ConnId, Connection, Pending, State};
+use connection::Connection;
 use decoded::{Cost, DecodedBytes};
-use send::Encoded;
+use protocol::Protocol;
+use queue::{PendingRequest, RequestState};
 use stalled::Shortage;
+use transport::Transport;
 
-/// The protocol that a connection speaks. It is known from the listener that accepted it.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Listener {
-    Native,
-    Kafka,
-}
-
-impl Listener {
-    pub const ALL: [Listener; 2] = [Listener::Native, Listener::Kafka];
-}
-
-pub struct Connections {
+pub(super) struct Connections {
     slots: Vec<Option<Connection>>,
-    /// By slot: how many connections have been in it.
     generations: Vec<u32>,
     free: Vec<usize>,
     slots_max: usize,
     limits: ShardLimits,
     decoded: DecodedBytes,
-    /// The sum of [`Connection::ready_bytes`].
+    /// The sum of [`Response::heap_bytes`] over all queued responses.
     ready_bytes: usize,
     listener: FileId,
-    /// The listener for Kafka's clients, and the brokers that they are told of.
+    /// The Kafka listener, and the brokers that it advertises.
     kafka: Option<(FileId, Arc<Cluster>)>,
-    /// Connections are taken and read. Not before the partitions are open, nor during a stop.
+    /// False until the partitions are open, and again during a shutdown.
     is_serving: bool,
-    /// Connections with unread bytes, a waiting frame or a receive to start.
+    /// Connections with unread bytes, a blocked frame, or a receive to submit.
     to_read: VecDeque<ConnId>,
-    /// Connections that wait for room: in the buffer memory, or in a partition. They try again in
-    /// the next turn, which comes when something has ended, or soon.
+    /// Connections under backpressure from the pool or a partition. They retry in each iteration.
     blocked: Vec<ConnId>,
-    /// The connection that may go past the bound on buffer memory until its frame is whole.
+    /// The connection that may exceed the pool's limit until its frame is complete.
     past_bound: Option<ConnId>,
-    /// Connections with answers to send, each once.
-    to_answer: VecDeque<ConnId>,
-    /// Small answers of a connection that leave together.
-    encoded: Encoded,
-    /// Fetches whose connection has ended.
+    /// Connections with responses to send, without duplicates.
+    to_send: VecDeque<ConnId>,
+    /// The buffer in which one connection's small responses are coalesced.
+    scratch: Vec<u8>,
+    /// The tasks of closed connections.
     abandoned: Vec<u32>,
     shortage: Shortage,
-    /// When silent connections may be looked for again.
-    next_search: Micros,
-    /// Each of these lines is logged only now and then, so that nobody can fill the log by
-    /// connecting.
+    next_eviction: Micros,
+    /// These warnings are rate-limited, so that clients cannot flood the log.
     log_refused_frame: LogThrottle,
     log_too_many: LogThrottle,
     log_failed_accept: LogThrottle,
-}
-
-/// A fetch whose turn on its connection has come.
-pub struct NextFetch {
-    pub sequence: u32,
-    pub correlation: u32,
-    pub spec: Box<FetchSpec>,
 }
 
 impl Connections {
@@ -108,11 +96,11 @@ impl Connections {
             to_read: VecDeque::new(),
             blocked: Vec::new(),
             past_bound: None,
-            to_answer: VecDeque::new(),
-            encoded: Encoded::default(),
+            to_send: VecDeque::new(),
+            scratch: Vec::new(),
             abandoned: Vec::new(),
             shortage: Shortage::default(),
-            next_search: Micros(0),
+            next_eviction: Micros(0),
             log_refused_frame: LogThrottle::default(),
             log_too_many: LogThrottle::default(),
             log_failed_accept: LogThrottle::default(),
@@ -131,171 +119,138 @@ impl Connections {
         self.slots.len() - self.free.len()
     }
 
-    /// `None` once the connection is gone: what ends late for it finds nothing.
+    /// Returns `None` once the connection is gone, so late completions and responses are dropped.
     fn get(&mut self, id: ConnId) -> Option<&mut Connection> {
         find(&mut self.slots, id)
     }
 
-    /// Something can be read or sent in a turn that comes at once.
     pub fn has_work(&self) -> bool {
-        !self.to_read.is_empty() || !self.to_answer.is_empty()
+        !self.to_read.is_empty() || !self.to_send.is_empty()
     }
 
-    /// Puts a request in its connection's line. Gives the number by which it is answered.
-    pub fn expect(&mut self, id: ConnId, header: &RequestHeader, now: Micros, state: State) -> u32 {
-        let (api, correlation) = (header.api, header.correlation);
-        let pending = Pending { api, correlation, received: now, state };
-        self.get(id).map_or(0, |connection| connection.push(pending))
+    /// Adds an entry to a connection's request queue.
+    pub fn push(
+        &mut self,
+        conn: ConnId,
+        header: Option<RequestHeader>,
+        received: Micros,
+        state: RequestState,
+    ) -> RequestId {
+        let request = PendingRequest { header, received, state };
+        RequestId { conn, sequence: self.get(conn).map_or(0, |one| one.requests().push(request)) }
     }
 
-    /// The name by which a log's ack finds the next request of this connection.
-    pub fn next_waiter(&mut self, id: ConnId) -> Waiter {
-        let sequence = self.get(id).map_or(0, |connection| connection.next_sequence());
-        Waiter(id.waiter(sequence).0)
+    /// The waiter for the entry that is pushed next.
+    pub fn next_waiter(&mut self, conn: ConnId) -> Waiter {
+        let sequence = self.get(conn).map_or(0, |one| one.requests().next_sequence());
+        RequestId { conn, sequence }.to_waiter()
     }
 
-    /// Finds the request with this number, which a log or the control thread gives back with its
-    /// answer. `None` if the connection is gone.
-    pub fn pending(&mut self, id: ConnId, sequence: u32) -> Option<&Pending> {
-        self.get(id)?.pending_mut(sequence).map(|request| &*request)
+    pub fn state_mut(&mut self, request: RequestId) -> Option<&mut RequestState> {
+        self.get(request.conn)?.requests().state_mut(request.sequence)
     }
 
-    /// Answers a request. The answer leaves when all before it have left.
-    pub fn answer(&mut self, id: ConnId, sequence: u32, answer: Answer) {
-        if let Some(connection) = self.get(id) {
-            let before = connection.ready_bytes();
-            connection.answer(sequence, answer);
-            self.ready_bytes += connection.ready_bytes() - before;
-            self.wants_to_answer(id);
+    /// Finishes a request. Its response is sent after those of all earlier requests.
+    pub fn respond(&mut self, request: RequestId, response: Response) {
+        let Some(connection) = find(&mut self.slots, request.conn) else { return };
+        self.ready_bytes += connection.requests().respond(request.sequence, response);
+        if !connection.set_scheduled(true) {
+            self.to_send.push_back(request.conn);
         }
     }
 
-    /// Puts a request in its connection's line, together with its answer.
-    pub fn answer_new(&mut self, id: ConnId, header: &RequestHeader, now: Micros, answer: Answer) {
-        let sequence = self.expect(id, header, now, State::Control);
-        self.answer(id, sequence, answer);
-    }
-
-    /// Puts a connection in the line of those that have answers to send, if it is not there yet.
-    fn wants_to_answer(&mut self, id: ConnId) {
-        if let Some(connection) = self.get(id)
-            && !std::mem::replace(&mut connection.is_in_line, true)
-        {
-            self.to_answer.push_back(id);
+    /// Fails a whole request, or closes its connection if the protocol cannot say that.
+    pub fn fail<I: Io>(&mut self, cx: &mut Context<'_, I>, id: RequestId, error: RequestError) {
+        if self.get(id.conn).is_some_and(|one| one.protocol().has_error_frame()) {
+            self.respond(id, error.into());
+        } else if self.state_mut(id).is_some() {
+            self.close_because(cx, id.conn, &error.message);
         }
     }
 
-    /// The first unanswered request of a connection, if it is a fetch that waits for its turn.
-    pub fn take_next_fetch(&mut self, id: ConnId) -> Option<NextFetch> {
-        let connection = self.get(id).filter(|connection| !connection.closing)?;
-        let sequence = connection.front_sequence();
-        let request = connection.pending_mut(sequence)?;
-        match std::mem::replace(&mut request.state, State::Control) {
-            State::FetchQueued(spec) => {
-                Some(NextFetch { sequence, correlation: request.correlation, spec })
-            }
-            other => {
-                request.state = other;
-                None
-            }
-        }
+    /// Takes the fetch that has reached the front of a connection's queue.
+    pub fn take_queued_fetch(&mut self, conn: ConnId) -> Option<(RequestId, Box<FetchSpec>)> {
+        let connection = self.get(conn).filter(|one| !one.is_closing())?;
+        let (sequence, spec) = connection.requests().take_queued_fetch()?;
+        Some((RequestId { conn, sequence }, spec))
     }
 
-    /// A request is worked on as this fetch, which ends with its connection.
-    pub fn runs_as(&mut self, id: ConnId, sequence: u32, fetch: u32) {
-        if let Some(request) = self.get(id).and_then(|one| one.pending_mut(sequence)) {
-            request.state = State::Fetch(fetch);
-        }
-    }
-
-    /// A fetch whose connection has ended: nobody waits for it any more.
+    /// The next task whose connection has closed.
     pub fn next_abandoned(&mut self) -> Option<u32> {
         self.abandoned.pop()
     }
 
-    /// The state of a Kafka client's connection; `None` for all others.
+    /// The protocol state of a connection, if it speaks Kafka's.
     pub fn kafka(&mut self, id: ConnId) -> Option<&mut KafkaProtocol> {
-        self.get(id)?.kafka.as_deref_mut()
-    }
-
-    /// The fields of the batch that [`Connections::next_request`] has just returned, if that is
-    /// one part of a large Produce request and not a whole frame.
-    pub fn take_produce_step(&mut self, id: ConnId) -> Option<ProduceStep> {
-        let streamed = &mut self.get(id)?.streamed;
-        let step = streamed.as_mut()?.take_step()?;
-        if step.is_last() {
-            *streamed = None;
+        match self.get(id)?.protocol() {
+            Protocol::Kafka(kafka) => Some(kafka),
+            Protocol::Native { .. } => None,
         }
-        Some(step)
     }
 
-    /// Counts the memory of a Kafka request with this many batches, whose entries are added next.
+    /// Charges the memory of a request with this many batches, whose entries are pushed next.
     pub fn charge_appends(&mut self, id: ConnId, batches: usize) {
         if let Some(connection) = find(&mut self.slots, id) {
-            self.decoded.charge(connection, Cost::Write(batches * ShardLimits::ITEM_BYTES));
+            let cost = Cost::Write(batches * ShardLimits::ITEM_BYTES);
+            connection.requests().charge(cost, &mut self.decoded);
         }
     }
 
-    /// The next request of this connection is taken only when all before it are answered.
-    pub fn pause_until_answered(&mut self, id: ConnId) {
-        if let Some(connection) = self.get(id) {
-            connection.is_paused = true;
-        }
+    /// Reads no further request from a connection until all earlier ones are finished.
+    pub fn pause_until_drained(&mut self, id: ConnId) {
+        self.get(id).into_iter().for_each(Connection::pause_until_drained);
     }
 
     /// The address and port of the peer.
     pub fn peer(&mut self, id: ConnId) -> String {
-        self.get(id).map(|connection| connection.peer.clone()).unwrap_or_default()
+        self.get(id).map(|connection| connection.peer().to_owned()).unwrap_or_default()
     }
 
-    /// True if the peer is on this machine.
-    pub fn is_near(&mut self, id: ConnId) -> bool {
-        self.get(id).is_none_or(|connection| connection.is_near)
+    pub fn transport(&mut self, id: ConnId) -> Option<&Transport> {
+        self.get(id).map(|connection| connection.transport())
     }
 
-    /// Notes of fetches about the reader behind a connection.
-    pub fn reader(&mut self, id: ConnId) -> Option<&mut ReadAheadState> {
-        self.get(id).map(|connection| &mut connection.reader)
+    pub fn read_ahead(&mut self, id: ConnId) -> Option<&mut ReadAheadState> {
+        self.get(id).map(Connection::read_ahead)
     }
 
-    /// Ends a connection: nothing more is read, and what the kernel still holds is waited for.
+    /// Closes a connection. Its slot is freed once its operations in flight have completed.
     pub fn close<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId) {
         let Some(connection) = find(&mut self.slots, id) else { return };
-        connection.closing = true;
-        let (socket, is_told) = (connection.socket, connection.shutdown_sent);
-        connection.shutdown_sent = true;
-        self.abandoned.extend(connection.fetches());
-        if connection.is_idle() {
+        let (socket, is_first) = (connection.transport().socket(), connection.begin_close());
+        self.abandoned.extend(connection.requests().states().filter_map(|state| match state {
+            RequestState::Task(task) => Some(*task),
+            _ => None,
+        }));
+        if connection.transport().is_idle() {
             self.remove(id);
             cx.events.submit(Op::Close { file: socket }, Label::Ignore);
-        } else if !is_told {
+        } else if is_first {
             cx.events.submit(Op::Shutdown { socket }, Label::Ignore);
         }
     }
 
     fn remove(&mut self, id: ConnId) {
-        if self.past_bound == Some(id) {
-            self.past_bound = None;
-        }
+        self.past_bound.take_if(|holder| *holder == id);
         let slot = id.slot as usize;
-        if let Some(connection) = self.slots[slot].take() {
-            self.decoded.release_all(&connection);
-            self.ready_bytes -= connection.ready_bytes();
+        if let Some(mut connection) = self.slots[slot].take() {
+            connection.requests().release(true, &mut self.decoded);
+            self.ready_bytes -= connection.requests().ready_bytes();
         }
         self.generations[slot] = self.generations[slot].wrapping_add(1);
         self.free.push(slot);
     }
 
-    /// The server stops: no new connections and requests.
+    /// Stops accepting connections and reading requests.
     pub fn stop(&mut self) {
         self.is_serving = false;
     }
 
-    /// Closes the connections that have all their answers, or all of them when it is `late`. True:
-    /// none is open any more.
-    pub fn close_answered<I: Io>(&mut self, cx: &mut Context<'_, I>, late: bool) -> bool {
-        let has_all = |one: &&Connection| late || one.closing || one.has_sent_all();
-        let ids: Vec<_> = self.slots.iter().flatten().filter(has_all).map(|one| one.id).collect();
+    /// Closes the connections that have sent their responses, or all of them with `force`. Returns
+    /// true if none is left.
+    pub fn close_finished<I: Io>(&mut self, cx: &mut Context<'_, I>, force: bool) -> bool {
+        let is_done = |one: &&Connection| force || one.is_closing() || one.has_sent_all();
+        let ids: Vec<_> = self.slots.iter().flatten().filter(is_done).map(Connection::id).collect();
         for id in ids {
             self.close(cx, id);
         }
@@ -304,5 +259,5 @@ impl Connections {
 }
 
 fn find(slots: &mut [Option<Connection>], id: ConnId) -> Option<&mut Connection> {
-    slots.get_mut(id.slot as usize)?.as_mut().filter(|one| one.id == id)
+    slots.get_mut(id.slot as usize)?.as_mut().filter(|one| one.id() == id)
 }

@@ -16,7 +16,7 @@ const PASSED_AFTER: Micros = Micros(10_000);
 
 /// The times of failed buffer allocations.
 #[derive(Debug)]
-pub struct Shortage {
+pub(super) struct Shortage {
     last: Micros,
     /// The start of the current shortage.
     since: Micros,
@@ -48,8 +48,8 @@ impl Connections {
             return;
         }
         let Some(connection) = self.stalled(Micros(now.0 - STALLED_AFTER.0)) else { return };
-        let (id, peer, shard) = (connection.id, &connection.peer, cx.config.id);
-        tracing::warn!(%shard, "{peer} closed: it stands still and holds memory that others need");
+        let (id, peer, shard) = (connection.id(), connection.peer(), cx.config.id);
+        tracing::warn!(%shard, "{peer} closed: it has stalled and holds buffers that others need");
         cx.metrics.count(|sum| sum.stalled_closed += 1);
         self.shortage.since = now;
         self.close(cx, id);
@@ -60,11 +60,13 @@ impl Connections {
         // While large frames complete one after the other, those that wait will get their memory.
         let is_stuck = self.shortage.frame_completed < before;
         let is_stalled = |one: &&Connection| {
-            !one.closing && one.moved_at < before && one.waits_for_peer(is_stuck)
+            !one.is_closing()
+                && one.transport().active_at() < before
+                && one.waits_for_peer(is_stuck)
         };
         // A connection that waits for memory may be blocked by one that waits for its peer, so it
         // is closed last.
         let stalled = self.slots.iter().flatten().filter(is_stalled);
-        stalled.min_by_key(|one| (!one.waits_for_peer(false), one.moved_at))
+        stalled.min_by_key(|one| (!one.waits_for_peer(false), one.transport().active_at()))
     }
 }

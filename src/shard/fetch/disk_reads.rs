@@ -7,10 +7,10 @@ use std::collections::VecDeque;
 const BYTES_MAX: u64 = 8 << 20;
 
 /// The largest single cold read, so that fetches share the budget fairly.
-pub const STEP_BYTES: u32 = 1 << 20;
+pub(super) const STEP_BYTES: u32 = 1 << 20;
 
 #[derive(Debug, Default)]
-pub struct DiskReadBudget {
+pub(super) struct DiskReadBudget {
     in_flight: u64,
     /// The queued fetches and the bytes that each needs; at most one per connection.
     waiting: VecDeque<(u32, u32)>,
@@ -24,9 +24,10 @@ impl DiskReadBudget {
     /// Takes `bytes` from the budget. If they do not fit, queues the fetch and returns false.
     pub fn take(&mut self, fetch: u32, bytes: u32) -> bool {
         let fits = self.fits(bytes);
-        match fits {
-            true => self.in_flight += u64::from(bytes),
-            false => self.waiting.push_back((fetch, bytes)),
+        if fits {
+            self.in_flight += u64::from(bytes);
+        } else {
+            self.waiting.push_back((fetch, bytes));
         }
         fits
     }

@@ -1,113 +1,93 @@
-//! Finding what a fetch asks for: one lookup in the log of each of its partitions, in their order.
-//!
-//! A lookup never waits. It says what it wants to read or open next. This file submits that, and
-//! the lookup goes on when it has completed.
-//!
-//! ```text
-//! each part is looked up -> enough records? -> the reply
-//!                           too few?        -> `wait.rs`
-//! ```
+//! The main loop of a fetch: looks up each part in its log, then responds or long-polls.
 
-use super::aborted::why_lost;
-use super::reply::Source;
-use super::request::{Fetch, NextPart, PartResult, PartSpec, Phase};
-use super::{Came, Fetches};
+use std::task::{Poll, ready};
+
+use super::Fetches;
+use super::lookup::{lost_index_error, poll_lookup};
+use super::part::{PartResult, PartSpec, Source};
+use super::request::{Fetch, NextPart, Phase};
 use crate::errors::ErrorCode;
-use crate::io::{Io, Op};
-use crate::log::{
-    AbortedList, AbortedLookup, CommittedLookup, Diverged, Located, LostIndex, OffsetLookup,
-    Partition, Step, TimeLookup, Timed, View,
-};
+use crate::io::{Done, Io};
+use crate::log::{CommittedLookup, Diverged, Located, OffsetLookup, Partition, View};
 use crate::protocol::error::Detail;
-use crate::shard::ColdReads;
-use crate::shard::context::{Context, ShardRefs};
+use crate::shard::ShardRefs;
+use crate::shard::context::Context;
+use crate::shard::error::RequestError;
 use crate::shard::histograms::Stage;
-use crate::shard::label::Label;
 use crate::shard::partitions::watchers::LogOffsets;
-use crate::shard::response::Answer;
+use crate::shard::response::Response;
 use crate::types::Offset;
 
-/// Reads from the page cache that a lookup may do before other requests are served. Each costs less
-/// than another turn of the shard.
-const READS_AT_ONCE_MAX: usize = 8;
-
 impl Fetches {
-    pub(super) fn step_fetch<I: Io>(
+    pub(super) fn poll_fetch<I: Io>(
         &mut self,
         refs: &mut ShardRefs<'_, I>,
-        id: u32,
         fetch: &mut Fetch,
-        came: Option<Came>,
-    ) -> Option<Answer> {
+        mut done: Option<Done>,
+    ) -> Poll<Response> {
         match fetch.phase {
             Phase::New => {
-                if let Some(refusal) = self.begin(refs, id, fetch) {
-                    return Some(refusal);
+                fetch.phase = Phase::Locating;
+                if let Some(error) = self.open_session(refs, fetch) {
+                    return Poll::Ready(error);
                 }
             }
-            Phase::Reading { .. } => return self.on_read(refs, id, fetch, came?),
-            Phase::AwaitingReadBudget { at, have } => {
-                return self.read_part(refs, id, fetch, at, have);
+            Phase::Reading { .. } => {
+                return done.map_or(Poll::Pending, |done| self.on_read(refs, fetch, done));
             }
-            Phase::AwaitingMemory => return self.reply(refs, id, fetch),
+            Phase::AwaitingReadBudget { at, have } => return self.read_part(refs, fetch, at, have),
+            Phase::AwaitingMemory => return self.begin_response(refs, fetch),
             Phase::Locating | Phase::Probing | Phase::LongPolling => {}
         }
-        let (now, mut came) = (refs.cx.events.now(), came);
+        let now = refs.cx.events.now();
         loop {
-            if !matches!(fetch.phase, Phase::Locating) {
-                if !self.probe(refs, id, fetch, came.take()) {
-                    return None;
-                }
+            if fetch.phase != Phase::Locating {
+                ready!(self.poll_probes(refs, fetch, done.take()));
                 fetch.restart(now);
             }
-            while self.has_next_part(refs, fetch) {
-                let found = locate(refs, id, fetch, came.take())?;
-                fetch.push(found);
+            while fetch.results.len() < fetch.spec.parts.len() || self.add_session_part(refs, fetch)
+            {
+                let result = ready!(poll_part(refs, fetch, done.take()));
+                fetch.push(result);
             }
-            if fetch.is_enough(now) {
+            if fetch.is_due(now) {
                 break;
             }
-            self.park(refs, id, fetch);
+            self.park(refs, fetch);
         }
         fetch.located = now;
         refs.cx.metrics.record_latency(Stage::Lookup, now.since(fetch.began));
-        self.reply(refs, id, fetch)
-    }
-
-    /// A session supplies its parts one by one, so that a full reply can leave the rest alone.
-    fn has_next_part<I: Io>(&mut self, refs: &ShardRefs<'_, I>, fetch: &mut Fetch) -> bool {
-        if fetch.parts_found() < fetch.spec.parts.len() {
-            return true;
-        }
-        let is_full = fetch.is_full();
-        let Some(envelope) = &mut fetch.spec.kafka else { return false };
-        let part = envelope.next_session_part(&refs.cx, &mut self.sessions, is_full);
-        fetch.spec.parts.extend(part);
-        part.is_some()
+        self.begin_response(refs, fetch)
     }
 }
 
-/// Looks up the next part of a fetch. `None`: the lookup waits for what it asked for.
+/// Looks up the next part of a fetch.
 #[inline]
-pub(super) fn locate<I: Io>(
+pub(super) fn poll_part<I: Io>(
     refs: &mut ShardRefs<'_, I>,
-    id: u32,
     fetch: &mut Fetch,
-    came: Option<Came>,
-) -> Option<PartResult> {
+    done: Option<Done>,
+) -> Poll<PartResult> {
     let next = fetch.next_part().expect("a part is left to look up");
+    let (cx, handle) = (&mut refs.cx, next.part.handle);
     if fetch.lookup.is_none() && fetch.committed.is_none() {
-        refs.cx.metrics.count(|sum| sum.fetch_lookups += 1);
-        let log = refs.partitions.log(next.part.handle);
-        if let Some(found) = log.and_then(|log| without_records(log, next, fetch.spec.view)) {
-            return Some(found);
+        cx.metrics.count(|sum| sum.fetch_lookups += 1);
+        let log = refs.partitions.log(handle);
+        if let Some(result) = log.and_then(|log| without_records(log, next, fetch.spec.view)) {
+            return Poll::Ready(result);
         }
     }
-    search(refs, id, fetch, next, came)
+    let polled = refs.partitions.with(handle, |open| {
+        let located = ready!(poll_log(cx, fetch, next, open.log(), done));
+        Poll::Ready(part_result(located, next.part, LogOffsets::of(open.log())))
+    });
+    polled.unwrap_or_else(|| {
+        let error = refs.partitions.not_open_error(cx, handle);
+        Poll::Ready(PartResult::error(error, LogOffsets::UNKNOWN))
+    })
 }
 
-/// The result for a part that gets neither records nor an error, which the log's offsets decide.
-/// This is the case for most parts of a large fetch.
+/// The fast path for a part that gets neither records nor an error, as most of a large fetch do.
 #[inline]
 fn without_records(log: &Partition, next: NextPart, view: View) -> Option<PartResult> {
     let NextPart { part, max_bytes, whole_first } = next;
@@ -119,213 +99,84 @@ fn without_records(log: &Partition, next: NextPart, view: View) -> Option<PartRe
     is_empty.then_some(PartResult::Empty { offsets, limited: has_records })
 }
 
-fn search<I: Io>(
-    refs: &mut ShardRefs<'_, I>,
-    id: u32,
+fn poll_log<I: Io>(
+    cx: &mut Context<'_, I>,
     fetch: &mut Fetch,
-    next: NextPart,
-    came: Option<Came>,
-) -> Option<PartResult> {
-    let (cx, part) = (&mut refs.cx, next.part);
-    let looked = refs.partitions.with(part.handle, |partition| {
-        let log = partition.log();
-        let (at, step) = (fetch.parts_found(), next_step(cx, fetch, next, log, came));
-        if let (Some(envelope), Some(lookup), Ok(Step::Ready(_)), Phase::Locating) =
-            (&mut fetch.spec.kafka, &fetch.committed, &step, &fetch.phase)
-        {
-            envelope.add_aborted(at, lookup.aborted());
-        }
-        (step, LogOffsets::of(log))
-    });
-    let Some((step, offsets)) = looked else {
-        let (code, message, detail) =
-            refs.partitions.not_open_error(part.handle, cx.catalogue, cx.config.id);
-        return Some(failed(code, message, detail, LogOffsets::UNKNOWN));
+    NextPart { part, max_bytes, whole_first }: NextPart,
+    log: &mut Partition,
+    done: Option<Done>,
+) -> Poll<Result<Located, RequestError>> {
+    let offset = Offset::new(part.offset).ok_or_else(|| out_of_range(part, LogOffsets::of(log)))?;
+    if let Some(diverged) = log.diverged(offset, part.last_epoch) {
+        return Poll::Ready(Err(diverged_error(part, &diverged)));
+    }
+    let view = fetch.spec.view;
+    let Some(kafka) = fetch.spec.envelope.kafka_mut().filter(|_| view == View::Committed) else {
+        let new = || OffsetLookup::new(offset, max_bytes, whole_first).with_view(view);
+        return poll_lookup(cx, fetch.id, fetch.lookup.get_or_insert_with(new), log, done);
     };
-    let step = match step {
-        Ok(step) => step,
-        Err(found) => return Some(found),
-    };
-    let located = match carry_out(cx, id, step)? {
-        Ok(located) => located,
-        Err(why) => return Some(failed(ErrorCode::KafkaStorageError, why, Detail::None, offsets)),
-    };
-    Some(match located {
-        Located::Range(range) => {
-            let limited = !range.at_end;
-            let source = Source::default();
+    // Kafka's `read_committed` responses list the aborted transactions among their records.
+    let new = || Box::new(CommittedLookup::new(offset, max_bytes, whole_first));
+    let lookup = &mut **fetch.committed.get_or_insert_with(new);
+    let located =
+        ready!(poll_lookup(cx, fetch.id, lookup, log, done))?.map_err(lost_index_error)?;
+    if fetch.phase == Phase::Locating {
+        kafka.add_aborted(fetch.results.len(), lookup.aborted());
+    }
+    Poll::Ready(Ok(located))
+}
+
+fn part_result(
+    located: Result<Located, RequestError>,
+    part: PartSpec,
+    offsets: LogOffsets,
+) -> PartResult {
+    match located {
+        Ok(Located::Range(range)) => {
+            let (limited, source) = (!range.at_end, Source::CopyFromCache);
             PartResult::Range { range, offsets, limited, source, unwritten: Box::default() }
         }
-        Located::AtEnd => PartResult::Empty { offsets, limited: false },
-        Located::NoRoom => PartResult::Empty { offsets, limited: true },
-        Located::OutOfRange { end, .. } => {
-            out_of_range(part.offset, LogOffsets { high_watermark: end.get(), ..offsets })
+        Ok(Located::AtEnd) => PartResult::Empty { offsets, limited: false },
+        Ok(Located::NoRoom) => PartResult::Empty { offsets, limited: true },
+        Ok(Located::OutOfRange { end, .. }) => {
+            let offsets = LogOffsets { high_watermark: end.get(), ..offsets };
+            PartResult::error(out_of_range(part, offsets), offsets)
         }
-        Located::Corrupt { path, pos, first, next } => {
+        Ok(Located::Corrupt { path, pos, first, next }) => {
             let message = format!(
                 "{}: damaged at byte {pos}: offsets {first} to {next} (exclusive) are lost; \
-                 `ringlog verify` says more, reading goes on at {next}",
+                 `ringlog verify` says more, reading can continue at {next}",
                 path.display()
             );
             let detail = Detail::Damage { first: first.get(), next: next.get() };
-            failed(ErrorCode::CorruptMessage, message, detail, offsets)
+            let error = RequestError::new(ErrorCode::CorruptMessage, message);
+            PartResult::error(error.with_detail(detail), offsets)
         }
-    })
-}
-
-/// Takes the next step of a fetch's lookup in one partition. An error is what the reader is told.
-fn next_step<I: Io>(
-    cx: &mut Context<'_, I>,
-    fetch: &mut Fetch,
-    NextPart { part, max_bytes: max, whole_first }: NextPart,
-    log: &mut Partition,
-    came: Option<Came>,
-) -> Result<Step<Located>, PartResult> {
-    let offsets = LogOffsets::of(log);
-    let Some(offset) = Offset::new(part.offset) else {
-        return Err(out_of_range(part.offset, offsets));
-    };
-    if let Some(cut) = log.diverged(offset, part.last_epoch) {
-        return Err(cut_off(part, &cut, offsets));
+        Err(error) => PartResult::error(error, offsets),
     }
-    let (spec, lookup) = (&fetch.spec, &mut fetch.lookup);
-    let of_storage = |why| failed(ErrorCode::KafkaStorageError, why, Detail::None, offsets);
-    if spec.kafka.is_some() && spec.view == View::Committed {
-        let asked = || Box::new(CommittedLookup::new(offset, max, whole_first));
-        let step = advance(cx, &mut **fetch.committed.get_or_insert_with(asked), log, came);
-        return match step.map_err(of_storage)?.ready() {
-            Ok(found) => found.map(Step::Ready).map_err(|lost| of_storage(why_lost(&lost))),
-            Err(step) => Ok(step),
-        };
-    }
-    let asked = || OffsetLookup::new(offset, max, whole_first).with_view(spec.view);
-    advance(cx, lookup.get_or_insert_with(asked), log, came).map_err(of_storage)
 }
 
-fn failed(code: ErrorCode, message: String, detail: Detail, offsets: LogOffsets) -> PartResult {
-    PartResult::Error { code, message, detail, offsets }
-}
-
-fn out_of_range(offset: i64, offsets: LogOffsets) -> PartResult {
+fn out_of_range(part: PartSpec, offsets: LogOffsets) -> RequestError {
     let LogOffsets { start, high_watermark, .. } = offsets;
-    let message = format!("offset {offset} is outside {start}..={high_watermark}");
+    let message = format!("offset {} is outside {start}..={high_watermark}", part.offset);
     tracing::info!("fetch: {message}");
     let detail = Detail::Range { start, high_watermark };
-    failed(ErrorCode::OffsetOutOfRange, message, detail, offsets)
+    RequestError::new(ErrorCode::OffsetOutOfRange, message).with_detail(detail)
 }
 
-/// The log was cut where this reader has been: other records may have its offsets now, and it has
-/// to be told.
-fn cut_off(part: PartSpec, cut: &Diverged, offsets: LogOffsets) -> PartResult {
-    let Diverged { epoch, end, unknown } = *cut;
-    let (code, why) = match unknown {
-        true => (ErrorCode::UnknownLeaderEpoch, "this log never had that epoch"),
-        false => (ErrorCode::FencedLeaderEpoch, "the log was cut"),
+/// The error for a consumer that has read past a truncation: its offsets may hold other records.
+fn diverged_error(part: PartSpec, diverged: &Diverged) -> RequestError {
+    let Diverged { epoch, end, unknown } = *diverged;
+    let (code, why) = if unknown {
+        (ErrorCode::UnknownLeaderEpoch, "this log never had that epoch")
+    } else {
+        (ErrorCode::FencedLeaderEpoch, "the log was truncated")
     };
     let message = format!(
-        "offset {} was read up to in leader epoch {}: {why}; what was read from offset {end} on \
-         is lost",
+        "the consumer reached offset {} in leader epoch {}, but {why}: the records that it read \
+         from offset {end} on are lost",
         part.offset, part.last_epoch
     );
     tracing::info!("fetch of handle {:#x}: {message}", part.handle.0);
-    let detail = Detail::Diverged { epoch, end: end.get() };
-    failed(code, message, detail, offsets)
-}
-
-/// Submits the read or open that a lookup wants next; the lookup goes on when that has completed.
-/// An error says which file failed, and why.
-pub(super) fn carry_out<I: Io, T>(
-    cx: &mut Context<'_, I>,
-    id: u32,
-    step: Step<T>,
-) -> Option<Result<T, String>> {
-    match step {
-        Step::Ready(found) => return Some(Ok(found)),
-        Step::Failed { path, errno } => return Some(Err(format!("{}: {errno}", path.display()))),
-        Step::Read { file, pos, max } => {
-            // Lookups read a few KiB: the reserve below the bound is for replies.
-            let into = cx.pool.window_past_bound(max as usize);
-            let op = match cx.config.fetch.cold_reads {
-                ColdReads::Cached => Op::Read { file, pos, max, into },
-                ColdReads::Dontcache => Op::ReadOnce { file, pos, max, into },
-            };
-            cx.events.submit(op, Label::Fetch(id));
-        }
-        Step::Open { path, how } => cx.events.submit(Op::Open { path, how }, Label::Fetch(id)),
-    }
-    None
-}
-
-/// A search in a log, whatever it looks for: all take the same steps.
-pub(super) trait Lookup {
-    type PartResult;
-    fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> Step<Self::PartResult>;
-}
-
-impl Lookup for OffsetLookup {
-    type PartResult = Located;
-
-    fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> Step<Located> {
-        OffsetLookup::step(self, partition, bytes)
-    }
-}
-
-impl Lookup for TimeLookup {
-    type PartResult = Option<Timed>;
-
-    fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> Step<Self::PartResult> {
-        TimeLookup::step(self, partition, bytes)
-    }
-}
-
-impl Lookup for CommittedLookup {
-    type PartResult = Result<Located, LostIndex>;
-
-    fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> Step<Self::PartResult> {
-        CommittedLookup::step(self, partition, bytes)
-    }
-}
-
-impl Lookup for AbortedLookup {
-    type PartResult = Result<AbortedList, LostIndex>;
-
-    fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> Step<Self::PartResult> {
-        AbortedLookup::step(self, partition, bytes)
-    }
-}
-
-/// Gives a lookup what its last step asked for, and takes its steps up to the next one that has to
-/// wait. An error says what failed.
-pub(super) fn advance<I: Io, L: Lookup>(
-    cx: &mut Context<'_, I>,
-    lookup: &mut L,
-    log: &mut Partition,
-    came: Option<Came>,
-) -> Result<Step<L::PartResult>, String> {
-    let mut step = match came {
-        None => lookup.step(log, None),
-        Some((Op::Read { into, .. } | Op::ReadOnce { into, .. }, Ok(_))) => {
-            lookup.step(log, Some(into.bytes()))
-        }
-        Some((Op::Read { .. } | Op::ReadOnce { .. }, Err(errno))) if errno.is_transient() => {
-            lookup.step(log, None)
-        }
-        Some((op, result)) => return Err(format!("{op:?}: {result:?}")),
-    };
-    for _ in 0..READS_AT_ONCE_MAX {
-        let Step::Read { file, pos, max } = step else { break };
-        // A read of pages that are not cached makes the kernel fetch them, and they would stay in
-        // the page cache.
-        if cx.config.fetch.cold_reads == ColdReads::Dontcache
-            && !cx.events.is_resident(file, pos, max)
-        {
-            break;
-        }
-        let mut into = cx.pool.window_past_bound(max as usize);
-        if !cx.events.read_cached(file, pos, max, &mut into) {
-            break;
-        }
-        step = lookup.step(log, Some(into.bytes()));
-    }
-    Ok(step)
+    RequestError::new(code, message).with_detail(Detail::Diverged { epoch, end: end.get() })
 }

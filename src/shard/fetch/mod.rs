@@ -1,70 +1,69 @@
-//! Fetches: finding the records, waiting for more of them, and putting the reply together.
+//! Fetches and searches. Each is a task: a state machine that is polled when one of its operations
+//! completes, a watcher fires or a deadline passes. `request.rs` has the state diagram.
 //!
-//! | File              | Its part                                                             |
-//! |-------------------|----------------------------------------------------------------------|
-//! | `request.rs`      | one fetch: what it asks for, what was found, how far it has come     |
-//! | `locate.rs`       | finds the records in the logs                                        |
-//! | `wait.rs`         | waits for more records (long polling)                                |
-//! | `reply.rs`        | puts the reply together: heads, and the records from where they are  |
-//! | `send_path.rs`    | chooses the way by which the reply reaches the socket                |
-//! | `disk_reads.rs`   | bounds what is read from the disks at once                           |
-//! | `read_ahead.rs`   | reads ahead of readers of old records                                |
-//! | `list_offsets.rs` | searches the offset that belongs to a time                           |
-//! | `aborted.rs`      | searches aborted transactions                                        |
-//! | `tasks.rs`        | the list of all that is under way, with its deadlines                |
+//! | File            | Purpose                                                    |
+//! |-----------------|------------------------------------------------------------|
+//! | `request.rs`    | the state of one fetch; `part.rs` of one partition in it   |
+//! | `locate.rs`     | finds the records in the logs, through `lookup.rs`         |
+//! | `wait.rs`       | long polling                                               |
+//! | `reply.rs`      | assembles the response from the records and `envelope.rs`  |
+//! | `send_path.rs`  | chooses send, zero-copy send, sendfile or splice           |
+//! | `disk_reads.rs` | the cold-read budget                                       |
+//! | `read_ahead.rs` | read-ahead for lagging consumers                           |
+//! | `session.rs`    | the calls into a Kafka fetch session                       |
+//! | `search.rs`     | searches for an offset, or for aborted transactions        |
+//! | `tasks.rs`      | the table of running tasks, with their deadlines           |
 //!
-//! To add a way to send replies, add a variant to `io::sending::SendPath`. `send_path.rs` decides
-//! when it is taken, and `reply.rs` makes the pieces that it needs.
+//! To add a send path, add a variant to `SendPath`. `send_path.rs` decides when it is used, and
+//! `reply.rs` makes the pieces that it needs.
 
-pub mod read_ahead;
-pub mod request;
-pub mod send_path;
+pub(super) mod envelope;
+pub(super) mod part;
+pub(super) mod read_ahead;
+pub(super) mod request;
+pub(super) mod search;
 
-mod aborted;
 mod disk_reads;
-mod list_offsets;
 mod locate;
+mod lookup;
 mod reply;
+mod send_path;
+mod session;
 mod tasks;
 mod wait;
 
-use super::FetchConfig;
-use super::connections::connection::ConnId;
-use super::connections::{Connections, NextFetch};
-use super::context::ShardRefs;
+use std::rc::Rc;
+use std::task::Poll;
+
+use super::connections::Connections;
+use super::connections::queue::RequestState;
+use super::error::RequestError;
+use super::ids::{ConnId, RequestId};
 use super::kafka::session_cache::SessionCache;
 use super::label::Label;
-use super::response::Answer;
-use crate::errors::ErrorCode;
-use crate::io::{Errno, FileId, Io, Op, Outcome};
-use crate::protocol::aborted::AbortedRequest;
-use crate::protocol::error::Detail;
-use crate::protocol::offsets::ListOffsetsRequest;
+use super::response::Response;
+use super::{FetchConfig, ShardRefs};
+use crate::io::{Done, Errno, FileId, Io, Op, Outcome};
+use crate::protocol::api::RequestHeader;
 use crate::types::{Handle, Micros, ShardId};
-use aborted::AbortedSearch;
 use disk_reads::DiskReadBudget;
-use list_offsets::OffsetSearch;
-use request::{Fetch, Phase};
+use request::{Fetch, FetchSpec, Phase};
+use search::Search;
 use send_path::SendPathChooser;
-use tasks::{Asked, Task, Tasks};
+use tasks::{Task, Tasks};
 
-/// With this many fetches and searches under way, Kafka's searches have to be asked for again.
-const RUNNING_MAX: usize = 1 << 17;
+/// With this many tasks running, further partitions of a ListOffsets request get a retriable error.
+const TASKS_MAX: usize = 1 << 17;
 
-/// An operation that has ended for a fetch, and how it went.
-type Came = (Op, Result<Outcome, Errno>);
-
-pub struct Fetches {
+pub(super) struct Fetches {
     tasks: Tasks,
     sessions: SessionCache,
-    /// The fetches that one batch of notifications resumes. The memory is used again.
+    /// The fetches that one batch of notifications resumes. The allocation is reused.
     resumed: Vec<u32>,
     send_path: SendPathChooser,
     disk_reads: DiskReadBudget,
-    /// Each search by time that runs has a clone of this.
-    search_permits: std::rc::Rc<()>,
-    /// The head of one partition's part of a reply. The memory is used again.
-    head: Vec<u8>,
+    /// Each running search by time holds a clone of this.
+    search_permits: Rc<()>,
 }
 
 impl Fetches {
@@ -75,8 +74,7 @@ impl Fetches {
             resumed: Vec::new(),
             send_path: SendPathChooser::new(config, shard),
             disk_reads: DiskReadBudget::default(),
-            search_permits: std::rc::Rc::default(),
-            head: Vec::new(),
+            search_permits: Rc::default(),
         }
     }
 
@@ -84,244 +82,174 @@ impl Fetches {
         self.send_path.fix();
     }
 
-    /// This machine was measured meanwhile: the way to send is chosen anew.
+    /// Chooses the send paths again, after a calibration.
     pub fn recalibrate(&mut self, config: &FetchConfig, shard: ShardId) {
         self.send_path = SendPathChooser::new(config, shard);
     }
 
-    /// Starts the next fetch in a connection's line, if its turn has come.
-    pub fn start_next<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, connection: ConnId) {
-        let Some(next) = refs.connections.take_next_fetch(connection) else { return };
-        let NextFetch { sequence, correlation, spec } = next;
-        let fetch = Fetch::new(connection, sequence, correlation, spec, refs.cx.events.now());
-        self.start(refs, (connection, sequence), Task::Fetch(Box::new(fetch)));
+    /// Queues a fetch on its connection. It starts once all earlier requests there are finished.
+    pub fn queue<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        conn: ConnId,
+        header: Option<RequestHeader>,
+        spec: FetchSpec,
+    ) {
+        refs.cx.metrics.count(|sum| sum.fetch_requests += 1);
+        let state = RequestState::FetchQueued(Box::new(spec));
+        refs.connections.push(conn, header, refs.cx.events.now(), state);
+        self.start_next(refs, conn);
     }
 
-    /// One Kafka request may start a search in every partition, so it asks this before each.
+    /// Starts the fetch at the front of a connection's queue, if there is one.
+    pub fn start_next<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, conn: ConnId) {
+        let Some((request, spec)) = refs.connections.take_queued_fetch(conn) else { return };
+        let now = refs.cx.events.now();
+        let id = self.tasks.add(|id| Task::Fetch(Box::new(Fetch::new(id, request, spec, now))));
+        self.start(refs, request, id);
+    }
+
     pub fn can_start_search(&self) -> bool {
-        self.tasks.len() < RUNNING_MAX
+        self.tasks.len() < TASKS_MAX
     }
 
-    /// Starts the search for the offset that belongs to a time.
-    pub fn start_search<I: Io>(
-        &mut self,
-        refs: &mut ShardRefs<'_, I>,
-        (connection, sequence): (ConnId, u32),
-        correlation: u32,
-        request: &ListOffsetsRequest,
-    ) {
-        let search = OffsetSearch::new(connection, sequence, correlation, request);
-        self.start(refs, (connection, sequence), Task::Search(Box::new(search)));
+    pub fn start_search<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, search: Search) {
+        let request = search.request;
+        let id = self.tasks.add(|_| Task::Search(Box::new(search)));
+        self.start(refs, request, id);
     }
 
-    /// Starts the search for aborted transactions.
-    pub fn start_aborted<I: Io>(
-        &mut self,
-        refs: &mut ShardRefs<'_, I>,
-        (connection, sequence): (ConnId, u32),
-        correlation: u32,
-        request: &AbortedRequest,
-    ) {
-        let search = AbortedSearch::new(connection, sequence, correlation, request);
-        self.start(refs, (connection, sequence), Task::Aborted(Box::new(search)));
+    fn start<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, request: RequestId, id: u32) {
+        if let Some(state) = refs.connections.state_mut(request) {
+            *state = RequestState::Task(id);
+        }
+        self.poll_task(refs, id, None);
     }
 
-    fn start<I: Io>(
-        &mut self,
-        refs: &mut ShardRefs<'_, I>,
-        (connection, sequence): (ConnId, u32),
-        task: Task,
-    ) {
-        let id = self.tasks.add(task);
-        refs.connections.runs_as(connection, sequence, id);
-        self.step(refs, id, None);
-    }
-
-    /// Nobody waits for this fetch any more. What ends for it from now on finds nothing.
+    /// Drops a task without a response. Its later completions are ignored.
     pub fn cancel(&mut self, id: u32) {
         self.remove(id, false);
     }
 
-    /// Cancels the fetches that wait for records, because the shard stops.
+    /// Cancels the long polls, for a shutdown.
     pub fn cancel_waiting(&mut self) {
         for id in self.tasks.waiting() {
             self.cancel(id);
         }
     }
 
-    /// When the first fetch wants to be woken.
     pub fn next_deadline(&self) -> Micros {
         self.tasks.next_deadline()
     }
 
-    /// The next fetch whose deadline has come.
-    pub fn next_due(&mut self, now: Micros) -> Option<u32> {
-        self.tasks.pop_due(now)
-    }
-
-    /// Resumes a fetch whose deadline has come, or that may try again to get buffer memory.
-    pub fn wake<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, id: u32) {
-        if matches!(self.tasks.get(id), Some(Task::Search(search)) if search.needs_permit()) {
-            return self.step(refs, id, None);
-        }
-        let Some(Task::Fetch(fetch)) = self.tasks.get(id) else { return };
-        match fetch.phase {
-            Phase::LongPolling => fetch.restart(refs.cx.events.now()),
-            Phase::AwaitingMemory => {}
-            _ => return,
-        }
-        self.step(refs, id, None);
-    }
-
-    /// An operation of a fetch has ended.
-    pub fn done<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, id: u32, came: Came) {
-        match came {
-            (Op::Open { .. }, result) => {
-                self.hand_over_file(refs, id, result.map(file_of));
-                self.step(refs, id, None);
+    /// Resumes the tasks whose timer has expired: the end of a long poll, or a retry.
+    pub fn wake_due<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>) {
+        let now = refs.cx.events.now();
+        while let Some(id) = self.tasks.pop_due(now) {
+            match self.tasks.get(id) {
+                Some(Task::Search(search)) if search.needs_permit() => {}
+                Some(Task::Fetch(fetch)) if fetch.phase == Phase::AwaitingMemory => {}
+                Some(Task::Fetch(fetch)) if fetch.phase == Phase::LongPolling => fetch.restart(now),
+                _ => continue,
             }
-            came => self.step(refs, id, Some(came)),
+            self.poll_task(refs, id, None);
         }
     }
 
-    /// A read from the disks has ended, for which the fetch had a share of them.
-    pub fn disk_read_done<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, id: u32, came: Came) {
-        if let Op::Read { max, .. } | Op::ReadOnce { max, .. } = &came.0 {
+    /// Handles the completion of a task's read or open.
+    pub fn done<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, id: u32, done: Done) {
+        if !matches!(done.op, Op::Open { .. }) {
+            return self.poll_task(refs, id, Some(done));
+        }
+        let opened = done.result.map(|outcome| match outcome {
+            Outcome::File(file) => file,
+            other => unreachable!("open gave {other:?}"),
+        });
+        self.opened(refs, id, opened);
+        self.poll_task(refs, id, None);
+    }
+
+    /// Handles the completion of a read that was charged to the cold-read budget.
+    pub fn disk_read_done<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, id: u32, done: Done) {
+        if let Op::Read { max, .. } | Op::ReadOnce { max, .. } = &done.op {
             self.release_read_budget(refs, *max);
         }
-        self.done(refs, id, came);
+        self.done(refs, id, done);
     }
 
-    /// A share of the disks is free again: it goes to whoever is next in line.
+    /// Returns bytes to the cold-read budget and resumes queued fetches.
     pub fn release_read_budget<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, bytes: u32) {
         self.disk_reads.release(bytes);
         while let Some(next) = self.disk_reads.next() {
-            self.step(refs, next, None);
+            self.poll_task(refs, next, None);
         }
     }
 
-    fn step<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, id: u32, came: Option<Came>) {
+    fn poll_task<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, id: u32, done: Option<Done>) {
         let Some(mut task) = self.tasks.take(id) else { return };
-        let answer = match &mut task {
-            Task::Fetch(fetch) => self.step_fetch(refs, id, fetch, came),
+        let polled = match &mut task {
+            Task::Fetch(fetch) => self.poll_fetch(refs, fetch, done),
             Task::Search(search) => {
                 if search.may_run(&self.search_permits, refs.cx.pool.bytes_max()) {
-                    search.step(refs, id, came)
+                    search.poll(refs, id, done)
                 } else {
                     self.tasks.wake_at(refs.cx.events.now().plus(Micros(1000)), id);
-                    None
+                    Poll::Pending
                 }
             }
-            Task::Aborted(search) => search.step(refs, id, came),
         };
-        if let (Task::Fetch(fetch), Some(Answer::Pieces { .. })) = (&task, &answer) {
+        if let (Task::Fetch(fetch), Poll::Ready(Response::Fetched { .. })) = (&task, &polled) {
             self.commit_session(refs, fetch);
         }
         self.tasks.put_back(id, task);
-        if let Some(answer) = answer {
-            self.finish(refs.connections, id, answer);
+        if let Poll::Ready(response) = polled {
+            self.finish(refs.connections, id, response);
         }
     }
 
-    /// Gives a Kafka fetch its parts or its session. Returns the answer if it is refused.
-    fn begin<I: Io>(
-        &mut self,
-        refs: &mut ShardRefs<'_, I>,
-        id: u32,
-        fetch: &mut Fetch,
-    ) -> Option<Answer> {
-        fetch.phase = Phase::Locating;
-        let envelope = fetch.spec.kafka.as_mut()?;
-        let parts = envelope.begin(refs, &mut self.sessions, id);
-        if let Some((old_id, error)) = self.sessions.take_superseded()
-            && let Some(Task::Fetch(old)) = self.tasks.get(old_id)
-            && let Some(old) = &old.spec.kafka
-        {
-            let answer = Answer::Frame(old.refusal(error));
-            self.finish(refs.connections, old_id, answer);
-        }
-        match parts {
-            Ok(parts) => fetch.set_parts(parts),
-            Err(error) => return Some(Answer::Frame(envelope.refusal(error))),
-        }
-        None
-    }
-
-    /// Tells a fetch's session what its complete reply holds.
-    fn commit_session<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, fetch: &Fetch) {
-        let Some(session) = fetch.session_id().map(|id| self.sessions.session(id)) else { return };
-        for at in 0..fetch.parts_found() {
-            session.commit(fetch.observation(at), refs.partitions, |id| self.tasks.is_live(id));
+    /// Removes a task, and returns its request.
+    fn remove(&mut self, id: u32, has_failed: bool) -> Option<RequestId> {
+        match self.tasks.remove(id)? {
+            Task::Fetch(fetch) => {
+                self.release_session(&fetch, has_failed);
+                Some(fetch.request)
+            }
+            Task::Search(search) => Some(search.request),
         }
     }
 
-    /// `has_failed`: the task is answered with an error.
-    fn remove(&mut self, id: u32, has_failed: bool) -> Option<Task> {
-        let task = self.tasks.remove(id)?;
-        if let Task::Fetch(fetch) = &task
-            && let Some(envelope) = &fetch.spec.kafka
-        {
-            envelope.end(&mut self.sessions, id, fetch.began, has_failed);
+    fn finish(&mut self, connections: &mut Connections, id: u32, response: Response) {
+        if let Some(request) = self.remove(id, !matches!(response, Response::Fetched { .. })) {
+            connections.respond(request, response);
         }
-        Some(task)
     }
 
-    fn finish(&mut self, connections: &mut Connections, id: u32, answer: Answer) {
-        let has_failed = !matches!(answer, Answer::Pieces { .. });
-        let Some(task) = self.remove(id, has_failed) else { return };
-        let Asked { conn, sequence, .. } = task.asked();
-        connections.answer(conn, sequence, answer);
-    }
-
-    /// Gives a file that was opened to the lookup that asked for it. The lookup or its partition
-    /// may be gone by now: then the file is closed, for nobody else knows of it.
-    fn hand_over_file<I: Io>(
-        &mut self,
-        refs: &mut ShardRefs<'_, I>,
-        id: u32,
-        opened: Result<FileId, Errno>,
-    ) {
+    /// Passes an opened file to its lookup, or closes it if the task or the partition is gone.
+    fn opened<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, id: u32, file: Result<FileId, Errno>) {
         let partitions = &mut *refs.partitions;
         let taken = match self.tasks.get(id) {
             Some(Task::Fetch(fetch)) => fetch.next_part().and_then(|next| {
-                partitions.with(next.part.handle, |open| fetch.opened(open.log(), opened))
+                partitions.with(next.part.handle, |open| fetch.opened(open.log(), file))
             }),
             Some(Task::Search(search)) => {
-                partitions.with(search.handle, |open| search.opened(open.log(), opened))
-            }
-            Some(Task::Aborted(search)) => {
-                partitions.with(search.handle, |open| search.opened(open.log(), opened))
+                partitions.with(search.handle, |open| search.opened(open.log(), file))
             }
             None => None,
         };
-        if let (None, Ok(file)) = (taken, opened) {
+        if let (None, Ok(file)) = (taken, file) {
             refs.cx.events.submit(Op::Close { file }, Label::Ignore);
         }
     }
 
-    /// The log of a partition was replaced: lookups under way there know places of the old one
-    /// only. Each ends with an error after which its client tries again. Fetches that wait for
-    /// records hold no such place.
-    pub fn end_lookups(&mut self, connections: &mut Connections, handle: Handle, why: &str) {
+    /// Fails the tasks that hold positions in a log that was replaced, with a retriable error.
+    pub fn fail_lookups(&mut self, connections: &mut Connections, handle: Handle, why: &str) {
         for id in self.tasks.reading_from(handle) {
-            let Some(task) = self.tasks.get(id) else { continue };
-            let answer = match task {
-                Task::Fetch(fetch) => fetch.failed(handle, why.to_owned()),
-                search => {
-                    let Asked { api, correlation, .. } = search.asked();
-                    let refused = (ErrorCode::KafkaStorageError, why.to_owned(), Detail::None);
-                    Answer::refusal(api.to_wire(), correlation, &refused)
-                }
+            let response = match self.tasks.get(id) {
+                Some(Task::Fetch(fetch)) => fetch.failed(handle, why),
+                Some(Task::Search(_)) => RequestError::storage(why).into(),
+                None => continue,
             };
-            self.finish(connections, id, answer);
+            self.finish(connections, id, response);
         }
-    }
-}
-
-/// The file that an open gave.
-fn file_of(outcome: Outcome) -> FileId {
-    match outcome {
-        Outcome::File(file) => file,
-        other => unreachable!("open gave {other:?}"),
     }
 }

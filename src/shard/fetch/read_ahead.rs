@@ -1,6 +1,8 @@
 //! Read-ahead for lagging consumers: loads the next range into the page cache while the last
 //! response is being sent. The kernel's read-ahead works per descriptor, which consumers share.
 
+use std::ops::Range;
+
 use crate::io::FileId;
 
 /// The largest read-ahead window. A window starts at the size of the response and doubles.
@@ -23,7 +25,7 @@ struct Stream {
 
 /// The read-ahead state of one connection.
 #[derive(Debug, Default)]
-pub struct ReadAheadState {
+pub(crate) struct ReadAheadState {
     /// The streams that have needed the disk, most recently used last.
     streams: Vec<Stream>,
     /// The last response was read from the disk.
@@ -41,12 +43,8 @@ impl ReadAheadState {
 
     /// Records that a response covers `range` of a file. Returns the position and length to read
     /// ahead now.
-    pub fn advance(
-        &mut self,
-        file: FileId,
-        (pos, end): (u64, u64),
-        cold: bool,
-    ) -> Option<(u64, u64)> {
+    pub fn advance(&mut self, file: FileId, range: Range<u64>, cold: bool) -> Option<(u64, u64)> {
+        let (pos, end) = (range.start, range.end);
         let known =
             self.streams.iter().position(|stream| (stream.file, stream.next) == (file, pos));
         let mut stream = match known {
@@ -87,10 +85,10 @@ mod tests {
     #[test]
     fn a_reader_in_order_gets_further_and_further_ahead() {
         let (mut streams, mut until, reply) = (ReadAheadState::default(), 0, 1 << 20);
-        assert_eq!(streams.advance(FILE, (0, reply), false), None, "what is hot stays so");
+        assert_eq!(streams.advance(FILE, 0..reply, false), None, "what is hot stays so");
         for at in 0..20 {
             let (pos, end) = (at * reply, (at + 1) * reply);
-            if let Some((from, len)) = streams.advance(FILE, (pos, end), at == 0) {
+            if let Some((from, len)) = streams.advance(FILE, pos..end, at == 0) {
                 assert!(
                     from == until.max(end) && from + len - end <= BYTES_MAX,
                     "{at}: {from} {len}"
@@ -108,13 +106,13 @@ mod tests {
         for at in 0..5 {
             for base in [0, 1 << 30] {
                 let pos = base + at * 1000;
-                streams.advance(FILE, (pos, pos + 1000), at == 0);
+                streams.advance(FILE, pos..pos + 1000, at == 0);
             }
         }
         assert_eq!(streams.streams.len(), 2);
-        assert_eq!(streams.advance(FILE, (77, 100), true), Some((100, 23)));
+        assert_eq!(streams.advance(FILE, 77..100, true), Some((100, 23)));
         for file in 0..100 {
-            streams.advance(FileId { slot: file, generation: 1 }, (0, 10), true);
+            streams.advance(FileId { slot: file, generation: 1 }, 0..10, true);
         }
         assert_eq!(streams.streams.len(), STREAMS_MAX);
     }

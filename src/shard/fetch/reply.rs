@@ -8,21 +8,21 @@
 //!
 //! The shard's thread never blocks on a disk. `connections/send.rs` sends the finished pieces.
 
+use std::task::Poll;
+
+use super::Fetches;
 use super::disk_reads::STEP_BYTES;
+use super::part::{PartResult, Source};
 use super::request::{Fetch, Phase};
-use super::send_path::Peer;
-use super::{Came, Fetches};
-use crate::io::buffers::{DIRECT_BLOCK, Shared, Window, blocks_around};
+use crate::io::buffers::{DIRECT_BLOCK, Window, blocks_around};
 use crate::io::sending::SendPath;
-use crate::io::{FileId, Io, Op, Outcome};
+use crate::io::{Done, Io, Op, Outcome};
 use crate::log::FileRange;
-use crate::shard::ColdReads;
-use crate::shard::connections::connection::ConnId;
-use crate::shard::context::ShardRefs;
 use crate::shard::histograms::Stage;
 use crate::shard::label::Label;
-use crate::shard::response::{Answer, Piece};
-use crate::types::{Handle, Micros};
+use crate::shard::response::{Piece, Response};
+use crate::shard::{ColdReads, ShardRefs};
+use crate::types::Micros;
 
 /// A range this short at the end of a log was just written, and is assumed to be cached.
 const TAIL_BYTES: u64 = 64 << 10;
@@ -31,204 +31,150 @@ fn is_tail(range: &FileRange) -> bool {
     range.at_end && range.len <= TAIL_BYTES
 }
 
-/// The place that the record bytes of a part come from.
-#[derive(Clone, Debug, Default)]
-pub enum Source {
-    /// The page cache: read into the reply at once.
-    #[default]
-    CopyFromCache,
-    /// The page cache or the disk: a read that doesn't wait will tell.
-    ResidencyUnknown,
-    /// The disk: read into the reply, when there is a share of it.
-    CopyFromDisk,
-    /// The same, for a file that is read in whole blocks: into a window of its own.
-    DirectRead,
-    /// The file's cached pages, which the socket takes as they are.
-    ZeroCopy,
-    /// The log still has them in memory.
-    Memory(Vec<Shared>),
-}
-
-/// A reply under way.
-#[derive(Debug, Default)]
-pub struct Draft {
-    path: Option<SendPath>,
-    /// Finished pieces, which stand before the bytes in `window`.
-    pieces: Vec<Piece>,
-    /// Heads, and what is read behind them. Absent while a read fills it.
-    window: Option<Window>,
-    /// The blocks that a part is read into.
-    blocks: Option<Window>,
-}
-
-impl Draft {
-    /// Makes a piece of the bytes in the window.
-    fn cut(&mut self, window: &mut Window) {
-        let len = window.len();
-        if len > 0 {
-            self.pieces.push(Piece::Bytes(window.take(len).into()));
-        }
-    }
-}
-
 impl Fetches {
     /// Begins the response, once all parts are located.
-    pub(super) fn reply<I: Io>(
+    pub(super) fn begin_response<I: Io>(
         &mut self,
         refs: &mut ShardRefs<'_, I>,
-        id: u32,
+
         fetch: &mut Fetch,
-    ) -> Option<Answer> {
+    ) -> Poll<Response> {
         if fetch.draft.path.is_none() {
-            fetch.seal();
-            self.find_sources(refs, fetch);
+            fetch.spec.envelope.seal(&fetch.results);
+            self.choose_sources(refs, fetch);
         }
-        let (mut behind_heads, mut blocks) = (0, 0);
-        for at in 0..fetch.parts_found() {
-            behind_heads += fetch.unwritten(at).iter().map(|piece| piece.len()).sum::<usize>();
-            match fetch.records(at) {
-                Some((
-                    range,
-                    Source::CopyFromCache | Source::ResidencyUnknown | Source::CopyFromDisk,
-                )) => {
-                    behind_heads += range.len as usize;
-                }
-                Some((range, Source::DirectRead)) => {
-                    blocks += blocks_around(range.pos, range.len).1 as usize;
-                }
-                _ => {}
+        let (mut copied, mut blocks) = (0, 0);
+        for result in &fetch.results {
+            let Some((range, source)) = result.records() else { continue };
+            copied += result.unwritten().iter().map(|piece| piece.len()).sum::<usize>();
+            match source {
+                Source::ZeroCopy | Source::Memory(_) => {}
+                Source::DirectRead => blocks += blocks_around(range.pos, range.len).1 as usize,
+                _ => copied += range.len as usize,
             }
         }
-        let room = fetch.heads_len() + behind_heads;
-        let pool = refs.cx.pool;
-        let window = match behind_heads + blocks {
-            // A response without records may exceed the pool's limit.
-            0 => Some(pool.window_past_bound(room)),
-            _ if blocks > 0 && pool.in_use() + room + blocks > pool.bytes_max() => None,
-            _ => pool.window(room),
+        let (len, pool) = (fetch.spec.envelope.len(&fetch.results) + copied, refs.cx.pool);
+        let window = match copied + blocks {
+            // A response that copies no records may exceed the pool's limit.
+            0 => Some(pool.window_past_bound(len)),
+            _ if blocks > 0 && pool.in_use() + len + blocks > pool.bytes_max() => None,
+            _ => pool.window(len),
         };
         let Some(mut window) = window else {
             // The pool is exhausted. Responses in flight will free memory.
             refs.cx.metrics.count(|sum| sum.backpressure += 1);
             refs.cx.events.note_pool_exhausted();
             fetch.phase = Phase::AwaitingMemory;
-            self.tasks.wake_at(refs.cx.events.now().plus(Micros(200)), id);
-            return None;
+            self.tasks.wake_at(refs.cx.events.now().plus(Micros(200)), fetch.id);
+            return Poll::Pending;
         };
         refs.cx.metrics.count(|sum| sum.fetch_bytes += fetch.total_bytes());
-        fetch.begin_frame(&mut window);
-        self.assemble(refs, id, fetch, window, 0)
+        fetch.spec.envelope.write_start(&fetch.results, fetch.total_bytes(), &mut window);
+        self.assemble(refs, fetch, window, 0)
     }
 
-    fn find_sources<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, fetch: &mut Fetch) {
-        let is_near = refs.connections.is_near(fetch.conn);
-        let reads_cold = refs.connections.reader(fetch.conn).is_some_and(|one| one.is_behind());
-        let peer = if is_near { Peer::Local } else { Peer::Remote };
-        let path = self.send_path.choose_for(&mut refs.cx, peer, fetch.total_bytes());
+    fn choose_sources<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, fetch: &mut Fetch) {
+        let (conn, now) = (fetch.request.conn, refs.cx.events.now());
+        let is_lagging = refs.connections.read_ahead(conn).is_some_and(|one| one.is_behind());
+        let path = refs.connections.transport(conn).map_or(SendPath::Send, |transport| {
+            self.send_path.choose_for(&mut refs.cx, transport, fetch.total_bytes())
+        });
         fetch.draft.path = Some(path);
-        for at in 0..fetch.parts_found() {
-            let Some(bytes) = fetch.records(at).map(|(range, _)| range.len) else { continue };
-            let (handle, now) = (fetch.spec.parts[at].handle, refs.cx.events.now());
-            refs.partitions.with(handle, |partition| partition.count_fetched(bytes, now));
-            let unwritten = refs
-                .partitions
-                .log_even_if_deleted(handle)
-                .map(|log| fetch.split_unwritten(at, log));
-            refs.cx.metrics.count(|sum| sum.count_sent(SendPath::Send, unwritten.unwrap_or(0)));
-            let (range, _) = fetch.records(at).expect("it was looked at above");
+        for at in 0..fetch.results.len() {
+            let Some((range, _)) = fetch.results[at].records() else { continue };
+            let handle = fetch.spec.parts[at].handle;
+            refs.partitions.with(handle, |partition| partition.count_fetched(range.len, now));
+            let log = refs.partitions.log_even_if_deleted(handle);
+            let unwritten = log.map_or(0, |log| fetch.split_unwritten(at, log));
+            refs.cx.metrics.count(|sum| sum.count_sent(SendPath::Send, unwritten));
+            let (range, _) = fetch.records(at);
             // The last part can be read without a residency check. But a miss makes the kernel load
             // the pages, so this is not tried for lagging consumers, nor with `dontcache`.
-            let tries = !reads_cold && refs.cx.config.fetch.cold_reads == ColdReads::Cached;
-            let may_try = at + 1 == fetch.parts_found() && (tries || is_tail(range));
-            let source = source_of(refs, path, handle, range, may_try);
-            let by = match source {
-                Source::ZeroCopy => path,
-                _ if path == SendPath::SendZc => path,
-                _ => SendPath::Send,
-            };
-            refs.cx.metrics.count(|sum| sum.count_sent(by, range.len));
-            self.found_source(refs, fetch, at, source);
+            let tries = !is_lagging && refs.cx.config.fetch.cold_reads == ColdReads::Cached;
+            let may_try = at + 1 == fetch.results.len() && (tries || is_tail(range));
+            let source = source_of(refs, fetch, at, may_try);
+            let uses_path = matches!(source, Source::ZeroCopy) || path == SendPath::SendZc;
+            let used = if uses_path { path } else { SendPath::Send };
+            refs.cx.metrics.count(|sum| sum.count_sent(used, range.len));
+            self.set_source(refs, fetch, at, source);
         }
     }
 
-    fn found_source<I: Io>(
+    /// Sets the source of a part, and reads ahead of a lagging consumer, except with `dontcache`.
+    fn set_source<I: Io>(
         &mut self,
         refs: &mut ShardRefs<'_, I>,
         fetch: &mut Fetch,
         at: usize,
-        source: Source,
+        new: Source,
     ) {
-        let (range, _) = fetch.records(at).expect("a part with a source has records");
-        if matches!(source, Source::CopyFromDisk | Source::DirectRead) {
+        let PartResult::Range { range, source, .. } = &mut fetch.results[at] else { return };
+        *source = new;
+        let is_cold = matches!(source, Source::CopyFromDisk);
+        if is_cold || matches!(source, Source::DirectRead) {
             refs.cx.metrics.count(|sum| sum.fetch_bytes_cold += range.len);
         }
-        if !matches!(source, Source::ResidencyUnknown) {
-            if let Some(reader) = refs.connections.reader(fetch.conn) {
-                reader.set_behind(matches!(source, Source::CopyFromDisk));
-            }
-            let range = (range.file.id(), range.pos, range.pos + range.len, range.at_end);
-            self.read_ahead(refs, fetch.conn, range, &source);
+        let Some(state) = refs.connections.read_ahead(fetch.request.conn) else { return };
+        if matches!(source, Source::ResidencyUnknown) {
+            return;
         }
-        fetch.set_source(at, source);
+        state.set_behind(is_cold);
+        let uses_page_cache = refs.cx.config.fetch.cold_reads == ColdReads::Cached
+            && !matches!(source, Source::Memory(_) | Source::DirectRead);
+        if range.at_end || !uses_page_cache {
+            return;
+        }
+        let (file, end) = (range.file.id(), range.pos + range.len);
+        let Some((pos, len)) = state.advance(file, range.pos..end, is_cold) else { return };
+        if self.disk_reads.take_spare(len as u32) {
+            refs.cx.events.submit(Op::ReadAhead { file, pos, len: len as u32 }, Label::ReadAhead);
+        } else {
+            state.undo(pos);
+        }
     }
 
     /// Appends the parts from number `from` on, until one needs a read or the response is complete.
     fn assemble<I: Io>(
         &mut self,
         refs: &mut ShardRefs<'_, I>,
-        id: u32,
+
         fetch: &mut Fetch,
         mut window: Window,
         from: usize,
-    ) -> Option<Answer> {
+    ) -> Poll<Response> {
         let by_splice = fetch.draft.path == Some(SendPath::Splice);
-        let mut head = std::mem::take(&mut self.head);
-        for at in from..=fetch.parts_found() {
-            let unwritten = at.checked_sub(1).map_or(&[][..], |before| fetch.unwritten(before));
+        for at in from..=fetch.results.len() {
+            let unwritten =
+                at.checked_sub(1).map_or(&[][..], |last| fetch.results[last].unwritten());
             unwritten.iter().for_each(|piece| window.extend_from_slice(piece));
-            if at == fetch.parts_found() {
-                break;
-            }
-            head.clear();
-            fetch.part_bytes(at, &mut head);
-            window.extend_from_slice(&head);
-            if fetch.records(at).is_none_or(|(range, _)| range.len == 0) {
-                continue;
-            }
-            let mut draft = std::mem::take(&mut fetch.draft);
-            let has_all = match fetch.records(at) {
+            let Some(result) = fetch.results.get(at) else { break };
+            fetch.spec.envelope.write_part(at, fetch.spec.parts[at].handle, result, &mut window);
+            match result.records().filter(|(range, _)| range.len > 0) {
+                None => {}
                 Some((_, Source::Memory(held))) => {
-                    draft.cut(&mut window);
-                    draft.pieces.extend(held.iter().cloned().map(Piece::Bytes));
-                    true
+                    fetch.draft.cut(&mut window);
+                    fetch.draft.pieces.extend(held.iter().cloned().map(Piece::Bytes));
                 }
                 Some((range, Source::ZeroCopy)) => {
-                    draft.cut(&mut window);
+                    fetch.draft.cut(&mut window);
                     let (file, pos, len) = (range.file.clone(), range.pos, range.len as u32);
-                    draft.pieces.push(Piece::File { file, pos, len, by_splice });
-                    true
+                    fetch.draft.pieces.push(Piece::File { file, pos, len, by_splice });
                 }
-                _ => false,
-            };
-            fetch.draft = draft;
-            if !has_all {
-                self.head = head;
-                fetch.draft.window = Some(window);
-                return match fetch.records(at) {
-                    Some((_, Source::ResidencyUnknown)) => {
-                        self.try_cached_read(refs, id, fetch, at)
-                    }
-                    _ => self.read_part(refs, id, fetch, at, 0),
-                };
+                Some((_, Source::ResidencyUnknown)) => {
+                    return self.try_cached_read(refs, fetch, at, window);
+                }
+                Some(_) => {
+                    fetch.draft.window = Some(window);
+                    return self.read_part(refs, fetch, at, 0);
+                }
             }
         }
-        self.head = head;
-        fetch.end_frame(&mut window);
+        fetch.spec.envelope.write_end(&mut window);
         refs.cx.metrics.record_latency(Stage::Read, refs.cx.events.now().since(fetch.located));
-        let mut draft = std::mem::take(&mut fetch.draft);
-        draft.cut(&mut window);
-        let zero_copy = draft.path == Some(SendPath::SendZc);
-        Some(Answer::Pieces { pieces: draft.pieces, began: fetch.began, zero_copy })
+        fetch.draft.cut(&mut window);
+        let pieces = std::mem::take(&mut fetch.draft.pieces);
+        let send_zc = fetch.draft.path == Some(SendPath::SendZc);
+        Poll::Ready(Response::Fetched { pieces, began: fetch.began, send_zc })
     }
 
     /// Reads a part synchronously if all of it is cached. A failure needs a residency check,
@@ -236,22 +182,20 @@ impl Fetches {
     fn try_cached_read<I: Io>(
         &mut self,
         refs: &mut ShardRefs<'_, I>,
-        id: u32,
+
         fetch: &mut Fetch,
         at: usize,
-    ) -> Option<Answer> {
-        let (range, _) = fetch.records(at).expect("a part that is read has records");
-        let (file, pos, max) = (range.file.id(), range.pos, range.len as u32);
-        let mut into = fetch.draft.window.take().expect("no read has it");
-        if refs.cx.events.read_cached(file, pos, max, &mut into) {
-            self.found_source(refs, fetch, at, Source::CopyFromCache);
-            return self.assemble(refs, id, fetch, into, at + 1);
+        mut window: Window,
+    ) -> Poll<Response> {
+        let (range, _) = fetch.records(at);
+        if refs.cx.events.read_cached(range.file.id(), range.pos, range.len as u32, &mut window) {
+            self.set_source(refs, fetch, at, Source::CopyFromCache);
+            return self.assemble(refs, fetch, window, at + 1);
         }
-        fetch.draft.window = Some(into);
-        let (range, _) = fetch.records(at).expect("as above");
         let source = cache_or_disk(refs, range);
-        self.found_source(refs, fetch, at, source);
-        self.read_part(refs, id, fetch, at, 0)
+        self.set_source(refs, fetch, at, source);
+        fetch.draft.window = Some(window);
+        self.read_part(refs, fetch, at, 0)
     }
 
     /// Submits a read for the rest of a part, of which `have` bytes are read. Cold reads proceed in
@@ -259,12 +203,12 @@ impl Fetches {
     pub(super) fn read_part<I: Io>(
         &mut self,
         refs: &mut ShardRefs<'_, I>,
-        id: u32,
+
         fetch: &mut Fetch,
         at: usize,
         have: u32,
-    ) -> Option<Answer> {
-        let (range, source) = fetch.records(at).expect("a part that is read has records");
+    ) -> Poll<Response> {
+        let (range, source) = fetch.records(at);
         let file = range.file.id();
         let ((from, len), is_cached, in_blocks) = match source {
             Source::CopyFromCache => ((range.pos, range.len), true, false),
@@ -273,19 +217,18 @@ impl Fetches {
         };
         let left = len as u32 - have;
         let max = if is_cached { left } else { left.min(STEP_BYTES) };
-        if !is_cached && !self.disk_reads.take(id, max) {
+        if !is_cached && !self.disk_reads.take(fetch.id, max) {
             fetch.phase = Phase::AwaitingReadBudget { at, have };
-            return None;
+            return Poll::Pending;
         }
         fetch.phase = Phase::Reading { at, have };
         let pos = from + u64::from(have);
-        let into = match in_blocks {
+        let into = if in_blocks {
             // The pool had capacity for this when the response began.
-            true => {
-                let blocks = fetch.draft.blocks.take();
-                blocks.unwrap_or_else(|| refs.cx.pool.window_past_bound(len as usize))
-            }
-            false => fetch.draft.window.take().expect("no read has it"),
+            let blocks = fetch.draft.blocks.take();
+            blocks.unwrap_or_else(|| refs.cx.pool.window_past_bound(len as usize))
+        } else {
+            fetch.draft.window.take().expect("no read has it")
         };
         let op = match refs.cx.config.fetch.cold_reads {
             ColdReads::Dontcache if !is_cached && !in_blocks => {
@@ -293,107 +236,83 @@ impl Fetches {
             }
             _ => Op::Read { file, pos, max, into },
         };
-        refs.cx.events.submit(op, if is_cached { Label::Fetch(id) } else { Label::DiskRead(id) });
-        None
+        let label = if is_cached { Label::Fetch(fetch.id) } else { Label::DiskRead(fetch.id) };
+        refs.cx.events.submit(op, label);
+        Poll::Pending
     }
 
     /// Handles the completion of a read of records.
     pub(super) fn on_read<I: Io>(
         &mut self,
         refs: &mut ShardRefs<'_, I>,
-        id: u32,
+
         fetch: &mut Fetch,
-        (op, result): Came,
-    ) -> Option<Answer> {
+        done: Done,
+    ) -> Poll<Response> {
         let (
             Op::Read { pos, into, .. } | Op::ReadOnce { pos, into, .. },
             Phase::Reading { at, have },
-        ) = (op, &fetch.phase)
+        ) = (done.op, fetch.phase)
         else {
-            unreachable!("only reads fill a reply");
+            unreachable!("only reads fill a response");
         };
-        let (at, have) = (*at, *have);
-        let got = match result {
-            Ok(Outcome::Bytes(0)) => return Some(file_ended(refs, fetch, at, pos)),
+
+        let got = match done.result {
+            Ok(Outcome::Bytes(0)) => return Poll::Ready(file_ended(refs, fetch, at, pos)),
             Ok(Outcome::Bytes(bytes)) => bytes,
             Err(errno) if errno.is_transient() => 0,
-            other => return Some(read_failed(fetch, at, pos, &format!("{other:?}"))),
+            other => return Poll::Ready(read_failed(fetch, at, pos, &format!("{other:?}"))),
         };
         let have = have + got;
-        let (range, source) = fetch.records(at).expect("it was being read");
+        let (range, source) = fetch.records(at);
         if matches!(source, Source::DirectRead) {
-            return self.on_direct_read(refs, id, fetch, at, have, into);
+            return self.on_direct_read(refs, fetch, at, have, into);
         }
         if u64::from(have) < range.len {
             fetch.draft.window = Some(into);
-            return self.read_part(refs, id, fetch, at, have);
+            return self.read_part(refs, fetch, at, have);
         }
-        self.assemble(refs, id, fetch, into, at + 1)
+        self.assemble(refs, fetch, into, at + 1)
     }
 
     /// Handles an `O_DIRECT` read, and cuts the part out of the blocks once they are complete.
     fn on_direct_read<I: Io>(
         &mut self,
         refs: &mut ShardRefs<'_, I>,
-        id: u32,
+
         fetch: &mut Fetch,
         at: usize,
         have: u32,
         mut blocks: Window,
-    ) -> Option<Answer> {
-        let (range, _) = fetch.records(at).expect("it was being read");
+    ) -> Poll<Response> {
+        let (range, _) = fetch.records(at);
         let (pos, len, from) = (range.pos, range.len, blocks_around(range.pos, range.len).0);
         let end = from + u64::from(have);
         if end < pos + len {
             if !(have as usize).is_multiple_of(DIRECT_BLOCK) {
                 // Only the end of a file yields a partial block.
-                return Some(file_ended(refs, fetch, at, end));
+                return Poll::Ready(file_ended(refs, fetch, at, end));
             }
             fetch.draft.blocks = Some(blocks);
-            return self.read_part(refs, id, fetch, at, have);
+            return self.read_part(refs, fetch, at, have);
         }
         blocks.skip((pos - from) as usize);
         let records = blocks.take(len as usize);
         let mut window = fetch.draft.window.take().expect("blocks have a window of their own");
         fetch.draft.cut(&mut window);
         fetch.draft.pieces.push(Piece::Bytes(records.into()));
-        self.assemble(refs, id, fetch, window, at + 1)
-    }
-
-    /// Reads ahead of a lagging consumer, except with `dontcache`.
-    fn read_ahead<I: Io>(
-        &mut self,
-        refs: &mut ShardRefs<'_, I>,
-        conn: ConnId,
-        (file, pos, end, at_end): (FileId, u64, u64, bool),
-        source: &Source,
-    ) {
-        let is_cached = refs.cx.config.fetch.cold_reads == ColdReads::Cached;
-        let is_file = !matches!(source, Source::Memory(_) | Source::DirectRead);
-        if at_end || !is_cached || !is_file {
-            return;
-        }
-        let Some(reader) = refs.connections.reader(conn) else { return };
-        let is_cold = matches!(source, Source::CopyFromDisk);
-        let Some((from, len)) = reader.advance(file, (pos, end), is_cold) else { return };
-        match self.disk_reads.take_spare(len as u32) {
-            true => {
-                let op = Op::ReadAhead { file, pos: from, len: len as u32 };
-                refs.cx.events.submit(op, Label::ReadAhead);
-            }
-            false => reader.undo(from),
-        }
+        self.assemble(refs, fetch, window, at + 1)
     }
 }
 
 /// Chooses the source of a part's records. `may_try` allows a read without a residency check.
 fn source_of<I: Io>(
     refs: &mut ShardRefs<'_, I>,
-    path: SendPath,
-    handle: Handle,
-    range: &FileRange,
+    fetch: &Fetch,
+    at: usize,
     may_try: bool,
 ) -> Source {
+    let ((range, _), handle) = (fetch.records(at), fetch.spec.parts[at].handle);
     if range.len == 0 {
         return Source::Memory(Vec::new());
     }
@@ -406,14 +325,14 @@ fn source_of<I: Io>(
     }
     // A batch that was stored under larger limits may never fit the pool, so it is sent by
     // sendfile.
-    if range.len as usize > refs.cx.config.fetch_bytes_max.max(refs.cx.pool.bytes_max() / 4) {
+    if range.len as usize > refs.cx.config.fetch_bytes_max.max(refs.cx.pool.bytes_max() / 4)
+        && refs.connections.transport(fetch.request.conn).is_none_or(|one| one.allows_zero_copy())
+    {
         return Source::ZeroCopy;
     }
-    if path.is_by_page() {
-        return match refs.cx.events.is_resident(range.file.id(), range.pos, range.len as u32) {
-            true => Source::ZeroCopy,
-            false => Source::CopyFromDisk,
-        };
+    if fetch.draft.path.is_some_and(|path| path.is_by_page()) {
+        let is_cached = refs.cx.events.is_resident(range.file.id(), range.pos, range.len as u32);
+        return if is_cached { Source::ZeroCopy } else { Source::CopyFromDisk };
     }
     if may_try { Source::ResidencyUnknown } else { cache_or_disk(refs, range) }
 }
@@ -425,20 +344,17 @@ fn cache_or_disk<I: Io>(refs: &mut ShardRefs<'_, I>, range: &FileRange) -> Sourc
 }
 
 /// Reports a segment that was truncated from outside, to its log and to the client.
-fn file_ended<I: Io>(refs: &mut ShardRefs<'_, I>, fetch: &Fetch, at: usize, pos: u64) -> Answer {
-    let handle = fetch.spec.parts[at].handle;
-    let base = fetch.records(at).map(|(range, _)| range.segment);
-    let why = base.and_then(|base| {
-        refs.partitions.with(handle, |partition| partition.log().file_ended(base, pos))
-    });
+fn file_ended<I: Io>(refs: &mut ShardRefs<'_, I>, fetch: &Fetch, at: usize, pos: u64) -> Response {
+    let (handle, base) = (fetch.spec.parts[at].handle, fetch.records(at).0.segment);
+    let why = refs.partitions.with(handle, |partition| partition.log().file_ended(base, pos));
     read_failed(fetch, at, pos, &why.unwrap_or_else(|| "the file ends here".to_owned()))
 }
 
 /// Fails the whole request. No byte of the response has been sent yet.
-fn read_failed(fetch: &Fetch, at: usize, pos: u64, why: &str) -> Answer {
+fn read_failed(fetch: &Fetch, at: usize, pos: u64, why: &str) -> Response {
     let handle = fetch.spec.parts[at].handle;
     let offset = fetch.spec.parts[at].offset;
     let message = format!("reading offset {offset} of handle {:#x} at byte {pos}: {why}", handle.0);
     tracing::error!("fetch: {message}");
-    fetch.failed(handle, message)
+    fetch.failed(handle, &message)
 }

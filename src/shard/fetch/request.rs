@@ -1,304 +1,256 @@
-//! One fetch: what is asked for, what was found, and how far it has come.
+//! The state of one fetch. Its partitions are looked up in order, each within the bytes that the
+//! earlier ones have left. It moves through these [`Phase`]s:
 //!
-//! A fetch names several partitions. Each is looked up in turn, and gets its share of the bytes
-//! that the reply may have.
+//! ```text
+//!  New
+//!   |          too few bytes            no change is left
+//!   v        ---------------->          ----------------->
+//! Locating                      Probing                     LongPolling
+//!   |  ^     <----------------          <-----------------       |
+//!   |  |        enough bytes             a watcher fires         |
+//!   |  `----------------------- deadline ------------------------'
+//!   | enough bytes, a limit, an error, or the deadline
+//!   v
+//! (assembling) <--> AwaitingMemory       the buffer pool is exhausted
+//!   |    ^
+//!   |    `--------> Reading <--> AwaitingReadBudget
+//!   v
+//! the response
+//! ```
+//!
+//! `locate.rs` runs `Locating`, `wait.rs` the long poll, and `reply.rs` the rest.
 
-use crate::errors::ErrorCode;
-use crate::io::buffers::{Shared, Window};
+use std::collections::HashMap;
+
+use super::envelope::Envelope;
+use super::part::{Observation, PartResult, PartSpec, Source, view};
+use crate::io::buffers::Window;
+use crate::io::sending::SendPath;
 use crate::io::{Errno, FileId};
 use crate::log::{CommittedLookup, FileRange, OffsetLookup, Partition, View};
-use crate::protocol::api::Api;
-use crate::protocol::error::{Detail, ErrorBody};
-use crate::protocol::fetch::{
-    FRAME_HEAD, FetchRequest, Isolation, PART_HEAD, PartHead, frame_head, part_head,
-};
-use crate::protocol::frame::FRAME_BYTES_CEILING;
-use crate::shard::connections::connection::ConnId;
-use crate::shard::fetch::reply::{Draft, Source};
-use crate::shard::fetch::wait::Wait;
-use crate::shard::kafka::fetch::KafkaEnvelope;
-use crate::shard::kafka::session::Observation;
-use crate::shard::partitions::watchers::LogOffsets;
-use crate::shard::response::Answer;
+use crate::protocol::fetch::{FetchPart, FetchRequest};
+use crate::shard::ids::RequestId;
+use crate::shard::response::{Piece, Response};
 use crate::types::{Handle, Micros};
 
-/// A fetch request, checked against this server's limits.
+/// A response counts as full after this many lookups whose first batch did not fit. Each of them
+/// may have wasted a disk read.
+const MISSES_MAX: u32 = 16;
+
+/// The longest long poll.
+pub(crate) const WAIT_MAX: Micros = Micros(5 * 60 * 1_000_000);
+
+/// A fetch request of either protocol, clamped to the server's limits.
 #[derive(Debug)]
-pub struct FetchSpec {
+pub(in crate::shard) struct FetchSpec {
     pub max_bytes: u32,
     pub min_bytes: u32,
     pub max_wait: Micros,
     pub view: View,
     pub parts: Vec<PartSpec>,
-    /// Present if a Kafka client asks: the reply has its bytes around the records.
-    pub kafka: Option<Box<KafkaEnvelope>>,
-}
-
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct PartSpec {
-    pub handle: Handle,
-    pub offset: i64,
-    pub last_epoch: i32,
-    pub max_bytes: u32,
-}
-
-/// The part that a fetch looks up now, and its limits.
-#[derive(Copy, Clone, Debug)]
-pub(crate) struct NextPart {
-    pub part: PartSpec,
-    pub max_bytes: u32,
-    /// True if its first batch comes whole, whatever the limits say.
-    pub whole_first: bool,
-}
-
-/// A reply counts as full after this many lookups whose first batch did not fit. Each of them may
-/// have read from the disk in vain.
-const MISSES_MAX: u32 = 16;
-
-/// Longest wait a client may ask for.
-pub const WAIT_MAX: Micros = Micros(5 * 60 * 1_000_000);
-
-/// All the bytes of a reply that are not record data fit a frame with room to spare.
-const _: () = assert!(u16::MAX as usize * (PART_HEAD + 2048) < FRAME_BYTES_CEILING as usize);
-
-/// The records that a reader may see at an isolation level.
-pub fn view(isolation: Isolation) -> View {
-    match isolation {
-        Isolation::ReadUncommitted => View::Uncommitted,
-        Isolation::ReadCommitted => View::Committed,
-    }
+    pub envelope: Envelope,
 }
 
 impl FetchSpec {
-    pub fn of(request: &FetchRequest<'_>, bytes_max: usize) -> FetchSpec {
-        let bytes_max = bytes_max.min(u32::MAX as usize) as u32;
+    pub fn native(request: &FetchRequest<'_>, correlation: u32, bytes_max: usize) -> FetchSpec {
         let wait = Micros::from_ms(u64::from(request.max_wait_ms)).min(WAIT_MAX);
-        let part = |part: crate::protocol::fetch::FetchPart| PartSpec {
-            handle: part.handle,
-            offset: part.offset,
-            last_epoch: part.last_epoch,
-            max_bytes: part.max_bytes,
+        let part = |FetchPart { handle, offset, last_epoch, max_bytes }| PartSpec {
+            handle,
+            offset,
+            last_epoch,
+            max_bytes,
         };
         let parts: Vec<PartSpec> = request.parts.iter().map(part).collect();
         FetchSpec {
-            max_bytes: request.max_bytes.min(bytes_max),
+            max_bytes: (request.max_bytes as usize).min(bytes_max) as u32,
             min_bytes: request.min_bytes,
             max_wait: if parts.is_empty() { Micros(0) } else { wait },
             view: view(request.isolation),
             parts,
-            kafka: None,
+            envelope: Envelope::Native { correlation },
         }
     }
 }
 
-/// The result of one part's lookup.
-#[derive(Clone, Debug)]
-pub enum PartResult {
-    Error {
-        code: ErrorCode,
-        message: String,
-        detail: Detail,
-        offsets: LogOffsets,
-    },
-    /// There are no records. `limited`: the log has some, but the request's limits leave no room.
-    Empty {
-        offsets: LogOffsets,
-        limited: bool,
-    },
-    /// Records were found. `limited`: there are more behind them.
-    Range {
-        range: FileRange,
-        offsets: LogOffsets,
-        limited: bool,
-        /// Known when all parts are found.
-        source: Source,
-        /// Bytes behind `range` that are not in the file yet. They are split off with the source.
-        unwritten: Box<[Shared]>,
-    },
+/// The part that a fetch looks up now, and its limits.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct NextPart {
+    pub part: PartSpec,
+    pub max_bytes: u32,
+    /// The first batch is returned even if it exceeds the limits.
+    pub whole_first: bool,
 }
 
-impl PartResult {
-    pub fn bytes(&self) -> u32 {
-        match self {
-            PartResult::Range { range, unwritten, .. } => {
-                range.len as u32 + unwritten.iter().map(|piece| piece.len() as u32).sum::<u32>()
-            }
-            _ => 0,
-        }
-    }
-
-    pub fn offsets(&self) -> LogOffsets {
-        let (PartResult::Error { offsets, .. }
-        | PartResult::Empty { offsets, .. }
-        | PartResult::Range { offsets, .. }) = self;
-        *offsets
-    }
-
-    /// True if waiting would bring this part nothing, because it failed or has reached a limit.
-    pub fn cannot_grow(&self) -> bool {
-        match self {
-            PartResult::Error { .. } => true,
-            PartResult::Range { limited, .. } | PartResult::Empty { limited, .. } => *limited,
-        }
-    }
-
-    pub fn observation(&self, slot: u32, handle: Handle) -> Observation {
-        let is_error = matches!(self, PartResult::Error { .. });
-        let offsets = if is_error { LogOffsets::UNKNOWN } else { self.offsets() };
-        Observation { slot, handle, offsets, has_records: self.bytes() > 0 }
-    }
-}
-
-#[derive(Debug)]
-pub enum Phase {
-    /// The fetch has not taken its first step.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(super) enum Phase {
     New,
-    /// The part number `found.len()` is being looked up.
+    /// Part number `results.len()` is being looked up.
     Locating,
-    /// There were too few records: the fetch waits for more in each of its partitions.
+    /// The fetch watches its partitions for new records.
     LongPolling,
-    /// The waiting fetch looks up the partitions that have changed.
+    /// The partitions that have changed are being looked up.
     Probing,
-    /// The reply is being filled. `at` is the part that is read, `have` the bytes read of it so
-    /// far.
-    Reading { at: usize, have: u32 },
-    /// The next read of the reply waits for a share of the disks.
-    AwaitingReadBudget { at: usize, have: u32 },
-    /// There was no buffer memory for the reply.
+    /// A read for part `at` is in flight, after `have` bytes of it.
+    Reading {
+        at: usize,
+        have: u32,
+    },
+    AwaitingReadBudget {
+        at: usize,
+        have: u32,
+    },
     AwaitingMemory,
 }
 
+/// The state of a long poll. Partitions are identified by their [`Observation::slot`].
+#[derive(Debug, Default)]
+pub(super) struct LongPoll {
+    /// The fetch has registered its deadline and its watchers.
+    pub is_registered: bool,
+    /// The partitions whose watcher has fired, and which were not probed since.
+    pub changed: Vec<u32>,
+    pub probe: Option<(u32, PartSpec)>,
+    /// The bytes that the fetch would get from each partition that has any, and their sum.
+    pub available: HashMap<u32, u32>,
+    pub available_bytes: u64,
+}
+
+/// A response that is being assembled.
+#[derive(Debug, Default)]
+pub(super) struct Draft {
+    pub path: Option<SendPath>,
+    /// The finished pieces, which precede the bytes in `window`.
+    pub pieces: Vec<Piece>,
+    /// The buffer for the envelope and for copied records. `None` while a read owns it.
+    pub window: Option<Window>,
+    /// The buffer of an `O_DIRECT` read.
+    pub blocks: Option<Window>,
+}
+
+impl Draft {
+    /// Turns the bytes in `window` into a piece.
+    pub fn cut(&mut self, window: &mut Window) {
+        if !window.is_empty() {
+            self.pieces.push(Piece::Bytes(window.take(window.len()).into()));
+        }
+    }
+}
+
 #[derive(Debug)]
-pub struct Fetch {
-    pub conn: ConnId,
-    pub sequence: u32,
-    pub correlation: u32,
+pub(super) struct Fetch {
+    /// The task id.
+    pub id: u32,
+    pub request: RequestId,
     pub spec: Box<FetchSpec>,
-    /// The reply leaves by then, whatever was found.
+    pub phase: Phase,
+    /// The end of the long poll.
     pub deadline: Micros,
     pub began: Micros,
     pub located: Micros,
-    found: Vec<PartResult>,
-    /// Record bytes of `found`, summed as it grows: a request may name 65535 parts.
-    found_bytes: u64,
-    /// True if [`PartResult::cannot_grow`] holds for one of `found`.
+    pub results: Vec<PartResult>,
+    /// The record bytes of `results`, summed incrementally: a request may name 65535 parts.
+    total_bytes: u64,
+    /// [`PartResult::cannot_grow`] holds for one of `results`.
     cannot_grow: bool,
     /// The number of parts that count towards [`MISSES_MAX`].
     misses: u32,
-    pub wait: Wait,
     pub lookup: Option<OffsetLookup>,
-    /// Takes the place of `lookup` for Kafka's readers of committed records.
+    /// Replaces `lookup` if the response lists aborted transactions.
     pub committed: Option<Box<CommittedLookup>>,
-    pub phase: Phase,
+    pub wait: LongPoll,
     pub draft: Draft,
 }
 
 impl Fetch {
-    pub fn new(
-        conn: ConnId,
-        sequence: u32,
-        correlation: u32,
-        spec: Box<FetchSpec>,
-        now: Micros,
-    ) -> Fetch {
-        let deadline = now.plus(spec.max_wait);
+    pub fn new(id: u32, request: RequestId, spec: Box<FetchSpec>, now: Micros) -> Fetch {
         Fetch {
-            conn,
-            sequence,
-            correlation,
-            found: Vec::with_capacity(spec.parts.len()),
-            found_bytes: 0,
-            cannot_grow: false,
-            misses: 0,
-            wait: Wait::default(),
-            spec,
-            deadline,
+            id,
+            request,
+            phase: Phase::New,
+            deadline: now.plus(spec.max_wait),
             began: now,
             located: now,
+            results: Vec::with_capacity(spec.parts.len()),
+            total_bytes: 0,
+            cannot_grow: false,
+            misses: 0,
             lookup: None,
             committed: None,
-            phase: Phase::New,
+            wait: LongPoll::default(),
             draft: Draft::default(),
+            spec,
         }
     }
 
-    pub fn set_parts(&mut self, parts: Vec<PartSpec>) {
-        self.found.reserve_exact(parts.len());
-        self.spec.parts = parts;
-    }
-
-    /// The id of the Kafka fetch session that supplies the parts.
+    /// The id of the fetch session that supplies the parts.
     pub fn session_id(&self) -> Option<i32> {
-        self.spec.kafka.as_ref()?.session_id()
+        self.spec.envelope.kafka()?.session_id()
     }
 
-    /// Returns the lookup result of part `at`.
     pub fn observation(&self, at: usize) -> Observation {
-        let slot = self.spec.kafka.as_ref().and_then(|envelope| envelope.slot(at));
-        self.found[at].observation(slot.unwrap_or(at as u32), self.spec.parts[at].handle)
+        let slot = self.spec.envelope.kafka().and_then(|kafka| kafka.slot(at));
+        self.results[at].observation(slot.unwrap_or(at as u32), self.spec.parts[at].handle)
     }
 
-    /// Lets go of the files that were found: a wait may be long. A session supplies its parts again
+    /// Releases the files of the results before a long poll. A session supplies its parts again
     /// afterwards, so a small request does not hold the memory of many partitions meanwhile.
-    pub fn forget_found(&mut self) {
-        self.found.clear();
+    pub fn clear_results(&mut self) {
+        self.results.clear();
         if self.session_id().is_some() {
-            (self.found, self.spec.parts) = Default::default();
+            (self.results, self.spec.parts) = Default::default();
         }
-        if let Some(envelope) = &mut self.spec.kafka {
-            envelope.forget_found();
+        if let Some(kafka) = self.spec.envelope.kafka_mut() {
+            kafka.clear_results();
         }
-        (self.found_bytes, self.cannot_grow, self.misses) = (0, false, 0);
+        (self.total_bytes, self.cannot_grow, self.misses) = (0, false, 0);
         self.draft = Draft::default();
     }
 
-    /// Starts over after a wait.
+    /// Starts over after a long poll.
     pub fn restart(&mut self, now: Micros) {
         self.began = now;
         self.phase = Phase::Locating;
     }
 
-    /// True if no further part gets records.
+    /// Returns true if no further part gets records.
     pub fn is_full(&self) -> bool {
-        self.found_bytes >= u64::from(self.spec.max_bytes.max(1)) || self.misses >= MISSES_MAX
+        self.total_bytes >= u64::from(self.spec.max_bytes.max(1)) || self.misses >= MISSES_MAX
     }
 
     pub fn next_part(&self) -> Option<NextPart> {
-        if let Some(part) = self.wait.probe() {
+        if let Some((_, part)) = self.wait.probe {
             let max_bytes = part.max_bytes.min(self.spec.max_bytes);
             return Some(NextPart { part, max_bytes, whole_first: false });
         }
-        let part = *self.spec.parts.get(self.found.len())?;
-        // The first batch of the reply comes whole even if it is larger than every limit: else a
-        // reader could never get past it.
-        let whole_first = self.found_bytes == 0;
+        let part = *self.spec.parts.get(self.results.len())?;
+        // The first batch may exceed every limit, or a consumer could never get past it.
+        let whole_first = self.total_bytes == 0;
         Some(NextPart { part, max_bytes: part.max_bytes.min(self.bytes_left()), whole_first })
     }
 
     fn bytes_left(&self) -> u32 {
-        if self.is_full() { 0 } else { self.spec.max_bytes - self.found_bytes as u32 }
+        if self.is_full() { 0 } else { self.spec.max_bytes - self.total_bytes as u32 }
     }
 
-    /// A file that the lookup asked for was opened, or not.
-    pub fn opened(&mut self, partition: &mut Partition, result: Result<FileId, Errno>) {
-        if let Some(lookup) = &mut self.committed {
-            return lookup.opened(partition, result);
+    /// Passes the result of an open to the lookup that asked for it.
+    pub fn opened(&mut self, log: &mut Partition, result: Result<FileId, Errno>) {
+        match &mut self.committed {
+            Some(lookup) => lookup.opened(log, result),
+            None => self.lookup.as_mut().expect("only a lookup opens files").opened(log, result),
         }
-        let lookup = self.lookup.as_mut().expect("only a lookup asks for files");
-        lookup.opened(partition, result);
     }
 
-    /// The next part is looked up.
-    pub fn push(&mut self, found: PartResult) {
-        if let PartResult::Empty { limited: true, .. } = found {
-            // A batch above its partition's own limit says nothing about the room in the reply. It
-            // counts only in a session, which gives the skipped partitions their turn later.
-            let is_reply_limit = self.bytes_left() < self.spec.parts[self.found.len()].max_bytes;
-            self.misses += u32::from(is_reply_limit || self.session_id().is_some());
+    /// Adds the result of the next part.
+    pub fn push(&mut self, result: PartResult) {
+        if let PartResult::Empty { limited: true, .. } = result {
+            // A batch above its partition's limit does not show that the response is full. It
+            // counts only in a session, which serves the skipped partitions later.
+            let is_total_limit = self.bytes_left() < self.spec.parts[self.results.len()].max_bytes;
+            self.misses += u32::from(is_total_limit || self.session_id().is_some());
         }
-        self.found_bytes += u64::from(found.bytes());
-        self.cannot_grow |= found.cannot_grow();
-        self.found.push(found);
+        self.total_bytes += u64::from(result.bytes());
+        self.cannot_grow |= result.cannot_grow();
+        self.results.push(result);
         self.end_lookup();
     }
 
@@ -306,119 +258,35 @@ impl Fetch {
         (self.lookup, self.committed) = (None, None);
     }
 
-    pub fn parts_found(&self) -> usize {
-        self.found.len()
-    }
-
     pub fn total_bytes(&self) -> u64 {
-        self.found_bytes
+        self.total_bytes
     }
 
-    /// True if the fetch can be answered: there are as many bytes as it asked for at least, or its
-    /// time is up, or waiting would bring nothing, because a limit was reached or a part failed.
-    pub fn is_enough(&self, now: Micros) -> bool {
+    /// Returns true if the response is due: `min_bytes` or the deadline is reached, or waiting
+    /// would add nothing.
+    pub fn is_due(&self, now: Micros) -> bool {
         self.cannot_grow
             || self.is_full()
-            || self.total_bytes() >= u64::from(self.spec.min_bytes)
+            || self.total_bytes >= u64::from(self.spec.min_bytes)
             || now >= self.deadline
-            || self.spec.kafka.as_ref().is_some_and(|envelope| envelope.is_urgent())
+            || self.spec.envelope.kafka().is_some_and(|kafka| kafka.is_urgent())
     }
 
-    fn error_body(found: &PartResult) -> Vec<u8> {
-        let PartResult::Error { message, detail, .. } = found else { return Vec::new() };
-        let mut body = Vec::new();
-        ErrorBody { message, detail: *detail }.encode(&mut body);
-        body
+    /// The response after a storage error in the partition `handle`.
+    pub fn failed(&self, handle: Handle, why: &str) -> Response {
+        self.spec.envelope.failed(&self.spec.parts, &self.results, handle, why)
     }
 
-    /// The answer when the storage of a partition has failed before any of the reply has left.
-    pub fn failed(&self, handle: Handle, why: String) -> Answer {
-        if let Some(envelope) = &self.spec.kafka {
-            let has_failed = |part: usize| self.spec.parts[part].handle == handle;
-            return Answer::Frame(envelope.failed(&self.found, has_failed));
-        }
-        let refused = (ErrorCode::KafkaStorageError, why, Detail::None);
-        Answer::refusal(Api::Fetch.to_wire(), self.correlation, &refused)
+    /// The records of part `at`, which must have some.
+    pub fn records(&self, at: usize) -> (&FileRange, &Source) {
+        self.results[at].records().expect("the part has records")
     }
 
-    /// The fetch will be answered with what was found. This comes before the functions below.
-    pub fn seal(&mut self) {
-        if let Some(envelope) = &mut self.spec.kafka {
-            envelope.seal(&self.found);
-        }
-    }
-
-    /// Bytes of the reply that are no records.
-    pub fn heads_len(&self) -> usize {
-        if let Some(envelope) = &self.spec.kafka {
-            return envelope.len();
-        }
-        let head = |found| PART_HEAD + Self::error_body(found).len();
-        FRAME_HEAD + self.found.iter().map(head).sum::<usize>()
-    }
-
-    /// Writes the bytes that stand before the first part.
-    pub fn begin_frame(&self, out: &mut Window) {
-        if self.spec.kafka.is_none() {
-            let parts_len = self.heads_len() - FRAME_HEAD + self.found_bytes as usize;
-            let parts = self.found.len() as u16;
-            out.extend_from_slice(&frame_head(self.correlation, parts, parts_len));
-        }
-    }
-
-    /// Writes the bytes that stand behind the last part.
-    pub fn end_frame(&self, out: &mut Window) {
-        if let Some(envelope) = &self.spec.kafka {
-            out.extend_from_slice(envelope.tail());
-        }
-    }
-
-    /// Part `at`'s head and, if it failed, its error body: all of it but the record bytes.
-    pub fn part_bytes(&self, at: usize, out: &mut Vec<u8>) {
-        if let Some(envelope) = &self.spec.kafka {
-            return out.extend_from_slice(envelope.before(at));
-        }
-        let found = &self.found[at];
-        let body = Self::error_body(found);
-        let error = match found {
-            PartResult::Error { code, .. } => code.code(),
-            _ => ErrorCode::None.code(),
-        };
-        let LogOffsets { start, high_watermark, .. } = found.offsets();
-        let handle = self.spec.parts[at].handle;
-        let len = body.len() as u32 + found.bytes();
-        out.extend_from_slice(&part_head(&PartHead { handle, error, start, high_watermark, len }));
-        out.extend_from_slice(&body);
-    }
-
-    /// A part's records, if it has any, and where they come from.
-    pub fn records(&self, at: usize) -> Option<(&FileRange, &Source)> {
-        match self.found.get(at) {
-            Some(PartResult::Range { range, source, .. }) => Some((range, source)),
-            _ => None,
-        }
-    }
-
-    /// Cuts the bytes off a part's range that write-behind holds in memory. Returns their number.
+    /// Splits the bytes that write-behind holds in memory off a part's range. Returns their number.
     pub fn split_unwritten(&mut self, at: usize, log: &Partition) -> u64 {
-        let Some(PartResult::Range { range, unwritten, .. }) = self.found.get_mut(at) else {
-            return 0;
-        };
+        let PartResult::Range { range, unwritten, .. } = &mut self.results[at] else { return 0 };
         let whole = range.len;
         *unwritten = log.split_unwritten(range).into();
         whole - range.len
-    }
-
-    pub fn unwritten(&self, at: usize) -> &[Shared] {
-        match self.found.get(at) {
-            Some(PartResult::Range { unwritten, .. }) => unwritten,
-            _ => &[],
-        }
-    }
-
-    pub fn set_source(&mut self, at: usize, from: Source) {
-        if let Some(PartResult::Range { source, .. }) = self.found.get_mut(at) {
-            *source = from;
-        }
     }
 }

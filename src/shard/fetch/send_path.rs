@@ -1,6 +1,6 @@
 //! Chooses the send path of a fetch response: send, zero-copy send, sendfile(2) or splice(2).
 //!
-//! 1. `--fetch-path` may force a path.
+//! 1. The connection's transport may forbid zero-copy, and `--fetch-path` may force a path.
 //! 2. Small responses are copied.
 //! 3. Otherwise the response's size and the peer's locality select a path: initially the best one
 //!    in the calibration, or a plain send without a calibration.
@@ -16,6 +16,7 @@
 use crate::io::Io;
 use crate::io::sending::{Rates, SIZES, SendPath, size_class};
 use crate::shard::FetchConfig;
+use crate::shard::connections::transport::Transport;
 use crate::shard::context::Context;
 use crate::types::{Micros, ShardId};
 
@@ -41,7 +42,7 @@ const WINS: u8 = 2;
 
 /// The locality of a peer, which determines the cost of sending.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Peer {
+enum Peer {
     /// On this machine, where every path copies.
     Local,
     Remote,
@@ -50,18 +51,18 @@ pub enum Peer {
 /// The shard's clocks and traffic at the start or end of a run.
 #[derive(Copy, Clone, Debug, Default)]
 struct Sample {
-    pub now: Micros,
-    pub thread_time: Micros,
+    now: Micros,
+    thread_time: Micros,
     /// Bytes appended and fetched by all requests.
-    pub moved: u64,
+    moved: u64,
 }
 
 /// The result of a valid run: the bytes sent and the CPU time.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 struct RunCost {
-    pub path: SendPath,
-    pub bytes: u64,
-    pub took: Micros,
+    path: SendPath,
+    bytes: u64,
+    took: Micros,
 }
 
 impl RunCost {
@@ -95,7 +96,7 @@ struct TrialRun {
 }
 
 #[derive(Debug)]
-pub struct SendPathChooser {
+pub(super) struct SendPathChooser {
     forced: Option<SendPath>,
     /// `--autotune off`: the size of a reply alone decides.
     is_fixed: bool,
@@ -115,13 +116,16 @@ impl SendPathChooser {
         if shard == ShardId(0) {
             match (config.forced_path, &config.rates) {
                 (Some(path), _) => {
-                    tracing::debug!("fetch path: {} for every reply, by --fetch-path", path.name());
+                    tracing::debug!(
+                        "fetch path: {} for every response (--fetch-path)",
+                        path.name()
+                    );
                 }
                 (None, Some(rates)) => {
-                    tracing::debug!("fetch path: by what was measured on this machine: {rates}");
+                    tracing::debug!("fetch path: chosen by the calibration: {rates}");
                 }
                 (None, None) => {
-                    tracing::debug!("fetch path: send, until this machine is measured");
+                    tracing::debug!("fetch path: send, until the calibration ends");
                 }
             }
         }
@@ -145,9 +149,13 @@ impl SendPathChooser {
     pub fn choose_for<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
-        peer: Peer,
+        transport: &Transport,
         bytes: u64,
     ) -> SendPath {
+        if !transport.allows_zero_copy() {
+            return SendPath::Send;
+        }
+        let peer = if transport.is_local() { Peer::Local } else { Peer::Remote };
         let path = self.choose(peer, bytes);
         if self.wants_sample() {
             let (now, thread_time) = (cx.events.now(), cx.events.thread_time());
@@ -238,8 +246,8 @@ impl SendPathChooser {
             let (best, rival) = (choice.best.name(), choice.rival.name());
             let peers = if is_remote { "remote" } else { "local" };
             tracing::info!(
-                "fetch path: {rival} instead of {best} for replies of about {size} KiB to {peers} \
-                 peers: it took less processor time twice in a row"
+                "fetch path: {rival} instead of {best} for responses of about {size} KiB to \
+                 {peers} peers: it took less CPU time twice in a row"
             );
             std::mem::swap(&mut choice.best, &mut choice.rival);
         }

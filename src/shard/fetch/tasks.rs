@@ -5,11 +5,8 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use super::aborted::AbortedSearch;
-use super::list_offsets::OffsetSearch;
 use super::request::{Fetch, Phase};
-use crate::protocol::api::Api;
-use crate::shard::connections::connection::ConnId;
+use super::search::Search;
 use crate::types::{Handle, Micros};
 
 const SLOT_BITS: u32 = 20;
@@ -17,37 +14,13 @@ const SLOT_BITS: u32 = 20;
 const DEAD_DEADLINES_MAX: usize = 1024;
 
 #[derive(Debug)]
-pub enum Task {
+pub(super) enum Task {
     Fetch(Box<Fetch>),
-    /// A search for the offset that belongs to a time.
-    Search(Box<OffsetSearch>),
-    /// A search for aborted transactions.
-    Aborted(Box<AbortedSearch>),
-}
-
-/// The request that a task answers.
-#[derive(Copy, Clone, Debug)]
-pub struct Asked {
-    pub conn: ConnId,
-    /// Its number on the connection.
-    pub sequence: u32,
-    pub api: Api,
-    pub correlation: u32,
-}
-
-impl Task {
-    pub fn asked(&self) -> Asked {
-        let (api, conn, sequence, correlation) = match self {
-            Task::Fetch(one) => (Api::Fetch, one.conn, one.sequence, one.correlation),
-            Task::Search(one) => (Api::ListOffsets, one.conn, one.sequence, one.correlation),
-            Task::Aborted(one) => (Api::Aborted, one.conn, one.sequence, one.correlation),
-        };
-        Asked { conn, sequence, api, correlation }
-    }
+    Search(Box<Search>),
 }
 
 #[derive(Debug, Default)]
-pub struct Tasks {
+pub(super) struct Tasks {
     /// The generation and the task of each slot. A task is taken out while it is polled.
     slots: Vec<(u32, Option<Task>)>,
     free: Vec<u32>,
@@ -55,15 +28,17 @@ pub struct Tasks {
 }
 
 impl Tasks {
-    pub fn add(&mut self, task: Task) -> u32 {
+    /// Adds the task that `new` makes from its id, and returns that id.
+    pub(super) fn add(&mut self, new: impl FnOnce(u32) -> Task) -> u32 {
         let slot = self.free.pop().unwrap_or_else(|| {
             self.slots.push((0, None));
             self.slots.len() as u32 - 1
         });
         assert!(slot < 1 << SLOT_BITS, "fetch slot {slot} beyond its bits");
-        let entry = &mut self.slots[slot as usize];
-        entry.1 = Some(task);
-        entry.0 << SLOT_BITS | slot
+        let (generation, task) = &mut self.slots[slot as usize];
+        let id = *generation << SLOT_BITS | slot;
+        *task = Some(new(id));
+        id
     }
 
     pub fn len(&self) -> usize {
@@ -84,11 +59,10 @@ impl Tasks {
         self.ids(|task| match task {
             Task::Fetch(fetch) => match fetch.phase {
                 Phase::LongPolling => false,
-                Phase::Probing => fetch.wait.probe().is_some_and(|part| part.handle == handle),
+                Phase::Probing => fetch.wait.probe.is_some_and(|(_, part)| part.handle == handle),
                 _ => fetch.spec.parts.iter().any(|part| part.handle == handle),
             },
             Task::Search(search) => search.handle == handle,
-            Task::Aborted(search) => search.handle == handle,
         })
     }
 
@@ -159,26 +133,29 @@ impl Tasks {
 mod tests {
     use super::*;
     use crate::log::View;
+    use crate::shard::fetch::envelope::Envelope;
     use crate::shard::fetch::request::FetchSpec;
+    use crate::shard::ids::{ConnId, RequestId};
 
     #[test]
     fn deadlines_of_fetches_that_ended_early_are_swept_out() {
         let mut tasks = Tasks::default();
-        let fetch = || {
+        let request = RequestId { conn: ConnId::new(0, 0), sequence: 0 };
+        let fetch = |id| {
             let spec = FetchSpec {
                 max_bytes: 1,
                 min_bytes: 1,
                 max_wait: Micros(1),
                 view: View::Uncommitted,
                 parts: Vec::new(),
-                kafka: None,
+                envelope: Envelope::Native { correlation: 0 },
             };
-            Task::Fetch(Box::new(Fetch::new(ConnId::new(0, 0), 0, 0, Box::new(spec), Micros(0))))
+            Task::Fetch(Box::new(Fetch::new(id, request, Box::new(spec), Micros(0))))
         };
-        let kept = tasks.add(fetch());
+        let kept = tasks.add(fetch);
         tasks.wake_at(Micros(7), kept);
         for _ in 0..100_000 {
-            let id = tasks.add(fetch());
+            let id = tasks.add(fetch);
             tasks.wake_at(Micros(300_000_000), id);
             tasks.remove(id);
         }

@@ -198,9 +198,10 @@ impl Cluster {
         catalogue: &Catalogue,
         request: &DescribeTopicPartitionsRequest,
     ) -> DescribeTopicPartitionsResponse {
-        let names: BTreeSet<&String> = match request.topics.is_empty() {
-            true => catalogue.topics().iter().map(|topic| &topic.name).collect(),
-            false => request.topics.iter().map(|topic| &topic.name).collect(),
+        let names: BTreeSet<&String> = if request.topics.is_empty() {
+            catalogue.topics().iter().map(|topic| &topic.name).collect()
+        } else {
+            request.topics.iter().map(|topic| &topic.name).collect()
         };
         let from = request.cursor.clone().unwrap_or_default();
         let mut remaining = request.response_partition_limit.clamp(1, PAGE_PARTITIONS) as usize;

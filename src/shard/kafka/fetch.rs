@@ -1,72 +1,30 @@
 //! The Kafka side of a fetch. It runs in `shard/fetch/` like a native one, with the same send
-//! paths. [`KafkaEnvelope`] turns the partitions of a request or of a fetch session into parts to look
-//! up, and encodes the bytes around their records.
+//! paths. [`KafkaEnvelope`] turns the partitions of a request or of a fetch session into parts to
+//! look up, and encodes the bytes around their records.
 
 use std::sync::Arc;
 
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{Code, Head, Records, TopicId};
+use ringlog_kafka::{Code, Head, Records};
 
+use super::Origin;
 use super::cluster::Cluster;
 use super::named::{Named, code};
-use super::offsets::isolation;
-use super::session::Session;
+use super::session::{PartitionRequest, TopicKey};
 use super::session_cache::{Admission, Arrival, SessionCache};
-use super::{Origin, expect};
 use crate::errors::ErrorCode;
 use crate::format::txn_index::AbortedTxn;
 use crate::io::Io;
 use crate::log::View;
 use crate::protocol::error::Detail;
-use crate::shard::connections::connection::State;
-use crate::shard::context::{Context, ShardRefs};
-use crate::shard::fetch::Fetches;
-use crate::shard::fetch::request::{FetchSpec, PartResult, PartSpec, WAIT_MAX, view};
+use crate::shard::ShardRefs;
+use crate::shard::context::Context;
+use crate::shard::fetch::part::{PartResult, PartSpec};
 use crate::shard::partitions::watchers::LogOffsets;
 use crate::types::{Micros, ShardId};
 
 /// From this version on, requests name topics by their ids (KIP-516).
 const TOPIC_IDS_FROM: i16 = 13;
-
-/// A topic as a request names it. One of the two fields is empty, depending on the version.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct TopicKey {
-    pub name: String,
-    pub id: TopicId,
-}
-
-/// The fields of a [`FetchPartition`] that matter without replicas.
-#[derive(Copy, Clone, Debug)]
-pub(super) struct PartitionRequest {
-    pub index: i32,
-    pub fetch_offset: i64,
-    current_leader_epoch: i32,
-    last_fetched_epoch: i32,
-    max_bytes: u32,
-}
-
-impl From<&FetchPartition> for PartitionRequest {
-    fn from(asked: &FetchPartition) -> PartitionRequest {
-        PartitionRequest {
-            index: asked.partition,
-            fetch_offset: asked.fetch_offset,
-            current_leader_epoch: asked.current_leader_epoch,
-            last_fetched_epoch: asked.last_fetched_epoch,
-            max_bytes: asked.partition_max_bytes.max(0) as u32,
-        }
-    }
-}
-
-impl PartitionRequest {
-    fn resolve(self, topic: Named<'_>, shard: ShardId) -> Result<PartSpec, Code> {
-        Ok(PartSpec {
-            handle: topic.led_by(shard, self.index, self.current_leader_epoch)?,
-            offset: self.fetch_offset,
-            last_epoch: self.last_fetched_epoch,
-            max_bytes: self.max_bytes,
-        })
-    }
-}
 
 /// One partition of the response. The rows without an error are the parts of the fetch, in order.
 #[derive(Debug)]
@@ -88,7 +46,7 @@ struct SessionPart {
 
 /// Everything of a response but its records.
 #[derive(Debug)]
-pub struct KafkaEnvelope {
+pub(crate) struct KafkaEnvelope {
     head: Head,
     view: View,
     cluster: Arc<Cluster>,
@@ -111,23 +69,12 @@ pub struct KafkaEnvelope {
     cuts: Vec<usize>,
 }
 
-pub(super) fn start<I: Io>(
-    refs: &mut ShardRefs<'_, I>,
-    fetches: &mut Fetches,
-    Origin { conn, head, cluster }: Origin<'_>,
-    request: FetchRequest,
-) {
-    let view = view(isolation(request.isolation_level));
-    let spec = FetchSpec {
-        max_bytes: (request.max_bytes.max(0) as usize).min(refs.cx.config.fetch_bytes_max) as u32,
-        min_bytes: request.min_bytes.max(0) as u32,
-        max_wait: Micros::from_ms(request.max_wait_ms.max(0) as u64).min(WAIT_MAX),
-        view,
-        parts: Vec::new(),
-        kafka: Some(Box::new(KafkaEnvelope {
-            head,
+impl KafkaEnvelope {
+    pub(super) fn new(origin: Origin<'_>, view: View, request: FetchRequest) -> Box<KafkaEnvelope> {
+        Box::new(KafkaEnvelope {
+            head: origin.head,
             view,
-            cluster: Arc::clone(cluster),
+            cluster: Arc::clone(origin.cluster),
             request: Some(request),
             session_id: None,
             rank: 0,
@@ -139,25 +86,9 @@ pub(super) fn start<I: Io>(
             aborted: Vec::new(),
             bytes: Vec::new(),
             cuts: Vec::new(),
-        })),
-    };
-    refs.cx.metrics.count(|sum| sum.fetch_requests += 1);
-    expect(refs, conn, State::FetchQueued(Box::new(spec)));
-    fetches.start_next(refs, conn);
-}
+        })
+    }
 
-/// The part to look up for one partition of a session. `None`: the partition has an error.
-pub(crate) fn session_part<I: Io>(
-    cx: &Context<'_, I>,
-    session: &Session,
-    slot: u32,
-) -> Option<PartSpec> {
-    let cached = session.partition(slot)?;
-    let topic = Named::find(cx.catalogue, &cached.topic.name, cached.topic.id);
-    cached.request.resolve(topic, cx.config.id).ok()
-}
-
-impl KafkaEnvelope {
     /// Starts the request as the fetch with this id, and returns its parts. A session supplies its
     /// parts later, by [`KafkaEnvelope::next_session_part`]. An error fails the whole request.
     pub fn begin<I: Io>(
@@ -249,7 +180,7 @@ impl KafkaEnvelope {
     }
 
     /// Forgets what the lookups have added, and the parts if a session has supplied them.
-    pub fn forget_found(&mut self) {
+    pub fn clear_results(&mut self) {
         self.aborted = Vec::new();
         if self.session_id.is_some() {
             (self.session_parts, self.topics, self.rows) = Default::default();
@@ -391,13 +322,13 @@ fn fill_in(one: &mut FetchedPartition, part: usize, found: &PartResult) {
         PartResult::Range { ref range, .. } => {
             one.records = Records { at: part, len: range.len as usize }
         }
-        // Kafka's epoch errors refer to the leader. Log divergence is reported in these two forms.
-        PartResult::Error { code: ErrorCode::UnknownLeaderEpoch, .. } => {
-            one.error_code = Code::OFFSET_OUT_OF_RANGE;
-        }
-        PartResult::Error { detail: Detail::Diverged { epoch, end }, .. } => {
-            one.diverging_epoch = DivergingEpoch { epoch, end_offset: end };
-        }
-        PartResult::Error { code: error, .. } => one.error_code = code(error),
+        // Kafka's epoch errors refer to the leader. Log divergence is reported in other forms.
+        PartResult::Error { ref error, .. } => match (error.code, error.detail) {
+            (ErrorCode::UnknownLeaderEpoch, _) => one.error_code = Code::OFFSET_OUT_OF_RANGE,
+            (_, Detail::Diverged { epoch, end }) => {
+                one.diverging_epoch = DivergingEpoch { epoch, end_offset: end };
+            }
+            (error, _) => one.error_code = code(error),
+        },
     }
 }

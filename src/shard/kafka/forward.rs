@@ -4,48 +4,25 @@
 use std::sync::Arc;
 use std::sync::mpsc::TrySendError;
 
-use ringlog_kafka::{ApiKey, Head, Received, Request, Response};
+use ringlog_kafka::{ApiKey, Received, Response};
 
 use super::LIGHT_BYTES_MAX;
-use super::cluster::Cluster;
+use super::call::{Call, Caller};
+use super::groups_mailbox::GroupsMailbox;
 use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::io::buffers::Slice;
 use crate::protocol::api::{BODY_AT, RequestHeader};
-use crate::protocol::error::Detail;
-use crate::shard::connections::connection::{ConnId, State};
-use crate::shard::context::ShardRefs;
-use crate::shard::groups_mailbox::GroupsMailbox;
-use crate::shard::mailbox::{FromShard, ShardBox, ToShard, Waiter};
-use crate::shard::response::Answer;
-use crate::types::ShardId;
+use crate::shard::ShardRefs;
+use crate::shard::connections::queue::RequestState;
+use crate::shard::error::RequestError;
+use crate::shard::ids::ConnId;
+use crate::shard::mailbox::{FromShard, ShardBox, ToShard};
 
 /// Large requests of one shard that may wait in the mailboxes of other threads.
 const HEAVY_CALLS_MAX: usize = 4;
 /// A request with more bytes than this waits until no other large one is in a mailbox.
 const SHARED_BYTES_MAX: usize = 32 << 10;
-
-/// A Kafka request that a shard forwards to another thread.
-#[derive(Debug)]
-pub struct Call {
-    pub caller: Caller,
-    pub request: Request,
-    pub client_id: String,
-    /// The client's address and port.
-    pub peer: String,
-    /// The brokers as this client sees them. `None` if the request was wrapped in a native one.
-    pub cluster: Option<Arc<Cluster>>,
-    /// A large request holds a clone of this, so that its shard can count them.
-    pub counted: Option<Arc<()>>,
-}
-
-/// The return address of a [`Call`].
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Caller {
-    pub shard: ShardId,
-    pub waiter: Waiter,
-    pub head: Head,
-}
 
 impl Caller {
     pub fn respond(self, shards: &[ShardBox], response: &Response) {
@@ -64,7 +41,7 @@ impl Caller {
 }
 
 #[derive(Default)]
-pub struct Forwarder {
+pub(crate) struct Forwarder {
     /// The group coordinator's mailbox. The control thread starts that thread on the first request
     /// about a group.
     groups: Option<GroupsMailbox>,
@@ -78,24 +55,24 @@ impl Forwarder {
 
     /// Handles a native "groups" request, whose body is a Kafka request. Returns false under
     /// backpressure.
-    pub fn take_wrapped<I: Io>(
+    pub fn forward_wrapped<I: Io>(
         &mut self,
         refs: &mut ShardRefs<'_, I>,
         conn: ConnId,
-        header: &RequestHeader,
+        header: RequestHeader,
         frame: Slice,
     ) -> bool {
         let items_max = refs.connections.limits().kafka_items_max;
         let why = match Received::read_bounded(&frame[BODY_AT..], items_max) {
             Ok(received) if received.head.api.is_about_groups() => {
-                return self.forward(refs, conn, header, received, frame);
+                return self.forward(refs, conn, Some(header), received, frame);
             }
             Ok(received) => format!("groups: {:?} is not about a group", received.head.api),
             Err(unserved) => format!("groups: {unserved}"),
         };
-        let refused = (ErrorCode::InvalidRequest, why, Detail::None);
-        let answer = Answer::refusal(header.api, header.correlation, &refused);
-        refs.connections.answer_new(conn, header, refs.cx.events.now(), answer);
+        let now = refs.cx.events.now();
+        let request = refs.connections.push(conn, Some(header), now, RequestState::Deferred);
+        refs.connections.respond(request, RequestError::new(ErrorCode::InvalidRequest, why).into());
         true
     }
 
@@ -104,31 +81,31 @@ impl Forwarder {
         &mut self,
         refs: &mut ShardRefs<'_, I>,
         conn: ConnId,
-        header: &RequestHeader,
+        header: Option<RequestHeader>,
         Received { head, client_id, request }: Received,
         frame: Slice,
     ) -> bool {
         let is_heavy = frame.len() > LIGHT_BYTES_MAX;
-        let waiter = Waiter(refs.connections.next_waiter(conn).0);
+        let waiter = refs.connections.next_waiter(conn);
         let calls_max = if frame.len() > SHARED_BYTES_MAX { 1 } else { HEAVY_CALLS_MAX };
-        let has_room = !is_heavy || Arc::strong_count(&self.heavy_calls) <= calls_max;
+        let is_allowed = !is_heavy || Arc::strong_count(&self.heavy_calls) <= calls_max;
         let call = Box::new(Call {
             caller: Caller { shard: refs.cx.config.id, waiter, head },
             request,
             client_id,
             peer: refs.connections.peer(conn),
-            cluster: refs.connections.kafka(conn).map(|peer| Arc::clone(&peer.cluster)),
+            cluster: refs.connections.kafka(conn).map(|kafka| kafka.cluster()),
             counted: is_heavy.then(|| Arc::clone(&self.heavy_calls)),
         });
-        if !has_room || !self.send(refs, call) {
+        if !is_allowed || !self.send(refs, call) {
             refs.connections.pause_reading(&mut refs.cx, conn, frame);
             return false;
         }
-        refs.connections.expect(conn, header, refs.cx.events.now(), State::Control);
+        refs.connections.push(conn, header, refs.cx.events.now(), RequestState::Deferred);
         // Clients rely on a request taking effect before their next one starts. Offset commits keep
         // their order in the coordinator's mailbox, so several of them may share a flush.
         if is_heavy || head.api != ApiKey::OffsetCommit || self.groups.is_none() {
-            refs.connections.pause_until_answered(conn);
+            refs.connections.pause_until_drained(conn);
         }
         true
     }

@@ -1,74 +1,68 @@
-//! Kafka's requests. Those about partitions become the same appends, fetches and searches as
-//! requests of ringlog's own protocol, and the results are put into Kafka's words. All others are
-//! passed on, to the control thread or to the thread of the groups.
+//! The Kafka protocol. Requests about partitions become the same appends, fetches and searches as
+//! native ones. Most others are forwarded to the control thread or the group coordinator.
 //!
-//! | File               | Its part                                                        |
-//! |--------------------|-----------------------------------------------------------------|
-//! | `cluster.rs`       | shows each shard as a broker, and tells where partitions are    |
-//! | `named.rs`         | finds the partition that a request names                        |
-//! | `produce.rs`       | appends                                                         |
-//! | `fetch.rs`         | fetches, and the bytes that stand around their records          |
-//! | `session.rs`       | one fetch session: its partitions, and which of them changed    |
-//! | `session_cache.rs` | all fetch sessions: ids, epochs and eviction                    |
-//! | `offsets.rs`       | the small requests about partitions: offsets, epochs, deletions |
-//! | `gather.rs`        | makes one response of the answers for several partitions        |
-//! | `forward.rs`       | passes requests on to other threads                             |
+//! | File                | Purpose                                                   |
+//! |---------------------|-----------------------------------------------------------|
+//! | `protocol.rs`       | frames a connection's requests, and encodes its responses |
+//! | `streaming.rs`      | frames a large Produce request batch by batch             |
+//! | `cluster.rs`        | presents each shard as a broker                           |
+//! | `named.rs`          | resolves the partition that a request names               |
+//! | `produce.rs`        | Produce                                                   |
+//! | `fetch.rs`          | Fetch: its partitions, and the bytes around their records |
+//! | `session.rs`        | one fetch session: its partitions, and which have changed |
+//! | `session_cache.rs`  | all fetch sessions: ids, epochs and eviction              |
+//! | `offsets.rs`        | ListOffsets, DeleteRecords and other small requests       |
+//! | `gather.rs`         | makes one response of the results of several partitions   |
+//! | `forward.rs`        | forwards requests to other threads, as a [`Call`]         |
+//! | `groups_mailbox.rs` | bounds the requests that await the group coordinator      |
 //!
-//! Unlike those of the own protocol, these requests take a few small allocations each, for their
-//! names and lists. Record batches are not copied.
+//! These requests allocate their names and lists. Record batches are not copied.
 
 pub mod cluster;
 pub mod named;
 
+pub(crate) mod groups_mailbox;
+
 pub(super) mod fetch;
 pub(super) mod gather;
-pub(super) mod session;
+pub(super) mod protocol;
 pub(super) mod session_cache;
 
+mod call;
 mod forward;
 mod offsets;
 mod produce;
+mod session;
+mod streaming;
 
 use std::sync::Arc;
 
-use ringlog_kafka::{ApiKey, Head, Received, Request, Response, Unserved};
+use ringlog_kafka::messages::FetchRequest;
+use ringlog_kafka::{ApiKey, Head, Received, Request, Response as KafkaResponse, Unserved};
 
-use super::Parts;
-use super::connections::connection::{ConnId, State};
-use super::context::ShardRefs;
-use super::response::Answer;
+use super::connections::queue::RequestState;
+use super::fetch::envelope::Envelope;
+use super::fetch::part::view;
+use super::fetch::request::{FetchSpec, WAIT_MAX};
+use super::ids::{ConnId, RequestId};
+use super::response::Response;
+use super::{Parts, ShardRefs};
 use crate::io::Io;
 use crate::io::buffers::Slice;
-use crate::protocol::api::{Api, RequestHeader, VERSION};
+use crate::protocol::fetch::Isolation;
+use crate::types::Micros;
 use cluster::Cluster;
-use gather::Gather;
+use fetch::KafkaEnvelope;
 use produce::Staging;
 
+pub use call::{Call, Caller};
 pub(super) use forward::Forwarder;
-pub use forward::{Call, Caller};
 
 /// A request with more bytes than this, records not counted, is answered before the next one of its
 /// connection is read. Decoded, it may be many times as large.
 const LIGHT_BYTES_MAX: usize = 4 << 10;
 
-/// The state that only the connections of Kafka clients have.
-#[derive(Debug)]
-pub(super) struct KafkaProtocol {
-    /// The brokers, under the host name that this client is told.
-    cluster: Arc<Cluster>,
-    /// A produce request of which some partitions still wait for room.
-    staging: Option<Staging>,
-    /// The response that the next answers in the connection's line belong to.
-    gather: Option<Box<Gather>>,
-}
-
-impl KafkaProtocol {
-    pub fn new(cluster: Arc<Cluster>) -> Box<KafkaProtocol> {
-        Box::new(KafkaProtocol { cluster, staging: None, gather: None })
-    }
-}
-
-/// A request that is being taken: its connection, and what its response needs.
+/// The connection and the header of the request that is being handled.
 #[derive(Copy, Clone)]
 struct Origin<'a> {
     conn: ConnId,
@@ -76,24 +70,23 @@ struct Origin<'a> {
     cluster: &'a Arc<Cluster>,
 }
 
-/// Takes a frame of a Kafka connection. False: nothing more is read from it for now.
-pub(super) fn take<I: Io>(
+/// Handles one frame of a Kafka connection. Returns false if that is paused or closed.
+pub(super) fn handle<I: Io>(
     refs: &mut ShardRefs<'_, I>,
     parts: &mut Parts<'_>,
     conn: ConnId,
     frame: Slice,
 ) -> bool {
-    let Some(peer) = refs.connections.kafka(conn) else { return false };
-    if let Some(staging) = peer.staging.take() {
+    let Some(kafka) = refs.connections.kafka(conn) else { return false };
+    if let Some(staging) = kafka.take_suspended() {
         return staging.resume(refs, parts.produce, conn, frame);
     }
-    let cluster = Arc::clone(&peer.cluster);
-    if let Some(step) = refs.connections.take_produce_step(conn) {
-        return Staging::of_part(refs, conn, &cluster, step, frame).stage_all(
-            refs,
-            parts.produce,
-            conn,
-        );
+    let cluster = kafka.cluster();
+    if let Some(step) = kafka.take_produce_step() {
+        let (origin, is_last) =
+            (Origin { conn, head: step.head, cluster: &cluster }, step.is_last());
+        let staging = Staging::new(refs, origin, step.request, frame, is_last);
+        return staging.stage_all(refs, parts.produce, conn);
     }
     let received = match Received::read_bounded(&frame, refs.connections.limits().kafka_items_max) {
         Ok(received) => received,
@@ -103,34 +96,54 @@ pub(super) fn take<I: Io>(
     let is_heavy = frame.len() > LIGHT_BYTES_MAX;
     match received.request {
         Request::Produce(request) => {
-            return Staging::new(refs, origin, request, frame).stage_all(refs, parts.produce, conn);
+            let staging = Staging::new(refs, origin, request, frame, true);
+            return staging.stage_all(refs, parts.produce, conn);
         }
-        Request::Fetch(request) => fetch::start(refs, parts.fetches, origin, request),
+        Request::Fetch(request) => {
+            let spec = fetch_spec(origin, request, refs.cx.config.fetch_bytes_max);
+            parts.fetches.queue(refs, conn, None, spec);
+        }
         Request::ListOffsets(request) => offsets::list(refs, parts.fetches, origin, request),
         Request::DeleteRecords(request) => offsets::delete_records(refs, origin, request),
         Request::OffsetForLeaderEpoch(request) => offsets::epoch_ends(refs, origin, request),
         Request::DescribeProducers(request) => offsets::producers(refs, origin, request),
         _ => match cluster.answer(refs.cx.catalogue, refs.cx.config.id, &received) {
             Some(response) => respond(refs, conn, received.head, response),
-            None => return parts.forwarder.forward(refs, conn, &NO_HEADER, received, frame),
+            None => return parts.forwarder.forward(refs, conn, None, received, frame),
         },
     }
     if is_heavy {
-        refs.connections.pause_until_answered(conn);
+        refs.connections.pause_until_drained(conn);
     }
     true
 }
 
-/// A request that cannot be read has no response that its client could read, so the connection is
-/// closed, as a broker closes it. Only ApiVersions has one, which names the versions to try.
+fn fetch_spec(origin: Origin<'_>, request: FetchRequest, bytes_max: usize) -> FetchSpec {
+    let view = view(isolation(request.isolation_level));
+    FetchSpec {
+        max_bytes: (request.max_bytes.max(0) as usize).min(bytes_max) as u32,
+        min_bytes: request.min_bytes.max(0) as u32,
+        max_wait: Micros::from_ms(request.max_wait_ms.max(0) as u64).min(WAIT_MAX),
+        view,
+        parts: Vec::new(),
+        envelope: Envelope::Kafka(KafkaEnvelope::new(origin, view, request)),
+    }
+}
+
+fn isolation(level: i8) -> Isolation {
+    if level == 0 { Isolation::ReadUncommitted } else { Isolation::ReadCommitted }
+}
+
+/// Closes the connection of a request that cannot be parsed, as a Kafka broker does. Only
+/// ApiVersions has a response for that, which names the versions to try.
 fn refuse<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, unserved: &Unserved) -> bool {
     if let Unserved::Version { head: head @ Head { api: ApiKey::ApiVersions, .. }, .. } = unserved {
-        respond(refs, conn, Head { version: 0, ..*head }, cluster::unknown_version());
+        respond(refs, conn, Head { version: 0, ..*head }, cluster::unknown_version().into());
         return true;
     }
     refs.cx.metrics.count(|sum| sum.frames_refused += 1);
     let why = match unserved {
-        // The hello of the own protocol reads as version 0 of Produce.
+        // A native hello parses as version 0 of Produce.
         Unserved::Version { client_id, .. } if client_id.starts_with("ringlog") => {
             format!("client {client_id:?} speaks ringlog's protocol: use the port of --listen")
         }
@@ -140,24 +153,17 @@ fn refuse<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, unserved: &Unserved)
     false
 }
 
-/// The header of the entries in a Kafka connection's line. It never reaches the client.
-const NO_HEADER: RequestHeader =
-    RequestHeader { api: Api::Hello.to_wire(), version: VERSION, flags: 0, correlation: 0 };
-
-/// Adds an entry to the connection's line, and gives the number by which it is answered.
-fn expect<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, state: State) -> u32 {
-    refs.connections.expect(conn, &NO_HEADER, refs.cx.events.now(), state)
+/// Adds an entry to the connection's request queue.
+fn push<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, state: RequestState) -> RequestId {
+    refs.connections.push(conn, None, refs.cx.events.now(), state)
 }
 
-fn answer<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, answer: Answer) {
-    refs.connections.answer_new(conn, &NO_HEADER, refs.cx.events.now(), answer);
+/// Adds an entry that has its response already.
+fn push_ready<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, response: Response) {
+    let request = push(refs, conn, RequestState::Deferred);
+    refs.connections.respond(request, response);
 }
 
-fn respond<I: Io>(
-    refs: &mut ShardRefs<'_, I>,
-    conn: ConnId,
-    head: Head,
-    response: impl Into<Response>,
-) {
-    answer(refs, conn, Answer::Frame(head.respond(&response.into()).bytes));
+fn respond<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, head: Head, body: KafkaResponse) {
+    push_ready(refs, conn, Response::Bytes(head.respond(&body).bytes));
 }

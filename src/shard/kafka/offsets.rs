@@ -8,24 +8,21 @@ use ringlog_kafka::messages::*;
 
 use super::gather::Gather;
 use super::named::{ANY_EPOCH, NO_ID, Named, code};
-use super::{Origin, expect, respond};
+use super::{Origin, isolation, push, respond};
 use crate::format::snapshot::ProducerEntry;
 use crate::io::Io;
 use crate::log::Partition;
-use crate::protocol::fetch::Isolation;
-use crate::protocol::offsets::{self as own, special};
-use crate::shard::connections::connection::State;
-use crate::shard::context::ShardRefs;
+use crate::protocol::offsets::{self as native, special};
+use crate::shard::ShardRefs;
+use crate::shard::connections::queue::RequestState;
+use crate::shard::error::RequestError;
 use crate::shard::fetch::Fetches;
-use crate::shard::requests::why_not_deleted;
+use crate::shard::fetch::search::Search;
+use crate::shard::response::Response;
 use crate::types::Handle;
 
 /// Asks for the first offset that is not in remote storage yet. There is no remote storage.
 const EARLIEST_PENDING_UPLOAD: i64 = -6;
-
-pub(super) fn isolation(level: i8) -> Isolation {
-    if level == 0 { Isolation::ReadUncommitted } else { Isolation::ReadCommitted }
-}
 
 /// Refuses a partition that the request has named before, which bounds the work and the response by
 /// the number of existing partitions.
@@ -47,7 +44,7 @@ pub(super) fn list<I: Io>(
     Origin { conn, head, .. }: Origin<'_>,
     request: ListOffsetsRequest,
 ) {
-    let first = expect(refs, conn, State::Control);
+    let first = push(refs, conn, RequestState::Deferred);
     let isolation = isolation(request.isolation_level);
     let (mut topics, mut open, mut seen) = (Vec::new(), Vec::new(), HashSet::new());
     for asked in request.topics {
@@ -65,9 +62,9 @@ pub(super) fn list<I: Io>(
                 open.push((topics.len(), partitions.len()));
                 let is_remote = timestamp == EARLIEST_PENDING_UPLOAD;
                 let timestamp = if is_remote { special::LATEST_TIERED } else { timestamp };
-                let search = own::ListOffsetsRequest { handle, timestamp, isolation };
-                let sequence = expect(refs, conn, State::Control);
-                fetches.start_search(refs, (conn, sequence), 0, &search);
+                let query = native::ListOffsetsRequest { handle, timestamp, isolation };
+                let search = Search::offset(push(refs, conn, RequestState::Deferred), &query);
+                fetches.start_search(refs, search);
             }
             let (error_code, unknown) = (Code::of(found), Default::default());
             partitions.push(ListOffsetsPartitionResponse {
@@ -79,7 +76,7 @@ pub(super) fn list<I: Io>(
         topics.push(ListOffsetsTopicResponse { name: asked.name, partitions });
     }
     let response = ListOffsetsResponse { throttle_time_ms: 0, topics };
-    refs.connections.answer(conn, first, Gather::answer(head, response.into(), open, false));
+    refs.connections.respond(first, Response::Gather(Gather::new(head, response.into(), open)));
 }
 
 pub(super) fn delete_records<I: Io>(
@@ -87,7 +84,7 @@ pub(super) fn delete_records<I: Io>(
     Origin { conn, head, .. }: Origin<'_>,
     request: DeleteRecordsRequest,
 ) {
-    let (first, now) = (expect(refs, conn, State::Control), refs.cx.events.now());
+    let (first, now) = (push(refs, conn, RequestState::Deferred), refs.cx.events.now());
     let (mut topics, mut open, mut seen) = (Vec::new(), Vec::new(), HashSet::new());
     for asked in request.topics {
         let topic = Named::find(refs.cx.catalogue, &asked.name, NO_ID);
@@ -96,12 +93,13 @@ pub(super) fn delete_records<I: Io>(
             let found = topic.led_by(refs.cx.config.id, partition_index, ANY_EPOCH);
             let waiter = refs.connections.next_waiter(conn);
             let begun = with_log(refs, only_once(found, &mut seen), |log| {
-                log.delete_records(offset, waiter, now).map_err(|why| code(why_not_deleted(&why).0))
+                let begun = log.delete_records(offset, waiter, now);
+                begun.map_err(|why| code(RequestError::from(why).code))
             });
             let error_code = Code::of(begun.flatten());
             if error_code == Code::NONE {
                 open.push((topics.len(), partitions.len()));
-                expect(refs, conn, State::DeleteRecords);
+                push(refs, conn, RequestState::DeleteRecords);
             }
             partitions.push(DeleteRecordsPartitionResult {
                 partition_index,
@@ -112,7 +110,7 @@ pub(super) fn delete_records<I: Io>(
         topics.push(DeleteRecordsTopicResult { name: asked.name, partitions });
     }
     let response = DeleteRecordsResponse { throttle_time_ms: 0, topics };
-    refs.connections.answer(conn, first, Gather::answer(head, response.into(), open, false));
+    refs.connections.respond(first, Response::Gather(Gather::new(head, response.into(), open)));
 }
 
 pub(super) fn epoch_ends<I: Io>(
@@ -135,7 +133,7 @@ pub(super) fn epoch_ends<I: Io>(
         });
         topics.push(OffsetForLeaderTopicResult { topic: asked.topic, partitions: ends.collect() });
     }
-    respond(refs, conn, head, OffsetForLeaderEpochResponse { throttle_time_ms: 0, topics });
+    respond(refs, conn, head, OffsetForLeaderEpochResponse { throttle_time_ms: 0, topics }.into());
 }
 
 pub(super) fn producers<I: Io>(
@@ -166,5 +164,5 @@ pub(super) fn producers<I: Io>(
         });
         topics.push(TopicProducers { name: asked.name, partitions: partitions.collect() });
     }
-    respond(refs, conn, head, DescribeProducersResponse { throttle_time_ms: 0, topics });
+    respond(refs, conn, head, DescribeProducersResponse { throttle_time_ms: 0, topics }.into());
 }

@@ -2,32 +2,30 @@
 //! appends each separately. An error affects only its partition.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
 
+use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::OFFSETS_TOPIC;
-use ringlog_kafka::{Code, ProduceStep};
 
-use super::cluster::Cluster;
 use super::gather::Gather;
 use super::named::{ANY_EPOCH, Named, code};
-use super::{LIGHT_BYTES_MAX, Origin, answer, expect};
+use super::{LIGHT_BYTES_MAX, Origin, push, push_ready};
 use crate::errors::ErrorCode;
 use crate::format::batch::{Codec, parse_header};
 use crate::io::Io;
 use crate::io::buffers::Slice;
-use crate::protocol::api::Api;
-use crate::shard::connections::connection::{ConnId, State};
-use crate::shard::context::ShardRefs;
+use crate::shard::ShardRefs;
+use crate::shard::connections::queue::RequestState;
 use crate::shard::histograms::RefusedFor;
+use crate::shard::ids::ConnId;
 use crate::shard::produce::{Append, Produce, ProduceOutcome, count_refused};
-use crate::shard::response::Answer;
+use crate::shard::response::Response;
 use crate::types::{AckLevel, Handle};
 
 /// The batches of a request that are not staged yet. After backpressure the request resumes here,
 /// because starting over would duplicate batches.
 #[derive(Debug)]
-pub struct Staging {
+pub(super) struct Staging {
     level: AckLevel,
     /// The blocked batch is `None` here, because its connection holds it.
     left: VecDeque<(Handle, Option<Slice>)>,
@@ -36,28 +34,8 @@ pub struct Staging {
 
 impl Staging {
     /// Resolves the partitions, and queues the unfinished response on the connection.
+    /// `is_last` is false for all but the last part of a streamed request.
     pub(super) fn new<I: Io>(
-        refs: &mut ShardRefs<'_, I>,
-        origin: Origin<'_>,
-        request: ProduceRequest,
-        frame: Slice,
-    ) -> Staging {
-        Staging::of(refs, origin, request, frame, true)
-    }
-
-    /// Like [`Staging::new`], for one batch of a streamed request. The response follows the last.
-    pub(super) fn of_part<I: Io>(
-        refs: &mut ShardRefs<'_, I>,
-        conn: ConnId,
-        cluster: &Arc<Cluster>,
-        step: ProduceStep,
-        batch: Slice,
-    ) -> Staging {
-        let (origin, is_last) = (Origin { conn, head: step.head, cluster }, step.is_last());
-        Staging::of(refs, origin, step.request, batch, is_last)
-    }
-
-    fn of<I: Io>(
         refs: &mut ShardRefs<'_, I>,
         origin: Origin<'_>,
         request: ProduceRequest,
@@ -107,8 +85,9 @@ impl Staging {
             response.responses.push(TopicProduceResponse { name, topic_id, partition_responses });
         }
         let is_silent = request.acks == 0;
-        let gather = Gather::answer(origin.head, response.into(), open, is_silent);
-        answer(refs, origin.conn, if is_last { gather } else { Gather::continued(gather) });
+        let mut gather = Gather::new(origin.head, response.into(), open);
+        (gather.is_silent, gather.is_continued) = (is_silent, !is_last);
+        push_ready(refs, origin.conn, Response::Gather(gather));
         // With one replica, acks=1 and acks=all are the same in Kafka, too.
         let level = if is_silent { AckLevel::None } else { AckLevel::Policy };
         Staging { level, left, is_heavy: other_bytes > LIGHT_BYTES_MAX }
@@ -139,25 +118,21 @@ impl Staging {
             let append = Append { handle, level: self.level, waiter, batches_at: 0 };
             match produce.append(&mut refs.cx, refs.partitions, append, batch) {
                 ProduceOutcome::Staged { append_time } => {
-                    expect(refs, conn, State::Produce { append_time });
+                    push(refs, conn, RequestState::Produce { append_time });
                 }
-                ProduceOutcome::Answered(staged) => answer(refs, conn, staged),
-                ProduceOutcome::Refused(refused) => {
-                    answer(refs, conn, Answer::refusal(Api::Produce.to_wire(), 0, &refused));
-                }
-                ProduceOutcome::Keyless(keyless) => answer(refs, conn, Answer::Keyless(keyless.1)),
+                ProduceOutcome::Finished(response) => push_ready(refs, conn, response),
                 ProduceOutcome::Backpressure(batch) => {
                     self.left.push_front((handle, None));
                     refs.connections.pause_reading(&mut refs.cx, conn, batch);
-                    if let Some(peer) = refs.connections.kafka(conn) {
-                        peer.staging = Some(self);
+                    if let Some(kafka) = refs.connections.kafka(conn) {
+                        kafka.suspend(self);
                     }
                     return false;
                 }
             }
         }
         if self.is_heavy {
-            refs.connections.pause_until_answered(conn);
+            refs.connections.pause_until_drained(conn);
         }
         true
     }
@@ -177,7 +152,7 @@ fn fault(topic: Named<'_>, batch: &[u8], acks: i16, version: i16) -> Option<(Cod
     if !(-1..=1).contains(&acks) {
         Some((Code::INVALID_REQUIRED_ACKS, "acks must be 0, 1 or all"))
     } else if topic.0.is_ok_and(|topic| topic.name == OFFSETS_TOPIC) {
-        Some((Code::INVALID_TOPIC_EXCEPTION, "only the server writes to the topic of the groups"))
+        Some((Code::INVALID_TOPIC_EXCEPTION, "only the server writes to __consumer_offsets"))
     } else if batch.is_empty() || header.is_some_and(|header| header.total_len() < batch.len()) {
         Some((Code::INVALID_RECORD, "send exactly one batch for a partition"))
     } else if version < 7 && header.is_some_and(|header| header.codec() == Some(Codec::Zstd)) {

@@ -8,13 +8,16 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use ringlog_kafka::messages::FetchRequest;
+use ringlog_kafka::messages::{FetchPartition, FetchRequest};
+use ringlog_kafka::{Code, TopicId};
 
-use super::fetch::{PartitionRequest, TopicKey};
+use super::named::Named;
 use crate::log::View;
+use crate::shard::catalogue::Catalogue;
+use crate::shard::fetch::part::{Observation, PartSpec};
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::watchers::{LogOffsets, Watch, Watcher};
-use crate::types::Handle;
+use crate::types::{Handle, ShardId};
 
 /// Upper estimates of heap memory: for an empty session, for a topic without its name, and for a
 /// partition's share of the maps and of its log's watchers.
@@ -22,6 +25,46 @@ const SESSION_BYTES: usize = 1024;
 const TOPIC_BYTES: usize = 256;
 const INDEX_BYTES: usize = 112;
 const SLOT_BYTES: usize = size_of::<Option<CachedPartition>>();
+
+/// A topic as a request names it. One of the two fields is empty, depending on the version.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct TopicKey {
+    pub name: String,
+    pub id: TopicId,
+}
+
+/// The fields of a [`FetchPartition`] that matter without replicas.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct PartitionRequest {
+    pub index: i32,
+    pub fetch_offset: i64,
+    current_leader_epoch: i32,
+    last_fetched_epoch: i32,
+    max_bytes: u32,
+}
+
+impl From<&FetchPartition> for PartitionRequest {
+    fn from(asked: &FetchPartition) -> PartitionRequest {
+        PartitionRequest {
+            index: asked.partition,
+            fetch_offset: asked.fetch_offset,
+            current_leader_epoch: asked.current_leader_epoch,
+            last_fetched_epoch: asked.last_fetched_epoch,
+            max_bytes: asked.partition_max_bytes.max(0) as u32,
+        }
+    }
+}
+
+impl PartitionRequest {
+    pub fn resolve(self, topic: Named<'_>, shard: ShardId) -> Result<PartSpec, Code> {
+        Ok(PartSpec {
+            handle: topic.led_by(shard, self.index, self.current_leader_epoch)?,
+            offset: self.fetch_offset,
+            last_epoch: self.last_fetched_epoch,
+            max_bytes: self.max_bytes,
+        })
+    }
+}
 
 #[derive(Debug)]
 pub(super) struct CachedPartition {
@@ -36,18 +79,8 @@ pub(super) struct CachedPartition {
     watched: Option<Handle>,
 }
 
-/// The result of a fetch for one partition of the session.
-#[derive(Copy, Clone, Debug)]
-pub(crate) struct Observation {
-    pub slot: u32,
-    pub handle: Handle,
-    /// Unknown if the lookup ended with an error.
-    pub offsets: LogOffsets,
-    pub has_records: bool,
-}
-
 #[derive(Debug)]
-pub(crate) struct Session {
+pub(in crate::shard) struct Session {
     id: i32,
     view: View,
     slots: Vec<Option<CachedPartition>>,
@@ -163,7 +196,14 @@ impl Session {
         (0..self.slots.len() as u32).for_each(|slot| self.release(slot, partitions));
     }
 
-    pub(super) fn partition(&self, slot: u32) -> Option<&CachedPartition> {
+    /// The part to look up for the partition in `slot`, unless that has an error.
+    pub fn part(&self, slot: u32, catalogue: &Catalogue, shard: ShardId) -> Option<PartSpec> {
+        let cached = self.partition(slot)?;
+        let topic = Named::find(catalogue, &cached.topic.name, cached.topic.id);
+        cached.request.resolve(topic, shard).ok()
+    }
+
+    fn partition(&self, slot: u32) -> Option<&CachedPartition> {
         self.slots.get(slot as usize)?.as_ref()
     }
 

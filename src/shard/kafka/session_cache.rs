@@ -3,7 +3,7 @@
 //! | Session id | Epoch | The request is                                                  |
 //! |------------|-------|-----------------------------------------------------------------|
 //! | any        | -1    | a full fetch without a session; it closes the one that it names |
-//! | any        | 0     | the same, but it creates a session if there is room             |
+//! | any        | 0     | the same, but it creates a session if it fits                    |
 //! | known      | next  | an incremental fetch                                            |
 //!
 //! A session belongs to no connection, and has at most one running fetch.
@@ -17,7 +17,7 @@ use ringlog_kafka::messages::FetchRequest;
 use super::session::Session;
 use crate::io::Io;
 use crate::log::View;
-use crate::shard::context::ShardRefs;
+use crate::shard::ShardRefs;
 use crate::types::Micros;
 
 /// The sessions may take one part in this many of a shard's memory.
@@ -138,9 +138,10 @@ impl SessionCache {
         let is_empty = entry.session.is_empty();
         if is_empty || !self.evict_for(refs, entry.session.bytes()) {
             entry.session.close(refs.partitions);
-            return match is_empty {
-                true => Admission::Sessionless(FetchRequest::default()),
-                false => Admission::Refused(Code::FETCH_SESSION_ID_NOT_FOUND),
+            return if is_empty {
+                Admission::Sessionless(FetchRequest::default())
+            } else {
+                Admission::Refused(Code::FETCH_SESSION_ID_NOT_FOUND)
             };
         }
         entry.next_epoch = entry.next_epoch.checked_add(1).unwrap_or(1);

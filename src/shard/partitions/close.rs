@@ -4,8 +4,7 @@
 
 use std::sync::Arc;
 
-use super::open_partition::Closing;
-use super::{LogEvents, Partitions, handle_index};
+use super::{Closing, LogEvents, Partitions, handle_index};
 use crate::io::Io;
 use crate::shard::catalogue::{MarksNow, STATE_NOT_OPEN};
 use crate::shard::context::Context;
@@ -17,7 +16,7 @@ const CLOSED_AT_ONCE: usize = 64;
 
 /// The progress of a shutdown.
 #[derive(Debug, Default)]
-pub struct Stopping {
+pub(super) struct Stopping {
     /// Slots of partitions that are still to be closed.
     left: Vec<u32>,
     /// Number of partitions that are being closed.

@@ -4,11 +4,9 @@
 use std::collections::VecDeque;
 
 use crate::io::Op;
-use crate::log;
-use crate::shard::connections::connection::ConnId;
-use crate::shard::internal::is_internal;
+use crate::log::Waiter;
+use crate::shard::ids::{RequestId, is_internal};
 use crate::shard::label::Label;
-use crate::shard::mailbox::Waiter;
 
 /// An fdatasync, and the label of its log.
 pub(super) type QueuedFlush = (Op, Label);
@@ -18,9 +16,9 @@ pub(super) type QueuedFlush = (Op, Label);
 pub(super) struct Client(usize);
 
 impl Client {
-    pub fn of(waiter: Option<log::Waiter>) -> Client {
+    pub fn of(waiter: Option<Waiter>) -> Client {
         let waiter = waiter.filter(|waiter| !is_internal(*waiter));
-        Client(waiter.map_or(0, |waiter| ConnId::of(Waiter(waiter.0)).0.slot as usize + 1))
+        Client(waiter.map_or(0, |waiter| RequestId::of(waiter).conn.slot as usize + 1))
     }
 }
 

@@ -53,7 +53,7 @@ enum Method {
 }
 
 #[derive(Debug, Default)]
-pub struct Flushes {
+pub(super) struct Flushes {
     /// The file for syncfs(2). Without one, only fdatasync(2) is used.
     syncfs_file: Option<FileId>,
     queued: FlushQueue,
@@ -138,15 +138,18 @@ impl Flushes {
         if !self.in_syncfs.is_empty() {
             return Method::Wait;
         }
-        match many && self.each_ns > 0 && now >= self.no_syncfs_until {
-            false => Method::Fdatasync,
-            true if self.in_flight > BESIDE_SYNCFS => Method::Wait,
-            true => Method::Syncfs,
+        if !many || self.each_ns == 0 || now < self.no_syncfs_until {
+            Method::Fdatasync
+        } else if self.in_flight > BESIDE_SYNCFS {
+            Method::Wait
+        } else {
+            Method::Syncfs
         }
     }
 
     /// Decides whether the last syncfs, which covered `count` flushes, paid off.
-    fn compare_with_single_flushes(&mut self, count: usize, took: Micros, now: Micros) {
+    fn compare_with_single_flushes(&mut self, count: usize, now: Micros) {
+        let took = now.since(self.syncfs_since);
         self.gained_us += (self.each_ns * count as u64 / 1000) as i64 - took.0 as i64;
         self.gained_us = self.gained_us.min(GAIN_US_MAX);
         if self.gained_us < 0 {
@@ -166,14 +169,13 @@ impl Flushes {
         self.no_syncfs_until = now.plus(self.backoff);
         self.backoff = Micros(2 * self.backoff.0).clamp(first, most);
     }
-}
 
-impl Flushes {
     /// Submits an operation of a log. A flush is queued for `client` until all logs are planned.
     pub fn submit<I: Io>(
         &mut self,
         events: &mut EventLoop<I>,
-        (op, label): QueuedFlush,
+        op: Op,
+        label: Label,
         client: impl FnOnce() -> Client,
     ) {
         match op {
@@ -239,12 +241,10 @@ impl Flushes {
         let mut covered = std::mem::take(&mut self.in_syncfs);
         match result {
             Ok(_) => {
-                self.compare_with_single_flushes(covered.len(), now.since(self.syncfs_since), now);
+                self.compare_with_single_flushes(covered.len(), now);
             }
             Err(errno) => {
-                tracing::warn!(
-                    "syncfs: {errno}; each log is flushed by itself, and says what it lost"
-                );
+                tracing::warn!("syncfs failed: {errno}; falling back to one fdatasync per log");
                 self.back_off(now);
                 self.suspects.syncfs_failed();
                 covered.extend(std::iter::from_fn(|| self.queued.pop()));

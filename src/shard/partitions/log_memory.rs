@@ -5,9 +5,9 @@ use std::cmp::Reverse;
 use super::Partitions;
 use crate::errors::ErrorCode;
 use crate::format::batch::scan;
-use crate::protocol::error::Detail;
+
 use crate::shard::ShardLimits;
-use crate::shard::response::Refused;
+use crate::shard::error::RequestError;
 use crate::types::{Handle, Micros, WallMs};
 
 /// The totals are checked as often as indexes that grow this fast would reach their bound.
@@ -21,7 +21,7 @@ const PRODUCER_SILENCE_MS: i64 = 10 * 60 * 1000;
 const SWEEP_INTERVAL: Micros = Micros(10_000_000);
 
 #[derive(Debug)]
-pub struct LogMemory {
+pub(super) struct LogMemory {
     index_bytes_max: usize,
     producers_max: usize,
     is_full_of_producers: bool,
@@ -50,7 +50,7 @@ impl Partitions {
 
     /// Refuses the batches of unknown producers while the producer table is full.
     #[inline]
-    pub fn admit_producers(&mut self, handle: Handle, batches: &[u8]) -> Result<(), Refused> {
+    pub fn admit_producers(&mut self, handle: Handle, batches: &[u8]) -> Result<(), RequestError> {
         if !self.memory.is_full_of_producers {
             return Ok(());
         }
@@ -68,7 +68,7 @@ impl Partitions {
             self.memory.producers_max,
             PRODUCER_SILENCE_MS / 60_000
         );
-        Err((ErrorCode::PolicyViolation, why, Detail::None))
+        Err(RequestError::new(ErrorCode::PolicyViolation, why))
     }
 
     /// Checks the totals periodically, and frees memory if one is over its bound.

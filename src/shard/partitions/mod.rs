@@ -25,32 +25,33 @@ use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
 use std::sync::Arc;
 
-use super::catalogue::{Catalogue, Owner, handle_index};
+use super::catalogue::{Owner, handle_index};
+use super::context::Context;
+use super::error::RequestError;
 use super::mailbox::{Closed, Recovered, Settings};
-use super::response::Refused;
 use crate::errors::ErrorCode;
-use crate::io::FileId;
+use crate::io::{FileId, Io};
 use crate::log::{Ack, OpSink, Partition, PartitionState, Waiter};
 use crate::protocol::error::Detail;
-use crate::types::{Handle, Micros, Offset, ShardId};
+use crate::types::{Handle, Micros, Offset};
 use close::Stopping;
 use flushes::Flushes;
 use journal::Journals;
 use log_memory::LogMemory;
 use open_files::OpenFiles;
-use open_partition::Closing;
+
 use parallel_recovery::ParallelRecovery;
 use totals::Totals;
 
 pub use journal::JournalConfig;
-pub use open_partition::OpenPartition;
+pub(super) use open_partition::OpenPartition;
 
 /// The waiter of a flush that no request asked for. Its ack is dropped.
 const NOBODY: Waiter = Waiter(u64::MAX);
 
 /// The events that planning the logs produces for other parts. The allocations are reused.
 #[derive(Default)]
-pub struct LogEvents {
+pub(super) struct LogEvents {
     /// Each ack, with the log start offset of its partition.
     pub acks: Vec<(Ack, Offset)>,
     /// Partitions whose log was replaced or closed, and why. Running lookups in them must fail.
@@ -59,7 +60,19 @@ pub struct LogEvents {
     pub woken: Vec<watchers::Watcher>,
 }
 
-pub struct Partitions {
+/// The reason for which a partition is being closed.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+enum Closing {
+    No,
+    Deleted,
+    Stop,
+    /// The disk was full during recovery, and the partition will be reopened.
+    Reopen,
+    /// Its data directory failed.
+    Offline,
+}
+
+pub(super) struct Partitions {
     slots: Vec<Option<OpenPartition>>,
     free: Vec<u32>,
     /// By handle index, the partition's slot + 1, or 0 if it is not open here.
@@ -84,7 +97,7 @@ pub struct Partitions {
     stopping: Stopping,
     /// The partitions that the shutdown has closed.
     closed: Vec<Closed>,
-    /// The earliest time for the next [`FromShard::LacksSpace`](super::mailbox::FromShard).
+    /// The earliest time for the next report of a full disk.
     report_disk_full_at: Micros,
 }
 
@@ -155,23 +168,19 @@ impl Partitions {
     }
 
     /// The error for a request whose partition is not open here.
-    pub fn not_open_error(&self, handle: Handle, catalogue: &Catalogue, here: ShardId) -> Refused {
-        match catalogue.owner(handle) {
-            Owner::Shard(shard) if shard != here => {
+    pub fn not_open_error<I: Io>(&self, cx: &Context<'_, I>, handle: Handle) -> RequestError {
+        match cx.catalogue.owner(handle) {
+            Owner::Shard(shard) if shard != cx.config.id => {
                 let message = format!("handle {:#x} belongs to shard {shard}", handle.0);
-                (ErrorCode::NotOwner, message, Detail::Owner(shard))
+                RequestError::new(ErrorCode::NotOwner, message).with_detail(Detail::Owner(shard))
             }
-            Owner::Shard(_) => {
-                let message = match self.offline.get(&handle) {
-                    Some(why) => format!("the partition is offline: {why}"),
-                    None => "the partition is offline; the server's log says why".to_string(),
-                };
-                (ErrorCode::KafkaStorageError, message, Detail::None)
-            }
+            Owner::Shard(_) => RequestError::storage(match self.offline.get(&handle) {
+                Some(why) => format!("the partition is offline: {why}"),
+                None => "the partition is offline; the server's log says why".to_string(),
+            }),
             Owner::Stale => {
-                let message =
-                    format!("handle {:#x} is of no topic that exists: ask metadata", handle.0);
-                (ErrorCode::StaleHandle, message, Detail::None)
+                let message = format!("handle {:#x} is stale: refresh the metadata", handle.0);
+                RequestError::new(ErrorCode::StaleHandle, message)
             }
         }
     }

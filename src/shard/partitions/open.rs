@@ -8,7 +8,7 @@ use super::parallel_recovery::ParallelRecovery;
 use super::reopen::Reopen;
 use super::{Partitions, handle_index};
 use crate::io::Io;
-use crate::log::{OpenError, OpenParams, OpenReport, Partition, PartitionState};
+use crate::log::{OpenError, OpenReport, Partition, PartitionState};
 use crate::shard::catalogue::{MarksNow, STATE_NOT_OPEN};
 use crate::shard::context::Context;
 use crate::shard::mailbox::{FromShard, PartitionSpec, Recovered};
@@ -111,7 +111,7 @@ impl Partitions {
         spec: &PartitionSpec,
     ) -> Result<Partition, String> {
         let opened = cx.events.run_blocking(cx.pool, |blocking| {
-            crate::log::open_shown(blocking, &spec.dir, &open_params(spec), spec.shown, cx.pool)
+            crate::log::open_shown(blocking, &spec.dir, &spec.open_params(), spec.shown, cx.pool)
         });
         self.record_recovery(spec, opened)
     }
@@ -139,16 +139,6 @@ impl Partitions {
                 spec.marks.publish(MarksNow { state: STATE_NOT_OPEN, ..MarksNow::default() });
                 error.to_string()
             })
-    }
-}
-
-pub(super) fn open_params(spec: &PartitionSpec) -> OpenParams {
-    OpenParams {
-        config: spec.settings.log.clone(),
-        clean: spec.clean,
-        recovery_point: spec.recovery_point,
-        log_start: spec.log_start,
-        unflushed_max: spec.unflushed_max,
     }
 }
 

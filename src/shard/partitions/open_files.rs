@@ -7,7 +7,7 @@ const VISITS_PER_ITERATION: usize = 1024;
 
 /// The number of files that all logs have open, and the clock hand.
 #[derive(Debug, Default)]
-pub struct OpenFiles {
+pub(super) struct OpenFiles {
     total: usize,
     next: u32,
 }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::Closing;
 use super::journal::JournalLink;
 use super::reopen::Reopen;
 use super::totals::PartitionTotals;
@@ -15,19 +16,7 @@ use crate::types::{Handle, Micros};
 /// Each partition warns at most this often of records older than `retention.ms`.
 const OLD_RECORDS_WARNED_EVERY: Micros = Micros(60_000_000);
 
-/// The reason for which a partition is being closed.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Closing {
-    No,
-    Deleted,
-    Stop,
-    /// The disk was full during recovery, and the partition will be reopened.
-    Reopen,
-    /// Its data directory failed.
-    Offline,
-}
-
-pub struct OpenPartition {
+pub(crate) struct OpenPartition {
     pub(super) handle: Handle,
     pub(super) log: Partition,
     /// `None` if the flush method is not the journal.
@@ -124,6 +113,14 @@ impl OpenPartition {
             self.old_records_warned = now.plus(OLD_RECORDS_WARNED_EVERY);
         }
         may
+    }
+
+    pub(super) fn waits_for_space(&self) -> bool {
+        self.closing == Closing::No && *self.log.state() == PartitionState::ReadOnly
+    }
+
+    pub(super) fn reopen_deadline(&self) -> Micros {
+        if self.waits_for_space() { self.reopen.check_at } else { Micros::NEVER }
     }
 
     pub(super) fn retain_if_due(&mut self, now: Micros, wall: i64, interval: Micros) {

@@ -9,7 +9,6 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use super::open::open_params;
 use crate::io::blocking::Blocking;
 use crate::io::buffers::Pool;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
@@ -88,7 +87,7 @@ fn recover_some(specs: &[PartitionSpec], next: &AtomicUsize) -> Vec<(usize, Outc
     loop {
         let at = next.fetch_add(1, Ordering::Relaxed);
         let Some(spec) = specs.get(at) else { return outcomes };
-        let params = open_params(spec);
+        let params = spec.open_params();
         outcomes.push((at, DetachedLog::recover(&mut blocking, &spec.dir, &params, spec.shown)));
     }
 }

@@ -4,13 +4,13 @@
 use std::cmp::Reverse;
 
 use super::flush_queue::Client;
-use super::{LogEvents, Partitions};
-use crate::io::{Errno, Io, Op, Outcome};
+use super::{Closing, LogEvents, Partitions};
+use crate::io::{Done, Errno, Io, Op, Outcome};
 use crate::log::{LocalTag, PartitionState};
 use crate::shard::context::Context;
 use crate::shard::label::Label;
 use crate::shard::mailbox::FromShard;
-use crate::shard::partitions::open_partition::Closing;
+
 use crate::types::Micros;
 
 /// The control thread is told of a full disk at most this often.
@@ -18,15 +18,9 @@ const DISK_FULL_REPORT_INTERVAL: Micros = Micros(1_000_000);
 
 impl Partitions {
     /// Handles the completion of a log's operation.
-    pub fn done(
-        &mut self,
-        (slot, local): (u32, LocalTag),
-        op: Op,
-        result: Result<Outcome, Errno>,
-        now: Micros,
-    ) {
-        self.flushes.count_ended(&op, now);
-        self.deliver(slot, local, op, result, now);
+    pub fn done(&mut self, slot: u32, local: LocalTag, done: Done, now: Micros) {
+        self.flushes.count_ended(&done.op, now);
+        self.deliver(slot, local, done.op, done.result, now);
     }
 
     /// Handles the completion of a syncfs(2), which completes the flushes of many logs.
@@ -42,24 +36,14 @@ impl Partitions {
     }
 
     /// Handles the completion of a journal commit.
-    pub fn committed<I: Io>(
-        &mut self,
-        cx: &mut Context<'_, I>,
-        journal: u16,
-        completion: (Op, Result<Outcome, Errno>),
-    ) {
-        self.journals.committed(cx, &mut self.slots, journal, completion);
+    pub fn committed<I: Io>(&mut self, cx: &mut Context<'_, I>, journal: u16, done: Done) {
+        self.journals.committed(cx, &mut self.slots, journal, done);
         self.schedule_journaled();
     }
 
     /// Handles the completion of an operation on a journal's files.
-    pub fn journal_file_done<I: Io>(
-        &mut self,
-        cx: &mut Context<'_, I>,
-        journal: u16,
-        completion: (Op, Result<Outcome, Errno>),
-    ) {
-        self.journals.file_done(cx, journal, completion);
+    pub fn journal_file_done<I: Io>(&mut self, cx: &mut Context<'_, I>, journal: u16, done: Done) {
+        self.journals.file_done(cx, journal, done);
     }
 
     /// Schedules the partitions that the journals have given work.
@@ -149,7 +133,7 @@ impl Partitions {
         partition.in_flight += self.ops.len() as u32;
         for (local, op) in self.ops.drain() {
             let client = || Client::of(partition.log.waits_for_flush());
-            self.flushes.submit(cx.events, (op, Label::Log { slot, local }), client);
+            self.flushes.submit(cx.events, op, Label::Log { slot, local }, client);
         }
         // A plan may leave work that no completion will trigger.
         self.schedule_if_work(slot);

@@ -1,8 +1,7 @@
 //! A partition whose disk was full during recovery is served read-only. It is reopened
 //! periodically, until there is space for appends.
 
-use super::open_partition::{Closing, OpenPartition};
-use super::{LogEvents, Partitions};
+use super::{Closing, LogEvents, Partitions};
 use crate::io::Io;
 use crate::log::PartitionState;
 use crate::shard::context::Context;
@@ -18,11 +17,11 @@ const PAUSE_MAX: Micros = Micros(300_000_000);
 
 /// The schedule for reopening a read-only partition.
 #[derive(Copy, Clone, Debug)]
-pub struct Reopen {
+pub(super) struct Reopen {
     /// The time of the last open, and the free space then, if known.
     opened_at: Micros,
     usable_then: Option<u64>,
-    check_at: Micros,
+    pub check_at: Micros,
     pause: Micros,
 }
 
@@ -47,16 +46,6 @@ impl Reopen {
             _ => (false, true),
         };
         has_plenty || (has_more && closed_for >= self.pause) || closed_for >= PAUSE_MAX
-    }
-}
-
-impl OpenPartition {
-    fn waits_for_space(&self) -> bool {
-        self.closing == Closing::No && *self.log.state() == PartitionState::ReadOnly
-    }
-
-    pub(super) fn reopen_deadline(&self) -> Micros {
-        if self.waits_for_space() { self.reopen.check_at } else { Micros::NEVER }
     }
 }
 
@@ -93,9 +82,7 @@ impl Partitions {
         spec.recovery_point = Some(partition.log.recovery_point());
         spec.settings = partition.settings.clone();
         partition.watchers.notify(&mut log_events.woken);
-        log_events
-            .replaced
-            .push((handle, "the partition is being opened again: try once more".into()));
+        log_events.replaced.push((handle, "the partition is being reopened: try again".into()));
         let Ok(log) = self.open_log(cx, &spec) else { return self.remove(slot, handle) };
         self.retire_counts(slot);
         let Some(partition) = self.get(slot) else { return };

@@ -8,7 +8,7 @@ use crate::shard::histograms::Counters;
 
 /// One partition's contribution to the totals.
 #[derive(Copy, Clone, Debug, Default)]
-pub struct PartitionTotals {
+pub(super) struct PartitionTotals {
     log: LogCounters,
     now: Gauges,
 }
@@ -25,7 +25,7 @@ struct Gauges {
 }
 
 #[derive(Debug, Default)]
-pub struct Totals {
+pub(super) struct Totals {
     counters: Counters,
     index_bytes: usize,
     /// The slots whose share is stale, without duplicates.

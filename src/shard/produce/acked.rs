@@ -1,52 +1,41 @@
-//! A log has settled an append, or failed to: the request that waits for it gets its answer.
-//! Requests to flush a log or to delete records wait for an ack, too.
+//! Turns a log's ack into the response to the produce, flush or delete records request that awaits
+//! it.
 
 use super::refusals::{code_of_failure, reason_of_failure};
-use crate::log::{Ack, AckError};
-use crate::protocol::api::Api;
-use crate::protocol::error::Detail;
+use crate::log::Ack;
 use crate::protocol::offsets::{DeleteRecordsResponse, FlushResponse};
 use crate::protocol::produce::ProduceResponse;
-use crate::shard::connections::connection::{Pending, State};
+use crate::shard::connections::queue::RequestState;
+use crate::shard::error::RequestError;
 use crate::shard::histograms::Stage;
 use crate::shard::metrics::ShardMetrics;
-use crate::shard::response::Answer;
+use crate::shard::response::Response;
 use crate::types::Offset;
 
-/// The answer to `request`, whose log starts at `log_start`.
-pub fn answer(
+pub(in crate::shard) fn response(
     ack: &Ack,
     log_start: Offset,
-    request: &Pending,
+    request: &RequestState,
     metrics: &mut ShardMetrics,
-) -> Answer {
-    let (base, correlation) = (ack.base_offset, request.correlation);
+) -> Response {
     if let Err(error) = ack.result {
-        return failure(error, request, metrics);
+        if matches!(request, RequestState::Produce { .. }) {
+            metrics.count(|sum| sum.produce_refused_for(reason_of_failure(error)));
+        }
+        return RequestError::new(code_of_failure(error), error.to_string()).into();
     }
-    let append_time = match request.state {
-        State::Flush => {
-            return Answer::of(Api::Flush, correlation, &FlushResponse { durable: base });
+    let (base, stamps) = (ack.base_offset, ack.stamps);
+    let append_time = match *request {
+        RequestState::Flush => return Response::native(&FlushResponse { durable: base }),
+        RequestState::DeleteRecords => {
+            return Response::Deleted(DeleteRecordsResponse { start: base });
         }
-        State::DeleteRecords => {
-            let response = DeleteRecordsResponse { start: base };
-            return Answer::of(Api::DeleteRecords, correlation, &response);
-        }
-        State::Produce { append_time } => append_time,
+        RequestState::Produce { append_time } => append_time,
         _ => -1,
     };
-    let stamps = ack.stamps;
     metrics.record_latency(Stage::Queue, stamps.submitted.since(stamps.staged));
     metrics.record_latency(Stage::Write, stamps.written.since(stamps.submitted));
     metrics.record_latency(Stage::Flush, stamps.settled.since(stamps.written));
     let response = ProduceResponse { base, append_time, level_met: ack.level, log_start };
-    Answer::Produce { response, settled: stamps.settled }
-}
-
-fn failure(error: AckError, request: &Pending, metrics: &mut ShardMetrics) -> Answer {
-    if matches!(request.state, State::Produce { .. }) {
-        metrics.count(|sum| sum.produce_refused_for(reason_of_failure(error)));
-    }
-    let refused = (code_of_failure(error), error.to_string(), Detail::None);
-    Answer::refusal(request.api, request.correlation, &refused)
+    Response::Produced { response, acked_at: stamps.settled }
 }

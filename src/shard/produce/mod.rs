@@ -4,52 +4,44 @@
 //! The batches stay in their receive buffer, where only their offsets and epochs are patched,
 //! unless the topic stores another codec: see [`reencode`].
 
-pub mod acked;
+pub(super) mod acked;
 
 mod reencode;
 mod refusals;
 
+use super::ShardConfig;
 use super::context::Context;
-use super::histograms::Stage;
+use super::error::RequestError;
+use super::histograms::{RefusedFor, Stage};
 use super::mailbox::Settings;
 use super::partitions::{OpenPartition, Partitions};
-use super::response::{Answer, Refused};
-use super::{ShardConfig, histograms::RefusedFor};
+use super::response::Response;
 use crate::errors::ErrorCode;
 use crate::format::batch::claimed_len;
 use crate::format::reencode::differs;
 use crate::format::validate::{self, Checked, Limits, Scratch, check_produce};
 use crate::io::Io;
 use crate::io::buffers::Slice;
-use crate::log::{BatchSummary, Batches, Refusal, Summaries, Waiter};
+use crate::log::{BatchSummary, Batches, Summaries, Waiter};
 use crate::protocol::api::{BODY_AT, Message};
-use crate::protocol::error::Detail;
 use crate::protocol::produce::{BATCHES_AT, ProduceRequest, ProduceResponse};
 use crate::types::{AckLevel, Handle, WallMs};
 use reencode::Reencoding;
 
 pub(super) use refusals::code_of_failure;
 
-/// The result of a produce request.
-pub enum ProduceOutcome {
-    /// Its batches are staged, and the log will ack them. `append_time` is the time that they were
-    /// stamped with, or -1 if they keep the producer's.
-    Staged {
-        append_time: WallMs,
-    },
-    /// The producer waits for no ack: this is the answer.
-    Answered(Answer),
-    Refused(Refused),
-    /// The topic is compacted, and the records at these places in a batch have no key.
-    Keyless(Box<(Refused, Vec<i32>)>),
-    /// The partition has too much that is not settled. The frame is whole and unchanged, and has to
-    /// come again.
+pub(super) enum ProduceOutcome {
+    /// The log will ack the batches. `append_time` is their LogAppendTime, or -1.
+    Staged { append_time: WallMs },
+    /// The request has failed, or needs no ack.
+    Finished(Response),
+    /// The partition has too much unflushed data. The frame is unchanged, and must be retried.
     Backpressure(Slice),
 }
 
 /// The parameters of an append.
 #[derive(Copy, Clone)]
-pub struct Append {
+pub(super) struct Append {
     pub handle: Handle,
     pub level: AckLevel,
     /// The waiter that the log's ack will carry.
@@ -58,16 +50,7 @@ pub struct Append {
     pub batches_at: usize,
 }
 
-/// Why batches were not staged.
-enum Stop {
-    Refused(Refused),
-    Keyless(Box<(Refused, Vec<i32>)>),
-    /// The log doesn't take the append.
-    ByLog(Refusal),
-    Backpressure(Slice),
-}
-
-pub struct Produce {
+pub(super) struct Produce {
     /// The buffer into which batches are decompressed for validation.
     scratch: Scratch,
     reencoding: Reencoding,
@@ -81,7 +64,7 @@ impl Produce {
     }
 
     /// Handles a native produce frame. The log's ack will carry `waiter`.
-    pub fn take<I: Io>(
+    pub fn append_native<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
         partitions: &mut Partitions,
@@ -91,8 +74,8 @@ impl Produce {
         let request = match ProduceRequest::parse(&frame[BODY_AT..]) {
             Ok(request) => request,
             Err(error) => {
-                let refused = (ErrorCode::InvalidRequest, error.to_string(), Detail::None);
-                return refuse(cx, RefusedFor::Invalid, refused);
+                let error = RequestError::new(ErrorCode::InvalidRequest, error.to_string());
+                return refuse(cx, RefusedFor::Invalid, error);
             }
         };
         let (handle, level) = (request.handle, request.ack);
@@ -108,26 +91,13 @@ impl Produce {
         frame: Slice,
     ) -> ProduceOutcome {
         let handle = append.handle;
-        if let Err(refused) = partitions.admit_producers(handle, &frame[append.batches_at..]) {
-            return refuse(cx, RefusedFor::NoResources, refused);
+        if let Err(error) = partitions.admit_producers(handle, &frame[append.batches_at..]) {
+            return refuse(cx, RefusedFor::NoResources, error);
         }
-        let staged = partitions
+        partitions
             .with(handle, |partition| self.stage(cx, partition, append, frame))
-            .unwrap_or_else(|| {
-                Err(Stop::Refused(partitions.not_open_error(handle, cx.catalogue, cx.config.id)))
-            });
-        match staged {
-            Ok(taken) => taken,
-            Err(Stop::Refused(refused)) => refuse(cx, refusals::reason_of_code(refused.0), refused),
-            Err(Stop::Keyless(keyless)) => {
-                count_refused(cx, RefusedFor::Invalid);
-                ProduceOutcome::Keyless(keyless)
-            }
-            Err(Stop::ByLog(refusal)) => {
-                refuse(cx, refusals::reason(&refusal), refusals::answer(&refusal))
-            }
-            Err(Stop::Backpressure(frame)) => ProduceOutcome::Backpressure(frame),
-        }
+            .unwrap_or_else(|| Err(partitions.not_open_error(cx, handle)))
+            .unwrap_or_else(|error| refuse(cx, refusals::reason_of_code(error.code), error))
     }
 
     /// Validates the batches and stages them in the log.
@@ -137,9 +107,9 @@ impl Produce {
         partition: &mut OpenPartition,
         Append { level, waiter, batches_at, .. }: Append,
         mut frame: Slice,
-    ) -> Result<ProduceOutcome, Stop> {
+    ) -> Result<ProduceOutcome, RequestError> {
         if !partition.log().can_accept(frame.len() - batches_at) {
-            return Err(Stop::Backpressure(frame));
+            return Ok(ProduceOutcome::Backpressure(frame));
         }
         let (now, wall) = (cx.events.now(), cx.events.wall());
         let settings = partition.settings();
@@ -148,8 +118,11 @@ impl Produce {
         let bytes = (frame.len() - batches_at) as u64;
         let (frame, checked) = match settings.compression {
             Some(target) if differs(&frame[batches_at..], target) => {
-                let (reencoding, scratch) = (&mut self.reencoding, &mut self.scratch);
-                reencoding.run(cx, partition, (frame, batches_at), target, &limits, scratch)?
+                let (batches, scratch) = (&frame[batches_at..], &mut self.scratch);
+                match self.reencoding.run(cx, partition, batches, target, &limits, scratch)? {
+                    Some(stored) => stored,
+                    None => return Ok(ProduceOutcome::Backpressure(frame)),
+                }
             }
             _ => {
                 let checked = check_all(&mut frame[batches_at..], &limits, &mut self.scratch)?;
@@ -159,10 +132,11 @@ impl Produce {
         };
         let records: u64 = checked.iter().map(|batch| u64::from(batch.records)).sum();
         let old_records = older_than_retention(partition.settings(), &checked, wall);
-        let staged = partition
-            .log()
-            .append(Batches::new(frame, checked), level, waiter, now, wall)
-            .map_err(Stop::ByLog)?;
+        let batches = Batches::new(frame, checked);
+        let staged = match partition.log().append(batches, level, waiter, now, wall) {
+            Ok(staged) => staged,
+            Err(why) => return Ok(refuse(cx, refusals::reason(&why), refusals::error(&why))),
+        };
         // A duplicate reports the append time of its original.
         let append_time = staged.repeats.filter(|_| append_time >= 0).unwrap_or(append_time);
         let (records, bytes) = if staged.repeats.is_none() { (records, bytes) } else { (0, 0) };
@@ -186,7 +160,7 @@ impl Produce {
             level_met: AckLevel::None,
             log_start: partition.log().log_start(),
         };
-        Ok(ProduceOutcome::Answered(Answer::Produce { response, settled: now }))
+        Ok(ProduceOutcome::Finished(Response::Produced { response, acked_at: now }))
     }
 
     /// Records the parse latency of this iteration's requests, which share one clock read.
@@ -199,12 +173,17 @@ impl Produce {
     }
 }
 
-fn refuse<I: Io>(cx: &mut Context<'_, I>, reason: RefusedFor, refused: Refused) -> ProduceOutcome {
+#[cold]
+fn refuse<I: Io>(
+    cx: &mut Context<'_, I>,
+    reason: RefusedFor,
+    error: RequestError,
+) -> ProduceOutcome {
     count_refused(cx, reason);
-    ProduceOutcome::Refused(refused)
+    ProduceOutcome::Finished(error.into())
 }
 
-pub fn count_refused<I: Io>(cx: &mut Context<'_, I>, reason: RefusedFor) {
+pub(super) fn count_refused<I: Io>(cx: &mut Context<'_, I>, reason: RefusedFor) {
     cx.metrics.count(|sum| {
         sum.produce_requests += 1;
         sum.produce_refused_for(reason);
@@ -234,21 +213,18 @@ fn summary_of(
     checked: Result<Checked, validate::Refused>,
     batch: &[u8],
     limits: &Limits,
-) -> Result<BatchSummary, Stop> {
-    let refused = |code, message| Stop::Refused((code, message, Detail::None));
-    let checked = checked.map_err(|error| match error {
-        validate::Refused::NoKey { .. } => {
-            let refused = (error.code(), error.to_string(), Detail::None);
-            Stop::Keyless(Box::new((refused, refusals::keyless(batch, limits).unwrap_or_default())))
-        }
-        _ => refused(error.code(), error.to_string()),
-    })?;
+) -> Result<BatchSummary, RequestError> {
+    let checked = checked.map_err(|error| refusals::invalid_batch(error, batch, limits))?;
     BatchSummary::of(&checked.header)
-        .ok_or_else(|| refused(ErrorCode::InvalidRecord, "impossible counts".to_string()))
+        .ok_or_else(|| RequestError::new(ErrorCode::InvalidRecord, "impossible counts"))
 }
 
 /// Validates in place all batches in `bytes`.
-fn check_all(bytes: &mut [u8], limits: &Limits, scratch: &mut Scratch) -> Result<Summaries, Stop> {
+fn check_all(
+    bytes: &mut [u8],
+    limits: &Limits,
+    scratch: &mut Scratch,
+) -> Result<Summaries, RequestError> {
     let mut summaries = Summaries::default();
     let mut rest = bytes;
     loop {
@@ -276,9 +252,9 @@ fn older_than_retention(settings: &Settings, batches: &Summaries, wall: WallMs) 
 /// Kafka accepts such records too. Without a warning they would vanish unexplained.
 fn warn_of_old_records(partition: &OpenPartition, records: u64) {
     tracing::warn!(
-        "{}: took {records} records stamped longer ago than retention.ms ({}): the next pass of \
-         retention may delete them; with message.timestamp.type=LogAppendTime they age from their \
-         arrival, message.timestamp.before.max.ms refuses such records",
+        "{}: took {records} records whose timestamps are older than retention.ms ({}), so the \
+         next retention pass may delete them; set message.timestamp.type=LogAppendTime to age them \
+         from their arrival, or message.timestamp.before.max.ms to refuse them",
         partition.name(),
         partition.settings().log.retention_ms
     );

@@ -1,6 +1,6 @@
 //! Recompresses batches whose codec differs from the topic's `compression.type`.
 
-use super::{Stop, batch_len, summary_of};
+use super::{batch_len, summary_of};
 use crate::errors::ErrorCode;
 use crate::format::batch::Codec;
 use crate::format::reencode::{Reencoder, Target};
@@ -8,8 +8,8 @@ use crate::format::validate::{Limits, Scratch};
 use crate::io::Io;
 use crate::io::buffers::Slice;
 use crate::log::Summaries;
-use crate::protocol::error::Detail;
 use crate::shard::context::Context;
+use crate::shard::error::RequestError;
 use crate::shard::partitions::OpenPartition;
 
 /// A decompressed batch may take one part in this many of the buffer pool, which bounds
@@ -24,7 +24,7 @@ const ALL_LEVELS_POOL_BYTES: usize = 128 << 20;
 const KEPT_BYTES_MAX: usize = 1 << 20;
 
 #[derive(Default)]
-pub struct Reencoding {
+pub(super) struct Reencoding {
     reencoder: Reencoder,
     /// The recompressed batches of one request. The allocation is reused.
     stored: Vec<u8>,
@@ -36,16 +36,16 @@ impl Reencoding {
         &mut self,
         cx: &mut Context<'_, I>,
         partition: &mut OpenPartition,
-        (frame, batches_at): (Slice, usize),
+        batches: &[u8],
         target: Target,
         limits: &Limits,
         scratch: &mut Scratch,
-    ) -> Result<(Slice, Summaries), Stop> {
+    ) -> Result<Option<(Slice, Summaries)>, RequestError> {
         // The pool's limit is exceeded by one frame at most: the stored bytes replace the received
         // ones, and are freed once written.
         let pool = cx.pool;
         if pool.in_use() > pool.bytes_max() + cx.config.frame_bytes_max as usize {
-            return Err(Stop::Backpressure(frame));
+            return Ok(None);
         }
         let expanded_max = pool.bytes_max() as u64 / EXPANDED_SHARE;
         let decompressed_bytes_max = limits.decompressed_bytes_max.min(expanded_max);
@@ -54,17 +54,14 @@ impl Reencoding {
         let level = target.level.map(|level| if is_costly { level.min(3) } else { level });
         let target = Target { level, ..target };
         self.stored.clear();
-        let checked = self.reencode_all(&frame[batches_at..], target, &limits, scratch);
-        let stored = match checked {
-            Ok(_) if !partition.log().can_accept(self.stored.len()) => {
-                Err(Stop::Backpressure(frame))
-            }
-            checked => checked.map(|checked| (pool.copied_past_bound(&self.stored), checked)),
-        };
+        let stored = self.reencode_all(batches, target, &limits, scratch).map(|checked| {
+            let fits = partition.log().can_accept(self.stored.len());
+            fits.then(|| (pool.copied_past_bound(&self.stored), checked))
+        });
         if self.stored.capacity() > KEPT_BYTES_MAX {
             self.stored = Vec::new();
         }
-        cx.metrics.count(|sum| sum.reencoded += u64::from(stored.is_ok()));
+        cx.metrics.count(|sum| sum.reencoded += u64::from(matches!(stored, Ok(Some(_)))));
         stored
     }
 
@@ -74,7 +71,7 @@ impl Reencoding {
         target: Target,
         limits: &Limits,
         scratch: &mut Scratch,
-    ) -> Result<Summaries, Stop> {
+    ) -> Result<Summaries, RequestError> {
         let mut summaries = Summaries::default();
         let mut rest = batches;
         loop {
@@ -88,7 +85,7 @@ impl Reencoding {
             if self.stored.len() as u64 > limits.decompressed_bytes_max {
                 let why = "in the topic's compression.type the request is too large for the \
                            server's memory: send fewer batches in one request";
-                return Err(Stop::Refused((ErrorCode::MessageTooLarge, why.into(), Detail::None)));
+                return Err(RequestError::new(ErrorCode::MessageTooLarge, why));
             }
             rest = behind;
         }

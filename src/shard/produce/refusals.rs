@@ -3,18 +3,25 @@
 use crate::errors::ErrorCode;
 use crate::format::batch::parse_header;
 use crate::format::unpack::Unpacker;
-use crate::format::validate::Limits;
+use crate::format::validate::{Limits, Refused};
 use crate::log::{AckError, Refusal};
 use crate::protocol::error::Detail;
+use crate::shard::error::RequestError;
 use crate::shard::histograms::RefusedFor;
-use crate::shard::response::Refused;
 
 /// Most records that one error lists.
 const KEYLESS_MAX: usize = 1000;
 
-/// The indexes of the records without a key in a batch, which Kafka's producers report.
+/// The error for a batch that fails validation.
 #[cold]
-pub fn keyless(batch: &[u8], limits: &Limits) -> Option<Vec<i32>> {
+pub(super) fn invalid_batch(why: Refused, batch: &[u8], limits: &Limits) -> RequestError {
+    let lacks_key = matches!(why, Refused::NoKey { .. });
+    let keyless_records = lacks_key.then(|| keyless(batch, limits).unwrap_or_default());
+    RequestError { keyless_records, ..RequestError::new(why.code(), why.to_string()) }
+}
+
+/// The indexes of the records without a key in a batch, which Kafka's producers report.
+fn keyless(batch: &[u8], limits: &Limits) -> Option<Box<[i32]>> {
     // Records are buffered whole here, so the limit is far below that of validation.
     let mut unpacker = Unpacker::new(limits.decompressed_bytes_max / 16);
     let mut records = unpacker.open_bytes(batch, &parse_header(batch).ok()?).ok()?;
@@ -24,7 +31,7 @@ pub fn keyless(batch: &[u8], limits: &Limits) -> Option<Vec<i32>> {
 }
 
 /// The error for an append that the log refuses.
-pub fn answer(refusal: &Refusal) -> Refused {
+pub(super) fn error(refusal: &Refusal) -> RequestError {
     let code = match refusal {
         Refusal::Poisoned
         | Refusal::NoSpace
@@ -47,11 +54,11 @@ pub fn answer(refusal: &Refusal) -> Refused {
         }
         _ => Detail::None,
     };
-    (code, refusal.to_string(), detail)
+    RequestError::new(code, refusal.to_string()).with_detail(detail)
 }
 
 /// The counted reason for an append that the log refuses.
-pub fn reason(refusal: &Refusal) -> RefusedFor {
+pub(super) fn reason(refusal: &Refusal) -> RefusedFor {
     match refusal {
         Refusal::NoSpace => RefusedFor::NoSpace,
         Refusal::Poisoned => RefusedFor::Poisoned,
@@ -63,7 +70,7 @@ pub fn reason(refusal: &Refusal) -> RefusedFor {
 }
 
 /// The counted reason for a request that never reached a log.
-pub fn reason_of_code(code: ErrorCode) -> RefusedFor {
+pub(super) fn reason_of_code(code: ErrorCode) -> RefusedFor {
     match code {
         ErrorCode::KafkaStorageError => RefusedFor::Offline,
         ErrorCode::NotOwner | ErrorCode::StaleHandle => RefusedFor::Elsewhere,
@@ -73,7 +80,7 @@ pub fn reason_of_code(code: ErrorCode) -> RefusedFor {
 }
 
 /// The counted reason for an append that was staged and then failed.
-pub fn reason_of_failure(error: AckError) -> RefusedFor {
+pub(super) fn reason_of_failure(error: AckError) -> RefusedFor {
     match error {
         AckError::NoSpace => RefusedFor::NoSpace,
         AckError::NoDescriptors | AckError::NoMemory => RefusedFor::NoResources,
@@ -83,7 +90,7 @@ pub fn reason_of_failure(error: AckError) -> RefusedFor {
 }
 
 /// The error code for a failed ack.
-pub fn code_of_failure(error: AckError) -> ErrorCode {
+pub(crate) fn code_of_failure(error: AckError) -> ErrorCode {
     match error {
         AckError::Poisoned
         | AckError::NoSpace

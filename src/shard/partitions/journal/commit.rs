@@ -8,7 +8,7 @@ use super::{Slots, linked};
 use crate::format::journal::{BLOCK_BYTES, COMMIT_HEAD_BYTES, ENTRY_HEAD_BYTES};
 use crate::format::journal::{CommitEnd, EntryHead, seal_commit};
 use crate::io::buffers::{Group, Pool, Window};
-use crate::io::{Errno, Op, Outcome, WriteHow};
+use crate::io::{Done, Errno, Op, WriteHow};
 use crate::policy::company::Company;
 use crate::types::Micros;
 
@@ -192,7 +192,7 @@ impl Committer {
     pub fn done(
         &mut self,
         slots: &mut Slots,
-        (op, result): (Op, Result<Outcome, Errno>),
+        Done { op, result, .. }: Done,
         changed: &mut Vec<u32>,
         now: Micros,
     ) -> Result<Option<Op>, Errno> {

@@ -20,7 +20,7 @@ use std::collections::VecDeque;
 
 use super::open_partition::OpenPartition;
 use crate::format::journal::{FILE_BYTES_MAX, PartitionKey};
-use crate::io::{Errno, Io, Op, Outcome};
+use crate::io::{Done, Errno, Io};
 use crate::log::{JournalMode, Partition};
 use crate::shard::catalogue::Catalogue;
 use crate::shard::context::Context;
@@ -243,24 +243,19 @@ impl Journals {
         cx: &mut Context<'_, I>,
         slots: &mut Slots,
         index: u16,
-        completion: (Op, Result<Outcome, Errno>),
+        done: Done,
     ) {
         let journal = &mut self.journals[usize::from(index)];
-        match journal.committer.done(slots, completion, &mut self.changed, cx.events.now()) {
+        match journal.committer.done(slots, done, &mut self.changed, cx.events.now()) {
             Ok(None) => {}
             Ok(Some(again)) => cx.events.submit(again, Label::JournalCommit(index)),
             Err(errno) => journal.fail(cx, errno),
         }
     }
 
-    pub fn file_done<I: Io>(
-        &mut self,
-        cx: &mut Context<'_, I>,
-        index: u16,
-        (op, result): (Op, Result<Outcome, Errno>),
-    ) {
+    pub fn file_done<I: Io>(&mut self, cx: &mut Context<'_, I>, index: u16, done: Done) {
         let journal = &mut self.journals[usize::from(index)];
-        if let Err(errno) = journal.files.done(op, result, cx.events.now()) {
+        if let Err(errno) = journal.files.done(done.op, done.result, cx.events.now()) {
             journal.fail(cx, errno);
         }
     }

@@ -6,6 +6,8 @@ use ringlog_kafka::{ApiKey, ProduceStep, ProduceStream, Unserved};
 use crate::io::buffers::{CLASS_BYTES, Window};
 use crate::protocol::frame::PREFIX;
 use crate::shard::ShardLimits;
+use crate::shard::connections::decoded::Cost;
+use crate::shard::connections::framing::NextFrame;
 
 /// A request up to this size is buffered whole, which takes fewer allocations. Java's and
 /// librdkafka's requests are that small by default.
@@ -15,21 +17,12 @@ const WHOLE_BYTES_MAX: usize = CLASS_BYTES[4];
 const FIELDS_BYTES: usize = 512;
 
 #[derive(Debug)]
-pub struct StreamedRequest {
+pub(super) struct StreamedRequest {
     stream: ProduceStream,
     /// The step whose payload is arriving.
     step: Option<ProduceStep>,
     /// Bytes of that payload that are still to be discarded.
     discard_bytes: usize,
-}
-
-/// The state of the next part of a [`StreamedRequest`].
-pub enum Progress {
-    /// This many bytes are missing. 0 means that they are discarded, and need not be contiguous.
-    NeedMore(usize),
-    /// The part is complete, and its batch is this many bytes at the front of the window. They are
-    /// fewer than the step says if the batch was too large and has been discarded.
-    Part(usize),
 }
 
 impl StreamedRequest {
@@ -50,7 +43,7 @@ impl StreamedRequest {
         &mut self,
         window: &mut Window,
         limits: &ShardLimits,
-    ) -> Result<Progress, Unserved> {
+    ) -> Result<NextFrame, Unserved> {
         let is_kept = |step: &ProduceStep| {
             !step.is_last() && step.payload_len <= limits.kafka_buffered_bytes_max
         };
@@ -58,7 +51,7 @@ impl StreamedRequest {
             Some(step) => step,
             empty => {
                 let Some(step) = self.stream.next(window.bytes())? else {
-                    return Ok(Progress::NeedMore(FIELDS_BYTES));
+                    return Ok(NextFrame::Incomplete(FIELDS_BYTES));
                 };
                 window.skip(step.fields_len);
                 self.discard_bytes = if is_kept(&step) { 0 } else { step.payload_len };
@@ -70,9 +63,9 @@ impl StreamedRequest {
         self.discard_bytes -= discarded;
         let batch_len = if is_kept(step) { step.payload_len } else { 0 };
         Ok(if self.discard_bytes > 0 || window.len() < batch_len {
-            Progress::NeedMore(batch_len.saturating_sub(window.len()))
+            NextFrame::Incomplete(batch_len.saturating_sub(window.len()))
         } else {
-            Progress::Part(batch_len)
+            NextFrame::Complete { len: batch_len, cost: Cost::APPEND }
         })
     }
 

@@ -9,8 +9,8 @@ use std::time::Duration;
 use ringlog_kafka::Request;
 use ringlog_kafka::messages::OffsetFetchRequestTopic;
 
-use super::kafka::Call;
-use super::mailbox::MAILBOX_MESSAGES_MAX;
+use super::call::Call;
+use crate::shard::config::MAILBOX_MESSAGES_MAX;
 
 /// The sending end. The coordinator's thread ends when all clones are dropped.
 #[derive(Clone, Debug)]

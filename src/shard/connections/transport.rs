@@ -1,0 +1,230 @@
+//! The seam between a socket and the frames on it. Every received byte and every sent piece passes
+//! through [`Transport`], and no other file makes a receive or a send.
+//!
+//! The transport is plain TCP: the kernel receives into the buffer that frames are cut from, and
+//! sends pieces from where they are. It does no I/O itself, but returns operations and takes their
+//! results. At most one receive and one send are in flight.
+
+use std::collections::VecDeque;
+
+use super::receive_buffer::ReceiveBuffer;
+use crate::io::buffers::{Group, Pool, Window};
+use crate::io::{Errno, FileId, Op, Outcome};
+use crate::log::HeldFile;
+use crate::shard::response::Piece;
+use crate::types::Micros;
+
+const SEND_SLICES_MAX: usize = 64;
+/// Shorter sends always copy: a zero-copy send has two completions, which cost more than the copy.
+const SEND_ZC_BYTES_MIN: usize = 16 << 10;
+
+#[derive(Debug)]
+pub(in crate::shard) struct Transport {
+    socket: FileId,
+    is_local: bool,
+    /// The time of the last transfer in either direction.
+    active_at: Micros,
+    input: ReceiveBuffer,
+    is_receiving: bool,
+    is_silent: bool,
+    output: VecDeque<Piece>,
+    /// The bytes ever queued in `output`, and those of them that are sent.
+    queued_bytes: u64,
+    sent_bytes: u64,
+    is_sending: bool,
+    /// The last fetch asked for zero-copy sends.
+    uses_send_zc: bool,
+    /// An empty list of slices, kept for its capacity.
+    spare: Option<Group>,
+    /// Keeps the file of a sendfile or splice in flight open.
+    sending_from: Option<HeldFile>,
+}
+
+impl Transport {
+    pub(super) fn new(socket: FileId, is_local: bool, now: Micros) -> Transport {
+        Transport {
+            socket,
+            is_local,
+            active_at: now,
+            input: ReceiveBuffer::default(),
+            is_receiving: false,
+            is_silent: true,
+            output: VecDeque::new(),
+            queued_bytes: 0,
+            sent_bytes: 0,
+            is_sending: false,
+            uses_send_zc: false,
+            spare: None,
+            sending_from: None,
+        }
+    }
+
+    /// Returns true if records may bypass user space, by sendfile(2), splice(2) or a zero-copy
+    /// send. That holds for plain TCP, which sends them unchanged.
+    pub fn allows_zero_copy(&self) -> bool {
+        true
+    }
+
+    /// Returns true if the peer is on this machine.
+    pub fn is_local(&self) -> bool {
+        self.is_local
+    }
+
+    pub(super) fn socket(&self) -> FileId {
+        self.socket
+    }
+
+    pub(super) fn active_at(&self) -> Micros {
+        self.active_at
+    }
+
+    /// Returns true if the peer has never sent a byte.
+    pub(super) fn is_silent(&self) -> bool {
+        self.is_silent
+    }
+
+    pub(super) fn is_receiving(&self) -> bool {
+        self.is_receiving
+    }
+
+    /// Returns true if no operation is in flight.
+    pub(super) fn is_idle(&self) -> bool {
+        !self.is_receiving && !self.is_sending
+    }
+
+    pub(super) fn input(&self) -> &ReceiveBuffer {
+        &self.input
+    }
+
+    pub(super) fn input_mut(&mut self) -> &mut ReceiveBuffer {
+        &mut self.input
+    }
+
+    /// The next receive. See [`ReceiveBuffer::prepare`] for the arguments.
+    pub(super) fn next_receive(
+        &mut self,
+        pool: &Pool,
+        missing: usize,
+        past_bound: bool,
+    ) -> Option<Op> {
+        assert!(!self.is_receiving, "a connection has one receive at a time");
+        let into = self.input.prepare(pool, missing, past_bound)?;
+        self.is_receiving = true;
+        Some(Op::Recv { socket: self.socket, into })
+    }
+
+    /// Takes the result of a receive. Returns false at the end of the stream, or after an error.
+    pub(super) fn received(
+        &mut self,
+        window: Window,
+        result: Result<Outcome, Errno>,
+        now: Micros,
+    ) -> bool {
+        self.is_receiving = false;
+        self.is_silent &= window.is_empty();
+        let bytes = match result {
+            Ok(Outcome::Bytes(bytes)) => bytes as usize,
+            Ok(other) => unreachable!("receive gave {other:?}"),
+            Err(errno) if errno.is_transient() => {
+                self.input.filled(window, usize::MAX);
+                return true;
+            }
+            Err(_) => 0,
+        };
+        self.input.filled(window, bytes);
+        self.active_at = now;
+        bytes > 0
+    }
+
+    pub(super) fn queue(&mut self, piece: Piece) {
+        if piece.len() > 0 {
+            self.queued_bytes += piece.len() as u64;
+            self.output.push_back(piece);
+        }
+    }
+
+    pub(super) fn use_send_zc(&mut self, uses_send_zc: bool) {
+        self.uses_send_zc = uses_send_zc;
+    }
+
+    pub(super) fn queued_bytes(&self) -> u64 {
+        self.queued_bytes
+    }
+
+    pub(super) fn unsent_bytes(&self) -> u64 {
+        self.queued_bytes - self.sent_bytes
+    }
+
+    /// The next send, unless one is in flight or nothing is queued.
+    pub(super) fn next_send(&mut self) -> Option<Op> {
+        if self.is_sending {
+            return None;
+        }
+        let (socket, first) = (self.socket, self.output.pop_front()?);
+        self.is_sending = true;
+        let first = match first {
+            Piece::Bytes(slice) => slice,
+            Piece::File { file, pos, len, by_splice } => {
+                let file = self.sending_from.insert(file).id();
+                return Some(if by_splice {
+                    Op::Splice { socket, file, pos, len }
+                } else {
+                    Op::Sendfile { socket, file, pos, len }
+                });
+            }
+        };
+        let mut bufs = self.spare.take().unwrap_or_default();
+        bufs.push(first);
+        while bufs.slices() < SEND_SLICES_MAX
+            && let Some(Piece::Bytes(slice)) =
+                self.output.pop_front_if(|piece| matches!(piece, Piece::Bytes(_)))
+        {
+            bufs.push(slice);
+        }
+        let more = !self.output.is_empty();
+        Some(if self.uses_send_zc && bufs.len() >= SEND_ZC_BYTES_MIN {
+            Op::SendZc { socket, bufs, more }
+        } else {
+            Op::Send { socket, bufs, more }
+        })
+    }
+
+    /// Records that `op` has sent `bytes`. Returns its rest after a short send.
+    pub(super) fn sent(&mut self, mut op: Op, bytes: u32, now: Micros) -> Option<Op> {
+        self.sent_bytes += u64::from(bytes);
+        self.active_at = now;
+        let has_rest = match &mut op {
+            Op::Send { bufs, .. } | Op::SendZc { bufs, .. } => {
+                bufs.advance(bytes as usize);
+                !bufs.is_empty()
+            }
+            Op::Sendfile { pos, len, .. } | Op::Splice { pos, len, .. } => {
+                assert!(bytes <= *len, "sent {bytes} of {len}");
+                (*pos, *len) = (*pos + u64::from(bytes), *len - bytes);
+                *len > 0
+            }
+            other => unreachable!("{other:?} sends nothing"),
+        };
+        if has_rest {
+            return Some(op);
+        }
+        if let Op::Send { mut bufs, .. } | Op::SendZc { mut bufs, .. } = op {
+            bufs.clear();
+            self.spare = Some(bufs);
+        }
+        (self.is_sending, self.sending_from) = (false, None);
+        None
+    }
+
+    pub(super) fn send_failed(&mut self) {
+        self.is_sending = false;
+    }
+
+    pub(super) fn output_capacity(&self) -> usize {
+        self.output.capacity()
+    }
+
+    pub(super) fn shrink_to_fit(&mut self) {
+        self.output.shrink_to_fit();
+    }
+}

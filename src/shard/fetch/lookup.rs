@@ -1,0 +1,101 @@
+//! Drives a log's lookups. A lookup does no I/O: it names the read or open that it needs next, and
+//! continues with the result.
+
+use std::task::Poll;
+
+use crate::io::{Done, Io, Op};
+use crate::log::{
+    AbortedList, AbortedLookup, CommittedLookup, Located, LostIndex, OffsetLookup, Partition, Step,
+    TimeLookup, Timed,
+};
+use crate::shard::ColdReads;
+use crate::shard::context::Context;
+use crate::shard::error::RequestError;
+use crate::shard::label::Label;
+
+/// Most synchronous reads from the page cache in one poll. Each costs less than an iteration.
+const CACHED_READS_MAX: usize = 8;
+
+pub(super) trait Lookup {
+    type Output;
+    fn step(&mut self, log: &mut Partition, bytes: Option<&[u8]>) -> Step<Self::Output>;
+}
+
+macro_rules! impl_lookup {
+    ($lookup:ty, $output:ty) => {
+        impl Lookup for $lookup {
+            type Output = $output;
+
+            fn step(&mut self, log: &mut Partition, bytes: Option<&[u8]>) -> Step<$output> {
+                <$lookup>::step(self, log, bytes)
+            }
+        }
+    };
+}
+
+impl_lookup!(OffsetLookup, Located);
+impl_lookup!(TimeLookup, Option<Timed>);
+impl_lookup!(CommittedLookup, Result<Located, LostIndex>);
+impl_lookup!(AbortedLookup, Result<AbortedList, LostIndex>);
+
+/// Continues a lookup with the completion of its last read. If it has to wait, its next operation
+/// is submitted for the task `id`.
+pub(super) fn poll_lookup<I: Io, L: Lookup>(
+    cx: &mut Context<'_, I>,
+    id: u32,
+    lookup: &mut L,
+    log: &mut Partition,
+    done: Option<Done>,
+) -> Poll<Result<L::Output, RequestError>> {
+    let failed = |why: String| Poll::Ready(Err(RequestError::storage(why)));
+    let mut step = match done.map(|done| (done.op, done.result)) {
+        None => lookup.step(log, None),
+        Some((Op::Read { into, .. } | Op::ReadOnce { into, .. }, Ok(_))) => {
+            lookup.step(log, Some(into.bytes()))
+        }
+        Some((Op::Read { .. } | Op::ReadOnce { .. }, Err(errno))) if errno.is_transient() => {
+            lookup.step(log, None)
+        }
+        Some((op, result)) => return failed(format!("{op:?}: {result:?}")),
+    };
+    let is_dontcache = cx.config.fetch.cold_reads == ColdReads::Dontcache;
+    for _ in 0..CACHED_READS_MAX {
+        let Step::Read { file, pos, max } = step else { break };
+        // A miss would make the kernel load the pages, and they would stay in the page cache.
+        if is_dontcache && !cx.events.is_resident(file, pos, max) {
+            break;
+        }
+        let mut into = cx.pool.window_past_bound(max as usize);
+        if !cx.events.read_cached(file, pos, max, &mut into) {
+            break;
+        }
+        step = lookup.step(log, Some(into.bytes()));
+    }
+    let op = match step {
+        Step::Ready(output) => return Poll::Ready(Ok(output)),
+        Step::Failed { path, errno } => return failed(format!("{}: {errno}", path.display())),
+        Step::Open { path, how } => Op::Open { path, how },
+        Step::Read { file, pos, max } => {
+            // Lookups read a few KiB, so they may exceed the pool's limit.
+            let into = cx.pool.window_past_bound(max as usize);
+            if is_dontcache {
+                Op::ReadOnce { file, pos, max, into }
+            } else {
+                Op::Read { file, pos, max, into }
+            }
+        }
+    };
+    cx.events.submit(op, Label::Fetch(id));
+    Poll::Pending
+}
+
+pub(super) fn lost_index_error(lost: LostIndex) -> RequestError {
+    let dir = lost.path.parent().unwrap_or(&lost.path).display();
+    let why = format!(
+        "{}: this list of aborted transactions is missing or damaged; to rebuild it, stop the \
+         server and run `ringlog index-rebuild --all {dir}`",
+        lost.path.display()
+    );
+    tracing::error!("{why}");
+    RequestError::storage(why)
+}

@@ -1,0 +1,116 @@
+//! One part of a fetch, which is one partition: what is requested, and what its lookup has found.
+
+use crate::io::buffers::Shared;
+use crate::log::{FileRange, View};
+use crate::protocol::fetch::Isolation;
+use crate::shard::error::RequestError;
+use crate::shard::partitions::watchers::LogOffsets;
+use crate::types::Handle;
+
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct PartSpec {
+    pub handle: Handle,
+    pub offset: i64,
+    pub last_epoch: i32,
+    pub max_bytes: u32,
+}
+
+/// The records that a consumer may see at an isolation level.
+pub(crate) fn view(isolation: Isolation) -> View {
+    match isolation {
+        Isolation::ReadUncommitted => View::Uncommitted,
+        Isolation::ReadCommitted => View::Committed,
+    }
+}
+
+/// The result of a part's lookup. `limited` means that the log has more records than the request's
+/// limits allow.
+#[derive(Debug)]
+pub(in crate::shard) enum PartResult {
+    Error {
+        error: Box<RequestError>,
+        offsets: LogOffsets,
+    },
+    Empty {
+        offsets: LogOffsets,
+        limited: bool,
+    },
+    Range {
+        range: FileRange,
+        offsets: LogOffsets,
+        limited: bool,
+        /// Chosen once all parts are located.
+        source: Source,
+        /// The bytes behind `range` that are not in the file yet, split off at the same time.
+        unwritten: Box<[Shared]>,
+    },
+}
+
+/// The method by which a part's records get into the response.
+#[derive(Debug)]
+pub(in crate::shard) enum Source {
+    /// A read from the page cache.
+    CopyFromCache,
+    /// A non-blocking read will tell whether the records are cached.
+    ResidencyUnknown,
+    /// Reads within the cold-read budget.
+    CopyFromDisk,
+    /// The same with `O_DIRECT`: whole blocks, into a buffer of their own.
+    DirectRead,
+    /// sendfile(2) or splice(2) from the page cache.
+    ZeroCopy,
+    /// References to the log's tail cache.
+    Memory(Vec<Shared>),
+}
+
+/// The state of a partition as a fetch has seen it, for watching it afterwards.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Observation {
+    /// The partition's slot in the fetch session, or without one the number of its part.
+    pub slot: u32,
+    pub handle: Handle,
+    /// Unknown if the lookup has failed.
+    pub offsets: LogOffsets,
+    pub has_records: bool,
+}
+
+impl PartResult {
+    pub fn error(error: RequestError, offsets: LogOffsets) -> PartResult {
+        PartResult::Error { error: Box::new(error), offsets }
+    }
+
+    pub fn records(&self) -> Option<(&FileRange, &Source)> {
+        let PartResult::Range { range, source, .. } = self else { return None };
+        Some((range, source))
+    }
+
+    pub fn unwritten(&self) -> &[Shared] {
+        if let PartResult::Range { unwritten, .. } = self { unwritten } else { &[] }
+    }
+
+    pub fn bytes(&self) -> u32 {
+        let PartResult::Range { range, unwritten, .. } = self else { return 0 };
+        range.len as u32 + unwritten.iter().map(|piece| piece.len() as u32).sum::<u32>()
+    }
+
+    pub fn offsets(&self) -> LogOffsets {
+        let (PartResult::Error { offsets, .. }
+        | PartResult::Empty { offsets, .. }
+        | PartResult::Range { offsets, .. }) = self;
+        *offsets
+    }
+
+    /// Returns true if waiting would add nothing, because the part failed or has reached a limit.
+    pub fn cannot_grow(&self) -> bool {
+        match self {
+            PartResult::Error { .. } => true,
+            PartResult::Range { limited, .. } | PartResult::Empty { limited, .. } => *limited,
+        }
+    }
+
+    pub fn observation(&self, slot: u32, handle: Handle) -> Observation {
+        let is_error = matches!(self, PartResult::Error { .. });
+        let offsets = if is_error { LogOffsets::UNKNOWN } else { self.offsets() };
+        Observation { slot, handle, offsets, has_records: self.bytes() > 0 }
+    }
+}

@@ -1,0 +1,145 @@
+//! Searches in one log that return no records: for an offset by timestamp (ListOffsets), and for
+//! aborted transactions.
+
+use std::rc::Rc;
+use std::task::{Poll, ready};
+
+use super::lookup::{lost_index_error, poll_lookup};
+use super::part::view;
+use crate::errors::ErrorCode;
+use crate::format::txn_index::AbortedTxn;
+use crate::io::{Done, Errno, FileId, Io};
+use crate::log::{AbortedList, AbortedLookup, Partition, TimeLookup, View, When};
+use crate::protocol::aborted::{AbortedRequest, AbortedResponse, AbortedTransaction};
+use crate::protocol::offsets::{ListOffsetsRequest, ListOffsetsResponse, special};
+use crate::shard::ShardRefs;
+use crate::shard::context::Context;
+use crate::shard::error::RequestError;
+use crate::shard::ids::RequestId;
+use crate::shard::response::Response;
+use crate::types::{Handle, Offset};
+
+/// A lookup by time holds a whole batch and an index, and one request may start one in every
+/// partition. So only one runs for each this many bytes of the buffer pool.
+const POOL_BYTES_PER_LOOKUP: usize = 4 << 20;
+
+#[derive(Debug)]
+pub(in crate::shard) struct Search {
+    pub request: RequestId,
+    pub handle: Handle,
+    query: Query,
+    /// A lookup by time holds this while it runs, so that its shard can count them.
+    permit: Option<Rc<()>>,
+}
+
+#[derive(Debug)]
+enum Query {
+    /// One of the `special` timestamps that need no lookup, or an invalid one.
+    Special {
+        timestamp: i64,
+        view: View,
+    },
+    Time(Box<TimeLookup>),
+    Aborted(Box<AbortedLookup>),
+}
+
+impl Search {
+    pub fn offset(request: RequestId, list: &ListOffsetsRequest) -> Search {
+        let view = view(list.isolation);
+        let query = match list.timestamp {
+            special::MAX_TIMESTAMP => Query::Time(Box::new(TimeLookup::new(When::Max, view))),
+            time @ 0.. => Query::Time(Box::new(TimeLookup::new(When::AtOrAfter(time), view))),
+            timestamp => Query::Special { timestamp, view },
+        };
+        Search { request, handle: list.handle, query, permit: None }
+    }
+
+    pub fn aborted(request: RequestId, aborted: &AbortedRequest) -> Search {
+        let query = Query::Aborted(Box::new(AbortedLookup::new(aborted.from)));
+        Search { request, handle: aborted.handle, query, permit: None }
+    }
+
+    pub fn needs_permit(&self) -> bool {
+        self.permit.is_none() && matches!(self.query, Query::Time(_))
+    }
+
+    /// Takes a permit if the search needs one. Returns false if it has to wait.
+    pub fn may_run(&mut self, permits: &Rc<()>, pool_bytes: usize) -> bool {
+        let permits_max = (pool_bytes / POOL_BYTES_PER_LOOKUP).max(1);
+        if self.needs_permit() && Rc::strong_count(permits) <= permits_max {
+            self.permit = Some(Rc::clone(permits));
+        }
+        !self.needs_permit()
+    }
+
+    /// Passes the result of an open to the lookup that asked for it.
+    pub fn opened(&mut self, log: &mut Partition, result: Result<FileId, Errno>) {
+        match &mut self.query {
+            Query::Special { .. } => unreachable!("only a lookup opens files"),
+            Query::Time(lookup) => lookup.opened(log, result),
+            Query::Aborted(lookup) => lookup.opened(log, result),
+        }
+    }
+
+    pub fn poll<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        id: u32,
+        done: Option<Done>,
+    ) -> Poll<Response> {
+        let (cx, handle) = (&mut refs.cx, self.handle);
+        match refs.partitions.with(handle, |open| self.poll_log(cx, id, open.log(), done)) {
+            Some(polled) => polled.map(|result| result.unwrap_or_else(Response::from)),
+            None => Poll::Ready(refs.partitions.not_open_error(cx, handle).into()),
+        }
+    }
+
+    fn poll_log<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        id: u32,
+        log: &mut Partition,
+        done: Option<Done>,
+    ) -> Poll<Result<Response, RequestError>> {
+        Poll::Ready(match &mut self.query {
+            Query::Special { timestamp, view } => special_offset(log, *timestamp, *view),
+            Query::Time(lookup) => {
+                Ok(match ready!(poll_lookup(cx, id, &mut **lookup, log, done))? {
+                    Some(found) => listed(found.offset.get(), found.timestamp, found.leader_epoch),
+                    None => listed(-1, -1, -1),
+                })
+            }
+            Query::Aborted(lookup) => ready!(poll_lookup(cx, id, &mut **lookup, log, done))?
+                .map(|list| aborted_response(&list))
+                .map_err(lost_index_error),
+        })
+    }
+}
+
+fn special_offset(log: &Partition, timestamp: i64, view: View) -> Result<Response, RequestError> {
+    match timestamp {
+        special::LATEST => Ok(listed(log.end_for(view).get(), -1, log.leader_epoch())),
+        special::EARLIEST | special::EARLIEST_LOCAL => {
+            Ok(listed(log.log_start().get(), -1, log.epoch_at_start()))
+        }
+        special::LATEST_TIERED => Ok(listed(-1, -1, -1)),
+        _ => {
+            let message =
+                format!("timestamp {timestamp} is invalid: use -1 to -5, or milliseconds");
+            Err(RequestError::new(ErrorCode::UnsupportedVersion, message))
+        }
+    }
+}
+
+fn listed(offset: i64, timestamp: i64, leader_epoch: i32) -> Response {
+    Response::Offset(ListOffsetsResponse { offset, timestamp, leader_epoch })
+}
+
+fn aborted_response(list: &AbortedList) -> Response {
+    let transaction = |found: &AbortedTxn| {
+        let (first, last) = (Offset::new(found.first_offset)?, Offset::new(found.last_offset)?);
+        Some(AbortedTransaction { producer_id: found.producer_id, first, last })
+    };
+    let transactions = list.transactions.iter().filter_map(transaction).collect();
+    Response::native(&AbortedResponse { next: list.next, known_to: list.known_to, transactions })
+}
