@@ -31,17 +31,17 @@ pub enum AckError {
     #[error("the partition is poisoned by a failed write or flush")]
     Poisoned,
     /// The records were not written, and their offsets will be reused.
-    #[error("no space left: the disk, a quota or the size of files (ulimit -f) is at its limit")]
+    #[error("no space left: the disk, a quota or the file size limit (ulimit -f) is exhausted")]
     NoSpace,
     /// The process has too many open files. A retry may succeed.
     #[error("too many open files: raise the limit (ulimit -n)")]
     NoDescriptors,
-    #[error("the kernel has no memory for it: try again")]
+    #[error("the kernel is out of memory: try again")]
     NoMemory,
     #[error("the partition was closed")]
     Closed,
     /// Records were deleted, but the new log start offset is not checkpointed yet.
-    #[error("the new log start could not be written down: delete once more")]
+    #[error("the new log start offset could not be checkpointed: repeat the request")]
     StartNotSaved,
 }
 

@@ -22,7 +22,7 @@ const FILES: [FileKind; 3] = [FileKind::OffsetIndex, FileKind::TimeIndex, FileKi
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CreateError {
-    #[error("{} holds a log already", path.display())]
+    #[error("{} already holds a log", path.display())]
     Exists { path: PathBuf },
     #[error("{what} {}: {errno}", path.display())]
     Io { what: &'static str, path: PathBuf, errno: Errno },
@@ -66,7 +66,7 @@ pub fn create_many<I: Io>(
     match made? {
         Ok(()) => Ok(()),
         Err(errno) => {
-            tracing::warn!("syncfs: {errno}; each new log is made and flushed by itself");
+            tracing::warn!("syncfs: {errno}; syncing each new log separately");
             dirs.iter().try_for_each(|dir| create(b, dir, topic_id, leader_epoch))
         }
     }

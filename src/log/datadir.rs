@@ -31,8 +31,8 @@ pub enum DataDirError {
     #[error("{what} {}: {errno}", path.display())]
     Io { what: &'static str, path: PathBuf, errno: Errno },
     #[error(
-        "{}: {error}, but it holds a partition's files: give it its partition's name back, or move \
-         it out of the data directory",
+        "{}: {error}, but it holds a partition's files: restore its original name, or move it out \
+         of the data directory",
         path.display()
     )]
     Foreign { path: PathBuf, error: DirError },
@@ -41,7 +41,7 @@ pub enum DataDirError {
         path.display(), other.display()
     )]
     Twice { path: PathBuf, other: PathBuf },
-    #[error("{} holds a log already", path.display())]
+    #[error("{} already holds a log", path.display())]
     Exists { path: PathBuf },
     #[error("{}: {error}; {remedy}", path.display())]
     Text { path: PathBuf, error: TextError, remedy: &'static str },
@@ -125,12 +125,12 @@ impl Checkpoint {
     const fn remedy(self) -> &'static str {
         match self {
             Checkpoint::RecoveryPoint => {
-                "put a sound copy in its place, or remove it: the next start then reads every log \
-                 of the directory whole"
+                "restore a valid copy, or remove it: the next start then scans every log in the \
+                 directory"
             }
             Checkpoint::LogStart => {
-                "put a sound copy in its place, or remove it: records deleted by request that \
-                 still lie in a first segment then show again"
+                "restore a valid copy, or remove it: records that were deleted on request but are \
+                 still in a first segment then reappear"
             }
             Checkpoint::Replication => {
                 "remove it: high watermarks are then taken from the logs themselves"
@@ -328,7 +328,7 @@ impl DataDir {
         let path = self.path.join(META);
         let bytes = b.read_file(&path, TEXT_BYTES_MAX).map_err(io("reading", &path))?;
         bytes.map(|bytes| MetaProperties::parse(&bytes)).transpose().map_err(|error| {
-            let remedy = "put a sound copy in its place";
+            let remedy = "restore a valid copy";
             DataDirError::Text { path, error, remedy }
         })
     }

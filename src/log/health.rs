@@ -87,7 +87,9 @@ enum Recovery {
         not_before: Micros,
     },
     /// Rejects appends until this time.
-    Cooling { until: Micros },
+    Cooling {
+        until: Micros,
+    },
     /// Accepts appends again. The first write that completes proves that there is space.
     Trying,
 }
@@ -173,7 +175,7 @@ impl Health {
         self.shortage = shortage;
         match shortage {
             Shortage::Descriptors => log_seldom!(error, %dir, "appends fail: raise `ulimit -n`"),
-            Shortage::Memory => log_seldom!(error, %dir, "appends fail: the kernel has no memory"),
+            Shortage::Memory => log_seldom!(error, %dir, "appends fail: out of kernel memory"),
             Shortage::Space if self.state == PartitionState::NoSpace => {}
             Shortage::Space => {
                 tracing::error!(%dir, "no space: appends are refused");
@@ -269,7 +271,7 @@ impl Health {
         if matches!(self.recovery, Recovery::Trying) {
             self.recovery = Recovery::Fine;
             self.state = PartitionState::Open;
-            tracing::info!(dir = %dir.display(), "space again: appends go on");
+            tracing::info!(dir = %dir.display(), "space is available: appends resume");
         }
     }
 }

@@ -103,7 +103,7 @@ impl Durable {
             Ok(_) => segment.progress_mut().settle(until),
             // All of the segment's records are before the log start offset, so nothing is lost.
             Err(errno) if is_deleted => {
-                log_seldom!(warn, dir = %dir.display(), %errno, "flushing deleted records");
+                log_seldom!(warn, dir = %dir.display(), %errno, "flush of deleted records failed");
                 segment.progress_mut().give_up(until);
             }
             Err(errno) => return Err(Trouble::Lost { segment: number, pos: until.pos, errno }),

@@ -34,7 +34,7 @@ impl Files {
                 Stage::Leftover => {
                     let base = segment.base().get();
                     let from = turn.dir.join(file_name(base, FileKind::Log));
-                    tracing::warn!(path = %from.display(), "no segment's file: renamed away");
+                    tracing::warn!(path = %from.display(), "renaming a stray segment file");
                     let to = turn.dir.join(deleted_name(base, FileKind::Log));
                     turn.out.push(Task::Create(number), Op::Rename { from, to });
                     segment.file_mut().stage = Stage::Creating;

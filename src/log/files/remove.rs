@@ -114,7 +114,7 @@ impl Removal {
             return;
         }
         if let Some(errno) = failed {
-            tracing::warn!(?op, %errno, "a removed segment's file stays until the next start");
+            tracing::warn!(?op, %errno, "deleting a segment's file failed: it stays until the next start");
         }
         match flight {
             Flight::Sync => {

@@ -351,7 +351,7 @@ impl TimeLookup {
             }
             Err(error) => {
                 let (dir, target) = (log.dir.display(), self.target);
-                tracing::warn!(%dir, pos, target, %error, "unreadable batch: looking behind it");
+                tracing::warn!(%dir, pos, target, %error, "skipping an unreadable batch");
                 if matches!(error, Unreadable::Batch(_)) {
                     self.note_damage(log, number, pos);
                 }

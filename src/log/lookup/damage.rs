@@ -118,7 +118,7 @@ impl DamageList {
             Planned::Starved => turn.wake.at(turn.now.plus(Micros(STARVED_US))),
             Planned::Done => self.file = None,
             Planned::Failed(errno) => {
-                log_seldom!(warn, dir = %turn.dir.display(), %errno, "list of damage not written");
+                log_seldom!(warn, dir = %turn.dir.display(), %errno, "damage list not written");
                 self.file = None;
             }
         }
@@ -154,8 +154,8 @@ impl Readable<'_> {
             let (base, dir) = (segment.base(), self.dir.display());
             tracing::warn!(
                 %dir, %base,
-                "the index of this segment contradicts its batches: lookups read it from its first \
-                 byte on until the index is made anew"
+                "the index of this segment contradicts its batches: lookups scan the segment until \
+                 the index is rebuilt"
             );
         }
         self.reindexer.want(self.segments, number, self.wake);
@@ -178,7 +178,7 @@ impl Readable<'_> {
         let Damage { pos, end_pos, first, next, reason } = met;
         tracing::error!(
             path = %self.log_path(base).display(), pos, end_pos, %first, %next, %reason,
-            "damage met while reading: these offsets are lost, what lies behind them is served"
+            "damage found while reading: these offsets are lost, all others are served"
         );
         let list = &mut self.lookup.damage;
         (list.is_any, list.is_outdated) = (true, true);
@@ -188,8 +188,8 @@ impl Readable<'_> {
 
 fn what_ended(path: &Path, pos: u64) -> String {
     format!(
-        "{} ends at or before byte {pos}, although more was written to it: restore it from a copy \
-         while the server is stopped; the next start says what is lost, as `ringlog verify` does",
+        "{} ends at or before byte {pos}, although more was written to it: stop the server and \
+         restore it from a copy; the next start and `ringlog verify` report what is lost",
         path.display()
     )
 }

@@ -216,14 +216,14 @@ impl Readable<'_> {
             .and_then(|()| index::check_time_index(&time))
             .map_err(|fault| fault.to_string());
         let sound = sound.and_then(|()| match is_newer {
-            true => Err("its newest record is newer than the segment's".to_string()),
+            true => Err("its last timestamp exceeds the segment's maximum".to_string()),
             false => Ok(()),
         });
         match sound {
             Ok(()) => segment.keep_entries(offset, time),
             Err(fault) => {
                 let (dir, base) = (self.dir.display(), segment.base());
-                tracing::warn!(%dir, %base, %fault, "index ignored, and made anew");
+                tracing::warn!(%dir, %base, %fault, "invalid index ignored and rebuilt");
                 segment.keep_entries(Vec::new(), Vec::new());
                 self.reindexer.want(self.segments, number, self.wake);
             }

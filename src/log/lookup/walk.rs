@@ -109,7 +109,7 @@ impl BatchWalk {
         number: u32,
         (end_pos, next): (u64, Offset),
     ) -> Damage {
-        let pos = self.bad.take().expect("it is lost");
+        let pos = self.bad.take().expect("the walk is inside damage");
         let first = self.next.map_or(next, |first| first.min(next));
         self.next = Some(next);
         let damage = Damage { pos, end_pos, first, next, reason: CutReason::Header };

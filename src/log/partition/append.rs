@@ -26,34 +26,34 @@ pub struct Staged {
 /// The reason why an append was rejected. None of its batches is in the log.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    #[error("a write or flush of this partition failed: a restart reads what the disk holds")]
+    #[error("a write or flush of this partition failed: restart the server to recover it")]
     Poisoned,
-    #[error("no space left: the disk, a quota or the size of files (ulimit -f) is at its limit")]
+    #[error("no space left: the disk, a quota or the file size limit (ulimit -f) is exhausted")]
     NoSpace,
     #[error("too many open files: raise the limit (ulimit -n)")]
     NoDescriptors,
-    #[error("the kernel has no memory for it: try again")]
+    #[error("the kernel is out of memory: try again")]
     NoMemory,
     #[error("the partition is read-only")]
     ReadOnly,
     #[error("the partition is closing")]
     Closing,
-    #[error("too much is staged already")]
+    #[error("backpressure: too many bytes are waiting to be written or flushed")]
     Backpressure,
     #[error("a batch of {len} bytes, at most {len_max} are allowed")]
     TooLarge { len: usize, len_max: usize },
-    #[error("an append of {len} bytes, a segment takes {len_max} (segment.bytes)")]
+    #[error("an append of {len} bytes exceeds the segment size of {len_max} (segment.bytes)")]
     PastSegment { len: u64, len_max: u64 },
     #[error("{offsets} offsets in one append: more than a segment can index")]
     TooManyOffsets { offsets: i64 },
     #[error("no offsets left")]
     OffsetsExhausted,
     #[error(
-        "producer {producer_id}: epoch {producer_epoch} is over, {current} has written: a newer \
+        "producer {producer_id}: epoch {producer_epoch} is fenced by epoch {current}: a newer \
          producer holds this id"
     )]
     StaleEpoch { producer_id: i64, producer_epoch: i16, current: i16 },
-    #[error("producer {producer_id}, epoch {producer_epoch}: sequence {first} where {next} is due")]
+    #[error("producer {producer_id}, epoch {producer_epoch}: sequence {first}, expected {next}")]
     OutOfOrder {
         producer_id: i64,
         producer_epoch: i16,
@@ -62,11 +62,11 @@ pub enum Refusal {
         /// The epoch is that of the producer's last batch in the log, which `next` follows.
         is_current: bool,
     },
-    #[error("some of the batches are in the log already, or not one behind the other there")]
+    #[error("the append mixes duplicate and new batches, or its duplicates are not consecutive")]
     MixedRepeats,
     #[error("producer {producer_id}: {}", match open {
-        true => "a transaction is open, and this batch is none of it",
-        false => "transactions are not served",
+        true => "a transaction is open, but this batch is not transactional",
+        false => "transactions are not supported",
     })]
     Transaction { producer_id: i64, open: bool },
 }

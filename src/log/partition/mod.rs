@@ -291,7 +291,7 @@ impl Partition {
             Task::Epochs => retention.epochs_written(result),
             Task::DamageList => self.lookup.damage().written(result),
             Task::Remove => files.removed(&op, &result, config, now),
-            other => unreachable!("{other:?} belongs to the way of an append"),
+            other => unreachable!("{other:?} is on the append path"),
         }
     }
 

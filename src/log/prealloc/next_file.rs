@@ -230,7 +230,7 @@ impl Preallocation {
             State::Unwanted => file.state = State::Nothing,
             _ => {
                 let dir = file.path.parent().unwrap_or(&file.path).display();
-                log_seldom!(warn, %dir, %errno, "no file is ready for the next roll");
+                log_seldom!(warn, %dir, %errno, "preallocating the next segment failed");
                 file.discard(files, wake);
                 file.not_before = now.plus(Micros(SHORTAGE_RETRY_US));
             }

@@ -201,13 +201,13 @@ impl Preallocation {
                 self.paused = now.plus(Micros(SHORTAGE_RETRY_US));
             }
             (Op::Allocate { .. }, Err(errno)) => {
-                log_seldom!(warn, dir = %dir.display(), %errno, "no space is reserved ahead");
+                log_seldom!(warn, dir = %dir.display(), %errno, "fallocate failed and is disabled");
                 self.reserves_nothing = true;
             }
             (Op::Write { pos, .. }, Err(errno)) => {
                 return Err(Trouble::Lost { segment: number, pos: *pos, errno });
             }
-            (other, _) => unreachable!("{other:?} makes nothing ready"),
+            (other, _) => unreachable!("{other:?} is not a preallocation"),
         }
         Ok(())
     }

@@ -67,7 +67,7 @@ pub(super) fn count<I: Io>(
         match entry {
             Ok(entry) if entry.last_offset > last => last = entry.last_offset,
             _ => {
-                tracing::warn!(path = %path.display(), "not an index of this segment: rebuilt");
+                tracing::warn!(path = %path.display(), "invalid transaction index rebuilt");
                 return Ok(None);
             }
         }
@@ -75,7 +75,7 @@ pub(super) fn count<I: Io>(
     let rest = bytes.len() % TXN_ENTRY_LEN;
     if rest > 0 {
         let whole = bytes.get(..bytes.len() - rest).unwrap_or_default();
-        tracing::warn!(path = %path.display(), bytes = rest, "a cut entry was taken off");
+        tracing::warn!(path = %path.display(), bytes = rest, "removed a partial last entry");
         b.replace_file(&path, whole).map_err(OpenError::io("writing", path))?;
     }
     Ok(Some((bytes.len() / TXN_ENTRY_LEN) as u64))

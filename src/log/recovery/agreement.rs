@@ -23,11 +23,11 @@ const GAP_BYTES_MAX: u64 = 16 << 20;
 /// A mismatch between an index and its `.log`.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Contradiction {
-    #[error("behind its last entries, at position {pos}: {fault}")]
+    #[error("after its last entries, at position {pos}: {fault}")]
     Log { pos: u64, fault: Fault },
-    #[error("the last entry of the offset index names offset {0}, and a place where it is not")]
+    #[error("the last entry of the offset index has the wrong position for offset {0}")]
     NoSuchBatch(i64),
-    #[error("the last entry of the time index names offset {offset}, whose batch is not from then")]
+    #[error("the last entry of the time index has the wrong timestamp for offset {offset}")]
     OtherTime { offset: i64 },
     #[error("the time index has no entry for the records at the end")]
     Older,

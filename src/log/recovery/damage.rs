@@ -30,7 +30,7 @@ pub(super) fn read<I: Io>(
     Ok(match damage::parse(&bytes.unwrap_or_default()) {
         Ok(rows) => Some(rows),
         Err(error) => {
-            tracing::warn!(path = %path.display(), %error, "list of damage ignored: reading all");
+            tracing::warn!(path = %path.display(), %error, "corrupt damage list: scanning the log");
             None
         }
     })
@@ -103,7 +103,7 @@ pub(super) fn recall<I: Io>(
             Some(damage) => found.push(damage),
             None => {
                 let dir = dir.display();
-                tracing::info!(%dir, base = row.base, pos = row.pos, "damage healed");
+                tracing::info!(%dir, base = row.base, pos = row.pos, "damaged range is valid again");
             }
         }
     }

@@ -37,7 +37,7 @@ pub(super) enum Unsound {
     Fault(#[from] IndexFault),
     #[error(transparent)]
     Contradiction(#[from] Contradiction),
-    #[error("its last batches are not as a clean stop leaves them")]
+    #[error("its last batches are invalid despite a clean shutdown")]
     Tail,
 }
 

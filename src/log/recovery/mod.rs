@@ -100,13 +100,13 @@ pub enum Fault {
     Batch(#[from] BatchError),
     #[error("the file ends inside a batch: {have} of {need} bytes")]
     CutShort { have: u64, need: u64 },
-    #[error("base offset {found} where at least {expected} was due")]
+    #[error("base offset {found}, expected at least {expected}")]
     OffsetBack { expected: Offset, found: i64 },
-    #[error("offsets up to {last}, and {next} begins a batch behind it")]
+    #[error("offsets up to {last}, but a later batch starts at {next}")]
     OffsetAhead { last: i64, next: i64 },
     #[error("offset {found} does not fit a segment that begins at {base}")]
     OffsetRange { base: Offset, found: i64 },
-    #[error("the segment before ends at {end}: what lay between was never on the disk")]
+    #[error("the previous segment ends at {end}: the records in between were never flushed")]
     Gap { end: Offset },
     #[error("the segment before was cut")]
     Behind,
@@ -114,7 +114,7 @@ pub enum Fault {
     BeforeStart { log_start: Offset },
     #[error("an empty file before the first segment")]
     Stray,
-    #[error("the file is gone: its index is there, and the segments around it")]
+    #[error("the file is missing, but its index and the neighbouring segments exist")]
     Missing,
     #[error("found by an earlier start: {0}")]
     Recorded(CutReason),
@@ -188,8 +188,8 @@ pub enum OpenError {
     #[error("{what} {}: {errno}", path.display())]
     Io { what: &'static str, path: PathBuf, errno: Errno },
     #[error(
-        "{}, position {pos}: {fault}; it was to replace other segments, none of which was touched: \
-         move it away to keep those",
+        "{}, position {pos}: {fault}; this compacted segment was to replace others, which are \
+         unchanged: move it away to keep them",
         path.display()
     )]
     Swap { path: PathBuf, pos: u64, fault: Fault },

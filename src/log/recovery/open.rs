@@ -279,7 +279,7 @@ impl<I: Io> Opening<'_, '_, I> {
         let (Ok(active), Some(aborted)) = (loaded, aborted) else {
             self.b.close(file).map_err(OpenError::io("closing", &path))?;
             if !is_only_sparse {
-                tracing::error!(path = %path.display(), "not as a clean stop leaves it: scanning");
+                tracing::error!(path = %path.display(), "invalid after a clean shutdown: scanning");
                 // With a recovery point, `note_shrunk` finds out whether records are lost.
                 self.epoch_rises |= self.params.recovery_point.is_none();
             }
@@ -401,7 +401,7 @@ impl<I: Io> Opening<'_, '_, I> {
         let last = scanned.end.end.get() - 1;
         if last > log.base.get() && index::relative_offset(log.base.get(), last).is_none() {
             let path = path.display();
-            tracing::warn!(%path, last, "offsets that no index can hold: served without it");
+            tracing::warn!(%path, last, "offsets beyond the index's range: served unindexed");
         }
         Ok((cursor, scanned))
     }

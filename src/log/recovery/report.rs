@@ -10,7 +10,7 @@ impl OpenReport {
             let (path, pos, bytes) = (cut.path.display(), cut.pos, cut.bytes);
             let kept = match &cut.side_file {
                 Some(side) => side.display().to_string(),
-                None if self.aside_full => "in place: no room below cut-bytes-max".to_string(),
+                None if self.aside_full => "in place: cut-bytes-max reached".to_string(),
                 None => "in place: no space".to_string(),
             };
             tracing::warn!(%path, pos, bytes, fault = %cut.fault, kept, "cut");
@@ -21,23 +21,23 @@ impl OpenReport {
             let (pos, first, next) = (damage.pos, damage.first, damage.next);
             tracing::error!(
                 %path, pos, %first, %next, %fault,
-                "damage: these offsets are lost, all others are served; `ringlog verify` says more"
+                "damage: these offsets are lost, all others are served; run `ringlog verify`"
             );
         }
         let dir = dir.display();
         if let Some((end, point)) = self.shrunk {
             tracing::error!(
                 %dir, %end, recovery_point = %point,
-                "recovery point clamped to the log's end: what lay between was on the disk and is \
-                 gone; the next records get these offsets in a new leader epoch; to have the old \
-                 ones back restore the partition from a copy before they come"
+                "recovery point clamped to the log end offset: flushed records are lost; new \
+                 records will reuse their offsets in a new leader epoch; to get the old ones back, \
+                 restore the partition from a copy before appending"
             );
         }
         if self.aside_full {
             tracing::error!(
                 %dir,
-                "read-only: what recovery keeps aside has reached --cut-bytes-max; look at it with \
-                 `ringlog cuts`, remove what is not needed, and appends go on by themselves"
+                "read-only: recovery's side files have reached --cut-bytes-max; inspect them with \
+                 `ringlog cuts` and remove some; appends then resume automatically"
             );
         }
         if self.scanned_bytes > 0 || self.read_only {

@@ -132,7 +132,7 @@ impl Replay {
                 }
                 Err(error) => {
                     let path = path.display();
-                    tracing::warn!(%path, %error, "snapshot dropped: the log tells it anew");
+                    tracing::warn!(%path, %error, "corrupt snapshot removed: replaying the log");
                     self.remove(b, dir, at)?;
                 }
             }
@@ -173,7 +173,7 @@ impl Replay {
                 // Legacy formats have no producer ids.
                 Ok(Err(Fault::Batch(BatchError::Legacy { .. }))) => break Ok(()),
                 Ok(Err(fault)) => {
-                    tracing::warn!(path = %path.display(), pos, %fault, "no producer state here");
+                    tracing::warn!(path = %path.display(), pos, %fault, "producer replay skips an invalid batch");
                     match next_batch(b, &mut cursor, pos, segment.base) {
                         Ok(Some((at, _))) => at,
                         Ok(None) => break Ok(()),

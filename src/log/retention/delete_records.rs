@@ -14,11 +14,11 @@ const SAVE_AGAIN_US: u64 = 1_000_000;
 /// The reason why a DeleteRecords request was rejected.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DeleteRefusal {
-    #[error("cleanup.policy has no `delete`: the topic's records are only ever compacted")]
+    #[error("cleanup.policy lacks `delete`: the topic's records can only be compacted")]
     Policy,
     #[error("offset {before} is outside {start}..={high_watermark}")]
     OutOfRange { before: i64, start: Offset, high_watermark: Offset },
-    #[error("the partition is read-only until its disk has space and it was recovered")]
+    #[error("the partition is read-only until its disk has space and its recovery completes")]
     ReadOnly,
     #[error("the partition is closing")]
     Closing,
@@ -97,7 +97,7 @@ impl Retention {
         self.saving.is_under_way = false;
         match saved {
             Some(saved) => {
-                assert!(saved <= self.start, "a start was saved that there never was");
+                assert!(saved <= self.start, "the checkpoint is ahead of the log start");
                 self.saving.saved = self.saving.saved.max(saved);
                 self.saving.release(acks, now);
             }

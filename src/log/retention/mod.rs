@@ -162,8 +162,8 @@ impl Retention {
             self.deleted.from_the_future += 1;
             tracing::warn!(
                 dir = %turn.dir.display(), %base, newest,
-                "the segment's greatest timestamp lies in the future: retention goes by its file's \
-                 last change"
+                "the segment's maximum timestamp lies in the future: retention uses the file's \
+                 modification time"
             );
         }
         self.asked = Some((number, segment.progress().staged().pos));
@@ -185,7 +185,7 @@ impl Retention {
             }
             (Ok(_), _) => {}
             (Err(errno), _) => {
-                log_seldom!(warn, dir = %dir.display(), %errno, "no retention pass this time");
+                log_seldom!(warn, dir = %dir.display(), %errno, "stat failed: retention pass skipped");
                 self.pass = None;
             }
         }
@@ -231,7 +231,7 @@ impl Retention {
         let SegmentsToDelete { by_start, by_size, by_age } = delete;
         tracing::info!(
             dir = %dir.display(), by_start, by_size, by_age, start = %self.start,
-            "segments go"
+            "deleting segments"
         );
     }
 

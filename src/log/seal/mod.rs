@@ -139,7 +139,7 @@ impl Sealer {
         self.failures += u32::from(!is_shortage);
         let later = if is_shortage { SHORTAGE_RETRY_US } else { RETRY_US };
         self.retry_at = now.plus(Micros(later));
-        log_seldom!(warn, dir = %dir.display(), %errno, "indexes not written, later again");
+        log_seldom!(warn, dir = %dir.display(), %errno, "writing indexes failed, will retry");
     }
 
     /// Handles a completion. Returns the segment's number if it is now sealed.

@@ -171,7 +171,7 @@ impl Reindexer {
         let Some(job) = self.current.take() else { return };
         turn.wake.soon();
         let Some(segment) = segments.get_mut(job.segment) else { return };
-        tracing::info!(dir = %turn.dir.display(), base = %segment.base(), "index made anew");
+        tracing::info!(dir = %turn.dir.display(), base = %segment.base(), "index rebuilt");
         segment.replace_index(job.index);
         segment.damage_mut().trust_index();
         segments.trim_indexes(turn.config.index_cache_bytes_max, job.segment);

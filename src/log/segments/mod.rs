@@ -143,7 +143,7 @@ impl Segments {
     pub fn remove_first(&mut self) -> Segment {
         assert!(self.list.len() > 1, "a log keeps at least one segment");
         let segment = self.list.pop_front().expect("checked above");
-        assert_eq!(segment.phase(), Phase::Sealed, "what is not sealed is not settled");
+        assert_eq!(segment.phase(), Phase::Sealed, "only sealed segments are removed");
         self.first += 1;
         self.live = self.live.max(self.first);
         segment
@@ -170,7 +170,10 @@ impl Segments {
         let mut old = self.list.split_off(at);
         let later = old.split_off(many);
         assert!(!later.is_empty(), "the active segment stays");
-        assert!(old.iter().all(|one| one.phase() == Phase::Sealed), "the others are settled");
+        assert!(
+            old.iter().all(|one| one.phase() == Phase::Sealed),
+            "only sealed ones are replaced"
+        );
         let begin = |one: &Segment| one.point(Mark { end: one.base(), pos: 0 }).bytes;
         let mut bytes_before = old.front().map_or(0, begin);
         self.first = self.first + many as u32 - new.len() as u32;

@@ -219,7 +219,7 @@ fn a_full_disk_stops_appends_to_its_own_logs_only() {
         assert_eq!(server.produce(&mut wire, full, &batch_of(7)).base.get(), 5, "no gap");
     });
     assert_eq!(said::with(&told, "no space: appends are refused").len(), 1, "{told:#?}");
-    assert_eq!(said::with(&told, "space again: appends go on").len(), 1, "{told:#?}");
+    assert_eq!(said::with(&told, "space is available: appends resume").len(), 1, "{told:#?}");
 }
 
 /// A fetch may name up to 65,535 parts. The work must grow with their number, not with its square,

@@ -146,7 +146,7 @@ impl<I: Io> Opening<'_, '_, I> {
         self.set_aside_all(&below, Fault::BeforeStart { log_start })?;
         tracing::error!(
             dir = %self.dir.display(), %log_start,
-            "the log ended before its start: it begins again there, empty"
+            "the log ended before its start offset: it begins again there, empty"
         );
         self.producers.start_over(log_start);
         self.epoch_rises = true;
