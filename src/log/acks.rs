@@ -6,6 +6,7 @@
 
 use std::collections::VecDeque;
 
+use super::error::AckError;
 use crate::policy::FlushPolicy;
 use crate::policy::ack::{Answer, Exposure, within_bound};
 use crate::types::{AckLevel, Micros, Offset};
@@ -23,26 +24,6 @@ pub struct Stamps {
     pub written: Micros,
     /// The ack was released.
     pub settled: Micros,
-}
-
-#[derive(Copy, Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum AckError {
-    /// A write or a flush failed. The partition rejects appends until a restart.
-    #[error("the partition is poisoned by a failed write or flush")]
-    Poisoned,
-    /// The records were not written, and their offsets will be reused.
-    #[error("no space left: the disk, a quota or the file size limit (ulimit -f) is exhausted")]
-    NoSpace,
-    /// The process has too many open files. A retry may succeed.
-    #[error("too many open files: raise the limit (ulimit -n)")]
-    NoDescriptors,
-    #[error("the kernel is out of memory: try again")]
-    NoMemory,
-    #[error("the partition was closed")]
-    Closed,
-    /// Records were deleted, but the new log start offset is not checkpointed yet.
-    #[error("the new log start offset could not be checkpointed: repeat the request")]
-    StartNotSaved,
 }
 
 /// The result of a request that waited. Acks of one level are released in offset order.

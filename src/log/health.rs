@@ -7,9 +7,8 @@
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
 
-use super::acks::AckError;
+use super::error::{AckError, Refusal, SHORTAGE_RETRY_US, Shortage};
 use super::op_sink::Task;
-use super::partition::Refusal;
 use super::turn::Turn;
 use crate::io::{Errno, Op, Outcome};
 use crate::throttle::log_seldom;
@@ -17,8 +16,6 @@ use crate::types::Micros;
 
 /// The delay before appends are retried on a full disk.
 const RETRY_US: u64 = 1_000_000;
-/// The delay before an operation is retried that found no descriptor or memory.
-pub(super) const SHORTAGE_RETRY_US: u64 = 500_000;
 
 /// The state of a partition, which determines whether it accepts appends.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,43 +31,6 @@ pub enum PartitionState {
         pos: u64,
         errno: Errno,
     },
-}
-
-/// A resource that a write or an open lacked. Shortages are temporary.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum Shortage {
-    /// The disk, a quota or the file size limit is exhausted.
-    Space,
-    Descriptors,
-    Memory,
-}
-
-impl Shortage {
-    /// Returns `None` for other errors, after which the file's contents are unknown.
-    pub fn of(errno: Errno) -> Option<Shortage> {
-        match errno {
-            _ if errno.is_no_space() || errno == Errno::EFBIG => Some(Shortage::Space),
-            _ if errno.is_no_descriptors() => Some(Shortage::Descriptors),
-            _ if errno.is_of_process() => Some(Shortage::Memory),
-            _ => None,
-        }
-    }
-
-    pub fn refusal(self) -> Refusal {
-        match self {
-            Shortage::Space => Refusal::NoSpace,
-            Shortage::Descriptors => Refusal::NoDescriptors,
-            Shortage::Memory => Refusal::NoMemory,
-        }
-    }
-
-    pub fn ack_error(self) -> AckError {
-        match self {
-            Shortage::Space => AckError::NoSpace,
-            Shortage::Descriptors => AckError::NoDescriptors,
-            Shortage::Memory => AckError::NoMemory,
-        }
-    }
 }
 
 /// The progress of a log's recovery from a shortage.

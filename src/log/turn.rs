@@ -3,10 +3,7 @@
 use std::path::Path;
 
 use super::config::LogConfig;
-use super::health::Shortage;
 use super::op_sink::OpSink;
-use super::partition::close::Closing;
-use crate::io::Errno;
 use crate::io::buffers::Pool;
 use crate::policy::FlushPolicy;
 use crate::policy::prealloc::Prealloc;
@@ -49,6 +46,21 @@ impl Wake {
     }
 }
 
+/// The progress of a log's shutdown.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(super) enum Closing {
+    No,
+    /// The last writes, flushes and index files are in progress.
+    Flushing,
+    /// The descriptors are being closed.
+    Files {
+        clean: bool,
+    },
+    Closed {
+        clean: bool,
+    },
+}
+
 /// The arguments of one plan. The parts push their operations to `out`.
 pub(super) struct Turn<'a> {
     pub now: Micros,
@@ -75,25 +87,5 @@ impl Turn<'_> {
     /// Returns true if the log is closing and fully written: the active segment is final.
     pub fn is_ending(&self) -> bool {
         self.closing == Closing::Flushing && self.is_idle
-    }
-}
-
-/// A failed operation, classified by the part that issued it. `Partition` handles it.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum Trouble {
-    /// Unwritten appends are rolled back, and the log resumes later.
-    Shortage(Shortage),
-    /// The file's contents are unknown, so the log is poisoned.
-    Lost { segment: u32, pos: u64, errno: Errno },
-}
-
-impl Trouble {
-    /// Classifies a failed write or open. Not for `fdatasync`, whose failure is fatal even with
-    /// ENOSPC: the kernel may have marked the unwritten pages clean.
-    pub fn of(errno: Errno, segment: u32, pos: u64) -> Trouble {
-        match Shortage::of(errno) {
-            Some(shortage) => Trouble::Shortage(shortage),
-            None => Trouble::Lost { segment, pos, errno },
-        }
     }
 }

@@ -4,11 +4,12 @@ use std::path::Path;
 
 use super::Durable;
 use crate::io::{Errno, Op, Outcome};
+use crate::log::error::Trouble;
 use crate::log::op_sink::Task;
 use crate::log::prealloc::rate::Rate;
 use crate::log::segments::Segments;
 use crate::log::segments::segment::{Phase, Segment};
-use crate::log::turn::{Trouble, Turn};
+use crate::log::turn::Turn;
 use crate::policy::FlushPolicy;
 use crate::policy::flush::{FlushDecision, FlushState, decide};
 use crate::throttle::log_seldom;

@@ -1,17 +1,18 @@
 //! Creates or reopens the file of a segment whose appends are already staged.
 
+use super::Files;
 use super::held::HeldFile;
-use super::{Files, Stage};
+use super::log_file::Stage;
 use crate::format::name::{FileKind, deleted_name, file_name};
 use crate::io::op::OpenHow;
 use crate::io::{Errno, Op, Outcome};
 use crate::log::config::LogConfig;
-use crate::log::health::SHORTAGE_RETRY_US;
+use crate::log::error::{SHORTAGE_RETRY_US, Trouble};
 use crate::log::op_sink::Task;
 use crate::log::prealloc::Preallocation;
 use crate::log::segments::Segments;
 use crate::log::segments::segment::Segment;
-use crate::log::turn::{Trouble, Turn, Wake};
+use crate::log::turn::{Turn, Wake};
 use crate::types::Micros;
 
 impl Files {
@@ -24,9 +25,8 @@ impl Files {
         turn: &mut Turn<'_>,
     ) {
         for (number, segment) in segments.live_mut() {
-            let file = segment.file();
-            let is_unnamed = !file.is_named && !file.is_syncing_name;
-            match file.stage {
+            let needs_dir_sync = segment.file().needs_dir_sync();
+            match segment.file().stage() {
                 Stage::Wanted => {
                     let op = create(segment, prealloc, turn);
                     turn.out.push(Task::Create(number), op);
@@ -37,22 +37,22 @@ impl Files {
                     tracing::warn!(path = %from.display(), "renaming a stray segment file");
                     let to = turn.dir.join(deleted_name(base, FileKind::Log));
                     turn.out.push(Task::Create(number), Op::Rename { from, to });
-                    segment.file_mut().stage = Stage::Creating;
+                    segment.file_mut().set_stage(Stage::Creating);
                 }
                 Stage::Closed if is_needed(segment, turn.is_ending()) => {
                     let path = turn.dir.join(file_name(segment.base().get(), FileKind::Log));
                     let direct = turn.config.direct;
                     let how = OpenHow { write: true, direct, ..OpenHow::default() };
                     turn.out.push(Task::Create(number), Op::Open { path, how });
-                    segment.file_mut().stage = Stage::Creating;
+                    segment.file_mut().set_stage(Stage::Creating);
                 }
-                Stage::Open(_) if is_unnamed && turn.now < self.name_at => {
+                Stage::Open(_) if needs_dir_sync && turn.now < self.name_at => {
                     turn.wake.at(self.name_at);
                 }
-                Stage::Open(_) if is_unnamed => {
+                Stage::Open(_) if needs_dir_sync => {
                     let path = turn.dir.to_path_buf();
                     turn.out.push(Task::Name(number), Op::SyncDir { path });
-                    segment.file_mut().is_syncing_name = true;
+                    segment.file_mut().set_syncing_dir(true);
                 }
                 Stage::Creating | Stage::Naming | Stage::Open(_) | Stage::Closed => {}
             }
@@ -74,20 +74,20 @@ impl Files {
                 let opened = HeldFile::opened(opened, config.direct);
                 self.attach(segments, number, opened, (config, wake));
             }
-            Ok(Outcome::Nothing) if file.stage == Stage::Naming => file.stage = Stage::Closed,
+            Ok(Outcome::Nothing) if file.is_being_renamed() => file.set_stage(Stage::Closed),
             // The stray file is renamed to `.deleted`. The next recovery removes it.
-            Ok(Outcome::Nothing) => file.stage = Stage::Wanted,
+            Ok(Outcome::Nothing) => file.set_stage(Stage::Wanted),
             Ok(other) => unreachable!("open gave {other:?}"),
             // The file exists, and was closed while the log was idle.
-            Err(errno) if file.is_named => {
-                file.stage = Stage::Closed;
+            Err(errno) if file.is_named() => {
+                file.set_stage(Stage::Closed);
                 if !errno.is_transient() {
                     return Err(Trouble::of(errno, number, 0));
                 }
             }
             Err(errno) => {
                 let is_in_the_way = errno == Errno::EEXIST;
-                file.stage = if is_in_the_way { Stage::Leftover } else { Stage::Wanted };
+                file.set_stage(if is_in_the_way { Stage::Leftover } else { Stage::Wanted });
                 segment.room_mut().clear();
                 if !errno.is_transient() && !is_in_the_way {
                     return Err(Trouble::of(errno, number, 0));
@@ -107,9 +107,9 @@ impl Files {
     ) -> Result<(), Trouble> {
         let (segment, row) = segments.live_by_id(id);
         let file = row.file_mut();
-        file.is_syncing_name = false;
+        file.set_syncing_dir(false);
         match result {
-            Ok(_) => file.is_named = true,
+            Ok(_) => file.set_name_durable(true),
             // The directory could not be opened. Nothing is lost, and durable acks keep waiting.
             Err(errno) if errno.is_of_process() => {
                 self.name_at = now.plus(Micros(SHORTAGE_RETRY_US));
@@ -124,10 +124,10 @@ impl Files {
 fn create(segment: &mut Segment, prealloc: &mut Preallocation, turn: &Turn<'_>) -> Op {
     let path = turn.dir.join(file_name(segment.base().get(), FileKind::Log));
     if let Some(from) = prealloc.give_next(segment) {
-        segment.file_mut().stage = Stage::Naming;
+        segment.file_mut().set_stage(Stage::Naming);
         return Op::Rename { from, to: path };
     }
-    segment.file_mut().stage = Stage::Creating;
+    segment.file_mut().set_stage(Stage::Creating);
     let (write, create, exclusive, truncate) = (true, true, true, false);
     let how = OpenHow { write, create, exclusive, truncate, direct: turn.config.direct };
     Op::Open { path, how }
@@ -136,7 +136,7 @@ fn create(segment: &mut Segment, prealloc: &mut Preallocation, turn: &Turn<'_>) 
 /// Returns true if a closed file must be opened for a write, a truncation or a directory sync.
 fn is_needed(segment: &Segment, is_ending: bool) -> bool {
     let progress = segment.progress();
-    !segment.file().is_named
+    !segment.file().is_named()
         || progress.written().pos < progress.staged().pos
         || segment.is_to_be_cut(is_ending)
 }

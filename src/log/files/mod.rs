@@ -5,6 +5,7 @@
 
 mod create;
 pub(super) mod held;
+pub(super) mod log_file;
 mod remove;
 pub(super) mod replacement;
 
@@ -20,82 +21,11 @@ use crate::format::name::{FileKind, file_name};
 use crate::io::{Errno, FileId, Op, Outcome};
 use crate::types::{Micros, Offset};
 use held::HeldFile;
+use log_file::Stage;
 use remove::Removal;
 
 /// The interval at which retired files are polled for their last reader.
 const LOOK_AGAIN_US: u64 = 20_000;
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-enum Stage {
-    /// The next plan creates the file.
-    Wanted,
-    /// A stray file has the segment's name, and must be renamed first.
-    Leftover,
-    /// The open, or the rename of a stray file, is in flight.
-    Creating,
-    /// The rename of a preallocated file is in flight.
-    Naming,
-    Open(HeldFile),
-    /// The file exists, and is opened on demand.
-    Closed,
-}
-
-/// The `.log` file of a segment.
-#[derive(Debug)]
-pub(super) struct LogFile {
-    stage: Stage,
-    /// The directory entry is durable: the directory was synced after the file got its name.
-    is_named: bool,
-    /// The directory's `fsync` is in flight.
-    is_syncing_name: bool,
-    /// The LRU clock at the last lookup.
-    last_use: u64,
-}
-
-impl LogFile {
-    /// Creates the state of a file that is open, closed, or still to be created.
-    pub fn found(file: Option<FileId>, is_missing: bool) -> LogFile {
-        let stage = match file {
-            Some(file) => Stage::Open(HeldFile::new(file)),
-            None if is_missing => Stage::Wanted,
-            None => Stage::Closed,
-        };
-        LogFile { stage, is_named: !is_missing, is_syncing_name: false, last_use: 0 }
-    }
-
-    #[inline]
-    pub fn held(&self) -> Option<&HeldFile> {
-        match &self.stage {
-            Stage::Open(file) => Some(file),
-            _ => None,
-        }
-    }
-
-    #[inline]
-    pub fn id(&self) -> Option<FileId> {
-        self.held().map(HeldFile::id)
-    }
-
-    pub fn is_direct(&self) -> bool {
-        self.held().is_some_and(HeldFile::is_direct)
-    }
-
-    #[inline]
-    pub fn is_named(&self) -> bool {
-        self.is_named
-    }
-
-    /// Returns true while the preallocated file may still have its old name.
-    pub fn is_being_renamed(&self) -> bool {
-        self.stage == Stage::Naming
-    }
-
-    /// Returns true if no open, rename or directory sync is in flight for the file.
-    pub fn is_idle(&self) -> bool {
-        let LogFile { stage, is_syncing_name, is_named: _, last_use: _ } = self;
-        !is_syncing_name && !matches!(stage, Stage::Creating | Stage::Naming)
-    }
-}
 
 #[derive(Debug)]
 pub(super) struct Files {
@@ -139,7 +69,7 @@ impl Files {
     ) {
         match segments.get_mut(number) {
             Some(segment) if segment.open_file().is_none() => {
-                segment.file_mut().stage = Stage::Open(file);
+                segment.file_mut().set_stage(Stage::Open(file));
                 self.open += 1;
             }
             // Another lookup was faster, or the segment is gone.
@@ -165,17 +95,13 @@ impl Files {
     pub fn note_use(&mut self, segments: &mut Segments, number: u32) {
         self.uses += 1;
         if let Some(segment) = segments.get_mut(number) {
-            segment.file_mut().last_use = self.uses;
+            segment.file_mut().touch(self.uses);
         }
     }
 
     /// Retires a segment's file. A later lookup or append reopens it.
     pub fn detach(&mut self, segments: &mut Segments, number: u32, wake: &mut Wake) {
-        let Some(segment) = segments.get_mut(number) else { return };
-        let stage = &mut segment.file_mut().stage;
-        if matches!(stage, Stage::Open(_))
-            && let Stage::Open(file) = std::mem::replace(stage, Stage::Closed)
-        {
+        if let Some(file) = segments.get_mut(number).and_then(|one| one.file_mut().take()) {
             self.open -= 1;
             self.retire(file, wake);
         }
@@ -206,9 +132,9 @@ impl Files {
         let mut open: Vec<(u64, u32)> = Vec::new();
         for number in segments.numbers() {
             let segment = segments.get(number).expect("numbers are of segments");
-            let may_close = segment.phase() == Phase::Sealed && segment.file().is_named;
+            let may_close = segment.phase() == Phase::Sealed && segment.file().is_named();
             if may_close && Some(number) != spared && segment.open_file().is_some() {
-                open.push((segment.file().last_use, number));
+                open.push((segment.file().last_use(), number));
             }
         }
         open.sort_unstable();
@@ -221,7 +147,7 @@ impl Files {
     /// Closes the files of all segments whose directory entries are durable.
     pub fn close_named(&mut self, segments: &mut Segments, wake: &mut Wake) {
         for number in segments.numbers() {
-            if segments.get(number).is_some_and(|segment| segment.file().is_named) {
+            if segments.get(number).is_some_and(|segment| segment.file().is_named()) {
                 self.detach(segments, number, wake);
             }
         }
@@ -237,15 +163,14 @@ impl Files {
         wake: &mut Wake,
     ) {
         for mut segment in old {
-            let stage = std::mem::replace(&mut segment.file_mut().stage, Stage::Closed);
-            if let Stage::Open(file) = stage {
+            if let Some(file) = segment.file_mut().take() {
                 self.open -= 1;
                 self.retire(file, wake);
             }
         }
         for number in (from..).take(many) {
             if let Some(segment) = segments.get_mut(number) {
-                segment.file_mut().is_named = false;
+                segment.file_mut().set_name_durable(false);
                 self.open += 1;
             }
         }
@@ -254,7 +179,7 @@ impl Files {
     /// Notes that the files of all sealed segments durably have their final names.
     pub fn all_named(&mut self, segments: &mut Segments) {
         for segment in segments.iter_mut().filter(|one| one.phase() == Phase::Sealed) {
-            segment.file_mut().is_named = true;
+            segment.file_mut().set_name_durable(true);
             segment.named();
         }
     }
@@ -283,7 +208,7 @@ impl Files {
             let is_flushed = progress.flushed() == progress.written();
             if let Some(file) = segment.open_file().filter(|_| is_flushed) {
                 out.push(Task::Close, Op::Close { file });
-                segment.file_mut().stage = Stage::Closed;
+                segment.file_mut().set_stage(Stage::Closed);
                 self.open -= 1;
             }
         }

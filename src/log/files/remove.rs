@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use crate::format::name::{FileKind, deleted_name, file_name};
 use crate::io::{Errno, Op, Outcome};
-use crate::log::health::SHORTAGE_RETRY_US;
+use crate::log::error::SHORTAGE_RETRY_US;
 use crate::log::op_sink::{OpSink, Task};
 use crate::types::{Micros, Offset};
 

@@ -1,81 +1,17 @@
 //! Records the damage that lookups find, in the segment and in the damage list that recovery reads.
-//!
-//! Damaged bytes are reported and never truncated. Readers still get the records around them.
 
 use std::path::Path;
 
 use super::Readable;
-use crate::format::cut_name::CutReason;
 use crate::format::damage::{FILE_NAME, render};
 use crate::io::{Errno, FileId, Outcome};
+use crate::log::damage::{Damage, rows};
 use crate::log::files::replacement::{FileReplacement, Planned, STARVED_US};
 use crate::log::op_sink::Task;
-use crate::log::partition::close::Closing;
-use crate::log::recovery::damage::rows;
 use crate::log::segments::Segments;
-use crate::log::turn::Turn;
+use crate::log::turn::{Closing, Turn};
 use crate::throttle::log_seldom;
 use crate::types::{Micros, Offset};
-
-/// A damaged byte range, found by recovery or by a reader.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Damage {
-    pub pos: u64,
-    /// The position at which valid batches resume.
-    pub end_pos: u64,
-    /// The first lost offset.
-    pub first: Offset,
-    /// The first offset after the lost ones.
-    pub next: Offset,
-    pub reason: CutReason,
-}
-
-/// The known damage of one segment.
-#[derive(Debug)]
-pub(in crate::log) struct KnownDamage {
-    /// The damaged ranges, ordered by position.
-    ranges: Vec<Damage>,
-    /// The offset range of a missing segment between this one and the next.
-    lost_behind: Option<(Offset, Offset)>,
-    /// The index has misled a lookup, and that was logged.
-    is_index_doubted: bool,
-}
-
-impl KnownDamage {
-    pub fn found(ranges: Vec<Damage>, lost_behind: Option<(Offset, Offset)>) -> KnownDamage {
-        KnownDamage { ranges, lost_behind, is_index_doubted: false }
-    }
-
-    pub fn ranges(&self) -> &[Damage] {
-        &self.ranges
-    }
-
-    pub fn lost_behind(&self) -> Option<(Offset, Offset)> {
-        self.lost_behind
-    }
-
-    /// The first offset of each lost range, including a missing segment after this one.
-    pub fn first_offsets(&self) -> impl Iterator<Item = Offset> {
-        let damaged = self.ranges.iter().map(|damage| damage.first);
-        damaged.chain(self.lost_behind.map(|(first, _)| first))
-    }
-
-    /// The damaged range that holds the byte at `pos`.
-    pub fn at(&self, pos: u64) -> Option<Damage> {
-        self.ranges.iter().find(|damage| (damage.pos..damage.end_pos).contains(&pos)).copied()
-    }
-
-    /// The start of the first damaged range after `pos`, or `end` if that is closer.
-    pub fn next_or(&self, pos: u64, end: u64) -> u64 {
-        let next = self.ranges.iter().map(|damage| damage.pos).find(|next| *next > pos);
-        next.map_or(end, |next| next.min(end))
-    }
-
-    /// Notes that the index was rebuilt.
-    pub fn trust_index(&mut self) {
-        self.is_index_doubted = false;
-    }
-}
 
 /// Keeps the damage list on disk up to date while the log is open.
 #[derive(Debug)]
@@ -150,7 +86,7 @@ impl Readable<'_> {
     /// Schedules a rebuild of an index that has misled a lookup.
     pub(super) fn doubt_index(&mut self, number: u32) {
         let Some(segment) = self.segments.get_mut(number) else { return };
-        if !std::mem::replace(&mut segment.damage_mut().is_index_doubted, true) {
+        if segment.damage_mut().doubt_index() {
             let (base, dir) = (segment.base(), self.dir.display());
             tracing::warn!(
                 %dir, %base,
@@ -169,12 +105,9 @@ impl Readable<'_> {
         }
         let Some(segment) = self.segments.get_mut(number) else { return };
         let base = segment.base();
-        let ranges = &mut segment.damage_mut().ranges;
-        let at = ranges.partition_point(|known| known.end_pos <= met.pos);
-        if ranges.get(at).is_some_and(|known| known.pos < met.end_pos) {
+        if !segment.damage_mut().insert(met) {
             return;
         }
-        ranges.insert(at, met);
         let Damage { pos, end_pos, first, next, reason } = met;
         tracing::error!(
             path = %self.log_path(base).display(), pos, end_pos, %first, %next, %reason,

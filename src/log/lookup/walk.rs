@@ -1,10 +1,10 @@
 //! Walks the batch headers of a segment, and delimits the damage if it meets an invalid one.
 
 use super::Readable;
-use super::damage::Damage;
 use crate::format::batch::BatchHeader;
 use crate::format::cut_name::CutReason;
 use crate::format::stored;
+use crate::log::damage::Damage;
 use crate::log::segments::segment::Segment;
 use crate::types::Offset;
 

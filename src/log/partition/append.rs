@@ -1,13 +1,14 @@
 //! The append path: admission, the idempotence check, offset assignment and staging.
 
-use super::close::Closing;
 use super::{Common, Partition};
 use crate::format::batch;
 use crate::log::acks::{LogPoint, Stamps, Waiter, Waiting};
 use crate::log::batches::Batches;
 use crate::log::durable::marks::Mark;
+use crate::log::error::Refusal;
 use crate::log::lookup::recent::RecentBatch;
 use crate::log::producers::check::Original;
+use crate::log::turn::Closing;
 use crate::log::write::StagedAppend;
 use crate::policy::ack::{Answer, answer};
 use crate::policy::admit;
@@ -21,54 +22,6 @@ pub struct Staged {
     pub last_offset: Offset,
     /// Set if the append is a duplicate of the batches at these offsets: the first one's timestamp.
     pub repeats: Option<WallMs>,
-}
-
-/// The reason why an append was rejected. None of its batches is in the log.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
-    #[error("a write or flush of this partition failed: restart the server to recover it")]
-    Poisoned,
-    #[error("no space left: the disk, a quota or the file size limit (ulimit -f) is exhausted")]
-    NoSpace,
-    #[error("too many open files: raise the limit (ulimit -n)")]
-    NoDescriptors,
-    #[error("the kernel is out of memory: try again")]
-    NoMemory,
-    #[error("the partition is read-only")]
-    ReadOnly,
-    #[error("the partition is closing")]
-    Closing,
-    #[error("backpressure: too many bytes are waiting to be written or flushed")]
-    Backpressure,
-    #[error("a batch of {len} bytes, at most {len_max} are allowed")]
-    TooLarge { len: usize, len_max: usize },
-    #[error("an append of {len} bytes exceeds the segment size of {len_max} (segment.bytes)")]
-    PastSegment { len: u64, len_max: u64 },
-    #[error("{offsets} offsets in one append: more than a segment can index")]
-    TooManyOffsets { offsets: i64 },
-    #[error("no offsets left")]
-    OffsetsExhausted,
-    #[error(
-        "producer {producer_id}: epoch {producer_epoch} is fenced by epoch {current}: a newer \
-         producer holds this id"
-    )]
-    StaleEpoch { producer_id: i64, producer_epoch: i16, current: i16 },
-    #[error("producer {producer_id}, epoch {producer_epoch}: sequence {first}, expected {next}")]
-    OutOfOrder {
-        producer_id: i64,
-        producer_epoch: i16,
-        first: i32,
-        next: i32,
-        /// The epoch is that of the producer's last batch in the log, which `next` follows.
-        is_current: bool,
-    },
-    #[error("the append mixes duplicate and new batches, or its duplicates are not consecutive")]
-    MixedRepeats,
-    #[error("producer {producer_id}: {}", match open {
-        true => "a transaction is open, but this batch is not transactional",
-        false => "transactions are not supported",
-    })]
-    Transaction { producer_id: i64, open: bool },
 }
 
 impl Partition {

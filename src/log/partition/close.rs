@@ -3,25 +3,11 @@
 
 use super::Partition;
 use crate::io::Errno;
-use crate::log::acks::AckError;
+use crate::log::error::AckError;
 use crate::log::op_sink::OpSink;
 use crate::log::segments::segment::Phase;
+use crate::log::turn::Closing;
 use crate::types::Micros;
-
-/// The progress of a log's shutdown.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(in crate::log) enum Closing {
-    No,
-    /// The last writes, flushes and index files are in progress.
-    Flushing,
-    /// The descriptors are being closed.
-    Files {
-        clean: bool,
-    },
-    Closed {
-        clean: bool,
-    },
-}
 
 impl Partition {
     /// Starts closing the log. Keep calling [`Partition::plan`] until [`Partition::is_closed`].

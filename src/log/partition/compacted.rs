@@ -12,10 +12,9 @@ use crate::format::txn_index::TXN_ENTRY_LEN;
 use crate::io::FileId;
 use crate::log::durable::marks::Mark;
 use crate::log::lookup::view::View;
-use crate::log::partition::close::Closing;
-use crate::log::segments::found::FoundSegment;
 use crate::log::segments::index::SegmentIndex;
-use crate::log::segments::segment::{Phase, Segment};
+use crate::log::segments::segment::{FoundSegment, Phase, Segment};
+use crate::log::turn::Closing;
 use crate::policy::compaction::{Ends, Segment as Candidate};
 use crate::types::{Offset, WallMs};
 

@@ -1,10 +1,10 @@
 //! The log's side of the shard's journal: routing of appends, commits and checkpoints.
 
 use super::Partition;
-use super::close::Closing;
 use crate::io::buffers::Shared;
 use crate::log::journal_tail::{JournalMode, JournalOffer};
 use crate::log::lookup::by_offset::FileRange;
+use crate::log::turn::Closing;
 use crate::log::write::StagedAppend;
 use crate::policy::FlushPolicy;
 use crate::types::{Micros, Offset};

@@ -5,14 +5,14 @@
 //! releases acks. The parts make the decisions.
 
 mod append;
-pub(super) mod close;
+mod close;
 mod compacted;
 mod journaled;
 mod questions;
 mod requests;
 mod take_back;
 
-pub use append::{Refusal, Staged};
+pub use append::Staged;
 pub use compacted::ClosedSegments;
 pub use questions::LogCounters;
 
@@ -31,7 +31,7 @@ use super::producers::Producers;
 use super::retention::Retention;
 use super::seal::{Reindexer, Sealer};
 use super::segments::Segments;
-use super::turn::{Turn, Wake};
+use super::turn::{Closing, Turn, Wake};
 use super::write::Writer;
 use crate::format::checkpoint::EpochCache;
 use crate::io::buffers::Pool;
@@ -39,7 +39,6 @@ use crate::io::{Errno, Op, Outcome, WriteHow};
 use crate::policy::FlushPolicy;
 use crate::policy::prealloc::Prealloc;
 use crate::types::{Micros, Offset};
-use close::Closing;
 
 /// Write-back starts for about this many bytes at a time. A checkpoint that found many dirty
 /// megabytes would stall the journal's commits behind them.

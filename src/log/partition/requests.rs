@@ -3,14 +3,14 @@
 use super::{Common, Partition};
 use crate::io::FileId;
 use crate::io::buffers::Shared;
-use crate::log::acks::{AckError, Waiter};
+use crate::log::acks::Waiter;
 use crate::log::config::LogConfig;
 use crate::log::durable::progress::Progress;
+use crate::log::error::{AckError, Refusal};
 use crate::log::lookup::by_offset::FileRange;
 use crate::log::lookup::{Ends, Readable};
-use crate::log::partition::Refusal;
-use crate::log::partition::close::Closing;
 use crate::log::retention::DeleteRefusal;
+use crate::log::turn::Closing;
 use crate::policy::FlushPolicy;
 use crate::types::{AckLevel, Micros, Offset, WallMs};
 

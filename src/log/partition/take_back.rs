@@ -4,12 +4,11 @@ use std::collections::VecDeque;
 use std::path::PathBuf;
 
 use super::Partition;
-use super::close::Closing;
 use crate::format::name::{FileKind, file_name};
 use crate::io::{Errno, Op, Outcome};
-use crate::log::acks::AckError;
+use crate::log::error::{AckError, Trouble};
 use crate::log::health::Undone;
-use crate::log::turn::Trouble;
+use crate::log::turn::Closing;
 use crate::types::{Micros, Offset};
 
 impl Partition {

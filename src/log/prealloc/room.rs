@@ -4,23 +4,10 @@
 //! The zeros need not be durable, because unwritten space also reads as zeros.
 
 use std::ops::Range;
-use std::path::Path;
 
-use super::{BLOCK, Preallocation};
-use crate::io::{Errno, Op, Outcome, WriteHow};
-use crate::log::health::{SHORTAGE_RETRY_US, Shortage};
-use crate::log::op_sink::Task;
-use crate::log::segments::Segments;
-use crate::log::turn::{Trouble, Turn};
-use crate::policy::prealloc::{Prealloc, WINDOW_BYTES_MIN, window_bytes};
-use crate::throttle::log_seldom;
-use crate::types::Micros;
+use super::BLOCK;
+use crate::policy::prealloc::WINDOW_BYTES_MIN;
 
-/// The maximum size of one `O_DIRECT` zero-fill. It delays the next append in the device queue, and
-/// changes the file's metadata once, which the next flush waits for.
-const STEP_BYTES: u64 = 512 << 10;
-/// Buffered steps are smaller, because the next flush also waits for the zeros themselves.
-const BUFFERED_STEP_BYTES: u64 = 256 << 10;
 /// One `fallocate` reserves this many windows, up to `RESERVE_BYTES_MAX`. A window is the space
 /// that `policy::prealloc` wants ahead of the records.
 const RESERVE_WINDOWS: u64 = 4;
@@ -99,7 +86,13 @@ impl PreparedRoom {
     }
 
     /// The next range to zero-fill, if the staged records end at `end` and the file at `most`.
-    fn next_zeros(&self, end: u64, window: u64, most: u64, step_max: u64) -> Option<Range<u64>> {
+    pub(super) fn next_zeros(
+        &self,
+        end: u64,
+        window: u64,
+        most: u64,
+        step_max: u64,
+    ) -> Option<Range<u64>> {
         let from = self.ready.max(end.next_multiple_of(BLOCK));
         if window == 0 || from - end >= window / 2 {
             return None;
@@ -110,7 +103,13 @@ impl PreparedRoom {
     }
 
     /// The next range to `fallocate`, so that the file has blocks from `end` up to `until`.
-    fn next_blocks(&self, end: u64, until: u64, window: u64, most: u64) -> Option<Range<u64>> {
+    pub(super) fn next_blocks(
+        &self,
+        end: u64,
+        until: u64,
+        window: u64,
+        most: u64,
+    ) -> Option<Range<u64>> {
         let from = self.reserved.max(end.next_multiple_of(BLOCK));
         if window == 0 || until.min(most / BLOCK * BLOCK) <= from {
             return None;
@@ -119,131 +118,31 @@ impl PreparedRoom {
         Some(from..(from + len).min(most) / BLOCK * BLOCK)
     }
 
-    fn begin(&mut self, range: &Range<u64>) {
+    pub(super) fn begin(&mut self, range: &Range<u64>) {
         self.flying = Some(range.start);
         self.len_max = self.len_max.max(range.end);
     }
-}
 
-impl Preallocation {
-    /// Preallocates in the active segment, and truncates the unused space of finished segments.
-    pub fn plan(&mut self, segments: &mut Segments, turn: &mut Turn<'_>) {
-        self.plan_room(segments, turn);
-        plan_cuts(segments, turn);
+    /// Ends the preallocation in flight, successful or not.
+    pub(super) fn end(&mut self) {
+        self.flying = None;
     }
 
-    fn plan_room(&mut self, segments: &mut Segments, turn: &mut Turn<'_>) {
-        let method = turn.prealloc;
-        if method == Prealloc::None || turn.is_closing() || turn.now < self.paused {
-            return;
-        }
-        let window = window_bytes(self.rate.per_second(turn.now));
-        let (number, most) = (segments.active_number(), turn.config.segment_bytes);
-        let segment = segments.active_mut();
-        let Some(file) = segment.open_file().filter(|_| segment.room().is_idle()) else { return };
-        let (end, direct) = (segment.progress().staged().pos, segment.file().is_direct());
-        let room = segment.room_mut();
-        if let Some((pos, len)) = room.unsent.take() {
-            turn.out.push(Task::WriteBack, Op::SyncRange { file, pos, len });
-        }
-        let step_max = if direct { STEP_BYTES } else { BUFFERED_STEP_BYTES };
-        let zeros = match method {
-            Prealloc::Fallocate => None,
-            _ => room.next_zeros(end, window, most, step_max),
-        };
-        // An extending `O_DIRECT` write blocks all other writes to the file, while writes to
-        // allocated blocks run concurrently. So `fallocate` precedes the zero-fill.
-        let until = match &zeros {
-            _ if self.reserves_nothing => 0,
-            None if method == Prealloc::Fallocate => end + window / 2,
-            Some(zeros) if direct => zeros.end,
-            _ => 0,
-        };
-        let (range, op) = match (room.next_blocks(end, until, window, most), zeros) {
-            (Some(range), _) => {
-                let (pos, len) = (range.start, range.end - range.start);
-                (range, Op::Allocate { file, pos, len })
-            }
-            (None, Some(range)) => {
-                let (pos, bufs) = (range.start, turn.pool.zeros_of(range.end - range.start));
-                (range, Op::Write { file, pos, bufs, how: WriteHow::Ahead })
-            }
-            (None, None) => return,
-        };
-        room.begin(&range);
-        turn.out.push(Task::Room(number), op);
+    pub(super) fn note_allocated(&mut self, end: u64) {
+        self.reserved = end;
     }
 
-    /// Handles the completion of a zero-fill or `fallocate`.
-    pub fn prepared(
-        &mut self,
-        segments: &mut Segments,
-        id: u32,
-        op: &Op,
-        result: Result<Outcome, Errno>,
-        (dir, now): (&Path, Micros),
-    ) -> Result<(), Trouble> {
-        let (number, segment) = segments.live_by_id(id);
-        let direct = segment.file().is_direct();
-        let room = segment.room_mut();
-        room.flying = None;
-        match (op, result) {
-            (Op::Allocate { pos, len, .. }, Ok(_)) => room.reserved = pos + len,
-            (Op::Write { pos, .. }, Ok(Outcome::Bytes(n))) if u64::from(n) >= BLOCK => {
-                let landed = u64::from(n) / BLOCK * BLOCK;
-                room.ready = room.ready.max(pos + landed);
-                room.unsent = (!direct).then_some((*pos, landed));
-            }
-            (_, Err(errno)) if errno.is_transient() => {}
-            (_, Ok(_)) => self.paused = now.plus(Micros(SHORTAGE_RETRY_US)),
-            // The records may still fit. If not, their own write reports the shortage.
-            (_, Err(errno)) if Shortage::of(errno).is_some() => {
-                self.paused = now.plus(Micros(SHORTAGE_RETRY_US));
-            }
-            (Op::Allocate { .. }, Err(errno)) => {
-                log_seldom!(warn, dir = %dir.display(), %errno, "fallocate failed and is disabled");
-                self.reserves_nothing = true;
-            }
-            (Op::Write { pos, .. }, Err(errno)) => {
-                return Err(Trouble::Lost { segment: number, pos: *pos, errno });
-            }
-            (other, _) => unreachable!("{other:?} is not a preallocation"),
-        }
-        Ok(())
+    pub(super) fn note_zeroed(&mut self, pos: u64, len: u64, is_direct: bool) {
+        self.ready = self.ready.max(pos + len);
+        self.unsent = (!is_direct).then_some((pos, len));
     }
 
-    pub fn cut(
-        &mut self,
-        segments: &mut Segments,
-        id: u32,
-        result: Result<Outcome, Errno>,
-    ) -> Result<(), Trouble> {
-        let (number, segment) = segments.live_by_id(id);
-        segment.room_mut().is_being_cut = false;
-        match result {
-            Ok(_) => {
-                segment.room_mut().clear();
-                segment.progress_mut().length_changed();
-                Ok(())
-            }
-            Err(errno) if errno.is_transient() || errno.is_of_process() => Ok(()),
-            Err(errno) => {
-                let pos = segment.progress().staged().pos;
-                Err(Trouble::Lost { segment: number, pos, errno })
-            }
-        }
+    pub(super) fn take_dirty(&mut self) -> Option<(u64, u64)> {
+        self.unsent.take()
     }
-}
 
-/// Truncates files to their records, after a roll and at shutdown.
-fn plan_cuts(segments: &mut Segments, turn: &mut Turn<'_>) {
-    for (number, segment) in segments.live_mut() {
-        let Some(file) = segment.open_file() else { continue };
-        if segment.is_to_be_cut(turn.is_ending()) && segment.room().is_idle() {
-            segment.room_mut().is_being_cut = true;
-            let len = segment.progress().staged().pos;
-            turn.out.push(Task::Cut(number), Op::Truncate { file, len });
-        }
+    pub(super) fn set_truncating(&mut self, is_in_flight: bool) {
+        self.is_being_cut = is_in_flight;
     }
 }
 

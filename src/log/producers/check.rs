@@ -7,7 +7,7 @@
 
 use super::{Known, Producers, Remembered};
 use crate::log::batches::{BatchSummary, Batches};
-use crate::log::partition::Refusal;
+use crate::log::error::Refusal;
 use crate::types::{Micros, Offset, WallMs};
 
 /// The batches in the log that an append duplicates.

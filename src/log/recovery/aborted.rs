@@ -3,10 +3,8 @@
 use std::path::Path;
 
 use super::cursor::FileCursor;
-use super::files::path_of;
-use super::scan::Scanned;
 use super::snapshots::Replay;
-use super::{OpenError, cut};
+use super::{OpenError, path_of, remove_file};
 use crate::format::batch::{BatchHeader, RECORDS};
 use crate::format::name::FileKind;
 use crate::format::record::records;
@@ -89,18 +87,16 @@ pub(super) fn settle<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
     base: Offset,
-    scanned: &Scanned,
+    aborted: &[AbortedTxn],
+    is_damaged: bool,
     is_read_only: &mut bool,
 ) -> Result<u64, OpenError> {
-    let found = scanned.aborted.len() as u64;
-    let kept = match scanned.damage.is_empty() {
-        true => Ok(None),
-        false => count(b, dir, base),
-    };
+    let found = aborted.len() as u64;
+    let kept = if is_damaged { count(b, dir, base) } else { Ok(None) };
     let settled = kept.and_then(|kept| match kept {
         Some(entries) => Ok(entries),
         None if *is_read_only => Ok(found),
-        None => write(b, dir, base, &scanned.aborted).map(|()| found),
+        None => write(b, dir, base, aborted).map(|()| found),
     });
     match settled {
         Err(error) if error.is_no_space() => {
@@ -123,7 +119,7 @@ fn write<I: Io>(
     let bytes: Vec<u8> = aborted.iter().flat_map(|entry| entry.encode()).collect();
     match stored {
         stored if stored.as_deref().unwrap_or_default() == bytes => Ok(()),
-        Some(_) if bytes.is_empty() => cut::remove(b, &path),
+        Some(_) if bytes.is_empty() => remove_file(b, &path),
         _ => b.replace_file(&path, &bytes).map_err(OpenError::io("writing", path)),
     }
 }

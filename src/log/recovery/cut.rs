@@ -6,8 +6,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::OpenError;
-use super::files::path_of;
+use super::{OpenError, path_of, remove_file};
 use crate::format::cut_name::{CutFile, CutReason};
 use crate::format::name::FileKind;
 use crate::io::blocking::Blocking;
@@ -54,17 +53,10 @@ pub(super) fn set_aside<I: Io>(
         .map_err(OpenError::io("setting aside", &log))?;
     b.rename(&log, &side).map_err(OpenError::io("setting aside", &log))?;
     for kind in [FileKind::OffsetIndex, FileKind::TimeIndex, FileKind::TxnIndex] {
-        remove(b, &path_of(dir, base, kind))?;
+        remove_file(b, &path_of(dir, base, kind))?;
     }
     b.sync_dir(dir).map_err(OpenError::io("syncing", dir))?;
     Ok(side)
-}
-
-pub(super) fn remove<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<(), OpenError> {
-    match b.unlink(path) {
-        Ok(()) | Err(Errno::ENOENT) => Ok(()),
-        Err(errno) => Err(OpenError::io("removing", path)(errno)),
-    }
 }
 
 /// Copies the bytes from `at` to `len` into a synced side file, then truncates the `.log`. The
@@ -79,7 +71,7 @@ pub(super) fn cut_tail<I: Io>(
     let log = path_of(dir, at.base, FileKind::Log);
     let side = side_path(b, dir, at).map_err(OpenError::io("setting aside", &log))?;
     if let Err(errno) = copy(b, file, at.pos, len, &side) {
-        remove(b, &side)?;
+        remove_file(b, &side)?;
         return Err(OpenError::io("writing", side)(errno));
     }
     b.sync_dir(dir).map_err(OpenError::io("syncing", dir))?;

@@ -2,18 +2,17 @@
 
 use std::path::Path;
 
-use super::OpenError;
 use super::cursor::FileCursor;
-use super::cut;
-use super::files::{LogFiles, path_of};
+use super::files::LogFiles;
 use super::resync::{first_offset, next_batch};
+use super::{OpenError, path_of, remove_file};
 use crate::format::batch::BatchHeader;
 use crate::format::damage::{self, DamageRow, FILE_NAME};
 use crate::format::name::FileKind;
 use crate::io::blocking::Blocking;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Io};
-use crate::log::lookup::damage::Damage;
+use crate::log::damage::{Damage, rows};
 use crate::types::Offset;
 
 const BYTES_MAX: usize = 16 << 20;
@@ -47,28 +46,10 @@ pub(super) fn write<'s, I: Io>(
     let path = dir.join(FILE_NAME);
     match stored {
         Some(stored) if stored == rows => Ok(()),
-        _ if rows.is_empty() => cut::remove(b, &path),
+        _ if rows.is_empty() => remove_file(b, &path),
         _ => b
             .replace_file(&path, damage::render(&rows).as_bytes())
             .map_err(OpenError::io("writing", &path)),
-    }
-}
-
-/// Builds the rows of the damage list from each segment's base offset and damage.
-pub(in crate::log) fn rows<'s>(
-    segments: impl Iterator<Item = (Offset, &'s [Damage])>,
-) -> Vec<DamageRow> {
-    segments.flat_map(|(base, all)| all.iter().map(move |damage| row(base, damage))).collect()
-}
-
-fn row(base: Offset, damage: &Damage) -> DamageRow {
-    DamageRow {
-        base: base.get(),
-        pos: damage.pos,
-        end_pos: damage.end_pos,
-        first: damage.first.get(),
-        next: damage.next.get(),
-        reason: damage.reason,
     }
 }
 

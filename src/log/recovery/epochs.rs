@@ -4,16 +4,15 @@
 use std::collections::VecDeque;
 use std::path::Path;
 
-use super::OpenError;
 use super::cursor::FileCursor;
-use super::files::path_of;
+use super::{OpenError, path_of};
 use crate::format::batch::BatchHeader;
 use crate::format::checkpoint::{EpochCache, EpochStart};
 use crate::format::name::FileKind;
 use crate::io::Io;
 use crate::io::blocking::Blocking;
 use crate::io::op::OpenHow;
-use crate::log::segments::found::FoundSegment;
+use crate::log::segments::segment::FoundSegment;
 use crate::types::Offset;
 
 pub(in crate::log) const FILE_NAME: &str = "leader-epoch-checkpoint";

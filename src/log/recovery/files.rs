@@ -1,10 +1,10 @@
 //! Lists a partition directory, after cleaning up interrupted deletions and compactions.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use super::{OpenError, cut, swap};
+use super::{OpenError, remove_file, swap};
 use crate::format::cut_name::CutFile;
-use crate::format::name::{FileKind, FileState, SegmentFile, file_name};
+use crate::format::name::{FileKind, FileState, SegmentFile};
 use crate::io::Io;
 use crate::io::blocking::Blocking;
 use crate::types::{Offset, WallMs};
@@ -41,10 +41,6 @@ pub(super) struct Found {
     pub was_compacting: bool,
 }
 
-pub(super) fn path_of(dir: &Path, base: Offset, kind: FileKind) -> PathBuf {
-    dir.join(file_name(base.get(), kind))
-}
-
 fn list<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Vec<SegmentFile>, OpenError> {
     let entries = b.list(dir).map_err(OpenError::io("listing", dir))?;
     let files = entries.iter().filter(|entry| !entry.is_dir);
@@ -66,7 +62,7 @@ fn kept_aside<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<u64, OpenErr
 pub(super) fn find<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Found, OpenError> {
     let mut files = list(b, dir)?;
     for file in files.iter().filter(|file| file.state == FileState::Deleted) {
-        cut::remove(b, &dir.join(file.to_string()))?;
+        remove_file(b, &dir.join(file.to_string()))?;
     }
     let was_compacting = swap::settle(b, dir, &files)?;
     if was_compacting {

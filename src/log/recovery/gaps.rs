@@ -11,8 +11,8 @@
 use std::path::Path;
 
 use super::cursor::FileCursor;
-use super::files::{Found, LogFiles, path_of};
-use super::{OpenError, OpenParams, Shown};
+use super::files::{Found, LogFiles};
+use super::{OpenError, OpenParams, Shown, path_of};
 use crate::format::name::FileKind;
 use crate::io::blocking::Blocking;
 use crate::io::op::OpenHow;

@@ -6,10 +6,10 @@
 
 use std::path::Path;
 
-use super::OpenParams;
 use super::agreement::{Agreed, Contradiction, Headers, IndexEnds};
 use super::cursor::FileCursor;
-use super::files::{LogFiles, path_of};
+use super::files::LogFiles;
+use super::{OpenParams, path_of};
 use crate::format::damage::DamageRow;
 use crate::format::index::{self, IndexBuilder, IndexFault, OFFSET_ENTRY_LEN, TIME_ENTRY_LEN};
 use crate::format::name::FileKind;
@@ -18,8 +18,8 @@ use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
 use crate::log::config::LogConfig;
 use crate::log::durable::marks::Mark;
-use crate::log::segments::found::FoundSegment;
 use crate::log::segments::index::SegmentIndex;
+use crate::log::segments::segment::FoundSegment;
 use crate::types::{Offset, WallMs};
 
 /// A larger index is rebuilt instead of loaded.

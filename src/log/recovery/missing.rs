@@ -6,14 +6,14 @@
 use std::path::Path;
 
 use super::cursor::FileCursor;
-use super::files::{Found, LogFiles, path_of};
-use super::{OpenError, cut};
+use super::files::{Found, LogFiles};
+use super::{OpenError, path_of, remove_file};
 use crate::format::index;
 use crate::format::name::FileKind;
 use crate::io::blocking::Blocking;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
-use crate::log::lookup::damage::Damage;
+use crate::log::damage::Damage;
 use crate::types::Offset;
 
 const INDEX_BYTES_MAX: usize = 64 << 20;
@@ -57,7 +57,7 @@ pub(super) fn lost_behind<I: Io>(
     if end_of(b, dir, log, damage).map_err(OpenError::io("reading", path))? <= *base {
         return Ok(Some((*base, next)));
     }
-    between.try_for_each(|(base, kind)| cut::remove(b, &path_of(dir, *base, *kind)))?;
+    between.try_for_each(|(base, kind)| remove_file(b, &path_of(dir, *base, *kind)))?;
     Ok(None)
 }
 

@@ -28,7 +28,7 @@ mod aborted;
 mod agreement;
 mod cursor;
 mod cut;
-pub(super) mod damage;
+mod damage;
 mod detached;
 pub(super) mod epochs;
 mod files;
@@ -43,13 +43,15 @@ mod scan;
 mod snapshots;
 mod swap;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::config::LogConfig;
-use super::lookup::damage::Damage;
+use super::damage::Damage;
 use crate::format::batch::BatchError;
 use crate::format::cut_name::CutReason;
-use crate::io::Errno;
+use crate::format::name::{FileKind, file_name};
+use crate::io::blocking::Blocking;
+use crate::io::{Errno, Io};
 use crate::types::{Micros, Offset};
 
 pub(crate) use detached::DetachedLog;
@@ -203,5 +205,17 @@ impl OpenError {
 
     fn is_no_space(&self) -> bool {
         matches!(self, OpenError::Io { errno, .. } if errno.is_no_space())
+    }
+}
+
+fn path_of(dir: &Path, base: Offset, kind: FileKind) -> PathBuf {
+    dir.join(file_name(base.get(), kind))
+}
+
+/// Unlinks a file that may already be gone.
+fn remove_file<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<(), OpenError> {
+    match b.unlink(path) {
+        Ok(()) | Err(Errno::ENOENT) => Ok(()),
+        Err(errno) => Err(OpenError::io("removing", path)(errno)),
     }
 }

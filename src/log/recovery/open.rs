@@ -8,14 +8,14 @@ use std::path::Path;
 
 use super::agreement::Agreed;
 use super::cursor::FileCursor;
-use super::files::{Found, LogFiles, path_of};
+use super::files::{Found, LogFiles};
 use super::gaps::GapEvidence;
 use super::load::Unsound;
 use super::order::Order;
 use super::scan::{Known, Scanned, scan};
 use super::snapshots::Replay;
 use super::{Damaged, Fault, OpenError, OpenParams, OpenReport, Shown};
-use super::{aborted, cut, damage, epochs, files, load, missing};
+use super::{aborted, damage, epochs, files, load, missing, path_of, remove_file};
 use crate::format::checkpoint::EpochCache;
 use crate::format::damage::DamageRow;
 use crate::format::index;
@@ -24,13 +24,12 @@ use crate::io::blocking::Blocking;
 use crate::io::buffers::Pool;
 use crate::io::op::OpenHow;
 use crate::io::{FileId, Io};
+use crate::log::damage::Damage;
 use crate::log::durable::marks::Mark;
-use crate::log::lookup::damage::Damage;
 use crate::log::partition::{Partition, Recovered};
 use crate::log::segments::Segments;
-use crate::log::segments::found::FoundSegment;
 use crate::log::segments::index::SegmentIndex;
-use crate::log::segments::segment::Phase;
+use crate::log::segments::segment::{FoundSegment, Phase};
 use crate::types::{Offset, WallMs};
 
 /// Opens the log in `dir`, and recovers it as far as `params` require. `pool` provides the buffers
@@ -206,7 +205,7 @@ impl<I: Io> Opening<'_, '_, I> {
             tracing::info!(path = %path.display(), "removed: before the log start");
             // Snapshots may still be needed: `drop_stray` decides that.
             for kind in FileKind::ALL.into_iter().filter(|kind| *kind != FileKind::Snapshot) {
-                cut::remove(self.b, &path_of(self.dir, log.base, kind))?;
+                remove_file(self.b, &path_of(self.dir, log.base, kind))?;
             }
         }
         Ok(())
@@ -359,8 +358,9 @@ impl<I: Io> Opening<'_, '_, I> {
         }
         // Makes the truncation durable, and any scanned bytes that were only in the page cache.
         self.b.fdatasync(file).map_err(OpenError::io("flushing", &path))?;
-        let read_only = &mut self.report.read_only;
-        let aborted = aborted::settle(self.b, self.dir, log.base, &scanned, read_only)?;
+        let (is_damaged, read_only) = (!scanned.damage.is_empty(), &mut self.report.read_only);
+        let aborted =
+            aborted::settle(self.b, self.dir, log.base, &scanned.aborted, is_damaged, read_only)?;
         self.keep(log, file, &path, (scanned, aborted));
         Ok(!ends_log)
     }

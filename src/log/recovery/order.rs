@@ -1,4 +1,7 @@
-//! Checks a batch's base offset, which no checksum covers, against its neighbours.
+//! Checks a batch's base offset, which no checksum covers, against its neighbours, and finds the
+//! batch at which a scan may resume after damage.
+
+use std::path::PathBuf;
 
 use super::cursor::{FileCursor, WINDOW_BYTES};
 use super::{Fault, resync};
@@ -11,6 +14,10 @@ use crate::types::Offset;
 /// The number of batches examined after one whose base offset may be too high. Accepting such an
 /// offset would cut all later batches as a torn tail.
 const BEHIND_MAX: usize = 16;
+/// A larger index is not read for hints.
+const INDEX_BYTES_MAX: usize = 64 << 20;
+/// The number of index entries that are tried after an invalid batch.
+const SIGNPOSTS_MAX: usize = 1024;
 
 /// The offsets that a segment may hold.
 #[derive(Clone, Copy, Debug)]
@@ -42,6 +49,20 @@ impl Order {
             Some(next) => Err(Fault::OffsetAhead { last: header.last_offset(), next }),
             None => Ok(header),
         })
+    }
+
+    /// Returns the batch at `pos` if it is valid and may follow damage that starts at `next`.
+    fn verify_after_damage<I: Io>(
+        &self,
+        b: &mut Blocking<'_, I>,
+        cursor: &mut FileCursor,
+        pos: u64,
+        next: Offset,
+    ) -> Result<Option<BatchHeader>, Errno> {
+        if pos >= cursor.len {
+            return Ok(None);
+        }
+        Ok(self.verify(b, cursor, pos, (next, true))?.ok())
     }
 
     /// Checks that a batch does not start below `expected` and fits the index's 31-bit range. Old
@@ -124,4 +145,69 @@ fn going_back<I: Io>(
         false => resync::next_batch(b, cursor, pos, expected)?,
     };
     Ok(found.map(|(_, next)| next.base_offset).filter(|next| *next < end))
+}
+
+/// A segment's stored offset index. It may be stale, so its entries are only hints.
+#[derive(Debug)]
+pub(super) struct Signposts {
+    order: Order,
+    path: PathBuf,
+    /// Loaded on first use, because most segments are intact.
+    entries: Option<Vec<u8>>,
+}
+
+impl Signposts {
+    pub fn new(order: Order, path: PathBuf) -> Signposts {
+        Signposts { order, path, entries: None }
+    }
+
+    /// Finds the next valid batch after `pos` that does not contradict a later indexed one. Records
+    /// may contain whole batches, for example a copy of another log, and resuming at one of those
+    /// would lose all later batches with lower offsets.
+    pub fn next_batch<I: Io>(
+        &mut self,
+        b: &mut Blocking<'_, I>,
+        cursor: &mut FileCursor,
+        pos: u64,
+        next: Offset,
+    ) -> Result<Option<(u64, BatchHeader)>, Errno> {
+        let order = self.order;
+        let check = |b: &mut Blocking<'_, I>, cursor: &mut FileCursor, pos: u64| {
+            order.verify_after_damage(b, cursor, pos, next)
+        };
+        if let Some(found) = resync::adjacent(b, cursor, pos, check)? {
+            return Ok(Some(found));
+        }
+        let indexed = self.next_indexed(b, cursor, pos, next)?;
+        let (end_pos, end) = match &indexed {
+            Some((at, header)) => (*at, header.base_offset),
+            None => (cursor.used_len(), i64::MAX),
+        };
+        let range = resync::Room { bytes: pos + 1..end_pos, offsets: next.get()..end };
+        Ok(resync::search(b, cursor, &range, check)?.or(indexed))
+    }
+
+    /// The first indexed batch after `pos` that is valid and matches its entry.
+    fn next_indexed<I: Io>(
+        &mut self,
+        b: &mut Blocking<'_, I>,
+        cursor: &mut FileCursor,
+        pos: u64,
+        next: Offset,
+    ) -> Result<Option<(u64, BatchHeader)>, Errno> {
+        // An unreadable index yields no hints, and is rebuilt anyway.
+        let read = || b.read_file(&self.path, INDEX_BYTES_MAX).ok().flatten().unwrap_or_default();
+        let entries = self.entries.get_or_insert_with(read);
+        let behind = index::offset_entries(entries).filter(|entry| u64::from(entry.pos) > pos);
+        for entry in behind.take(SIGNPOSTS_MAX) {
+            let at = u64::from(entry.pos);
+            let last = self.order.base.get().saturating_add(i64::from(entry.relative_offset));
+            // Kafka may index several batches of one append with a single entry.
+            let found = self.order.verify_after_damage(b, cursor, at, next)?;
+            if let Some(header) = found.filter(|header| header.last_offset() <= last) {
+                return Ok(Some((at, header)));
+            }
+        }
+        Ok(None)
+    }
 }

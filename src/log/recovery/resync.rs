@@ -1,12 +1,9 @@
 //! Finds the next valid batch after an invalid one, and measures the chain of batches from there.
 
 use std::ops::Range;
-use std::path::PathBuf;
 
 use super::cursor::{FileCursor, WINDOW_BYTES};
-use super::order::Order;
 use crate::format::batch::{BatchHeader, HEADER_LEN};
-use crate::format::index;
 use crate::format::stored::{self, STORED_LEN_MIN};
 use crate::format::unpack::Unpacker;
 use crate::io::blocking::Blocking;
@@ -17,58 +14,14 @@ use crate::types::Offset;
 const EFFORT: u64 = 4;
 /// The limit on the decompressed size of a legacy message set.
 const SET_BYTES_MAX: u64 = 64 << 20;
-/// A larger index is not read for hints.
-const INDEX_BYTES_MAX: usize = 64 << 20;
-/// The number of index entries that are tried after an invalid batch.
-const SIGNPOSTS_MAX: usize = 1024;
 /// The size of one step of the bytewise search.
 const STEP_BYTES: usize = 64 << 10;
 
-/// A segment's stored offset index. It may be stale, so its entries are only hints.
-#[derive(Debug)]
-pub(super) struct Signposts {
-    order: Order,
-    path: PathBuf,
-    /// Loaded on first use, because most segments are intact.
-    entries: Option<Vec<u8>>,
-}
-
-impl Signposts {
-    pub fn new(order: Order, path: PathBuf) -> Signposts {
-        Signposts { order, path, entries: None }
-    }
-
-    /// The first indexed batch after `pos` that is valid and matches its entry.
-    fn next_batch<I: Io>(
-        &mut self,
-        b: &mut Blocking<'_, I>,
-        cursor: &mut FileCursor,
-        pos: u64,
-        next: Offset,
-    ) -> Result<Option<(u64, BatchHeader)>, Errno> {
-        // An unreadable index yields no hints, and is rebuilt anyway.
-        let read = || b.read_file(&self.path, INDEX_BYTES_MAX).ok().flatten().unwrap_or_default();
-        let entries = self.entries.get_or_insert_with(read);
-        let behind = index::offset_entries(entries).filter(|entry| u64::from(entry.pos) > pos);
-        for entry in behind.take(SIGNPOSTS_MAX) {
-            let at = u64::from(entry.pos);
-            let last = self.order.base.get().saturating_add(i64::from(entry.relative_offset));
-            // Kafka may index several batches of one append with a single entry.
-            let found = sound(b, cursor, at, (next, Some(&self.order)))?;
-            if let Some(header) = found.filter(|header| header.last_offset() <= last) {
-                return Ok(Some((at, header)));
-            }
-        }
-        Ok(None)
-    }
-}
-
 /// The bytes and offsets within which a batch is searched.
 #[derive(Debug)]
-struct Room<'a> {
-    bytes: Range<u64>,
-    offsets: Range<i64>,
-    order: Option<&'a Order>,
+pub(super) struct Room {
+    pub bytes: Range<u64>,
+    pub offsets: Range<i64>,
 }
 
 /// The first valid batch after `pos` whose base offset is at least `next`.
@@ -78,11 +31,10 @@ pub(super) fn next_batch<I: Io>(
     pos: u64,
     next: Offset,
 ) -> Result<Option<(u64, BatchHeader)>, Errno> {
-    if let Some(found) = adjacent(b, cursor, pos, (next, None))? {
+    if let Some(found) = adjacent(b, cursor, pos, |b, cursor, at| sound(b, cursor, at, next))? {
         return Ok(Some(found));
     }
-    let (bytes, offsets) = (pos + 1..cursor.used_len(), next.get()..i64::MAX);
-    search(b, cursor, &Room { bytes, offsets, order: None })
+    batch_between(b, cursor, pos + 1, next.get()..i64::MAX)
 }
 
 /// The first valid batch from `pos` on that lies within `offsets`.
@@ -92,49 +44,29 @@ pub(super) fn batch_between<I: Io>(
     pos: u64,
     offsets: Range<i64>,
 ) -> Result<Option<(u64, BatchHeader)>, Errno> {
-    let bytes = pos..cursor.used_len();
-    search(b, cursor, &Room { bytes, offsets, order: None })
-}
-
-/// Finds the next valid batch after `pos` that does not contradict a later indexed one. Records may
-/// contain whole batches, for example a copy of another log, and resuming at one of those would
-/// lose all later batches with lower offsets.
-pub(super) fn next_in_log<I: Io>(
-    b: &mut Blocking<'_, I>,
-    cursor: &mut FileCursor,
-    (pos, next): (u64, Offset),
-    signposts: &mut Signposts,
-) -> Result<Option<(u64, BatchHeader)>, Errno> {
-    if let Some(found) = adjacent(b, cursor, pos, (next, Some(&signposts.order)))? {
-        return Ok(Some(found));
-    }
-    let indexed = signposts.next_batch(b, cursor, pos, next)?;
-    let (end_pos, end) = match &indexed {
-        Some((at, header)) => (*at, header.base_offset),
-        None => (cursor.used_len(), i64::MAX),
-    };
-    let (bytes, offsets) = (pos + 1..end_pos, next.get()..end);
-    let room = Room { bytes, offsets, order: Some(&signposts.order) };
-    Ok(search(b, cursor, &room)?.or(indexed))
+    let next = Offset::new(offsets.start).unwrap_or_default();
+    let range = Room { bytes: pos..cursor.used_len(), offsets };
+    search(b, cursor, &range, |b, cursor, at| sound(b, cursor, at, next))
 }
 
 /// Tries the position right after the invalid batch, whose length is usually intact.
-fn adjacent<I: Io>(
+pub(super) fn adjacent<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
-    rule: (Offset, Option<&Order>),
+    check: impl Fn(&mut Blocking<'_, I>, &mut FileCursor, u64) -> Result<Option<BatchHeader>, Errno>,
 ) -> Result<Option<(u64, BatchHeader)>, Errno> {
     let Ok(header) = cursor.header(b, pos)? else { return Ok(None) };
     let behind = pos + header.total_len() as u64;
-    Ok(sound(b, cursor, behind, rule)?.map(|found| (behind, found)))
+    Ok(check(b, cursor, behind)?.map(|found| (behind, found)))
 }
 
-/// Searches for a valid batch byte by byte.
-fn search<I: Io>(
+/// Searches byte by byte for a batch that `check` accepts.
+pub(super) fn search<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,
-    room: &Room<'_>,
+    room: &Room,
+    check: impl Fn(&mut Blocking<'_, I>, &mut FileCursor, u64) -> Result<Option<BatchHeader>, Errno>,
 ) -> Result<Option<(u64, BatchHeader)>, Errno> {
     let mut effort = cursor.len.saturating_mul(EFFORT);
     let mut at = room.bytes.start;
@@ -143,8 +75,7 @@ fn search<I: Io>(
             at += (STEP_BYTES - HEADER_LEN + 1) as u64;
             continue;
         };
-        let next = Offset::new(room.offsets.start).unwrap_or_default();
-        if let Some(found) = sound(b, cursor, candidate, (next, room.order))? {
+        if let Some(found) = check(b, cursor, candidate)? {
             return Ok(Some((candidate, found)));
         }
         effort = effort.saturating_sub(header.total_len() as u64);
@@ -161,7 +92,7 @@ fn candidate<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,
     at: u64,
-    room: &Room<'_>,
+    room: &Room,
 ) -> Result<Option<(u64, BatchHeader)>, Errno> {
     let (len, newest) = (cursor.len, cursor.newest_magic);
     let bytes = cursor.bytes(b, at, STEP_BYTES)?;
@@ -210,15 +141,12 @@ fn sound<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
-    (next, order): (Offset, Option<&Order>),
+    next: Offset,
 ) -> Result<Option<BatchHeader>, Errno> {
     if pos >= cursor.len {
         return Ok(None);
     }
-    Ok(match order {
-        Some(order) => order.verify(b, cursor, pos, (next, true))?.ok(),
-        None => cursor.verify(b, pos)?.ok().filter(|header| header.base_offset >= next.get()),
-    })
+    Ok(cursor.verify(b, pos)?.ok().filter(|header| header.base_offset >= next.get()))
 }
 
 /// The length of the unbroken chain of valid batches at `pos`, measured until it exceeds `enough`.

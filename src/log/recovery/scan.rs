@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use super::aborted::aborted_by;
 use super::cursor::FileCursor;
-use super::order::Order;
-use super::resync::{Signposts, chain_len, first_offset, next_in_log};
+use super::order::{Order, Signposts};
+use super::resync::{chain_len, first_offset};
 use super::snapshots::Replay;
 use super::{Fault, OpenParams};
 use crate::format::batch::{BatchHeader, HEADER_LEN};
@@ -15,8 +15,8 @@ use crate::format::txn_index::AbortedTxn;
 use crate::io::blocking::Blocking;
 use crate::io::buffers::DIRECT_BLOCK;
 use crate::io::{Errno, Io};
+use crate::log::damage::Damage;
 use crate::log::durable::marks::Mark;
-use crate::log::lookup::damage::Damage;
 use crate::log::segments::index::SegmentIndex;
 use crate::types::{Offset, WallMs};
 
@@ -136,7 +136,7 @@ impl Scanned {
             self.torn = Some(fault);
             return Ok(false);
         }
-        let found = next_in_log(b, cursor, (pos, next), signposts)?;
+        let found = signposts.next_batch(b, cursor, pos, next)?;
         match (found, window) {
             (Some((at, header)), Some(window)) if !was_flushed => {
                 let from = first_offset(b, cursor, at, &header, next)?;

@@ -6,9 +6,9 @@ use std::collections::VecDeque;
 use std::path::Path;
 
 use super::cursor::FileCursor;
-use super::files::{self, Found};
+use super::files::Found;
 use super::resync::next_batch;
-use super::{Fault, OpenError, cut};
+use super::{Fault, OpenError, path_of, remove_file};
 use crate::format::batch::{BatchError, BatchHeader, RECORDS};
 use crate::format::name::FileKind;
 use crate::format::snapshot;
@@ -16,7 +16,7 @@ use crate::io::blocking::Blocking;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
 use crate::log::producers::Producers;
-use crate::log::segments::found::FoundSegment;
+use crate::log::segments::segment::FoundSegment;
 use crate::types::{Micros, Offset, WallMs};
 
 const SNAPSHOT_BYTES_MAX: usize = 64 << 20;
@@ -86,7 +86,7 @@ impl Replay {
             if self.end >= segment.end.end.get() {
                 continue;
             }
-            let path = files::path_of(dir, segment.base, FileKind::Log);
+            let path = path_of(dir, segment.base, FileKind::Log);
             self.replay(b, &path, segment).map_err(OpenError::io("reading", &path))?;
             self.passed(segment.end.end);
             if self.marks.contains(&self.end) {
@@ -117,7 +117,7 @@ impl Replay {
                 break;
             }
             let base = Offset::new(from).unwrap_or_default();
-            let path = files::path_of(dir, base, FileKind::Snapshot);
+            let path = path_of(dir, base, FileKind::Snapshot);
             let bytes =
                 b.read_file(&path, SNAPSHOT_BYTES_MAX).map_err(OpenError::io("reading", &path))?;
             match snapshot::parse(&bytes.unwrap_or_default()) {
@@ -147,7 +147,7 @@ impl Replay {
         at: usize,
     ) -> Result<(), OpenError> {
         let base = Offset::new(self.snapshots.remove(at)).unwrap_or_default();
-        cut::remove(b, &files::path_of(dir, base, FileKind::Snapshot))
+        remove_file(b, &path_of(dir, base, FileKind::Snapshot))
     }
 
     /// Replays a trusted segment. Only headers and transaction markers are parsed; damage is
@@ -241,7 +241,7 @@ impl Replay {
         if at < self.newest() || at == Offset::ZERO || self.loaded == at.get() {
             return Ok(());
         }
-        let path = files::path_of(dir, at, FileKind::Snapshot);
+        let path = path_of(dir, at, FileKind::Snapshot);
         let bytes = self.state.snapshot();
         if at == self.newest() && holds(b, &path, &bytes)? {
             return Ok(());

@@ -10,7 +10,7 @@
 use std::path::Path;
 
 use super::cursor::FileCursor;
-use super::{Fault, OpenError, cut};
+use super::{Fault, OpenError, remove_file};
 use crate::format::name::{FileKind, FileState, SegmentFile};
 use crate::io::Io;
 use crate::io::blocking::Blocking;
@@ -51,7 +51,7 @@ fn remove_all<'f, I: Io>(
 ) -> Result<(), OpenError> {
     let mut removed = false;
     for file in files {
-        cut::remove(b, &dir.join(file.to_string()))?;
+        remove_file(b, &dir.join(file.to_string()))?;
         removed = true;
     }
     if removed {

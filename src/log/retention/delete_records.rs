@@ -4,7 +4,8 @@
 use std::collections::VecDeque;
 
 use super::Retention;
-use crate::log::acks::{Ack, AckError, Acks, Stamps, Waiter};
+use crate::log::acks::{Ack, Acks, Stamps, Waiter};
+use crate::log::error::AckError;
 use crate::log::turn::Wake;
 use crate::types::{AckLevel, Micros, Offset};
 

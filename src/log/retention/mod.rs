@@ -4,6 +4,7 @@
 //! deletes the sealed segments before it. DeleteRecords only advances the offset, and leaves the
 //! segments to the next pass or the next recovery.
 
+pub(super) mod age;
 mod delete_records;
 pub(super) mod epochs;
 
@@ -27,19 +28,6 @@ use crate::throttle::log_seldom;
 use crate::types::{Offset, WallMs};
 use delete_records::StartSaving;
 use epochs::EpochsFile;
-
-/// The cached modification time of a segment's file.
-#[derive(Debug)]
-pub(super) struct FileAge {
-    /// The time, and the segment's size when it was requested.
-    modified: Option<(WallMs, u64)>,
-}
-
-impl FileAge {
-    pub fn unknown() -> FileAge {
-        FileAge { modified: None }
-    }
-}
 
 /// The counters of deletions since the log was opened.
 #[derive(Copy, Clone, Debug, Default)]
@@ -110,8 +98,7 @@ impl Retention {
         self.pass = Some(wall);
         for segment in segments.iter_mut() {
             let size = segment.progress().staged().pos;
-            let age = segment.age_mut();
-            age.modified = age.modified.filter(|(_, then)| *then == size);
+            segment.age_mut().invalidate(size);
         }
     }
 
@@ -158,7 +145,8 @@ impl Retention {
         let number = segments.first_number() + at as u32;
         let segment = segments.get(number).expect("a candidate is a segment");
         let (base, newest) = (segment.base(), segment.index().max_timestamp().0);
-        if is_future(newest, wall) && segment.age().modified.is_none() {
+        let size = segment.progress().staged().pos;
+        if is_future(newest, wall) && segment.age().modified(size, wall).is_none() {
             self.deleted.from_the_future += 1;
             tracing::warn!(
                 dir = %turn.dir.display(), %base, newest,
@@ -166,7 +154,7 @@ impl Retention {
                  modification time"
             );
         }
-        self.asked = Some((number, segment.progress().staged().pos));
+        self.asked = Some((number, size));
         let path = turn.dir.join(file_name(base.get(), FileKind::Log));
         turn.out.push(Task::Age, Op::Stat { path });
     }
@@ -181,7 +169,7 @@ impl Retention {
         let (number, size) = self.asked.take().expect("a completion was asked for");
         match (result, segments.get_mut(number)) {
             (Ok(Outcome::Stat(stat)), Some(segment)) => {
-                segment.age_mut().modified = Some((stat.modified_ms, size));
+                segment.age_mut().set(stat.modified_ms, size)
             }
             (Ok(_), _) => {}
             (Err(errno), _) => {
@@ -265,9 +253,8 @@ impl Retention {
 /// The maximum timestamp by which a segment's age is judged, and its file's modification time.
 fn newest_and_modified(segment: &Segment, wall: WallMs) -> (WallMs, Option<WallMs>) {
     let size = segment.progress().staged().pos;
-    // A file that has grown since its `stat` counts as modified now.
-    let time = |(time, then)| if then == size { time } else { wall };
-    let (modified, newest) = (segment.age().modified.map(time), segment.index().max_timestamp().0);
+    let (modified, newest) =
+        (segment.age().modified(size, wall), segment.index().max_timestamp().0);
     match segment.is_newest_certain() {
         true => (newest, modified),
         // An unverified time index alone never deletes a segment: the file must be old, too. The

@@ -11,8 +11,8 @@ pub(super) use reindex::Reindexer;
 use std::collections::VecDeque;
 use std::path::Path;
 
+use super::error::SHORTAGE_RETRY_US;
 use super::files::replacement::{FileReplacement, Planned, STARVED_US};
-use super::health::SHORTAGE_RETRY_US;
 use super::op_sink::Task;
 use super::producers::Producers;
 use super::segments::Segments;

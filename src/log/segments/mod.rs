@@ -3,7 +3,6 @@
 //! Each segment has a number, by which operations in flight refer to it. The *live* segments are
 //! the unsealed ones and the last one.
 
-pub(super) mod found;
 pub(super) mod index;
 pub(super) mod segment;
 
@@ -16,8 +15,7 @@ use crate::log::durable::marks::Mark;
 use crate::log::op_sink::Task;
 use crate::policy::roll::draw_jitter;
 use crate::types::{Offset, WallMs};
-use found::FoundSegment;
-use segment::{Phase, Segment};
+use segment::{FoundSegment, Phase, Segment};
 
 /// The number of the first segment at open. Compaction may split segments and numbers them
 /// downwards.

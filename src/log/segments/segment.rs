@@ -1,17 +1,16 @@
 //! One segment: the state that all parts share, and a struct for each part that keeps its own
 //! per-segment state. Any part may read those structs, but only the owner changes them.
 
-use super::found::FoundSegment;
 use super::index::{IndexPoint, SegmentIndex};
 use crate::io::FileId;
 use crate::log::acks::LogPoint;
 use crate::log::config::LogConfig;
+use crate::log::damage::{Damage, KnownDamage};
 use crate::log::durable::marks::Mark;
 use crate::log::durable::progress::Progress;
-use crate::log::files::LogFile;
-use crate::log::lookup::damage::KnownDamage;
+use crate::log::files::log_file::LogFile;
 use crate::log::prealloc::room::PreparedRoom;
-use crate::log::retention::FileAge;
+use crate::log::retention::age::FileAge;
 use crate::policy::roll::RollState;
 use crate::types::{Offset, WallMs};
 
@@ -23,6 +22,57 @@ pub(in crate::log) enum Phase {
     Rolled,
     /// The records, indexes and directory entries are durable.
     Sealed,
+}
+
+/// The initial state of a segment, from recovery, compaction or a roll. Its records are flushed.
+#[derive(Debug)]
+pub(in crate::log) struct FoundSegment {
+    pub base: Offset,
+    pub end: Mark,
+    pub phase: Phase,
+    pub index: SegmentIndex,
+    /// The index files match `index`.
+    pub index_stored: bool,
+    /// The maximum timestamp was verified against the batches, and not only read from the index.
+    pub is_newest_certain: bool,
+    pub first_timestamp: Option<WallMs>,
+    pub found_at: WallMs,
+    /// The `.log` file, if it is still open.
+    pub file: Option<FileId>,
+    /// The file does not exist yet, and the log must create it.
+    pub is_file_missing: bool,
+    pub damage: Vec<Damage>,
+    /// The number of entries in the `.txnindex` file.
+    pub aborted: u64,
+    /// Those entries, while the file has a temporary name.
+    pub aborted_rows: Option<Vec<u8>>,
+    /// The offset range of a missing segment between this one and the next.
+    pub lost_behind: Option<(Offset, Offset)>,
+    /// The producer snapshot at the segment's end, if it is still to be written.
+    pub snapshot: Option<Vec<u8>>,
+}
+
+impl FoundSegment {
+    /// Describes a sealed segment whose file is closed.
+    pub fn sealed(base: Offset, end: Mark, index: SegmentIndex, found_at: WallMs) -> FoundSegment {
+        FoundSegment {
+            base,
+            end,
+            phase: Phase::Sealed,
+            index,
+            index_stored: false,
+            is_newest_certain: true,
+            first_timestamp: None,
+            found_at,
+            file: None,
+            is_file_missing: false,
+            damage: Vec::new(),
+            aborted: 0,
+            aborted_rows: None,
+            lost_behind: None,
+            snapshot: None,
+        }
+    }
 }
 
 #[derive(Debug)]
@@ -87,7 +137,7 @@ impl Segment {
             file: LogFile::found(found.file, found.is_file_missing),
             room: PreparedRoom::none(),
             damage: KnownDamage::found(found.damage, found.lost_behind),
-            age: FileAge::unknown(),
+            age: FileAge::default(),
             aborted: found.aborted,
             aborted_rows: found.aborted_rows,
         }

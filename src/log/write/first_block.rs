@@ -4,9 +4,10 @@
 use super::Writer;
 use crate::io::buffers::DIRECT_BLOCK;
 use crate::io::{Errno, Op, Outcome};
+use crate::log::error::Trouble;
 use crate::log::op_sink::Task;
 use crate::log::segments::Segments;
-use crate::log::turn::{Trouble, Turn};
+use crate::log::turn::Turn;
 
 impl Writer {
     /// Reads the partial block at the end of the file, if the next `O_DIRECT` write needs it.

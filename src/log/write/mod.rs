@@ -10,13 +10,14 @@ mod first_block;
 
 use std::collections::VecDeque;
 
+use super::error::Trouble;
 use crate::io::buffers::{DIRECT_BLOCK, Group, Pool, Shared};
 use crate::io::{Errno, FileId, Op, Outcome, WriteHow};
 use crate::log::durable::marks::Mark;
 use crate::log::op_sink::{OpSink, Task};
 use crate::log::segments::Segments;
 use crate::log::segments::index::IndexPoint;
-use crate::log::turn::{Trouble, Turn};
+use crate::log::turn::Turn;
 use crate::log::write::blocks::{BlockWrite, Blocks, Bounds};
 use crate::policy::FlushPolicy;
 use crate::policy::flush::writes_durably;

@@ -8,9 +8,9 @@ use crate::format::name::FileKind;
 use crate::io::Io;
 use crate::log::durable::marks::Mark;
 use crate::log::recovery::cursor::FileCursor;
-use crate::log::recovery::files::{Found, LogFiles, path_of};
-use crate::log::recovery::{Cut, Fault, OpenError, cut};
-use crate::log::segments::found::FoundSegment;
+use crate::log::recovery::files::{Found, LogFiles};
+use crate::log::recovery::{Cut, Fault, OpenError, cut, path_of};
+use crate::log::segments::segment::FoundSegment;
 use crate::types::Offset;
 
 impl<I: Io> Opening<'_, '_, I> {

@@ -1,0 +1,97 @@
+//! Damaged byte ranges. They are reported and never truncated, and readers still get the records
+//! around them. `recovery::damage` and `lookup::damage` find them.
+
+use crate::format::cut_name::CutReason;
+use crate::format::damage::DamageRow;
+use crate::types::Offset;
+
+/// A damaged byte range, found by recovery or by a reader.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct Damage {
+    pub pos: u64,
+    /// The position at which valid batches resume.
+    pub end_pos: u64,
+    /// The first lost offset.
+    pub first: Offset,
+    /// The first offset after the lost ones.
+    pub next: Offset,
+    pub reason: CutReason,
+}
+
+/// The known damage of one segment.
+#[derive(Debug)]
+pub(super) struct KnownDamage {
+    /// The damaged ranges, ordered by position.
+    ranges: Vec<Damage>,
+    /// The offset range of a missing segment between this one and the next.
+    lost_behind: Option<(Offset, Offset)>,
+    /// The index has misled a lookup, and that was logged.
+    is_index_doubted: bool,
+}
+
+impl KnownDamage {
+    pub fn found(ranges: Vec<Damage>, lost_behind: Option<(Offset, Offset)>) -> KnownDamage {
+        KnownDamage { ranges, lost_behind, is_index_doubted: false }
+    }
+
+    pub fn ranges(&self) -> &[Damage] {
+        &self.ranges
+    }
+
+    pub fn lost_behind(&self) -> Option<(Offset, Offset)> {
+        self.lost_behind
+    }
+
+    /// The first offset of each lost range, including a missing segment after this one.
+    pub fn first_offsets(&self) -> impl Iterator<Item = Offset> {
+        let damaged = self.ranges.iter().map(|damage| damage.first);
+        damaged.chain(self.lost_behind.map(|(first, _)| first))
+    }
+
+    /// The damaged range that holds the byte at `pos`.
+    pub fn at(&self, pos: u64) -> Option<Damage> {
+        self.ranges.iter().find(|damage| (damage.pos..damage.end_pos).contains(&pos)).copied()
+    }
+
+    /// The start of the first damaged range after `pos`, or `end` if that is closer.
+    pub fn next_or(&self, pos: u64, end: u64) -> u64 {
+        let next = self.ranges.iter().map(|damage| damage.pos).find(|next| *next > pos);
+        next.map_or(end, |next| next.min(end))
+    }
+
+    /// Adds a range. Returns false if it overlaps a known one.
+    pub fn insert(&mut self, damage: Damage) -> bool {
+        let at = self.ranges.partition_point(|known| known.end_pos <= damage.pos);
+        let is_new = self.ranges.get(at).is_none_or(|known| known.pos >= damage.end_pos);
+        if is_new {
+            self.ranges.insert(at, damage);
+        }
+        is_new
+    }
+
+    /// Marks the index as corrupt. Returns false if it already was.
+    pub fn doubt_index(&mut self) -> bool {
+        !std::mem::replace(&mut self.is_index_doubted, true)
+    }
+
+    /// Notes that the index was rebuilt.
+    pub fn trust_index(&mut self) {
+        self.is_index_doubted = false;
+    }
+}
+
+/// Builds the rows of the damage list from each segment's base offset and damage.
+pub(super) fn rows<'s>(segments: impl Iterator<Item = (Offset, &'s [Damage])>) -> Vec<DamageRow> {
+    segments.flat_map(|(base, all)| all.iter().map(move |damage| row(base, damage))).collect()
+}
+
+fn row(base: Offset, damage: &Damage) -> DamageRow {
+    DamageRow {
+        base: base.get(),
+        pos: damage.pos,
+        end_pos: damage.end_pos,
+        first: damage.first.get(),
+        next: damage.next.get(),
+        reason: damage.reason,
+    }
+}
