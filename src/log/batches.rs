@@ -68,9 +68,10 @@ impl Summaries {
     }
 
     pub fn iter(&self) -> std::slice::Iter<'_, BatchSummary> {
-        match self.spilled.is_empty() {
-            true => self.inline[..self.inline_len].iter(),
-            false => self.spilled.iter(),
+        if self.spilled.is_empty() {
+            self.inline[..self.inline_len].iter()
+        } else {
+            self.spilled.iter()
         }
     }
 }

@@ -119,9 +119,10 @@ impl LogConfig {
 
     /// A compacted topic rolls early enough to meet `max.compaction.lag.ms`.
     pub(super) fn segment_ms_bound(&self) -> i64 {
-        match self.compacted {
-            true => self.segment_ms.min(self.max_compaction_lag_ms),
-            false => self.segment_ms,
+        if self.compacted {
+            self.segment_ms.min(self.max_compaction_lag_ms)
+        } else {
+            self.segment_ms
         }
     }
 }

@@ -56,12 +56,12 @@ pub fn create_many<I: Io>(
     topic_id: Uuid,
     leader_epoch: i32,
 ) -> Result<(), CreateError> {
-    let Some((first, others)) = dirs.split_first() else { return Ok(()) };
+    let Some(first) = dirs.first() else { return Ok(()) };
     create_identity(b, first, topic_id, leader_epoch)?;
     // `syncfs` only reports write-back errors that occur after its descriptor was opened.
     let path = first.join(METADATA_NAME);
     let witness = b.open(&path, OpenHow::default()).map_err(io("opening", &path))?;
-    let made = create_together(b, (first, others), witness, (topic_id, leader_epoch));
+    let made = create_together(b, dirs, witness, topic_id, leader_epoch);
     b.close(witness).map_err(io("closing", &path))?;
     match made? {
         Ok(()) => Ok(()),
@@ -72,22 +72,22 @@ pub fn create_many<I: Io>(
     }
 }
 
-/// The inner error is that of `syncfs`: the new files may not be durable.
+/// Creates all but the identity of the first log, which exists. The inner error is that of
+/// `syncfs`: the new files may not be durable.
 fn create_together<I: Io>(
     b: &mut Blocking<'_, I>,
-    (first, others): (&PathBuf, &[PathBuf]),
+    dirs: &[PathBuf],
     witness: FileId,
-    (topic_id, leader_epoch): (Uuid, i32),
+    topic_id: Uuid,
+    leader_epoch: i32,
 ) -> Result<Result<(), Errno>, CreateError> {
     b.putting_off_flushes(|b| {
-        others.iter().try_for_each(|dir| create_identity(b, dir, topic_id, leader_epoch))
+        dirs.iter().skip(1).try_for_each(|dir| create_identity(b, dir, topic_id, leader_epoch))
     })?;
     if let Err(errno) = b.sync_fs(witness) {
         return Ok(Err(errno));
     }
-    b.putting_off_flushes(|b| {
-        std::iter::once(first).chain(others).try_for_each(|dir| create_files(b, dir))
-    })?;
+    b.putting_off_flushes(|b| dirs.iter().try_for_each(|dir| create_files(b, dir)))?;
     Ok(b.sync_fs(witness))
 }
 

@@ -46,9 +46,10 @@ pub enum Refusal {
     },
     #[error("the append mixes duplicate and new batches, or its duplicates are not consecutive")]
     MixedRepeats,
-    #[error("producer {producer_id}: {}", match open {
-        true => "a transaction is open, but this batch is not transactional",
-        false => "transactions are not supported",
+    #[error("producer {producer_id}: {}", if *open {
+        "a transaction is open, but this batch is not transactional"
+    } else {
+        "transactions are not supported"
     })]
     Transaction { producer_id: i64, open: bool },
 }

@@ -156,9 +156,10 @@ impl Health {
 
     /// Starts a rollback that consists of these operations.
     pub fn undo(&mut self, steps: VecDeque<Op>, now: Micros) {
-        self.recovery = match steps.is_empty() {
-            true => self.after_undo(now),
-            false => Recovery::Undoing { steps, in_flight: false, not_before: Micros(0) },
+        self.recovery = if steps.is_empty() {
+            self.after_undo(now)
+        } else {
+            Recovery::Undoing { steps, in_flight: false, not_before: Micros(0) }
         };
     }
 

@@ -143,9 +143,10 @@ impl JournalTail {
         let first = self.appends.get(self.journaled)?;
         let limit = written_pos + if mode.write_behind { UNWRITTEN_BYTES_MAX } else { 0 };
         let fits = |one: &StagedAppend| one.segment < first.segment || one.end.pos <= limit;
-        let count = match fits(self.appends.back()?) {
-            true => self.appends.len(),
-            false => self.appends.partition_point(fits),
+        let count = if fits(self.appends.back()?) {
+            self.appends.len()
+        } else {
+            self.appends.partition_point(fits)
         };
         let appends = count.checked_sub(self.journaled).filter(|appends| *appends > 0)?;
         let Mark { end, pos } = self.appends[count - 1].end;

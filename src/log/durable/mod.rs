@@ -224,11 +224,11 @@ fn show(segments: &mut Segments, durable_only: bool) {
     let mut is_settled = true;
     for (_, segment) in segments.live_mut() {
         is_settled &= segment.file().is_named();
-        let to = match durable_only {
-            true if !is_settled => break,
-            true => segment.progress().durable(),
-            false => segment.progress().written().max(segment.progress().durable()),
-        };
+        if durable_only && !is_settled {
+            break;
+        }
+        let (written, durable) = (segment.progress().written(), segment.progress().durable());
+        let to = if durable_only { durable } else { written.max(durable) };
         segment.progress_mut().show(to);
         is_settled &= segment.is_complete();
     }

@@ -65,14 +65,15 @@ impl Files {
         segments: &mut Segments,
         id: u32,
         result: Result<Outcome, Errno>,
-        (config, wake): (&LogConfig, &mut Wake),
+        config: &LogConfig,
+        wake: &mut Wake,
     ) -> Result<(), Trouble> {
         let (number, segment) = segments.live_by_id(id);
         let file = segment.file_mut();
         match result {
             Ok(Outcome::File(opened)) => {
                 let opened = HeldFile::opened(opened, config.direct);
-                self.attach(segments, number, opened, (config, wake));
+                self.attach(segments, number, opened, config, wake);
             }
             Ok(Outcome::Nothing) if file.is_being_renamed() => file.set_stage(Stage::Closed),
             // The stray file is renamed to `.deleted`. The next recovery removes it.

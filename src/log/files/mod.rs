@@ -65,7 +65,8 @@ impl Files {
         segments: &mut Segments,
         number: u32,
         file: HeldFile,
-        (config, wake): (&LogConfig, &mut Wake),
+        config: &LogConfig,
+        wake: &mut Wake,
     ) {
         match segments.get_mut(number) {
             Some(segment) if segment.open_file().is_none() => {
@@ -159,7 +160,8 @@ impl Files {
         &mut self,
         old: Vec<Segment>,
         segments: &mut Segments,
-        (from, many): (u32, usize),
+        from: u32,
+        many: usize,
         wake: &mut Wake,
     ) {
         for mut segment in old {

@@ -146,7 +146,7 @@ impl OffsetLookup {
     /// Passes in the result of the open that the last step requested.
     pub fn opened(&mut self, partition: &mut Partition, result: Result<FileId, Errno>) {
         let State::Segment(number) = self.state else { unreachable!("no open was asked for") };
-        self.reader.opened(&mut partition.readable(), (number, self.edition), result);
+        self.reader.opened(&mut partition.readable(), number, self.edition, result);
     }
 
     /// Advances the lookup. `bytes` is the result of the read that the last step requested.
@@ -250,7 +250,7 @@ impl OffsetLookup {
             return None; // a short read: once more
         }
         if self.walk.is_lost() {
-            return self.find_again(log, number, (file, pos), bytes);
+            return self.find_again(log, number, file, pos, bytes);
         }
         let stop = segment.damage().next_or(pos, end);
         let wanted = self.offset.get();
@@ -292,7 +292,8 @@ impl OffsetLookup {
         &mut self,
         log: &mut Readable<'_>,
         number: u32,
-        (file, pos): (FileId, u64),
+        file: FileId,
+        pos: u64,
         bytes: &[u8],
     ) -> Option<Step<Located>> {
         match self.walk.found_again(log, number, pos, bytes) {

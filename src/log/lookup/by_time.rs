@@ -114,7 +114,7 @@ impl TimeLookup {
     /// Passes in the result of the open that the last step requested.
     pub fn opened(&mut self, partition: &mut Partition, result: Result<FileId, Errno>) {
         let State::Segment(number) = self.state else { unreachable!("no open was asked for") };
-        self.reader.opened(&mut partition.readable(), (number, self.edition), result);
+        self.reader.opened(&mut partition.readable(), number, self.edition, result);
     }
 
     /// Advances the lookup. `bytes` is the result of the read that the last step requested.

@@ -129,7 +129,8 @@ impl Reader {
     pub fn opened(
         &mut self,
         log: &mut Readable<'_>,
-        (number, edition): (u32, u32),
+        number: u32,
+        edition: u32,
         result: Result<FileId, Errno>,
     ) {
         if !log.segments.still_has(number, edition) {
@@ -140,7 +141,7 @@ impl Reader {
         match (std::mem::take(&mut self.loading), result) {
             (Loading::OpeningLog { direct }, Ok(file)) => {
                 let file = HeldFile::opened(file, direct);
-                log.files.attach(log.segments, number, file, (log.config, &mut *log.wake));
+                log.files.attach(log.segments, number, file, log.config, log.wake);
             }
             (Loading::Opening(kind), Ok(file)) => {
                 self.loading = Loading::Reading(kind, log.files.lend(file, log.wake));
@@ -215,13 +216,10 @@ impl Readable<'_> {
         let sound = index::check_offset_index(&offset, segment.progress().written().pos)
             .and_then(|()| index::check_time_index(&time))
             .map_err(|fault| fault.to_string());
-        let sound = sound.and_then(|()| match is_newer {
-            true => Err("its last timestamp exceeds the segment's maximum".to_string()),
-            false => Ok(()),
-        });
-        match sound {
-            Ok(()) => segment.keep_entries(offset, time),
-            Err(fault) => {
+        let newer = is_newer.then(|| "its last timestamp exceeds the segment's maximum".into());
+        match sound.err().or(newer) {
+            None => segment.keep_entries(offset, time),
+            Some(fault) => {
                 let (dir, base) = (self.dir.display(), segment.base());
                 tracing::warn!(%dir, %base, %fault, "invalid index ignored and rebuilt");
                 segment.keep_entries(Vec::new(), Vec::new());

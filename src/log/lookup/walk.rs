@@ -81,7 +81,7 @@ impl BatchWalk {
             None => {
                 let behind = log.segments.next_base(number);
                 let next = behind.unwrap_or(log.ends.high);
-                Lost::Is(self.lost_until(log, number, (end, next)))
+                Lost::Is(self.lost_until(log, number, end, next))
             }
         }
     }
@@ -100,14 +100,15 @@ impl BatchWalk {
             return None;
         }
         let next = Offset::new(header.base_offset)?;
-        Some(self.lost_until(log, number, (pos, next)))
+        Some(self.lost_until(log, number, pos, next))
     }
 
     fn lost_until(
         &mut self,
         log: &mut Readable<'_>,
         number: u32,
-        (end_pos, next): (u64, Offset),
+        end_pos: u64,
+        next: Offset,
     ) -> Damage {
         let pos = self.bad.take().expect("the walk is inside damage");
         let first = self.next.map_or(next, |first| first.min(next));

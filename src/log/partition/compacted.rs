@@ -109,7 +109,7 @@ impl Partition {
         let gone = self.segments.exchange(from, old.len(), found);
         let from = from + old.len() as u32 - many as u32;
         let wake = &mut self.common.wake;
-        self.files.exchanged(gone, &mut self.segments, (from, many), wake);
+        self.files.exchanged(gone, &mut self.segments, from, many, wake);
         self.lookup.forget_before(next);
         self.reindexer.forget();
         self.write.drop_kept_bytes();

@@ -57,7 +57,8 @@ impl Common {
     fn turn<'a>(
         &'a mut self,
         now: Micros,
-        (policy, prealloc): (FlushPolicy, Prealloc),
+        policy: FlushPolicy,
+        prealloc: Prealloc,
         is_idle: bool,
         out: &'a mut OpSink,
     ) -> Turn<'a> {
@@ -124,9 +125,10 @@ impl Partition {
             leader_epoch: found.leader_epoch,
             journal: None,
             tail: JournalTail::new(end.end),
-            write: match config.direct {
-                true => Writer::direct(config.tail_bytes_max),
-                false => Writer::buffered(),
+            write: if config.direct {
+                Writer::direct(config.tail_bytes_max)
+            } else {
+                Writer::buffered()
             },
             durable: Durable::new(end),
             acks: Acks::new(end),
@@ -160,7 +162,7 @@ impl Partition {
         self.plan_tail(now);
         let (policy, is_idle) = (self.policy(), self.write.is_idle() && !self.tail.has_deferred());
         let method = self.prealloc_method(policy);
-        let turn = &mut self.common.turn(now, (policy, method), is_idle, out);
+        let turn = &mut self.common.turn(now, policy, method, is_idle, out);
         let Partition { segments, producers, write, durable, acks, .. } = self;
         let Partition { files, prealloc, retention, health, .. } = self;
         files.close_retired(turn);
@@ -233,7 +235,7 @@ impl Partition {
         let Common { dir, config, wake, .. } = &mut self.common;
         let Partition { segments, write, durable, files, prealloc, retention, .. } = self;
         let done = match Task::of(tag) {
-            Task::Create(id) => files.created(segments, id, result, (config, wake)),
+            Task::Create(id) => files.created(segments, id, result, config, wake),
             Task::Name(id) => files.named(segments, id, result, now),
             Task::Write(id) => {
                 if let Op::Write { bufs, how: WriteHow::Durable, .. } = &op {
@@ -243,7 +245,7 @@ impl Partition {
             }
             Task::FirstBlock(id) => write.first_block_read(segments, id, op, result),
             Task::Flush(id) => durable.on_flushed(segments, id, result, retention.start(), dir),
-            Task::Room(id) => prealloc.prepared(segments, id, &op, result, (dir, now)),
+            Task::Room(id) => prealloc.prepared(segments, id, &op, result, dir, now),
             Task::Cut(id) => prealloc.cut(segments, id, result),
             other => {
                 self.on_side_task_done(other, op, result, now);
@@ -270,9 +272,9 @@ impl Partition {
         let Partition { segments, files, retention, .. } = self;
         match task {
             Task::NextFile => {
-                self.prealloc.next_file_done(files, result, config.direct, (now, wake));
+                self.prealloc.next_file_done(files, result, config.direct, now, wake);
             }
-            Task::Reindex => self.reindexer.done(segments, files, (op, result), (dir, wake)),
+            Task::Reindex => self.reindexer.done(segments, files, op, result, dir, wake),
             Task::Seal => {
                 if let Some(number) = self.seal.done(segments, result, dir, now) {
                     self.after_seal(number);

@@ -19,9 +19,10 @@ impl Partition {
     pub fn flush(&mut self, waiter: Waiter, now: Micros) {
         self.flush_in_place();
         self.wait(AckLevel::Durable, waiter, self.durable.staged(), now);
-        match self.health.is_poisoned() {
-            true => self.acks.refuse_all(AckError::Poisoned, now),
-            false => self.settle(now),
+        if self.health.is_poisoned() {
+            self.acks.refuse_all(AckError::Poisoned, now);
+        } else {
+            self.settle(now);
         }
         self.common.wake.soon();
     }
@@ -79,7 +80,7 @@ impl Partition {
             return Err(DeleteRefusal::Closing);
         }
         let high = self.durable.high();
-        self.retention.delete_before(before, high, waiter, (&mut self.acks, now))?;
+        self.retention.delete_before(before, high, waiter, &mut self.acks, now)?;
         self.common.wake.soon();
         Ok(())
     }

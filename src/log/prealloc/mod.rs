@@ -133,7 +133,8 @@ impl Preallocation {
         id: u32,
         op: &Op,
         result: Result<Outcome, Errno>,
-        (dir, now): (&Path, Micros),
+        dir: &Path,
+        now: Micros,
     ) -> Result<(), Trouble> {
         let (number, segment) = segments.live_by_id(id);
         let direct = segment.file().is_direct();

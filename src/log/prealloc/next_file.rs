@@ -138,10 +138,7 @@ impl NextSegmentFile {
             }
             (State::Filling(file, pos), Outcome::Bytes(n)) => {
                 let pos = pos + u64::from(n) / BLOCK * BLOCK;
-                match is_direct {
-                    true => State::Filling(file, pos),
-                    false => State::Flushing(file, pos),
-                }
+                if is_direct { State::Filling(file, pos) } else { State::Flushing(file, pos) }
             }
             (State::Flushing(file, pos), _) => State::Filling(file, pos),
             (State::Filling(file, _), _) => State::Filled(file),
@@ -210,7 +207,8 @@ impl Preallocation {
         files: &mut Files,
         result: Result<Outcome, Errno>,
         is_direct: bool,
-        (now, wake): (Micros, &mut Wake),
+        now: Micros,
+        wake: &mut Wake,
     ) {
         let file = &mut self.next_file;
         let began = file.in_flight.take().expect("a completion belongs to an op");

@@ -170,7 +170,8 @@ impl Producers {
     pub fn from_snapshot(
         entries: &[ProducerEntry],
         written_ms: impl Fn(i64) -> WallMs,
-        (wall, now): (WallMs, Micros),
+        wall: WallMs,
+        now: Micros,
         expiration_ms: i64,
     ) -> Producers {
         let mut producers = Producers::new();
@@ -237,13 +238,13 @@ impl Producers {
         let before = (known.epoch, known.timestamp);
         (known.epoch, known.timestamp) = (epoch, batch.timestamp);
         (known.heard_ms, known.wrote) = (heard_ms, true);
-        let was = match is_new {
-            true => Was::Unknown,
-            false if before.0 != epoch => Was::Older { window: std::mem::take(&mut known.window) },
-            false => {
-                let is_full = known.window.len() >= REMEMBERED_MAX;
-                Was::Known { pushed_out: is_full.then(|| known.window.pop_front()).flatten() }
-            }
+        let was = if is_new {
+            Was::Unknown
+        } else if before.0 != epoch {
+            Was::Older { window: std::mem::take(&mut known.window) }
+        } else {
+            let is_full = known.window.len() >= REMEMBERED_MAX;
+            Was::Known { pushed_out: is_full.then(|| known.window.pop_front()).flatten() }
         };
         let goes_deep = !known.deep && known.window.len() >= REMEMBERED;
         known.deep |= goes_deep;

@@ -250,10 +250,7 @@ impl Claims {
         if self.greatest > listed && (!is_near || ends.newest.is_none()) {
             return Err(Contradiction::Older);
         }
-        match self.is_sparse(ends) {
-            true => Err(Contradiction::Sparse),
-            false => Ok(()),
-        }
+        if self.is_sparse(ends) { Err(Contradiction::Sparse) } else { Ok(()) }
     }
 
     /// Returns true if the offset index is empty or leaves a long tail unindexed, and a rebuild

@@ -155,17 +155,14 @@ impl FileCursor {
             at += want as u64;
         }
         let (stored, computed) = (header.crc, crc.value());
-        Ok(match stored == computed {
-            false => Err(BatchError::Crc { stored, computed }.into()),
-            true if !counts_possible(&header) => Err(BatchError::Count {
-                records_count: header.records_count,
-                last_offset_delta: header.last_offset_delta,
-            }
-            .into()),
-            true => {
-                self.newest_magic = self.newest_magic.max(header.magic);
-                Ok(header)
-            }
-        })
+        if stored != computed {
+            return Ok(Err(BatchError::Crc { stored, computed }.into()));
+        }
+        if !counts_possible(&header) {
+            let BatchHeader { records_count, last_offset_delta, .. } = header;
+            return Ok(Err(BatchError::Count { records_count, last_offset_delta }.into()));
+        }
+        self.newest_magic = self.newest_magic.max(header.magic);
+        Ok(Ok(header))
     }
 }

@@ -78,7 +78,7 @@ pub(super) fn recall<I: Io>(
             continue;
         };
         let file = b.open(&path_of(dir, log.base, FileKind::Log), OpenHow::default())?;
-        let judged = judge(b, file, log.len, (row, first, next));
+        let judged = judge(b, file, log.len, row, first, next);
         b.close(file)?;
         match judged? {
             Some(damage) => found.push(damage),
@@ -96,7 +96,9 @@ fn judge<I: Io>(
     b: &mut Blocking<'_, I>,
     file: FileId,
     len: u64,
-    (row, first, next): (&DamageRow, Offset, Offset),
+    row: &DamageRow,
+    first: Offset,
+    next: Offset,
 ) -> Result<Option<Damage>, Errno> {
     let (pos, end_pos, reason) = (row.pos, row.end_pos, row.reason);
     let listed = Damage { pos, end_pos, first, next, reason };

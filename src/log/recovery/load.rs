@@ -69,7 +69,8 @@ pub(super) fn sealed<I: Io>(
     dir: &Path,
     log: &LogFiles,
     next_base: Offset,
-    (params, damage): (&OpenParams, &[DamageRow]),
+    params: &OpenParams,
+    damage: &[DamageRow],
     now: WallMs,
 ) -> Result<Result<(FoundSegment, Agreed), Unsound>, Errno> {
     if !log.has_index || !log.has_time_index {
@@ -108,7 +109,7 @@ pub(super) fn sealed<I: Io>(
         limits: params.config.index_limits(),
     };
     let mut index = SegmentIndex::on_disk(log.base, &params.config, newest);
-    let agreed = agree(b, dir, (log, Some(next_base)), damage, &ends, &mut index);
+    let agreed = agree(b, dir, log, Some(next_base), damage, &ends, &mut index);
     let agreed = match agreed {
         Ok(Ok(agreed)) => agreed,
         Ok(Err(wrong)) => return Ok(Err(wrong.into())),
@@ -130,7 +131,8 @@ pub(super) fn sealed<I: Io>(
 fn agree<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
-    (log, next_base): (&LogFiles, Option<Offset>),
+    log: &LogFiles,
+    next_base: Option<Offset>,
     damage: &[DamageRow],
     ends: &IndexEnds<'_>,
     index: &mut SegmentIndex,
@@ -160,9 +162,10 @@ fn entries<const N: usize, I: Io>(
     b.close(file)?;
     let (len, bytes) = read?;
     let len = usize::try_from(len).unwrap_or(usize::MAX);
-    Ok(match len.is_multiple_of(N) && len <= INDEX_BYTES_MAX {
-        true => Ok(Entries { bytes, count: len / N }),
-        false => Err(IndexFault::Length { len, entry_len: N }),
+    Ok(if len.is_multiple_of(N) && len <= INDEX_BYTES_MAX {
+        Ok(Entries { bytes, count: len / N })
+    } else {
+        Err(IndexFault::Length { len, entry_len: N })
     })
 }
 
@@ -181,7 +184,8 @@ pub(super) fn active<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
     log: &LogFiles,
-    (cursor, damage): (&mut FileCursor, &[DamageRow]),
+    cursor: &mut FileCursor,
+    damage: &[DamageRow],
     config: &LogConfig,
 ) -> Result<Result<Active, Unsound>, Errno> {
     let offset = b.read_file(&path_of(dir, log.base, FileKind::OffsetIndex), INDEX_BYTES_MAX)?;
@@ -199,7 +203,7 @@ pub(super) fn active<I: Io>(
         limits: config.index_limits(),
     };
     let mut scratch = SegmentIndex::empty(log.base, config);
-    let agreed = match agree(b, dir, (log, None), damage, &ends, &mut scratch)? {
+    let agreed = match agree(b, dir, log, None, damage, &ends, &mut scratch)? {
         Ok(agreed) => agreed,
         Err(wrong) => return Ok(Err(wrong.into())),
     };

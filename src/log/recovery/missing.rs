@@ -30,13 +30,11 @@ pub(super) fn witnesses<I: Io>(
     for (base, kind) in &found.orphans {
         let path = path_of(dir, *base, *kind);
         let is_index = matches!(kind, FileKind::OffsetIndex | FileKind::TimeIndex);
-        let has_entries = match is_index && first < *base && *base < last {
-            true => b.stat(&path).map_err(OpenError::io("looking at", &path))?.len > 0,
-            false => false,
-        };
-        match has_entries {
-            true => witnesses.push((*base, *kind)),
-            false => b.unlink(&path).map_err(OpenError::io("removing", path))?,
+        let is_between = is_index && first < *base && *base < last;
+        if is_between && b.stat(&path).map_err(OpenError::io("looking at", &path))?.len > 0 {
+            witnesses.push((*base, *kind));
+        } else {
+            b.unlink(&path).map_err(OpenError::io("removing", path))?;
         }
     }
     Ok(witnesses)
@@ -47,7 +45,8 @@ pub(super) fn witnesses<I: Io>(
 pub(super) fn lost_behind<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
-    (log, damage): (&LogFiles, &[Damage]),
+    log: &LogFiles,
+    damage: &[Damage],
     next: Offset,
     witnesses: &[(Offset, FileKind)],
 ) -> Result<Option<(Offset, Offset)>, OpenError> {

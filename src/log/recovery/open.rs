@@ -89,7 +89,7 @@ pub(super) fn recover<I: Io>(
         damage: None,
         flushed: Offset::ZERO,
         gaps: GapEvidence::new(&found, params, shown),
-        producers: Replay::new(&mut found, (wall, started), config.producer_expiration_ms),
+        producers: Replay::new(&mut found, wall, started, config.producer_expiration_ms),
         below: Vec::new(),
         scanned: false,
     };
@@ -216,7 +216,7 @@ impl<I: Io> Opening<'_, '_, I> {
         let log = &found.logs[at];
         let aborted = aborted::count(self.b, self.dir, log.base)?;
         let rows = self.damage_of(log);
-        let loaded = load::sealed(self.b, self.dir, log, next, (&self.params, &rows), self.wall);
+        let loaded = load::sealed(self.b, self.dir, log, next, &self.params, &rows, self.wall);
         let path = path_of(self.dir, log.base, FileKind::OffsetIndex);
         match (loaded.map_err(OpenError::io("reading", &path))?, aborted) {
             (Ok((mut segment, agreed)), Some(aborted)) => {
@@ -271,7 +271,7 @@ impl<I: Io> Opening<'_, '_, I> {
         let mut cursor = FileCursor::new(file, log.len);
         let rows = self.damage_of(log);
         let config = &self.params.config;
-        let loaded = load::active(self.b, self.dir, log, (&mut cursor, &rows), config);
+        let loaded = load::active(self.b, self.dir, log, &mut cursor, &rows, config);
         let loaded = loaded.map_err(OpenError::io("reading", &path))?;
         let is_only_sparse =
             aborted.is_some() && loaded.as_ref().is_err_and(Unsound::is_only_sparse);
@@ -361,7 +361,7 @@ impl<I: Io> Opening<'_, '_, I> {
         let (is_damaged, read_only) = (!scanned.damage.is_empty(), &mut self.report.read_only);
         let aborted =
             aborted::settle(self.b, self.dir, log.base, &scanned.aborted, is_damaged, read_only)?;
-        self.keep(log, file, &path, (scanned, aborted));
+        self.keep(log, file, &path, scanned, aborted);
         Ok(!ends_log)
     }
 
@@ -406,13 +406,7 @@ impl<I: Io> Opening<'_, '_, I> {
         Ok((cursor, scanned))
     }
 
-    fn keep(
-        &mut self,
-        log: &LogFiles,
-        file: FileId,
-        path: &Path,
-        (scanned, aborted): (Scanned, u64),
-    ) {
+    fn keep(&mut self, log: &LogFiles, file: FileId, path: &Path, scanned: Scanned, aborted: u64) {
         let mut segment = FoundSegment::sealed(log.base, scanned.end, scanned.index, self.wall);
         segment.aborted = aborted;
         segment.first_timestamp = scanned.first_timestamp;
@@ -449,8 +443,8 @@ impl<I: Io> Opening<'_, '_, I> {
             return Ok(());
         }
         let log = logs.iter().rfind(|log| log.base == segment.base);
-        let log = (log.expect("segments are made of files"), &segment.damage[..]);
-        let lost = missing::lost_behind(self.b, self.dir, log, behind.base, witnesses)?;
+        let (log, damage) = (log.expect("segments are made of files"), &segment.damage);
+        let lost = missing::lost_behind(self.b, self.dir, log, damage, behind.base, witnesses)?;
         let Some((first, next)) = lost else { return Ok(()) };
         segment.lost_behind = lost;
         let damage = Damage { pos: 0, end_pos: 0, first, next, reason: Fault::Missing.reason() };
@@ -527,7 +521,7 @@ impl<I: Io> Opening<'_, '_, I> {
         }
         self.producers.reach(b, dir, &self.segments, end)?;
         let start = self.params.log_start.unwrap_or(Offset::ZERO);
-        self.producers.drop_stray(b, dir, &self.segments, (start, end))?;
+        self.producers.drop_stray(b, dir, &self.segments, start, end)?;
         if !self.report.read_only {
             self.producers.write(b, dir, end)?;
         }

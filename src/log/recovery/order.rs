@@ -41,11 +41,12 @@ impl Order {
         b: &mut Blocking<'_, I>,
         cursor: &mut FileCursor,
         pos: u64,
-        (expected, behind_damage): (Offset, bool),
+        expected: Offset,
+        behind_damage: bool,
     ) -> Result<Result<BatchHeader, Fault>, Errno> {
         let counted = cursor.verify(b, pos)?.and_then(|header| self.counts(&header, expected));
         let Ok(header) = counted else { return Ok(counted) };
-        Ok(match self.runs_ahead(b, cursor, pos, (&header, expected, behind_damage))? {
+        Ok(match self.runs_ahead(b, cursor, pos, &header, expected, behind_damage)? {
             Some(next) => Err(Fault::OffsetAhead { last: header.last_offset(), next }),
             None => Ok(header),
         })
@@ -62,7 +63,7 @@ impl Order {
         if pos >= cursor.len {
             return Ok(None);
         }
-        Ok(self.verify(b, cursor, pos, (next, true))?.ok())
+        Ok(self.verify(b, cursor, pos, next, true)?.ok())
     }
 
     /// Checks that a batch does not start below `expected` and fits the index's 31-bit range. Old
@@ -94,7 +95,9 @@ impl Order {
         b: &mut Blocking<'_, I>,
         cursor: &mut FileCursor,
         pos: u64,
-        (header, expected, behind_damage): (&BatchHeader, Offset, bool),
+        header: &BatchHeader,
+        expected: Offset,
+        behind_damage: bool,
     ) -> Result<Option<i64>, Errno> {
         let end = header.next_offset();
         let is_past_flushed = end > self.flushed.get();
@@ -111,38 +114,42 @@ impl Order {
             let next = match cursor.header(b, at)? {
                 Ok(next) => next,
                 Err(_) if only_adjacent => break,
-                Err(_) => return going_back(b, cursor, at, (expected, end, is_past_flushed)),
+                Err(_) => return going_back(b, cursor, at, expected, end, is_past_flushed),
             };
             let goes_back = (expected.get()..end).contains(&next.base_offset);
             let may_follow = goes_back || index::relative_offset(end, next.base_offset).is_some();
             // A large batch with plausible offsets is not verified here, to avoid reading it twice.
             let is_read = next.total_len() <= WINDOW_BYTES || goes_back;
-            match may_follow && (!is_read || cursor.verify(b, at)?.is_ok()) {
-                true if goes_back => return Ok(Some(next.base_offset)),
-                true if !is_past_flushed => break,
-                false if !only_adjacent => {
-                    return going_back(b, cursor, at, (expected, end, is_past_flushed));
-                }
-                _ => at += next.total_len() as u64,
+            let is_valid = may_follow && (!is_read || cursor.verify(b, at)?.is_ok());
+            if is_valid && goes_back {
+                return Ok(Some(next.base_offset));
+            } else if is_valid && !is_past_flushed {
+                break;
+            } else if !is_valid && !only_adjacent {
+                return going_back(b, cursor, at, expected, end, is_past_flushed);
             }
+            at += next.total_len() as u64;
         }
         Ok(None)
     }
 }
 
-/// Continues [`Order::runs_ahead`] after invalid bytes at `pos`. Searches the rest of the file if
-/// `offsets` ends beyond the flushed offset, and otherwise only up to the next valid batch.
+/// Continues [`Order::runs_ahead`] after invalid bytes at `pos`: finds a batch that starts in
+/// `expected..end`. Searches the rest of the file if `all`, or else up to the next valid batch.
 fn going_back<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
-    (expected, end, all): (Offset, i64, bool),
+    expected: Offset,
+    end: i64,
+    all: bool,
 ) -> Result<Option<i64>, Errno> {
     // Exclude the preallocated zeros, which would take long to search.
     cursor.find_used(b, pos)?;
-    let found = match all {
-        true => resync::batch_between(b, cursor, pos, expected.get()..end)?,
-        false => resync::next_batch(b, cursor, pos, expected)?,
+    let found = if all {
+        resync::batch_between(b, cursor, pos, expected.get()..end)?
+    } else {
+        resync::next_batch(b, cursor, pos, expected)?
     };
     Ok(found.map(|(_, next)| next.base_offset).filter(|next| *next < end))
 }

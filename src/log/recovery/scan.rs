@@ -78,7 +78,7 @@ pub(super) fn scan<I: Io>(
     };
     let mut signposts = Signposts::new(known.order, known.index.clone());
     while scanned.end.pos < cursor.len {
-        match known.order.verify(b, cursor, scanned.end.pos, (scanned.end.end, false))? {
+        match known.order.verify(b, cursor, scanned.end.pos, scanned.end.end, false)? {
             Ok(header) => {
                 let aborted = aborted_by(b, cursor, scanned.end.pos, &header, producers)?;
                 scanned.aborted.extend(aborted);
@@ -86,8 +86,7 @@ pub(super) fn scan<I: Io>(
                 scanned.take(&header);
             }
             Err(fault) => {
-                let bounds = (known, params.unflushed_max);
-                if !scanned.on_bad(b, cursor, fault, bounds, &mut signposts)? {
+                if !scanned.on_bad(b, cursor, fault, known, params.unflushed_max, &mut signposts)? {
                     break;
                 }
             }
@@ -116,7 +115,8 @@ impl Scanned {
         b: &mut Blocking<'_, I>,
         cursor: &mut FileCursor,
         fault: Fault,
-        (known, unflushed_max): (&Known, Option<u64>),
+        known: &Known,
+        unflushed_max: Option<u64>,
         signposts: &mut Signposts,
     ) -> Result<bool, Errno> {
         let (next, pos) = (self.end.end, self.end.pos);

@@ -42,7 +42,7 @@ pub(super) struct Replay {
 }
 
 impl Replay {
-    pub fn new(found: &mut Found, (wall, now): (WallMs, Micros), expiration_ms: i64) -> Replay {
+    pub fn new(found: &mut Found, wall: WallMs, now: Micros, expiration_ms: i64) -> Replay {
         let mut snapshots = std::mem::take(&mut found.snapshots);
         snapshots.sort_unstable();
         let mut marks = [0; 2];
@@ -122,11 +122,10 @@ impl Replay {
                 b.read_file(&path, SNAPSHOT_BYTES_MAX).map_err(OpenError::io("reading", &path))?;
             match snapshot::parse(&bytes.unwrap_or_default()) {
                 Ok(entries) => {
-                    let clock = (self.wall, self.now);
                     let written_ms = |offset| written_ms(&self.written, offset);
-                    let expiration_ms = self.expiration_ms;
+                    let (wall, now, expiration_ms) = (self.wall, self.now, self.expiration_ms);
                     self.state =
-                        Producers::from_snapshot(&entries, written_ms, clock, expiration_ms);
+                        Producers::from_snapshot(&entries, written_ms, wall, now, expiration_ms);
                     (self.end, self.loaded) = (from, from);
                     return Ok(());
                 }
@@ -215,7 +214,8 @@ impl Replay {
         b: &mut Blocking<'_, I>,
         dir: &Path,
         segments: &VecDeque<FoundSegment>,
-        (start, end): (Offset, Offset),
+        start: Offset,
+        end: Offset,
     ) -> Result<(), OpenError> {
         let last_base = segments.back().map_or(Offset::ZERO, |segment| segment.base);
         let within = self.snapshots.iter().filter(|at| **at <= end.get());

@@ -66,7 +66,8 @@ impl Retention {
         before: i64,
         high: Offset,
         waiter: Waiter,
-        (acks, now): (&mut Acks, Micros),
+        acks: &mut Acks,
+        now: Micros,
     ) -> Result<(), DeleteRefusal> {
         let to = match before {
             -1 => Some(high),

@@ -255,10 +255,10 @@ fn newest_and_modified(segment: &Segment, wall: WallMs) -> (WallMs, Option<WallM
     let size = segment.progress().staged().pos;
     let (modified, newest) =
         (segment.age().modified(size, wall), segment.index().max_timestamp().0);
-    match segment.is_newest_certain() {
-        true => (newest, modified),
-        // An unverified time index alone never deletes a segment: the file must be old, too. The
-        // value -1 makes the policy request the modification time.
-        false => (modified.map_or(-1, |modified| modified.max(newest)), modified),
+    if segment.is_newest_certain() {
+        return (newest, modified);
     }
+    // An unverified time index alone never deletes a segment: the file must be old, too. The value
+    // -1 makes the policy request the modification time.
+    (modified.map_or(-1, |modified| modified.max(newest)), modified)
 }

@@ -135,8 +135,10 @@ impl Reindexer {
         &mut self,
         segments: &Segments,
         files: &mut Files,
-        (op, result): (Op, Result<Outcome, Errno>),
-        (dir, wake): (&Path, &mut Wake),
+        op: Op,
+        result: Result<Outcome, Errno>,
+        dir: &Path,
+        wake: &mut Wake,
     ) {
         let mut job = self.current.take().expect("a completion belongs to a job");
         job.in_flight = false;

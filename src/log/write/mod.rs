@@ -161,13 +161,12 @@ impl Writer {
         turn: &mut Turn<'_>,
     ) -> Option<Offset> {
         let (policy, config) = (turn.policy, turn.config);
+        let is_durable = writes_durably(policy, config.flush_method);
+        let how = if is_durable { WriteHow::Durable } else { WriteHow::Plain };
         let rules = WriteRules {
             policy,
             limits: config.group_limits(),
-            how: match writes_durably(policy, config.flush_method) {
-                true => WriteHow::Durable,
-                false => WriteHow::Plain,
-            },
+            how,
             grows_durably: config.grows_durably,
         };
         let before = turn.out.len();

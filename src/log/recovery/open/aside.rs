@@ -94,13 +94,14 @@ impl<I: Io> Opening<'_, '_, I> {
     ) -> Result<(), OpenError> {
         let bytes = cursor.used_len() - end.pos;
         let at = cut::At { base, pos: end.pos, reason: fault.reason() };
-        let side_file = match self.report.read_only || !self.has_room(bytes) {
-            true => None,
-            false => match cut::cut_tail(self.b, self.dir, at, cursor.file, cursor.used_len()) {
+        let side_file = if self.report.read_only || !self.has_room(bytes) {
+            None
+        } else {
+            match cut::cut_tail(self.b, self.dir, at, cursor.file, cursor.used_len()) {
                 Ok(side) => Some(side),
                 Err(error) if error.is_no_space() => self.without_space(),
                 Err(error) => return Err(error),
-            },
+            }
         };
         let path = path_of(self.dir, base, FileKind::Log);
         self.report.cuts.push(Cut { path, pos: end.pos, bytes, fault, side_file });
