@@ -39,7 +39,7 @@ pub struct Ack {
 }
 
 /// A batch boundary in the log.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Default)]
 pub(super) struct LogPoint {
     pub end: Offset,
     /// The byte position across all segments. It is only meaningful while the log is open.
@@ -64,7 +64,7 @@ impl Waiting {
 }
 
 /// The queues of waiters, each in offset order.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Acks {
     pending: VecDeque<Waiting>,
     /// The number of leading entries of `pending` whose write was submitted.
@@ -85,18 +85,7 @@ pub(super) struct Acks {
 impl Acks {
     /// Creates empty queues for a log that is durable up to `end`.
     pub fn new(end: LogPoint) -> Acks {
-        Acks {
-            pending: VecDeque::new(),
-            submitted: 0,
-            bounded: VecDeque::new(),
-            durable: VecDeque::new(),
-            acked: end,
-            settled: end,
-            ahead: VecDeque::new(),
-            ready: Vec::new(),
-            released: 0,
-            durable_acks: 0,
-        }
+        Acks { acked: end, settled: end, ..Acks::default() }
     }
 
     /// Queues a waiter for the newest staged append.

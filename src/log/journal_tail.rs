@@ -54,7 +54,7 @@ pub(crate) struct JournalOffer {
     pub appends: usize,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct JournalTail {
     appends: VecDeque<StagedAppend>,
     /// The number of leading `appends` that were handed to the journal.
@@ -71,14 +71,7 @@ pub(super) struct JournalTail {
 
 impl JournalTail {
     pub fn new(end: Offset) -> JournalTail {
-        JournalTail {
-            appends: VecDeque::new(),
-            journaled: 0,
-            released: 0,
-            waiting_since: Micros(0),
-            in_flight: None,
-            written: end,
-        }
+        JournalTail { written: end, ..JournalTail::default() }
     }
 
     pub fn push(&mut self, append: StagedAppend, now: Micros) {

@@ -27,7 +27,7 @@ use remove::Removal;
 /// The interval at which retired files are polled for their last reader.
 const LOOK_AGAIN_US: u64 = 20_000;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Files {
     /// The number of segments with an open file.
     open: usize,
@@ -42,13 +42,8 @@ pub(super) struct Files {
 
 impl Files {
     pub fn new(segments: &Segments) -> Files {
-        Files {
-            open: segments.iter().filter(|segment| segment.open_file().is_some()).count(),
-            retired: Vec::new(),
-            uses: 0,
-            name_at: Micros(0),
-            removal: Removal::default(),
-        }
+        let open = segments.iter().filter(|segment| segment.open_file().is_some()).count();
+        Files { open, ..Files::default() }
     }
 
     pub fn open(&self) -> usize {

@@ -4,10 +4,12 @@
 use std::path::PathBuf;
 
 use crate::format::name::FileState;
-use crate::io::buffers::{Group, Pool};
+use crate::io::buffers::Group;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Op, Outcome, WriteHow};
-use crate::log::op_sink::{OpSink, Task};
+use crate::log::op_sink::Task;
+use crate::log::turn::Turn;
+use crate::types::Micros;
 
 /// The maximum size of one write.
 const STEP_BYTES: usize = 128 << 10;
@@ -73,7 +75,7 @@ impl FileReplacement {
     }
 
     /// Submits the next step, unless one is in flight.
-    pub fn plan(&mut self, task: Task, pool: &Pool, out: &mut OpSink) -> Planned {
+    pub fn plan(&mut self, task: Task, turn: &mut Turn<'_>) -> Planned {
         if self.in_flight {
             return Planned::Busy;
         }
@@ -85,23 +87,31 @@ impl FileReplacement {
             },
             Step::Write(file) => {
                 let end = self.bytes.len().min(self.written + STEP_BYTES);
-                let Some(slice) = pool.copied(&self.bytes[self.written..end]) else {
+                let Some(slice) = turn.pool.copied(&self.bytes[self.written..end]) else {
+                    turn.wake.at(turn.now.plus(Micros(STARVED_US)));
                     return Planned::Starved;
                 };
-                Op::Write {
-                    file,
-                    pos: self.written as u64,
-                    bufs: Group::of(slice),
-                    how: WriteHow::Plain,
-                }
+                let (pos, bufs) = (self.written as u64, Group::of(slice));
+                Op::Write { file, pos, bufs, how: WriteHow::Plain }
             }
             Step::Sync(file) => Op::Fdatasync { file },
             Step::Close(file) => Op::Close { file },
             Step::Rename => Op::Rename { from: self.beside.clone(), to: self.path.clone() },
         };
-        out.push(task, op);
+        turn.out.push(task, op);
         self.in_flight = true;
         Planned::Busy
+    }
+
+    /// Advances the replacement in `slot`, if any, and empties the slot when it has ended.
+    pub fn drive(slot: &mut Option<Self>, task: Task, turn: &mut Turn<'_>) -> Result<(), Errno> {
+        let result = match slot.as_mut().map(|file| file.plan(task, turn)) {
+            None | Some(Planned::Busy | Planned::Starved) => return Ok(()),
+            Some(Planned::Done) => Ok(()),
+            Some(Planned::Failed(errno)) => Err(errno),
+        };
+        *slot = None;
+        result
     }
 
     pub fn on_done(&mut self, result: Result<Outcome, Errno>) {

@@ -6,19 +6,14 @@
 use std::path::PathBuf;
 
 use super::Readable;
-use super::walk::{BatchWalk, Lost, SegmentBounds};
-use crate::format::batch::{BatchError, BatchHeader, HEADER_LEN};
-use crate::format::stored;
+use super::walk::{BatchWalk, Lost, Scanned, scan_headers};
 use crate::io::{Errno, FileId};
 use crate::log::damage::Damage;
 use crate::log::files::held::HeldFile;
-use crate::log::lookup::reader::{Access, Reader, Step};
+use crate::log::lookup::reader::{Reader, Step};
 use crate::log::lookup::view::View;
 use crate::log::partition::Partition;
 use crate::types::Offset;
-
-/// The size of one read of a header scan, which covers an index interval.
-pub(super) const SCAN_BYTES: u32 = 8 << 10;
 
 /// Consecutive batches in a file. The first is complete, and the last may be partial.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -52,47 +47,6 @@ pub enum Located {
         first: Offset,
         next: Offset,
     },
-}
-
-#[derive(Debug)]
-pub(super) enum Scanned {
-    /// The position and header of the wanted batch.
-    Found(u64, BatchHeader),
-    /// The scan continues at this position.
-    More(u64),
-    Bad(u64),
-}
-
-/// Scans the headers in `bytes`, read at `pos`, for the first one that `wanted` accepts.
-pub(super) fn scan_headers(
-    bytes: &[u8],
-    pos: u64,
-    bounds: SegmentBounds,
-    walk: &mut BatchWalk,
-    mut wanted: impl FnMut(&BatchHeader) -> bool,
-) -> Scanned {
-    let mut at = pos;
-    while at < bounds.end_pos {
-        let Ok(skip) = usize::try_from(at - pos) else { break };
-        let Some(rest) = bytes.get(skip..) else { break };
-        match stored::parse_header(rest) {
-            Ok(header) if !walk.fits(&header, at, bounds) => return Scanned::Bad(at),
-            Ok(header) if wanted(&header) => return Scanned::Found(at, header),
-            Ok(header) => {
-                walk.pass(Offset::new(header.next_offset()));
-                at += header.total_len() as u64;
-            }
-            Err(BatchError::NeedMore { .. }) => break,
-            Err(_) => return Scanned::Bad(at),
-        }
-    }
-    Scanned::More(at)
-}
-
-/// The minimum number of bytes that a scan needs, if `left` remain in the segment. A legacy message
-/// may be shorter than a batch header.
-pub(super) fn short_of(left: u64) -> usize {
-    usize::try_from(left).unwrap_or(usize::MAX).min(HEADER_LEN)
 }
 
 #[derive(Debug)]
@@ -160,8 +114,7 @@ impl OffsetLookup {
         self.reader.ask(step)
     }
 
-    fn go_on(&mut self, log: &mut Readable<'_>, bytes: Option<&[u8]>) -> Step<Located> {
-        let mut bytes = bytes;
+    fn go_on(&mut self, log: &mut Readable<'_>, mut bytes: Option<&[u8]>) -> Step<Located> {
         loop {
             match self.state {
                 State::Segment(number) | State::Scan(number, ..)
@@ -185,11 +138,9 @@ impl OffsetLookup {
                     if let Some(found) = self.in_tail(log) {
                         return found;
                     }
-                    match self.reader.step(log, number, bytes.take()) {
-                        Access::Read { file, pos, max } => return Step::Read { file, pos, max },
-                        Access::Open(path, how) => return Step::Open { path, how },
-                        Access::Failed { path, errno } => return Step::Failed { path, errno },
-                        Access::Ready(file) => {
+                    match self.reader.step(log, number, bytes.take()).ready() {
+                        Err(step) => return step,
+                        Ok(file) => {
                             let segment = log.segment(number);
                             let floor = segment.index().floor(segment.base(), self.offset);
                             let pos = floor.expect("a readable segment's index is in memory");
@@ -236,23 +187,17 @@ impl OffsetLookup {
             self.state = State::Segment(number + 1);
             return None;
         }
-        let Some(bytes) = bytes else {
-            let max = u32::try_from(end - pos).unwrap_or(u32::MAX).min(SCAN_BYTES);
-            return Some(Step::Read { file, pos, max });
+        let bytes = match log.header_window(number, file, pos, bytes) {
+            Ok(bytes) => bytes,
+            Err(step) => return step,
         };
-        if bytes.is_empty() {
-            let base = segment.base();
-            let (path, why) = (log.log_path(base), log.file_ended(base, pos));
-            tracing::error!("lookup: {why}");
-            return Some(Step::Failed { path, errno: Errno::EIO });
-        }
-        if bytes.len() < short_of(end - pos) {
-            return None; // a short read: once more
-        }
         if self.walk.is_lost() {
-            return self.find_again(log, number, file, pos, bytes);
+            return match self.walk.found_again(log, number, pos, bytes) {
+                Some(damage) => self.pass_damage(log, number, file, damage),
+                None => self.lose_way(log, number, file, pos),
+            };
         }
-        let stop = segment.damage().next_or(pos, end);
+        let stop = log.segment(number).damage().next_or(pos, end);
         let wanted = self.offset.get();
         let bounds = log.bounds_of(number, stop);
         match scan_headers(bytes, pos, bounds, &mut self.walk, |h| h.last_offset() >= wanted) {
@@ -288,20 +233,6 @@ impl OffsetLookup {
         }
     }
 
-    fn find_again(
-        &mut self,
-        log: &mut Readable<'_>,
-        number: u32,
-        file: FileId,
-        pos: u64,
-        bytes: &[u8],
-    ) -> Option<Step<Located>> {
-        match self.walk.found_again(log, number, pos, bytes) {
-            Some(damage) => self.pass_damage(log, number, file, damage),
-            None => self.lose_way(log, number, file, pos),
-        }
-    }
-
     /// Skips a damaged range, or reports it if it holds the wanted offset.
     fn pass_damage(
         &mut self,
@@ -318,8 +249,9 @@ impl OffsetLookup {
         if self.offset != self.wanted {
             return self.found_bound(log, number, damage.pos);
         }
-        let segment = log.segment(number);
-        Some(self.corrupt(log, segment.base(), &damage))
+        let Damage { pos, first, next, .. } = damage;
+        let path = log.log_path(log.segment(number).base());
+        Some(Step::Ready(Located::Corrupt { path, pos, first, next }))
     }
 
     /// Caches the position of the last stable offset, and restarts for the wanted offset.
@@ -327,15 +259,6 @@ impl OffsetLookup {
         log.bound_found(self.offset, number, pos);
         self.state = State::Start;
         None
-    }
-
-    fn corrupt(&self, log: &Readable<'_>, base: Offset, damage: &Damage) -> Step<Located> {
-        Step::Ready(Located::Corrupt {
-            path: log.log_path(base),
-            pos: damage.pos,
-            first: damage.first,
-            next: damage.next,
-        })
     }
 
     fn range(

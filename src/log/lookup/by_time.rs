@@ -7,15 +7,14 @@
 //! which remaining record is the newest. A search for the maximum then scans that segment first.
 
 use super::Readable;
-use super::walk::{BatchWalk, Lost, SegmentBounds};
+use super::walk::{BatchWalk, Lost, Scanned, SegmentBounds, scan_headers};
 use crate::format::batch::{BatchError, BatchHeader};
 use crate::format::cut_name::CutReason;
 use crate::format::stored;
 use crate::format::unpack::{UnpackError, Unpacker};
 use crate::io::{Errno, FileId};
 use crate::log::damage::Damage;
-use crate::log::lookup::by_offset::{SCAN_BYTES, Scanned, scan_headers, short_of};
-use crate::log::lookup::reader::{Access, Reader, Step};
+use crate::log::lookup::reader::{Reader, Step};
 use crate::log::lookup::view::View;
 use crate::log::partition::Partition;
 use crate::log::segments::segment::Segment;
@@ -128,8 +127,7 @@ impl TimeLookup {
         self.reader.ask(step)
     }
 
-    fn go_on(&mut self, log: &mut Readable<'_>, bytes: Option<&[u8]>) -> Step<Option<Timed>> {
-        let mut bytes = bytes;
+    fn go_on(&mut self, log: &mut Readable<'_>, mut bytes: Option<&[u8]>) -> Step<Option<Timed>> {
         loop {
             match self.state {
                 State::Segment(number) | State::Scan(number, ..) | State::Batch(number, ..)
@@ -144,11 +142,10 @@ impl TimeLookup {
                     self.edition = log.segments.edition();
                     self.state = State::Segment(first);
                 }
-                State::Segment(number) => match self.reader.step(log, number, bytes.take()) {
-                    Access::Read { file, pos, max } => return Step::Read { file, pos, max },
-                    Access::Open(path, how) => return Step::Open { path, how },
-                    Access::Failed { path, errno } => return Step::Failed { path, errno },
-                    Access::Ready(file) => {
+                State::Segment(number) => match self.reader.step(log, number, bytes.take()).ready()
+                {
+                    Err(step) => return step,
+                    Ok(file) => {
                         let pos = self.begin(log, number);
                         self.state = State::Scan(number, file, pos);
                     }
@@ -277,26 +274,17 @@ impl TimeLookup {
             }
             return None;
         }
-        let Some(bytes) = bytes else {
-            let max = u32::try_from(end - pos).unwrap_or(u32::MAX).min(SCAN_BYTES);
-            return Some(Step::Read { file, pos, max });
+        let bytes = match log.header_window(number, file, pos, bytes) {
+            Ok(bytes) => bytes,
+            Err(step) => return step,
         };
-        if bytes.is_empty() {
-            let base = segment.base();
-            let (path, why) = (log.log_path(base), log.file_ended(base, pos));
-            tracing::error!("lookup: {why}");
-            return Some(Step::Failed { path, errno: Errno::EIO });
-        }
-        if bytes.len() < short_of(end - pos) {
-            return None; // a short read: once more
-        }
         if self.walk.is_lost() {
             if self.walk.found_again(log, number, pos, bytes).is_none() {
                 self.lose_way(log, number, file, pos);
             }
             return None;
         }
-        let stop = segment.damage().next_or(pos, end);
+        let stop = log.segment(number).damage().next_or(pos, end);
         let scanned = self.scan_window(bytes, pos, log.bounds_of(number, stop));
         if std::mem::take(&mut self.is_misled) {
             self.begin_again(log, number, file);

@@ -1,17 +1,15 @@
 //! Records the damage that lookups find, in the segment and in the damage list that recovery reads.
 
-use std::path::Path;
-
 use super::Readable;
 use crate::format::damage::{FILE_NAME, render};
-use crate::io::{Errno, FileId, Outcome};
+use crate::io::{Errno, Outcome};
 use crate::log::damage::{Damage, rows};
-use crate::log::files::replacement::{FileReplacement, Planned, STARVED_US};
+use crate::log::files::replacement::FileReplacement;
 use crate::log::op_sink::Task;
 use crate::log::segments::Segments;
 use crate::log::turn::{Closing, Turn};
 use crate::throttle::log_seldom;
-use crate::types::{Micros, Offset};
+use crate::types::Offset;
 
 /// Keeps the damage list on disk up to date while the log is open.
 #[derive(Debug)]
@@ -48,15 +46,8 @@ impl DamageList {
             self.file = Some(FileReplacement::checkpoint(turn.dir.join(FILE_NAME), bytes));
             self.is_outdated = false;
         }
-        let Some(file) = &mut self.file else { return };
-        match file.plan(Task::DamageList, turn.pool, turn.out) {
-            Planned::Busy => {}
-            Planned::Starved => turn.wake.at(turn.now.plus(Micros(STARVED_US))),
-            Planned::Done => self.file = None,
-            Planned::Failed(errno) => {
-                log_seldom!(warn, dir = %turn.dir.display(), %errno, "damage list not written");
-                self.file = None;
-            }
+        if let Err(errno) = FileReplacement::drive(&mut self.file, Task::DamageList, turn) {
+            log_seldom!(warn, dir = %turn.dir.display(), %errno, "damage list not written");
         }
     }
 
@@ -74,13 +65,11 @@ impl Readable<'_> {
             self.lookup.damage.ended.get_or_insert((number, pos));
             self.wake.soon();
         }
-        what_ended(&self.log_path(base), pos)
-    }
-
-    /// Like [`Readable::file_ended`], for the open file of a live segment.
-    pub fn open_file_ended(&mut self, file: FileId, pos: u64) -> Option<String> {
-        let base = self.segments.live().find(|one| one.open_file() == Some(file))?.base();
-        Some(self.file_ended(base, pos))
+        format!(
+            "{} ends at or before byte {pos}, although more was written to it: stop the server and \
+             restore it from a copy; the next start and `ringlog verify` report what is lost",
+            self.log_path(base).display()
+        )
     }
 
     /// Schedules a rebuild of an index that has misled a lookup.
@@ -117,12 +106,4 @@ impl Readable<'_> {
         (list.is_any, list.is_outdated) = (true, true);
         self.wake.soon();
     }
-}
-
-fn what_ended(path: &Path, pos: u64) -> String {
-    format!(
-        "{} ends at or before byte {pos}, although more was written to it: stop the server and \
-         restore it from a copy; the next start and `ringlog verify` report what is lost",
-        path.display()
-    )
 }

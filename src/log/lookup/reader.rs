@@ -45,14 +45,6 @@ impl<T> Step<T> {
     }
 }
 
-#[derive(Debug)]
-pub(super) enum Access {
-    Ready(FileId),
-    Read { file: FileId, pos: u64, max: u32 },
-    Open(PathBuf, OpenHow),
-    Failed { path: PathBuf, errno: Errno },
-}
-
 /// The maximum size of one read of an index file.
 const INDEX_READ_BYTES: u32 = 128 << 10;
 
@@ -154,7 +146,12 @@ impl Reader {
     }
 
     /// Returns the segment's file once it is ready. `bytes` is the result of the last index read.
-    pub fn step(&mut self, log: &mut Readable<'_>, number: u32, bytes: Option<&[u8]>) -> Access {
+    pub fn step(
+        &mut self,
+        log: &mut Readable<'_>,
+        number: u32,
+        bytes: Option<&[u8]>,
+    ) -> Step<FileId> {
         if let (Loading::Reading(kind, _), Some(bytes)) = (&self.loading, bytes) {
             let kind = *kind;
             let into =
@@ -168,29 +165,32 @@ impl Reader {
         let segment = log.segment(number);
         let path = |kind| log.dir.join(file_name(segment.base().get(), kind));
         if let Some(errno) = self.failed.take() {
-            return Access::Failed { path: path(FileKind::Log), errno };
+            return Step::Failed { path: path(FileKind::Log), errno };
         }
         match (&self.loading, segment.open_file()) {
-            (Loading::Opening(kind), _) => Access::Open(path(*kind), OpenHow::default()),
+            (Loading::Opening(kind), _) => {
+                Step::Open { path: path(*kind), how: OpenHow::default() }
+            }
             (Loading::Reading(kind, file), _) => {
                 let read = if *kind == FileKind::OffsetIndex { &self.offset } else { &self.time };
-                Access::Read { file: file.id(), pos: read.len() as u64, max: INDEX_READ_BYTES }
+                Step::Read { file: file.id(), pos: read.len() as u64, max: INDEX_READ_BYTES }
             }
             (_, None) => {
                 // A segment that may still get appends is opened for writing at once.
                 let write = segment.phase() != Phase::Sealed;
                 let direct = write && log.config.direct;
                 self.loading = Loading::OpeningLog { direct };
-                Access::Open(path(FileKind::Log), OpenHow { write, direct, ..OpenHow::default() })
+                let how = OpenHow { write, direct, ..OpenHow::default() };
+                Step::Open { path: path(FileKind::Log), how }
             }
             (_, Some(_)) if segment.index().entries().is_none() => {
                 self.loading = Loading::Opening(FileKind::OffsetIndex);
-                Access::Open(path(FileKind::OffsetIndex), OpenHow::default())
+                Step::Open { path: path(FileKind::OffsetIndex), how: OpenHow::default() }
             }
             (_, Some(file)) => {
                 (self.held, self.number) = (segment.file().held().cloned(), number);
                 log.files.note_use(log.segments, number);
-                Access::Ready(file)
+                Step::Ready(file)
             }
         }
     }

@@ -1,12 +1,17 @@
 //! Walks the batch headers of a segment, and delimits the damage if it meets an invalid one.
 
 use super::Readable;
-use crate::format::batch::BatchHeader;
+use super::reader::Step;
+use crate::format::batch::{BatchError, BatchHeader, HEADER_LEN};
 use crate::format::cut_name::CutReason;
 use crate::format::stored;
+use crate::io::{Errno, FileId};
 use crate::log::damage::Damage;
 use crate::log::segments::segment::Segment;
 use crate::types::Offset;
+
+/// The size of one read of a header scan, which covers an index interval.
+const SCAN_BYTES: u32 = 8 << 10;
 
 /// The offsets and bytes that a segment's batches must stay within. A batch's checksum covers
 /// neither its base offset nor its length, and a corrupt index may point anywhere.
@@ -15,7 +20,7 @@ pub(super) struct SegmentBounds {
     base: Offset,
     /// The exclusive upper bound of the segment's offsets.
     limit: Offset,
-    pub end_pos: u64,
+    end_pos: u64,
 }
 
 #[derive(Debug, Default)]
@@ -38,7 +43,7 @@ impl BatchWalk {
     }
 
     /// Returns true if this header is plausible at `pos`. Legacy headers have no base offset.
-    pub fn fits(&self, header: &BatchHeader, pos: u64, bounds: SegmentBounds) -> bool {
+    fn fits(&self, header: &BatchHeader, pos: u64, bounds: SegmentBounds) -> bool {
         let from = self.next.filter(|_| !header.is_legacy()).unwrap_or(bounds.base).get();
         // If the index is wrong, the wanted offset may lie before `pos`.
         let is_as_promised = self.next.is_some()
@@ -128,7 +133,67 @@ pub(super) enum Lost {
     Is(Damage),
 }
 
+#[derive(Debug)]
+pub(super) enum Scanned {
+    /// The position and header of the wanted batch.
+    Found(u64, BatchHeader),
+    /// The scan continues at this position.
+    More(u64),
+    Bad(u64),
+}
+
+/// Scans the headers in `bytes`, read at `pos`, for the first one that `wanted` accepts.
+pub(super) fn scan_headers(
+    bytes: &[u8],
+    pos: u64,
+    bounds: SegmentBounds,
+    walk: &mut BatchWalk,
+    mut wanted: impl FnMut(&BatchHeader) -> bool,
+) -> Scanned {
+    let mut at = pos;
+    while at < bounds.end_pos {
+        let Ok(skip) = usize::try_from(at - pos) else { break };
+        let Some(rest) = bytes.get(skip..) else { break };
+        match stored::parse_header(rest) {
+            Ok(header) if !walk.fits(&header, at, bounds) => return Scanned::Bad(at),
+            Ok(header) if wanted(&header) => return Scanned::Found(at, header),
+            Ok(header) => {
+                walk.pass(Offset::new(header.next_offset()));
+                at += header.total_len() as u64;
+            }
+            Err(BatchError::NeedMore { .. }) => break,
+            Err(_) => return Scanned::Bad(at),
+        }
+    }
+    Scanned::More(at)
+}
+
 impl Readable<'_> {
+    /// Returns `bytes`, read at `pos`, if they suffice for a header scan. Otherwise the error is the
+    /// step for the caller, or `None` to repeat a short read.
+    pub(super) fn header_window<'b, T>(
+        &mut self,
+        number: u32,
+        file: FileId,
+        pos: u64,
+        bytes: Option<&'b [u8]>,
+    ) -> Result<&'b [u8], Option<Step<T>>> {
+        let segment = self.segment(number);
+        let (base, left) = (segment.base(), segment.progress().visible().pos - pos);
+        let max = u32::try_from(left).unwrap_or(u32::MAX).min(SCAN_BYTES);
+        match bytes {
+            None => Err(Some(Step::Read { file, pos, max })),
+            Some([]) => {
+                let (path, why) = (self.log_path(base), self.file_ended(base, pos));
+                tracing::error!("lookup: {why}");
+                Err(Some(Step::Failed { path, errno: Errno::EIO }))
+            }
+            // The last message may be a legacy one, which is shorter than a batch header.
+            Some(bytes) if bytes.len() < HEADER_LEN.min(max as usize) => Err(None),
+            Some(bytes) => Ok(bytes),
+        }
+    }
+
     pub(super) fn bounds_of(&self, number: u32, end_pos: u64) -> SegmentBounds {
         let base = self.segments.get(number).map_or(Offset::ZERO, Segment::base);
         let limit = self.segments.next_base(number).unwrap_or(self.ends.staged);

@@ -174,7 +174,8 @@ impl Partition {
 
     /// Like [`Partition::file_ended`], for the open file of an unsealed segment.
     pub fn open_file_ended(&mut self, file: FileId, pos: u64) -> Option<String> {
-        self.readable().open_file_ended(file, pos)
+        let base = self.segments.live().find(|one| one.open_file() == Some(file))?.base();
+        Some(self.file_ended(base, pos))
     }
 
     /// Borrows the parts that a lookup uses.

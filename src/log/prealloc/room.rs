@@ -13,8 +13,8 @@ use crate::policy::prealloc::WINDOW_BYTES_MIN;
 const RESERVE_WINDOWS: u64 = 4;
 const RESERVE_BYTES_MAX: u64 = 64 << 20;
 
-/// The state of a segment's file after its records.
-#[derive(Debug)]
+/// The state of a segment's file after its records. By default the file ends with them.
+#[derive(Debug, Default)]
 pub(in crate::log) struct PreparedRoom {
     /// The file is written up to this position, with zeros after the records.
     ready: u64,
@@ -31,21 +31,9 @@ pub(in crate::log) struct PreparedRoom {
 }
 
 impl PreparedRoom {
-    /// Creates the state of a file that ends with its records.
-    pub fn none() -> PreparedRoom {
-        PreparedRoom {
-            ready: 0,
-            flying: None,
-            reserved: 0,
-            unsent: None,
-            len_max: 0,
-            is_being_cut: false,
-        }
-    }
-
     /// Notes that the segment starts with a file of `len` zeros.
     pub(super) fn begin_with(&mut self, len: u64) {
-        *self = PreparedRoom { ready: len, reserved: len, len_max: len, ..PreparedRoom::none() };
+        *self = PreparedRoom { ready: len, reserved: len, len_max: len, ..PreparedRoom::default() };
     }
 
     /// The position that writes must not pass while a range is being preallocated.
@@ -77,7 +65,7 @@ impl PreparedRoom {
 
     /// Resets the state after the file was truncated to its records, or removed.
     pub fn clear(&mut self) {
-        *self = PreparedRoom::none();
+        *self = PreparedRoom::default();
     }
 
     /// Returns true if the file may be longer than its records, which end at `end`.
@@ -152,7 +140,7 @@ mod tests {
 
     #[test]
     fn ranges_follow_on_behind_the_records_and_end_with_the_segment() {
-        let mut room = PreparedRoom::none();
+        let mut room = PreparedRoom::default();
         let (window, most, step) = (1 << 20, 700_000, 1 << 20);
         assert_eq!(room.next_zeros(5000, window, most, step), Some(8192..532_480));
         room.ready = 532_480;
@@ -165,7 +153,7 @@ mod tests {
 
     #[test]
     fn blocks_are_reserved_seldom_and_up_to_the_segments_end() {
-        let (mut room, window, most) = (PreparedRoom::none(), 1 << 20, (9 << 20) + 5);
+        let (mut room, window, most) = (PreparedRoom::default(), 1 << 20, (9 << 20) + 5);
         assert_eq!(room.next_blocks(5000, 0, window, most), None, "nobody wants them");
         assert_eq!(room.next_blocks(5000, 5000, 0, most), None, "idle");
         let first = room.next_blocks(5000, 1 << 19, window, most).unwrap();

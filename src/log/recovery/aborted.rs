@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::cursor::FileCursor;
 use super::snapshots::Replay;
-use super::{OpenError, path_of, remove_file};
+use super::{INDEX_BYTES_MAX, MARKER_BYTES_MAX, OpenError, path_of, remove_file};
 use crate::format::batch::{BatchHeader, RECORDS};
 use crate::format::name::FileKind;
 use crate::format::record::records;
@@ -13,9 +13,6 @@ use crate::io::blocking::Blocking;
 use crate::io::{Errno, Io};
 use crate::types::Offset;
 
-const INDEX_BYTES_MAX: usize = 64 << 20;
-/// A transaction marker has a few dozen bytes, so a larger control batch is not one.
-const MARKER_BYTES_MAX: usize = 4096;
 /// The control record type of an abort marker. The key holds a version and the type.
 const ABORT: u16 = 0;
 
@@ -82,29 +79,22 @@ pub(super) fn count<I: Io>(
 /// Rewrites the index of a scanned segment if necessary, and returns its number of entries.
 ///
 /// Damage may hide a marker, so a damaged segment keeps its file, unless that is invalid and would
-/// force a scan at every start. Without space for a new file, the log becomes read-only.
+/// force a scan at every start.
 pub(super) fn settle<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
     base: Offset,
     aborted: &[AbortedTxn],
     is_damaged: bool,
-    is_read_only: &mut bool,
+    is_read_only: bool,
 ) -> Result<u64, OpenError> {
-    let found = aborted.len() as u64;
-    let kept = if is_damaged { count(b, dir, base) } else { Ok(None) };
-    let settled = kept.and_then(|kept| match kept {
-        Some(entries) => Ok(entries),
-        None if *is_read_only => Ok(found),
-        None => write(b, dir, base, aborted).map(|()| found),
-    });
-    match settled {
-        Err(error) if error.is_no_space() => {
-            *is_read_only = true;
-            Ok(found)
-        }
-        settled => settled,
+    if is_damaged && let Some(entries) = count(b, dir, base)? {
+        return Ok(entries);
     }
+    if !is_read_only {
+        write(b, dir, base, aborted)?;
+    }
+    Ok(aborted.len() as u64)
 }
 
 /// Makes the file match the markers that the scan has found.

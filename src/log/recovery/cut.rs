@@ -88,28 +88,20 @@ fn copy<I: Io>(
 ) -> Result<(), Errno> {
     let how = OpenHow { write: true, create: true, truncate: true, ..OpenHow::default() };
     let into = b.open(side, how)?;
-    let copied = copy_bytes(b, from, pos, len, into).and_then(|()| b.fdatasync(into));
+    let mut copy_and_sync = || {
+        let (mut at, mut bytes) = (pos, Vec::new());
+        while at < len {
+            bytes.resize((len - at).min(STEP_BYTES) as usize, 0);
+            let read = b.read_at(from, at, &mut bytes)?;
+            if read == 0 {
+                break;
+            }
+            b.write_at(into, at - pos, &bytes[..read])?;
+            at += read as u64;
+        }
+        b.fdatasync(into)
+    };
+    let copied = copy_and_sync();
     b.close(into)?;
     copied
-}
-
-fn copy_bytes<I: Io>(
-    b: &mut Blocking<'_, I>,
-    from: FileId,
-    pos: u64,
-    len: u64,
-    into: FileId,
-) -> Result<(), Errno> {
-    let mut at = pos;
-    let mut bytes = Vec::new();
-    while at < len {
-        bytes.resize((len - at).min(STEP_BYTES) as usize, 0);
-        let read = b.read_at(from, at, &mut bytes)?;
-        if read == 0 {
-            break;
-        }
-        b.write_at(into, at - pos, &bytes[..read])?;
-        at += read as u64;
-    }
-    Ok(())
 }

@@ -5,12 +5,11 @@ use std::path::Path;
 use super::cursor::FileCursor;
 use super::files::LogFiles;
 use super::resync::{first_offset, next_batch};
-use super::{OpenError, path_of, remove_file};
+use super::{OpenError, path_of, remove_file, with_file};
 use crate::format::batch::BatchHeader;
 use crate::format::damage::{self, DamageRow, FILE_NAME};
 use crate::format::name::FileKind;
 use crate::io::blocking::Blocking;
-use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Io};
 use crate::log::damage::{Damage, rows};
 use crate::types::Offset;
@@ -77,10 +76,8 @@ pub(super) fn recall<I: Io>(
         let (Some(first), Some(next)) = (Offset::new(row.first), Offset::new(row.next)) else {
             continue;
         };
-        let file = b.open(&path_of(dir, log.base, FileKind::Log), OpenHow::default())?;
-        let judged = judge(b, file, log.len, row, first, next);
-        b.close(file)?;
-        match judged? {
+        let path = path_of(dir, log.base, FileKind::Log);
+        match with_file(b, &path, |b, file| judge(b, file, log.len, row, first, next))? {
             Some(damage) => found.push(damage),
             None => {
                 let dir = dir.display();

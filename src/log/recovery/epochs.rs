@@ -5,13 +5,12 @@ use std::collections::VecDeque;
 use std::path::Path;
 
 use super::cursor::FileCursor;
-use super::{OpenError, path_of};
+use super::{OpenError, path_of, with_file};
 use crate::format::batch::BatchHeader;
 use crate::format::checkpoint::{EpochCache, EpochStart};
 use crate::format::name::FileKind;
 use crate::io::Io;
 use crate::io::blocking::Blocking;
-use crate::io::op::OpenHow;
 use crate::log::segments::segment::FoundSegment;
 use crate::types::Offset;
 
@@ -111,19 +110,17 @@ fn visit_headers<'s, I: Io>(
 ) -> Result<(), OpenError> {
     for segment in segments.filter(|segment| segment.end.pos > 0) {
         let path = path_of(dir, segment.base, FileKind::Log);
-        let file = b.open(&path, OpenHow::default()).map_err(OpenError::io("opening", &path))?;
-        let mut cursor = FileCursor::for_headers(file, segment.end.pos);
-        let mut pos = 0;
-        let continues = loop {
-            match cursor.header(b, pos) {
-                Ok(Ok(header)) if visit(&header) => pos += header.total_len() as u64,
-                Ok(Ok(_)) => break Ok(false),
-                // At the end of the file, or at damage, continue with the next segment.
-                Ok(Err(_)) => break Ok(true),
-                Err(errno) => break Err(errno),
+        let continues = with_file(b, &path, |b, file| {
+            let (mut cursor, mut pos) = (FileCursor::for_headers(file, segment.end.pos), 0);
+            // At the end of the file, or at damage, continue with the next segment.
+            while let Ok(header) = cursor.header(b, pos)? {
+                if !visit(&header) {
+                    return Ok(false);
+                }
+                pos += header.total_len() as u64;
             }
-        };
-        b.close(file).map_err(OpenError::io("closing", &path))?;
+            Ok(true)
+        });
         if !continues.map_err(OpenError::io("reading", &path))? {
             break;
         }

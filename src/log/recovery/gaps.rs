@@ -12,10 +12,9 @@ use std::path::Path;
 
 use super::cursor::FileCursor;
 use super::files::{Found, LogFiles};
-use super::{OpenError, OpenParams, Shown, path_of};
+use super::{OpenError, OpenParams, Shown, path_of, with_file};
 use crate::format::name::FileKind;
 use crate::io::blocking::Blocking;
-use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
 use crate::types::Offset;
 
@@ -90,26 +89,19 @@ fn has_inner_gap<I: Io>(
     path: &Path,
     log: &LogFiles,
 ) -> Result<bool, Errno> {
-    let file = match b.open(path, OpenHow::default()) {
-        // Recovery has removed it meanwhile.
-        Err(Errno::ENOENT) => return Ok(false),
-        opened => opened?,
-    };
-    let mut cursor = FileCursor::new(file, log.len);
-    let (mut pos, mut next) = (0, log.base.get());
-    let found = loop {
-        let header = match cursor.verify(b, pos) {
-            Ok(Ok(header)) => header,
-            Ok(Err(_)) => break Ok(false),
-            Err(errno) => break Err(errno),
-        };
-        // A legacy message has only its last offset.
-        let is_thinned = header.records_count <= header.last_offset_delta;
-        if !header.is_legacy() && (header.base_offset > next || is_thinned) {
-            break Ok(true);
+    let found = with_file(b, path, |b, file| {
+        let mut cursor = FileCursor::new(file, log.len);
+        let (mut pos, mut next) = (0, log.base.get());
+        while let Ok(header) = cursor.verify(b, pos)? {
+            // A legacy message has only its last offset.
+            let is_thinned = header.records_count <= header.last_offset_delta;
+            if !header.is_legacy() && (header.base_offset > next || is_thinned) {
+                return Ok(true);
+            }
+            (pos, next) = (pos + header.total_len() as u64, header.next_offset());
         }
-        (pos, next) = (pos + header.total_len() as u64, header.next_offset());
-    };
-    b.close(file)?;
-    found
+        Ok(false)
+    });
+    // Recovery may have removed the file meanwhile.
+    if found == Err(Errno::ENOENT) { Ok(false) } else { found }
 }

@@ -9,21 +9,17 @@ use std::path::Path;
 use super::agreement::{Agreed, Contradiction, Headers, IndexEnds};
 use super::cursor::FileCursor;
 use super::files::LogFiles;
-use super::{OpenParams, path_of};
+use super::{INDEX_BYTES_MAX, OpenParams, path_of, with_file};
 use crate::format::damage::DamageRow;
 use crate::format::index::{self, IndexBuilder, IndexFault, OFFSET_ENTRY_LEN, TIME_ENTRY_LEN};
 use crate::format::name::FileKind;
 use crate::io::blocking::Blocking;
-use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
 use crate::log::config::LogConfig;
 use crate::log::durable::marks::Mark;
 use crate::log::segments::index::SegmentIndex;
 use crate::log::segments::segment::FoundSegment;
 use crate::types::{Offset, WallMs};
-
-/// A larger index is rebuilt instead of loaded.
-const INDEX_BYTES_MAX: usize = 64 << 20;
 
 /// The number of trailing entries that are read from an index that is not cached.
 const LAST_ENTRIES: usize = 64;
@@ -137,12 +133,10 @@ fn agree<I: Io>(
     ends: &IndexEnds<'_>,
     index: &mut SegmentIndex,
 ) -> Result<Result<Agreed, Contradiction>, Errno> {
-    let file = b.open(&path_of(dir, log.base, FileKind::Log), OpenHow::default())?;
-    let cursor = FileCursor::for_headers(file, log.len);
-    let mut headers = Headers { cursor, log, next_base, damage };
-    let agreed = headers.compare(b, ends, index.builder_mut());
-    b.close(file)?;
-    agreed
+    with_file(b, &path_of(dir, log.base, FileKind::Log), |b, file| {
+        let cursor = FileCursor::for_headers(file, log.len);
+        Headers { cursor, log, next_base, damage }.compare(b, ends, index.builder_mut())
+    })
 }
 
 /// Reads up to `entries_max` trailing entries of an index file.
@@ -151,16 +145,14 @@ fn entries<const N: usize, I: Io>(
     path: &Path,
     entries_max: usize,
 ) -> Result<Result<Entries, IndexFault>, Errno> {
-    let file = b.open(path, OpenHow::default())?;
-    let read = b.len(file).and_then(|len| {
+    let (len, bytes) = with_file(b, path, |b, file| {
+        let len = b.len(file)?;
         let want = len.min(INDEX_BYTES_MAX.min(entries_max.saturating_mul(N)) as u64);
         let mut bytes = vec![0; want as usize];
         let read = b.read_at(file, len - want, &mut bytes)?;
         bytes.truncate(read);
         Ok((len, bytes))
-    });
-    b.close(file)?;
-    let (len, bytes) = read?;
+    })?;
     let len = usize::try_from(len).unwrap_or(usize::MAX);
     Ok(if len.is_multiple_of(N) && len <= INDEX_BYTES_MAX {
         Ok(Entries { bytes, count: len / N })

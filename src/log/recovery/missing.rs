@@ -7,16 +7,13 @@ use std::path::Path;
 
 use super::cursor::FileCursor;
 use super::files::{Found, LogFiles};
-use super::{OpenError, path_of, remove_file};
+use super::{INDEX_BYTES_MAX, OpenError, path_of, remove_file, with_file};
 use crate::format::index;
 use crate::format::name::FileKind;
 use crate::io::blocking::Blocking;
-use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
 use crate::log::damage::Damage;
 use crate::types::Offset;
-
-const INDEX_BYTES_MAX: usize = 64 << 20;
 
 /// Removes orphaned indexes, but keeps and returns the non-empty ones between two segments.
 pub(super) fn witnesses<I: Io>(
@@ -71,23 +68,16 @@ fn end_of<I: Io>(
     let entries = entries.unwrap_or_default();
     let last = index::offset_entries(&entries).map(|entry| u64::from(entry.pos)).next_back();
     let mut pos = last.filter(|pos| *pos < log.len).unwrap_or(0);
-    let file = b.open(&path_of(dir, log.base, FileKind::Log), OpenHow::default())?;
-    let mut cursor = FileCursor::new(file, log.len);
-    let mut end = log.base;
-    let read = loop {
-        if let Some(known) = damage.iter().find(|known| (known.pos..known.end_pos).contains(&pos)) {
-            (pos, end) = (known.end_pos, known.next.max(end));
-            continue;
-        }
-        match cursor.header(b, pos) {
-            Err(errno) => break Err(errno),
-            Ok(Err(_)) => break Ok(()),
-            Ok(Ok(header)) => {
-                end = Offset::new(header.next_offset()).unwrap_or(end).max(end);
-                pos += header.total_len() as u64;
+    with_file(b, &path_of(dir, log.base, FileKind::Log), |b, file| {
+        let (mut cursor, mut end) = (FileCursor::new(file, log.len), log.base);
+        loop {
+            if let Some(known) = damage.iter().find(|one| (one.pos..one.end_pos).contains(&pos)) {
+                (pos, end) = (known.end_pos, known.next.max(end));
+                continue;
             }
+            let Ok(header) = cursor.header(b, pos)? else { return Ok(end) };
+            end = Offset::new(header.next_offset()).unwrap_or(end).max(end);
+            pos += header.total_len() as u64;
         }
-    };
-    b.close(file)?;
-    read.map(|()| end)
+    })
 }

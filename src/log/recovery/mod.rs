@@ -51,11 +51,17 @@ use crate::format::batch::BatchError;
 use crate::format::cut_name::CutReason;
 use crate::format::name::{FileKind, file_name};
 use crate::io::blocking::Blocking;
-use crate::io::{Errno, Io};
+use crate::io::op::OpenHow;
+use crate::io::{Errno, FileId, Io};
 use crate::types::{Micros, Offset};
 
 pub(crate) use detached::DetachedLog;
 pub use open::{open, open_shown};
+
+/// The size up to which an index file is read. A larger offset or time index is rebuilt.
+const INDEX_BYTES_MAX: usize = 64 << 20;
+/// A transaction marker has a few dozen bytes, so a larger control batch is not one.
+const MARKER_BYTES_MAX: usize = 4096;
 
 /// The settings of a partition, and the facts that its data directory has recorded about it.
 #[derive(Clone, Debug)]
@@ -218,4 +224,16 @@ fn remove_file<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<(), OpenEr
         Ok(()) | Err(Errno::ENOENT) => Ok(()),
         Err(errno) => Err(OpenError::io("removing", path)(errno)),
     }
+}
+
+/// Opens a file for reading, runs `read` on it, and closes it whatever the result.
+fn with_file<'a, I: Io, T>(
+    b: &mut Blocking<'a, I>,
+    path: &Path,
+    read: impl FnOnce(&mut Blocking<'a, I>, FileId) -> Result<T, Errno>,
+) -> Result<T, Errno> {
+    let file = b.open(path, OpenHow::default())?;
+    let result = read(b, file);
+    b.close(file)?;
+    result
 }

@@ -25,10 +25,8 @@ use crate::io::buffers::Pool;
 use crate::io::op::OpenHow;
 use crate::io::{FileId, Io};
 use crate::log::damage::Damage;
-use crate::log::durable::marks::Mark;
 use crate::log::partition::{Partition, Recovered};
 use crate::log::segments::Segments;
-use crate::log::segments::index::SegmentIndex;
 use crate::log::segments::segment::{FoundSegment, Phase};
 use crate::types::{Offset, WallMs};
 
@@ -185,6 +183,17 @@ impl<I: Io> Opening<'_, '_, I> {
             self.epochs.sort_unstable();
         }
         Ok(())
+    }
+
+    /// Returns `None` if the disk is full, which makes the log read-only until the next recovery.
+    fn unless_full<T>(&mut self, result: Result<T, OpenError>) -> Result<Option<T>, OpenError> {
+        match result {
+            Err(error) if error.is_no_space() => {
+                self.report.read_only = true;
+                Ok(None)
+            }
+            result => result.map(Some),
+        }
     }
 
     fn end(&self) -> Option<Offset> {
@@ -358,9 +367,10 @@ impl<I: Io> Opening<'_, '_, I> {
         }
         // Makes the truncation durable, and any scanned bytes that were only in the page cache.
         self.b.fdatasync(file).map_err(OpenError::io("flushing", &path))?;
-        let (is_damaged, read_only) = (!scanned.damage.is_empty(), &mut self.report.read_only);
+        let (is_damaged, read_only) = (!scanned.damage.is_empty(), self.report.read_only);
         let aborted =
-            aborted::settle(self.b, self.dir, log.base, &scanned.aborted, is_damaged, read_only)?;
+            aborted::settle(self.b, self.dir, log.base, &scanned.aborted, is_damaged, read_only);
+        let aborted = self.unless_full(aborted)?.unwrap_or(scanned.aborted.len() as u64);
         self.keep(log, file, &path, scanned, aborted);
         Ok(!ends_log)
     }
@@ -483,24 +493,11 @@ impl<I: Io> Opening<'_, '_, I> {
         let path = path_of(self.dir, base, FileKind::Log);
         let exclusive = anew.is_none();
         let how = OpenHow { write: true, create: true, exclusive, ..OpenHow::default() };
-        let index = SegmentIndex::empty(base, &self.params.config);
-        let end = Mark { end: base, pos: 0 };
-        let mut segment = FoundSegment {
-            phase: Phase::Active,
-            is_file_missing: true,
-            ..FoundSegment::sealed(base, end, index, self.wall)
-        };
-        if self.report.read_only {
-            self.push(segment);
-            return Ok(());
-        }
-        match self.b.open(&path, how) {
-            Ok(file) => {
-                segment.file = Some(file);
-                segment.is_file_missing = false;
-            }
-            Err(errno) if errno.is_no_space() => self.report.read_only = true,
-            Err(errno) => return Err(OpenError::io("creating", path)(errno)),
+        let mut segment = FoundSegment::empty(base, &self.params.config, self.wall);
+        if !self.report.read_only {
+            let created = self.b.open(&path, how).map_err(OpenError::io("creating", path));
+            segment.file = self.unless_full(created)?;
+            segment.is_file_missing = segment.file.is_none();
         }
         self.push(segment);
         Ok(())
@@ -543,18 +540,13 @@ impl<I: Io> Opening<'_, '_, I> {
         let latest = before.latest().map(|latest| latest.epoch);
         let (cache, epoch) = epochs::settle(before, &self.epochs, log_start, end, self.epoch_rises);
         if !self.report.read_only && stored.as_ref() != Some(&cache) {
-            match epochs::write(self.b, self.dir, &cache) {
-                Err(error) if error.is_no_space() => self.report.read_only = true,
-                written => written?,
-            }
+            let written = epochs::write(self.b, self.dir, &cache);
+            self.unless_full(written)?;
         }
         if !self.report.read_only {
-            let stored = self.damage.as_deref();
             let found = self.segments.iter().map(|segment| (segment.base, &segment.damage[..]));
-            match damage::write(self.b, self.dir, stored, found) {
-                Err(error) if error.is_no_space() => self.report.read_only = true,
-                written => written?,
-            }
+            let written = damage::write(self.b, self.dir, self.damage.as_deref(), found);
+            self.unless_full(written)?;
         }
         if self.epoch_rises && latest.is_some_and(|latest| epoch > latest) {
             self.report.epoch_rose = Some(epoch);

@@ -4,7 +4,7 @@
 use std::path::PathBuf;
 
 use super::cursor::{FileCursor, WINDOW_BYTES};
-use super::{Fault, resync};
+use super::{Fault, INDEX_BYTES_MAX, resync};
 use crate::format::batch::BatchHeader;
 use crate::format::index;
 use crate::io::blocking::Blocking;
@@ -14,8 +14,6 @@ use crate::types::Offset;
 /// The number of batches examined after one whose base offset may be too high. Accepting such an
 /// offset would cut all later batches as a torn tail.
 const BEHIND_MAX: usize = 16;
-/// A larger index is not read for hints.
-const INDEX_BYTES_MAX: usize = 64 << 20;
 /// The number of index entries that are tried after an invalid batch.
 const SIGNPOSTS_MAX: usize = 1024;
 

@@ -137,36 +137,28 @@ impl Scanned {
             return Ok(false);
         }
         let found = signposts.next_batch(b, cursor, pos, next)?;
-        match (found, window) {
-            (Some((at, header)), Some(window)) if !was_flushed => {
+        match found {
+            Some((at, header)) => {
                 let from = first_offset(b, cursor, at, &header, next)?;
-                if chain_len(b, cursor, at, from, window)? <= window {
+                if let Some(window) = window.filter(|_| !was_flushed)
+                    && chain_len(b, cursor, at, from, window)? <= window
+                {
                     self.torn = Some(fault);
                     return Ok(false);
                 }
                 self.skip(at, from, fault);
-                self.keep_closed = true;
-                Ok(true)
-            }
-            (Some((at, header)), _) => {
-                let from = first_offset(b, cursor, at, &header, next)?;
-                self.skip(at, from, fault);
-                self.keep_closed = true;
                 Ok(true)
             }
             // The bytes were never flushed, or the file ends inside its last batch. No valid batch
             // follows, so the file is cut to whole batches.
-            (None, _) if !was_flushed || matches!(fault, Fault::CutShort { .. }) => {
+            None if !was_flushed || matches!(fault, Fault::CutShort { .. }) => {
                 self.torn = Some(fault);
                 Ok(false)
             }
-            (None, _) => {
-                let end = known
-                    .order
-                    .next_base
-                    .map_or(known.order.flushed, |base| base.min(known.order.flushed));
+            None => {
+                let Order { next_base, flushed, .. } = known.order;
+                let end = next_base.map_or(flushed, |base| base.min(flushed));
                 self.skip(cursor.len, end.max(next), fault);
-                self.keep_closed = true;
                 Ok(false)
             }
         }
@@ -176,6 +168,7 @@ impl Scanned {
         let (pos, first, reason) = (self.end.pos, self.end.end, fault.reason());
         let damage = Damage { pos, end_pos, first, next, reason };
         self.damage.push((damage, fault));
+        self.keep_closed = true;
         self.end = Mark { end: next, pos: end_pos };
     }
 }

@@ -8,20 +8,17 @@ use std::path::Path;
 use super::cursor::FileCursor;
 use super::files::Found;
 use super::resync::next_batch;
-use super::{Fault, OpenError, path_of, remove_file};
+use super::{Fault, MARKER_BYTES_MAX, OpenError, path_of, remove_file, with_file};
 use crate::format::batch::{BatchError, BatchHeader, RECORDS};
 use crate::format::name::FileKind;
 use crate::format::snapshot;
 use crate::io::blocking::Blocking;
-use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
 use crate::log::producers::Producers;
 use crate::log::segments::segment::FoundSegment;
 use crate::types::{Micros, Offset, WallMs};
 
 const SNAPSHOT_BYTES_MAX: usize = 64 << 20;
-/// A transaction marker has a few dozen bytes, so a larger control batch is not one.
-const MARKER_BYTES_MAX: usize = 4096;
 
 #[derive(Debug)]
 pub(super) struct Replay {
@@ -157,33 +154,26 @@ impl Replay {
         path: &Path,
         segment: &FoundSegment,
     ) -> Result<(), Errno> {
-        let file = b.open(path, OpenHow::default())?;
-        let mut cursor = FileCursor::new(file, segment.end.pos);
-        let mut pos = 0;
-        let done = loop {
-            if pos >= cursor.len {
-                break Ok(());
-            }
-            pos = match cursor.header(b, pos) {
-                Ok(Ok(header)) => match self.take(b, &mut cursor, pos, &header) {
-                    Ok(()) => pos + header.total_len() as u64,
-                    Err(errno) => break Err(errno),
-                },
-                // Legacy formats have no producer ids.
-                Ok(Err(Fault::Batch(BatchError::Legacy { .. }))) => break Ok(()),
-                Ok(Err(fault)) => {
-                    tracing::warn!(path = %path.display(), pos, %fault, "producer replay skips an invalid batch");
-                    match next_batch(b, &mut cursor, pos, segment.base) {
-                        Ok(Some((at, _))) => at,
-                        Ok(None) => break Ok(()),
-                        Err(errno) => break Err(errno),
+        with_file(b, path, |b, file| {
+            let (mut cursor, mut pos) = (FileCursor::new(file, segment.end.pos), 0);
+            while pos < cursor.len {
+                match cursor.header(b, pos)? {
+                    Ok(header) => {
+                        self.take(b, &mut cursor, pos, &header)?;
+                        pos += header.total_len() as u64;
+                    }
+                    // Legacy formats have no producer ids.
+                    Err(Fault::Batch(BatchError::Legacy { .. })) => break,
+                    Err(fault) => {
+                        let path = path.display();
+                        tracing::warn!(%path, pos, %fault, "producer replay skips a bad batch");
+                        let next = next_batch(b, &mut cursor, pos, segment.base)?;
+                        pos = next.map_or(cursor.len, |(at, _)| at);
                     }
                 }
-                Err(errno) => break Err(errno),
-            };
-        };
-        b.close(file)?;
-        done
+            }
+            Ok(())
+        })
     }
 
     /// Applies the valid batch at `pos`.

@@ -10,11 +10,10 @@
 use std::path::Path;
 
 use super::cursor::FileCursor;
-use super::{Fault, OpenError, remove_file};
+use super::{Fault, OpenError, remove_file, with_file};
 use crate::format::name::{FileKind, FileState, SegmentFile};
 use crate::io::Io;
 use crate::io::blocking::Blocking;
-use crate::io::op::OpenHow;
 
 /// Resolves the `.cleaned` and `.swap` files. Returns true if the directory has changed.
 pub(super) fn settle<I: Io>(
@@ -95,12 +94,10 @@ fn finish<I: Io>(
 /// The end offset of a new segment. All its batches must be valid, because the segments that it
 /// replaces are about to be removed.
 fn end_of<I: Io>(b: &mut Blocking<'_, I>, path: &Path, base: i64) -> Result<i64, OpenError> {
-    let file =
-        b.open(path, OpenHow::default()).map_err(OpenError::io("opening", path.to_path_buf()))?;
-    let read = b.len(file).and_then(|len| {
-        let mut cursor = FileCursor::new(file, len);
+    let read = with_file(b, path, |b, file| {
+        let mut cursor = FileCursor::new(file, b.len(file)?);
         let (mut pos, mut next) = (0, base);
-        while pos < len {
+        while pos < cursor.len {
             let header = match cursor.verify(b, pos)? {
                 Ok(header) => header,
                 Err(fault) => return Ok(Err((pos, fault))),
@@ -110,7 +107,6 @@ fn end_of<I: Io>(b: &mut Blocking<'_, I>, path: &Path, base: i64) -> Result<i64,
         }
         Ok(Ok(next))
     });
-    b.close(file).map_err(OpenError::io("closing", path))?;
     let unsound = |(pos, fault): (u64, Fault)| OpenError::Swap { path: path.into(), pos, fault };
     read.map_err(OpenError::io("reading", path))?.map_err(unsound)
 }

@@ -26,7 +26,7 @@ pub enum DeleteRefusal {
 }
 
 /// The requests that wait for the log-start checkpoint.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct StartSaving {
     /// The checkpointed log start offset.
     saved: Offset,
@@ -38,12 +38,7 @@ pub(super) struct StartSaving {
 
 impl StartSaving {
     pub fn new(start: Offset) -> StartSaving {
-        StartSaving {
-            saved: start,
-            is_under_way: false,
-            not_before: Micros(0),
-            waiters: VecDeque::new(),
-        }
+        StartSaving { saved: start, ..StartSaving::default() }
     }
 
     fn release(&mut self, acks: &mut Acks, now: Micros) {

@@ -6,12 +6,12 @@
 use super::Retention;
 use crate::format::checkpoint::EpochCache;
 use crate::io::{Errno, Outcome};
-use crate::log::files::replacement::{FileReplacement, Planned, STARVED_US};
+use crate::log::files::replacement::FileReplacement;
 use crate::log::op_sink::Task;
 use crate::log::recovery::epochs::FILE_NAME;
 use crate::log::turn::Turn;
 use crate::throttle::log_seldom;
-use crate::types::{Micros, Offset};
+use crate::types::Offset;
 
 /// The point up to which a reader's history matches the log.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -57,15 +57,8 @@ impl EpochsFile {
     }
 
     fn go_on(&mut self, turn: &mut Turn<'_>) {
-        let Some(file) = &mut self.replacement else { return };
-        match file.plan(Task::Epochs, turn.pool, turn.out) {
-            Planned::Busy => {}
-            Planned::Starved => turn.wake.at(turn.now.plus(Micros(STARVED_US))),
-            Planned::Done => self.replacement = None,
-            Planned::Failed(errno) => {
-                log_seldom!(warn, dir = %turn.dir.display(), %errno, "leader epochs not written");
-                self.replacement = None;
-            }
+        if let Err(errno) = FileReplacement::drive(&mut self.replacement, Task::Epochs, turn) {
+            log_seldom!(warn, dir = %turn.dir.display(), %errno, "leader epochs not written");
         }
     }
 }

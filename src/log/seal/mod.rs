@@ -12,7 +12,7 @@ use std::collections::VecDeque;
 use std::path::Path;
 
 use super::error::SHORTAGE_RETRY_US;
-use super::files::replacement::{FileReplacement, Planned, STARVED_US};
+use super::files::replacement::{FileReplacement, Planned};
 use super::op_sink::Task;
 use super::producers::Producers;
 use super::segments::Segments;
@@ -117,9 +117,8 @@ impl Sealer {
             return;
         }
         while let Some(file) = seal.files.front_mut() {
-            match file.plan(Task::Seal, turn.pool, turn.out) {
-                Planned::Busy => return,
-                Planned::Starved => return turn.wake.at(turn.now.plus(Micros(STARVED_US))),
+            match file.plan(Task::Seal, turn) {
+                Planned::Busy | Planned::Starved => return,
                 Planned::Done => drop(seal.files.pop_front()),
                 Planned::Failed(errno) => {
                     self.fail(errno, turn.now, turn.dir);

@@ -116,9 +116,9 @@ impl Reindexer {
         let Some(job) = &mut self.current else { return };
         let Step::Files(files) = &mut job.step else { return };
         let Some(file) = files.front_mut() else { return self.end(segments, turn) };
-        match file.plan(Task::Reindex, turn.pool, turn.out) {
+        match file.plan(Task::Reindex, turn) {
             Planned::Busy => job.in_flight = true,
-            Planned::Starved => turn.wake.at(turn.now.plus(Micros(STARVED_US))),
+            Planned::Starved => {}
             Planned::Done => {
                 files.pop_front();
                 turn.wake.soon();

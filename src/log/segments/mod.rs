@@ -92,7 +92,7 @@ impl Segments {
         assert!(base > active.base(), "two segments may not begin at {base}");
         active.roll(snapshot);
         let bytes_before = active.point(active.progress().staged()).bytes;
-        self.list.push_back(Segment::new(base, bytes_before, config, wall));
+        self.list.push_back(Segment::found(FoundSegment::empty(base, config, wall), bytes_before));
         self.draw_jitter(dir, config);
         self.rolls += 1;
         tracing::debug!(dir = %dir.display(), %base, "segment rolled");

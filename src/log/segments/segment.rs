@@ -53,6 +53,13 @@ pub(in crate::log) struct FoundSegment {
 }
 
 impl FoundSegment {
+    /// Describes an empty active segment, whose file does not exist yet.
+    pub fn empty(base: Offset, config: &LogConfig, now: WallMs) -> FoundSegment {
+        let (end, index) = (Mark { end: base, pos: 0 }, SegmentIndex::empty(base, config));
+        let sealed = FoundSegment::sealed(base, end, index, now);
+        FoundSegment { phase: Phase::Active, is_file_missing: true, ..sealed }
+    }
+
     /// Describes a sealed segment whose file is closed.
     pub fn sealed(base: Offset, end: Mark, index: SegmentIndex, found_at: WallMs) -> FoundSegment {
         FoundSegment {
@@ -108,18 +115,6 @@ pub(in crate::log) struct Segment {
 }
 
 impl Segment {
-    /// Creates an empty active segment, whose file does not exist yet.
-    pub(super) fn new(base: Offset, bytes_before: u64, config: &LogConfig, now: WallMs) -> Segment {
-        let index = SegmentIndex::empty(base, config);
-        let end = Mark { end: base, pos: 0 };
-        let found = FoundSegment {
-            phase: Phase::Active,
-            is_file_missing: true,
-            ..FoundSegment::sealed(base, end, index, now)
-        };
-        Segment::found(found, bytes_before)
-    }
-
     pub(super) fn found(found: FoundSegment, bytes_before: u64) -> Segment {
         Segment {
             base: found.base,
@@ -135,7 +130,7 @@ impl Segment {
             snapshot: found.snapshot,
             progress: Progress::on_disk(found.end),
             file: LogFile::found(found.file, found.is_file_missing),
-            room: PreparedRoom::none(),
+            room: PreparedRoom::default(),
             damage: KnownDamage::found(found.damage, found.lost_behind),
             age: FileAge::default(),
             aborted: found.aborted,

@@ -87,7 +87,7 @@ struct Kept {
     bytes: Shared,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(in crate::log) struct Blocks {
     /// One run per segment, oldest first. The last one takes appends.
     runs: VecDeque<Run>,
@@ -100,13 +100,7 @@ pub(in crate::log) struct Blocks {
 impl Blocks {
     /// Caches at most `kept_bytes_max` bytes for readers.
     pub fn new(kept_bytes_max: usize) -> Blocks {
-        Blocks {
-            runs: VecDeque::new(),
-            kept: VecDeque::new(),
-            kept_bytes: 0,
-            kept_bytes_max,
-            window_bytes: WINDOW_BYTES_MIN,
-        }
+        Blocks { kept_bytes_max, window_bytes: WINDOW_BYTES_MIN, ..Blocks::default() }
     }
 
     /// Copies in an append, which starts at `pos`, the current end of its segment.

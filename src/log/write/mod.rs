@@ -6,7 +6,6 @@
 //! end has completed.
 
 mod blocks;
-mod first_block;
 
 use std::collections::VecDeque;
 
@@ -173,14 +172,49 @@ impl Writer {
         self.plan_resumes(segments, turn.out);
         let mut end = None;
         let writes_max = config.writes_in_flight_max;
-        while may_write(policy, self.flights.len(), writes_max, has_unflushed)
-            && let Some(reached) = self.plan_write(&rules, segments, turn.pool, turn.out)
-        {
+        while may_write(policy, self.flights.len(), writes_max, has_unflushed) {
+            let reached = match self.blocks {
+                Some(_) => self.plan_blocks(&rules, segments, turn.pool, turn.out),
+                None => self.plan_group(&rules, segments, turn.out),
+            };
+            let Some(reached) = reached else { break };
             end = Some(reached);
         }
         self.writes += (turn.out.len() - before) as u64;
         self.read_first_block(segments, turn);
         end
+    }
+
+    /// Reads the partial block in which a reopened log ends, if an `O_DIRECT` write must extend it.
+    fn read_first_block(&mut self, segments: &Segments, turn: &mut Turn<'_>) {
+        let next = self.blocks.as_ref().and_then(|blocks| blocks.next_segment());
+        let Some((number, Some(pos))) = next else { return };
+        let file = segments.get(number).and_then(|segment| segment.open_file());
+        let Some(file) = file.filter(|_| !self.is_reading_block) else { return };
+        let into = turn.pool.window_past_bound(DIRECT_BLOCK);
+        let op = Op::Read { file, pos, max: DIRECT_BLOCK as u32, into };
+        turn.out.push(Task::FirstBlock(number), op);
+        self.is_reading_block = true;
+    }
+
+    pub fn first_block_read(
+        &mut self,
+        segments: &Segments,
+        id: u32,
+        op: Op,
+        result: Result<Outcome, Errno>,
+    ) -> Result<(), Trouble> {
+        let Op::Read { pos, into, .. } = op else { unreachable!("a block is read") };
+        self.is_reading_block = false;
+        let segment = segments.numbers().find(|number| Task::is(id, *number));
+        let (Some(segment), Some(blocks)) = (segment, &mut self.blocks) else { return Ok(()) };
+        match result {
+            Ok(_) if blocks.fill_gap(segment, into.bytes()) => Ok(()),
+            // The file is shorter than the log: another process has truncated it.
+            Ok(_) => Err(Trouble::Lost { segment, pos, errno: Errno::EIO }),
+            Err(errno) if errno.is_transient() || errno.is_of_process() => Ok(()),
+            Err(errno) => Err(Trouble::Lost { segment, pos, errno }),
+        }
     }
 
     /// Resubmits the rest of short writes.
@@ -198,21 +232,8 @@ impl Writer {
         }
     }
 
-    /// Submits one write, and returns the offset that submitted writes now reach. Returns `None` if
-    /// nothing is staged, the file is not open yet, or the range is being preallocated.
-    fn plan_write(
-        &mut self,
-        rules: &WriteRules,
-        segments: &Segments,
-        pool: &Pool,
-        out: &mut OpSink,
-    ) -> Option<Offset> {
-        match self.blocks {
-            Some(_) => self.plan_blocks(rules, segments, pool, out),
-            None => self.plan_group(rules, segments, out),
-        }
-    }
-
+    /// Submits one buffered write, and returns the offset that it reaches. Returns `None` if nothing
+    /// is staged, the file is not open yet, or the range is being preallocated.
     fn plan_group(
         &mut self,
         rules: &WriteRules,
@@ -247,6 +268,7 @@ impl Writer {
         Some(end.end)
     }
 
+    /// Like [`Writer::plan_group`], for one `O_DIRECT` write.
     fn plan_blocks(
         &mut self,
         rules: &WriteRules,

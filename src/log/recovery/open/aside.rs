@@ -1,8 +1,6 @@
 //! The steps of recovery that cut segments or tails. Bytes are only cut if a side file can keep
 //! them; otherwise the log becomes read-only.
 
-use std::path::PathBuf;
-
 use super::Opening;
 use crate::format::name::FileKind;
 use crate::io::Io;
@@ -47,8 +45,7 @@ impl<I: Io> Opening<'_, '_, I> {
             if let Some(file) = self.segments.pop_front().and_then(|first| first.file) {
                 self.b.close(file).map_err(OpenError::io("closing", &path))?;
             }
-            let side_file = self.set_aside(base, 0, Fault::Stray)?;
-            self.report.cuts.push(Cut { path, pos: 0, bytes: 0, fault: Fault::Stray, side_file });
+            self.set_aside(base, 0, Fault::Stray)?;
         }
         Ok(())
     }
@@ -59,30 +56,19 @@ impl<I: Io> Opening<'_, '_, I> {
         logs: &[LogFiles],
         fault: Fault,
     ) -> Result<(), OpenError> {
-        for log in logs.iter().rev() {
-            let path = path_of(self.dir, log.base, FileKind::Log);
-            let side_file = self.set_aside(log.base, log.len, fault)?;
-            self.report.cuts.push(Cut { path, pos: 0, bytes: log.len, fault, side_file });
-        }
-        Ok(())
+        logs.iter().rev().try_for_each(|log| self.set_aside(log.base, log.len, fault))
     }
 
-    /// Cuts one segment and returns its side file. Without space it stays, and the result is
-    /// `None`.
-    pub(super) fn set_aside(
-        &mut self,
-        base: Offset,
-        bytes: u64,
-        fault: Fault,
-    ) -> Result<Option<PathBuf>, OpenError> {
-        if !self.has_room(bytes) {
-            return Ok(None);
+    /// Cuts one segment, and reports it. Without space for the side file, the segment stays.
+    fn set_aside(&mut self, base: Offset, bytes: u64, fault: Fault) -> Result<(), OpenError> {
+        let mut side_file = None;
+        if self.has_room(bytes) {
+            let saved = cut::set_aside(self.b, self.dir, base, fault.reason());
+            side_file = self.unless_full(saved)?;
         }
-        match cut::set_aside(self.b, self.dir, base, fault.reason()) {
-            Ok(side) => Ok(Some(side)),
-            Err(error) if error.is_no_space() => Ok(self.without_space()),
-            Err(error) => Err(error),
-        }
+        let path = path_of(self.dir, base, FileKind::Log);
+        self.report.cuts.push(Cut { path, pos: 0, bytes, fault, side_file });
+        Ok(())
     }
 
     pub(super) fn cut_tail(
@@ -94,15 +80,11 @@ impl<I: Io> Opening<'_, '_, I> {
     ) -> Result<(), OpenError> {
         let bytes = cursor.used_len() - end.pos;
         let at = cut::At { base, pos: end.pos, reason: fault.reason() };
-        let side_file = if self.report.read_only || !self.has_room(bytes) {
-            None
-        } else {
-            match cut::cut_tail(self.b, self.dir, at, cursor.file, cursor.used_len()) {
-                Ok(side) => Some(side),
-                Err(error) if error.is_no_space() => self.without_space(),
-                Err(error) => return Err(error),
-            }
-        };
+        let mut side_file = None;
+        if !self.report.read_only && self.has_room(bytes) {
+            let saved = cut::cut_tail(self.b, self.dir, at, cursor.file, cursor.used_len());
+            side_file = self.unless_full(saved)?;
+        }
         let path = path_of(self.dir, base, FileKind::Log);
         self.report.cuts.push(Cut { path, pos: end.pos, bytes, fault, side_file });
         self.epoch_rises = true;
@@ -121,12 +103,6 @@ impl<I: Io> Opening<'_, '_, I> {
         true
     }
 
-    /// Makes the log read-only on a full disk. The next recovery resumes the repairs.
-    fn without_space<T>(&mut self) -> Option<T> {
-        self.report.read_only = true;
-        None
-    }
-
     /// Restarts the log, empty, at its checkpointed start offset if it ends before that.
     pub(super) fn start_over_if_behind(&mut self) -> Result<(), OpenError> {
         let Some(log_start) = self.params.log_start else { return Ok(()) };
@@ -138,9 +114,7 @@ impl<I: Io> Opening<'_, '_, I> {
             if let Some(file) = segment.file {
                 self.b.close(file).map_err(OpenError::io("closing", &path))?;
             }
-            let (bytes, fault) = (segment.end.pos, Fault::BeforeStart { log_start });
-            let side_file = self.set_aside(segment.base, bytes, fault)?;
-            self.report.cuts.push(Cut { path, pos: 0, bytes, fault, side_file });
+            self.set_aside(segment.base, segment.end.pos, Fault::BeforeStart { log_start })?;
         }
         // The checkpoint may be wrong, so these segments are saved instead of deleted.
         let below = std::mem::take(&mut self.below);
