@@ -47,7 +47,7 @@ pub(super) struct LogPoint {
 }
 
 #[derive(Copy, Clone, Debug)]
-pub(super) struct Waiting {
+pub(super) struct PendingAck {
     pub waiter: Waiter,
     pub base: Offset,
     /// The log must be written, or durable, up to this point.
@@ -56,7 +56,7 @@ pub(super) struct Waiting {
     pub stamps: Stamps,
 }
 
-impl Waiting {
+impl PendingAck {
     fn ack(&self, level: AckLevel, result: Result<(), AckError>, now: Micros) -> Ack {
         let stamps = Stamps { settled: now, ..self.stamps };
         Ack { waiter: self.waiter, base_offset: self.base, level, result, stamps }
@@ -66,14 +66,14 @@ impl Waiting {
 /// The queues of waiters, each in offset order.
 #[derive(Debug, Default)]
 pub(super) struct Acks {
-    pending: VecDeque<Waiting>,
+    pending: VecDeque<PendingAck>,
     /// The number of leading entries of `pending` whose write was submitted.
     submitted: usize,
-    bounded: VecDeque<Waiting>,
-    durable: VecDeque<Waiting>,
+    bounded: VecDeque<PendingAck>,
+    durable: VecDeque<PendingAck>,
     /// The furthest point that was acked before it was durable.
     acked: LogPoint,
-    settled: LogPoint,
+    durable_point: LogPoint,
     /// End offsets and times of acks whose records are not durable yet. Only kept if the flush
     /// policy has a time limit.
     ahead: VecDeque<(Offset, Micros)>,
@@ -85,16 +85,16 @@ pub(super) struct Acks {
 impl Acks {
     /// Creates empty queues for a log that is durable up to `end`.
     pub fn new(end: LogPoint) -> Acks {
-        Acks { acked: end, settled: end, ..Acks::default() }
+        Acks { acked: end, durable_point: end, ..Acks::default() }
     }
 
     /// Queues a waiter for the newest staged append.
-    pub fn wait(&mut self, waiting: Waiting) {
+    pub fn wait(&mut self, waiting: PendingAck) {
         self.pending.push_back(waiting);
     }
 
     /// Queues a waiter for an append that was staged earlier, in offset order.
-    pub fn wait_among(&mut self, waiting: Waiting) {
+    pub fn wait_in_order(&mut self, waiting: PendingAck) {
         let at = insert(&mut self.pending, waiting);
         self.submitted += usize::from(at < self.submitted);
     }
@@ -125,12 +125,12 @@ impl Acks {
     pub fn release(
         &mut self,
         written: Offset,
-        settled: LogPoint,
+        durable_point: LogPoint,
         policy: FlushPolicy,
         now: Micros,
     ) {
         self.release_written(written, now);
-        self.release_durable(settled, now);
+        self.release_durable(durable_point, now);
         self.release_bounded(policy, now);
     }
 
@@ -149,15 +149,15 @@ impl Acks {
         }
     }
 
-    fn release_durable(&mut self, settled: LogPoint, now: Micros) {
-        self.settled = settled;
-        while self.ahead.pop_front_if(|(end, _)| *end <= settled.end).is_some() {}
-        while let Some(waiting) = self.durable.pop_front_if(|w| w.until.end <= settled.end) {
+    fn release_durable(&mut self, durable_point: LogPoint, now: Micros) {
+        self.durable_point = durable_point;
+        while self.ahead.pop_front_if(|(end, _)| *end <= durable_point.end).is_some() {}
+        while let Some(waiting) = self.durable.pop_front_if(|w| w.until.end <= durable_point.end) {
             self.ready.push(waiting.ack(AckLevel::Durable, Ok(()), now));
             self.released += 1;
             self.durable_acks += 1;
         }
-        while let Some(waiting) = self.bounded.pop_front_if(|w| w.until.end <= settled.end) {
+        while let Some(waiting) = self.bounded.pop_front_if(|w| w.until.end <= durable_point.end) {
             self.ready.push(waiting.ack(AckLevel::Durable, Ok(()), now));
             self.released += 1;
         }
@@ -167,8 +167,8 @@ impl Acks {
     fn release_bounded(&mut self, policy: FlushPolicy, now: Micros) {
         while let Some(first) = self.bounded.front() {
             let exposure = Exposure {
-                bytes: first.until.bytes.saturating_sub(self.settled.bytes),
-                records: first.until.end.since(self.settled.end).max(0) as u64,
+                bytes: first.until.bytes.saturating_sub(self.durable_point.bytes),
+                records: first.until.end.since(self.durable_point.end).max(0) as u64,
                 oldest_ack: self.ahead.front().map_or(now, |(_, at)| *at),
             };
             if !within_bound(policy, &exposure, now) {
@@ -196,7 +196,7 @@ impl Acks {
     }
 
     /// Fails the waiters for records after `end`, the log end offset after a rollback.
-    pub fn refuse_behind(&mut self, end: Offset, error: AckError, now: Micros) {
+    pub fn fail_after(&mut self, end: Offset, error: AckError, now: Micros) {
         let kept = self.pending.partition_point(|waiting| waiting.until.end <= end);
         self.submitted = self.submitted.min(kept);
         for waiting in self.pending.drain(kept..) {
@@ -205,7 +205,7 @@ impl Acks {
         }
     }
 
-    pub fn refuse_all(&mut self, error: AckError, now: Micros) {
+    pub fn fail_all(&mut self, error: AckError, now: Micros) {
         for waiting in
             self.durable.drain(..).chain(self.bounded.drain(..)).chain(self.pending.drain(..))
         {
@@ -239,13 +239,13 @@ impl Acks {
     }
 
     /// The byte position up to which acks were released, if the policy is holding any back.
-    pub fn held_back(&self) -> Option<u64> {
-        (!self.bounded.is_empty()).then(|| self.acked.bytes.max(self.settled.bytes))
+    pub fn acked_bytes_if_throttled(&self) -> Option<u64> {
+        (!self.bounded.is_empty()).then(|| self.acked.bytes.max(self.durable_point.bytes))
     }
 }
 
 /// Inserts a waiter in offset order, nearly always at the back, and returns its index.
-fn insert(queue: &mut VecDeque<Waiting>, waiting: Waiting) -> usize {
+fn insert(queue: &mut VecDeque<PendingAck>, waiting: PendingAck) -> usize {
     if queue.back().is_none_or(|last| last.until.end <= waiting.until.end) {
         queue.push_back(waiting);
         return queue.len() - 1;

@@ -20,32 +20,32 @@ pub struct Damage {
 
 /// The known damage of one segment.
 #[derive(Debug)]
-pub(super) struct KnownDamage {
+pub(super) struct SegmentDamage {
     /// The damaged ranges, ordered by position.
     ranges: Vec<Damage>,
     /// The offset range of a missing segment between this one and the next.
-    lost_behind: Option<(Offset, Offset)>,
+    missing_after: Option<(Offset, Offset)>,
     /// The index has misled a lookup, and that was logged.
-    is_index_doubted: bool,
+    is_index_corrupt: bool,
 }
 
-impl KnownDamage {
-    pub fn found(ranges: Vec<Damage>, lost_behind: Option<(Offset, Offset)>) -> KnownDamage {
-        KnownDamage { ranges, lost_behind, is_index_doubted: false }
+impl SegmentDamage {
+    pub fn new(ranges: Vec<Damage>, missing_after: Option<(Offset, Offset)>) -> SegmentDamage {
+        SegmentDamage { ranges, missing_after, is_index_corrupt: false }
     }
 
     pub fn ranges(&self) -> &[Damage] {
         &self.ranges
     }
 
-    pub fn lost_behind(&self) -> Option<(Offset, Offset)> {
-        self.lost_behind
+    pub fn missing_after(&self) -> Option<(Offset, Offset)> {
+        self.missing_after
     }
 
     /// The first offset of each lost range, including a missing segment after this one.
     pub fn first_offsets(&self) -> impl Iterator<Item = Offset> {
         let damaged = self.ranges.iter().map(|damage| damage.first);
-        damaged.chain(self.lost_behind.map(|(first, _)| first))
+        damaged.chain(self.missing_after.map(|(first, _)| first))
     }
 
     /// The damaged range that holds the byte at `pos`.
@@ -70,13 +70,13 @@ impl KnownDamage {
     }
 
     /// Marks the index as corrupt. Returns false if it already was.
-    pub fn doubt_index(&mut self) -> bool {
-        !std::mem::replace(&mut self.is_index_doubted, true)
+    pub fn mark_index_corrupt(&mut self) -> bool {
+        !std::mem::replace(&mut self.is_index_corrupt, true)
     }
 
     /// Notes that the index was rebuilt.
-    pub fn trust_index(&mut self) {
-        self.is_index_doubted = false;
+    pub fn note_index_rebuilt(&mut self) {
+        self.is_index_corrupt = false;
     }
 }
 

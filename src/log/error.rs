@@ -113,20 +113,20 @@ impl Shortage {
 
 /// A failed operation, classified by the part that issued it. `Partition` handles it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum Trouble {
+pub(super) enum Failure {
     /// Unwritten appends are rolled back, and the log resumes later.
     Shortage(Shortage),
     /// The file's contents are unknown, so the log is poisoned.
-    Lost { segment: u32, pos: u64, errno: Errno },
+    Fatal { segment: u32, pos: u64, errno: Errno },
 }
 
-impl Trouble {
+impl Failure {
     /// Classifies a failed write or open. Not for `fdatasync`, whose failure is fatal even with
     /// ENOSPC: the kernel may have marked the unwritten pages clean.
-    pub fn of(errno: Errno, segment: u32, pos: u64) -> Trouble {
+    pub fn of(errno: Errno, segment: u32, pos: u64) -> Failure {
         match Shortage::of(errno) {
-            Some(shortage) => Trouble::Shortage(shortage),
-            None => Trouble::Lost { segment, pos, errno },
+            Some(shortage) => Failure::Shortage(shortage),
+            None => Failure::Fatal { segment, pos, errno },
         }
     }
 }

@@ -7,9 +7,9 @@
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
 
+use super::context::Context;
 use super::error::{AckError, Refusal, SHORTAGE_RETRY_US, Shortage};
 use super::op_sink::Task;
-use super::turn::Turn;
 use crate::io::{Errno, Op, Outcome};
 use crate::throttle::log_seldom;
 use crate::types::Micros;
@@ -35,38 +35,37 @@ pub enum PartitionState {
 
 /// The progress of a log's recovery from a shortage.
 #[derive(Debug)]
-enum Recovery {
-    Fine,
+enum Phase {
+    /// No resource is short.
+    Normal,
     /// Waits for the operations in flight, and submits no new ones.
     Draining,
     /// Runs the rollback's operations, one at a time.
-    Undoing {
+    RollingBack {
         steps: VecDeque<Op>,
         in_flight: bool,
         /// The retry time of a step that found no descriptor or memory.
         not_before: Micros,
     },
     /// Rejects appends until this time.
-    Cooling {
-        until: Micros,
-    },
+    Backoff { until: Micros },
     /// Accepts appends again. The first write that completes proves that there is space.
-    Trying,
+    Probing,
 }
 
 /// The state of a rollback after one of its steps.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum Undone {
-    No,
+pub(super) enum RollbackStatus {
+    Pending,
     /// The active segment's file is truncated to its written records, and synced.
-    Yes,
+    Done,
     Failed(Errno),
 }
 
 #[derive(Debug)]
 pub(super) struct Health {
     state: PartitionState,
-    recovery: Recovery,
+    phase: Phase,
     /// The most recent shortage.
     shortage: Shortage,
 }
@@ -75,7 +74,7 @@ impl Health {
     pub fn new(read_only: bool) -> Health {
         Health {
             state: if read_only { PartitionState::ReadOnly } else { PartitionState::Open },
-            recovery: Recovery::Fine,
+            phase: Phase::Normal,
             shortage: Shortage::Space,
         }
     }
@@ -90,8 +89,8 @@ impl Health {
 
     /// Returns true if the log is open and not recovering from a shortage.
     #[inline]
-    pub fn is_fine(&self) -> bool {
-        matches!((&self.state, &self.recovery), (PartitionState::Open, Recovery::Fine))
+    pub fn is_healthy(&self) -> bool {
+        matches!((&self.state, &self.phase), (PartitionState::Open, Phase::Normal))
     }
 
     pub fn is_read_only(&self) -> bool {
@@ -108,25 +107,25 @@ impl Health {
     }
 
     /// Returns true if writes and flushes may be submitted: no rollback or backoff is in progress.
-    pub fn lets_work(&self) -> bool {
-        matches!(self.recovery, Recovery::Fine | Recovery::Trying)
+    pub fn allows_io(&self) -> bool {
+        matches!(self.phase, Phase::Normal | Phase::Probing)
     }
 
-    pub fn admits(&self) -> Result<(), Refusal> {
+    pub fn check_accepts_appends(&self) -> Result<(), Refusal> {
         match self.state {
             PartitionState::Poisoned { .. } => Err(Refusal::Poisoned),
             PartitionState::ReadOnly => Err(Refusal::ReadOnly),
-            _ if !self.lets_work() => Err(self.shortage.refusal()),
+            _ if !self.allows_io() => Err(self.shortage.refusal()),
             PartitionState::Open | PartitionState::NoSpace => Ok(()),
         }
     }
 
     /// Rejects appends until a restart, because the file's contents are unknown.
-    pub fn poisoned(&mut self, path: PathBuf, pos: u64, errno: Errno) {
+    pub fn poison(&mut self, path: PathBuf, pos: u64, errno: Errno) {
         self.state = PartitionState::Poisoned { path, pos, errno };
     }
 
-    /// Stops new I/O after a shortage. [`Health::undo`] follows when nothing is in flight.
+    /// Stops new I/O after a shortage. The rollback follows when nothing is in flight.
     pub fn begin_shortage(&mut self, shortage: Shortage, dir: &Path) {
         if self.is_poisoned() || self.is_draining() {
             return;
@@ -142,11 +141,11 @@ impl Health {
                 self.state = PartitionState::NoSpace;
             }
         }
-        self.recovery = Recovery::Draining;
+        self.phase = Phase::Draining;
     }
 
     pub fn is_draining(&self) -> bool {
-        matches!(self.recovery, Recovery::Draining)
+        matches!(self.phase, Phase::Draining)
     }
 
     /// The error for the appends that are rolled back.
@@ -155,44 +154,49 @@ impl Health {
     }
 
     /// Starts a rollback that consists of these operations.
-    pub fn undo(&mut self, steps: VecDeque<Op>, now: Micros) {
-        self.recovery = if steps.is_empty() {
-            self.after_undo(now)
+    pub fn begin_rollback(&mut self, steps: VecDeque<Op>, now: Micros) {
+        self.phase = if steps.is_empty() {
+            self.after_rollback(now)
         } else {
-            Recovery::Undoing { steps, in_flight: false, not_before: Micros(0) }
+            Phase::RollingBack { steps, in_flight: false, not_before: Micros(0) }
         };
     }
 
     /// Only a full disk needs a backoff: descriptors and memory are freed all the time.
-    fn after_undo(&self, now: Micros) -> Recovery {
+    fn after_rollback(&self, now: Micros) -> Phase {
         match (self.shortage, &self.state) {
-            (Shortage::Space, _) => Recovery::Cooling { until: now.plus(Micros(RETRY_US)) },
-            (_, PartitionState::NoSpace) => Recovery::Trying,
-            (_, _) => Recovery::Fine,
+            (Shortage::Space, _) => Phase::Backoff { until: now.plus(Micros(RETRY_US)) },
+            (_, PartitionState::NoSpace) => Phase::Probing,
+            (_, _) => Phase::Normal,
         }
     }
 
     /// Submits the next rollback step, or ends the backoff when it is due.
-    pub fn plan(&mut self, turn: &mut Turn<'_>) {
-        match &mut self.recovery {
-            Recovery::Undoing { in_flight: false, not_before, .. } if turn.now < *not_before => {
-                turn.wake.at(*not_before);
+    pub fn plan(&mut self, cx: &mut Context<'_>) {
+        match &mut self.phase {
+            Phase::RollingBack { in_flight: false, not_before, .. } if cx.now < *not_before => {
+                cx.wake.at(*not_before);
             }
-            Recovery::Undoing { steps, in_flight: in_flight @ false, .. } => {
+            Phase::RollingBack { steps, in_flight: in_flight @ false, .. } => {
                 if let Some(op) = steps.pop_front() {
-                    turn.out.push(Task::TakeBack, op);
+                    cx.out.push(Task::Rollback, op);
                     *in_flight = true;
                 }
             }
-            Recovery::Cooling { until } if turn.now >= *until => self.recovery = Recovery::Trying,
-            Recovery::Cooling { until } => turn.wake.at(*until),
+            Phase::Backoff { until } if cx.now >= *until => self.phase = Phase::Probing,
+            Phase::Backoff { until } => cx.wake.at(*until),
             _ => {}
         }
     }
 
     /// Handles the completion of a rollback step. A failed `fdatasync` is never retried.
-    pub fn done(&mut self, op: Op, result: Result<Outcome, Errno>, now: Micros) -> Undone {
-        let Recovery::Undoing { steps, in_flight, not_before } = &mut self.recovery else {
+    pub fn on_step(
+        &mut self,
+        op: Op,
+        result: Result<Outcome, Errno>,
+        now: Micros,
+    ) -> RollbackStatus {
+        let Phase::RollingBack { steps, in_flight, not_before } = &mut self.phase else {
             unreachable!("a completion belongs to a step")
         };
         *in_flight = false;
@@ -201,36 +205,36 @@ impl Health {
             Err(errno) if errno.is_of_process() && !is_flush => {
                 steps.push_front(op);
                 *not_before = now.plus(Micros(SHORTAGE_RETRY_US));
-                Undone::No
+                RollbackStatus::Pending
             }
             // Only an unlink returns ENOENT, and then there is nothing to remove.
-            Err(errno) if errno != Errno::ENOENT => Undone::Failed(errno),
-            _ if !steps.is_empty() => Undone::No,
+            Err(errno) if errno != Errno::ENOENT => RollbackStatus::Failed(errno),
+            _ if !steps.is_empty() => RollbackStatus::Pending,
             _ => {
-                self.recovery = self.after_undo(now);
-                Undone::Yes
+                self.phase = self.after_rollback(now);
+                RollbackStatus::Done
             }
         }
     }
 
     /// Backs off, so that the log does not retry its journaled appends in a busy loop.
-    pub fn pause(&mut self, now: Micros) {
-        if self.lets_work() {
-            self.recovery = Recovery::Cooling { until: now.plus(Micros(SHORTAGE_RETRY_US)) };
+    pub fn back_off(&mut self, now: Micros) {
+        if self.allows_io() {
+            self.phase = Phase::Backoff { until: now.plus(Micros(SHORTAGE_RETRY_US)) };
         }
     }
 
     /// Ends the backoff early, for a log that is closing.
-    pub fn try_now(&mut self) {
-        if let Recovery::Cooling { .. } = self.recovery {
-            self.recovery = Recovery::Trying;
+    pub fn end_backoff(&mut self) {
+        if let Phase::Backoff { .. } = self.phase {
+            self.phase = Phase::Probing;
         }
     }
 
     /// Notes a completed write, which ends a shortage if it was the probe.
-    pub fn write_landed(&mut self, dir: &Path) {
-        if matches!(self.recovery, Recovery::Trying) {
-            self.recovery = Recovery::Fine;
+    pub fn on_written(&mut self, dir: &Path) {
+        if matches!(self.phase, Phase::Probing) {
+            self.phase = Phase::Normal;
             self.state = PartitionState::Open;
             tracing::info!(dir = %dir.display(), "space is available: appends resume");
         }

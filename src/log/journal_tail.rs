@@ -178,7 +178,7 @@ impl JournalTail {
 
     /// Drops the appends that are not in the journal. The writer has dropped its copies, and gets
     /// the remaining appends again with the next release.
-    pub fn take_back(&mut self) {
+    pub fn roll_back(&mut self) {
         self.trim(Offset::ZERO);
         self.appends.truncate(self.journaled);
         self.released = 0;

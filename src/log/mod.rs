@@ -22,7 +22,7 @@
 //! | which segments are deleted, and when | `retention/`; `policy::retention` |
 //! | index files and producer snapshots of rolled segments | `seal/` |
 //! | how a fetch finds its bytes | `lookup/` |
-//! | the response to a full disk or a failed write | `health.rs`, `partition/take_back.rs` |
+//! | the response to a full disk or a failed write | `health.rs`, `partition/rollback.rs` |
 //! | crash recovery | `recovery/` |
 //!
 //! Every part may read the list of segments, but changes only its own state: the fields are
@@ -31,6 +31,7 @@
 mod acks;
 mod batches;
 mod config;
+mod context;
 mod create;
 mod damage;
 pub mod datadir;
@@ -48,7 +49,6 @@ mod recovery;
 mod retention;
 mod seal;
 mod segments;
-mod turn;
 mod write;
 
 pub use acks::{Ack, Stamps, Waiter};
@@ -57,15 +57,15 @@ pub use config::LogConfig;
 pub use create::{CreateError, METADATA_NAME, create, create_many, is_only_begun};
 pub use damage::Damage;
 pub use error::{AckError, Refusal};
-pub use files::held::HeldFile;
+pub use files::shared::HeldFile;
 pub use health::PartitionState;
 pub(crate) use journal_tail::{JournalMode, JournalOffer};
 pub use lookup::aborted::{AbortedList, AbortedLookup, LostIndex};
 pub use lookup::by_offset::{FileRange, Located, OffsetLookup};
 pub use lookup::by_time::{TimeLookup, Timed, When};
 pub use lookup::committed::CommittedLookup;
+pub use lookup::isolation::View;
 pub use lookup::reader::Step;
-pub use lookup::view::View;
 pub use op_sink::{LocalTag, OpSink};
 pub use partition::{ClosedSegments, LogCounters, Partition, Staged};
 pub use producers::REMEMBERED_MAX;

@@ -15,20 +15,20 @@ pub(super) enum Task {
     Write(u32),
     Flush(u32),
     Create(u32),
-    Name(u32),
+    SyncDir(u32),
     Seal,
-    TakeBack,
+    Rollback,
     Close,
     /// Reads a segment's modification time.
-    Age,
+    Stat,
     Remove,
     /// Writes the leader-epoch checkpoint.
     Epochs,
     DamageList,
     /// Preallocates space in a segment.
-    Room(u32),
+    Preallocate(u32),
     /// Truncates a segment's file to its records.
-    Cut(u32),
+    Truncate(u32),
     /// Reads the partial block in which the next `O_DIRECT` write starts.
     FirstBlock(u32),
     /// Preallocates the next segment's file.
@@ -44,17 +44,17 @@ impl Task {
             Task::Write(id) => (0, id),
             Task::Flush(id) => (1, id),
             Task::Create(id) => (2, id),
-            Task::Name(id) => (3, id),
+            Task::SyncDir(id) => (3, id),
             Task::Seal => (4, 0),
-            Task::TakeBack => (5, 0),
+            Task::Rollback => (5, 0),
             Task::Close => (6, 0),
             Task::WriteBack => (6, 1),
-            Task::Age => (7, 0),
+            Task::Stat => (7, 0),
             Task::Remove => (8, 0),
             Task::Epochs => (9, 0),
             Task::DamageList => (10, 0),
-            Task::Room(id) => (11, id),
-            Task::Cut(id) => (12, id),
+            Task::Preallocate(id) => (11, id),
+            Task::Truncate(id) => (12, id),
             Task::FirstBlock(id) => (13, id),
             Task::NextFile => (14, 0),
             Task::Reindex => (15, 0),
@@ -70,17 +70,17 @@ impl Task {
             0 => Task::Write(id),
             1 => Task::Flush(id),
             2 => Task::Create(id),
-            3 => Task::Name(id),
+            3 => Task::SyncDir(id),
             4 => Task::Seal,
-            5 => Task::TakeBack,
+            5 => Task::Rollback,
             6 if id == 0 => Task::Close,
             6 => Task::WriteBack,
-            7 => Task::Age,
+            7 => Task::Stat,
             8 => Task::Remove,
             9 => Task::Epochs,
             10 => Task::DamageList,
-            11 => Task::Room(id),
-            12 => Task::Cut(id),
+            11 => Task::Preallocate(id),
+            12 => Task::Truncate(id),
             13 => Task::FirstBlock(id),
             14 => Task::NextFile,
             15 => Task::Reindex,
@@ -128,7 +128,7 @@ mod tests {
 
     #[test]
     fn a_tag_comes_back_as_its_task() {
-        for task in [Task::Write(7), Task::Flush(ID_MASK), Task::Create(0), Task::Name(1)] {
+        for task in [Task::Write(7), Task::Flush(ID_MASK), Task::Create(0), Task::SyncDir(1)] {
             assert_eq!(Task::of(task.tag()), task);
         }
         assert_eq!(Task::of(Task::Write(ID_MASK + 1 + 5).tag()), Task::Write(5));

@@ -4,12 +4,12 @@ use std::path::Path;
 
 use super::Durable;
 use crate::io::{Errno, Op, Outcome};
-use crate::log::error::Trouble;
+use crate::log::context::Context;
+use crate::log::error::Failure;
 use crate::log::op_sink::Task;
 use crate::log::prealloc::rate::Rate;
 use crate::log::segments::Segments;
 use crate::log::segments::segment::{Phase, Segment};
-use crate::log::turn::Turn;
 use crate::policy::FlushPolicy;
 use crate::policy::flush::{FlushDecision, FlushState, decide};
 use crate::throttle::log_seldom;
@@ -26,49 +26,49 @@ impl Durable {
         segments: &mut Segments,
         wanted: Option<Offset>,
         rate: &mut Rate,
-        turn: &mut Turn<'_>,
+        cx: &mut Context<'_>,
     ) {
-        let is_asked = turn.is_closing() || self.old_policy.is_some();
-        let waits_for_company = turn.policy == FlushPolicy::default()
+        let is_asked = cx.is_closing() || self.old_policy.is_some();
+        let may_delay = cx.policy == FlushPolicy::default()
             && !is_asked
             && rate.flush_bytes() < DELAYED_BYTES_MAX;
         let is_in_place = is_asked || self.awaits_flush_in_place();
         for (number, segment) in segments.live_mut() {
             let Some(file) = segment.open_file() else { continue };
             // Truncate first, so that one `fdatasync` covers both the records and the size.
-            if segment.is_to_be_cut(turn.is_ending()) {
+            if segment.needs_truncation(cx.is_ending()) {
                 continue;
             }
             let progress = segment.progress();
             let is_checkpoint =
                 self.is_checkpointing() && progress.written().end >= self.checkpoint_until;
-            let has_to_end = segment.phase() != Phase::Active || progress.is_length_unsettled();
+            let has_to_end = segment.phase() != Phase::Active || progress.is_size_unflushed();
             if !is_in_place && !is_checkpoint && !has_to_end {
                 continue;
             }
-            let state = flush_state(segment, is_asked || is_checkpoint, wanted, turn.now);
+            let state = flush_state(segment, is_asked || is_checkpoint, wanted, cx.now);
             let is_written = segment.progress().written() == segment.progress().staged();
-            match decide(turn.policy, &state, turn.now) {
+            match decide(cx.policy, &state, cx.now) {
                 FlushDecision::No => {}
-                FlushDecision::At(time) => turn.wake.at(time),
+                FlushDecision::At(time) => cx.wake.at(time),
                 FlushDecision::Now
-                    if waits_for_company
+                    if may_delay
                         && is_in_place
                         && segment.phase() == Phase::Active
-                        && let Some(time) = self.company.wait_until(is_written, turn.now) =>
+                        && let Some(time) = self.commit_delay.wait_until(is_written, cx.now) =>
                 {
-                    turn.wake.at(time);
+                    cx.wake.at(time);
                 }
                 FlushDecision::Now => {
                     if is_in_place {
                         let progress = segment.progress();
-                        self.company.flush_begins(turn.now);
+                        self.commit_delay.flush_begins(cx.now);
                         rate.note_flush(
                             progress.written().pos.saturating_sub(progress.durable().pos),
                         );
                     }
                     segment.progress_mut().begin_flush();
-                    turn.out.push(Task::Flush(number), Op::Fdatasync { file });
+                    cx.out.push(Task::Flush(number), Op::Fdatasync { file });
                     self.flushes += 1;
                 }
             }
@@ -76,13 +76,13 @@ impl Durable {
     }
 
     /// Starts write-back of the active segment's journaled bytes, once there are `bytes_min`.
-    pub fn plan_write_back(&self, segments: &mut Segments, bytes_min: u64, turn: &mut Turn<'_>) {
+    pub fn plan_write_back(&self, segments: &mut Segments, bytes_min: u64, cx: &mut Context<'_>) {
         let segment = segments.active_mut();
         let is_journaled = self.flushed < self.journaled && !self.awaits_flush_in_place();
         let Some(file) = segment.open_file().filter(|_| is_journaled) else { return };
         if let Some(range) = segment.progress_mut().begin_write_back(bytes_min) {
             let (pos, len) = (range.start, range.end - range.start);
-            turn.out.push(Task::WriteBack, Op::SyncRange { file, pos, len });
+            cx.out.push(Task::WriteBack, Op::SyncRange { file, pos, len });
         }
     }
 
@@ -95,19 +95,19 @@ impl Durable {
         result: Result<Outcome, Errno>,
         log_start: Offset,
         dir: &Path,
-    ) -> Result<(), Trouble> {
+    ) -> Result<(), Failure> {
         let (number, _) = segments.live_by_id(id);
         let is_deleted = segments.next_base(number).is_some_and(|next| next <= log_start);
         let (_, segment) = segments.live_by_id(id);
         let until = segment.progress_mut().end_flush();
         match result {
-            Ok(_) => segment.progress_mut().settle(until),
+            Ok(_) => segment.progress_mut().note_flushed(until),
             // All of the segment's records are before the log start offset, so nothing is lost.
             Err(errno) if is_deleted => {
                 log_seldom!(warn, dir = %dir.display(), %errno, "flush of deleted records failed");
-                segment.progress_mut().give_up(until);
+                segment.progress_mut().skip_failed_flush(until);
             }
-            Err(errno) => return Err(Trouble::Lost { segment: number, pos: until.pos, errno }),
+            Err(errno) => return Err(Failure::Fatal { segment: number, pos: until.pos, errno }),
         }
         Ok(())
     }
@@ -122,14 +122,14 @@ fn flush_state(
     let progress = segment.progress();
     let (staged, written, flushed) = (progress.staged(), progress.written(), progress.flushed());
     // A truncated file needs an immediate flush for its size, even without unflushed records.
-    let is_cut = progress.is_length_unsettled();
+    let is_truncated = progress.is_size_unflushed();
     let is_written_out = segment.phase() != Phase::Active && written == staged;
-    let none_written = if is_cut { Micros(0) } else { now };
+    let none_written = if is_truncated { Micros(0) } else { now };
     FlushState {
-        unflushed_bytes: written.pos - flushed.pos + u64::from(is_cut),
+        unflushed_bytes: written.pos - flushed.pos + u64::from(is_truncated),
         unflushed_records: written.end.since(flushed.end) as u64,
         oldest_written: progress.oldest_unflushed().unwrap_or(none_written),
-        asked: is_asked || is_written_out || is_cut || wanted > Some(flushed.end),
+        asked: is_asked || is_written_out || is_truncated || wanted > Some(flushed.end),
         in_flight: !progress.is_idle(),
     }
 }

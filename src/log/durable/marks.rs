@@ -13,16 +13,16 @@ pub(in crate::log) struct Mark {
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) struct Marks {
+pub(super) struct Watermarks {
     staged: Offset,
     written: Offset,
     durable: Offset,
     high: Offset,
 }
 
-impl Marks {
-    pub fn all_at(end: Offset) -> Marks {
-        Marks { staged: end, written: end, durable: end, high: end }
+impl Watermarks {
+    pub fn all_at(end: Offset) -> Watermarks {
+        Watermarks { staged: end, written: end, durable: end, high: end }
     }
 
     #[inline]
@@ -51,7 +51,7 @@ impl Marks {
     }
 
     /// Moves the staged offset back to the written one, but not below `kept`.
-    pub fn take_back(&mut self, kept: Offset) {
+    pub fn roll_back(&mut self, kept: Offset) {
         self.staged = self.written.max(kept);
     }
 
@@ -67,7 +67,7 @@ impl Marks {
     }
 
     /// Advances the high watermark. It never moves back, even if the flush policy changes.
-    pub fn show(&mut self, durable_only: bool) {
+    pub fn advance_high(&mut self, durable_only: bool) {
         let to = if durable_only { self.durable } else { self.written };
         self.high = self.high.max(to);
         assert!(self.high <= self.written, "readers ahead of the log");

@@ -10,11 +10,11 @@ pub(super) mod progress;
 
 use super::acks::LogPoint;
 use super::segments::Segments;
-use super::write::{Finished, StagedAppend};
+use super::write::{StagedAppend, WrittenAppends};
 use crate::policy::FlushPolicy;
 use crate::policy::company::Company;
 use crate::types::{Micros, Offset};
-use marks::{Mark, Marks};
+use marks::{Mark, Watermarks};
 
 /// A flush policy that is being replaced. The stricter of the two applies until everything staged
 /// under the old one is durable.
@@ -26,9 +26,9 @@ struct OldPolicy {
 
 #[derive(Debug)]
 pub(super) struct Durable {
-    marks: Marks,
+    marks: Watermarks,
     /// The durable offset, with its byte position.
-    settled: LogPoint,
+    durable_point: LogPoint,
     /// Records before this offset are flushed in their segments.
     flushed: Offset,
     /// Records before this offset were handed to the journal, or flushed before any were.
@@ -41,22 +41,22 @@ pub(super) struct Durable {
     /// The number of flushes submitted since the log was opened.
     flushes: u64,
     /// Delays a group commit for the producers that the previous one has acked.
-    company: Company,
+    commit_delay: Company,
 }
 
 impl Durable {
     /// Creates the state of a log that is durable up to `end`.
     pub fn new(end: LogPoint) -> Durable {
         Durable {
-            marks: Marks::all_at(end.end),
-            settled: end,
+            marks: Watermarks::all_at(end.end),
+            durable_point: end,
             flushed: end.end,
             journaled: end.end,
             in_place_until: end.end,
             checkpoint_until: end.end,
             old_policy: None,
             flushes: 0,
-            company: Company::default(),
+            commit_delay: Company::default(),
         }
     }
 
@@ -81,8 +81,8 @@ impl Durable {
     }
 
     #[inline]
-    pub fn settled(&self) -> LogPoint {
-        self.settled
+    pub fn durable_point(&self) -> LogPoint {
+        self.durable_point
     }
 
     #[inline]
@@ -124,7 +124,7 @@ impl Durable {
 
     /// Notes that the journal entry up to `end` is durable. A flush may have overtaken it, and
     /// retention may then have removed its segment.
-    pub fn committed(&mut self, segments: &mut Segments, number: u32, end: Mark) {
+    pub fn note_committed(&mut self, segments: &mut Segments, number: u32, end: Mark) {
         if let Some(segment) = segments.get_mut(number) {
             segment.progress_mut().end_commit(end);
         }
@@ -156,16 +156,16 @@ impl Durable {
     pub fn stage(&mut self, segments: &mut Segments, end: Mark) {
         segments.active_mut().progress_mut().stage(end);
         self.marks.stage(end.end);
-        self.company.appended();
+        self.commit_delay.appended();
     }
 
     /// Notes that a flush has released this many acks.
-    pub fn answered(&mut self, acks: u64, now: Micros) {
-        self.company.answered(acks, now);
+    pub fn note_acked(&mut self, acks: u64, now: Micros) {
+        self.commit_delay.answered(acks, now);
     }
 
-    pub fn write(&mut self, segments: &mut Segments, finished: Finished, now: Micros) {
-        let Finished { segment, end, index, durable } = finished;
+    pub fn note_written(&mut self, segments: &mut Segments, finished: WrittenAppends, now: Micros) {
+        let WrittenAppends { segment, end, index, durable } = finished;
         let segment = segments.get_mut(segment).expect("in flight, so live");
         if end > segment.progress().kept() {
             segment.index_written(index);
@@ -176,19 +176,19 @@ impl Durable {
 
     /// Advances the durable offset over the segments, in order, and then the high watermark as far
     /// as the policies allow. Returns the durable point.
-    pub fn settle(&mut self, segments: &mut Segments, configured: FlushPolicy) -> LogPoint {
-        for segment in segments.live().take_while(|segment| segment.file().is_named()) {
+    pub fn advance(&mut self, segments: &mut Segments, configured: FlushPolicy) -> LogPoint {
+        for segment in segments.live().take_while(|segment| segment.file().is_name_durable()) {
             let progress = segment.progress();
             self.flushed = self.flushed.max(progress.flushed().end);
-            if progress.durable().end >= self.settled.end {
-                self.settled = segment.point(progress.durable());
+            if progress.durable().end >= self.durable_point.end {
+                self.durable_point = segment.point(progress.durable());
             }
             if !segment.is_complete() {
                 break;
             }
         }
-        self.marks.advance_written(self.settled.end);
-        self.marks.advance_durable(self.settled.end);
+        self.marks.advance_written(self.durable_point.end);
+        self.marks.advance_durable(self.durable_point.end);
         // End the old policy first, or readers of an idle log would wait for the next append.
         if self.old_policy.is_some_and(|old| self.marks.durable() >= old.until) {
             self.old_policy = None;
@@ -196,40 +196,40 @@ impl Durable {
         // If a policy promises durability, readers must not see records that a crash could lose.
         let durable_only =
             configured.promises_durable() || self.policy(configured).promises_durable();
-        show(segments, durable_only);
-        self.marks.show(durable_only);
-        self.settled
+        advance_visible(segments, durable_only);
+        self.marks.advance_high(durable_only);
+        self.durable_point
     }
 
     /// Rolls back the offsets that are neither written nor journaled. Returns the new end offset.
-    pub fn take_back(&mut self) -> Offset {
-        self.marks.take_back(self.journaled);
+    pub fn roll_back(&mut self) -> Offset {
+        self.marks.roll_back(self.journaled);
         self.flush_in_place();
         self.marks.staged()
     }
 
-    /// Like [`Durable::take_back`], for the segment that is active again.
-    pub fn take_back_active(&mut self, segments: &mut Segments) {
-        segments.active_mut().progress_mut().take_back();
+    /// Like [`Durable::roll_back`], for the segment that is active again.
+    pub fn roll_back_active(&mut self, segments: &mut Segments) {
+        segments.active_mut().progress_mut().roll_back();
     }
 
     /// Notes that a rollback has truncated and synced the active segment's file.
-    pub fn taken_back(&mut self, segments: &mut Segments) {
-        segments.active_mut().progress_mut().taken_back();
+    pub fn rolled_back(&mut self, segments: &mut Segments) {
+        segments.active_mut().progress_mut().rolled_back();
     }
 }
 
 /// Advances each segment's visible position to its durable or its written end.
-fn show(segments: &mut Segments, durable_only: bool) {
-    let mut is_settled = true;
+fn advance_visible(segments: &mut Segments, durable_only: bool) {
+    let mut is_reachable = true;
     for (_, segment) in segments.live_mut() {
-        is_settled &= segment.file().is_named();
-        if durable_only && !is_settled {
+        is_reachable &= segment.file().is_name_durable();
+        if durable_only && !is_reachable {
             break;
         }
         let (written, durable) = (segment.progress().written(), segment.progress().durable());
         let to = if durable_only { durable } else { written.max(durable) };
-        segment.progress_mut().show(to);
-        is_settled &= segment.is_complete();
+        segment.progress_mut().advance_visible(to);
+        is_reachable &= segment.is_complete();
     }
 }

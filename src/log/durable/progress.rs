@@ -12,7 +12,7 @@ const PAGE_BYTES: u64 = 4096;
 struct Flush {
     until: Mark,
     /// The file was truncated before the submission, so the flush also covers its size.
-    settles_length: bool,
+    covers_size: bool,
 }
 
 #[derive(Debug)]
@@ -33,7 +33,7 @@ pub(in crate::log) struct Progress {
     /// The completion time of the oldest write that no submitted flush covers.
     oldest_unflushed: Option<Micros>,
     /// The file was truncated, and no flush has covered its new size yet.
-    is_length_unsettled: bool,
+    is_size_unflushed: bool,
 }
 
 impl Progress {
@@ -50,7 +50,7 @@ impl Progress {
             flush: None,
             plain_until: end.pos,
             oldest_unflushed: None,
-            is_length_unsettled: false,
+            is_size_unflushed: false,
         }
     }
 
@@ -100,26 +100,26 @@ impl Progress {
             visible: _,
             plain_until: _,
             oldest_unflushed: _,
-            is_length_unsettled: _,
+            is_size_unflushed: _,
         } = self;
         flush.is_none()
     }
 
     /// Returns true if all staged bytes and the file's size are flushed.
-    pub fn is_on_disk(&self) -> bool {
-        self.flushed == self.staged && !self.is_length_unsettled
+    pub fn is_flushed(&self) -> bool {
+        self.flushed == self.staged && !self.is_size_unflushed
     }
 
     /// Notes a truncation, which needs another flush. One that is already in flight does not count.
-    pub fn length_changed(&mut self) {
-        self.is_length_unsettled = true;
+    pub fn note_truncated(&mut self) {
+        self.is_size_unflushed = true;
         if let Some(flush) = &mut self.flush {
-            flush.settles_length = false;
+            flush.covers_size = false;
         }
     }
 
-    pub(super) fn is_length_unsettled(&self) -> bool {
-        self.is_length_unsettled
+    pub(super) fn is_size_unflushed(&self) -> bool {
+        self.is_size_unflushed
     }
 
     pub(super) fn oldest_unflushed(&self) -> Option<Micros> {
@@ -165,20 +165,20 @@ impl Progress {
 
     pub(super) fn begin_flush(&mut self) {
         self.written_back = self.written.pos;
-        let settles_length = self.is_length_unsettled;
-        self.flush = Some(Flush { until: self.written, settles_length });
+        let covers_size = self.is_size_unflushed;
+        self.flush = Some(Flush { until: self.written, covers_size });
         self.oldest_unflushed = None;
     }
 
     /// Ends the flush in flight, successful or not, and returns the mark that it was to cover.
     pub(super) fn end_flush(&mut self) -> Mark {
         let flush = self.flush.take().expect("a completion belongs to a flush");
-        self.is_length_unsettled &= !flush.settles_length;
+        self.is_size_unflushed &= !flush.covers_size;
         flush.until
     }
 
     /// Notes a successful flush up to `until`. If only `RWF_DSYNC` writes follow, it covers all.
-    pub(super) fn settle(&mut self, until: Mark) {
+    pub(super) fn note_flushed(&mut self, until: Mark) {
         if until.pos > self.flushed.pos {
             self.flushed = until;
         }
@@ -189,11 +189,11 @@ impl Progress {
     }
 
     /// Skips deleted records whose flush has failed, so that nothing waits for them.
-    pub(super) fn give_up(&mut self, until: Mark) {
+    pub(super) fn skip_failed_flush(&mut self, until: Mark) {
         self.flushed = until;
     }
 
-    pub(super) fn show(&mut self, to: Mark) {
+    pub(super) fn advance_visible(&mut self, to: Mark) {
         if to.pos > self.visible.pos {
             self.visible = to;
         }
@@ -201,14 +201,14 @@ impl Progress {
 
     /// Rolls back the bytes that are neither written nor journaled. The caller then truncates and
     /// syncs the file.
-    pub(super) fn take_back(&mut self) {
-        assert!(self.flush.is_none(), "nothing is taken back while a flush is under way");
+    pub(super) fn roll_back(&mut self) {
+        assert!(self.flush.is_none(), "no rollback while a flush is in flight");
         self.staged = self.kept();
-        self.is_length_unsettled = false;
+        self.is_size_unflushed = false;
     }
 
     /// Notes that the rollback has truncated and synced the file.
-    pub(super) fn taken_back(&mut self) {
+    pub(super) fn rolled_back(&mut self) {
         self.flushed = self.written;
         self.oldest_unflushed = None;
     }
@@ -221,7 +221,7 @@ mod tests {
 
     /// A log may change its flush method while plain writes wait for their flush.
     #[test]
-    fn a_flush_settles_durable_writes_behind_it_but_no_plain_ones() {
+    fn a_flush_covers_later_dsync_writes_but_no_plain_ones() {
         let mark = |pos: u64| Mark { end: Offset::new(pos as i64).unwrap(), pos };
         let mut progress = Progress::on_disk(mark(0));
         progress.stage(mark(100));
@@ -229,14 +229,14 @@ mod tests {
             progress.begin_flush();
             writes.iter().for_each(|(to, durable)| progress.write(mark(*to), *durable, Micros(1)));
             let until = progress.end_flush();
-            progress.settle(until);
+            progress.note_flushed(until);
             progress.flushed()
         };
         progress.write(mark(10), false, Micros(1));
         assert_eq!(flush(&mut progress, &[(20, true), (30, true)]), mark(30));
         progress.write(mark(40), false, Micros(1));
         progress.write(mark(50), true, Micros(1));
-        assert_eq!(progress.flushed(), mark(30), "a durable write settles no plain one before it");
+        assert_eq!(progress.flushed(), mark(30), "a durable write covers no plain one before it");
         assert_eq!(flush(&mut progress, &[(60, true), (70, false), (80, true)]), mark(50));
         assert_eq!(flush(&mut progress, &[]), mark(80));
         progress.write(mark(90), true, Micros(1));

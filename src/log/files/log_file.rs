@@ -1,18 +1,18 @@
 //! The state of one segment's `.log` file: its descriptor, and whether its name is durable.
 
-use super::held::HeldFile;
+use super::shared::HeldFile;
 use crate::io::FileId;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Stage {
     /// The next plan creates the file.
-    Wanted,
+    Missing,
     /// A stray file has the segment's name, and must be renamed first.
-    Leftover,
+    Obstructed,
     /// The open, or the rename of a stray file, is in flight.
     Creating,
     /// The rename of a preallocated file is in flight.
-    Naming,
+    Renaming,
     Open(HeldFile),
     /// The file exists, and is opened on demand.
     Closed,
@@ -23,22 +23,22 @@ pub(super) enum Stage {
 pub(in crate::log) struct LogFile {
     stage: Stage,
     /// The directory entry is durable: the directory was synced after the file got its name.
-    is_named: bool,
+    is_name_durable: bool,
     /// The directory's `fsync` is in flight.
-    is_syncing_name: bool,
+    is_syncing_dir: bool,
     /// The LRU clock at the last lookup.
     last_use: u64,
 }
 
 impl LogFile {
     /// Creates the state of a file that is open, closed, or still to be created.
-    pub fn found(file: Option<FileId>, is_missing: bool) -> LogFile {
+    pub fn new(file: Option<FileId>, is_missing: bool) -> LogFile {
         let stage = match file {
             Some(file) => Stage::Open(HeldFile::new(file)),
-            None if is_missing => Stage::Wanted,
+            None if is_missing => Stage::Missing,
             None => Stage::Closed,
         };
-        LogFile { stage, is_named: !is_missing, is_syncing_name: false, last_use: 0 }
+        LogFile { stage, is_name_durable: !is_missing, is_syncing_dir: false, last_use: 0 }
     }
 
     #[inline]
@@ -59,19 +59,19 @@ impl LogFile {
     }
 
     #[inline]
-    pub fn is_named(&self) -> bool {
-        self.is_named
+    pub fn is_name_durable(&self) -> bool {
+        self.is_name_durable
     }
 
     /// Returns true while the preallocated file may still have its old name.
     pub fn is_being_renamed(&self) -> bool {
-        self.stage == Stage::Naming
+        self.stage == Stage::Renaming
     }
 
     /// Returns true if no open, rename or directory sync is in flight for the file.
     pub fn is_idle(&self) -> bool {
-        let LogFile { stage, is_syncing_name, is_named: _, last_use: _ } = self;
-        !is_syncing_name && !matches!(stage, Stage::Creating | Stage::Naming)
+        let LogFile { stage, is_syncing_dir, is_name_durable: _, last_use: _ } = self;
+        !is_syncing_dir && !matches!(stage, Stage::Creating | Stage::Renaming)
     }
 
     pub(super) fn stage(&self) -> &Stage {
@@ -90,15 +90,15 @@ impl LogFile {
     }
 
     pub(super) fn needs_dir_sync(&self) -> bool {
-        !self.is_named && !self.is_syncing_name
+        !self.is_name_durable && !self.is_syncing_dir
     }
 
     pub(super) fn set_syncing_dir(&mut self, is_in_flight: bool) {
-        self.is_syncing_name = is_in_flight;
+        self.is_syncing_dir = is_in_flight;
     }
 
     pub(super) fn set_name_durable(&mut self, is_durable: bool) {
-        self.is_named = is_durable;
+        self.is_name_durable = is_durable;
     }
 
     pub(super) fn last_use(&self) -> u64 {

@@ -4,28 +4,28 @@
 //! stays open until its last reader is done. The shard also limits the open files of all its logs.
 
 mod create;
-pub(super) mod held;
 pub(super) mod log_file;
 mod remove;
 pub(super) mod replacement;
+pub(super) mod shared;
 
 use std::collections::VecDeque;
 use std::path::Path;
 
 use super::config::LogConfig;
+use super::context::{Context, Wakeup};
 use super::op_sink::{OpSink, Task};
 use super::segments::Segments;
 use super::segments::segment::{Phase, Segment};
-use super::turn::{Turn, Wake};
 use crate::format::name::{FileKind, file_name};
 use crate::io::{Errno, FileId, Op, Outcome};
 use crate::types::{Micros, Offset};
-use held::HeldFile;
 use log_file::Stage;
 use remove::Removal;
+use shared::HeldFile;
 
 /// The interval at which retired files are polled for their last reader.
-const LOOK_AGAIN_US: u64 = 20_000;
+const RETIRED_POLL_US: u64 = 20_000;
 
 #[derive(Debug, Default)]
 pub(super) struct Files {
@@ -36,7 +36,7 @@ pub(super) struct Files {
     /// The LRU clock, which counts lookups.
     uses: u64,
     /// The retry time of a directory sync that found no descriptor or memory.
-    name_at: Micros,
+    dir_sync_retry_at: Micros,
     removal: Removal,
 }
 
@@ -61,7 +61,7 @@ impl Files {
         number: u32,
         file: HeldFile,
         config: &LogConfig,
-        wake: &mut Wake,
+        wake: &mut Wakeup,
     ) {
         match segments.get_mut(number) {
             Some(segment) if segment.open_file().is_none() => {
@@ -69,21 +69,21 @@ impl Files {
                 self.open += 1;
             }
             // Another lookup was faster, or the segment is gone.
-            _ => drop(self.lend(file.id(), wake)),
+            _ => drop(self.adopt_temporary(file.id(), wake)),
         }
         self.note_use(segments, number);
-        self.bound_sealed(segments, number, config, wake);
+        self.enforce_open_limit(segments, number, config, wake);
     }
 
     /// Wraps a temporary file, which is closed once the returned handle is dropped.
-    pub fn lend(&mut self, file: FileId, wake: &mut Wake) -> HeldFile {
+    pub fn adopt_temporary(&mut self, file: FileId, wake: &mut Wakeup) -> HeldFile {
         let held = HeldFile::new(file);
         self.retire(held.clone(), wake);
         held
     }
 
     /// Closes a file after its last reader.
-    pub fn retire(&mut self, file: HeldFile, wake: &mut Wake) {
+    pub fn retire(&mut self, file: HeldFile, wake: &mut Wakeup) {
         self.retired.push(file);
         wake.soon();
     }
@@ -96,7 +96,7 @@ impl Files {
     }
 
     /// Retires a segment's file. A later lookup or append reopens it.
-    pub fn detach(&mut self, segments: &mut Segments, number: u32, wake: &mut Wake) {
+    pub fn detach(&mut self, segments: &mut Segments, number: u32, wake: &mut Wakeup) {
         if let Some(file) = segments.get_mut(number).and_then(|one| one.file_mut().take()) {
             self.open -= 1;
             self.retire(file, wake);
@@ -104,12 +104,12 @@ impl Files {
     }
 
     /// Enforces `sealed_files_max`, but keeps the file of `spared` open.
-    pub fn bound_sealed(
+    pub fn enforce_open_limit(
         &mut self,
         segments: &mut Segments,
         spared: u32,
         config: &LogConfig,
-        wake: &mut Wake,
+        wake: &mut Wakeup,
     ) {
         let keep = config.sealed_files_max;
         if self.open > keep {
@@ -123,12 +123,12 @@ impl Files {
         segments: &mut Segments,
         keep: usize,
         spared: Option<u32>,
-        wake: &mut Wake,
+        wake: &mut Wakeup,
     ) {
         let mut open: Vec<(u64, u32)> = Vec::new();
         for number in segments.numbers() {
             let segment = segments.get(number).expect("numbers are of segments");
-            let may_close = segment.phase() == Phase::Sealed && segment.file().is_named();
+            let may_close = segment.phase() == Phase::Sealed && segment.file().is_name_durable();
             if may_close && Some(number) != spared && segment.open_file().is_some() {
                 open.push((segment.file().last_use(), number));
             }
@@ -141,23 +141,23 @@ impl Files {
     }
 
     /// Closes the files of all segments whose directory entries are durable.
-    pub fn close_named(&mut self, segments: &mut Segments, wake: &mut Wake) {
+    pub fn close_all_durable(&mut self, segments: &mut Segments, wake: &mut Wakeup) {
         for number in segments.numbers() {
-            if segments.get(number).is_some_and(|segment| segment.file().is_named()) {
+            if segments.get(number).is_some_and(|segment| segment.file().is_name_durable()) {
                 self.detach(segments, number, wake);
             }
         }
     }
 
-    /// Retires the files of segments that compaction has replaced. Those of the `new` segments stay
-    /// open until they have their final names.
-    pub fn exchanged(
+    /// Retires the files of segments that compaction has replaced. Those of the `many` new ones
+    /// stay open until they have their final names.
+    pub fn note_exchanged(
         &mut self,
         old: Vec<Segment>,
         segments: &mut Segments,
         from: u32,
         many: usize,
-        wake: &mut Wake,
+        wake: &mut Wakeup,
     ) {
         for mut segment in old {
             if let Some(file) = segment.file_mut().take() {
@@ -174,26 +174,26 @@ impl Files {
     }
 
     /// Notes that the files of all sealed segments durably have their final names.
-    pub fn all_named(&mut self, segments: &mut Segments) {
+    pub fn note_final_names(&mut self, segments: &mut Segments) {
         for segment in segments.iter_mut().filter(|one| one.phase() == Phase::Sealed) {
             segment.file_mut().set_name_durable(true);
-            segment.named();
+            segment.note_final_names();
         }
     }
 
     /// Closes the retired files that have no readers left.
-    pub fn close_retired(&mut self, turn: &mut Turn<'_>) {
+    pub fn close_retired(&mut self, cx: &mut Context<'_>) {
         if self.retired.is_empty() {
             return;
         }
         self.retired.retain(|held| {
             if !held.is_shared() {
-                turn.out.push(Task::Close, Op::Close { file: held.id() });
+                cx.out.push(Task::Close, Op::Close { file: held.id() });
             }
             held.is_shared()
         });
         if !self.retired.is_empty() {
-            turn.wake.at(turn.now.plus(Micros(LOOK_AGAIN_US)));
+            cx.wake.at(cx.now.plus(Micros(RETIRED_POLL_US)));
         }
     }
 
@@ -215,7 +215,7 @@ impl Files {
     }
 
     /// Adds the rollback steps that remove the file of a segment without written records.
-    pub fn take_back(&mut self, segment: &Segment, dir: &Path, steps: &mut VecDeque<Op>) {
+    pub fn roll_back(&mut self, segment: &Segment, dir: &Path, steps: &mut VecDeque<Op>) {
         if let Some(file) = segment.open_file() {
             // The file is about to be unlinked, so no write-back error matters.
             self.open -= 1;
@@ -227,7 +227,7 @@ impl Files {
     }
 
     /// Removes the oldest segment from the log, and queues its files for deletion.
-    pub fn remove_first(&mut self, segments: &mut Segments, wake: &mut Wake) -> Segment {
+    pub fn remove_first(&mut self, segments: &mut Segments, wake: &mut Wakeup) -> Segment {
         self.detach(segments, segments.first_number(), wake);
         let segment = segments.remove_first();
         self.removal.push(segment.base());
@@ -235,12 +235,12 @@ impl Files {
     }
 
     /// Renames and unlinks the files of deleted segments.
-    pub fn plan_removal(&mut self, turn: &mut Turn<'_>) {
-        let later = self.removal.plan(turn.dir, turn.now, turn.out);
-        turn.wake.at(later);
+    pub fn plan_removal(&mut self, cx: &mut Context<'_>) {
+        let later = self.removal.plan(cx.dir, cx.now, cx.out);
+        cx.wake.at(later);
     }
 
-    pub fn removed(
+    pub fn on_removal_step(
         &mut self,
         op: &Op,
         result: &Result<Outcome, Errno>,
@@ -253,7 +253,7 @@ impl Files {
 
     /// Skips the delay before deleted files are unlinked. Returns true if there are any.
     pub fn remove_now(&mut self) -> bool {
-        self.removal.hurry()
+        self.removal.expedite()
     }
 
     /// Hands over the next deleted `.log` for reuse instead of unlinking it, by its base offset.

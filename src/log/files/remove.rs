@@ -1,4 +1,4 @@
-//! Deletes segment files: renames them to `.deleted` at once and unlinks them later, one operation
+//! Deletes segment files: renames them to `.job` at once and unlinks them later, one operation
 //! at a time, so that appends never wait for a mass deletion.
 //!
 //! The directory is synced after the rename of each `.log`, before the next one is renamed, so a
@@ -14,7 +14,7 @@ use crate::log::op_sink::{OpSink, Task};
 use crate::types::{Micros, Offset};
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum Flight {
+enum RemovalStep {
     Rename,
     /// The directory's `fsync` after the rename of a `.log`.
     Sync,
@@ -23,7 +23,7 @@ enum Flight {
 
 /// The progress of one segment's deletion.
 #[derive(Debug)]
-struct Gone {
+struct Deletion {
     base: Offset,
     /// The index of the next file in `FileKind::ALL`.
     next: usize,
@@ -34,9 +34,9 @@ struct Gone {
 
 #[derive(Debug, Default)]
 pub(in crate::log) struct Removal {
-    renaming: VecDeque<Gone>,
-    unlinking: VecDeque<Gone>,
-    in_flight: Option<Flight>,
+    renaming: VecDeque<Deletion>,
+    unlinking: VecDeque<Deletion>,
+    in_flight: Option<RemovalStep>,
     /// A `.log` was renamed, and the directory is not synced yet.
     unsynced: bool,
     /// The rename or sync for a `.log` failed, so later segments must stay until a restart.
@@ -48,29 +48,29 @@ pub(in crate::log) struct Removal {
 impl Removal {
     /// The base offset of the first segment whose `.log` may not be renamed yet.
     pub fn first_base(&self) -> Option<Offset> {
-        self.renaming.front().map(|gone| gone.base)
+        self.renaming.front().map(|job| job.base)
     }
 
     pub fn push(&mut self, base: Offset) {
         let renamed = [false; FileKind::ALL.len()];
-        self.renaming.push_back(Gone { base, next: 0, renamed, unlink_at: Micros::NEVER });
+        self.renaming.push_back(Deletion { base, next: 0, renamed, unlink_at: Micros::NEVER });
     }
 
     /// Hands over the next file that is due for unlinking, if it is a `.log`.
     pub fn take_log(&mut self, now: Micros) -> Option<Offset> {
-        let gone = self.unlinking.front_mut().filter(|gone| now >= gone.unlink_at)?;
-        if self.in_flight.is_some() || self.unsynced || FileKind::ALL[gone.next] != FileKind::Log {
+        let job = self.unlinking.front_mut().filter(|job| now >= job.unlink_at)?;
+        if self.in_flight.is_some() || self.unsynced || FileKind::ALL[job.next] != FileKind::Log {
             return None;
         }
-        gone.next += 1;
-        let base = gone.base;
+        job.next += 1;
+        let base = job.base;
         self.skip_missing();
         Some(base)
     }
 
     /// Makes all unlinks due now. Returns true if there are any.
-    pub fn hurry(&mut self) -> bool {
-        self.unlinking.iter_mut().for_each(|gone| gone.unlink_at = Micros(0));
+    pub fn expedite(&mut self) -> bool {
+        self.unlinking.iter_mut().for_each(|job| job.unlink_at = Micros(0));
         !self.unlinking.is_empty()
     }
 
@@ -82,19 +82,19 @@ impl Removal {
         if now < self.not_before {
             return self.not_before;
         }
-        let (flight, op) = match (self.renaming.front(), self.unlinking.front()) {
-            _ if self.unsynced => (Flight::Sync, Op::SyncDir { path: dir.to_path_buf() }),
-            (Some(gone), _) if !self.halted => {
-                let (from, to) = paths(dir, gone);
-                (Flight::Rename, Op::Rename { from, to })
+        let (step, op) = match (self.renaming.front(), self.unlinking.front()) {
+            _ if self.unsynced => (RemovalStep::Sync, Op::SyncDir { path: dir.to_path_buf() }),
+            (Some(job), _) if !self.halted => {
+                let (from, to) = paths(dir, job);
+                (RemovalStep::Rename, Op::Rename { from, to })
             }
-            (_, Some(gone)) if now >= gone.unlink_at => {
-                (Flight::Unlink, Op::Unlink { path: paths(dir, gone).1 })
+            (_, Some(job)) if now >= job.unlink_at => {
+                (RemovalStep::Unlink, Op::Unlink { path: paths(dir, job).1 })
             }
-            (_, Some(gone)) => return gone.unlink_at,
+            (_, Some(job)) => return job.unlink_at,
             (_, None) => return Micros::NEVER,
         };
-        self.in_flight = Some(flight);
+        self.in_flight = Some(step);
         out.push(Task::Remove, op);
         Micros::NEVER
     }
@@ -107,35 +107,35 @@ impl Removal {
         now: Micros,
         delay: Micros,
     ) {
-        let flight = self.in_flight.take().expect("a completion without an op");
+        let step = self.in_flight.take().expect("a completion without an op");
         let failed = result.as_ref().err().filter(|errno| **errno != Errno::ENOENT);
         if failed.is_some_and(|errno| errno.is_of_process()) {
             self.not_before = now.plus(Micros(SHORTAGE_RETRY_US));
             return;
         }
         if let Some(errno) = failed {
-            tracing::warn!(?op, %errno, "deleting a segment's file failed: it stays until the next start");
+            tracing::warn!(?op, %errno, "deletion failed: the file stays until the next start");
         }
-        match flight {
-            Flight::Sync => {
+        match step {
+            RemovalStep::Sync => {
                 self.unsynced = false;
                 self.halted |= failed.is_some();
             }
-            Flight::Rename => {
-                let gone = self.renaming.front_mut().expect("a rename is of the first");
-                gone.renamed[gone.next] = result.is_ok();
-                if FileKind::ALL[gone.next] == FileKind::Log {
+            RemovalStep::Rename => {
+                let job = self.renaming.front_mut().expect("a rename is of the first");
+                job.renamed[job.next] = result.is_ok();
+                if FileKind::ALL[job.next] == FileKind::Log {
                     self.unsynced = result.is_ok();
                     self.halted |= failed.is_some();
                 }
-                gone.next += 1;
-                if gone.next == FileKind::ALL.len() {
-                    let gone = self.renaming.pop_front().expect("looked at above");
+                job.next += 1;
+                if job.next == FileKind::ALL.len() {
+                    let job = self.renaming.pop_front().expect("looked at above");
                     let unlink_at = now.plus(delay);
-                    self.unlinking.push_back(Gone { next: 0, unlink_at, ..gone });
+                    self.unlinking.push_back(Deletion { next: 0, unlink_at, ..job });
                 }
             }
-            Flight::Unlink => {
+            RemovalStep::Unlink => {
                 self.unlinking.front_mut().expect("an unlink is of the first").next += 1;
             }
         }
@@ -143,17 +143,17 @@ impl Removal {
     }
 
     fn skip_missing(&mut self) {
-        while let Some(gone) = self.unlinking.front_mut() {
-            match gone.renamed.get(gone.next) {
+        while let Some(job) = self.unlinking.front_mut() {
+            match job.renamed.get(job.next) {
                 Some(true) => return,
-                Some(false) => gone.next += 1,
+                Some(false) => job.next += 1,
                 None => drop(self.unlinking.pop_front()),
             }
         }
     }
 }
 
-fn paths(dir: &Path, gone: &Gone) -> (PathBuf, PathBuf) {
-    let (base, kind) = (gone.base.get(), FileKind::ALL[gone.next]);
+fn paths(dir: &Path, job: &Deletion) -> (PathBuf, PathBuf) {
+    let (base, kind) = (job.base.get(), FileKind::ALL[job.next]);
     (dir.join(file_name(base, kind)), dir.join(deleted_name(base, kind)))
 }

@@ -7,14 +7,14 @@ use crate::format::name::FileState;
 use crate::io::buffers::Group;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Op, Outcome, WriteHow};
+use crate::log::context::Context;
 use crate::log::op_sink::Task;
-use crate::log::turn::Turn;
 use crate::types::Micros;
 
 /// The maximum size of one write.
 const STEP_BYTES: usize = 128 << 10;
 /// The retry delay when the buffer pool is exhausted.
-pub(in crate::log) const STARVED_US: u64 = 1_000;
+pub(in crate::log) const POOL_RETRY_US: u64 = 1_000;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 enum Step {
@@ -27,11 +27,11 @@ enum Step {
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(in crate::log) enum Planned {
+pub(in crate::log) enum Status {
     /// An operation is in flight.
     Busy,
     /// The buffer pool is exhausted, and a retry is scheduled.
-    Starved,
+    PoolExhausted,
     Done,
     /// The file was not replaced, and the temporary file is closed.
     Failed(Errno),
@@ -40,7 +40,7 @@ pub(in crate::log) enum Planned {
 #[derive(Debug)]
 pub(in crate::log) struct FileReplacement {
     path: PathBuf,
-    beside: PathBuf,
+    temp_path: PathBuf,
     bytes: Vec<u8>,
     written: usize,
     step: Step,
@@ -51,21 +51,21 @@ pub(in crate::log) struct FileReplacement {
 impl FileReplacement {
     /// Replaces a segment's file. Recovery, Kafka's too, removes a leftover `.cleaned` file.
     pub fn new(path: PathBuf, bytes: Vec<u8>) -> FileReplacement {
-        FileReplacement::beside(path, FileState::Cleaned.suffix(), bytes)
+        FileReplacement::with_suffix(path, FileState::Cleaned.suffix(), bytes)
     }
 
     /// Replaces a checkpoint, with Kafka's temporary name for checkpoints.
     pub fn checkpoint(path: PathBuf, bytes: Vec<u8>) -> FileReplacement {
-        FileReplacement::beside(path, ".tmp", bytes)
+        FileReplacement::with_suffix(path, ".tmp", bytes)
     }
 
-    fn beside(path: PathBuf, suffix: &str, bytes: Vec<u8>) -> FileReplacement {
-        let mut beside = path.as_os_str().to_owned();
-        beside.push(suffix);
-        let beside = PathBuf::from(beside);
+    fn with_suffix(path: PathBuf, suffix: &str, bytes: Vec<u8>) -> FileReplacement {
+        let mut temp_path = path.as_os_str().to_owned();
+        temp_path.push(suffix);
+        let temp_path = PathBuf::from(temp_path);
         FileReplacement {
             path,
-            beside,
+            temp_path,
             bytes,
             written: 0,
             step: Step::Open,
@@ -75,40 +75,40 @@ impl FileReplacement {
     }
 
     /// Submits the next step, unless one is in flight.
-    pub fn plan(&mut self, task: Task, turn: &mut Turn<'_>) -> Planned {
+    pub fn plan(&mut self, task: Task, cx: &mut Context<'_>) -> Status {
         if self.in_flight {
-            return Planned::Busy;
+            return Status::Busy;
         }
         let op = match self.step {
-            Step::Done => return self.failed.map_or(Planned::Done, Planned::Failed),
+            Step::Done => return self.failed.map_or(Status::Done, Status::Failed),
             Step::Open => Op::Open {
-                path: self.beside.clone(),
+                path: self.temp_path.clone(),
                 how: OpenHow { write: true, create: true, truncate: true, ..OpenHow::default() },
             },
             Step::Write(file) => {
                 let end = self.bytes.len().min(self.written + STEP_BYTES);
-                let Some(slice) = turn.pool.copied(&self.bytes[self.written..end]) else {
-                    turn.wake.at(turn.now.plus(Micros(STARVED_US)));
-                    return Planned::Starved;
+                let Some(slice) = cx.pool.copied(&self.bytes[self.written..end]) else {
+                    cx.wake.at(cx.now.plus(Micros(POOL_RETRY_US)));
+                    return Status::PoolExhausted;
                 };
                 let (pos, bufs) = (self.written as u64, Group::of(slice));
                 Op::Write { file, pos, bufs, how: WriteHow::Plain }
             }
             Step::Sync(file) => Op::Fdatasync { file },
             Step::Close(file) => Op::Close { file },
-            Step::Rename => Op::Rename { from: self.beside.clone(), to: self.path.clone() },
+            Step::Rename => Op::Rename { from: self.temp_path.clone(), to: self.path.clone() },
         };
-        turn.out.push(task, op);
+        cx.out.push(task, op);
         self.in_flight = true;
-        Planned::Busy
+        Status::Busy
     }
 
     /// Advances the replacement in `slot`, if any, and empties the slot when it has ended.
-    pub fn drive(slot: &mut Option<Self>, task: Task, turn: &mut Turn<'_>) -> Result<(), Errno> {
-        let result = match slot.as_mut().map(|file| file.plan(task, turn)) {
-            None | Some(Planned::Busy | Planned::Starved) => return Ok(()),
-            Some(Planned::Done) => Ok(()),
-            Some(Planned::Failed(errno)) => Err(errno),
+    pub fn drive(slot: &mut Option<Self>, task: Task, cx: &mut Context<'_>) -> Result<(), Errno> {
+        let result = match slot.as_mut().map(|file| file.plan(task, cx)) {
+            None | Some(Status::Busy | Status::PoolExhausted) => return Ok(()),
+            Some(Status::Done) => Ok(()),
+            Some(Status::Failed(errno)) => Err(errno),
         };
         *slot = None;
         result

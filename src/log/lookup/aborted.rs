@@ -6,14 +6,14 @@
 
 use std::path::PathBuf;
 
-use super::Readable;
+use super::LogRef;
 use crate::format::name::{FileKind, file_name};
 use crate::format::txn_index::{self, AbortedTxn, TXN_ENTRY_LEN};
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId};
-use crate::log::files::held::HeldFile;
+use crate::log::files::shared::HeldFile;
+use crate::log::lookup::isolation::View;
 use crate::log::lookup::reader::Step;
-use crate::log::lookup::view::View;
 use crate::log::partition::Partition;
 use crate::log::segments::segment::Segment;
 use crate::types::Offset;
@@ -44,9 +44,9 @@ pub struct LostIndex {
 pub struct AbortedLookup {
     from: Offset,
     found: Vec<AbortedTxn>,
-    /// The segment whose index is being read. The number is valid in `edition`.
+    /// The segment whose index is being read. The number is valid in `generation`.
     segment: Option<u32>,
-    edition: u32,
+    generation: u32,
     opened: Option<Result<HeldFile, Errno>>,
     /// The next entry to read.
     at: u64,
@@ -57,13 +57,13 @@ pub struct AbortedLookup {
 impl AbortedLookup {
     pub fn new(from: Offset) -> AbortedLookup {
         let (found, segment, opened) = (Vec::new(), None, None);
-        AbortedLookup { from, found, segment, edition: 0, opened, at: 0, latest: 0 }
+        AbortedLookup { from, found, segment, generation: 0, opened, at: 0, latest: 0 }
     }
 
     /// Passes in the result of the open that the last step requested.
     pub fn opened(&mut self, partition: &mut Partition, result: Result<FileId, Errno>) {
-        let log = partition.readable();
-        self.opened = Some(result.map(|file| log.files.lend(file, log.wake)));
+        let log = partition.log_ref();
+        self.opened = Some(result.map(|file| log.files.adopt_temporary(file, log.wake)));
     }
 
     /// Advances the lookup. `bytes` is the result of the read that the last step requested.
@@ -72,11 +72,11 @@ impl AbortedLookup {
         partition: &mut Partition,
         bytes: Option<&[u8]>,
     ) -> Step<Result<AbortedList, LostIndex>> {
-        let (log, mut bytes) = (partition.readable(), bytes);
-        if self.edition != log.segments.edition() {
+        let (log, mut bytes) = (partition.log_ref(), bytes);
+        if self.generation != log.segments.generation() {
             // Compaction has replaced segments, and may have dropped entries.
             (*self, bytes) = (AbortedLookup::new(self.from), None);
-            self.edition = log.segments.edition();
+            self.generation = log.segments.generation();
         }
         loop {
             let number = self.next_index(&log);
@@ -123,7 +123,7 @@ impl AbortedLookup {
     }
 
     /// The current segment if it has unread entries, or else the next one that has any.
-    fn next_index(&self, log: &Readable<'_>) -> Option<u32> {
+    fn next_index(&self, log: &LogRef<'_>) -> Option<u32> {
         let has_more = |number: &u32| {
             let passed = if Some(*number) == self.segment { self.at } else { 0 };
             log.segments.get(*number).is_some_and(|segment| segment.aborted() > passed)
@@ -132,7 +132,7 @@ impl AbortedLookup {
         (from.max(log.segments.first_number())..=log.segments.active_number()).find(has_more)
     }
 
-    fn begin(&mut self, log: &Readable<'_>, number: Option<u32>) {
+    fn begin(&mut self, log: &LogRef<'_>, number: Option<u32>) {
         // Only the segment that holds `from` has entries before it.
         let segment = number.and_then(|number| log.segments.get(number));
         let holds_from = segment.filter(|segment| segment.base() <= self.from);
@@ -142,10 +142,10 @@ impl AbortedLookup {
 
     /// The first entry and the number of entries to read next: one during the binary search.
     fn next_read(&self, segment: &Segment) -> (u64, u64) {
-        let room = (FOUND_MAX - self.found.len()) as u64;
+        let capacity = (FOUND_MAX - self.found.len()) as u64;
         match self.middle() {
             Some(middle) => (middle, 1),
-            None => (self.at, (segment.aborted() - self.at).min(READ_ENTRIES).min(room)),
+            None => (self.at, (segment.aborted() - self.at).min(READ_ENTRIES).min(capacity)),
         }
     }
 
@@ -182,7 +182,7 @@ impl AbortedLookup {
 
     /// Returns a full, partial list. The omitted transactions start at or after the last stable
     /// offset of its last entry.
-    fn first_part(&mut self, log: &Readable<'_>) -> AbortedList {
+    fn first_part(&mut self, log: &LogRef<'_>) -> AbortedList {
         let last = self.found.last().expect("the list is full");
         let next = Offset::new(last.last_offset).map_or(self.from, Offset::next);
         let stable = Offset::new(last.last_stable_offset).unwrap_or_default();
@@ -191,7 +191,7 @@ impl AbortedLookup {
     }
 
     /// Returns the complete list.
-    fn all(&mut self, log: &Readable<'_>) -> AbortedList {
+    fn all(&mut self, log: &LogRef<'_>) -> AbortedList {
         let known_to = log.end_for(View::Committed);
         let next = known_to.max(self.from);
         AbortedList { transactions: std::mem::take(&mut self.found), next, known_to }

@@ -5,13 +5,13 @@
 
 use std::path::PathBuf;
 
-use super::Readable;
-use super::walk::{BatchWalk, Lost, Scanned, scan_headers};
+use super::LogRef;
+use super::walk::{BatchWalk, HeaderScan, Resync, scan_headers};
 use crate::io::{Errno, FileId};
 use crate::log::damage::Damage;
-use crate::log::files::held::HeldFile;
+use crate::log::files::shared::HeldFile;
+use crate::log::lookup::isolation::View;
 use crate::log::lookup::reader::{Reader, Step};
-use crate::log::lookup::view::View;
 use crate::log::partition::Partition;
 use crate::types::Offset;
 
@@ -69,7 +69,7 @@ pub struct OffsetLookup {
     min_one: bool,
     state: State,
     /// The generation in which the segment number in `state` is valid.
-    edition: u32,
+    generation: u32,
     reader: Reader,
     walk: BatchWalk,
 }
@@ -85,7 +85,7 @@ impl OffsetLookup {
             bytes_max,
             min_one,
             state: State::Start,
-            edition: 0,
+            generation: 0,
             reader: Reader::default(),
             walk: BatchWalk::default(),
         }
@@ -100,25 +100,25 @@ impl OffsetLookup {
     /// Passes in the result of the open that the last step requested.
     pub fn opened(&mut self, partition: &mut Partition, result: Result<FileId, Errno>) {
         let State::Segment(number) = self.state else { unreachable!("no open was asked for") };
-        self.reader.opened(&mut partition.readable(), number, self.edition, result);
+        self.reader.opened(&mut partition.log_ref(), number, self.generation, result);
     }
 
     /// Advances the lookup. `bytes` is the result of the read that the last step requested.
     pub fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> Step<Located> {
-        let bytes = self.reader.cut(bytes);
-        let log = &mut partition.readable();
-        let mut step = self.go_on(log, bytes);
+        let bytes = self.reader.trim_read(bytes);
+        let log = &mut partition.log_ref();
+        let mut step = self.advance(log, bytes);
         while let Some(bytes) = self.reader.read_unwritten(log, &mut step) {
-            step = self.go_on(log, Some(&bytes));
+            step = self.advance(log, Some(&bytes));
         }
-        self.reader.ask(step)
+        self.reader.align_read(step)
     }
 
-    fn go_on(&mut self, log: &mut Readable<'_>, mut bytes: Option<&[u8]>) -> Step<Located> {
+    fn advance(&mut self, log: &mut LogRef<'_>, mut bytes: Option<&[u8]>) -> Step<Located> {
         loop {
             match self.state {
                 State::Segment(number) | State::Scan(number, ..)
-                    if !log.segments.still_has(number, self.edition) =>
+                    if !log.segments.still_has(number, self.generation) =>
                 {
                     // Retention or compaction has removed the segment meanwhile.
                     (self.state, self.reader, bytes) = (State::Start, Reader::default(), None);
@@ -129,8 +129,8 @@ impl OffsetLookup {
                         if let Some(gone) = log.in_lost_segment(self.wanted) {
                             return Step::Ready(gone);
                         }
-                        self.offset = log.bound_to_find(self.view).unwrap_or(self.wanted);
-                        self.edition = log.segments.edition();
+                        self.offset = log.uncached_stable_offset(self.view).unwrap_or(self.wanted);
+                        self.generation = log.segments.generation();
                         self.state = State::Segment(log.segments.floor(self.offset));
                     }
                 },
@@ -159,7 +159,7 @@ impl OffsetLookup {
     }
 
     /// Finds one of the newest batches without a read.
-    fn in_tail(&self, log: &Readable<'_>) -> Option<Step<Located>> {
+    fn in_tail(&self, log: &LogRef<'_>) -> Option<Step<Located>> {
         let found = log.lookup.recent.find(self.offset).filter(|_| self.offset == self.wanted)?;
         let segment = log.segments.get(found.segment)?;
         let file = segment.file().held().filter(|_| segment.damage().ranges().is_empty())?.clone();
@@ -169,7 +169,7 @@ impl OffsetLookup {
     /// Scans one window of headers. Returns `None` if only the state has changed.
     fn scan(
         &mut self,
-        log: &mut Readable<'_>,
+        log: &mut LogRef<'_>,
         number: u32,
         file: FileId,
         pos: u64,
@@ -191,52 +191,52 @@ impl OffsetLookup {
             Ok(bytes) => bytes,
             Err(step) => return step,
         };
-        if self.walk.is_lost() {
-            return match self.walk.found_again(log, number, pos, bytes) {
+        if self.walk.is_in_damage() {
+            return match self.walk.try_resync(log, number, pos, bytes) {
                 Some(damage) => self.pass_damage(log, number, file, damage),
-                None => self.lose_way(log, number, file, pos),
+                None => self.on_bad_header(log, number, file, pos),
             };
         }
         let stop = log.segment(number).damage().next_or(pos, end);
         let wanted = self.offset.get();
         let bounds = log.bounds_of(number, stop);
         match scan_headers(bytes, pos, bounds, &mut self.walk, |h| h.last_offset() >= wanted) {
-            Scanned::Found(pos, _) if self.offset != self.wanted => {
-                self.found_bound(log, number, pos)
+            HeaderScan::Found(pos, _) if self.offset != self.wanted => {
+                self.on_stable_position(log, number, pos)
             }
-            Scanned::Found(pos, header) => {
+            HeaderScan::Found(pos, header) => {
                 let len = u32::try_from(header.total_len()).expect("a length is an i32");
                 Some(self.range(log, number, self.reader.held(), pos, len))
             }
-            Scanned::More(at) if at > pos => {
+            HeaderScan::More(at) if at > pos => {
                 self.state = State::Scan(number, file, at);
                 None
             }
-            Scanned::More(at) | Scanned::Bad(at) => self.lose_way(log, number, file, at),
+            HeaderScan::More(at) | HeaderScan::Bad(at) => self.on_bad_header(log, number, file, at),
         }
     }
 
     /// Handles an invalid header at `pos`: resumes at an indexed batch to delimit the damage.
-    fn lose_way(
+    fn on_bad_header(
         &mut self,
-        log: &mut Readable<'_>,
+        log: &mut LogRef<'_>,
         number: u32,
         file: FileId,
         pos: u64,
     ) -> Option<Step<Located>> {
-        match self.walk.lost_at(log, number, pos) {
-            Lost::LookAt(pos) => {
+        match self.walk.on_bad_header(log, number, pos) {
+            Resync::ContinueAt(pos) => {
                 self.state = State::Scan(number, file, pos);
                 None
             }
-            Lost::Is(damage) => self.pass_damage(log, number, file, damage),
+            Resync::Damaged(damage) => self.pass_damage(log, number, file, damage),
         }
     }
 
     /// Skips a damaged range, or reports it if it holds the wanted offset.
     fn pass_damage(
         &mut self,
-        log: &mut Readable<'_>,
+        log: &mut LogRef<'_>,
         number: u32,
         file: FileId,
         damage: Damage,
@@ -247,7 +247,7 @@ impl OffsetLookup {
             return None;
         }
         if self.offset != self.wanted {
-            return self.found_bound(log, number, damage.pos);
+            return self.on_stable_position(log, number, damage.pos);
         }
         let Damage { pos, first, next, .. } = damage;
         let path = log.log_path(log.segment(number).base());
@@ -255,22 +255,22 @@ impl OffsetLookup {
     }
 
     /// Caches the position of the last stable offset, and restarts for the wanted offset.
-    fn found_bound<T>(&mut self, log: &mut Readable<'_>, number: u32, pos: u64) -> Option<T> {
-        log.bound_found(self.offset, number, pos);
+    fn on_stable_position<T>(&mut self, log: &mut LogRef<'_>, number: u32, pos: u64) -> Option<T> {
+        log.cache_stable_position(self.offset, number, pos);
         self.state = State::Start;
         None
     }
 
     fn range(
         &self,
-        log: &Readable<'_>,
+        log: &LogRef<'_>,
         number: u32,
         file: HeldFile,
         pos: u64,
         first: u32,
     ) -> Step<Located> {
         let segment = log.segment(number);
-        let end = log.bound_in(self.view, number).unwrap_or(u64::MAX);
+        let end = log.stable_position_in(self.view, number).unwrap_or(u64::MAX);
         let end = end.min(segment.progress().visible().pos);
         let stop = segment.damage().next_or(pos, end);
         if pos >= stop {
@@ -290,13 +290,13 @@ impl OffsetLookup {
             first_batch_len: first,
             at_end: pos + len == end
                 && (end < segment.progress().visible().pos
-                    || !log.segments.shows_more_behind(number)),
+                    || !log.segments.has_visible_after(number)),
             segment: segment.base(),
         }))
     }
 }
 
-impl Readable<'_> {
+impl LogRef<'_> {
     /// Returns the result for an offset that is out of range or not readable yet.
     fn range_check(&self, offset: Offset, view: View) -> Option<Located> {
         let (start, end) = (self.ends.start, self.ends.staged);
@@ -309,7 +309,7 @@ impl Readable<'_> {
     /// Returns the result for an offset in a segment whose file is missing.
     fn in_lost_segment(&self, offset: Offset) -> Option<Located> {
         let before = self.segments.get(self.segments.floor(offset))?;
-        let lost = before.damage().lost_behind();
+        let lost = before.damage().missing_after();
         let (first, next) = lost.filter(|(first, next)| (*first..*next).contains(&offset))?;
         Some(Located::Corrupt { path: self.log_path(first), pos: 0, first, next })
     }

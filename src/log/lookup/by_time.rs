@@ -6,16 +6,16 @@
 //! If the first segment's newest record is before the log start offset, nothing in memory tells
 //! which remaining record is the newest. A search for the maximum then scans that segment first.
 
-use super::Readable;
-use super::walk::{BatchWalk, Lost, Scanned, SegmentBounds, scan_headers};
+use super::LogRef;
+use super::walk::{BatchWalk, HeaderScan, Resync, SegmentBounds, scan_headers};
 use crate::format::batch::{BatchError, BatchHeader};
 use crate::format::cut_name::CutReason;
 use crate::format::stored;
 use crate::format::unpack::{UnpackError, Unpacker};
 use crate::io::{Errno, FileId};
 use crate::log::damage::Damage;
+use crate::log::lookup::isolation::View;
 use crate::log::lookup::reader::{Reader, Step};
-use crate::log::lookup::view::View;
 use crate::log::partition::Partition;
 use crate::log::segments::segment::Segment;
 use crate::types::{Offset, WallMs};
@@ -80,7 +80,7 @@ pub struct TimeLookup {
     newest: Newest,
     state: State,
     /// The generation in which the segment number in `state` is valid.
-    edition: u32,
+    generation: u32,
     reader: Reader,
     walk: BatchWalk,
     /// The time-index entry at which the scan started, until its batch has confirmed it.
@@ -100,7 +100,7 @@ impl TimeLookup {
             start: Offset::ZERO,
             newest: Newest::Listed,
             state: State::Start,
-            edition: 0,
+            generation: 0,
             reader: Reader::default(),
             walk: BatchWalk::default(),
             listed: None,
@@ -113,25 +113,25 @@ impl TimeLookup {
     /// Passes in the result of the open that the last step requested.
     pub fn opened(&mut self, partition: &mut Partition, result: Result<FileId, Errno>) {
         let State::Segment(number) = self.state else { unreachable!("no open was asked for") };
-        self.reader.opened(&mut partition.readable(), number, self.edition, result);
+        self.reader.opened(&mut partition.log_ref(), number, self.generation, result);
     }
 
     /// Advances the lookup. `bytes` is the result of the read that the last step requested.
     pub fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> Step<Option<Timed>> {
-        let bytes = self.reader.cut(bytes);
-        let log = &mut partition.readable();
-        let mut step = self.go_on(log, bytes);
+        let bytes = self.reader.trim_read(bytes);
+        let log = &mut partition.log_ref();
+        let mut step = self.advance(log, bytes);
         while let Some(bytes) = self.reader.read_unwritten(log, &mut step) {
-            step = self.go_on(log, Some(&bytes));
+            step = self.advance(log, Some(&bytes));
         }
-        self.reader.ask(step)
+        self.reader.align_read(step)
     }
 
-    fn go_on(&mut self, log: &mut Readable<'_>, mut bytes: Option<&[u8]>) -> Step<Option<Timed>> {
+    fn advance(&mut self, log: &mut LogRef<'_>, mut bytes: Option<&[u8]>) -> Step<Option<Timed>> {
         loop {
             match self.state {
                 State::Segment(number) | State::Scan(number, ..) | State::Batch(number, ..)
-                    if !log.segments.still_has(number, self.edition) =>
+                    if !log.segments.still_has(number, self.generation) =>
                 {
                     // Retention or compaction has removed the segment meanwhile.
                     (self.state, self.reader, bytes) = (State::Start, Reader::default(), None);
@@ -139,7 +139,7 @@ impl TimeLookup {
                 }
                 State::Start => {
                     let Some(first) = self.choose(log) else { return Step::Ready(None) };
-                    self.edition = log.segments.edition();
+                    self.generation = log.segments.generation();
                     self.state = State::Segment(first);
                 }
                 State::Segment(number) => match self.reader.step(log, number, bytes.take()).ready()
@@ -179,7 +179,7 @@ impl TimeLookup {
     }
 
     /// Sets the target timestamp, and returns the first segment that can hold a match.
-    fn choose(&mut self, log: &Readable<'_>) -> Option<u32> {
+    fn choose(&mut self, log: &LogRef<'_>) -> Option<u32> {
         self.start = log.ends.start;
         self.newest = Newest::Listed;
         let first = log.segments.floor(self.start);
@@ -202,18 +202,18 @@ impl TimeLookup {
     }
 
     /// Targets the log's maximum timestamp, given that of the first segment.
-    fn choose_newest(&mut self, log: &Readable<'_>, first: u32, of_first: i64) -> Option<u32> {
-        let behind = (first + 1..=log.segments.active_number())
+    fn choose_newest(&mut self, log: &LogRef<'_>, first: u32, of_first: i64) -> Option<u32> {
+        let after = (first + 1..=log.segments.active_number())
             .filter_map(|number| log.segments.get(number))
             .filter(|segment| has_visible_records(segment))
             .map(|segment| segment.index().max_timestamp().0)
             .max();
-        self.target = behind.unwrap_or(-1).max(of_first);
+        self.target = after.unwrap_or(-1).max(of_first);
         (self.target >= 0).then(|| self.next_with(log, first)).flatten()
     }
 
     /// Returns the next segment to search after `number` had no match.
-    fn next_segment(&mut self, log: &Readable<'_>, number: u32) -> Option<u32> {
+    fn next_segment(&mut self, log: &LogRef<'_>, number: u32) -> Option<u32> {
         if let Newest::Reading { so_far, .. } = self.newest {
             self.newest = Newest::Read;
             return self.choose_newest(log, number, so_far);
@@ -225,7 +225,7 @@ impl TimeLookup {
         next.or_else(|| lost.then(|| self.read_newest(first)))
     }
 
-    fn next_with(&self, log: &Readable<'_>, from: u32) -> Option<u32> {
+    fn next_with(&self, log: &LogRef<'_>, from: u32) -> Option<u32> {
         (from..=log.segments.active_number()).find(|number| {
             let segment = log.segments.get(*number).filter(|segment| has_visible_records(segment));
             segment.is_some_and(|segment| segment.index().max_timestamp().0 >= self.target)
@@ -233,7 +233,7 @@ impl TimeLookup {
     }
 
     /// Starts the scan of a segment, and returns the position that its indexes suggest.
-    fn begin(&mut self, log: &Readable<'_>, number: u32) -> u64 {
+    fn begin(&mut self, log: &LogRef<'_>, number: u32) -> u64 {
         let segment = log.segment(number);
         let timed = segment.index().time_floor(segment.base(), self.target);
         let from = timed.map_or(segment.base(), |(_, offset)| offset).max(self.start);
@@ -244,8 +244,8 @@ impl TimeLookup {
     }
 
     /// Rescans the segment from its start, because a batch contradicts the time index.
-    fn begin_again(&mut self, log: &mut Readable<'_>, number: u32, file: FileId) {
-        log.doubt_index(number);
+    fn begin_again(&mut self, log: &mut LogRef<'_>, number: u32, file: FileId) {
+        log.mark_index_corrupt(number);
         let segment = log.segment(number);
         self.walk.begin(segment, 0, segment.base());
         self.state = State::Scan(number, file, 0);
@@ -253,7 +253,7 @@ impl TimeLookup {
 
     fn scan(
         &mut self,
-        log: &mut Readable<'_>,
+        log: &mut LogRef<'_>,
         number: u32,
         file: FileId,
         pos: u64,
@@ -278,9 +278,9 @@ impl TimeLookup {
             Ok(bytes) => bytes,
             Err(step) => return step,
         };
-        if self.walk.is_lost() {
-            if self.walk.found_again(log, number, pos, bytes).is_none() {
-                self.lose_way(log, number, file, pos);
+        if self.walk.is_in_damage() {
+            if self.walk.try_resync(log, number, pos, bytes).is_none() {
+                self.on_bad_header(log, number, file, pos);
             }
             return None;
         }
@@ -291,16 +291,16 @@ impl TimeLookup {
             return None;
         }
         match scanned {
-            Scanned::Found(pos, header) => {
+            HeaderScan::Found(pos, header) => {
                 self.state = State::Batch(number, file, pos, header.total_len());
             }
-            Scanned::More(at) if at > pos => self.state = State::Scan(number, file, at),
-            Scanned::More(at) | Scanned::Bad(at) => self.lose_way(log, number, file, at),
+            HeaderScan::More(at) if at > pos => self.state = State::Scan(number, file, at),
+            HeaderScan::More(at) | HeaderScan::Bad(at) => self.on_bad_header(log, number, file, at),
         }
         None
     }
 
-    fn scan_window(&mut self, bytes: &[u8], pos: u64, bounds: SegmentBounds) -> Scanned {
+    fn scan_window(&mut self, bytes: &[u8], pos: u64, bounds: SegmentBounds) -> HeaderScan {
         let (start, target) = (self.start.get(), self.target);
         let (newest, listed, is_misled) = (&mut self.newest, &mut self.listed, &mut self.is_misled);
         scan_headers(bytes, pos, bounds, &mut self.walk, |h| match newest {
@@ -320,18 +320,18 @@ impl TimeLookup {
     }
 
     /// Handles an invalid header at `pos`: the search continues after the damage.
-    fn lose_way(&mut self, log: &mut Readable<'_>, number: u32, file: FileId, pos: u64) {
+    fn on_bad_header(&mut self, log: &mut LogRef<'_>, number: u32, file: FileId, pos: u64) {
         self.listed = None;
-        let behind = match self.walk.lost_at(log, number, pos) {
-            Lost::LookAt(pos) => pos,
-            Lost::Is(damage) => damage.end_pos,
+        let after = match self.walk.on_bad_header(log, number, pos) {
+            Resync::ContinueAt(pos) => pos,
+            Resync::Damaged(damage) => damage.end_pos,
         };
-        self.state = State::Scan(number, file, behind);
+        self.state = State::Scan(number, file, after);
     }
 
     /// Searches the batch that was read at `pos`. Returns `None` to continue, and `Some(None)` if
     /// the match is not visible to the reader.
-    fn search(&mut self, log: &mut Readable<'_>, number: u32, pos: u64) -> Option<Option<Timed>> {
+    fn search(&mut self, log: &mut LogRef<'_>, number: u32, pos: u64) -> Option<Option<Timed>> {
         match self.first_of_batch() {
             Ok(found) => {
                 let found = found?;
@@ -349,12 +349,12 @@ impl TimeLookup {
     }
 
     /// Records the batch that was read at `pos` as damaged.
-    fn note_damage(&self, log: &mut Readable<'_>, number: u32, pos: u64) {
+    fn note_damage(&self, log: &mut LogRef<'_>, number: u32, pos: u64) {
         let Ok(header) = stored::parse_header(&self.batch) else { return };
         let (first, next) = (Offset::new(header.base_offset), Offset::new(header.next_offset()));
         if let (Some(first), Some(next)) = (first, next) {
             let (end_pos, reason) = (pos + self.batch.len() as u64, CutReason::Checksum);
-            log.damage_met(number, Damage { pos, end_pos, first, next, reason });
+            log.record_damage(number, Damage { pos, end_pos, first, next, reason });
         }
     }
 

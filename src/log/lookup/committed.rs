@@ -5,8 +5,8 @@
 
 use super::aborted::{AbortedLookup, LostIndex};
 use super::by_offset::{FileRange, Located, OffsetLookup};
+use super::isolation::View;
 use super::reader::Step;
-use super::view::View;
 use crate::format::txn_index::AbortedTxn;
 use crate::io::{Errno, FileId};
 use crate::log::partition::Partition;
@@ -57,8 +57,8 @@ impl CommittedLookup {
         partition: &mut Partition,
         mut bytes: Option<&[u8]>,
     ) -> Step<Result<Located, LostIndex>> {
-        let segments = partition.readable().segments;
-        let state = (segments.edition(), segments.first_number());
+        let segments = partition.log_ref().segments;
+        let state = (segments.generation(), segments.first_number());
         // Compaction or retention may have removed the index that belongs to these records.
         if self.found.as_ref().is_some_and(|(_, then)| *then != state) {
             let (offset, bytes_max, min_one) = self.asked;

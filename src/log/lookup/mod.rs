@@ -8,25 +8,25 @@ pub(super) mod by_offset;
 pub(super) mod by_time;
 pub(super) mod committed;
 pub(super) mod damage;
+pub(super) mod isolation;
 pub(super) mod reader;
 pub(super) mod recent;
-pub(super) mod view;
 mod walk;
 
 use std::path::{Path, PathBuf};
 
 use super::config::LogConfig;
+use super::context::Wakeup;
 use super::files::Files;
 use super::journal_tail::JournalTail;
 use super::seal::Reindexer;
 use super::segments::Segments;
 use super::segments::segment::Segment;
-use super::turn::Wake;
 use crate::format::name::{FileKind, file_name};
 use crate::types::Offset;
 use damage::DamageList;
+use isolation::{OpenTransactions, View};
 use recent::{RecentBatch, RecentBatches};
-use view::{OpenTransactions, View};
 
 /// The state that a log keeps for its lookups.
 #[derive(Debug)]
@@ -61,7 +61,7 @@ impl Lookup {
     }
 
     /// Evicts the batches at or after `end`, which were rolled back.
-    pub fn take_back(&mut self, end: Offset) {
+    pub fn roll_back(&mut self, end: Offset) {
         self.recent.truncate(end);
     }
 
@@ -87,7 +87,7 @@ impl Lookup {
 
 /// A log's offsets at one step of a lookup.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct Ends {
+pub(super) struct LogOffsets {
     pub start: Offset,
     pub high: Offset,
     pub flushed: Offset,
@@ -95,19 +95,19 @@ pub(super) struct Ends {
 }
 
 /// The parts of a log that a lookup borrows.
-pub(super) struct Readable<'a> {
+pub(super) struct LogRef<'a> {
     pub segments: &'a mut Segments,
     pub files: &'a mut Files,
     pub reindexer: &'a mut Reindexer,
     pub lookup: &'a mut Lookup,
     pub tail: &'a JournalTail,
-    pub ends: Ends,
+    pub ends: LogOffsets,
     pub dir: &'a Path,
     pub config: &'a LogConfig,
-    pub wake: &'a mut Wake,
+    pub wake: &'a mut Wakeup,
 }
 
-impl Readable<'_> {
+impl LogRef<'_> {
     fn segment(&self, number: u32) -> &Segment {
         self.segments.get(number).expect("a lookup's segment is there")
     }

@@ -2,13 +2,13 @@
 
 use std::path::PathBuf;
 
-use super::Readable;
+use super::LogRef;
 use crate::format::index;
 use crate::format::name::{FileKind, file_name};
 use crate::io::buffers::blocks_around;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId};
-use crate::log::files::held::HeldFile;
+use crate::log::files::shared::HeldFile;
 use crate::log::segments::segment::Phase;
 
 /// The I/O that a lookup needs from its caller next, or its result.
@@ -82,7 +82,7 @@ impl Reader {
 
     /// Serves a read from memory if it starts at bytes that only the journal has. A read that only
     /// extends into such bytes is shortened.
-    pub fn read_unwritten<T>(&self, log: &Readable<'_>, step: &mut Step<T>) -> Option<Vec<u8>> {
+    pub fn read_unwritten<T>(&self, log: &LogRef<'_>, step: &mut Step<T>) -> Option<Vec<u8>> {
         let Step::Read { file, pos, max } = step else { return None };
         self.held.as_ref().filter(|held| held.id() == *file)?;
         let progress = log.segments.get(self.number)?.progress();
@@ -100,7 +100,7 @@ impl Reader {
     }
 
     /// Widens a read to whole blocks if the file uses `O_DIRECT`.
-    pub fn ask<T>(&mut self, step: Step<T>) -> Step<T> {
+    pub fn align_read<T>(&mut self, step: Step<T>) -> Step<T> {
         let Step::Read { file, pos, max } = step else { return step };
         if !self.held.as_ref().is_some_and(|held| held.is_direct() && held.id() == file) {
             return Step::Read { file, pos, max };
@@ -111,7 +111,7 @@ impl Reader {
     }
 
     /// Trims the result of a widened read to the requested bytes.
-    pub fn cut<'b>(&mut self, bytes: Option<&'b [u8]>) -> Option<&'b [u8]> {
+    pub fn trim_read<'b>(&mut self, bytes: Option<&'b [u8]>) -> Option<&'b [u8]> {
         let Some((skip, max)) = self.asked.take() else { return bytes };
         let wanted = bytes?.get(skip..).unwrap_or_default();
         Some(wanted.get(..max).unwrap_or(wanted))
@@ -120,15 +120,15 @@ impl Reader {
     /// Handles the result of the requested open.
     pub fn opened(
         &mut self,
-        log: &mut Readable<'_>,
+        log: &mut LogRef<'_>,
         number: u32,
-        edition: u32,
+        generation: u32,
         result: Result<FileId, Errno>,
     ) {
-        if !log.segments.still_has(number, edition) {
+        if !log.segments.still_has(number, generation) {
             // The file may belong to another segment by now, so the lookup restarts.
             self.loading = Loading::Nothing;
-            return drop(result.map(|file| log.files.lend(file, log.wake)));
+            return drop(result.map(|file| log.files.adopt_temporary(file, log.wake)));
         }
         match (std::mem::take(&mut self.loading), result) {
             (Loading::OpeningLog { direct }, Ok(file)) => {
@@ -136,7 +136,7 @@ impl Reader {
                 log.files.attach(log.segments, number, file, log.config, log.wake);
             }
             (Loading::Opening(kind), Ok(file)) => {
-                self.loading = Loading::Reading(kind, log.files.lend(file, log.wake));
+                self.loading = Loading::Reading(kind, log.files.adopt_temporary(file, log.wake));
             }
             // Without its index a segment is scanned from its start.
             (Loading::Opening(kind), Err(Errno::ENOENT)) => self.next(log, number, kind),
@@ -148,7 +148,7 @@ impl Reader {
     /// Returns the segment's file once it is ready. `bytes` is the result of the last index read.
     pub fn step(
         &mut self,
-        log: &mut Readable<'_>,
+        log: &mut LogRef<'_>,
         number: u32,
         bytes: Option<&[u8]>,
     ) -> Step<FileId> {
@@ -196,7 +196,7 @@ impl Reader {
     }
 
     /// Finishes one index file: continues with the time index, or installs both.
-    fn next(&mut self, log: &mut Readable<'_>, number: u32, kind: FileKind) {
+    fn next(&mut self, log: &mut LogRef<'_>, number: u32, kind: FileKind) {
         if kind == FileKind::OffsetIndex {
             self.loading = Loading::Opening(FileKind::TimeIndex);
             return;
@@ -207,23 +207,23 @@ impl Reader {
     }
 }
 
-impl Readable<'_> {
+impl LogRef<'_> {
     /// Caches index entries that were read from their files. Invalid ones trigger a rebuild.
     fn keep_index(&mut self, number: u32, offset: Vec<u8>, time: Vec<u8>) {
         let Some(segment) = self.segments.get_mut(number) else { return };
         let newest = index::time_entries(&time).next_back().map(|entry| entry.timestamp);
         let is_newer = newest.is_some_and(|newest| newest > segment.index().max_timestamp().0);
-        let sound = index::check_offset_index(&offset, segment.progress().written().pos)
+        let validity = index::check_offset_index(&offset, segment.progress().written().pos)
             .and_then(|()| index::check_time_index(&time))
             .map_err(|fault| fault.to_string());
         let newer = is_newer.then(|| "its last timestamp exceeds the segment's maximum".into());
-        match sound.err().or(newer) {
+        match validity.err().or(newer) {
             None => segment.keep_entries(offset, time),
             Some(fault) => {
                 let (dir, base) = (self.dir.display(), segment.base());
                 tracing::warn!(%dir, %base, %fault, "invalid index ignored and rebuilt");
                 segment.keep_entries(Vec::new(), Vec::new());
-                self.reindexer.want(self.segments, number, self.wake);
+                self.reindexer.enqueue(self.segments, number, self.wake);
             }
         }
         self.segments.trim_indexes(self.config.index_cache_bytes_max, number);

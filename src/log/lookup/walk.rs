@@ -1,6 +1,6 @@
 //! Walks the batch headers of a segment, and delimits the damage if it meets an invalid one.
 
-use super::Readable;
+use super::LogRef;
 use super::reader::Step;
 use crate::format::batch::{BatchError, BatchHeader, HEADER_LEN};
 use crate::format::cut_name::CutReason;
@@ -60,13 +60,13 @@ impl BatchWalk {
         self.next = self.next.max(next);
     }
 
-    pub fn is_lost(&self) -> bool {
+    pub fn is_in_damage(&self) -> bool {
         self.bad.is_some()
     }
 
     /// Handles an invalid header at `pos`. The walk first backs up to learn the expected offset,
     /// and then skips to the next indexed batch that is visible.
-    pub fn lost_at(&mut self, log: &mut Readable<'_>, number: u32, pos: u64) -> Lost {
+    pub fn on_bad_header(&mut self, log: &mut LogRef<'_>, number: u32, pos: u64) -> Resync {
         let segment = log.segment(number);
         if self.next.is_none() {
             // Two entries that point at no batch mean that the index is corrupt.
@@ -75,26 +75,26 @@ impl BatchWalk {
             self.begin(segment, back, self.promised.unwrap_or(segment.base()));
             self.went_back = true;
             if doubted {
-                log.doubt_index(number);
+                log.mark_index_corrupt(number);
             }
-            return Lost::LookAt(back);
+            return Resync::ContinueAt(back);
         }
         self.bad.get_or_insert(pos);
         let end = segment.progress().visible().pos;
         match segment.index().next_indexed(pos).filter(|next| *next < end) {
-            Some(next) => Lost::LookAt(next),
+            Some(next) => Resync::ContinueAt(next),
             None => {
-                let behind = log.segments.next_base(number);
-                let next = behind.unwrap_or(log.ends.high);
-                Lost::Is(self.lost_until(log, number, end, next))
+                let after = log.segments.next_base(number);
+                let next = after.unwrap_or(log.ends.high);
+                Resync::Damaged(self.end_damage(log, number, end, next))
             }
         }
     }
 
     /// Returns the damaged range before `pos`, if `bytes`, read there, start with a valid header.
-    pub fn found_again(
+    pub fn try_resync(
         &mut self,
-        log: &mut Readable<'_>,
+        log: &mut LogRef<'_>,
         number: u32,
         pos: u64,
         bytes: &[u8],
@@ -105,12 +105,12 @@ impl BatchWalk {
             return None;
         }
         let next = Offset::new(header.base_offset)?;
-        Some(self.lost_until(log, number, pos, next))
+        Some(self.end_damage(log, number, pos, next))
     }
 
-    fn lost_until(
+    fn end_damage(
         &mut self,
-        log: &mut Readable<'_>,
+        log: &mut LogRef<'_>,
         number: u32,
         end_pos: u64,
         next: Offset,
@@ -119,22 +119,22 @@ impl BatchWalk {
         let first = self.next.map_or(next, |first| first.min(next));
         self.next = Some(next);
         let damage = Damage { pos, end_pos, first, next, reason: CutReason::Header };
-        log.damage_met(number, damage);
+        log.record_damage(number, damage);
         damage
     }
 }
 
 /// The outcome of an invalid header.
 #[derive(Debug)]
-pub(super) enum Lost {
+pub(super) enum Resync {
     /// The extent of the damage is still unknown, and the walk continues at this position.
-    LookAt(u64),
+    ContinueAt(u64),
     /// Valid batches resume after this range.
-    Is(Damage),
+    Damaged(Damage),
 }
 
 #[derive(Debug)]
-pub(super) enum Scanned {
+pub(super) enum HeaderScan {
     /// The position and header of the wanted batch.
     Found(u64, BatchHeader),
     /// The scan continues at this position.
@@ -149,28 +149,28 @@ pub(super) fn scan_headers(
     bounds: SegmentBounds,
     walk: &mut BatchWalk,
     mut wanted: impl FnMut(&BatchHeader) -> bool,
-) -> Scanned {
+) -> HeaderScan {
     let mut at = pos;
     while at < bounds.end_pos {
         let Ok(skip) = usize::try_from(at - pos) else { break };
         let Some(rest) = bytes.get(skip..) else { break };
         match stored::parse_header(rest) {
-            Ok(header) if !walk.fits(&header, at, bounds) => return Scanned::Bad(at),
-            Ok(header) if wanted(&header) => return Scanned::Found(at, header),
+            Ok(header) if !walk.fits(&header, at, bounds) => return HeaderScan::Bad(at),
+            Ok(header) if wanted(&header) => return HeaderScan::Found(at, header),
             Ok(header) => {
                 walk.pass(Offset::new(header.next_offset()));
                 at += header.total_len() as u64;
             }
             Err(BatchError::NeedMore { .. }) => break,
-            Err(_) => return Scanned::Bad(at),
+            Err(_) => return HeaderScan::Bad(at),
         }
     }
-    Scanned::More(at)
+    HeaderScan::More(at)
 }
 
-impl Readable<'_> {
-    /// Returns `bytes`, read at `pos`, if they suffice for a header scan. Otherwise the error is the
-    /// step for the caller, or `None` to repeat a short read.
+impl LogRef<'_> {
+    /// Returns `bytes`, read at `pos`, if they suffice for a header scan. Otherwise the error is
+    /// the step for the caller, or `None` to repeat a short read.
     pub(super) fn header_window<'b, T>(
         &mut self,
         number: u32,

@@ -2,13 +2,13 @@
 
 use super::{Common, Partition};
 use crate::format::batch;
-use crate::log::acks::{LogPoint, Stamps, Waiter, Waiting};
+use crate::log::acks::{LogPoint, PendingAck, Stamps, Waiter};
 use crate::log::batches::Batches;
+use crate::log::context::CloseState;
 use crate::log::durable::marks::Mark;
 use crate::log::error::Refusal;
 use crate::log::lookup::recent::RecentBatch;
-use crate::log::producers::check::Original;
-use crate::log::turn::Closing;
+use crate::log::producers::check::Duplicate;
 use crate::log::write::StagedAppend;
 use crate::policy::ack::{Answer, answer};
 use crate::policy::admit;
@@ -37,12 +37,12 @@ impl Partition {
     ) -> Result<Staged, Refusal> {
         let last = self.admit(&batches).inspect_err(|_| {
             self.counters.refused += 1;
-            batches.checked.iter().for_each(|summary| self.producers.note_refused(summary));
+            batches.checked.iter().for_each(|summary| self.producers.note_rejected(summary));
         })?;
         let staged = self.durable.staged();
         match self.producers.check(&batches, staged, now) {
             Ok(None) => {}
-            Ok(Some(original)) => return Ok(self.append_again(original, level, waiter, now)),
+            Ok(Some(original)) => return Ok(self.append_duplicate(original, level, waiter, now)),
             Err(refusal) => {
                 self.counters.refused += 1;
                 let gap = matches!(refusal, Refusal::OutOfOrder { .. } | Refusal::MixedRepeats);
@@ -56,7 +56,7 @@ impl Partition {
         let start = at.pos;
         let mut rest = &mut batches.bytes[..];
         for summary in batches.checked.iter() {
-            let (bytes, behind) = rest.split_at_mut(summary.len as usize);
+            let (bytes, remaining) = rest.split_at_mut(summary.len as usize);
             batch::assign(bytes, at.end.get(), self.leader_epoch).expect("a whole header");
             let last = at.end.checked_add(i64::from(summary.last_offset_delta)).expect("admitted");
             self.segments.active_mut().place(at.pos, last, summary.max_timestamp);
@@ -65,7 +65,7 @@ impl Partition {
             self.lookup.appended(RecentBatch { base, last, segment: number, pos, len });
             at = Mark { end: last.next(), pos: at.pos + u64::from(summary.len) };
             self.counters.records += u64::from(summary.records);
-            rest = behind;
+            rest = remaining;
         }
         assert!(rest.is_empty() && at.end == last.next(), "summaries cover the append");
         self.counters.appends += 1;
@@ -82,9 +82,9 @@ impl Partition {
     }
 
     /// Handles a duplicate: nothing is written, and the ack waits for the original batches.
-    fn append_again(
+    fn append_duplicate(
         &mut self,
-        original: Original,
+        original: Duplicate,
         level: AckLevel,
         waiter: Waiter,
         now: Micros,
@@ -95,8 +95,8 @@ impl Partition {
             let (base, until) = (original.base, self.point_of(original.last));
             // The original's write may already be in flight, or complete.
             let stamps = Stamps { staged: now, submitted: now, ..Stamps::default() };
-            self.acks.wait_among(Waiting { waiter, base, until, answer, stamps });
-            self.settle(now);
+            self.acks.wait_in_order(PendingAck { waiter, base, until, answer, stamps });
+            self.advance_watermarks(now);
             self.common.wake.soon();
         }
         Staged {
@@ -140,17 +140,17 @@ impl Partition {
     }
 
     /// Fails if the log accepts no appends at present.
-    pub(super) fn takes_appends(&self) -> Result<(), Refusal> {
-        self.health.admits()?;
+    pub(super) fn check_accepts_appends(&self) -> Result<(), Refusal> {
+        self.health.check_accepts_appends()?;
         match self.common.closing {
-            Closing::No => Ok(()),
+            CloseState::Open => Ok(()),
             _ => Err(Refusal::Closing),
         }
     }
 
     /// Checks the log's state and limits, and returns the last offset that the append would get.
     fn admit(&self, batches: &Batches) -> Result<Offset, Refusal> {
-        self.takes_appends()?;
+        self.check_accepts_appends()?;
         let len_max = self.common.config.max_message_bytes;
         let long = batches.checked.iter().map(|s| s.len as usize).find(|len| *len > len_max);
         if let Some(len) = long {
@@ -173,14 +173,14 @@ impl Partition {
 
     /// Returns true if an append of this size stays within the backpressure limit.
     pub fn can_accept(&self, bytes: usize) -> bool {
-        admit::fits(self.unsettled_bytes(), bytes as u64, self.common.config.unsettled_bytes_max)
+        admit::fits(self.backlog_bytes(), bytes as u64, self.common.config.unsettled_bytes_max)
     }
 
     /// The staged bytes that have not reached the stage at which the flush policy acks.
-    fn unsettled_bytes(&self) -> u64 {
+    fn backlog_bytes(&self) -> u64 {
         self.staged_point().bytes.saturating_sub(match self.policy() {
-            policy if policy.promises_durable() => self.durable.settled().bytes,
-            _ => self.acks.held_back().unwrap_or_else(|| self.written_bytes()),
+            policy if policy.promises_durable() => self.durable.durable_point().bytes,
+            _ => self.acks.acked_bytes_if_throttled().unwrap_or_else(|| self.written_bytes()),
         })
     }
 
@@ -192,7 +192,7 @@ impl Partition {
     fn stage(&mut self, append: StagedAppend, now: Micros) {
         self.durable.stage(&mut self.segments, append.end);
         if self.common.config.direct {
-            self.segments.active_mut().room_mut().note_blocks(append.end.pos);
+            self.segments.active_mut().space_mut().note_blocks(append.end.pos);
         }
         self.route(append, now);
         self.common.wake.soon();
@@ -206,6 +206,6 @@ impl Partition {
         }
         let until = self.staged_point();
         let stamps = Stamps { staged: now, ..Stamps::default() };
-        self.acks.wait(Waiting { waiter, base, until, answer, stamps });
+        self.acks.wait(PendingAck { waiter, base, until, answer, stamps });
     }
 }

@@ -3,21 +3,21 @@
 
 use super::Partition;
 use crate::io::Errno;
+use crate::log::context::CloseState;
 use crate::log::error::AckError;
 use crate::log::op_sink::OpSink;
 use crate::log::segments::segment::Phase;
-use crate::log::turn::Closing;
 use crate::types::Micros;
 
 impl Partition {
     /// Starts closing the log. Keep calling [`Partition::plan`] until [`Partition::is_closed`].
     pub fn close(&mut self, now: Micros) {
-        if self.common.closing != Closing::No {
+        if self.common.closing != CloseState::Open {
             return;
         }
-        self.common.closing = Closing::Flushing;
+        self.common.closing = CloseState::Flushing;
         self.seal.retry_now();
-        self.health.try_now();
+        self.health.end_backoff();
         self.common.wake.soon();
         self.common.wake.at(now);
     }
@@ -35,13 +35,13 @@ impl Partition {
     }
 
     pub fn is_closed(&self) -> bool {
-        matches!(self.common.closing, Closing::Closed { .. })
+        matches!(self.common.closing, CloseState::Closed { .. })
     }
 
     /// Returns true if the log closed with all records and indexes durable, as the clean-shutdown
     /// marker requires. This is never true for a poisoned partition.
     pub fn closed_clean(&self) -> bool {
-        self.common.closing == Closing::Closed { clean: true }
+        self.common.closing == CloseState::Closed { clean: true }
     }
 
     /// Advances the shutdown once no operation is in flight.
@@ -50,24 +50,26 @@ impl Partition {
             return;
         }
         match self.common.closing {
-            Closing::No | Closing::Closed { .. } => {}
-            Closing::Flushing => {
+            CloseState::Open | CloseState::Closed { .. } => {}
+            CloseState::Flushing => {
                 let is_sealed = self.segments.iter().all(|one| one.phase() == Phase::Sealed);
                 let is_stuck = !self.health.is_writable() || self.seal.has_failed();
                 if is_sealed || is_stuck {
                     self.close_files(is_sealed && !self.health.is_poisoned(), now, out);
                 }
             }
-            Closing::Files { clean } => self.common.closing = Closing::Closed { clean },
+            CloseState::ClosingFiles { clean } => {
+                self.common.closing = CloseState::Closed { clean }
+            }
         }
     }
 
     fn close_files(&mut self, clean: bool, now: Micros, out: &mut OpSink) {
-        self.acks.refuse_all(AckError::Closed, now);
-        self.retention.refuse_waiters(AckError::Closed, &mut self.acks, now);
+        self.acks.fail_all(AckError::Closed, now);
+        self.retention.fail_waiters(AckError::Closed, &mut self.acks, now);
         self.prealloc.close(&mut self.files, &mut self.common.wake);
         self.files.close_all(&mut self.segments, out);
-        self.common.closing = Closing::Files { clean };
+        self.common.closing = CloseState::ClosingFiles { clean };
         self.common.wake.soon();
     }
 }

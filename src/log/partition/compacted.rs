@@ -10,11 +10,11 @@ use crate::compaction::{NewSegment, OldSegment};
 use crate::format::index::IndexBuilder;
 use crate::format::txn_index::TXN_ENTRY_LEN;
 use crate::io::FileId;
+use crate::log::context::CloseState;
 use crate::log::durable::marks::Mark;
-use crate::log::lookup::view::View;
+use crate::log::lookup::isolation::View;
 use crate::log::segments::index::SegmentIndex;
-use crate::log::segments::segment::{FoundSegment, Phase, Segment};
-use crate::log::turn::Closing;
+use crate::log::segments::segment::{Phase, Segment, SegmentInit};
 use crate::policy::compaction::{Ends, Segment as Candidate};
 use crate::types::{Offset, WallMs};
 
@@ -46,7 +46,7 @@ impl Partition {
                 growing: growing.unwrap_or_else(|| self.staged_end()).get(),
                 clean_to: None,
             },
-            is_unsound: self.lookup.has_damage() || !self.health.is_open() || self.has_unnamed,
+            is_unsound: self.lookup.has_damage() || !self.health.is_open() || self.has_temp_names,
         }
     }
 
@@ -68,10 +68,10 @@ impl Partition {
     /// Pins these sealed segments until [`Partition::release`]. Returns false if one has changed or
     /// is gone, or if the log is closing, damaged or busy.
     pub fn hold(&mut self, old: &[OldSegment]) -> bool {
-        let is_quiet = self.common.closing == Closing::No
+        let is_quiet = self.common.closing == CloseState::Open
             && self.health.is_open()
             && !self.lookup.has_damage()
-            && !self.has_unnamed
+            && !self.has_temp_names
             && self.reindexer.is_idle();
         self.is_held = is_quiet && !self.is_held && self.position_of(old).is_some();
         self.is_held
@@ -103,37 +103,38 @@ impl Partition {
         let bases = new.iter().skip(1).filter_map(|(one, _)| Offset::new(one.base));
         let ends: Vec<Offset> = bases.chain([next]).collect();
         let found = new.into_iter().zip(ends);
-        let found: Vec<FoundSegment> =
-            found.filter_map(|((new, file), end)| self.found(new, file, end, wall)).collect();
+        let found: Vec<SegmentInit> = found
+            .filter_map(|((new, file), end)| self.compacted_segment(new, file, end, wall))
+            .collect();
         let many = found.len();
         let gone = self.segments.exchange(from, old.len(), found);
         let from = from + old.len() as u32 - many as u32;
         let wake = &mut self.common.wake;
-        self.files.exchanged(gone, &mut self.segments, from, many, wake);
+        self.files.note_exchanged(gone, &mut self.segments, from, many, wake);
         self.lookup.forget_before(next);
-        self.reindexer.forget();
+        self.reindexer.clear();
         self.write.drop_kept_bytes();
         wake.soon();
         true
     }
 
-    fn found(
+    fn compacted_segment(
         &self,
         new: NewSegment,
         file: FileId,
         end: Offset,
         wall: WallMs,
-    ) -> Option<FoundSegment> {
+    ) -> Option<SegmentInit> {
         let (base, limits) = (Offset::new(new.base)?, self.common.config.index_limits());
         let builder = IndexBuilder::resume(new.base, limits, &new.index, &new.time_index);
         let index = SegmentIndex::held(builder, new.index, new.time_index);
         let end = Mark { end, pos: new.len };
-        Some(FoundSegment {
+        Some(SegmentInit {
             index_stored: true,
             file: Some(file),
             aborted: (new.txn_index.len() / TXN_ENTRY_LEN) as u64,
             aborted_rows: Some(new.txn_index),
-            ..FoundSegment::sealed(base, end, index, wall)
+            ..SegmentInit::sealed(base, end, index, wall)
         })
     }
 
@@ -141,13 +142,13 @@ impl Partition {
     /// Otherwise none may be deleted or replaced until recovery has finished the renames.
     pub fn release(&mut self, are_named: bool) {
         self.is_held = false;
-        self.has_unnamed |= !are_named;
+        self.has_temp_names |= !are_named;
         if are_named {
-            self.files.all_named(&mut self.segments);
+            self.files.note_final_names(&mut self.segments);
             let active = self.segments.active_number();
             let (config, wake) = (&self.common.config, &mut self.common.wake);
             self.segments.trim_indexes(config.index_cache_bytes_max, active);
-            self.files.bound_sealed(&mut self.segments, active, config, wake);
+            self.files.enforce_open_limit(&mut self.segments, active, config, wake);
         }
         self.common.wake.soon();
     }

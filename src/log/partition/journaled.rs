@@ -2,9 +2,9 @@
 
 use super::Partition;
 use crate::io::buffers::Shared;
+use crate::log::context::CloseState;
 use crate::log::journal_tail::{JournalMode, JournalOffer};
 use crate::log::lookup::by_offset::FileRange;
-use crate::log::turn::Closing;
 use crate::log::write::StagedAppend;
 use crate::policy::FlushPolicy;
 use crate::types::{Micros, Offset};
@@ -26,12 +26,12 @@ impl Partition {
         else {
             return None;
         };
-        let is_usable = self.common.closing == Closing::No
+        let is_usable = self.common.closing == CloseState::Open
             && !self.common.config.direct
             && !self.durable.is_changing_policy()
-            && self.health.is_fine()
+            && self.health.is_healthy()
             && self.segments.is_only_active_live()
-            && self.segments.active().file().is_named()
+            && self.segments.active().file().is_name_durable()
             && self.prealloc.flush_bytes() < mode.in_place_bytes;
         is_usable.then_some((mode, linger))
     }
@@ -106,8 +106,8 @@ impl Partition {
     pub(crate) fn on_committed(&mut self, now: Micros) {
         let (number, end) = self.tail.end_commit();
         if !self.health.is_poisoned() {
-            self.durable.committed(&mut self.segments, number, end);
-            self.settle(now);
+            self.durable.note_committed(&mut self.segments, number, end);
+            self.advance_watermarks(now);
         }
     }
 
@@ -142,7 +142,7 @@ impl Partition {
     }
 
     pub(crate) fn can_checkpoint(&self) -> bool {
-        self.health.is_writable() && self.health.lets_work()
+        self.health.is_writable() && self.health.allows_io()
     }
 
     /// Records before this offset are flushed in their segments, and need no journal.

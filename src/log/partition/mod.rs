@@ -1,25 +1,26 @@
 //! [`Partition`] owns the parts of one log and calls them in order.
 //!
 //! [`Partition::plan`] collects each part's next operations, [`Partition::on_done`] routes each
-//! completion to the part that issued it, and `Partition::settle` advances the watermarks and
-//! releases acks. The parts make the decisions.
+//! completion to the part that issued it, and `Partition::advance_watermarks` advances the
+//! watermarks and releases acks. The parts make the decisions.
 
+mod accessors;
 mod append;
 mod close;
 mod compacted;
 mod journaled;
-mod questions;
 mod requests;
-mod take_back;
+mod rollback;
 
+pub use accessors::LogCounters;
 pub use append::Staged;
 pub use compacted::ClosedSegments;
-pub use questions::LogCounters;
 
 use std::path::PathBuf;
 
 use super::acks::{Ack, Acks};
 use super::config::LogConfig;
+use super::context::{CloseState, Context, Wakeup};
 use super::durable::Durable;
 use super::files::Files;
 use super::health::Health;
@@ -31,7 +32,6 @@ use super::producers::Producers;
 use super::retention::Retention;
 use super::seal::{Reindexer, Sealer};
 use super::segments::Segments;
-use super::turn::{Closing, Turn, Wake};
 use super::write::Writer;
 use crate::format::checkpoint::EpochCache;
 use crate::io::buffers::Pool;
@@ -49,21 +49,21 @@ struct Common {
     dir: PathBuf,
     config: LogConfig,
     pool: Pool,
-    closing: Closing,
-    wake: Wake,
+    closing: CloseState,
+    wake: Wakeup,
 }
 
 impl Common {
-    fn turn<'a>(
+    fn context<'a>(
         &'a mut self,
         now: Micros,
         policy: FlushPolicy,
         prealloc: Prealloc,
         is_idle: bool,
         out: &'a mut OpSink,
-    ) -> Turn<'a> {
+    ) -> Context<'a> {
         let Common { dir, config, pool, closing, wake } = self;
-        Turn { now, dir, config, policy, prealloc, closing: *closing, is_idle, pool, out, wake }
+        Context { now, dir, config, policy, prealloc, closing: *closing, is_idle, pool, out, wake }
     }
 }
 
@@ -93,7 +93,7 @@ pub struct Partition {
     /// The cleaner is renaming sealed segments, so none may be deleted and the log may not close.
     is_held: bool,
     /// Compacted segments keep temporary names until the next recovery, so none may be deleted.
-    has_unnamed: bool,
+    has_temp_names: bool,
     /// The cleaner has not been told yet that its copy of the topic's settings may be outdated.
     has_new_settings: bool,
 }
@@ -142,11 +142,11 @@ impl Partition {
             counters: LogCounters::default(),
             in_flight: 0,
             is_held: false,
-            has_unnamed: false,
+            has_temp_names: false,
             has_new_settings: true,
             segments,
             producers,
-            common: Common { dir, config, pool, closing: Closing::No, wake: Wake::new() },
+            common: Common { dir, config, pool, closing: CloseState::Open, wake: Wakeup::new() },
         }
     }
 
@@ -154,56 +154,56 @@ impl Partition {
     /// [`Partition::has_work`], and at [`Partition::next_deadline`].
     pub fn plan(&mut self, now: Micros, out: &mut OpSink) {
         let before = out.len();
-        self.common.wake.begin_turn();
-        self.stop_behind_a_hole(now);
+        self.common.wake.reset();
+        self.poison_on_early_eof(now);
         if self.health.is_writable() && self.health.is_draining() && self.has_drained() {
-            self.take_back(now);
+            self.roll_back(now);
         }
         self.plan_tail(now);
         let (policy, is_idle) = (self.policy(), self.write.is_idle() && !self.tail.has_deferred());
         let method = self.prealloc_method(policy);
-        let turn = &mut self.common.turn(now, policy, method, is_idle, out);
+        let cx = &mut self.common.context(now, policy, method, is_idle, out);
         let Partition { segments, producers, write, durable, acks, .. } = self;
         let Partition { files, prealloc, retention, health, .. } = self;
-        files.close_retired(turn);
+        files.close_retired(cx);
         if health.is_writable() {
-            health.plan(turn);
-            prealloc.plan_next_file(segments, files, health.is_open(), turn);
+            health.plan(cx);
+            prealloc.plan_next_file(segments, files, health.is_open(), cx);
         }
         // Retention also runs on a read-only log, because it may free the missing space.
-        let may_change_closed = !self.is_held && !self.has_unnamed;
+        let may_change_closed = !self.is_held && !self.has_temp_names;
         if !health.is_poisoned() && may_change_closed {
-            let decision = retention.decide(segments, durable.high(), turn);
-            if let Some(wall) = decision.and_then(|decision| decision.takes_all(segments))
-                && health.admits().is_ok()
+            let decision = retention.decide(segments, durable.high(), cx);
+            if let Some(wall) = decision.and_then(|decision| decision.roll_time(segments))
+                && health.check_accepts_appends().is_ok()
             {
                 let (end, snapshot) = (durable.staged(), producers.snapshot());
-                segments.roll(end, snapshot, turn.dir, turn.config, wall);
-                turn.wake.soon();
+                segments.roll(end, snapshot, cx.dir, cx.config, wall);
+                cx.wake.soon();
             }
-            retention.plan(segments, files, decision, durable.high(), turn);
+            retention.plan(segments, files, decision, durable.high(), cx);
         }
         if health.is_writable() {
-            self.lookup.damage().plan(segments, turn);
+            self.lookup.damage().plan(segments, cx);
         }
-        if health.is_writable() && health.lets_work() {
-            files.plan(segments, prealloc, turn);
-            if let Some(end) = write.plan(segments, durable.has_unflushed(), turn) {
+        if health.is_writable() && health.allows_io() {
+            files.plan(segments, prealloc, cx);
+            if let Some(end) = write.plan(segments, durable.has_unflushed(), cx) {
                 acks.submitted(end, now);
             }
             // After the writes, so that zeros don't precede the records in the device queue. Before
             // the flushes, so that one `fdatasync` covers both the records and a truncation.
-            prealloc.plan(segments, turn);
-            durable.plan(segments, acks.wanted(), prealloc.rate(), turn);
+            prealloc.plan(segments, cx);
+            durable.plan(segments, acks.wanted(), prealloc.rate(), cx);
             if let Some(mode) = self.journal {
-                durable.plan_write_back(segments, mode.staggered(WRITE_BACK_BYTES), turn);
+                durable.plan_write_back(segments, mode.staggered(WRITE_BACK_BYTES), cx);
             }
-            self.seal.plan(segments, producers, turn);
+            self.seal.plan(segments, producers, cx);
             if may_change_closed {
-                self.reindexer.plan(segments, turn);
+                self.reindexer.plan(segments, cx);
             }
         }
-        producers.expire(turn);
+        producers.expire(cx);
         self.plan_close(now, out);
         self.in_flight += out.len() - before;
     }
@@ -235,33 +235,33 @@ impl Partition {
         let Common { dir, config, wake, .. } = &mut self.common;
         let Partition { segments, write, durable, files, prealloc, retention, .. } = self;
         let done = match Task::of(tag) {
-            Task::Create(id) => files.created(segments, id, result, config, wake),
-            Task::Name(id) => files.named(segments, id, result, now),
+            Task::Create(id) => files.on_opened(segments, id, result, config, wake),
+            Task::SyncDir(id) => files.on_dir_synced(segments, id, result, now),
             Task::Write(id) => {
                 if let Op::Write { bufs, how: WriteHow::Durable, .. } = &op {
                     prealloc.rate().note_flush(bufs.len() as u64);
                 }
-                write.done(id, op, result)
+                write.on_written(id, op, result)
             }
-            Task::FirstBlock(id) => write.first_block_read(segments, id, op, result),
+            Task::FirstBlock(id) => write.on_first_block_read(segments, id, op, result),
             Task::Flush(id) => durable.on_flushed(segments, id, result, retention.start(), dir),
-            Task::Room(id) => prealloc.prepared(segments, id, &op, result, dir, now),
-            Task::Cut(id) => prealloc.cut(segments, id, result),
+            Task::Preallocate(id) => prealloc.on_preallocated(segments, id, &op, result, dir, now),
+            Task::Truncate(id) => prealloc.on_truncated(segments, id, result),
             other => {
-                self.on_side_task_done(other, op, result, now);
+                self.on_background_done(other, op, result, now);
                 Ok(())
             }
         };
-        if let Err(trouble) = done {
-            self.on_trouble(trouble, now);
+        if let Err(failure) = done {
+            self.on_failure(failure, now);
         }
         if !self.health.is_poisoned() {
-            self.settle(now);
+            self.advance_watermarks(now);
         }
     }
 
     /// Handles the completion of an operation that no append waits for.
-    fn on_side_task_done(
+    fn on_background_done(
         &mut self,
         task: Task,
         op: Op,
@@ -272,15 +272,15 @@ impl Partition {
         let Partition { segments, files, retention, .. } = self;
         match task {
             Task::NextFile => {
-                self.prealloc.next_file_done(files, result, config.direct, now, wake);
+                self.prealloc.on_next_file_step(files, result, config.direct, now, wake);
             }
-            Task::Reindex => self.reindexer.done(segments, files, op, result, dir, wake),
+            Task::Reindex => self.reindexer.on_step(segments, files, op, result, dir, wake),
             Task::Seal => {
-                if let Some(number) = self.seal.done(segments, result, dir, now) {
+                if let Some(number) = self.seal.on_step(segments, result, dir, now) {
                     self.after_seal(number);
                 }
             }
-            Task::TakeBack => self.on_taken_back(op, result, now),
+            Task::Rollback => self.on_rollback_step(op, result, now),
             Task::Close => {
                 if let (Err(errno), Op::Close { file }) = (result, op) {
                     let dir = dir.display();
@@ -288,10 +288,10 @@ impl Partition {
                 }
             }
             Task::WriteBack => {}
-            Task::Age => retention.age_found(segments, result, dir),
-            Task::Epochs => retention.epochs_written(result),
-            Task::DamageList => self.lookup.damage().written(result),
-            Task::Remove => files.removed(&op, &result, config, now),
+            Task::Stat => retention.on_stat(segments, result, dir),
+            Task::Epochs => retention.on_epochs_step(result),
+            Task::DamageList => self.lookup.damage().on_step(result),
+            Task::Remove => files.on_removal_step(&op, &result, config, now),
             other => unreachable!("{other:?} is on the append path"),
         }
     }
@@ -306,25 +306,25 @@ impl Partition {
         }
         let spared = segments.active_number();
         segments.trim_indexes(config.index_cache_bytes_max, spared);
-        files.bound_sealed(segments, spared, config, wake);
+        files.enforce_open_limit(segments, spared, config, wake);
     }
 
     /// Advances the written and durable offsets and the high watermark, and releases acks.
-    fn settle(&mut self, now: Micros) {
+    fn advance_watermarks(&mut self, now: Micros) {
         while let Some(finished) = self.write.next_finished() {
             self.producers.written(finished.end.end);
             self.tail.note_written(finished.end.end);
-            self.durable.write(&mut self.segments, finished, now);
-            self.health.write_landed(&self.common.dir);
+            self.durable.note_written(&mut self.segments, finished, now);
+            self.health.on_written(&self.common.dir);
         }
-        // Read before `Durable::settle`, which may end the policy that the waiters were promised.
+        // Read before `Durable::advance`, which may end the policy that the waiters were promised.
         let policy = self.policy();
-        let settled = self.durable.settle(&mut self.segments, self.common.config.flush);
-        self.acks.release(self.durable.written(), settled, policy, now);
+        let durable = self.durable.advance(&mut self.segments, self.common.config.flush);
+        self.acks.release(self.durable.written(), durable, policy, now);
         self.tail.trim(self.durable.flushed());
         let acks = self.acks.take_durable_acks();
         if acks > 0 {
-            self.durable.answered(acks, now);
+            self.durable.note_acked(acks, now);
         }
     }
 

@@ -5,12 +5,12 @@ use crate::io::FileId;
 use crate::io::buffers::Shared;
 use crate::log::acks::Waiter;
 use crate::log::config::LogConfig;
+use crate::log::context::CloseState;
 use crate::log::durable::progress::Progress;
 use crate::log::error::{AckError, Refusal};
 use crate::log::lookup::by_offset::FileRange;
-use crate::log::lookup::{Ends, Readable};
+use crate::log::lookup::{LogOffsets, LogRef};
 use crate::log::retention::DeleteRefusal;
-use crate::log::turn::Closing;
 use crate::policy::FlushPolicy;
 use crate::types::{AckLevel, Micros, Offset, WallMs};
 
@@ -20,9 +20,9 @@ impl Partition {
         self.flush_in_place();
         self.wait(AckLevel::Durable, waiter, self.durable.staged(), now);
         if self.health.is_poisoned() {
-            self.acks.refuse_all(AckError::Poisoned, now);
+            self.acks.fail_all(AckError::Poisoned, now);
         } else {
-            self.settle(now);
+            self.advance_watermarks(now);
         }
         self.common.wake.soon();
     }
@@ -45,7 +45,7 @@ impl Partition {
 
     /// Rolls the active segment unless it is empty. Returns the active segment's base offset.
     pub fn roll(&mut self, wall: WallMs) -> Result<Offset, Refusal> {
-        self.takes_appends()?;
+        self.check_accepts_appends()?;
         if self.segments.active().progress().staged().pos > 0 {
             self.begin_segment(wall);
             self.common.wake.soon();
@@ -55,7 +55,7 @@ impl Partition {
 
     /// Requests a retention pass, which the following plans run.
     pub fn retain(&mut self, wall: WallMs) {
-        if self.common.closing == Closing::No {
+        if self.common.closing == CloseState::Open {
             self.retention.begin(&mut self.segments, wall);
             self.common.wake.soon();
         }
@@ -76,7 +76,7 @@ impl Partition {
         if self.health.is_read_only() {
             return Err(DeleteRefusal::ReadOnly);
         }
-        if self.common.closing != Closing::No {
+        if self.common.closing != CloseState::Open {
             return Err(DeleteRefusal::Closing);
         }
         let high = self.durable.high();
@@ -118,15 +118,15 @@ impl Partition {
     pub fn close_idle(&mut self) -> bool {
         let is_flushed = |progress: &Progress| progress.flushed() == progress.staged();
         let is_idle = self.in_flight == 0
-            && self.common.closing == Closing::No
+            && self.common.closing == CloseState::Open
             && self.write.is_idle()
             && self.seal.is_idle()
-            && self.health.lets_work()
+            && self.health.allows_io()
             && !self.health.is_poisoned()
-            && self.segments.live().all(|segment| segment.room().is_idle())
+            && self.segments.live().all(|segment| segment.space().is_idle())
             && self.segments.iter().all(|segment| is_flushed(segment.progress()));
         if is_idle {
-            self.files.close_named(&mut self.segments, &mut self.common.wake);
+            self.files.close_all_durable(&mut self.segments, &mut self.common.wake);
         }
         is_idle
     }
@@ -169,7 +169,7 @@ impl Partition {
     /// Reports an unexpected end of file at `pos`: another process has truncated the segment. If it
     /// is not sealed, the next plan poisons the log. Returns the error message.
     pub fn file_ended(&mut self, base: Offset, pos: u64) -> String {
-        self.readable().file_ended(base, pos)
+        self.log_ref().file_ended(base, pos)
     }
 
     /// Like [`Partition::file_ended`], for the open file of an unsealed segment.
@@ -179,15 +179,15 @@ impl Partition {
     }
 
     /// Borrows the parts that a lookup uses.
-    pub(in crate::log) fn readable(&mut self) -> Readable<'_> {
-        let ends = Ends {
+    pub(in crate::log) fn log_ref(&mut self) -> LogRef<'_> {
+        let ends = LogOffsets {
             start: self.retention.start(),
             high: self.durable.high(),
             flushed: self.durable.flushed(),
             staged: self.durable.staged(),
         };
         let Common { dir, config, wake, .. } = &mut self.common;
-        Readable {
+        LogRef {
             segments: &mut self.segments,
             files: &mut self.files,
             reindexer: &mut self.reindexer,

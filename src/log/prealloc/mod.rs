@@ -6,15 +6,15 @@
 
 mod next_file;
 pub(super) mod rate;
-pub(super) mod room;
+pub(super) mod space;
 
 use std::path::{Path, PathBuf};
 
-use super::error::{SHORTAGE_RETRY_US, Shortage, Trouble};
+use super::context::Context;
+use super::error::{Failure, SHORTAGE_RETRY_US, Shortage};
 use super::op_sink::Task;
 use super::segments::Segments;
 use super::segments::segment::Segment;
-use super::turn::Turn;
 use crate::io::buffers::DIRECT_BLOCK;
 use crate::io::{Errno, Op, Outcome, WriteHow};
 use crate::policy::prealloc::{Prealloc, window_bytes};
@@ -37,7 +37,7 @@ pub(super) struct Preallocation {
     /// Preallocation backs off until this time after a failure.
     paused: Micros,
     /// The file system does not support `fallocate`.
-    reserves_nothing: bool,
+    lacks_fallocate: bool,
     /// The number of segments that got a preallocated file, and how many of those were recycled.
     ready: u64,
     recycled: u64,
@@ -60,11 +60,11 @@ impl Preallocation {
     }
 
     /// Assigns the preallocated file to a new segment and returns its path, if one is ready.
-    pub fn give_next(&mut self, segment: &mut Segment) -> Option<PathBuf> {
+    pub fn take_next_file(&mut self, segment: &mut Segment) -> Option<PathBuf> {
         let file = self.next_file.take()?;
         self.ready += 1;
         self.recycled += u64::from(file.is_recycled);
-        segment.room_mut().begin_with(file.len);
+        segment.space_mut().begin_with(file.len);
         Some(file.path)
     }
 
@@ -79,55 +79,55 @@ impl Preallocation {
     }
 
     /// Preallocates in the active segment, and truncates the unused space of finished segments.
-    pub fn plan(&mut self, segments: &mut Segments, turn: &mut Turn<'_>) {
-        self.plan_room(segments, turn);
-        plan_cuts(segments, turn);
+    pub fn plan(&mut self, segments: &mut Segments, cx: &mut Context<'_>) {
+        self.plan_space(segments, cx);
+        plan_truncations(segments, cx);
     }
 
-    fn plan_room(&mut self, segments: &mut Segments, turn: &mut Turn<'_>) {
-        let method = turn.prealloc;
-        if method == Prealloc::None || turn.is_closing() || turn.now < self.paused {
+    fn plan_space(&mut self, segments: &mut Segments, cx: &mut Context<'_>) {
+        let method = cx.prealloc;
+        if method == Prealloc::None || cx.is_closing() || cx.now < self.paused {
             return;
         }
-        let window = window_bytes(self.rate.per_second(turn.now));
-        let (number, most) = (segments.active_number(), turn.config.segment_bytes);
+        let window = window_bytes(self.rate.per_second(cx.now));
+        let (number, size_max) = (segments.active_number(), cx.config.segment_bytes);
         let segment = segments.active_mut();
-        let Some(file) = segment.open_file().filter(|_| segment.room().is_idle()) else { return };
+        let Some(file) = segment.open_file().filter(|_| segment.space().is_idle()) else { return };
         let (end, direct) = (segment.progress().staged().pos, segment.file().is_direct());
-        let room = segment.room_mut();
-        if let Some((pos, len)) = room.take_dirty() {
-            turn.out.push(Task::WriteBack, Op::SyncRange { file, pos, len });
+        let space = segment.space_mut();
+        if let Some((pos, len)) = space.take_dirty() {
+            cx.out.push(Task::WriteBack, Op::SyncRange { file, pos, len });
         }
         let step_max = if direct { STEP_BYTES } else { BUFFERED_STEP_BYTES };
         let zeros = match method {
             Prealloc::Fallocate => None,
-            _ => room.next_zeros(end, window, most, step_max),
+            _ => space.next_zeros(end, window, size_max, step_max),
         };
         // An extending `O_DIRECT` write blocks all other writes to the file, while writes to
         // allocated blocks run concurrently. So `fallocate` precedes the zero-fill.
         let until = match &zeros {
-            _ if self.reserves_nothing => 0,
+            _ if self.lacks_fallocate => 0,
             None if method == Prealloc::Fallocate => end + window / 2,
             Some(zeros) if direct => zeros.end,
             _ => 0,
         };
-        let (range, op) = match (room.next_blocks(end, until, window, most), zeros) {
+        let (range, op) = match (space.next_blocks(end, until, window, size_max), zeros) {
             (Some(range), _) => {
                 let (pos, len) = (range.start, range.end - range.start);
                 (range, Op::Allocate { file, pos, len })
             }
             (None, Some(range)) => {
-                let (pos, bufs) = (range.start, turn.pool.zeros_of(range.end - range.start));
+                let (pos, bufs) = (range.start, cx.pool.zeros_of(range.end - range.start));
                 (range, Op::Write { file, pos, bufs, how: WriteHow::Ahead })
             }
             (None, None) => return,
         };
-        room.begin(&range);
-        turn.out.push(Task::Room(number), op);
+        space.begin(&range);
+        cx.out.push(Task::Preallocate(number), op);
     }
 
     /// Handles the completion of a zero-fill or `fallocate`.
-    pub fn prepared(
+    pub fn on_preallocated(
         &mut self,
         segments: &mut Segments,
         id: u32,
@@ -135,15 +135,15 @@ impl Preallocation {
         result: Result<Outcome, Errno>,
         dir: &Path,
         now: Micros,
-    ) -> Result<(), Trouble> {
+    ) -> Result<(), Failure> {
         let (number, segment) = segments.live_by_id(id);
         let direct = segment.file().is_direct();
-        let room = segment.room_mut();
-        room.end();
+        let space = segment.space_mut();
+        space.end();
         match (op, result) {
-            (Op::Allocate { pos, len, .. }, Ok(_)) => room.note_allocated(pos + len),
+            (Op::Allocate { pos, len, .. }, Ok(_)) => space.note_allocated(pos + len),
             (Op::Write { pos, .. }, Ok(Outcome::Bytes(n))) if u64::from(n) >= BLOCK => {
-                room.note_zeroed(*pos, u64::from(n) / BLOCK * BLOCK, direct);
+                space.note_zeroed(*pos, u64::from(n) / BLOCK * BLOCK, direct);
             }
             (_, Err(errno)) if errno.is_transient() => {}
             (_, Ok(_)) => self.paused = now.plus(Micros(SHORTAGE_RETRY_US)),
@@ -153,47 +153,47 @@ impl Preallocation {
             }
             (Op::Allocate { .. }, Err(errno)) => {
                 log_seldom!(warn, dir = %dir.display(), %errno, "fallocate failed and is disabled");
-                self.reserves_nothing = true;
+                self.lacks_fallocate = true;
             }
             (Op::Write { pos, .. }, Err(errno)) => {
-                return Err(Trouble::Lost { segment: number, pos: *pos, errno });
+                return Err(Failure::Fatal { segment: number, pos: *pos, errno });
             }
             (other, _) => unreachable!("{other:?} is not a preallocation"),
         }
         Ok(())
     }
 
-    pub fn cut(
+    pub fn on_truncated(
         &mut self,
         segments: &mut Segments,
         id: u32,
         result: Result<Outcome, Errno>,
-    ) -> Result<(), Trouble> {
+    ) -> Result<(), Failure> {
         let (number, segment) = segments.live_by_id(id);
-        segment.room_mut().set_truncating(false);
+        segment.space_mut().set_truncating(false);
         match result {
             Ok(_) => {
-                segment.room_mut().clear();
-                segment.progress_mut().length_changed();
+                segment.space_mut().clear();
+                segment.progress_mut().note_truncated();
                 Ok(())
             }
             Err(errno) if errno.is_transient() || errno.is_of_process() => Ok(()),
             Err(errno) => {
                 let pos = segment.progress().staged().pos;
-                Err(Trouble::Lost { segment: number, pos, errno })
+                Err(Failure::Fatal { segment: number, pos, errno })
             }
         }
     }
 }
 
 /// Truncates files to their records, after a roll and at shutdown.
-fn plan_cuts(segments: &mut Segments, turn: &mut Turn<'_>) {
+fn plan_truncations(segments: &mut Segments, cx: &mut Context<'_>) {
     for (number, segment) in segments.live_mut() {
         let Some(file) = segment.open_file() else { continue };
-        if segment.is_to_be_cut(turn.is_ending()) && segment.room().is_idle() {
-            segment.room_mut().set_truncating(true);
+        if segment.needs_truncation(cx.is_ending()) && segment.space().is_idle() {
+            segment.space_mut().set_truncating(true);
             let len = segment.progress().staged().pos;
-            turn.out.push(Task::Cut(number), Op::Truncate { file, len });
+            cx.out.push(Task::Truncate(number), Op::Truncate { file, len });
         }
     }
 }

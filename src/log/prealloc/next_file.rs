@@ -14,12 +14,12 @@ use super::{BLOCK, Preallocation};
 use crate::format::name::{FileKind, deleted_name};
 use crate::io::op::OpenHow;
 use crate::io::{Errno, Op, Outcome, WriteHow};
+use crate::log::context::{Context, Wakeup};
 use crate::log::error::SHORTAGE_RETRY_US;
 use crate::log::files::Files;
-use crate::log::files::held::HeldFile;
+use crate::log::files::shared::HeldFile;
 use crate::log::op_sink::Task;
 use crate::log::segments::Segments;
-use crate::log::turn::{Turn, Wake};
 use crate::policy::prealloc::{Prealloc, window_bytes};
 use crate::throttle::log_seldom;
 use crate::types::Micros;
@@ -32,7 +32,7 @@ enum State {
     #[default]
     Nothing,
     /// The file is chosen, and must be opened.
-    Found,
+    Chosen,
     /// The file is zero-filled up to this position.
     Filling(HeldFile, u64),
     /// The zeros up to this position need an `fdatasync`. A single one at the end would stall every
@@ -88,11 +88,11 @@ impl NextSegmentFile {
 
     fn begin(&mut self, path: PathBuf, len: u64, is_recycled: bool) {
         (self.path, self.len, self.is_recycled) = (path, len, is_recycled);
-        self.state = State::Found;
+        self.state = State::Chosen;
     }
 
     /// Abandons the file, which is then unlinked.
-    fn discard(&mut self, files: &mut Files, wake: &mut Wake) {
+    fn discard(&mut self, files: &mut Files, wake: &mut Wakeup) {
         if matches!(self.state, State::Nothing | State::Unwanted) {
             return;
         }
@@ -103,37 +103,37 @@ impl NextSegmentFile {
         wake.soon();
     }
 
-    fn plan(&mut self, turn: &mut Turn<'_>) {
-        if turn.now < self.not_before && !matches!(self.state, State::Unwanted) {
+    fn plan(&mut self, cx: &mut Context<'_>) {
+        if cx.now < self.not_before && !matches!(self.state, State::Unwanted) {
             if !matches!(self.state, State::Nothing | State::Ready) {
-                turn.wake.at(self.not_before);
+                cx.wake.at(self.not_before);
             }
             return;
         }
         let op = match &self.state {
             State::Nothing | State::Ready => return,
-            State::Found => {
-                let (create, direct) = (!self.is_recycled, turn.config.direct);
+            State::Chosen => {
+                let (create, direct) = (!self.is_recycled, cx.config.direct);
                 let how = OpenHow { write: true, create, direct, ..OpenHow::default() };
                 Op::Open { path: self.path.clone(), how }
             }
             State::Filling(file, pos) if *pos < self.len => {
                 let len = (self.len - pos).min(STEP_BYTES);
                 let how = WriteHow::Ahead;
-                Op::Write { file: file.id(), pos: *pos, bufs: turn.pool.zeros_of(len), how }
+                Op::Write { file: file.id(), pos: *pos, bufs: cx.pool.zeros_of(len), how }
             }
             State::Filling(file, _) => Op::Truncate { file: file.id(), len: self.len },
             State::Flushing(file, _) | State::Filled(file) => Op::Fdatasync { file: file.id() },
             State::Unwanted => Op::Unlink { path: self.path.clone() },
         };
-        self.in_flight = Some(turn.now);
-        turn.out.push(Task::NextFile, op);
+        self.in_flight = Some(cx.now);
+        cx.out.push(Task::NextFile, op);
     }
 
     /// Advances the state after a successful step.
-    fn go_on(&mut self, outcome: Outcome, is_direct: bool, files: &mut Files, wake: &mut Wake) {
+    fn advance(&mut self, outcome: Outcome, is_direct: bool, files: &mut Files, wake: &mut Wakeup) {
         self.state = match (std::mem::take(&mut self.state), outcome) {
-            (State::Found, Outcome::File(file)) => {
+            (State::Chosen, Outcome::File(file)) => {
                 State::Filling(HeldFile::opened(file, is_direct), 0)
             }
             (State::Filling(file, pos), Outcome::Bytes(n)) => {
@@ -159,56 +159,56 @@ impl Preallocation {
         segments: &Segments,
         files: &mut Files,
         is_wanted: bool,
-        turn: &mut Turn<'_>,
+        cx: &mut Context<'_>,
     ) {
         if self.next_file.in_flight.is_some() {
             return;
         }
-        if turn.is_closing() || !is_wanted {
-            self.next_file.discard(files, turn.wake);
+        if cx.is_closing() || !is_wanted {
+            self.next_file.discard(files, cx.wake);
         } else if matches!(self.next_file.state, State::Nothing) {
-            self.find_next_file(segments, files, turn);
+            self.find_next_file(segments, files, cx);
         }
-        self.next_file.plan(turn);
+        self.next_file.plan(cx);
     }
 
     /// Chooses a deleted segment's file to recycle if possible, or else a new file once the active
     /// segment is zero-filled to its end.
-    fn find_next_file(&mut self, segments: &Segments, files: &mut Files, turn: &Turn<'_>) {
-        let (now, config) = (turn.now, turn.config);
-        let method = turn.prealloc;
+    fn find_next_file(&mut self, segments: &Segments, files: &mut Files, cx: &Context<'_>) {
+        let (now, config) = (cx.now, cx.config);
+        let method = cx.prealloc;
         let is_used = matches!(method, Prealloc::Zero | Prealloc::Recycle);
         if !is_used || now < self.next_file.not_before {
             return;
         }
-        let most = config.segment_bytes / BLOCK * BLOCK;
+        let size_max = config.segment_bytes / BLOCK * BLOCK;
         if method == Prealloc::Recycle
             && config.direct
             && let Some(base) = files.take_removed(now)
         {
-            let path = turn.dir.join(deleted_name(base.get(), FileKind::Log));
-            return self.next_file.begin(path, most, true);
+            let path = cx.dir.join(deleted_name(base.get(), FileKind::Log));
+            return self.next_file.begin(path, size_max, true);
         }
-        let window = window_bytes(self.rate.per_second(now)).min(most);
+        let window = window_bytes(self.rate.per_second(now)).min(size_max);
         let active = segments.active();
         // Wait until late in the segment, because retention may still free a file to recycle.
-        let is_late = method == Prealloc::Zero || active.progress().staged().pos > most / 4 * 3;
+        let is_late = method == Prealloc::Zero || active.progress().staged().pos > size_max / 4 * 3;
         // The previous preallocated file may still have the name that this one needs.
         let is_free = !segments.live().any(|segment| segment.file().is_being_renamed());
-        if window > 0 && active.room().has_zeros(most) && is_late && is_free {
+        if window > 0 && active.space().has_zeros(size_max) && is_late && is_free {
             // No segment has this base offset, so no deleted file has this name.
-            let path = turn.dir.join(deleted_name(i64::MAX, FileKind::Log));
+            let path = cx.dir.join(deleted_name(i64::MAX, FileKind::Log));
             self.next_file.begin(path, window / BLOCK * BLOCK, false);
         }
     }
 
-    pub fn next_file_done(
+    pub fn on_next_file_step(
         &mut self,
         files: &mut Files,
         result: Result<Outcome, Errno>,
         is_direct: bool,
         now: Micros,
-        wake: &mut Wake,
+        wake: &mut Wakeup,
     ) {
         let file = &mut self.next_file;
         let began = file.in_flight.take().expect("a completion belongs to an op");
@@ -218,7 +218,7 @@ impl Preallocation {
                 // The unlink after a failure must not shorten that failure's backoff.
                 let pause = now.plus(now.since(began));
                 file.not_before = file.not_before.max(pause);
-                return file.go_on(outcome, is_direct, files, wake);
+                return file.advance(outcome, is_direct, files, wake);
             }
             Err(errno) => errno,
         };
@@ -236,7 +236,7 @@ impl Preallocation {
     }
 
     /// Retires the next segment's file at shutdown, if it is still open.
-    pub fn close(&mut self, files: &mut Files, wake: &mut Wake) {
+    pub fn close(&mut self, files: &mut Files, wake: &mut Wakeup) {
         if let Some(file) = self.next_file.take_open() {
             files.retire(file, wake);
         }

@@ -5,14 +5,14 @@
 //! log. A mixture is rejected like a sequence gap, because a retry resends exactly the same
 //! batches.
 
-use super::{Known, Producers, Remembered};
+use super::{BatchEntry, ProducerState, Producers};
 use crate::log::batches::{BatchSummary, Batches};
 use crate::log::error::Refusal;
 use crate::types::{Micros, Offset, WallMs};
 
 /// The batches in the log that an append duplicates.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(in crate::log) struct Original {
+pub(in crate::log) struct Duplicate {
     pub base: Offset,
     pub last: Offset,
     /// The timestamp of the first batch.
@@ -21,9 +21,9 @@ pub(in crate::log) struct Original {
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum Verdict {
+enum BatchCheck {
     New,
-    Repeats { base: Offset, last: Offset, timestamp: WallMs },
+    Duplicate { base: Offset, last: Offset, timestamp: WallMs },
 }
 
 impl Producers {
@@ -34,7 +34,7 @@ impl Producers {
         batches: &Batches,
         base: Offset,
         now: Micros,
-    ) -> Result<Option<Original>, Refusal> {
+    ) -> Result<Option<Duplicate>, Refusal> {
         let checked = batches.summaries();
         if checked.iter().all(|summary| summary.producer_id < 0) {
             return Ok(None);
@@ -54,12 +54,12 @@ fn check_all<'a>(
     base: Offset,
     now: Micros,
     several: bool,
-) -> Result<Option<Original>, Refusal> {
-    let mut original: Option<Original> = None;
+) -> Result<Option<Duplicate>, Refusal> {
+    let mut original: Option<Duplicate> = None;
     let mut next = base;
     for (at, summary) in summaries.enumerate() {
         match (check_one(producers, summary, next)?, &mut original) {
-            (Verdict::New, None) => {
+            (BatchCheck::New, None) => {
                 let last = next.checked_add(i64::from(summary.last_offset_delta));
                 let last = last.ok_or(Refusal::OffsetsExhausted)?;
                 if several {
@@ -67,10 +67,12 @@ fn check_all<'a>(
                 }
                 next = last.next();
             }
-            (Verdict::Repeats { base, last, timestamp }, None) if at == 0 => {
-                original = Some(Original { base, last, timestamp, batches: 1 });
+            (BatchCheck::Duplicate { base, last, timestamp }, None) if at == 0 => {
+                original = Some(Duplicate { base, last, timestamp, batches: 1 });
             }
-            (Verdict::Repeats { base, last, .. }, Some(first)) if base == first.last.next() => {
+            (BatchCheck::Duplicate { base, last, .. }, Some(first))
+                if base == first.last.next() =>
+            {
                 first.last = last;
                 first.batches += 1;
             }
@@ -85,10 +87,10 @@ fn check_one(
     producers: &Producers,
     summary: &BatchSummary,
     base: Offset,
-) -> Result<Verdict, Refusal> {
+) -> Result<BatchCheck, Refusal> {
     let BatchSummary { producer_id, producer_epoch, base_sequence: first, .. } = *summary;
     if producer_id < 0 {
-        return Ok(Verdict::New);
+        return Ok(BatchCheck::New);
     }
     let known = producers.known.get(&producer_id);
     if let Some(known) = known.filter(|known| known.epoch == producer_epoch) {
@@ -117,7 +119,7 @@ fn check_one(
     if known.txn_first_offset >= 0 {
         return Err(Refusal::Transaction { producer_id, open: true });
     }
-    Ok(Verdict::New)
+    Ok(BatchCheck::New)
 }
 
 /// Checks a batch whose producer has no state in the log.
@@ -129,25 +131,25 @@ fn check_unknown(
     producers: &Producers,
     summary: &BatchSummary,
     base: Offset,
-) -> Result<Verdict, Refusal> {
+) -> Result<BatchCheck, Refusal> {
     let BatchSummary { producer_id, producer_epoch, base_sequence: first, .. } = *summary;
-    let due = if base == Offset::ZERO { Some(0) } else { producers.refused.overtaken_by(summary) };
+    let due = if base == Offset::ZERO { Some(0) } else { producers.rejected.overtaken_by(summary) };
     match due.filter(|next| *next != first) {
         Some(next) => {
             Err(Refusal::OutOfOrder { producer_id, producer_epoch, first, next, is_current: false })
         }
-        None => Ok(Verdict::New),
+        None => Ok(BatchCheck::New),
     }
 }
 
 /// Finds the batch in the producer's window that has exactly the same sequences.
-fn find(known: &Known, summary: &BatchSummary) -> Option<Verdict> {
+fn find(known: &ProducerState, summary: &BatchSummary) -> Option<BatchCheck> {
     let delta = i32::try_from(summary.last_offset_delta).ok()?;
-    let is_it = |batch: &&Remembered| {
+    let is_it = |batch: &&BatchEntry| {
         batch.offset_delta == delta && batch.first_sequence() == summary.base_sequence
     };
     let batch = known.window.iter().rev().find(is_it)?;
-    Some(Verdict::Repeats {
+    Some(BatchCheck::Duplicate {
         base: Offset::new(batch.first_offset())?,
         last: Offset::new(batch.last_offset)?,
         timestamp: batch.timestamp,

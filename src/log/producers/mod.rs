@@ -5,7 +5,7 @@
 //! Changes made by staged batches can be rolled back until they are written.
 
 pub(super) mod check;
-mod refused;
+mod rejected;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Bound::{Excluded, Unbounded};
@@ -16,15 +16,15 @@ use crate::format::record::records;
 use crate::format::sequence::{sequence_add, sequence_sub};
 use crate::format::snapshot::{ProducerEntry, render};
 use crate::log::batches::BatchSummary;
-use crate::log::turn::Turn;
+use crate::log::context::Context;
 use crate::types::{Micros, Offset, WallMs};
-use refused::{FirstBatch, RefusedFirstBatches};
+use rejected::{FirstBatch, RejectedFirstBatches};
 
 /// The size of every producer's window, as in Kafka.
-const REMEMBERED: usize = 5;
+const WINDOW_MIN: usize = 5;
 /// The number of recent batches among which duplicates of a deeply pipelined producer are detected.
 pub const REMEMBERED_MAX: usize = 64;
-/// The maximum number of producers per partition with a window larger than [`REMEMBERED`].
+/// The maximum number of producers per partition with a window larger than [`WINDOW_MIN`].
 const DEEP_MAX: usize = 32;
 /// The number of producers that one step of the expiry examines.
 const EXPIRY_STEP: usize = 512;
@@ -33,7 +33,7 @@ const MARKERS: [u16; 2] = [0, 1];
 
 /// A batch in a producer's window.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-struct Remembered {
+struct BatchEntry {
     last_sequence: i32,
     /// The last offset minus the first one. The sequences differ by the same amount.
     offset_delta: i32,
@@ -41,7 +41,7 @@ struct Remembered {
     timestamp: WallMs,
 }
 
-impl Remembered {
+impl BatchEntry {
     fn first_sequence(&self) -> i32 {
         sequence_sub(self.last_sequence, self.offset_delta)
     }
@@ -52,7 +52,7 @@ impl Remembered {
 }
 
 #[derive(Clone, Debug)]
-struct Known {
+struct ProducerState {
     epoch: i16,
     coordinator_epoch: i32,
     /// The timestamp of the last batch or transaction marker.
@@ -60,24 +60,24 @@ struct Known {
     /// -1 if no transaction is open.
     txn_first_offset: i64,
     /// The recent batches, oldest first.
-    window: VecDeque<Remembered>,
+    window: VecDeque<BatchEntry>,
     /// The time of the last append, on the monotonic clock.
-    heard_ms: i64,
-    /// The window may exceed [`REMEMBERED`], and the producer is listed in `Producers::deep`.
+    active_ms: i64,
+    /// The window may exceed [`WINDOW_MIN`], and the producer is listed in `Producers::deep`.
     deep: bool,
     /// The second-chance bit: the producer has written since the eviction last examined it.
     wrote: bool,
 }
 
-impl Known {
-    fn new(heard_ms: i64) -> Known {
-        Known {
+impl ProducerState {
+    fn new(active_ms: i64) -> ProducerState {
+        ProducerState {
             epoch: -1,
             coordinator_epoch: -1,
             timestamp: -1,
             txn_first_offset: -1,
             window: VecDeque::new(),
-            heard_ms,
+            active_ms,
             deep: false,
             wrote: false,
         }
@@ -88,8 +88,8 @@ impl Known {
         sequence_add(last, 1)
     }
 
-    fn is_silent(&self, now_ms: i64, expiration_ms: i64) -> bool {
-        self.txn_first_offset < 0 && now_ms.saturating_sub(self.heard_ms) >= expiration_ms
+    fn is_idle(&self, now_ms: i64, expiration_ms: i64) -> bool {
+        self.txn_first_offset < 0 && now_ms.saturating_sub(self.active_ms) >= expiration_ms
     }
 
     fn entry(&self, producer_id: i64) -> ProducerEntry {
@@ -106,43 +106,43 @@ impl Known {
         }
     }
 
-    fn decline(&mut self) {
+    fn shrink_window(&mut self) {
         self.deep = false;
-        let surplus = self.window.len().saturating_sub(REMEMBERED);
+        let surplus = self.window.len().saturating_sub(WINDOW_MIN);
         self.window.drain(..surplus);
-        self.window.shrink_to(REMEMBERED);
+        self.window.shrink_to(WINDOW_MIN);
     }
 }
 
 /// The undo record of a staged batch. `epoch` and `timestamp` are the previous values.
 #[derive(Debug)]
-struct Change {
+struct UndoRecord {
     producer_id: i64,
     last_offset: i64,
     epoch: i16,
     timestamp: WallMs,
-    was: Was,
+    previous: Previous,
 }
 
 #[derive(Debug)]
-enum Was {
+enum Previous {
     Unknown,
     /// The producer had the same epoch, and the batch may have evicted an entry from its window.
-    Known {
-        pushed_out: Option<Remembered>,
+    SameEpoch {
+        evicted: Option<BatchEntry>,
     },
     /// The producer had an older epoch, with this window.
-    Older {
-        window: VecDeque<Remembered>,
+    OlderEpoch {
+        window: VecDeque<BatchEntry>,
     },
 }
 
 #[derive(Debug, Default)]
 pub(in crate::log) struct Producers {
-    known: BTreeMap<i64, Known>,
+    known: BTreeMap<i64, ProducerState>,
     /// The undo records of the batches that are not written yet, in offset order.
-    staged: VecDeque<Change>,
-    refused: RefusedFirstBatches,
+    staged: VecDeque<UndoRecord>,
+    rejected: RejectedFirstBatches,
     /// The eviction queue of producers with large windows. It may hold stale ids.
     deep: VecDeque<i64>,
     /// The greatest producer id seen. New ids are allocated above it.
@@ -177,22 +177,22 @@ impl Producers {
         let mut producers = Producers::new();
         for entry in entries {
             producers.greatest = producers.greatest.max(entry.producer_id);
-            let heard = entry.timestamp.max(written_ms(entry.last_offset));
-            let age_ms = wall.saturating_sub(heard).max(0);
-            let mut known = Known::new(ms(now).saturating_sub(age_ms));
+            let last_active = entry.timestamp.max(written_ms(entry.last_offset));
+            let age_ms = wall.saturating_sub(last_active).max(0);
+            let mut known = ProducerState::new(ms(now).saturating_sub(age_ms));
             known.epoch = entry.producer_epoch;
             known.coordinator_epoch = entry.coordinator_epoch;
             known.timestamp = entry.timestamp;
             known.txn_first_offset = entry.current_txn_first_offset;
             if entry.last_offset >= 0 {
-                known.window.push_back(Remembered {
+                known.window.push_back(BatchEntry {
                     last_sequence: entry.last_sequence,
                     offset_delta: entry.offset_delta,
                     last_offset: entry.last_offset,
                     timestamp: entry.timestamp,
                 });
             }
-            if !known.is_silent(ms(now), expiration_ms) {
+            if !known.is_idle(ms(now), expiration_ms) {
                 producers.known.insert(entry.producer_id, known);
             }
         }
@@ -226,39 +226,45 @@ impl Producers {
             base => sequence_add(base, offset_delta),
         };
         let (last_offset, timestamp) = (last.get(), summary.max_timestamp);
-        let batch = Remembered { last_sequence, offset_delta, last_offset, timestamp };
+        let batch = BatchEntry { last_sequence, offset_delta, last_offset, timestamp };
         let change = self.push(summary.producer_id, summary.producer_epoch, batch, ms(now));
         self.staged.push_back(change);
     }
 
-    fn push(&mut self, producer_id: i64, epoch: i16, batch: Remembered, heard_ms: i64) -> Change {
+    fn push(
+        &mut self,
+        producer_id: i64,
+        epoch: i16,
+        batch: BatchEntry,
+        active_ms: i64,
+    ) -> UndoRecord {
         self.greatest = self.greatest.max(producer_id);
         let is_new = !self.known.contains_key(&producer_id);
-        let known = self.known.entry(producer_id).or_insert_with(|| Known::new(heard_ms));
+        let known = self.known.entry(producer_id).or_insert_with(|| ProducerState::new(active_ms));
         let before = (known.epoch, known.timestamp);
         (known.epoch, known.timestamp) = (epoch, batch.timestamp);
-        (known.heard_ms, known.wrote) = (heard_ms, true);
-        let was = if is_new {
-            Was::Unknown
+        (known.active_ms, known.wrote) = (active_ms, true);
+        let previous = if is_new {
+            Previous::Unknown
         } else if before.0 != epoch {
-            Was::Older { window: std::mem::take(&mut known.window) }
+            Previous::OlderEpoch { window: std::mem::take(&mut known.window) }
         } else {
             let is_full = known.window.len() >= REMEMBERED_MAX;
-            Was::Known { pushed_out: is_full.then(|| known.window.pop_front()).flatten() }
+            Previous::SameEpoch { evicted: is_full.then(|| known.window.pop_front()).flatten() }
         };
-        let goes_deep = !known.deep && known.window.len() >= REMEMBERED;
+        let goes_deep = !known.deep && known.window.len() >= WINDOW_MIN;
         known.deep |= goes_deep;
         known.window.push_back(batch);
         if goes_deep {
-            self.went_deep(producer_id);
+            self.note_deep(producer_id);
         }
         let last_offset = batch.last_offset;
-        Change { producer_id, last_offset, epoch: before.0, timestamp: before.1, was }
+        UndoRecord { producer_id, last_offset, epoch: before.0, timestamp: before.1, previous }
     }
 
     /// Registers a producer with a large window. If there are too many, shrinks the window of one
     /// that has not written recently.
-    fn went_deep(&mut self, producer_id: i64) {
+    fn note_deep(&mut self, producer_id: i64) {
         self.deep.push_back(producer_id);
         while self.deep.len() > DEEP_MAX {
             let Some(id) = self.deep.pop_front() else { return };
@@ -267,7 +273,7 @@ impl Producers {
                     known.wrote = false;
                     self.deep.push_back(id);
                 }
-                Some(known) => known.decline(),
+                Some(known) => known.shrink_window(),
                 None => {}
             }
         }
@@ -275,34 +281,34 @@ impl Producers {
 
     /// Drops the undo records before `written`, which can no longer be rolled back.
     pub fn written(&mut self, written: Offset) {
-        let is_written = |change: &mut Change| change.last_offset < written.get();
+        let is_written = |change: &mut UndoRecord| change.last_offset < written.get();
         while let Some(change) = self.staged.pop_front_if(is_written) {
-            if matches!(change.was, Was::Unknown) {
-                self.refused.remove(change.producer_id);
+            if matches!(change.previous, Previous::Unknown) {
+                self.rejected.remove(change.producer_id);
             }
         }
     }
 
     /// Notes a batch that the log has rejected before its sequences were checked.
-    pub fn note_refused(&mut self, summary: &BatchSummary) {
+    pub fn note_rejected(&mut self, summary: &BatchSummary) {
         let BatchSummary { producer_id, producer_epoch: epoch, base_sequence, .. } = *summary;
         if producer_id >= 0 && !self.known.contains_key(&producer_id) {
-            self.refused.insert(FirstBatch { producer_id, epoch, base_sequence });
+            self.rejected.insert(FirstBatch { producer_id, epoch, base_sequence });
         }
     }
 
     /// Rolls back all unwritten batches. Their producers must resend them before any later batch.
-    pub fn take_back(&mut self) {
+    pub fn roll_back(&mut self) {
         while let Some(change) = self.staged.pop_back() {
             let producer_id = change.producer_id;
-            if matches!(change.was, Was::Unknown)
+            if matches!(change.previous, Previous::Unknown)
                 && let Some(known) = self.known.get(&producer_id)
                 && let Some(first) = known.window.front()
             {
                 let (epoch, base_sequence) = (known.epoch, first.first_sequence());
-                self.refused.insert(FirstBatch { producer_id, epoch, base_sequence });
+                self.rejected.insert(FirstBatch { producer_id, epoch, base_sequence });
             }
-            self.put_back(change);
+            self.undo(change);
         }
     }
 
@@ -310,12 +316,12 @@ impl Producers {
     fn unstage(&mut self, keep: usize) {
         while self.staged.len() > keep {
             let Some(change) = self.staged.pop_back() else { return };
-            self.put_back(change);
+            self.undo(change);
         }
     }
 
-    fn put_back(&mut self, change: Change) {
-        if matches!(change.was, Was::Unknown) {
+    fn undo(&mut self, change: UndoRecord) {
+        if matches!(change.previous, Previous::Unknown) {
             self.known.remove(&change.producer_id);
             return;
         }
@@ -323,13 +329,13 @@ impl Producers {
         let Some(known) = self.known.get_mut(&change.producer_id) else { return };
         (known.epoch, known.timestamp) = (change.epoch, change.timestamp);
         known.window.pop_back();
-        match change.was {
-            Was::Known { pushed_out: Some(batch) } => known.window.push_front(batch),
-            Was::Older { window } => known.window = window,
-            Was::Known { pushed_out: None } | Was::Unknown => {}
+        match change.previous {
+            Previous::SameEpoch { evicted: Some(batch) } => known.window.push_front(batch),
+            Previous::OlderEpoch { window } => known.window = window,
+            Previous::SameEpoch { evicted: None } | Previous::Unknown => {}
         }
         if !known.deep {
-            known.decline();
+            known.shrink_window();
         }
     }
 
@@ -339,9 +345,9 @@ impl Producers {
             return;
         }
         if header.is_control() {
-            return self.mark(header, payload, now);
+            return self.apply_marker(header, payload, now);
         }
-        let batch = Remembered {
+        let batch = BatchEntry {
             last_sequence: header.last_sequence(),
             offset_delta: header.last_offset_delta,
             last_offset: header.last_offset(),
@@ -357,7 +363,7 @@ impl Producers {
     }
 
     /// Applies a transaction marker, which also clears the window of an older epoch.
-    fn mark(&mut self, header: &BatchHeader, payload: &[u8], now: Micros) {
+    fn apply_marker(&mut self, header: &BatchHeader, payload: &[u8], now: Micros) {
         let Some(Ok(record)) = records(payload, header).next() else { return };
         let kind = record.key.and_then(|key| key.get(2..4)?.first_chunk().copied());
         if !kind.is_some_and(|kind| MARKERS.contains(&u16::from_be_bytes(kind))) {
@@ -365,7 +371,8 @@ impl Producers {
         }
         let coordinator = record.value.and_then(|value| value.get(2..6)?.first_chunk().copied());
         self.greatest = self.greatest.max(header.producer_id);
-        let known = self.known.entry(header.producer_id).or_insert_with(|| Known::new(ms(now)));
+        let known =
+            self.known.entry(header.producer_id).or_insert_with(|| ProducerState::new(ms(now)));
         if known.epoch != header.producer_epoch {
             known.window.clear();
         }
@@ -373,20 +380,20 @@ impl Producers {
         known.coordinator_epoch = coordinator.map_or(-1, i32::from_be_bytes);
         known.timestamp = header.max_timestamp;
         known.txn_first_offset = -1;
-        known.heard_ms = ms(now);
+        known.active_ms = ms(now);
     }
 
     /// Expires idle producers periodically, a bounded number per plan.
-    pub fn expire(&mut self, turn: &mut Turn<'_>) {
-        if self.known.is_empty() || turn.is_closing() {
+    pub fn expire(&mut self, cx: &mut Context<'_>) {
+        if self.known.is_empty() || cx.is_closing() {
             return;
         }
-        if turn.now >= self.expire_at {
-            let is_over = self.expire_some(turn.now, turn.config.producer_expiration_ms);
-            let pause_ms = if is_over { turn.config.producer_check_interval_ms } else { 0 };
-            self.expire_at = turn.now.plus(Micros::from_ms(pause_ms));
+        if cx.now >= self.expire_at {
+            let is_over = self.expire_some(cx.now, cx.config.producer_expiration_ms);
+            let pause_ms = if is_over { cx.config.producer_check_interval_ms } else { 0 };
+            self.expire_at = cx.now.plus(Micros::from_ms(pause_ms));
         }
-        turn.wake.at(self.expire_at);
+        cx.wake.at(self.expire_at);
     }
 
     pub fn knows(&self, producer_id: i64) -> bool {
@@ -410,7 +417,7 @@ impl Producers {
         let mut silent = [0; EXPIRY_STEP];
         let (mut count, mut last, mut seen) = (0, None, 0);
         for (id, known) in self.known.range((from, Unbounded)).take(EXPIRY_STEP) {
-            if known.is_silent(ms(now), expiration_ms) {
+            if known.is_idle(ms(now), expiration_ms) {
                 silent[count] = *id;
                 count += 1;
             }

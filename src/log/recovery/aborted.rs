@@ -80,7 +80,7 @@ pub(super) fn count<I: Io>(
 ///
 /// Damage may hide a marker, so a damaged segment keeps its file, unless that is invalid and would
 /// force a scan at every start.
-pub(super) fn settle<I: Io>(
+pub(super) fn restore<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
     base: Offset,

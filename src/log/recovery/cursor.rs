@@ -13,7 +13,7 @@ pub(super) const WINDOW_BYTES: usize = 1 << 20;
 /// The size of one read if only headers are needed, which covers an index interval.
 const HEADERS_WINDOW_BYTES: usize = 8 << 10;
 /// The interval between the progress messages of a long scan.
-const SAY_EVERY: Micros = Micros(2_000_000);
+const PROGRESS_INTERVAL: Micros = Micros(2_000_000);
 
 #[derive(Debug)]
 pub(super) struct FileCursor {
@@ -25,7 +25,7 @@ pub(super) struct FileCursor {
     /// The number of bytes read so far.
     read: u64,
     /// The time of the next progress message.
-    say_at: Option<Micros>,
+    log_at: Option<Micros>,
     /// The newest magic of a valid batch so far. The magic never decreases within a log.
     pub newest_magic: i8,
     /// Only zeros follow this position.
@@ -41,7 +41,7 @@ impl FileCursor {
             window_max: WINDOW_BYTES,
             at: 0,
             read: 0,
-            say_at: None,
+            log_at: None,
             newest_magic: 0,
             used: len,
         }
@@ -99,16 +99,16 @@ impl FileCursor {
             self.window.truncate(read);
             self.at = pos;
             self.read += read as u64;
-            self.say(b.io.now());
+            self.log_progress(b.io.now());
         }
         let skip = usize::try_from(pos - self.at).expect("inside the window");
         Ok(self.window.get(skip..).unwrap_or_default())
     }
 
-    fn say(&mut self, now: Micros) {
+    fn log_progress(&mut self, now: Micros) {
         let (pos, len) = (self.at, self.len);
-        if now >= *self.say_at.get_or_insert(now.plus(SAY_EVERY)) {
-            self.say_at = Some(now.plus(SAY_EVERY));
+        if now >= *self.log_at.get_or_insert(now.plus(PROGRESS_INTERVAL)) {
+            self.log_at = Some(now.plus(PROGRESS_INTERVAL));
             tracing::info!(pos, len, read = self.read, "recovering: still reading this segment");
         }
     }

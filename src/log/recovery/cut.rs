@@ -20,15 +20,15 @@ const SIDE_FILES_MAX: u32 = 100;
 
 /// The segment and position at which a cut starts, and its reason.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct At {
+pub(super) struct CutPoint {
     pub base: Offset,
     pub pos: u64,
     pub reason: CutReason,
 }
 
 /// Finds an unused name for a side file. Kafka does not take it for a segment.
-fn side_path<I: Io>(b: &mut Blocking<'_, I>, dir: &Path, at: At) -> Result<PathBuf, Errno> {
-    let At { base, pos, reason } = at;
+fn side_path<I: Io>(b: &mut Blocking<'_, I>, dir: &Path, at: CutPoint) -> Result<PathBuf, Errno> {
+    let CutPoint { base, pos, reason } = at;
     for number in 0..SIDE_FILES_MAX {
         let name = CutFile { base_offset: base.get(), pos, reason, number };
         let path = dir.join(name.to_string());
@@ -42,14 +42,14 @@ fn side_path<I: Io>(b: &mut Blocking<'_, I>, dir: &Path, at: At) -> Result<PathB
 }
 
 /// Renames a whole `.log` to a side file, removes its indexes and syncs the directory.
-pub(super) fn set_aside<I: Io>(
+pub(super) fn cut_segment<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
     base: Offset,
     reason: CutReason,
 ) -> Result<PathBuf, OpenError> {
     let log = path_of(dir, base, FileKind::Log);
-    let side = side_path(b, dir, At { base, pos: 0, reason })
+    let side = side_path(b, dir, CutPoint { base, pos: 0, reason })
         .map_err(OpenError::io("setting aside", &log))?;
     b.rename(&log, &side).map_err(OpenError::io("setting aside", &log))?;
     for kind in [FileKind::OffsetIndex, FileKind::TimeIndex, FileKind::TxnIndex] {
@@ -64,7 +64,7 @@ pub(super) fn set_aside<I: Io>(
 pub(super) fn cut_tail<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
-    at: At,
+    at: CutPoint,
     file: FileId,
     len: u64,
 ) -> Result<PathBuf, OpenError> {

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::cursor::FileCursor;
-use super::files::LogFiles;
+use super::listing::LogFiles;
 use super::resync::{first_offset, next_batch};
 use super::{OpenError, path_of, remove_file, with_file};
 use crate::format::batch::BatchHeader;
@@ -65,7 +65,7 @@ pub(super) fn flushed(rows: &[DamageRow], logs: &[LogFiles]) -> Option<Offset> {
 /// Rechecks the recorded damage of a segment that is not scanned. A range is dropped if it does not
 /// fit the file, or is valid again because the file was restored. A range that a reader has found
 /// extends to the next index entry; the bytewise search here may shorten it.
-pub(super) fn recall<I: Io>(
+pub(super) fn recheck_damage<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
     log: &LogFiles,
@@ -77,11 +77,11 @@ pub(super) fn recall<I: Io>(
             continue;
         };
         let path = path_of(dir, log.base, FileKind::Log);
-        match with_file(b, &path, |b, file| judge(b, file, log.len, row, first, next))? {
+        match with_file(b, &path, |b, file| recheck_range(b, file, log.len, row, first, next))? {
             Some(damage) => found.push(damage),
             None => {
                 let dir = dir.display();
-                tracing::info!(%dir, base = row.base, pos = row.pos, "damaged range is valid again");
+                tracing::info!(%dir, base = row.base, pos = row.pos, "damage is repaired");
             }
         }
     }
@@ -89,7 +89,7 @@ pub(super) fn recall<I: Io>(
 }
 
 /// Returns the part of a recorded range that is still damaged.
-fn judge<I: Io>(
+fn recheck_range<I: Io>(
     b: &mut Blocking<'_, I>,
     file: FileId,
     len: u64,
@@ -109,7 +109,7 @@ fn judge<I: Io>(
     let mut from = pos;
     for _ in 0..CANDIDATES_MAX {
         let Some((at, header)) = next_batch(b, &mut cursor, from, first)? else { break };
-        if fits(&header) && leads_on(b, &mut cursor, at)? {
+        if fits(&header) && is_contiguous(b, &mut cursor, at)? {
             let next = first_offset(b, &mut cursor, at, &header, first)?.min(next);
             return Ok(Some(Damage { end_pos: at, next, ..listed }));
         }
@@ -120,7 +120,7 @@ fn judge<I: Io>(
 
 /// Returns true if batches are contiguous from `pos` to the end of the range. If not, the batch at
 /// `pos` is only the payload of some record.
-fn leads_on<I: Io>(
+fn is_contiguous<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,

@@ -11,7 +11,7 @@ use crate::format::checkpoint::{EpochCache, EpochStart};
 use crate::format::name::FileKind;
 use crate::io::Io;
 use crate::io::blocking::Blocking;
-use crate::log::segments::segment::FoundSegment;
+use crate::log::segments::segment::SegmentInit;
 use crate::types::Offset;
 
 pub(in crate::log) const FILE_NAME: &str = "leader-epoch-checkpoint";
@@ -51,14 +51,14 @@ pub(super) fn write<I: Io>(
 }
 
 /// Scans the batch headers for epochs newer than `latest`, and returns their start offsets.
-pub(super) fn behind<I: Io>(
+pub(super) fn find_newer<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
-    segments: &VecDeque<FoundSegment>,
+    segments: &VecDeque<SegmentInit>,
     latest: EpochStart,
 ) -> Result<Vec<(i32, i64)>, OpenError> {
-    let (dir_shown, known) = (dir.display(), latest.epoch);
-    tracing::warn!(dir = %dir_shown, known, "leader epochs rebuilt: the log has newer ones");
+    let (path, known) = (dir.display(), latest.epoch);
+    tracing::warn!(dir = %path, known, "leader epochs rebuilt: the log has newer ones");
     let (mut found, mut newest) = (Vec::new(), latest.epoch);
     let holding = segments.partition_point(|segment| segment.base.get() <= latest.start_offset);
     visit_headers(b, dir, segments.range(holding.saturating_sub(1)..), |header| {
@@ -76,7 +76,7 @@ pub(super) fn behind<I: Io>(
 pub(super) fn restore_front<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
-    segments: &VecDeque<FoundSegment>,
+    segments: &VecDeque<SegmentInit>,
     stored: EpochCache,
     log_start: Offset,
 ) -> Result<EpochCache, OpenError> {
@@ -105,7 +105,7 @@ pub(super) fn restore_front<I: Io>(
 fn visit_headers<'s, I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
-    segments: impl Iterator<Item = &'s FoundSegment>,
+    segments: impl Iterator<Item = &'s SegmentInit>,
     mut visit: impl FnMut(&BatchHeader) -> bool,
 ) -> Result<(), OpenError> {
     for segment in segments.filter(|segment| segment.end.pos > 0) {
@@ -131,15 +131,15 @@ fn visit_headers<'s, I: Io>(
 /// Fits the cache to the offsets `start..end` and the `scanned` epochs. Returns it with the current
 /// epoch.
 ///
-/// The epoch only `rises` if readers must detect a truncation. A Kafka broker that takes the
+/// `bumps` is only set if readers must detect a truncation. A Kafka broker that takes the
 /// directory back uses its controller's epochs. If the log is ahead of those, followers and
 /// consumers that have seen the newer epoch treat the broker's responses as stale.
-pub(super) fn settle(
+pub(super) fn reconcile(
     mut epochs: EpochCache,
     scanned: &[(i32, i64)],
     start: Offset,
     end: Offset,
-    rises: bool,
+    bumps: bool,
 ) -> (EpochCache, i32) {
     for (epoch, from) in scanned {
         let newer = epochs.latest().is_none_or(|latest| *epoch > latest.epoch);
@@ -150,7 +150,7 @@ pub(super) fn settle(
     let latest = epochs.latest().map_or(-1, |latest| latest.epoch);
     epochs.truncate_end(end.get());
     epochs.truncate_start(start.get());
-    let epoch = if rises { latest.saturating_add(1) } else { latest.max(0) };
+    let epoch = if bumps { latest.saturating_add(1) } else { latest.max(0) };
     epochs.assign(epoch, end.get());
     (epochs, epoch)
 }

@@ -11,7 +11,7 @@
 use std::path::Path;
 
 use super::cursor::FileCursor;
-use super::files::{Found, LogFiles};
+use super::listing::{DirListing, LogFiles};
 use super::{OpenError, OpenParams, Shown, path_of, with_file};
 use crate::format::name::FileKind;
 use crate::io::blocking::Blocking;
@@ -30,9 +30,9 @@ pub(super) struct GapEvidence {
 }
 
 impl GapEvidence {
-    pub fn new(found: &Found, params: &OpenParams, shown: Shown) -> GapEvidence {
-        let indexed = found.logs.iter().rfind(|log| log.is_indexed()).map(|log| log.base.get());
-        let sealed_to = indexed.max(found.snapshots.iter().copied().max());
+    pub fn new(listing: &DirListing, params: &OpenParams, shown: Shown) -> GapEvidence {
+        let indexed = listing.logs.iter().rfind(|log| log.is_indexed()).map(|log| log.base.get());
+        let sealed_to = indexed.max(listing.snapshots.iter().copied().max());
         // The policy only replaces the evidence for loose segment files, of which no server has
         // recorded anything, and only in favour of keeping records.
         let is_unrecorded = sealed_to.is_none()
@@ -41,7 +41,7 @@ impl GapEvidence {
             && shown == Shown::Written;
         GapEvidence {
             sealed_to,
-            bare_logs: if sealed_to.is_none() { found.logs.clone() } else { Vec::new() },
+            bare_logs: if sealed_to.is_none() { listing.logs.clone() } else { Vec::new() },
             is_compacted: is_unrecorded && params.config.compacted,
         }
     }

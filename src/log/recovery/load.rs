@@ -1,14 +1,14 @@
 //! Loads the segments that need no scan: sealed ones below the recovery point, and the active one
 //! after a clean shutdown.
 //!
-//! It reads just enough to trust them (see `agreement`) and repairs nothing. A segment whose files
-//! look wrong is scanned instead.
+//! It reads just enough to trust them (see `index_check`) and repairs nothing. A segment whose
+//! files look wrong is scanned instead.
 
 use std::path::Path;
 
-use super::agreement::{Agreed, Contradiction, Headers, IndexEnds};
 use super::cursor::FileCursor;
-use super::files::LogFiles;
+use super::index_check::{HeaderReader, IndexCheck, IndexEnds, IndexMismatch};
+use super::listing::LogFiles;
 use super::{INDEX_BYTES_MAX, OpenParams, path_of, with_file};
 use crate::format::damage::DamageRow;
 use crate::format::index::{self, IndexBuilder, IndexFault, OFFSET_ENTRY_LEN, TIME_ENTRY_LEN};
@@ -18,7 +18,7 @@ use crate::io::{Errno, Io};
 use crate::log::config::LogConfig;
 use crate::log::durable::marks::Mark;
 use crate::log::segments::index::SegmentIndex;
-use crate::log::segments::segment::FoundSegment;
+use crate::log::segments::segment::SegmentInit;
 use crate::types::{Offset, WallMs};
 
 /// The number of trailing entries that are read from an index that is not cached.
@@ -26,22 +26,22 @@ const LAST_ENTRIES: usize = 64;
 
 /// The reason why a segment must be scanned and its indexes rebuilt.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Unsound {
+pub(super) enum ScanReason {
     #[error("a file is missing")]
     Missing,
     #[error(transparent)]
     Fault(#[from] IndexFault),
     #[error(transparent)]
-    Contradiction(#[from] Contradiction),
+    IndexMismatch(#[from] IndexMismatch),
     #[error("its last batches are invalid despite a clean shutdown")]
     Tail,
 }
 
-impl Unsound {
+impl ScanReason {
     /// Returns true if the index is valid, but sparser than the current settings would make it.
     /// Other settings cause that, and so do a Kafka broker's restarts.
     pub fn is_only_sparse(&self) -> bool {
-        matches!(self, Unsound::Contradiction(Contradiction::Sparse))
+        matches!(self, ScanReason::IndexMismatch(IndexMismatch::Sparse))
     }
 }
 
@@ -68,9 +68,9 @@ pub(super) fn sealed<I: Io>(
     params: &OpenParams,
     damage: &[DamageRow],
     now: WallMs,
-) -> Result<Result<(FoundSegment, Agreed), Unsound>, Errno> {
+) -> Result<Result<(SegmentInit, IndexCheck), ScanReason>, Errno> {
     if !log.has_index || !log.has_time_index {
-        return Ok(Err(Unsound::Missing));
+        return Ok(Err(ScanReason::Missing));
     }
     let entries_max = if params.clean { LAST_ENTRIES } else { usize::MAX };
     let offset_path = path_of(dir, log.base, FileKind::OffsetIndex);
@@ -93,9 +93,9 @@ pub(super) fn sealed<I: Io>(
             Err(fault) => return Ok(Err(fault.into())),
         }
     }
-    let sound = index::check_offset_index(&offset.bytes, log.len)
+    let validity = index::check_offset_index(&offset.bytes, log.len)
         .and_then(|()| index::check_time_index(&time.bytes));
-    if let Err(fault) = sound {
+    if let Err(fault) = validity {
         return Ok(Err(fault.into()));
     }
     let ends = IndexEnds {
@@ -105,26 +105,26 @@ pub(super) fn sealed<I: Io>(
         limits: params.config.index_limits(),
     };
     let mut index = SegmentIndex::on_disk(log.base, &params.config, newest);
-    let agreed = agree(b, dir, log, Some(next_base), damage, &ends, &mut index);
-    let agreed = match agreed {
-        Ok(Ok(agreed)) => agreed,
-        Ok(Err(wrong)) => return Ok(Err(wrong.into())),
+    let check = check_indexes(b, dir, log, Some(next_base), damage, &ends, &mut index);
+    let check = match check {
+        Ok(Ok(check)) => check,
+        Ok(Err(mismatch)) => return Ok(Err(mismatch.into())),
         Err(errno) if errno.is_of_process() => return Err(errno),
         // An unreadable sector loses the records in it, but not the partition.
         Err(errno) => {
             let path = path_of(dir, log.base, FileKind::Log);
             tracing::warn!(path = %path.display(), %errno, "the end of this segment is unreadable");
-            Agreed { is_newest_certain: false, epoch: -1, has_producer: false }
+            IndexCheck { is_max_timestamp_verified: false, epoch: -1, has_producer: false }
         }
     };
     let end = Mark { end: next_base, pos: log.len };
-    let mut segment = FoundSegment::sealed(log.base, end, index, now);
-    segment.is_newest_certain = agreed.is_newest_certain;
-    Ok(Ok((segment, agreed)))
+    let mut segment = SegmentInit::sealed(log.base, end, index, now);
+    segment.is_max_timestamp_verified = check.is_max_timestamp_verified;
+    Ok(Ok((segment, check)))
 }
 
 /// Cross-checks a segment's indexes, and reports the last batches' timestamps to `index`.
-fn agree<I: Io>(
+fn check_indexes<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
     log: &LogFiles,
@@ -132,10 +132,10 @@ fn agree<I: Io>(
     damage: &[DamageRow],
     ends: &IndexEnds<'_>,
     index: &mut SegmentIndex,
-) -> Result<Result<Agreed, Contradiction>, Errno> {
+) -> Result<Result<IndexCheck, IndexMismatch>, Errno> {
     with_file(b, &path_of(dir, log.base, FileKind::Log), |b, file| {
         let cursor = FileCursor::for_headers(file, log.len);
-        Headers { cursor, log, next_base, damage }.compare(b, ends, index.builder_mut())
+        HeaderReader { cursor, log, next_base, damage }.compare(b, ends, index.builder_mut())
     })
 }
 
@@ -163,11 +163,11 @@ fn entries<const N: usize, I: Io>(
 
 /// The active segment after a clean shutdown.
 #[derive(Debug)]
-pub(super) struct Active {
+pub(super) struct ActiveSegment {
     pub end: Mark,
     pub index: SegmentIndex,
     pub first_timestamp: Option<WallMs>,
-    pub agreed: Agreed,
+    pub check: IndexCheck,
 }
 
 /// Loads the active segment, verifying only the batches from its last index entry on. Fails if the
@@ -179,13 +179,13 @@ pub(super) fn active<I: Io>(
     cursor: &mut FileCursor,
     damage: &[DamageRow],
     config: &LogConfig,
-) -> Result<Result<Active, Unsound>, Errno> {
+) -> Result<Result<ActiveSegment, ScanReason>, Errno> {
     let offset = b.read_file(&path_of(dir, log.base, FileKind::OffsetIndex), INDEX_BYTES_MAX)?;
     let time = b.read_file(&path_of(dir, log.base, FileKind::TimeIndex), INDEX_BYTES_MAX)?;
-    let (Some(offset), Some(time)) = (offset, time) else { return Ok(Err(Unsound::Missing)) };
-    let sound =
+    let (Some(offset), Some(time)) = (offset, time) else { return Ok(Err(ScanReason::Missing)) };
+    let validity =
         index::check_offset_index(&offset, log.len).and_then(|()| index::check_time_index(&time));
-    if let Err(fault) = sound {
+    if let Err(fault) = validity {
         return Ok(Err(fault.into()));
     }
     let ends = IndexEnds {
@@ -195,20 +195,20 @@ pub(super) fn active<I: Io>(
         limits: config.index_limits(),
     };
     let mut scratch = SegmentIndex::empty(log.base, config);
-    let agreed = match agree(b, dir, log, None, damage, &ends, &mut scratch)? {
-        Ok(agreed) => agreed,
-        Err(wrong) => return Ok(Err(wrong.into())),
+    let check = match check_indexes(b, dir, log, None, damage, &ends, &mut scratch)? {
+        Ok(check) => check,
+        Err(mismatch) => return Ok(Err(mismatch.into())),
     };
     let mut builder = IndexBuilder::resume(log.base.get(), config.index_limits(), &offset, &time);
     let last = index::offset_entries(&offset).next_back();
     let from = last.map_or(0, |entry| u64::from(entry.pos));
     let mut end = Mark { end: log.base, pos: from };
     while end.pos < log.len {
-        let Ok(header) = cursor.verify(b, end.pos)? else { return Ok(Err(Unsound::Tail)) };
+        let Ok(header) = cursor.verify(b, end.pos)? else { return Ok(Err(ScanReason::Tail)) };
         let next = Offset::new(header.next_offset()).filter(|next| *next > end.end);
         let is_indexed = index::relative_offset(log.base.get(), header.last_offset()).is_some();
         let Some(next) = next.filter(|_| is_indexed && header.base_offset >= end.end.get()) else {
-            return Ok(Err(Unsound::Tail));
+            return Ok(Err(ScanReason::Tail));
         };
         builder.on_stored(header.last_offset(), header.max_timestamp);
         end = Mark { end: next, pos: end.pos + header.total_len() as u64 };
@@ -216,12 +216,12 @@ pub(super) fn active<I: Io>(
     // No checksum covers base offsets. One that has decreased would make the log reuse offsets.
     let indexed = last.and_then(|entry| log.base.checked_add(i64::from(entry.relative_offset)));
     if indexed.is_some_and(|indexed| end.end <= indexed) {
-        return Ok(Err(Unsound::Tail));
+        return Ok(Err(ScanReason::Tail));
     }
     let first = match log.len {
         0 => None,
         _ => cursor.header(b, 0)?.ok().map(|header| header.max_timestamp),
     };
     let index = SegmentIndex::held(builder, offset, time);
-    Ok(Ok(Active { end, index, first_timestamp: first.filter(|time| *time >= 0), agreed }))
+    Ok(Ok(ActiveSegment { end, index, first_timestamp: first.filter(|time| *time >= 0), check }))
 }

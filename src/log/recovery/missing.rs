@@ -6,7 +6,7 @@
 use std::path::Path;
 
 use super::cursor::FileCursor;
-use super::files::{Found, LogFiles};
+use super::listing::{DirListing, LogFiles};
 use super::{INDEX_BYTES_MAX, OpenError, path_of, remove_file, with_file};
 use crate::format::index;
 use crate::format::name::FileKind;
@@ -16,38 +16,38 @@ use crate::log::damage::Damage;
 use crate::types::Offset;
 
 /// Removes orphaned indexes, but keeps and returns the non-empty ones between two segments.
-pub(super) fn witnesses<I: Io>(
+pub(super) fn orphaned_indexes<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
-    found: &Found,
+    listing: &DirListing,
 ) -> Result<Vec<(Offset, FileKind)>, OpenError> {
-    let first = found.logs.first().map_or(Offset::ZERO, |log| log.base);
-    let last = found.logs.last().map_or(Offset::ZERO, |log| log.base);
-    let mut witnesses = Vec::new();
-    for (base, kind) in &found.orphans {
+    let first = listing.logs.first().map_or(Offset::ZERO, |log| log.base);
+    let last = listing.logs.last().map_or(Offset::ZERO, |log| log.base);
+    let mut orphans = Vec::new();
+    for (base, kind) in &listing.orphans {
         let path = path_of(dir, *base, *kind);
         let is_index = matches!(kind, FileKind::OffsetIndex | FileKind::TimeIndex);
         let is_between = is_index && first < *base && *base < last;
         if is_between && b.stat(&path).map_err(OpenError::io("looking at", &path))?.len > 0 {
-            witnesses.push((*base, *kind));
+            orphans.push((*base, *kind));
         } else {
             b.unlink(&path).map_err(OpenError::io("removing", path))?;
         }
     }
-    Ok(witnesses)
+    Ok(orphans)
 }
 
 /// Returns the offset range of a missing segment after `log`, if any. An orphaned index whose base
 /// offset is inside `log` is a leftover, and is removed.
-pub(super) fn lost_behind<I: Io>(
+pub(super) fn missing_after<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
     log: &LogFiles,
     damage: &[Damage],
     next: Offset,
-    witnesses: &[(Offset, FileKind)],
+    orphans: &[(Offset, FileKind)],
 ) -> Result<Option<(Offset, Offset)>, OpenError> {
-    let mut between = witnesses.iter().filter(|(base, _)| (log.base..next).contains(base));
+    let mut between = orphans.iter().filter(|(base, _)| (log.base..next).contains(base));
     let Some((base, _)) = between.clone().min() else { return Ok(None) };
     let path = path_of(dir, log.base, FileKind::Log);
     if end_of(b, dir, log, damage).map_err(OpenError::io("reading", path))? <= *base {

@@ -6,10 +6,10 @@
 //! | File           | Purpose                                                     |
 //! |----------------|-------------------------------------------------------------|
 //! | `open.rs`      | all steps in their order: start here                        |
-//! | `files.rs`     | lists the directory, and removes leftover files             |
+//! | `listing.rs`     | lists the directory, and removes leftover files             |
 //! | `swap.rs`      | completes or undoes an interrupted compaction               |
 //! | `load.rs`      | loads the segments that need no scan                        |
-//! | `agreement.rs` | cross-checks their indexes against the end of their `.log`  |
+//! | `index_check.rs` | cross-checks their indexes against the end of their `.log`  |
 //! | `scan.rs`      | scans a segment for valid batches, a torn tail and damage   |
 //! | `cursor.rs`    | reads the batches of a file                                 |
 //! | `order.rs`     | checks a batch's offsets against its neighbours             |
@@ -25,14 +25,14 @@
 //! | `report.rs`    | logs the findings                                           |
 
 mod aborted;
-mod agreement;
 mod cursor;
 mod cut;
 mod damage;
 mod detached;
 pub(super) mod epochs;
-mod files;
 mod gaps;
+mod index_check;
+mod listing;
 mod load;
 mod missing;
 mod open;

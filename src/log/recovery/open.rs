@@ -1,21 +1,21 @@
 //! The steps of recovery, in order. Recovery is idempotent: after a crash between any two steps,
 //! the next run yields the same log.
 
-mod aside;
+mod cuts;
 
 use std::collections::VecDeque;
 use std::path::Path;
 
-use super::agreement::Agreed;
 use super::cursor::FileCursor;
-use super::files::{Found, LogFiles};
 use super::gaps::GapEvidence;
-use super::load::Unsound;
-use super::order::Order;
-use super::scan::{Known, Scanned, scan};
+use super::index_check::IndexCheck;
+use super::listing::{DirListing, LogFiles};
+use super::load::ScanReason;
+use super::order::OffsetBounds;
+use super::scan::{ScanInput, ScanResult, scan};
 use super::snapshots::Replay;
 use super::{Damaged, Fault, OpenError, OpenParams, OpenReport, Shown};
-use super::{aborted, damage, epochs, files, load, missing, path_of, remove_file};
+use super::{aborted, damage, epochs, listing, load, missing, path_of, remove_file};
 use crate::format::checkpoint::EpochCache;
 use crate::format::damage::DamageRow;
 use crate::format::index;
@@ -27,7 +27,7 @@ use crate::io::{FileId, Io};
 use crate::log::damage::Damage;
 use crate::log::partition::{Partition, Recovered};
 use crate::log::segments::Segments;
-use crate::log::segments::segment::{FoundSegment, Phase};
+use crate::log::segments::segment::{Phase, SegmentInit};
 use crate::types::{Offset, WallMs};
 
 /// Opens the log in `dir`, and recovers it as far as `params` require. `pool` provides the buffers
@@ -69,8 +69,8 @@ pub(super) fn recover<I: Io>(
 ) -> Result<(Recovered, OpenReport), OpenError> {
     let started = b.io.now();
     let wall = b.io.wall_ms();
-    let (mut found, config) = (files::find(b, dir)?, &params.config);
-    let mut opening = Opening {
+    let (mut listing, config) = (listing::find(b, dir)?, &params.config);
+    let mut recovery = Recovery {
         b,
         dir,
         params: params.clone(),
@@ -80,33 +80,33 @@ pub(super) fn recover<I: Io>(
         epochs: Vec::new(),
         epoch_trusted: -1,
         has_producers: false,
-        epoch_rises: !params.clean && shown == Shown::Written,
+        needs_new_epoch: !params.clean && shown == Shown::Written,
         next_base: None,
         keep_closed: false,
-        kept_aside: 0,
+        side_file_bytes: 0,
         damage: None,
         flushed: Offset::ZERO,
-        gaps: GapEvidence::new(&found, params, shown),
-        producers: Replay::new(&mut found, wall, started, config.producer_expiration_ms),
+        gaps: GapEvidence::new(&listing, params, shown),
+        producers: Replay::new(&mut listing, wall, started, config.producer_expiration_ms),
         below: Vec::new(),
         scanned: false,
     };
-    let recovered = opening.run(found, active_file)?;
-    let mut report = opening.report;
+    let recovered = recovery.run(listing, active_file)?;
+    let mut report = recovery.report;
     report.segments = recovered.segments.len();
     report.took = b.io.now().since(started);
     report.log(dir);
     Ok((recovered, report))
 }
 
-struct Opening<'b, 'a, I: Io> {
+struct Recovery<'b, 'a, I: Io> {
     b: &'b mut Blocking<'a, I>,
     dir: &'b Path,
     params: OpenParams,
     report: OpenReport,
     wall: WallMs,
     /// The segments recovered so far, in order.
-    segments: VecDeque<FoundSegment>,
+    segments: VecDeque<SegmentInit>,
     /// The leader epochs of the scanned batches, with their start offsets.
     epochs: Vec<(i32, i64)>,
     /// The greatest leader epoch at the ends of the segments that were not scanned.
@@ -115,7 +115,7 @@ struct Opening<'b, 'a, I: Io> {
     has_producers: bool,
     /// Readers may have seen records that are lost, and whose offsets will be reused. A new leader
     /// epoch lets them detect the truncation.
-    epoch_rises: bool,
+    needs_new_epoch: bool,
     /// The base offset of the segment after the current one.
     next_base: Option<Offset>,
     /// The last segment is damaged, so appends must go to a new one.
@@ -125,7 +125,7 @@ struct Opening<'b, 'a, I: Io> {
     /// The segments that end at or before the log start offset. They are deleted without a scan.
     below: Vec<LogFiles>,
     /// The total size of the side files.
-    kept_aside: u64,
+    side_file_bytes: u64,
     /// The stored damage list, or `None` if it is corrupt.
     damage: Option<Vec<DamageRow>>,
     /// Invalid bytes below this offset are damage. It is the recovery point, or later if the damage
@@ -134,52 +134,56 @@ struct Opening<'b, 'a, I: Io> {
     scanned: bool,
 }
 
-impl<I: Io> Opening<'_, '_, I> {
-    fn run(&mut self, mut found: Found, active_file: ActiveFile) -> Result<Recovered, OpenError> {
-        self.set_aside_stray(&mut found)?;
-        self.below = self.take_below_start(&mut found);
-        let witnesses = missing::witnesses(self.b, self.dir, &found)?;
-        self.kept_aside = found.kept_aside;
-        self.report.log_bytes = found.logs.iter().map(|log| log.len).sum();
+impl<I: Io> Recovery<'_, '_, I> {
+    fn run(
+        &mut self,
+        mut listing: DirListing,
+        active_file: ActiveFile,
+    ) -> Result<Recovered, OpenError> {
+        self.cut_stray_files(&mut listing)?;
+        self.below = self.take_below_start(&mut listing);
+        let orphans = missing::orphaned_indexes(self.b, self.dir, &listing)?;
+        self.side_file_bytes = listing.side_file_bytes;
+        self.report.log_bytes = listing.logs.iter().map(|log| log.len).sum();
         self.damage = damage::read(self.b, self.dir)?;
         let stored = epochs::read(self.b, self.dir, self.report.log_bytes)?;
         let point = self.params.recovery_point.unwrap_or(Offset::ZERO);
         let listed = self.damage.as_deref().unwrap_or_default();
-        self.flushed = damage::flushed(listed, &found.logs).map_or(point, |end| end.max(point));
+        self.flushed = damage::flushed(listed, &listing.logs).map_or(point, |end| end.max(point));
         let known = stored.as_ref().filter(|_| self.damage.is_some());
         let scan_from = match (known, self.params.clean) {
             (None, _) => 0,
-            (Some(_), true) => found.logs.len(),
-            (Some(_), false) => found.logs.partition_point(|log| log.base <= point).max(1) - 1,
+            (Some(_), true) => listing.logs.len(),
+            (Some(_), false) => listing.logs.partition_point(|log| log.base <= point).max(1) - 1,
         };
-        for at in 0..found.logs.len() {
-            let next = found.logs.get(at + 1).map(|log| log.base);
+        for at in 0..listing.logs.len() {
+            let next = listing.logs.get(at + 1).map(|log| log.base);
             self.next_base = next;
-            let goes_on = match next {
-                Some(next) if at < scan_from => self.trust(&found, at, next)?,
-                None if at < scan_from => self.resume(&found.logs[at])?,
-                _ => self.check(&found.logs[at], &found.logs[at + 1..], self.flushed)?,
+            let continues = match next {
+                Some(next) if at < scan_from => self.load_sealed(&listing, at, next)?,
+                None if at < scan_from => self.load_active(&listing.logs[at])?,
+                _ => self.repair(&listing.logs[at], &listing.logs[at + 1..], self.flushed)?,
             };
-            self.note_missing(&found.logs[..=at], &witnesses)?;
-            if !goes_on {
+            self.note_missing(&listing.logs[..=at], &orphans)?;
+            if !continues {
                 break;
             }
         }
         self.find_missing_epochs(stored.as_ref())?;
-        self.start_over_if_behind()?;
+        self.restart_if_before_start()?;
         self.note_shrunk(point);
-        self.have_active()?;
-        self.drop_empty_front(&found.logs)?;
+        self.ensure_active_segment()?;
+        self.cut_empty_front(&listing.logs)?;
         self.drop_below_start()?;
-        self.settle_producers()?;
-        self.settle(stored, active_file)
+        self.restore_producers()?;
+        self.finish(stored, active_file)
     }
 
     /// Recovers the epochs that a stale checkpoint lacks from the segments that were not scanned.
     fn find_missing_epochs(&mut self, stored: Option<&EpochCache>) -> Result<(), OpenError> {
         let Some(latest) = stored.and_then(EpochCache::latest) else { return Ok(()) };
         if self.epoch_trusted > latest.epoch {
-            self.epochs.extend(epochs::behind(self.b, self.dir, &self.segments, latest)?);
+            self.epochs.extend(epochs::find_newer(self.b, self.dir, &self.segments, latest)?);
             self.epochs.sort_unstable();
         }
         Ok(())
@@ -202,10 +206,10 @@ impl<I: Io> Opening<'_, '_, I> {
 
     /// Takes the segments below the log start offset out of the list. They need not be valid or
     /// contiguous, because a power failure may have undone only some of their deletions.
-    fn take_below_start(&self, found: &mut Found) -> Vec<LogFiles> {
+    fn take_below_start(&self, listing: &mut DirListing) -> Vec<LogFiles> {
         let start = self.params.log_start.unwrap_or(Offset::ZERO);
-        let ended = found.logs.iter().skip(1).take_while(|next| next.base <= start).count();
-        found.logs.drain(..ended).collect()
+        let ended = listing.logs.iter().skip(1).take_while(|next| next.base <= start).count();
+        listing.logs.drain(..ended).collect()
     }
 
     fn drop_below_start(&mut self) -> Result<(), OpenError> {
@@ -221,36 +225,41 @@ impl<I: Io> Opening<'_, '_, I> {
     }
 
     /// Loads a sealed segment below the recovery point. It is only scanned if an index is invalid.
-    fn trust(&mut self, found: &Found, at: usize, next: Offset) -> Result<bool, OpenError> {
-        let log = &found.logs[at];
+    fn load_sealed(
+        &mut self,
+        listing: &DirListing,
+        at: usize,
+        next: Offset,
+    ) -> Result<bool, OpenError> {
+        let log = &listing.logs[at];
         let aborted = aborted::count(self.b, self.dir, log.base)?;
         let rows = self.damage_of(log);
         let loaded = load::sealed(self.b, self.dir, log, next, &self.params, &rows, self.wall);
         let path = path_of(self.dir, log.base, FileKind::OffsetIndex);
         match (loaded.map_err(OpenError::io("reading", &path))?, aborted) {
-            (Ok((mut segment, agreed)), Some(aborted)) => {
+            (Ok((mut segment, check)), Some(aborted)) => {
                 segment.aborted = aborted;
-                segment.damage = self.recall(log)?;
-                self.note_agreed(agreed);
+                segment.damage = self.recheck_damage(log)?;
+                self.note_checked(check);
                 self.push(segment);
                 return Ok(true);
             }
             (Ok(_), None) => {}
             (Err(why), _)
                 if why.is_only_sparse()
-                    || (found.was_compacting && matches!(why, Unsound::Missing)) =>
+                    || (listing.was_compacting && matches!(why, ScanReason::Missing)) =>
             {
                 tracing::info!(path = %path.display(), %why, "indexes rebuilt");
             }
             (Err(why), _) => tracing::warn!(path = %path.display(), %why, "indexes rebuilt"),
         }
         self.report.rebuilt += 1;
-        self.check(log, &[], self.flushed.max(next)).map(|_| true)
+        self.repair(log, &[], self.flushed.max(next)).map(|_| true)
     }
 
-    fn note_agreed(&mut self, agreed: Agreed) {
-        self.epoch_trusted = self.epoch_trusted.max(agreed.epoch);
-        self.has_producers |= agreed.has_producer;
+    fn note_checked(&mut self, check: IndexCheck) {
+        self.epoch_trusted = self.epoch_trusted.max(check.epoch);
+        self.has_producers |= check.has_producer;
     }
 
     fn damage_of(&self, log: &LogFiles) -> Vec<DamageRow> {
@@ -258,21 +267,21 @@ impl<I: Io> Opening<'_, '_, I> {
         rows.iter().filter(|row| row.base == log.base.get()).copied().collect()
     }
 
-    fn recall(&mut self, log: &LogFiles) -> Result<Vec<Damage>, OpenError> {
+    fn recheck_damage(&mut self, log: &LogFiles) -> Result<Vec<Damage>, OpenError> {
         let path = path_of(self.dir, log.base, FileKind::Log);
         let rows = self.damage.as_deref().unwrap_or_default();
-        let recalled = damage::recall(self.b, self.dir, log, rows);
-        let recalled = recalled.map_err(OpenError::io("reading", &path))?;
-        self.report.damage.extend(recalled.iter().map(|damage| Damaged {
+        let ranges = damage::recheck_damage(self.b, self.dir, log, rows);
+        let ranges = ranges.map_err(OpenError::io("reading", &path))?;
+        self.report.damage.extend(ranges.iter().map(|damage| Damaged {
             path: path.clone(),
             damage: *damage,
             fault: Fault::Recorded(damage.reason),
         }));
-        Ok(recalled)
+        Ok(ranges)
     }
 
     /// Loads the last segment after a clean shutdown, or scans it if it looks wrong.
-    fn resume(&mut self, log: &LogFiles) -> Result<bool, OpenError> {
+    fn load_active(&mut self, log: &LogFiles) -> Result<bool, OpenError> {
         let aborted = aborted::count(self.b, self.dir, log.base)?;
         let path = path_of(self.dir, log.base, FileKind::Log);
         self.close_last()?;
@@ -283,25 +292,25 @@ impl<I: Io> Opening<'_, '_, I> {
         let loaded = load::active(self.b, self.dir, log, &mut cursor, &rows, config);
         let loaded = loaded.map_err(OpenError::io("reading", &path))?;
         let is_only_sparse =
-            aborted.is_some() && loaded.as_ref().is_err_and(Unsound::is_only_sparse);
+            aborted.is_some() && loaded.as_ref().is_err_and(ScanReason::is_only_sparse);
         let (Ok(active), Some(aborted)) = (loaded, aborted) else {
             self.b.close(file).map_err(OpenError::io("closing", &path))?;
             if !is_only_sparse {
                 tracing::error!(path = %path.display(), "invalid after a clean shutdown: scanning");
                 // With a recovery point, `note_shrunk` finds out whether records are lost.
-                self.epoch_rises |= self.params.recovery_point.is_none();
+                self.needs_new_epoch |= self.params.recovery_point.is_none();
             }
-            return self.check(log, &[], self.flushed);
+            return self.repair(log, &[], self.flushed);
         };
         self.report.scanned_bytes += cursor.covered();
-        let mut segment = FoundSegment::sealed(log.base, active.end, active.index, self.wall);
+        let mut segment = SegmentInit::sealed(log.base, active.end, active.index, self.wall);
         segment.first_timestamp = active.first_timestamp;
         segment.index_stored = true;
         segment.aborted = aborted;
-        segment.is_newest_certain = active.agreed.is_newest_certain;
-        self.note_agreed(active.agreed);
+        segment.is_max_timestamp_verified = active.check.is_max_timestamp_verified;
+        self.note_checked(active.check);
         segment.file = Some(file);
-        segment.damage = self.recall(log)?;
+        segment.damage = self.recheck_damage(log)?;
         self.push(segment);
         Ok(true)
     }
@@ -319,7 +328,7 @@ impl<I: Io> Opening<'_, '_, I> {
 
     /// Drops the active segment from the page cache, where readers would find stale bytes after
     /// `O_DIRECT` writes, and closes it. The log reopens it with `O_DIRECT`.
-    fn leave_cache(&mut self) -> Result<(), OpenError> {
+    fn drop_active_from_cache(&mut self) -> Result<(), OpenError> {
         let Some(last) = self.segments.back() else { return Ok(()) };
         if let Some(file) = last.file {
             let path = path_of(self.dir, last.base, FileKind::Log);
@@ -334,30 +343,30 @@ impl<I: Io> Opening<'_, '_, I> {
     }
 
     /// Scans a segment, cuts its torn tail and syncs it. Returns false if the log ends here.
-    fn check(
+    fn repair(
         &mut self,
         log: &LogFiles,
         later: &[LogFiles],
         flushed: Offset,
     ) -> Result<bool, OpenError> {
-        if let Some(fault) = self.does_not_follow(log, flushed)? {
-            self.set_aside_all(later, Fault::Behind)?;
-            self.set_aside_all(std::slice::from_ref(log), fault)?;
+        if let Some(fault) = self.check_contiguous(log, flushed)? {
+            self.cut_segments(later, Fault::Behind)?;
+            self.cut_segments(std::slice::from_ref(log), fault)?;
             return Ok(false);
         }
         self.scanned = true;
-        self.producers.reach(self.b, self.dir, &self.segments, log.base)?;
+        self.producers.replay_to(self.b, self.dir, &self.segments, log.base)?;
         let path = path_of(self.dir, log.base, FileKind::Log);
         self.close_last()?;
         let file = self.open_log(&path)?;
-        let order = Order { base: log.base, next_base: self.next_base, flushed };
+        let order = OffsetBounds { base: log.base, next_base: self.next_base, flushed };
         let (cursor, scanned) = self.scan(log, file, &path, order)?;
         // A torn tail in a sealed segment loses only that tail, and not the later segments.
         let ends_log = scanned.torn.is_some() && !order.is_sealed();
         if ends_log {
-            self.set_aside_all(later, Fault::Behind)?;
+            self.cut_segments(later, Fault::Behind)?;
         }
-        if scanned.is_ready && !self.report.read_only {
+        if scanned.has_unused_space && !self.report.read_only {
             self.report.ready_bytes += cursor.len - scanned.end.pos;
             let cut = self.b.truncate(file, scanned.end.pos);
             cut.map_err(OpenError::io("truncating", &path))?;
@@ -369,15 +378,15 @@ impl<I: Io> Opening<'_, '_, I> {
         self.b.fdatasync(file).map_err(OpenError::io("flushing", &path))?;
         let (is_damaged, read_only) = (!scanned.damage.is_empty(), self.report.read_only);
         let aborted =
-            aborted::settle(self.b, self.dir, log.base, &scanned.aborted, is_damaged, read_only);
+            aborted::restore(self.b, self.dir, log.base, &scanned.aborted, is_damaged, read_only);
         let aborted = self.unless_full(aborted)?.unwrap_or(scanned.aborted.len() as u64);
-        self.keep(log, file, &path, scanned, aborted);
+        self.push_scanned(log, file, &path, scanned, aborted);
         Ok(!ends_log)
     }
 
     /// Returns the reason why a segment cannot follow the previous one, if any. A gap after all
     /// that was flushed or sealed means that the previous segment lost its tail.
-    fn does_not_follow(
+    fn check_contiguous(
         &mut self,
         log: &LogFiles,
         flushed: Offset,
@@ -396,15 +405,15 @@ impl<I: Io> Opening<'_, '_, I> {
         log: &LogFiles,
         file: FileId,
         path: &Path,
-        order: Order,
-    ) -> Result<(FileCursor, Scanned), OpenError> {
+        order: OffsetBounds,
+    ) -> Result<(FileCursor, ScanResult), OpenError> {
         // After a failed `fdatasync`, the page cache may hold bytes that the disk lacks, so the
         // scan must bypass it. `POSIX_FADV_DONTNEED` only drops clean pages, hence the sync first.
         self.b.fdatasync(file).map_err(OpenError::io("flushing", path))?;
         self.b.drop_cache(file).map_err(OpenError::io("dropping the cache of", path))?;
         let mut cursor = FileCursor::new(file, log.len);
         let index = path_of(self.dir, log.base, FileKind::OffsetIndex);
-        let known = Known { order, damage: self.damage_of(log), index };
+        let known = ScanInput { order, damage: self.damage_of(log), index };
         let scanned = scan(self.b, &mut cursor, &known, &self.params, &mut self.producers);
         let scanned = scanned.map_err(OpenError::io("reading", path))?;
         self.report.scanned_bytes += cursor.covered();
@@ -416,14 +425,21 @@ impl<I: Io> Opening<'_, '_, I> {
         Ok((cursor, scanned))
     }
 
-    fn keep(&mut self, log: &LogFiles, file: FileId, path: &Path, scanned: Scanned, aborted: u64) {
-        let mut segment = FoundSegment::sealed(log.base, scanned.end, scanned.index, self.wall);
+    fn push_scanned(
+        &mut self,
+        log: &LogFiles,
+        file: FileId,
+        path: &Path,
+        scanned: ScanResult,
+        aborted: u64,
+    ) {
+        let mut segment = SegmentInit::sealed(log.base, scanned.end, scanned.index, self.wall);
         segment.aborted = aborted;
         segment.first_timestamp = scanned.first_timestamp;
         segment.file = Some(file);
         // The rebuilt indexes are in memory only. Sealing the segment writes them.
         segment.phase = Phase::Rolled;
-        self.producers.passed(scanned.end.end);
+        self.producers.skip_to(scanned.end.end);
         segment.snapshot = Some(self.producers.state.snapshot());
         for (damage, fault) in scanned.damage {
             segment.damage.push(damage);
@@ -434,7 +450,7 @@ impl<I: Io> Opening<'_, '_, I> {
         self.keep_closed = scanned.keep_closed;
     }
 
-    fn push(&mut self, segment: FoundSegment) {
+    fn push(&mut self, segment: SegmentInit) {
         self.keep_closed = false;
         self.segments.push_back(segment);
     }
@@ -444,19 +460,19 @@ impl<I: Io> Opening<'_, '_, I> {
     fn note_missing(
         &mut self,
         logs: &[LogFiles],
-        witnesses: &[(Offset, FileKind)],
+        orphans: &[(Offset, FileKind)],
     ) -> Result<(), OpenError> {
         let mut last = self.segments.iter_mut().rev();
-        let (Some(behind), Some(segment)) = (last.next(), last.next()) else { return Ok(()) };
-        let is_kept = logs.last().is_some_and(|log| log.base == behind.base);
-        if witnesses.is_empty() || !is_kept {
+        let (Some(after), Some(segment)) = (last.next(), last.next()) else { return Ok(()) };
+        let is_kept = logs.last().is_some_and(|log| log.base == after.base);
+        if orphans.is_empty() || !is_kept {
             return Ok(());
         }
         let log = logs.iter().rfind(|log| log.base == segment.base);
         let (log, damage) = (log.expect("segments are made of files"), &segment.damage);
-        let lost = missing::lost_behind(self.b, self.dir, log, damage, behind.base, witnesses)?;
+        let lost = missing::missing_after(self.b, self.dir, log, damage, after.base, orphans)?;
         let Some((first, next)) = lost else { return Ok(()) };
-        segment.lost_behind = lost;
+        segment.missing_after = lost;
         let damage = Damage { pos: 0, end_pos: 0, first, next, reason: Fault::Missing.reason() };
         let path = path_of(self.dir, first, FileKind::Log);
         self.report.damage.push(Damaged { path, damage, fault: Fault::Missing });
@@ -468,11 +484,11 @@ impl<I: Io> Opening<'_, '_, I> {
     fn note_shrunk(&mut self, point: Offset) {
         let Some(end) = self.end().filter(|end| *end < point) else { return };
         self.report.shrunk = Some((end, point));
-        self.epoch_rises = true;
+        self.needs_new_epoch = true;
     }
 
     /// Makes the last segment the active one, or creates a new one if it is damaged or closed.
-    fn have_active(&mut self) -> Result<(), OpenError> {
+    fn ensure_active_segment(&mut self) -> Result<(), OpenError> {
         if !self.keep_closed
             && let Some(last) = self.segments.back_mut()
             && last.file.is_some()
@@ -484,16 +500,16 @@ impl<I: Io> Opening<'_, '_, I> {
         let start = self.params.log_start.unwrap_or(Offset::ZERO);
         // An empty last segment is reopened. Otherwise the new one starts after it, with a greater
         // base offset even if all its records are damaged: two segments cannot share a name.
-        let anew = self.segments.pop_back_if(|last| !self.keep_closed && last.end.pos == 0);
-        let behind = |last: &FoundSegment| last.end.end.max(last.base.next());
-        let base = match &anew {
+        let reused = self.segments.pop_back_if(|last| !self.keep_closed && last.end.pos == 0);
+        let after = |last: &SegmentInit| last.end.end.max(last.base.next());
+        let base = match &reused {
             Some(empty) => empty.base,
-            None => self.segments.back().map_or(start, behind),
+            None => self.segments.back().map_or(start, after),
         };
         let path = path_of(self.dir, base, FileKind::Log);
-        let exclusive = anew.is_none();
+        let exclusive = reused.is_none();
         let how = OpenHow { write: true, create: true, exclusive, ..OpenHow::default() };
-        let mut segment = FoundSegment::empty(base, &self.params.config, self.wall);
+        let mut segment = SegmentInit::empty(base, &self.params.config, self.wall);
         if !self.report.read_only {
             let created = self.b.open(&path, how).map_err(OpenError::io("creating", path));
             segment.file = self.unless_full(created)?;
@@ -504,19 +520,18 @@ impl<I: Io> Opening<'_, '_, I> {
     }
 
     /// Replays the producer state to the log's end, and writes the snapshots that Kafka would.
-    fn settle_producers(&mut self) -> Result<(), OpenError> {
+    fn restore_producers(&mut self) -> Result<(), OpenError> {
         let end = self.end().unwrap_or(Offset::ZERO);
         let (b, dir) = (&mut *self.b, self.dir);
         let keeps_none = !self.producers.has_snapshots() && !self.has_producers;
         if !self.scanned && self.params.clean && keeps_none {
-            // A clean shutdown without snapshots means no producer state, so the log is not
-            // replayed.
-            self.producers.passed(end);
+            // After a clean shutdown without snapshots, there is no producer state to replay.
+            self.producers.skip_to(end);
             for segment in self.segments.range(self.segments.len().saturating_sub(2)..) {
                 self.producers.write(b, dir, segment.base)?;
             }
         }
-        self.producers.reach(b, dir, &self.segments, end)?;
+        self.producers.replay_to(b, dir, &self.segments, end)?;
         let start = self.params.log_start.unwrap_or(Offset::ZERO);
         self.producers.drop_stray(b, dir, &self.segments, start, end)?;
         if !self.report.read_only {
@@ -527,7 +542,7 @@ impl<I: Io> Opening<'_, '_, I> {
 
     /// Writes the leader epochs and the damage list, and syncs the directory. After that, the
     /// recovered log is durable.
-    fn settle(
+    fn finish(
         &mut self,
         stored: Option<EpochCache>,
         active_file: ActiveFile,
@@ -538,7 +553,8 @@ impl<I: Io> Opening<'_, '_, I> {
         let before = stored.clone().unwrap_or_default();
         let before = epochs::restore_front(self.b, self.dir, &self.segments, before, log_start)?;
         let latest = before.latest().map(|latest| latest.epoch);
-        let (cache, epoch) = epochs::settle(before, &self.epochs, log_start, end, self.epoch_rises);
+        let (cache, epoch) =
+            epochs::reconcile(before, &self.epochs, log_start, end, self.needs_new_epoch);
         if !self.report.read_only && stored.as_ref() != Some(&cache) {
             let written = epochs::write(self.b, self.dir, &cache);
             self.unless_full(written)?;
@@ -548,12 +564,12 @@ impl<I: Io> Opening<'_, '_, I> {
             let written = damage::write(self.b, self.dir, self.damage.as_deref(), found);
             self.unless_full(written)?;
         }
-        if self.epoch_rises && latest.is_some_and(|latest| epoch > latest) {
+        if self.needs_new_epoch && latest.is_some_and(|latest| epoch > latest) {
             self.report.epoch_rose = Some(epoch);
         }
         self.b.sync_dir(self.dir).map_err(OpenError::io("syncing", self.dir))?;
         if self.params.config.direct {
-            self.leave_cache()?;
+            self.drop_active_from_cache()?;
         } else if active_file == ActiveFile::IsClosed {
             self.close_last()?;
         }

@@ -13,20 +13,20 @@ use crate::types::Offset;
 
 /// The number of batches examined after one whose base offset may be too high. Accepting such an
 /// offset would cut all later batches as a torn tail.
-const BEHIND_MAX: usize = 16;
+const LOOKAHEAD_MAX: usize = 16;
 /// The number of index entries that are tried after an invalid batch.
-const SIGNPOSTS_MAX: usize = 1024;
+const HINTS_MAX: usize = 1024;
 
 /// The offsets that a segment may hold.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Order {
+pub(super) struct OffsetBounds {
     pub base: Offset,
     pub next_base: Option<Offset>,
     /// Everything before this offset was once flushed.
     pub flushed: Offset,
 }
 
-impl Order {
+impl OffsetBounds {
     /// Returns true if the whole segment was once flushed.
     pub fn is_sealed(&self) -> bool {
         self.next_base.is_some_and(|next| next <= self.flushed)
@@ -40,11 +40,11 @@ impl Order {
         cursor: &mut FileCursor,
         pos: u64,
         expected: Offset,
-        behind_damage: bool,
+        after_damage: bool,
     ) -> Result<Result<BatchHeader, Fault>, Errno> {
         let counted = cursor.verify(b, pos)?.and_then(|header| self.counts(&header, expected));
         let Ok(header) = counted else { return Ok(counted) };
-        Ok(match self.runs_ahead(b, cursor, pos, &header, expected, behind_damage)? {
+        Ok(match self.find_contradiction(b, cursor, pos, &header, expected, after_damage)? {
             Some(next) => Err(Fault::OffsetAhead { last: header.last_offset(), next }),
             None => Ok(header),
         })
@@ -88,14 +88,14 @@ impl Order {
 
     /// Detects a base offset that is too high. Offset gaps are legal, so such a batch looks valid.
     /// Returns the base offset of a later valid batch that contradicts it.
-    fn runs_ahead<I: Io>(
+    fn find_contradiction<I: Io>(
         &self,
         b: &mut Blocking<'_, I>,
         cursor: &mut FileCursor,
         pos: u64,
         header: &BatchHeader,
         expected: Offset,
-        behind_damage: bool,
+        after_damage: bool,
     ) -> Result<Option<i64>, Errno> {
         let end = header.next_offset();
         let is_past_flushed = end > self.flushed.get();
@@ -104,15 +104,15 @@ impl Order {
         }
         let mut at = pos + header.total_len() as u64;
         // After damage a gap is expected, and a lower offset may be payload inside a bad batch.
-        let only_adjacent = behind_damage && !is_past_flushed;
-        for _ in 0..BEHIND_MAX {
+        let only_adjacent = after_damage && !is_past_flushed;
+        for _ in 0..LOOKAHEAD_MAX {
             if at >= cursor.len {
                 break;
             }
             let next = match cursor.header(b, at)? {
                 Ok(next) => next,
                 Err(_) if only_adjacent => break,
-                Err(_) => return going_back(b, cursor, at, expected, end, is_past_flushed),
+                Err(_) => return find_lower_offset(b, cursor, at, expected, end, is_past_flushed),
             };
             let goes_back = (expected.get()..end).contains(&next.base_offset);
             let may_follow = goes_back || index::relative_offset(end, next.base_offset).is_some();
@@ -124,7 +124,7 @@ impl Order {
             } else if is_valid && !is_past_flushed {
                 break;
             } else if !is_valid && !only_adjacent {
-                return going_back(b, cursor, at, expected, end, is_past_flushed);
+                return find_lower_offset(b, cursor, at, expected, end, is_past_flushed);
             }
             at += next.total_len() as u64;
         }
@@ -132,9 +132,10 @@ impl Order {
     }
 }
 
-/// Continues [`Order::runs_ahead`] after invalid bytes at `pos`: finds a batch that starts in
-/// `expected..end`. Searches the rest of the file if `all`, or else up to the next valid batch.
-fn going_back<I: Io>(
+/// Continues [`OffsetBounds::find_contradiction`] after invalid bytes at `pos`: finds a batch that
+/// starts in `expected..end`. Searches the rest of the file if `all`, or else up to the next valid
+/// batch.
+fn find_lower_offset<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
@@ -154,16 +155,16 @@ fn going_back<I: Io>(
 
 /// A segment's stored offset index. It may be stale, so its entries are only hints.
 #[derive(Debug)]
-pub(super) struct Signposts {
-    order: Order,
+pub(super) struct IndexHints {
+    order: OffsetBounds,
     path: PathBuf,
     /// Loaded on first use, because most segments are intact.
     entries: Option<Vec<u8>>,
 }
 
-impl Signposts {
-    pub fn new(order: Order, path: PathBuf) -> Signposts {
-        Signposts { order, path, entries: None }
+impl IndexHints {
+    pub fn new(order: OffsetBounds, path: PathBuf) -> IndexHints {
+        IndexHints { order, path, entries: None }
     }
 
     /// Finds the next valid batch after `pos` that does not contradict a later indexed one. Records
@@ -188,7 +189,7 @@ impl Signposts {
             Some((at, header)) => (*at, header.base_offset),
             None => (cursor.used_len(), i64::MAX),
         };
-        let range = resync::Room { bytes: pos + 1..end_pos, offsets: next.get()..end };
+        let range = resync::SearchRange { bytes: pos + 1..end_pos, offsets: next.get()..end };
         Ok(resync::search(b, cursor, &range, check)?.or(indexed))
     }
 
@@ -203,8 +204,8 @@ impl Signposts {
         // An unreadable index yields no hints, and is rebuilt anyway.
         let read = || b.read_file(&self.path, INDEX_BYTES_MAX).ok().flatten().unwrap_or_default();
         let entries = self.entries.get_or_insert_with(read);
-        let behind = index::offset_entries(entries).filter(|entry| u64::from(entry.pos) > pos);
-        for entry in behind.take(SIGNPOSTS_MAX) {
+        let after = index::offset_entries(entries).filter(|entry| u64::from(entry.pos) > pos);
+        for entry in after.take(HINTS_MAX) {
             let at = u64::from(entry.pos);
             let last = self.order.base.get().saturating_add(i64::from(entry.relative_offset));
             // Kafka may index several batches of one append with a single entry.

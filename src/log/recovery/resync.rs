@@ -17,9 +17,12 @@ const SET_BYTES_MAX: u64 = 64 << 20;
 /// The size of one step of the bytewise search.
 const STEP_BYTES: usize = 64 << 10;
 
+/// The header at a position, if the batch there is acceptable.
+type Checked = Result<Option<BatchHeader>, Errno>;
+
 /// The bytes and offsets within which a batch is searched.
 #[derive(Debug)]
-pub(super) struct Room {
+pub(super) struct SearchRange {
     pub bytes: Range<u64>,
     pub offsets: Range<i64>,
 }
@@ -31,7 +34,7 @@ pub(super) fn next_batch<I: Io>(
     pos: u64,
     next: Offset,
 ) -> Result<Option<(u64, BatchHeader)>, Errno> {
-    if let Some(found) = adjacent(b, cursor, pos, |b, cursor, at| sound(b, cursor, at, next))? {
+    if let Some(found) = adjacent(b, cursor, pos, |b, cursor, at| valid_at(b, cursor, at, next))? {
         return Ok(Some(found));
     }
     batch_between(b, cursor, pos + 1, next.get()..i64::MAX)
@@ -45,8 +48,8 @@ pub(super) fn batch_between<I: Io>(
     offsets: Range<i64>,
 ) -> Result<Option<(u64, BatchHeader)>, Errno> {
     let next = Offset::new(offsets.start).unwrap_or_default();
-    let range = Room { bytes: pos..cursor.used_len(), offsets };
-    search(b, cursor, &range, |b, cursor, at| sound(b, cursor, at, next))
+    let range = SearchRange { bytes: pos..cursor.used_len(), offsets };
+    search(b, cursor, &range, |b, cursor, at| valid_at(b, cursor, at, next))
 }
 
 /// Tries the position right after the invalid batch, whose length is usually intact.
@@ -54,24 +57,24 @@ pub(super) fn adjacent<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
-    check: impl Fn(&mut Blocking<'_, I>, &mut FileCursor, u64) -> Result<Option<BatchHeader>, Errno>,
+    check: impl Fn(&mut Blocking<'_, I>, &mut FileCursor, u64) -> Checked,
 ) -> Result<Option<(u64, BatchHeader)>, Errno> {
     let Ok(header) = cursor.header(b, pos)? else { return Ok(None) };
-    let behind = pos + header.total_len() as u64;
-    Ok(check(b, cursor, behind)?.map(|found| (behind, found)))
+    let after = pos + header.total_len() as u64;
+    Ok(check(b, cursor, after)?.map(|found| (after, found)))
 }
 
 /// Searches byte by byte for a batch that `check` accepts.
 pub(super) fn search<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,
-    room: &Room,
-    check: impl Fn(&mut Blocking<'_, I>, &mut FileCursor, u64) -> Result<Option<BatchHeader>, Errno>,
+    range: &SearchRange,
+    check: impl Fn(&mut Blocking<'_, I>, &mut FileCursor, u64) -> Checked,
 ) -> Result<Option<(u64, BatchHeader)>, Errno> {
     let mut effort = cursor.len.saturating_mul(EFFORT);
-    let mut at = room.bytes.start;
-    while at + STORED_LEN_MIN as u64 <= room.bytes.end {
-        let Some((candidate, header)) = candidate(b, cursor, at, room)? else {
+    let mut at = range.bytes.start;
+    while at + STORED_LEN_MIN as u64 <= range.bytes.end {
+        let Some((candidate, header)) = candidate(b, cursor, at, range)? else {
             at += (STEP_BYTES - HEADER_LEN + 1) as u64;
             continue;
         };
@@ -92,7 +95,7 @@ fn candidate<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,
     at: u64,
-    room: &Room,
+    range: &SearchRange,
 ) -> Result<Option<(u64, BatchHeader)>, Errno> {
     let (len, newest) = (cursor.len, cursor.newest_magic);
     let bytes = cursor.bytes(b, at, STEP_BYTES)?;
@@ -103,11 +106,11 @@ fn candidate<I: Io>(
     Ok((0..last).find_map(|i| {
         let (pos, window) = (at + i as u64, bytes.get(i..).unwrap_or_default());
         let header = stored::parse_header(window).ok()?;
-        let ahead = header.base_offset.saturating_sub(room.offsets.start);
+        let ahead = header.base_offset.saturating_sub(range.offsets.start);
         let fits = (0..=i64::from(i32::MAX)).contains(&ahead)
-            && header.next_offset() <= room.offsets.end
+            && header.next_offset() <= range.offsets.end
             && header.magic >= newest
-            && pos + header.total_len() as u64 <= room.bytes.end
+            && pos + header.total_len() as u64 <= range.bytes.end
             && stored::plausible(window, &header);
         fits.then_some((pos, header))
     }))
@@ -137,7 +140,7 @@ pub(super) fn first_offset<I: Io>(
 }
 
 /// Returns the batch at `pos` if it is valid and starts at or after `next`.
-fn sound<I: Io>(
+fn valid_at<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,

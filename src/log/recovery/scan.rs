@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use super::aborted::aborted_by;
 use super::cursor::FileCursor;
-use super::order::{Order, Signposts};
+use super::order::{IndexHints, OffsetBounds};
 use super::resync::{chain_len, first_offset};
 use super::snapshots::Replay;
 use super::{Fault, OpenParams};
@@ -22,16 +22,16 @@ use crate::types::{Offset, WallMs};
 
 /// The facts that are known about a segment before its scan.
 #[derive(Debug)]
-pub(super) struct Known {
+pub(super) struct ScanInput {
     /// Invalid bytes below `order.flushed` are damage, and not a torn tail.
-    pub order: Order,
+    pub order: OffsetBounds,
     /// The ranges that earlier runs have found damaged.
     pub damage: Vec<DamageRow>,
     /// The path of the offset index.
     pub index: PathBuf,
 }
 
-impl Known {
+impl ScanInput {
     /// Finds listed damage that starts at `pos`. It is never a torn tail, even above `flushed`.
     fn listed(&self, pos: u64) -> Option<&DamageRow> {
         self.damage.iter().find(|row| row.pos == pos)
@@ -39,13 +39,13 @@ impl Known {
 }
 
 #[derive(Debug)]
-pub(super) struct Scanned {
+pub(super) struct ScanResult {
     /// The end of the last valid batch or damaged range.
     pub end: Mark,
     /// The bytes after `end` are a torn tail.
     pub torn: Option<Fault>,
     /// The bytes after `end` are unused preallocated space.
-    pub is_ready: bool,
+    pub has_unused_space: bool,
     pub damage: Vec<(Damage, Fault)>,
     /// Damaged bytes stay in the file, so nothing may be appended to it.
     pub keep_closed: bool,
@@ -60,15 +60,15 @@ pub(super) struct Scanned {
 pub(super) fn scan<I: Io>(
     b: &mut Blocking<'_, I>,
     cursor: &mut FileCursor,
-    known: &Known,
+    input: &ScanInput,
     params: &OpenParams,
     producers: &mut Replay,
-) -> Result<Scanned, Errno> {
-    let base = known.order.base;
-    let mut scanned = Scanned {
+) -> Result<ScanResult, Errno> {
+    let base = input.order.base;
+    let mut scanned = ScanResult {
         end: Mark { end: base, pos: 0 },
         torn: None,
-        is_ready: false,
+        has_unused_space: false,
         damage: Vec::new(),
         keep_closed: false,
         index: SegmentIndex::empty(base, &params.config),
@@ -76,9 +76,9 @@ pub(super) fn scan<I: Io>(
         aborted: Vec::new(),
         epochs: Vec::new(),
     };
-    let mut signposts = Signposts::new(known.order, known.index.clone());
+    let mut hints = IndexHints::new(input.order, input.index.clone());
     while scanned.end.pos < cursor.len {
-        match known.order.verify(b, cursor, scanned.end.pos, scanned.end.end, false)? {
+        match input.order.verify(b, cursor, scanned.end.pos, scanned.end.end, false)? {
             Ok(header) => {
                 let aborted = aborted_by(b, cursor, scanned.end.pos, &header, producers)?;
                 scanned.aborted.extend(aborted);
@@ -86,7 +86,7 @@ pub(super) fn scan<I: Io>(
                 scanned.take(&header);
             }
             Err(fault) => {
-                if !scanned.on_bad(b, cursor, fault, known, params.unflushed_max, &mut signposts)? {
+                if !scanned.on_invalid(b, cursor, fault, input, params.unflushed_max, &mut hints)? {
                     break;
                 }
             }
@@ -95,7 +95,7 @@ pub(super) fn scan<I: Io>(
     Ok(scanned)
 }
 
-impl Scanned {
+impl ScanResult {
     fn take(&mut self, header: &BatchHeader) {
         let last = Offset::new(header.last_offset()).expect("checked against the expected one");
         if self.end.pos == 0 && header.max_timestamp >= 0 {
@@ -110,33 +110,33 @@ impl Scanned {
 
     /// Classifies invalid bytes as preallocated space, a torn tail or damage. Returns true if the
     /// scan continues after them.
-    fn on_bad<I: Io>(
+    fn on_invalid<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
         cursor: &mut FileCursor,
         fault: Fault,
-        known: &Known,
+        input: &ScanInput,
         unflushed_max: Option<u64>,
-        signposts: &mut Signposts,
+        hints: &mut IndexHints,
     ) -> Result<bool, Errno> {
         let (next, pos) = (self.end.end, self.end.pos);
-        let holds_flushed = next < known.order.flushed || known.listed(pos).is_some();
+        let holds_flushed = next < input.order.flushed || input.listed(pos).is_some();
         let used = cursor.find_used(b, pos)?;
         // Fewer zeros than a header's length may be the start of a torn batch.
         let ends_whole = cursor.len.is_multiple_of(DIRECT_BLOCK as u64);
-        let is_room = ends_whole || cursor.len - pos >= HEADER_LEN as u64;
-        if used == pos && is_room && !holds_flushed {
-            self.is_ready = true;
+        let may_be_preallocated = ends_whole || cursor.len - pos >= HEADER_LEN as u64;
+        if used == pos && may_be_preallocated && !holds_flushed {
+            self.has_unused_space = true;
             return Ok(false);
         }
         // A sealed segment was flushed as a whole, so its invalid bytes are damage, too.
-        let was_flushed = holds_flushed || known.order.is_sealed();
+        let was_flushed = holds_flushed || input.order.is_sealed();
         let window = unflushed_max.filter(|max| used - pos > *max);
         if !was_flushed && window.is_none() {
             self.torn = Some(fault);
             return Ok(false);
         }
-        let found = signposts.next_batch(b, cursor, pos, next)?;
+        let found = hints.next_batch(b, cursor, pos, next)?;
         match found {
             Some((at, header)) => {
                 let from = first_offset(b, cursor, at, &header, next)?;
@@ -156,7 +156,7 @@ impl Scanned {
                 Ok(false)
             }
             None => {
-                let Order { next_base, flushed, .. } = known.order;
+                let OffsetBounds { next_base, flushed, .. } = input.order;
                 let end = next_base.map_or(flushed, |base| base.min(flushed));
                 self.skip(cursor.len, end.max(next), fault);
                 Ok(false)

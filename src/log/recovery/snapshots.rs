@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use std::path::Path;
 
 use super::cursor::FileCursor;
-use super::files::Found;
+use super::listing::DirListing;
 use super::resync::next_batch;
 use super::{Fault, MARKER_BYTES_MAX, OpenError, path_of, remove_file, with_file};
 use crate::format::batch::{BatchError, BatchHeader, RECORDS};
@@ -15,7 +15,7 @@ use crate::format::snapshot;
 use crate::io::blocking::Blocking;
 use crate::io::{Errno, Io};
 use crate::log::producers::Producers;
-use crate::log::segments::segment::FoundSegment;
+use crate::log::segments::segment::SegmentInit;
 use crate::types::{Micros, Offset, WallMs};
 
 const SNAPSHOT_BYTES_MAX: usize = 64 << 20;
@@ -28,7 +28,7 @@ pub(super) struct Replay {
     /// The offsets of the snapshots on disk, in order.
     snapshots: Vec<i64>,
     /// The base offsets of the last two segments, where a replay writes snapshots, as in Kafka.
-    marks: [i64; 2],
+    bases: [i64; 2],
     /// The base offset and modification time of each segment, in order.
     written: Vec<(i64, WallMs)>,
     /// The offset of the last snapshot that was loaded, or 0.
@@ -39,16 +39,16 @@ pub(super) struct Replay {
 }
 
 impl Replay {
-    pub fn new(found: &mut Found, wall: WallMs, now: Micros, expiration_ms: i64) -> Replay {
-        let mut snapshots = std::mem::take(&mut found.snapshots);
+    pub fn new(listing: &mut DirListing, wall: WallMs, now: Micros, expiration_ms: i64) -> Replay {
+        let mut snapshots = std::mem::take(&mut listing.snapshots);
         snapshots.sort_unstable();
-        let mut marks = [0; 2];
-        for (mark, log) in marks.iter_mut().zip(found.logs.iter().rev()) {
+        let mut bases = [0; 2];
+        for (mark, log) in bases.iter_mut().zip(listing.logs.iter().rev()) {
             *mark = log.base.get();
         }
-        let written = found.logs.iter().map(|log| (log.base.get(), log.modified_ms)).collect();
+        let written = listing.logs.iter().map(|log| (log.base.get(), log.modified_ms)).collect();
         let state = Producers::new();
-        Replay { state, end: 0, snapshots, marks, written, loaded: 0, wall, now, expiration_ms }
+        Replay { state, end: 0, snapshots, bases, written, loaded: 0, wall, now, expiration_ms }
     }
 
     pub fn has_snapshots(&self) -> bool {
@@ -68,11 +68,11 @@ impl Replay {
 
     /// Advances the state to `to`, where `segments` end: loads the newest snapshot up to there, and
     /// replays the rest.
-    pub fn reach<I: Io>(
+    pub fn replay_to<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
         dir: &Path,
-        segments: &VecDeque<FoundSegment>,
+        segments: &VecDeque<SegmentInit>,
         to: Offset,
     ) -> Result<(), OpenError> {
         if self.end >= to.get() {
@@ -85,17 +85,17 @@ impl Replay {
             }
             let path = path_of(dir, segment.base, FileKind::Log);
             self.replay(b, &path, segment).map_err(OpenError::io("reading", &path))?;
-            self.passed(segment.end.end);
-            if self.marks.contains(&self.end) {
+            self.skip_to(segment.end.end);
+            if self.bases.contains(&self.end) {
                 self.write(b, dir, segment.end.end)?;
             }
         }
-        self.passed(to);
+        self.skip_to(to);
         Ok(())
     }
 
     /// Notes that the state includes everything before `to`.
-    pub fn passed(&mut self, to: Offset) {
+    pub fn skip_to(&mut self, to: Offset) {
         self.end = self.end.max(to.get());
     }
 
@@ -152,7 +152,7 @@ impl Replay {
         &mut self,
         b: &mut Blocking<'_, I>,
         path: &Path,
-        segment: &FoundSegment,
+        segment: &SegmentInit,
     ) -> Result<(), Errno> {
         with_file(b, path, |b, file| {
             let (mut cursor, mut pos) = (FileCursor::new(file, segment.end.pos), 0);
@@ -203,7 +203,7 @@ impl Replay {
         &mut self,
         b: &mut Blocking<'_, I>,
         dir: &Path,
-        segments: &VecDeque<FoundSegment>,
+        segments: &VecDeque<SegmentInit>,
         start: Offset,
         end: Offset,
     ) -> Result<(), OpenError> {

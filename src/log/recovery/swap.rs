@@ -16,7 +16,7 @@ use crate::io::Io;
 use crate::io::blocking::Blocking;
 
 /// Resolves the `.cleaned` and `.swap` files. Returns true if the directory has changed.
-pub(super) fn settle<I: Io>(
+pub(super) fn resolve<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
     files: &[SegmentFile],
@@ -107,6 +107,6 @@ fn end_of<I: Io>(b: &mut Blocking<'_, I>, path: &Path, base: i64) -> Result<i64,
         }
         Ok(Ok(next))
     });
-    let unsound = |(pos, fault): (u64, Fault)| OpenError::Swap { path: path.into(), pos, fault };
-    read.map_err(OpenError::io("reading", path))?.map_err(unsound)
+    let invalid = |(pos, fault): (u64, Fault)| OpenError::Swap { path: path.into(), pos, fault };
+    read.map_err(OpenError::io("reading", path))?.map_err(invalid)
 }

@@ -5,12 +5,12 @@ use std::collections::VecDeque;
 
 use super::Retention;
 use crate::log::acks::{Ack, Acks, Stamps, Waiter};
+use crate::log::context::Wakeup;
 use crate::log::error::AckError;
-use crate::log::turn::Wake;
 use crate::types::{AckLevel, Micros, Offset};
 
 /// The retry delay after a failed checkpoint.
-const SAVE_AGAIN_US: u64 = 1_000_000;
+const CHECKPOINT_RETRY_US: u64 = 1_000_000;
 
 /// The reason why a DeleteRecords request was rejected.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -27,7 +27,7 @@ pub enum DeleteRefusal {
 
 /// The requests that wait for the log-start checkpoint.
 #[derive(Debug, Default)]
-pub(super) struct StartSaving {
+pub(super) struct PendingDeletes {
     /// The checkpointed log start offset.
     saved: Offset,
     is_under_way: bool,
@@ -36,9 +36,9 @@ pub(super) struct StartSaving {
     waiters: VecDeque<(Waiter, Offset)>,
 }
 
-impl StartSaving {
-    pub fn new(start: Offset) -> StartSaving {
-        StartSaving { saved: start, ..StartSaving::default() }
+impl PendingDeletes {
+    pub fn new(start: Offset) -> PendingDeletes {
+        PendingDeletes { saved: start, ..PendingDeletes::default() }
     }
 
     fn release(&mut self, acks: &mut Acks, now: Micros) {
@@ -77,7 +77,7 @@ impl Retention {
     }
 
     /// The log start offset to checkpoint, if a request waits and no checkpoint is in progress.
-    pub fn start_to_save(&mut self, now: Micros, wake: &mut Wake) -> Option<Offset> {
+    pub fn start_to_save(&mut self, now: Micros, wake: &mut Wakeup) -> Option<Offset> {
         if self.saving.waiters.is_empty() || self.saving.is_under_way {
             return None;
         }
@@ -99,13 +99,13 @@ impl Retention {
                 self.saving.release(acks, now);
             }
             None => {
-                self.saving.not_before = now.plus(Micros(SAVE_AGAIN_US));
-                self.refuse_waiters(AckError::StartNotSaved, acks, now);
+                self.saving.not_before = now.plus(Micros(CHECKPOINT_RETRY_US));
+                self.fail_waiters(AckError::StartNotSaved, acks, now);
             }
         }
     }
 
-    pub fn refuse_waiters(&mut self, error: AckError, acks: &mut Acks, now: Micros) {
+    pub fn fail_waiters(&mut self, error: AckError, acks: &mut Acks, now: Micros) {
         for (waiter, start) in std::mem::take(&mut self.saving.waiters) {
             acks.answer(ack(waiter, start, Err(error), now));
         }

@@ -6,10 +6,10 @@
 use super::Retention;
 use crate::format::checkpoint::EpochCache;
 use crate::io::{Errno, Outcome};
+use crate::log::context::Context;
 use crate::log::files::replacement::FileReplacement;
 use crate::log::op_sink::Task;
 use crate::log::recovery::epochs::FILE_NAME;
-use crate::log::turn::Turn;
 use crate::throttle::log_seldom;
 use crate::types::Offset;
 
@@ -40,31 +40,31 @@ impl EpochsFile {
         self.is_outdated = true;
     }
 
-    pub fn plan(&mut self, epochs: &EpochCache, turn: &mut Turn<'_>) {
+    pub fn plan(&mut self, epochs: &EpochCache, cx: &mut Context<'_>) {
         if self.is_outdated && self.replacement.is_none() && !self.is_read_only {
             self.is_outdated = false;
-            let path = turn.dir.join(FILE_NAME);
+            let path = cx.dir.join(FILE_NAME);
             let bytes = epochs.render().into_bytes();
             self.replacement = Some(FileReplacement::checkpoint(path, bytes));
         }
-        self.go_on(turn);
+        self.advance(cx);
     }
 
     /// At shutdown, completes a replacement in progress but starts no new one.
-    pub fn finish(&mut self, turn: &mut Turn<'_>) {
+    pub fn finish(&mut self, cx: &mut Context<'_>) {
         self.is_outdated = false;
-        self.go_on(turn);
+        self.advance(cx);
     }
 
-    fn go_on(&mut self, turn: &mut Turn<'_>) {
-        if let Err(errno) = FileReplacement::drive(&mut self.replacement, Task::Epochs, turn) {
-            log_seldom!(warn, dir = %turn.dir.display(), %errno, "leader epochs not written");
+    fn advance(&mut self, cx: &mut Context<'_>) {
+        if let Err(errno) = FileReplacement::drive(&mut self.replacement, Task::Epochs, cx) {
+            log_seldom!(warn, dir = %cx.dir.display(), %errno, "leader epochs not written");
         }
     }
 }
 
 impl Retention {
-    pub fn epochs_written(&mut self, result: Result<Outcome, Errno>) {
+    pub fn on_epochs_step(&mut self, result: Result<Outcome, Errno>) {
         let file = self.epochs_file.replacement.as_mut();
         file.expect("a completion belongs to a file").on_done(result);
     }

@@ -12,11 +12,11 @@ pub use delete_records::DeleteRefusal;
 
 use std::path::Path;
 
+use super::context::Context;
 use super::files::Files;
 use super::op_sink::Task;
 use super::segments::Segments;
 use super::segments::segment::{Phase, Segment};
-use super::turn::Turn;
 use crate::format::checkpoint::EpochCache;
 use crate::format::name::{FileKind, file_name};
 use crate::io::{Errno, Op, Outcome};
@@ -26,7 +26,7 @@ use crate::policy::retention::{
 };
 use crate::throttle::log_seldom;
 use crate::types::{Offset, WallMs};
-use delete_records::StartSaving;
+use delete_records::PendingDeletes;
 use epochs::EpochsFile;
 
 /// The counters of deletions since the log was opened.
@@ -46,7 +46,7 @@ pub(super) struct Decision {
 
 impl Decision {
     /// Returns the wall-clock time for a roll, which is needed if all segments are to be deleted.
-    pub fn takes_all(self, segments: &Segments) -> Option<WallMs> {
+    pub fn roll_time(self, segments: &Segments) -> Option<WallMs> {
         (self.delete.count() == segments.len()).then_some(self.wall)
     }
 }
@@ -57,7 +57,7 @@ pub(super) struct Retention {
     start: Offset,
     epochs: EpochCache,
     epochs_file: EpochsFile,
-    saving: StartSaving,
+    saving: PendingDeletes,
     /// The wall-clock time of the pending retention pass.
     pass: Option<WallMs>,
     /// The segment whose `stat` is in flight, and its size at the submission.
@@ -73,7 +73,7 @@ impl Retention {
             start,
             epochs,
             epochs_file: EpochsFile::new(is_read_only),
-            saving: StartSaving::new(start),
+            saving: PendingDeletes::new(start),
             pass: None,
             asked: None,
             delete_until: Offset::ZERO,
@@ -107,12 +107,12 @@ impl Retention {
         &mut self,
         segments: &Segments,
         high: Offset,
-        turn: &mut Turn<'_>,
+        cx: &mut Context<'_>,
     ) -> Option<Decision> {
-        let wall = self.pass.filter(|_| self.asked.is_none() && !turn.is_closing())?;
-        match self.judge(segments, high, wall, turn) {
+        let wall = self.pass.filter(|_| self.asked.is_none() && !cx.is_closing())?;
+        match self.judge(segments, high, wall, cx) {
             Verdict::AskAge(at) => {
-                self.ask_age(segments, at, wall, turn);
+                self.request_stat(segments, at, wall, cx);
                 None
             }
             Verdict::Doomed(delete) => {
@@ -122,11 +122,11 @@ impl Retention {
         }
     }
 
-    fn judge(&self, segments: &Segments, high: Offset, wall: WallMs, turn: &Turn<'_>) -> Verdict {
+    fn judge(&self, segments: &Segments, high: Offset, wall: WallMs, cx: &Context<'_>) -> Verdict {
         let limits = RetentionLimits {
-            deletes: turn.config.deletes,
-            retention_ms: turn.config.retention_ms,
-            retention_bytes: turn.config.retention_bytes,
+            deletes: cx.config.deletes,
+            retention_ms: cx.config.retention_ms,
+            retention_bytes: cx.config.retention_bytes,
         };
         let log = LogState { start: self.start.get(), high_watermark: high.get(), now: wall };
         let first = segments.first_number();
@@ -141,7 +141,7 @@ impl Retention {
         segments_to_delete(segments.len(), candidate, &limits, &log)
     }
 
-    fn ask_age(&mut self, segments: &Segments, at: usize, wall: WallMs, turn: &mut Turn<'_>) {
+    fn request_stat(&mut self, segments: &Segments, at: usize, wall: WallMs, cx: &mut Context<'_>) {
         let number = segments.first_number() + at as u32;
         let segment = segments.get(number).expect("a candidate is a segment");
         let (base, newest) = (segment.base(), segment.index().max_timestamp().0);
@@ -149,23 +149,18 @@ impl Retention {
         if is_future(newest, wall) && segment.age().modified(size, wall).is_none() {
             self.deleted.from_the_future += 1;
             tracing::warn!(
-                dir = %turn.dir.display(), %base, newest,
+                dir = %cx.dir.display(), %base, newest,
                 "the segment's maximum timestamp lies in the future: retention uses the file's \
                  modification time"
             );
         }
         self.asked = Some((number, size));
-        let path = turn.dir.join(file_name(base.get(), FileKind::Log));
-        turn.out.push(Task::Age, Op::Stat { path });
+        let path = cx.dir.join(file_name(base.get(), FileKind::Log));
+        cx.out.push(Task::Stat, Op::Stat { path });
     }
 
     /// Handles the completion of a segment's `stat`.
-    pub fn age_found(
-        &mut self,
-        segments: &mut Segments,
-        result: Result<Outcome, Errno>,
-        dir: &Path,
-    ) {
+    pub fn on_stat(&mut self, segments: &mut Segments, result: Result<Outcome, Errno>, dir: &Path) {
         let (number, size) = self.asked.take().expect("a completion was asked for");
         match (result, segments.get_mut(number)) {
             (Ok(Outcome::Stat(stat)), Some(segment)) => {
@@ -173,7 +168,7 @@ impl Retention {
             }
             (Ok(_), _) => {}
             (Err(errno), _) => {
-                log_seldom!(warn, dir = %dir.display(), %errno, "stat failed: retention pass skipped");
+                log_seldom!(warn, dir = %dir.display(), %errno, "stat failed: retention skipped");
                 self.pass = None;
             }
         }
@@ -186,17 +181,17 @@ impl Retention {
         files: &mut Files,
         decision: Option<Decision>,
         high: Offset,
-        turn: &mut Turn<'_>,
+        cx: &mut Context<'_>,
     ) {
-        if turn.is_closing() {
-            return self.epochs_file.finish(turn);
+        if cx.is_closing() {
+            return self.epochs_file.finish(cx);
         }
         if let Some(decision) = decision {
-            self.move_start_past(decision.delete, segments, high, turn.dir);
+            self.move_start_past(decision.delete, segments, high, cx.dir);
         }
-        self.delete_segments(segments, files, turn);
-        files.plan_removal(turn);
-        self.epochs_file.plan(&self.epochs, turn);
+        self.delete_segments(segments, files, cx);
+        files.plan_removal(cx);
+        self.epochs_file.plan(&self.epochs, cx);
     }
 
     /// Advances the log start offset to the first segment that stays.
@@ -234,7 +229,12 @@ impl Retention {
     }
 
     /// Deletes the segments that a pass has chosen, as far as they are sealed.
-    fn delete_segments(&mut self, segments: &mut Segments, files: &mut Files, turn: &mut Turn<'_>) {
+    fn delete_segments(
+        &mut self,
+        segments: &mut Segments,
+        files: &mut Files,
+        cx: &mut Context<'_>,
+    ) {
         loop {
             let first = segments.first_number();
             let segment = segments.get(first).expect("there is a first one");
@@ -243,7 +243,7 @@ impl Retention {
             if segment.phase() != Phase::Sealed || !is_over {
                 return;
             }
-            let segment = files.remove_first(segments, turn.wake);
+            let segment = files.remove_first(segments, cx.wake);
             self.deleted.segments += 1;
             self.deleted.bytes += segment.progress().staged().pos;
         }
@@ -255,7 +255,7 @@ fn newest_and_modified(segment: &Segment, wall: WallMs) -> (WallMs, Option<WallM
     let size = segment.progress().staged().pos;
     let (modified, newest) =
         (segment.age().modified(size, wall), segment.index().max_timestamp().0);
-    if segment.is_newest_certain() {
+    if segment.is_max_timestamp_verified() {
         return (newest, modified);
     }
     // An unverified time index alone never deletes a segment: the file must be old, too. The value

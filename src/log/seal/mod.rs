@@ -11,14 +11,14 @@ pub(super) use reindex::Reindexer;
 use std::collections::VecDeque;
 use std::path::Path;
 
+use super::context::Context;
 use super::error::SHORTAGE_RETRY_US;
-use super::files::replacement::{FileReplacement, Planned};
+use super::files::replacement::{FileReplacement, Status};
 use super::op_sink::Task;
 use super::producers::Producers;
 use super::segments::Segments;
 use super::segments::index::SegmentIndex;
 use super::segments::segment::Phase;
-use super::turn::Turn;
 use crate::format::name::{FileKind, file_name};
 use crate::io::{Errno, Op, Outcome};
 use crate::throttle::log_seldom;
@@ -31,7 +31,7 @@ const RETRY_US: u64 = 5_000_000;
 enum Step {
     Files,
     /// The directory's `fsync` is in flight.
-    Naming,
+    SyncingDir,
 }
 
 #[derive(Debug)]
@@ -72,24 +72,24 @@ impl Sealer {
     }
 
     /// Continues the current seal, or starts with the next complete segment.
-    pub fn plan(&mut self, segments: &mut Segments, producers: &Producers, turn: &mut Turn<'_>) {
+    pub fn plan(&mut self, segments: &mut Segments, producers: &Producers, cx: &mut Context<'_>) {
         if self.is_idle() {
-            if turn.now < self.retry_at {
-                return turn.wake.at(self.retry_at);
+            if cx.now < self.retry_at {
+                return cx.wake.at(self.retry_at);
             }
-            self.begin(segments, producers, turn);
+            self.begin(segments, producers, cx);
         }
-        self.go_on(turn);
+        self.advance(cx);
     }
 
-    fn begin(&mut self, segments: &mut Segments, producers: &Producers, turn: &mut Turn<'_>) {
+    fn begin(&mut self, segments: &mut Segments, producers: &Producers, cx: &mut Context<'_>) {
         let (number, segment) = segments.live_mut().next().expect("the active segment is live");
         let is_due = match segment.phase() {
-            Phase::Active => turn.is_ending() && segment.is_settled(),
+            Phase::Active => cx.is_ending() && segment.is_fully_flushed(),
             Phase::Rolled => segment.is_complete(),
             Phase::Sealed => false,
         };
-        if !is_due || !segment.file().is_named() {
+        if !is_due || !segment.file().is_name_durable() {
             return;
         }
         let end = segment.progress().staged().end;
@@ -102,32 +102,32 @@ impl Sealer {
         if is_active && segment.is_index_stored() && snapshot.is_none() {
             // The files are unchanged since the last clean shutdown, so idle logs write nothing.
             segments.seal(number);
-            return turn.wake.soon();
+            return cx.wake.soon();
         }
         segment.close_index();
-        let mut files = index_files(segment.index(), segment.base(), turn.dir);
-        let path = turn.dir.join(file_name(end.get(), FileKind::Snapshot));
+        let mut files = index_files(segment.index(), segment.base(), cx.dir);
+        let path = cx.dir.join(file_name(end.get(), FileKind::Snapshot));
         files.extend(snapshot.map(|bytes| FileReplacement::new(path, bytes)));
         self.current = Some(Seal { segment: number, files, step: Step::Files });
     }
 
-    fn go_on(&mut self, turn: &mut Turn<'_>) {
+    fn advance(&mut self, cx: &mut Context<'_>) {
         let Some(seal) = &mut self.current else { return };
-        if matches!(seal.step, Step::Naming) {
+        if matches!(seal.step, Step::SyncingDir) {
             return;
         }
         while let Some(file) = seal.files.front_mut() {
-            match file.plan(Task::Seal, turn) {
-                Planned::Busy | Planned::Starved => return,
-                Planned::Done => drop(seal.files.pop_front()),
-                Planned::Failed(errno) => {
-                    self.fail(errno, turn.now, turn.dir);
-                    return turn.wake.at(self.retry_at);
+            match file.plan(Task::Seal, cx) {
+                Status::Busy | Status::PoolExhausted => return,
+                Status::Done => drop(seal.files.pop_front()),
+                Status::Failed(errno) => {
+                    self.fail(errno, cx.now, cx.dir);
+                    return cx.wake.at(self.retry_at);
                 }
             }
         }
-        seal.step = Step::Naming;
-        turn.out.push(Task::Seal, Op::SyncDir { path: turn.dir.to_path_buf() });
+        seal.step = Step::SyncingDir;
+        cx.out.push(Task::Seal, Op::SyncDir { path: cx.dir.to_path_buf() });
     }
 
     /// A lack of descriptors or memory does not count as a failure: a closing log waits it out, and
@@ -142,7 +142,7 @@ impl Sealer {
     }
 
     /// Handles a completion. Returns the segment's number if it is now sealed.
-    pub fn done(
+    pub fn on_step(
         &mut self,
         segments: &mut Segments,
         result: Result<Outcome, Errno>,
@@ -155,7 +155,7 @@ impl Sealer {
                 seal.files.front_mut().expect("an op belongs to a file").on_done(result);
                 None
             }
-            (Step::Naming, Ok(_)) => {
+            (Step::SyncingDir, Ok(_)) => {
                 let number = seal.segment;
                 self.current = None;
                 self.failures = 0;
@@ -164,7 +164,7 @@ impl Sealer {
                 segments.seal(number);
                 Some(number)
             }
-            (Step::Naming, Err(errno)) => {
+            (Step::SyncingDir, Err(errno)) => {
                 self.fail(errno, now, dir);
                 None
             }

@@ -12,14 +12,14 @@ use crate::format::name::{FileKind, file_name};
 use crate::format::stored;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, Op, Outcome};
+use crate::log::context::{Context, Wakeup};
 use crate::log::files::Files;
-use crate::log::files::held::HeldFile;
-use crate::log::files::replacement::{FileReplacement, Planned, STARVED_US};
+use crate::log::files::replacement::{FileReplacement, POOL_RETRY_US, Status};
+use crate::log::files::shared::HeldFile;
 use crate::log::op_sink::Task;
 use crate::log::segments::Segments;
 use crate::log::segments::index::SegmentIndex;
 use crate::log::segments::segment::{Phase, Segment};
-use crate::log::turn::{Turn, Wake};
 use crate::types::{Micros, Offset};
 
 /// The size of one read. Only the batch headers in it are used.
@@ -34,7 +34,7 @@ enum Step {
 }
 
 #[derive(Debug)]
-struct Job {
+struct Rebuild {
     segment: u32,
     step: Step,
     /// All batches before this position are indexed.
@@ -45,21 +45,21 @@ struct Job {
 
 #[derive(Debug, Default)]
 pub(in crate::log) struct Reindexer {
-    wanted: VecDeque<u32>,
-    current: Option<Job>,
+    queue: VecDeque<u32>,
+    current: Option<Rebuild>,
     /// Segments that were already rebuilt. If lookups fail in one again, its `.log` is damaged.
     seen: Vec<u32>,
 }
 
 impl Reindexer {
     /// Queues a segment whose index files are corrupt.
-    pub fn want(&mut self, segments: &Segments, number: u32, wake: &mut Wake) {
+    pub fn enqueue(&mut self, segments: &Segments, number: u32, wake: &mut Wakeup) {
         let is_sealed = segments.get(number).is_some_and(|one| one.phase() == Phase::Sealed);
-        let is_known = self.wanted.contains(&number)
+        let is_known = self.queue.contains(&number)
             || self.seen.contains(&number)
             || self.current.as_ref().is_some_and(|job| job.segment == number);
         if is_sealed && !is_known {
-            self.wanted.push_back(number);
+            self.queue.push_back(number);
             wake.soon();
         }
     }
@@ -69,88 +69,88 @@ impl Reindexer {
     }
 
     /// Clears the queue after compaction has renumbered the segments.
-    pub fn forget(&mut self) {
-        self.wanted.clear();
+    pub fn clear(&mut self) {
+        self.queue.clear();
         self.seen.clear();
     }
 
-    pub fn plan(&mut self, segments: &mut Segments, turn: &mut Turn<'_>) {
-        if self.current.is_none() && !turn.is_closing() {
-            self.begin(segments, turn);
+    pub fn plan(&mut self, segments: &mut Segments, cx: &mut Context<'_>) {
+        if self.current.is_none() && !cx.is_closing() {
+            self.begin(segments, cx);
         }
         let Some(job) = self.current.as_mut().filter(|job| !job.in_flight) else { return };
         let base = segments.get(job.segment).map(Segment::base);
         let op = match (&mut job.step, base) {
-            (Step::Files(_), _) => return self.write_files(segments, turn),
+            (Step::Files(_), _) => return self.write_files(segments, cx),
             // The segment is deleted, or the log is closing and leaves the index to recovery.
             (_, None) => return self.current = None,
-            _ if turn.is_closing() => return self.current = None,
+            _ if cx.is_closing() => return self.current = None,
             (Step::Open, Some(base)) => {
-                let path = turn.dir.join(file_name(base.get(), FileKind::Log));
+                let path = cx.dir.join(file_name(base.get(), FileKind::Log));
                 Op::Open { path, how: OpenHow::default() }
             }
             (Step::Read(file), _) => {
-                let Some(into) = turn.pool.window(READ_BYTES as usize) else {
-                    return turn.wake.at(turn.now.plus(Micros(STARVED_US)));
+                let Some(into) = cx.pool.window(READ_BYTES as usize) else {
+                    return cx.wake.at(cx.now.plus(Micros(POOL_RETRY_US)));
                 };
                 Op::ReadOnce { file: file.id(), pos: job.pos, max: READ_BYTES, into }
             }
         };
         job.in_flight = true;
-        turn.out.push(Task::Reindex, op);
+        cx.out.push(Task::Reindex, op);
     }
 
-    fn begin(&mut self, segments: &Segments, turn: &Turn<'_>) {
-        while let Some(number) = self.wanted.pop_front() {
+    fn begin(&mut self, segments: &Segments, cx: &Context<'_>) {
+        while let Some(number) = self.queue.pop_front() {
             // Retention may have deleted the segment.
             let Some(segment) = segments.get(number) else { continue };
-            let index = SegmentIndex::empty(segment.base(), turn.config);
+            let index = SegmentIndex::empty(segment.base(), cx.config);
             let (step, pos, in_flight) = (Step::Open, 0, false);
             self.seen.push(number);
-            self.current = Some(Job { segment: number, step, pos, index, in_flight });
+            self.current = Some(Rebuild { segment: number, step, pos, index, in_flight });
             return;
         }
     }
 
-    fn write_files(&mut self, segments: &mut Segments, turn: &mut Turn<'_>) {
+    fn write_files(&mut self, segments: &mut Segments, cx: &mut Context<'_>) {
         let Some(job) = &mut self.current else { return };
         let Step::Files(files) = &mut job.step else { return };
-        let Some(file) = files.front_mut() else { return self.end(segments, turn) };
-        match file.plan(Task::Reindex, turn) {
-            Planned::Busy => job.in_flight = true,
-            Planned::Starved => {}
-            Planned::Done => {
+        let Some(file) = files.front_mut() else { return self.end(segments, cx) };
+        match file.plan(Task::Reindex, cx) {
+            Status::Busy => job.in_flight = true,
+            Status::PoolExhausted => {}
+            Status::Done => {
                 files.pop_front();
-                turn.wake.soon();
+                cx.wake.soon();
             }
-            Planned::Failed(errno) => {
-                tracing::warn!(dir = %turn.dir.display(), %errno, "index not written");
+            Status::Failed(errno) => {
+                tracing::warn!(dir = %cx.dir.display(), %errno, "index not written");
                 self.current = None;
-                turn.wake.soon();
+                cx.wake.soon();
             }
         }
     }
 
-    pub fn done(
+    pub fn on_step(
         &mut self,
         segments: &Segments,
         files: &mut Files,
         op: Op,
         result: Result<Outcome, Errno>,
         dir: &Path,
-        wake: &mut Wake,
+        wake: &mut Wakeup,
     ) {
         let mut job = self.current.take().expect("a completion belongs to a job");
         job.in_flight = false;
         let step = std::mem::replace(&mut job.step, Step::Open);
-        let goes_on = match (step, op, result) {
+        let continues = match (step, op, result) {
             (Step::Files(mut files), _, result) => {
                 files.front_mut().expect("an op belongs to a file").on_done(result);
                 job.step = Step::Files(files);
                 true
             }
             (Step::Open, _, Ok(Outcome::File(file))) => {
-                job.step = Step::Read(files.lend(file, wake));
+                job.step = Step::Read(files.adopt_temporary(file, wake));
                 true
             }
             (Step::Read(file), Op::ReadOnce { into, .. }, Ok(_)) => {
@@ -163,24 +163,24 @@ impl Reindexer {
             }
             (step, op, Ok(outcome)) => unreachable!("{step:?}: {op:?} gave {outcome:?}"),
         };
-        if goes_on {
+        if continues {
             self.current = Some(job);
         }
     }
 
     /// Installs the new index once both files are in place.
-    fn end(&mut self, segments: &mut Segments, turn: &mut Turn<'_>) {
+    fn end(&mut self, segments: &mut Segments, cx: &mut Context<'_>) {
         let Some(job) = self.current.take() else { return };
-        turn.wake.soon();
+        cx.wake.soon();
         let Some(segment) = segments.get_mut(job.segment) else { return };
-        tracing::info!(dir = %turn.dir.display(), base = %segment.base(), "index rebuilt");
+        tracing::info!(dir = %cx.dir.display(), base = %segment.base(), "index rebuilt");
         segment.replace_index(job.index);
-        segment.damage_mut().trust_index();
-        segments.trim_indexes(turn.config.index_cache_bytes_max, job.segment);
+        segment.damage_mut().note_index_rebuilt();
+        segments.trim_indexes(cx.config.index_cache_bytes_max, job.segment);
     }
 }
 
-impl Job {
+impl Rebuild {
     /// Indexes the headers in `bytes`, which were read at the job's position. After the last batch,
     /// starts writing the files. Returns false if the job must be abandoned.
     fn index_batches(&mut self, segments: &Segments, bytes: &[u8], dir: &Path) -> bool {

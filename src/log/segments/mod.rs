@@ -15,7 +15,7 @@ use crate::log::durable::marks::Mark;
 use crate::log::op_sink::Task;
 use crate::policy::roll::draw_jitter;
 use crate::types::{Offset, WallMs};
-use segment::{FoundSegment, Phase, Segment};
+use segment::{Phase, Segment, SegmentInit};
 
 /// The number of the first segment at open. Compaction may split segments and numbers them
 /// downwards.
@@ -31,23 +31,23 @@ pub(super) struct Segments {
     /// The number of rolls since the log was opened.
     rolls: u64,
     /// Incremented whenever compaction renumbers the sealed segments.
-    edition: u32,
+    generation: u32,
 }
 
 impl Segments {
     /// # Panics
     /// If `found` is empty: a log always has an active segment.
-    pub fn new(found: VecDeque<FoundSegment>) -> Segments {
+    pub fn new(found: VecDeque<SegmentInit>) -> Segments {
         assert!(!found.is_empty(), "a log has at least one segment");
         let mut bytes_before = 0;
         let segment = |found| {
-            let segment = Segment::found(found, bytes_before);
+            let segment = Segment::new(found, bytes_before);
             bytes_before += segment.progress().staged().pos;
             segment
         };
         let list = found.into_iter().map(segment).collect();
         let mut segments =
-            Segments { list, first: FIRST_NUMBER, live: FIRST_NUMBER, rolls: 0, edition: 0 };
+            Segments { list, first: FIRST_NUMBER, live: FIRST_NUMBER, rolls: 0, generation: 0 };
         segments.pass_sealed();
         segments
     }
@@ -92,7 +92,7 @@ impl Segments {
         assert!(base > active.base(), "two segments may not begin at {base}");
         active.roll(snapshot);
         let bytes_before = active.point(active.progress().staged()).bytes;
-        self.list.push_back(Segment::found(FoundSegment::empty(base, config, wall), bytes_before));
+        self.list.push_back(Segment::new(SegmentInit::empty(base, config, wall), bytes_before));
         self.draw_jitter(dir, config);
         self.rolls += 1;
         tracing::debug!(dir = %dir.display(), %base, "segment rolled");
@@ -127,9 +127,9 @@ impl Segments {
 
     /// One step of a rollback to `end`: removes and returns the newest segment if it starts after
     /// `end`. Otherwise rolls the active segment's index back.
-    pub fn take_back(&mut self, end: Offset) -> Option<Segment> {
+    pub fn roll_back(&mut self, end: Offset) -> Option<Segment> {
         if self.active().base() <= end {
-            self.active_mut().take_back();
+            self.active_mut().roll_back();
             return None;
         }
         assert!(self.list.len() > 1, "a log keeps at least one segment");
@@ -148,8 +148,8 @@ impl Segments {
     }
 
     /// A saved number of a sealed segment is only valid while this value is unchanged.
-    pub fn edition(&self) -> u32 {
-        self.edition
+    pub fn generation(&self) -> u32 {
+        self.generation
     }
 
     /// Returns true if there are enough numbers to replace `old` segments with `new` ones.
@@ -157,13 +157,13 @@ impl Segments {
         self.first as usize + old >= new
     }
 
-    /// Returns true if `number` still refers to the segment that it did in `edition`.
-    pub fn still_has(&self, number: u32, edition: u32) -> bool {
-        self.edition == edition && self.get(number).is_some()
+    /// Returns true if `number` still refers to the segment that it did in `generation`.
+    pub fn still_has(&self, number: u32, generation: u32) -> bool {
+        self.generation == generation && self.get(number).is_some()
     }
 
     /// Replaces `many` sealed segments, starting at number `from`. Later ones keep their numbers.
-    pub fn exchange(&mut self, from: u32, many: usize, new: Vec<FoundSegment>) -> Vec<Segment> {
+    pub fn exchange(&mut self, from: u32, many: usize, new: Vec<SegmentInit>) -> Vec<Segment> {
         let at = (from - self.first) as usize;
         let mut old = self.list.split_off(at);
         let later = old.split_off(many);
@@ -176,12 +176,12 @@ impl Segments {
         let mut bytes_before = old.front().map_or(0, begin);
         self.first = self.first + many as u32 - new.len() as u32;
         for found in new {
-            let segment = Segment::found(found, bytes_before);
+            let segment = Segment::new(found, bytes_before);
             bytes_before += segment.progress().staged().pos;
             self.list.push_back(segment);
         }
         self.list.extend(later);
-        self.edition = self.edition.wrapping_add(1);
+        self.generation = self.generation.wrapping_add(1);
         old.into()
     }
 
@@ -225,7 +225,7 @@ impl Segments {
     }
 
     /// Returns true if a segment after `number` has visible bytes.
-    pub fn shows_more_behind(&self, number: u32) -> bool {
+    pub fn has_visible_after(&self, number: u32) -> bool {
         (number + 1..=self.active_number())
             .any(|later| self.get(later).is_some_and(|s| s.progress().visible().pos > 0))
     }
@@ -263,6 +263,6 @@ impl Segments {
 /// The size of the cached entries that could be reloaded from their files.
 fn sealed_index_bytes(segment: &Segment) -> usize {
     // The index files of a compacted segment cannot be read before their final rename.
-    let is_stored = segment.phase() == Phase::Sealed && segment.file().is_named();
+    let is_stored = segment.phase() == Phase::Sealed && segment.file().is_name_durable();
     if is_stored { segment.index().held_bytes() } else { 0 }
 }

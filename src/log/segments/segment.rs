@@ -5,11 +5,11 @@ use super::index::{IndexPoint, SegmentIndex};
 use crate::io::FileId;
 use crate::log::acks::LogPoint;
 use crate::log::config::LogConfig;
-use crate::log::damage::{Damage, KnownDamage};
+use crate::log::damage::{Damage, SegmentDamage};
 use crate::log::durable::marks::Mark;
 use crate::log::durable::progress::Progress;
 use crate::log::files::log_file::LogFile;
-use crate::log::prealloc::room::PreparedRoom;
+use crate::log::prealloc::space::PreallocSpace;
 use crate::log::retention::age::FileAge;
 use crate::policy::roll::RollState;
 use crate::types::{Offset, WallMs};
@@ -26,7 +26,7 @@ pub(in crate::log) enum Phase {
 
 /// The initial state of a segment, from recovery, compaction or a roll. Its records are flushed.
 #[derive(Debug)]
-pub(in crate::log) struct FoundSegment {
+pub(in crate::log) struct SegmentInit {
     pub base: Offset,
     pub end: Mark,
     pub phase: Phase,
@@ -34,9 +34,9 @@ pub(in crate::log) struct FoundSegment {
     /// The index files match `index`.
     pub index_stored: bool,
     /// The maximum timestamp was verified against the batches, and not only read from the index.
-    pub is_newest_certain: bool,
+    pub is_max_timestamp_verified: bool,
     pub first_timestamp: Option<WallMs>,
-    pub found_at: WallMs,
+    pub created: WallMs,
     /// The `.log` file, if it is still open.
     pub file: Option<FileId>,
     /// The file does not exist yet, and the log must create it.
@@ -47,36 +47,36 @@ pub(in crate::log) struct FoundSegment {
     /// Those entries, while the file has a temporary name.
     pub aborted_rows: Option<Vec<u8>>,
     /// The offset range of a missing segment between this one and the next.
-    pub lost_behind: Option<(Offset, Offset)>,
+    pub missing_after: Option<(Offset, Offset)>,
     /// The producer snapshot at the segment's end, if it is still to be written.
     pub snapshot: Option<Vec<u8>>,
 }
 
-impl FoundSegment {
+impl SegmentInit {
     /// Describes an empty active segment, whose file does not exist yet.
-    pub fn empty(base: Offset, config: &LogConfig, now: WallMs) -> FoundSegment {
+    pub fn empty(base: Offset, config: &LogConfig, now: WallMs) -> SegmentInit {
         let (end, index) = (Mark { end: base, pos: 0 }, SegmentIndex::empty(base, config));
-        let sealed = FoundSegment::sealed(base, end, index, now);
-        FoundSegment { phase: Phase::Active, is_file_missing: true, ..sealed }
+        let sealed = SegmentInit::sealed(base, end, index, now);
+        SegmentInit { phase: Phase::Active, is_file_missing: true, ..sealed }
     }
 
     /// Describes a sealed segment whose file is closed.
-    pub fn sealed(base: Offset, end: Mark, index: SegmentIndex, found_at: WallMs) -> FoundSegment {
-        FoundSegment {
+    pub fn sealed(base: Offset, end: Mark, index: SegmentIndex, created: WallMs) -> SegmentInit {
+        SegmentInit {
             base,
             end,
             phase: Phase::Sealed,
             index,
             index_stored: false,
-            is_newest_certain: true,
+            is_max_timestamp_verified: true,
             first_timestamp: None,
-            found_at,
+            created,
             file: None,
             is_file_missing: false,
             damage: Vec::new(),
             aborted: 0,
             aborted_rows: None,
-            lost_behind: None,
+            missing_after: None,
             snapshot: None,
         }
     }
@@ -99,13 +99,13 @@ pub(in crate::log) struct Segment {
     /// The index state after the last append that is written or journaled.
     index_written: IndexPoint,
     /// The maximum timestamp was verified against the batches, so retention may rely on it.
-    is_newest_certain: bool,
+    is_max_timestamp_verified: bool,
     /// The producer snapshot at the segment's end, from the roll until the segment is sealed.
     snapshot: Option<Vec<u8>>,
     progress: Progress,
     file: LogFile,
-    room: PreparedRoom,
-    damage: KnownDamage,
+    space: PreallocSpace,
+    damage: SegmentDamage,
     age: FileAge,
     /// The number of entries in the `.txnindex` file. Only a Kafka broker adds any, because ringlog
     /// has no transactions.
@@ -115,26 +115,26 @@ pub(in crate::log) struct Segment {
 }
 
 impl Segment {
-    pub(super) fn found(found: FoundSegment, bytes_before: u64) -> Segment {
+    pub(super) fn new(init: SegmentInit, bytes_before: u64) -> Segment {
         Segment {
-            base: found.base,
-            phase: found.phase,
+            base: init.base,
+            phase: init.phase,
             bytes_before,
-            created: found.found_at,
+            created: init.created,
             jitter_ms: 0,
-            first_timestamp: found.first_timestamp,
-            index_written: found.index.point(),
-            index: found.index,
-            index_stored: found.index_stored,
-            is_newest_certain: found.is_newest_certain,
-            snapshot: found.snapshot,
-            progress: Progress::on_disk(found.end),
-            file: LogFile::found(found.file, found.is_file_missing),
-            room: PreparedRoom::default(),
-            damage: KnownDamage::found(found.damage, found.lost_behind),
+            first_timestamp: init.first_timestamp,
+            index_written: init.index.point(),
+            index: init.index,
+            index_stored: init.index_stored,
+            is_max_timestamp_verified: init.is_max_timestamp_verified,
+            snapshot: init.snapshot,
+            progress: Progress::on_disk(init.end),
+            file: LogFile::new(init.file, init.is_file_missing),
+            space: PreallocSpace::default(),
+            damage: SegmentDamage::new(init.damage, init.missing_after),
             age: FileAge::default(),
-            aborted: found.aborted,
-            aborted_rows: found.aborted_rows,
+            aborted: init.aborted,
+            aborted_rows: init.aborted_rows,
         }
     }
 
@@ -169,20 +169,20 @@ impl Segment {
     }
 
     #[inline]
-    pub fn room(&self) -> &PreparedRoom {
-        &self.room
+    pub fn space(&self) -> &PreallocSpace {
+        &self.space
     }
 
     #[inline]
-    pub fn room_mut(&mut self) -> &mut PreparedRoom {
-        &mut self.room
+    pub fn space_mut(&mut self) -> &mut PreallocSpace {
+        &mut self.space
     }
 
-    pub fn damage(&self) -> &KnownDamage {
+    pub fn damage(&self) -> &SegmentDamage {
         &self.damage
     }
 
-    pub fn damage_mut(&mut self) -> &mut KnownDamage {
+    pub fn damage_mut(&mut self) -> &mut SegmentDamage {
         &mut self.damage
     }
 
@@ -219,12 +219,12 @@ impl Segment {
     }
 
     /// Notes that the segment's files have their final names.
-    pub fn named(&mut self) {
+    pub fn note_final_names(&mut self) {
         self.aborted_rows = None;
     }
 
-    pub fn is_newest_certain(&self) -> bool {
-        self.is_newest_certain
+    pub fn is_max_timestamp_verified(&self) -> bool {
+        self.is_max_timestamp_verified
     }
 
     pub fn is_index_stored(&self) -> bool {
@@ -259,12 +259,12 @@ impl Segment {
 
     /// Returns true if the segment is rolled and its `.log` is final and flushed.
     pub fn is_complete(&self) -> bool {
-        self.phase != Phase::Active && self.is_settled()
+        self.phase != Phase::Active && self.is_fully_flushed()
     }
 
     /// Returns true if all staged bytes are flushed and no preallocated space follows them.
-    pub fn is_settled(&self) -> bool {
-        self.progress.is_on_disk() && !self.room.is_longer(self.progress.staged().pos)
+    pub fn is_fully_flushed(&self) -> bool {
+        self.progress.is_flushed() && !self.space.is_longer(self.progress.staged().pos)
     }
 
     /// Returns true if no operation in flight changes the file. The pattern lists every field, so
@@ -273,7 +273,7 @@ impl Segment {
         let Segment {
             progress,
             file,
-            room,
+            space,
             damage: _,
             age: _,
             aborted: _,
@@ -281,7 +281,7 @@ impl Segment {
             index: _,
             index_stored: _,
             index_written: _,
-            is_newest_certain: _,
+            is_max_timestamp_verified: _,
             snapshot: _,
             base: _,
             phase: _,
@@ -290,15 +290,15 @@ impl Segment {
             jitter_ms: _,
             first_timestamp: _,
         } = self;
-        progress.is_idle() && file.is_idle() && room.is_idle()
+        progress.is_idle() && file.is_idle() && space.is_idle()
     }
 
     /// Returns true if the segment is final and written, but its file is longer than its records.
     /// `is_ending` is true if the log is closing, which also ends the active segment.
-    pub fn is_to_be_cut(&self, is_ending: bool) -> bool {
+    pub fn needs_truncation(&self, is_ending: bool) -> bool {
         let has_ended = self.phase == Phase::Rolled || (self.phase == Phase::Active && is_ending);
         let is_written = self.progress.written() == self.progress.staged();
-        has_ended && is_written && self.room.is_longer(self.progress.staged().pos)
+        has_ended && is_written && self.space.is_longer(self.progress.staged().pos)
     }
 
     /// Indexes a batch that was staged at `pos`.
@@ -328,7 +328,7 @@ impl Segment {
     }
 
     /// Makes the segment active again, and drops the index entries of rolled-back appends.
-    pub(super) fn take_back(&mut self) {
+    pub(super) fn roll_back(&mut self) {
         self.phase = Phase::Active;
         self.snapshot = None;
         self.index.restore(&self.index_written);
@@ -352,6 +352,6 @@ impl Segment {
     /// Installs an index that was rebuilt from the batches and written to its files.
     pub fn replace_index(&mut self, index: SegmentIndex) {
         self.index = index;
-        self.is_newest_certain = true;
+        self.is_max_timestamp_verified = true;
     }
 }

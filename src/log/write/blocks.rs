@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! file    |....whole blocks, written....|..whole blocks, unwritten..|tail|
-//! memory   `kept`, for readers           `full` and `window`          copied for its write
+//! memory   `cached`, for readers           `full` and `window`          copied for its write
 //! ```
 //!
 //! No block is in two concurrent writes, because the device may reorder them. Whole blocks are
@@ -24,7 +24,7 @@ const WINDOW_BYTES_MIN: usize = CLASS_BYTES[1];
 const WINDOW_BYTES_MAX: usize = CLASS_BYTES[3];
 /// While more appends are expected, this many bytes justify a write. Fewer wait for the writes in
 /// flight, and are then written together with the tail block.
-const COMPANY_BYTES: u64 = 32 << 10;
+const COALESCE_BYTES: u64 = 32 << 10;
 
 /// A write that is ready to be submitted.
 #[derive(Debug)]
@@ -40,11 +40,11 @@ pub(in crate::log) struct BlockWrite {
 
 /// The constraints on the next write.
 #[derive(Copy, Clone, Debug)]
-pub(in crate::log) struct Bounds {
+pub(in crate::log) struct WriteLimits {
     /// The number of writes in flight.
     pub in_flight: usize,
     /// More appends are expected soon.
-    pub crowded: bool,
+    pub expects_more: bool,
     /// The write must not go past this position.
     pub stop: u64,
     /// All pending bytes must go into one write.
@@ -63,7 +63,7 @@ struct Run {
     pos: u64,
     /// The position up to which writes were submitted.
     sent: u64,
-    tail_flying: bool,
+    is_tail_in_flight: bool,
     /// The number of bytes at the start of the first block that must be read from the file.
     gap: usize,
     /// The first block, if it is full except for the gap.
@@ -75,13 +75,13 @@ impl Run {
         self.pos + self.window.len() as u64
     }
 
-    fn is_settled(&self) -> bool {
-        self.sent == self.end() && !self.tail_flying
+    fn is_written(&self) -> bool {
+        self.sent == self.end() && !self.is_tail_in_flight
     }
 }
 
 #[derive(Debug)]
-struct Kept {
+struct CachedBlocks {
     segment: u32,
     pos: u64,
     bytes: Shared,
@@ -91,16 +91,16 @@ struct Kept {
 pub(in crate::log) struct Blocks {
     /// One run per segment, oldest first. The last one takes appends.
     runs: VecDeque<Run>,
-    kept: VecDeque<Kept>,
-    kept_bytes: usize,
-    kept_bytes_max: usize,
+    cached: VecDeque<CachedBlocks>,
+    cached_bytes: usize,
+    cached_bytes_max: usize,
     window_bytes: usize,
 }
 
 impl Blocks {
-    /// Caches at most `kept_bytes_max` bytes for readers.
-    pub fn new(kept_bytes_max: usize) -> Blocks {
-        Blocks { kept_bytes_max, window_bytes: WINDOW_BYTES_MIN, ..Blocks::default() }
+    /// Caches at most `cached_bytes_max` bytes for readers.
+    pub fn new(cached_bytes_max: usize) -> Blocks {
+        Blocks { cached_bytes_max, window_bytes: WINDOW_BYTES_MIN, ..Blocks::default() }
     }
 
     /// Copies in an append, which starts at `pos`, the current end of its segment.
@@ -120,7 +120,7 @@ impl Blocks {
             rest = later;
             self.window_bytes = (2 * self.window_bytes).min(WINDOW_BYTES_MAX);
             let next = self.window(pool, DIRECT_BLOCK + rest.len());
-            self.turn_over(next);
+            self.rotate_window(next);
         }
     }
 
@@ -139,7 +139,7 @@ impl Blocks {
             window,
             pos: pos - gap as u64,
             sent: pos,
-            tail_flying: false,
+            is_tail_in_flight: false,
             gap,
             first: None,
         });
@@ -147,13 +147,13 @@ impl Blocks {
 
     fn window(&self, pool: &Pool, wanted: usize) -> Window {
         // Use small windows under memory pressure, so that many logs don't exhaust the pool.
-        let crowded = pool.in_use() > pool.bytes_max() / 4;
-        let bytes = if crowded { WINDOW_BYTES_MIN } else { self.window_bytes };
+        let is_tight = pool.in_use() > pool.bytes_max() / 4;
+        let bytes = if is_tight { WINDOW_BYTES_MIN } else { self.window_bytes };
         pool.window_past_bound(wanted.clamp(bytes, WINDOW_BYTES_MAX))
     }
 
     /// Queues the whole blocks of a full window for writing, and moves its tail to `next`.
-    fn turn_over(&mut self, mut next: Window) {
+    fn rotate_window(&mut self, mut next: Window) {
         let run = self.runs.back_mut().expect("the caller has one");
         let whole = run.window.len() / DIRECT_BLOCK * DIRECT_BLOCK;
         let piece = run.window.take(whole);
@@ -172,15 +172,15 @@ impl Blocks {
         }
         let piece = Shared::from(piece);
         run.full.push_back(piece.clone());
-        self.keep(segment, pos, piece);
+        self.cache(segment, pos, piece);
     }
 
-    fn keep(&mut self, segment: u32, pos: u64, bytes: Shared) {
-        self.kept_bytes += bytes.len();
-        self.kept.push_back(Kept { segment, pos, bytes });
-        while self.kept_bytes > self.kept_bytes_max {
-            let Some(oldest) = self.kept.pop_front() else { return };
-            self.kept_bytes -= oldest.bytes.len();
+    fn cache(&mut self, segment: u32, pos: u64, bytes: Shared) {
+        self.cached_bytes += bytes.len();
+        self.cached.push_back(CachedBlocks { segment, pos, bytes });
+        while self.cached_bytes > self.cached_bytes_max {
+            let Some(oldest) = self.cached.pop_front() else { return };
+            self.cached_bytes -= oldest.bytes.len();
         }
     }
 
@@ -220,29 +220,29 @@ impl Blocks {
     pub fn next(
         &mut self,
         pool: &Pool,
-        bounds: &Bounds,
+        limits: &WriteLimits,
         empty_groups: &mut Vec<Group>,
     ) -> Option<BlockWrite> {
         let at = self.unsent()?;
         let is_last = at + 1 == self.runs.len();
         let run = &mut self.runs[at];
         let from = run.pos - run.full_bytes;
-        if run.tail_flying || run.gap > 0 || bounds.stop < run.end().next_multiple_of(BLOCK) {
+        if run.is_tail_in_flight || run.gap > 0 || limits.stop < run.end().next_multiple_of(BLOCK) {
             return None;
         }
         // A rolled segment gets no more appends, so its tail need not wait for any.
-        let (patient, few) = (bounds.crowded && is_last, run.end() - from < COMPANY_BYTES);
-        if patient && few && bounds.in_flight > 0 && !bounds.whole {
+        let (may_wait, few) = (limits.expects_more && is_last, run.end() - from < COALESCE_BYTES);
+        if may_wait && few && limits.in_flight > 0 && !limits.whole {
             return None;
         }
-        let with_tail = bounds.whole || !patient || few;
+        let with_tail = limits.whole || !may_wait || few;
         let (segment, bufs) = (run.segment, empty_groups.pop().unwrap_or_default());
         let mut write = BlockWrite { segment, pos: from, bufs, reach: from, has_tail: false };
         while let Some(piece) = run.full.pop_front() {
             run.full_bytes -= piece.len() as u64;
             write.reach += piece.len() as u64;
             write.bufs.push(piece);
-            if !bounds.whole {
+            if !limits.whole {
                 run.sent = run.sent.max(write.reach);
                 return Some(write);
             }
@@ -255,7 +255,7 @@ impl Blocks {
             run.sent = run.sent.max(run.pos);
             write.reach = run.pos;
             write.bufs.push(piece.clone());
-            self.keep(segment, pos, piece);
+            self.cache(segment, pos, piece);
         }
         if tail > 0 && with_tail {
             self.send_tail(pool, at, &mut write);
@@ -279,16 +279,16 @@ impl Blocks {
         write.reach = run.end();
         write.has_tail = true;
         run.sent = write.reach;
-        run.tail_flying = true;
+        run.is_tail_in_flight = true;
     }
 
     /// Notes that the write of a segment's tail block has completed.
-    pub fn tail_landed(&mut self, segment: u32) {
+    pub fn on_tail_written(&mut self, segment: u32) {
         if let Some(run) = self.runs.iter_mut().find(|run| run.segment == segment) {
-            run.tail_flying = false;
+            run.is_tail_in_flight = false;
         }
         // The run of a rolled segment is dropped once it is fully written.
-        while self.runs.len() > 1 && self.runs[0].is_settled() {
+        while self.runs.len() > 1 && self.runs[0].is_written() {
             self.runs.pop_front();
         }
     }
@@ -296,16 +296,17 @@ impl Blocks {
     /// The bytes of a range, if all of them are cached.
     pub fn read(&self, pool: &Pool, segment: u32, pos: u64, len: u64) -> Option<Vec<Shared>> {
         let (mut at, end) = (pos, pos + len);
-        let place = |kept: &Kept| (kept.segment, kept.pos + kept.bytes.len() as u64);
-        let first = self.kept.partition_point(|kept| place(kept) <= (segment, pos));
+        let place =
+            |cached: &CachedBlocks| (cached.segment, cached.pos + cached.bytes.len() as u64);
+        let first = self.cached.partition_point(|cached| place(cached) <= (segment, pos));
         let mut found = Vec::new();
-        for kept in self.kept.range(first..).take_while(|kept| kept.segment == segment) {
+        for cached in self.cached.range(first..).take_while(|cached| cached.segment == segment) {
             if at >= end {
                 break;
             }
-            let skip = usize::try_from(at.checked_sub(kept.pos)?).ok()?;
-            let take = (kept.bytes.len() - skip).min((end - at) as usize);
-            found.push(kept.bytes.part(skip, take));
+            let skip = usize::try_from(at.checked_sub(cached.pos)?).ok()?;
+            let take = (cached.bytes.len() - skip).min((end - at) as usize);
+            found.push(cached.bytes.part(skip, take));
             at += take as u64;
         }
         if at < end {
@@ -318,10 +319,10 @@ impl Blocks {
     }
 
     /// Frees the buffers whose bytes can be read from the file again.
-    pub fn forget(&mut self) {
-        self.kept.clear();
-        self.kept_bytes = 0;
-        if self.runs.iter().all(Run::is_settled) {
+    pub fn shrink(&mut self) {
+        self.cached.clear();
+        self.cached_bytes = 0;
+        if self.runs.iter().all(Run::is_written) {
             self.clear();
         }
     }
@@ -329,8 +330,8 @@ impl Blocks {
     /// Drops everything, including unwritten bytes.
     pub fn clear(&mut self) {
         self.runs.clear();
-        self.kept.clear();
-        self.kept_bytes = 0;
+        self.cached.clear();
+        self.cached_bytes = 0;
         self.window_bytes = WINDOW_BYTES_MIN;
     }
 }
@@ -341,14 +342,14 @@ mod tests {
     use crate::io::sim::Prng;
 
     /// Completes a write at once.
-    fn land(blocks: &mut Blocks, file: &mut Vec<u8>, write: &BlockWrite) {
+    fn complete(blocks: &mut Blocks, file: &mut Vec<u8>, write: &BlockWrite) {
         let (pos, len) = (write.pos as usize, write.bufs.len());
         assert!(pos % DIRECT_BLOCK == 0 && len > 0 && len % DIRECT_BLOCK == 0, "{write:?}");
         file.resize(file.len().max(pos + len), 0);
         let bytes: Vec<u8> = write.bufs.remaining().flatten().copied().collect();
         file[pos..pos + len].copy_from_slice(&bytes);
         if write.has_tail {
-            blocks.tail_landed(write.segment);
+            blocks.on_tail_written(write.segment);
         }
     }
 
@@ -356,24 +357,24 @@ mod tests {
     #[test]
     fn bytes_leave_in_whole_blocks_and_stay_readable() {
         for seed in 0..200 {
-            let (mut dice, pool) = (Prng::new(seed), Pool::new(64 << 20));
+            let (mut rng, pool) = (Prng::new(seed), Pool::new(64 << 20));
             let mut blocks = Blocks::new(1 << 20);
-            let begun = [0, 1, 4095, 4096, 5000][dice.below(5) as usize];
+            let begun = [0, 1, 4095, 4096, 5000][rng.below(5) as usize];
             let mut file = vec![b'o'; begun];
             let mut log = file.clone();
             for _ in 0..40 {
-                let len = [1, 100, 3096, 4096, 70_000][dice.below(5) as usize];
-                let bytes: Vec<u8> = (0..len).map(|_| 1 + dice.below(255) as u8).collect();
+                let len = [1, 100, 3096, 4096, 70_000][rng.below(5) as usize];
+                let bytes: Vec<u8> = (0..len).map(|_| 1 + rng.below(255) as u8).collect();
                 blocks.stage(&pool, 7, log.len() as u64, &bytes);
                 log.extend_from_slice(&bytes);
                 if let Some((_, Some(pos))) = blocks.next_segment() {
                     assert!(blocks.fill_gap(7, &file[pos as usize..]), "seed {seed}");
                 }
-                let (in_flight, crowded) = (dice.below(4) as usize, dice.below(2) == 0);
-                let whole = dice.below(4) == 0;
-                let bounds = Bounds { in_flight, crowded, stop: u64::MAX, whole };
-                while let Some(write) = blocks.next(&pool, &bounds, &mut Vec::new()) {
-                    land(&mut blocks, &mut file, &write);
+                let (in_flight, expects_more) = (rng.below(4) as usize, rng.below(2) == 0);
+                let whole = rng.below(4) == 0;
+                let limits = WriteLimits { in_flight, expects_more, stop: u64::MAX, whole };
+                while let Some(write) = blocks.next(&pool, &limits, &mut Vec::new()) {
+                    complete(&mut blocks, &mut file, &write);
                 }
                 let from = log.len() - bytes.len();
                 // The first block is not cached if its start was read from the file.
@@ -383,9 +384,10 @@ mod tests {
                     assert!(held.iter().flat_map(|held| held.iter()).eq(&bytes), "seed {seed}");
                 }
             }
-            let rest = Bounds { in_flight: 0, crowded: true, stop: u64::MAX, whole: false };
+            let rest =
+                WriteLimits { in_flight: 0, expects_more: true, stop: u64::MAX, whole: false };
             while let Some(write) = blocks.next(&pool, &rest, &mut Vec::new()) {
-                land(&mut blocks, &mut file, &write);
+                complete(&mut blocks, &mut file, &write);
             }
             assert!(file[..log.len()] == log, "seed {seed}");
         }

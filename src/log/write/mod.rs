@@ -9,15 +9,15 @@ mod blocks;
 
 use std::collections::VecDeque;
 
-use super::error::Trouble;
+use super::error::Failure;
 use crate::io::buffers::{DIRECT_BLOCK, Group, Pool, Shared};
 use crate::io::{Errno, FileId, Op, Outcome, WriteHow};
+use crate::log::context::Context;
 use crate::log::durable::marks::Mark;
 use crate::log::op_sink::{OpSink, Task};
 use crate::log::segments::Segments;
 use crate::log::segments::index::IndexPoint;
-use crate::log::turn::Turn;
-use crate::log::write::blocks::{BlockWrite, Blocks, Bounds};
+use crate::log::write::blocks::{BlockWrite, Blocks, WriteLimits};
 use crate::policy::FlushPolicy;
 use crate::policy::flush::writes_durably;
 use crate::policy::group::{GroupLimits, may_write, takes};
@@ -27,7 +27,7 @@ use crate::types::Offset;
 const STALLS_MAX: u8 = 16;
 
 /// With this many concurrent appends, another one is expected soon.
-const CROWD: usize = 4;
+const BURST_APPENDS: usize = 4;
 
 /// An append with its place in the log.
 #[derive(Clone, Debug)]
@@ -50,8 +50,8 @@ struct WriteRules {
 }
 
 #[derive(Debug)]
-enum FlightState {
-    Flying,
+enum WriteState {
+    InFlight,
     /// A short write, whose remaining bytes must be resubmitted.
     Resume(Group),
     Finished,
@@ -61,7 +61,7 @@ enum FlightState {
 
 /// One write, from its first submission until its appends count as written.
 #[derive(Debug)]
-struct Flight {
+struct PendingWrite {
     number: u32,
     segment: u32,
     /// The position of the next byte to write.
@@ -70,20 +70,20 @@ struct Flight {
     reach: u64,
     has_tail: bool,
     how: WriteHow,
-    state: FlightState,
+    state: WriteState,
     /// The number of consecutive submissions without progress.
     stalls: u8,
 }
 
 /// The end of an append, or of the last append in a buffered write.
 #[derive(Debug)]
-struct Ended {
+struct AppendEnd {
     segment: u32,
     end: Mark,
     index: IndexPoint,
 }
 
-impl Ended {
+impl AppendEnd {
     fn is_within(&self, segment: u32, reach: u64) -> bool {
         (self.segment, self.end.pos) <= (segment, reach)
     }
@@ -91,7 +91,7 @@ impl Ended {
 
 /// Reports that the appends up to `end` are written.
 #[derive(Debug)]
-pub(super) struct Finished {
+pub(super) struct WrittenAppends {
     pub segment: u32,
     pub end: Mark,
     pub index: IndexPoint,
@@ -106,15 +106,15 @@ pub(super) struct Writer {
     /// The aligned copies for `O_DIRECT`, or `None` for buffered writes.
     blocks: Option<Blocks>,
     /// The ends of the appends that are not written yet.
-    ends: VecDeque<Ended>,
+    ends: VecDeque<AppendEnd>,
     /// The number of leading `ends` that submitted writes cover.
     ends_submitted: usize,
     /// The recent peak of concurrent appends, halved with each write. It predicts a burst from the
     /// first appends that follow a large group of acks.
     recently_waiting: usize,
-    flights: VecDeque<Flight>,
+    pending: VecDeque<PendingWrite>,
     /// A write without `RWF_DSYNC` has completed since appends were last reported as written.
-    is_plain: bool,
+    needs_flush: bool,
     next_number: u32,
     /// Empty groups, kept to reuse their allocations.
     empty_groups: Vec<Group>,
@@ -129,9 +129,9 @@ impl Writer {
         Writer::default()
     }
 
-    /// Creates an `O_DIRECT` writer that caches up to `kept_bytes_max` recent bytes for readers.
-    pub fn direct(kept_bytes_max: usize) -> Writer {
-        Writer { blocks: Some(Blocks::new(kept_bytes_max)), ..Writer::default() }
+    /// Creates an `O_DIRECT` writer that caches up to `cached_bytes_max` recent bytes for readers.
+    pub fn direct(cached_bytes_max: usize) -> Writer {
+        Writer { blocks: Some(Blocks::new(cached_bytes_max)), ..Writer::default() }
     }
 
     pub fn stage(&mut self, append: StagedAppend) {
@@ -140,12 +140,12 @@ impl Writer {
 
     /// Returns true if all appends are written.
     pub fn is_idle(&self) -> bool {
-        self.staged.is_empty() && self.flights.is_empty() && self.ends.is_empty()
+        self.staged.is_empty() && self.pending.is_empty() && self.ends.is_empty()
     }
 
     /// Returns true if no write is in flight.
     pub fn is_drained(&self) -> bool {
-        !self.flights.iter().any(|flight| matches!(flight.state, FlightState::Flying))
+        !self.pending.iter().any(|write| matches!(write.state, WriteState::InFlight))
     }
 
     pub fn writes(&self) -> u64 {
@@ -157,9 +157,9 @@ impl Writer {
         &mut self,
         segments: &Segments,
         has_unflushed: bool,
-        turn: &mut Turn<'_>,
+        cx: &mut Context<'_>,
     ) -> Option<Offset> {
-        let (policy, config) = (turn.policy, turn.config);
+        let (policy, config) = (cx.policy, cx.config);
         let is_durable = writes_durably(policy, config.flush_method);
         let how = if is_durable { WriteHow::Durable } else { WriteHow::Plain };
         let rules = WriteRules {
@@ -168,42 +168,42 @@ impl Writer {
             how,
             grows_durably: config.grows_durably,
         };
-        let before = turn.out.len();
-        self.plan_resumes(segments, turn.out);
+        let before = cx.out.len();
+        self.plan_resumes(segments, cx.out);
         let mut end = None;
         let writes_max = config.writes_in_flight_max;
-        while may_write(policy, self.flights.len(), writes_max, has_unflushed) {
+        while may_write(policy, self.pending.len(), writes_max, has_unflushed) {
             let reached = match self.blocks {
-                Some(_) => self.plan_blocks(&rules, segments, turn.pool, turn.out),
-                None => self.plan_group(&rules, segments, turn.out),
+                Some(_) => self.plan_direct(&rules, segments, cx.pool, cx.out),
+                None => self.plan_buffered(&rules, segments, cx.out),
             };
             let Some(reached) = reached else { break };
             end = Some(reached);
         }
-        self.writes += (turn.out.len() - before) as u64;
-        self.read_first_block(segments, turn);
+        self.writes += (cx.out.len() - before) as u64;
+        self.read_first_block(segments, cx);
         end
     }
 
     /// Reads the partial block in which a reopened log ends, if an `O_DIRECT` write must extend it.
-    fn read_first_block(&mut self, segments: &Segments, turn: &mut Turn<'_>) {
+    fn read_first_block(&mut self, segments: &Segments, cx: &mut Context<'_>) {
         let next = self.blocks.as_ref().and_then(|blocks| blocks.next_segment());
         let Some((number, Some(pos))) = next else { return };
         let file = segments.get(number).and_then(|segment| segment.open_file());
         let Some(file) = file.filter(|_| !self.is_reading_block) else { return };
-        let into = turn.pool.window_past_bound(DIRECT_BLOCK);
+        let into = cx.pool.window_past_bound(DIRECT_BLOCK);
         let op = Op::Read { file, pos, max: DIRECT_BLOCK as u32, into };
-        turn.out.push(Task::FirstBlock(number), op);
+        cx.out.push(Task::FirstBlock(number), op);
         self.is_reading_block = true;
     }
 
-    pub fn first_block_read(
+    pub fn on_first_block_read(
         &mut self,
         segments: &Segments,
         id: u32,
         op: Op,
         result: Result<Outcome, Errno>,
-    ) -> Result<(), Trouble> {
+    ) -> Result<(), Failure> {
         let Op::Read { pos, into, .. } = op else { unreachable!("a block is read") };
         self.is_reading_block = false;
         let segment = segments.numbers().find(|number| Task::is(id, *number));
@@ -211,30 +211,30 @@ impl Writer {
         match result {
             Ok(_) if blocks.fill_gap(segment, into.bytes()) => Ok(()),
             // The file is shorter than the log: another process has truncated it.
-            Ok(_) => Err(Trouble::Lost { segment, pos, errno: Errno::EIO }),
+            Ok(_) => Err(Failure::Fatal { segment, pos, errno: Errno::EIO }),
             Err(errno) if errno.is_transient() || errno.is_of_process() => Ok(()),
-            Err(errno) => Err(Trouble::Lost { segment, pos, errno }),
+            Err(errno) => Err(Failure::Fatal { segment, pos, errno }),
         }
     }
 
     /// Resubmits the rest of short writes.
     fn plan_resumes(&mut self, segments: &Segments, out: &mut OpSink) {
-        for flight in &mut self.flights {
-            if !matches!(flight.state, FlightState::Resume(_)) {
+        for write in &mut self.pending {
+            if !matches!(write.state, WriteState::Resume(_)) {
                 continue;
             }
-            let segment = segments.get(flight.segment).expect("a flight's segment is live");
-            let file = segment.open_file().expect("a flight's file is open");
-            let state = std::mem::replace(&mut flight.state, FlightState::Flying);
-            let FlightState::Resume(bufs) = state else { unreachable!("checked above") };
-            let (pos, how) = (flight.pos, flight.how);
-            out.push(Task::Write(flight.number), Op::Write { file, pos, bufs, how });
+            let segment = segments.get(write.segment).expect("a write's segment is live");
+            let file = segment.open_file().expect("a write's file is open");
+            let state = std::mem::replace(&mut write.state, WriteState::InFlight);
+            let WriteState::Resume(bufs) = state else { unreachable!("checked above") };
+            let (pos, how) = (write.pos, write.how);
+            out.push(Task::Write(write.number), Op::Write { file, pos, bufs, how });
         }
     }
 
-    /// Submits one buffered write, and returns the offset that it reaches. Returns `None` if nothing
-    /// is staged, the file is not open yet, or the range is being preallocated.
-    fn plan_group(
+    /// Submits one buffered write, and returns the offset that it reaches. Returns `None` if
+    /// nothing is staged, the file is not open yet, or the range is being preallocated.
+    fn plan_buffered(
         &mut self,
         rules: &WriteRules,
         segments: &Segments,
@@ -243,7 +243,7 @@ impl Writer {
         let first = self.staged.front()?;
         let (number, pos) = (first.segment, first.pos);
         let segment = segments.get(number).expect("a staged segment is live");
-        let (file, stop) = (segment.open_file()?, segment.room().stop());
+        let (file, stop) = (segment.open_file()?, segment.space().write_limit());
         if first.end.pos > stop {
             return None;
         }
@@ -261,15 +261,15 @@ impl Writer {
         }
         let (end, index) = last.expect("the first append always fits");
         assert_eq!(pos + bufs.len() as u64, end.pos, "a group is contiguous");
-        self.ends.push_back(Ended { segment: number, end, index });
+        self.ends.push_back(AppendEnd { segment: number, end, index });
         self.ends_submitted += 1;
-        let leaving = BlockWrite { segment: number, pos, bufs, reach: end.pos, has_tail: false };
-        self.submit(leaving, file, rules.how, out);
+        let next = BlockWrite { segment: number, pos, bufs, reach: end.pos, has_tail: false };
+        self.submit(next, file, rules.how, out);
         Some(end.end)
     }
 
-    /// Like [`Writer::plan_group`], for one `O_DIRECT` write.
-    fn plan_blocks(
+    /// Like [`Writer::plan_buffered`], for one `O_DIRECT` write.
+    fn plan_direct(
         &mut self,
         rules: &WriteRules,
         segments: &Segments,
@@ -277,33 +277,38 @@ impl Writer {
         out: &mut OpSink,
     ) -> Option<Offset> {
         let blocks = self.blocks.as_mut().expect("the caller looked");
-        let alone = rules.policy == FlushPolicy::Each;
-        while !(alone && blocks.has_unsent())
+        let is_each = rules.policy == FlushPolicy::Each;
+        while !(is_each && blocks.has_unsent())
             && let Some(next) = self.staged.pop_front()
         {
             blocks.stage(pool, next.segment, next.pos, &next.bytes);
-            self.ends.push_back(Ended { segment: next.segment, end: next.end, index: next.index });
+            self.ends.push_back(AppendEnd {
+                segment: next.segment,
+                end: next.end,
+                index: next.index,
+            });
         }
         let (number, gap) = blocks.next_segment()?;
         let segment = segments.get(number).expect("a staged segment is live");
         let file = segment.open_file().filter(|_| gap.is_none())?;
-        let bounds = Bounds {
-            in_flight: self.flights.len(),
+        let limits = WriteLimits {
+            in_flight: self.pending.len(),
             // Producers that were just acked will append again.
-            crowded: self.ends.len().max(self.recently_waiting) >= CROWD,
-            stop: segment.room().stop(),
-            whole: alone,
+            expects_more: self.ends.len().max(self.recently_waiting) >= BURST_APPENDS,
+            stop: segment.space().write_limit(),
+            whole: is_each,
         };
-        let leaving = blocks.next(pool, &bounds, &mut self.empty_groups)?;
-        self.recently_waiting = self.ends.len().min(4 * CROWD).max(self.recently_waiting / 2);
-        let reach = leaving.reach;
+        let next = blocks.next(pool, &limits, &mut self.empty_groups)?;
+        self.recently_waiting =
+            self.ends.len().min(4 * BURST_APPENDS).max(self.recently_waiting / 2);
+        let reach = next.reach;
         let how = match rules.how {
-            WriteHow::Durable if !rules.grows_durably && !segment.room().holds(reach) => {
+            WriteHow::Durable if !rules.grows_durably && !segment.space().holds(reach) => {
                 WriteHow::Plain
             }
             how => how,
         };
-        self.submit(leaving, file, how, out);
+        self.submit(next, file, how, out);
         while self.ends.get(self.ends_submitted).is_some_and(|next| next.is_within(number, reach)) {
             self.ends_submitted += 1;
         }
@@ -311,59 +316,64 @@ impl Writer {
         Some(covered.map_or(Offset::ZERO, |last| last.end.end))
     }
 
-    fn submit(&mut self, leaving: BlockWrite, file: FileId, how: WriteHow, out: &mut OpSink) {
-        let BlockWrite { segment, pos, bufs, reach, has_tail } = leaving;
-        let flight = Flight {
+    fn submit(&mut self, next: BlockWrite, file: FileId, how: WriteHow, out: &mut OpSink) {
+        let BlockWrite { segment, pos, bufs, reach, has_tail } = next;
+        let write = PendingWrite {
             number: self.next_number,
             segment,
             pos,
             reach,
             has_tail,
             how,
-            state: FlightState::Flying,
+            state: WriteState::InFlight,
             stalls: 0,
         };
         self.next_number = self.next_number.wrapping_add(1);
-        out.push(Task::Write(flight.number), Op::Write { file, pos, bufs, how });
-        self.flights.push_back(flight);
+        out.push(Task::Write(write.number), Op::Write { file, pos, bufs, how });
+        self.pending.push_back(write);
     }
 
     /// Handles the completion of a write. A short write resumes where it stopped. A write without
     /// progress is retried a few times, and then fails.
-    pub fn done(&mut self, id: u32, op: Op, result: Result<Outcome, Errno>) -> Result<(), Trouble> {
+    pub fn on_written(
+        &mut self,
+        id: u32,
+        op: Op,
+        result: Result<Outcome, Errno>,
+    ) -> Result<(), Failure> {
         let Op::Write { mut bufs, .. } = op else { unreachable!("a write's op is a write") };
-        let flight = self.flights.iter_mut().find(|flight| Task::is(id, flight.number));
-        let flight = flight.expect("a completion belongs to a flight");
-        assert!(matches!(flight.state, FlightState::Flying), "one completion a submit");
+        let write = self.pending.iter_mut().find(|write| Task::is(id, write.number));
+        let write = write.expect("a completion belongs to a write");
+        assert!(matches!(write.state, WriteState::InFlight), "one completion a submit");
         let mut failed = |errno| {
-            flight.state = FlightState::Failed;
-            Err(Trouble::of(errno, flight.segment, flight.pos))
+            write.state = WriteState::Failed;
+            Err(Failure::of(errno, write.segment, write.pos))
         };
         match result {
             Ok(Outcome::Bytes(0)) => return failed(Errno::EIO),
             Ok(Outcome::Bytes(n)) => {
                 // A short `O_DIRECT` write resumes at a block boundary.
                 let partly = if self.blocks.is_some() { n as usize % DIRECT_BLOCK } else { 0 };
-                let done = n as usize - partly;
-                if done == 0 && flight.stalls == STALLS_MAX {
+                let advanced = n as usize - partly;
+                if advanced == 0 && write.stalls == STALLS_MAX {
                     return failed(Errno::EIO);
                 }
-                flight.pos += done as u64;
-                flight.stalls = if done == 0 { flight.stalls + 1 } else { 0 };
-                bufs.advance(done);
+                write.pos += advanced as u64;
+                write.stalls = if advanced == 0 { write.stalls + 1 } else { 0 };
+                bufs.advance(advanced);
             }
             Ok(other) => unreachable!("a write gave {other:?}"),
-            Err(errno) if errno.is_transient() && flight.stalls < STALLS_MAX => flight.stalls += 1,
+            Err(errno) if errno.is_transient() && write.stalls < STALLS_MAX => write.stalls += 1,
             Err(errno) => return failed(errno),
         }
         if !bufs.is_empty() {
-            flight.state = FlightState::Resume(bufs);
+            write.state = WriteState::Resume(bufs);
             return Ok(());
         }
-        assert!(flight.pos >= flight.reach, "a finished write ends where it should");
-        flight.state = FlightState::Finished;
-        if let Some(blocks) = self.blocks.as_mut().filter(|_| flight.has_tail) {
-            blocks.tail_landed(flight.segment);
+        assert!(write.pos >= write.reach, "a finished write ends where it should");
+        write.state = WriteState::Finished;
+        if let Some(blocks) = self.blocks.as_mut().filter(|_| write.has_tail) {
+            blocks.on_tail_written(write.segment);
         }
         bufs.clear();
         self.empty_groups.push(bufs);
@@ -371,34 +381,34 @@ impl Writer {
     }
 
     /// Returns the next appends that are now written, in offset order.
-    pub fn next_finished(&mut self) -> Option<Finished> {
-        while matches!(self.flights.front()?.state, FlightState::Finished) {
-            let flight = self.flights.pop_front().expect("looked at above");
-            let (number, reach) = (flight.segment, flight.reach);
-            let is_in = |ended: &mut Ended| ended.is_within(number, reach);
+    pub fn next_finished(&mut self) -> Option<WrittenAppends> {
+        while matches!(self.pending.front()?.state, WriteState::Finished) {
+            let write = self.pending.pop_front().expect("looked at above");
+            let (number, reach) = (write.segment, write.reach);
+            let is_in = |ended: &mut AppendEnd| ended.is_within(number, reach);
             let mut last = None;
-            self.is_plain |= flight.how != WriteHow::Durable;
+            self.needs_flush |= write.how != WriteHow::Durable;
             while let Some(ended) = self.ends.pop_front_if(is_in) {
                 self.ends_submitted -= 1;
                 last = Some(ended);
             }
-            if let Some(Ended { segment, end, index }) = last {
-                let durable = !std::mem::take(&mut self.is_plain);
-                return Some(Finished { segment, end, index, durable });
+            if let Some(AppendEnd { segment, end, index }) = last {
+                let durable = !std::mem::take(&mut self.needs_flush);
+                return Some(WrittenAppends { segment, end, index, durable });
             }
         }
         None
     }
 
     /// Drops all staged appends, and all writes that are not in flight.
-    pub fn take_back(&mut self) {
+    pub fn roll_back(&mut self) {
         self.staged.clear();
         self.ends.clear();
         self.ends_submitted = 0;
         if let Some(blocks) = &mut self.blocks {
             blocks.clear();
         }
-        self.flights.retain(|flight| matches!(flight.state, FlightState::Flying));
+        self.pending.retain(|write| matches!(write.state, WriteState::InFlight));
     }
 
     /// The bytes of a range, if the `O_DIRECT` buffers still hold all of them.
@@ -409,7 +419,7 @@ impl Writer {
     /// Frees the blocks that are cached for readers and for the next append.
     pub fn drop_kept_bytes(&mut self) {
         if let Some(blocks) = &mut self.blocks {
-            blocks.forget();
+            blocks.shrink();
         }
     }
 }

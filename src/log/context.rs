@@ -11,15 +11,15 @@ use crate::types::Micros;
 
 /// The time at which a log needs its next call of `Partition::plan`.
 #[derive(Debug)]
-pub(super) struct Wake {
+pub(super) struct Wakeup {
     is_soon: bool,
     deadline: Micros,
 }
 
-impl Wake {
+impl Wakeup {
     /// A newly opened log needs a plan at once.
-    pub fn new() -> Wake {
-        Wake { is_soon: true, deadline: Micros::NEVER }
+    pub fn new() -> Wakeup {
+        Wakeup { is_soon: true, deadline: Micros::NEVER }
     }
 
     /// Requests a plan in the next event-loop iteration.
@@ -33,8 +33,8 @@ impl Wake {
     }
 
     /// Clears all requests at the start of a plan. Parts that need another one must ask again.
-    pub fn begin_turn(&mut self) {
-        *self = Wake { is_soon: false, deadline: Micros::NEVER };
+    pub fn reset(&mut self) {
+        *self = Wakeup { is_soon: false, deadline: Micros::NEVER };
     }
 
     pub fn is_soon(&self) -> bool {
@@ -48,21 +48,19 @@ impl Wake {
 
 /// The progress of a log's shutdown.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum Closing {
-    No,
+pub(super) enum CloseState {
+    /// No shutdown was requested.
+    Open,
     /// The last writes, flushes and index files are in progress.
     Flushing,
     /// The descriptors are being closed.
-    Files {
-        clean: bool,
-    },
-    Closed {
-        clean: bool,
-    },
+    ClosingFiles { clean: bool },
+    /// `clean` is true if all records and indexes are durable.
+    Closed { clean: bool },
 }
 
 /// The arguments of one plan. The parts push their operations to `out`.
-pub(super) struct Turn<'a> {
+pub(super) struct Context<'a> {
     pub now: Micros,
     pub dir: &'a Path,
     pub config: &'a LogConfig,
@@ -70,22 +68,22 @@ pub(super) struct Turn<'a> {
     pub policy: FlushPolicy,
     /// The preallocation method in force, never `Auto`.
     pub prealloc: Prealloc,
-    pub closing: Closing,
+    pub closing: CloseState,
     /// No append is waiting to be written, and no write is in flight.
     pub is_idle: bool,
     pub pool: &'a Pool,
     pub out: &'a mut OpSink,
-    pub wake: &'a mut Wake,
+    pub wake: &'a mut Wakeup,
 }
 
-impl Turn<'_> {
+impl Context<'_> {
     /// Returns true if the log is closing, so that no new background work may start.
     pub fn is_closing(&self) -> bool {
-        self.closing != Closing::No
+        self.closing != CloseState::Open
     }
 
     /// Returns true if the log is closing and fully written: the active segment is final.
     pub fn is_ending(&self) -> bool {
-        self.closing == Closing::Flushing && self.is_idle
+        self.closing == CloseState::Flushing && self.is_idle
     }
 }

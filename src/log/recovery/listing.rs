@@ -27,7 +27,7 @@ impl LogFiles {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Found {
+pub(super) struct DirListing {
     /// The segments, in offset order.
     pub logs: Vec<LogFiles>,
     /// The offsets of the producer snapshots.
@@ -35,7 +35,7 @@ pub(super) struct Found {
     /// Index files without a `.log`.
     pub orphans: Vec<(Offset, FileKind)>,
     /// The total size of the side files of earlier recoveries.
-    pub kept_aside: u64,
+    pub side_file_bytes: u64,
     /// An interrupted compaction was completed or undone. An old segment after the new one's last
     /// batch then remains, although its indexes may already be removed.
     pub was_compacting: bool,
@@ -47,7 +47,7 @@ fn list<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Vec<SegmentFile>, 
     Ok(files.filter_map(|entry| SegmentFile::parse(&entry.name)).collect())
 }
 
-fn kept_aside<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<u64, OpenError> {
+fn side_file_bytes<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<u64, OpenError> {
     let mut bytes = 0;
     for entry in b.list(dir).map_err(OpenError::io("listing", dir))? {
         if CutFile::parse(&entry.name).is_some() {
@@ -59,17 +59,21 @@ fn kept_aside<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<u64, OpenErr
 }
 
 /// Removes `.deleted` files, completes or undoes an interrupted compaction, and lists the rest.
-pub(super) fn find<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Found, OpenError> {
+pub(super) fn find<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<DirListing, OpenError> {
     let mut files = list(b, dir)?;
     for file in files.iter().filter(|file| file.state == FileState::Deleted) {
         remove_file(b, &dir.join(file.to_string()))?;
     }
-    let was_compacting = swap::settle(b, dir, &files)?;
+    let was_compacting = swap::resolve(b, dir, &files)?;
     if was_compacting {
         files = list(b, dir)?;
     }
     files.retain(|file| file.state == FileState::Live);
-    let mut found = Found { kept_aside: kept_aside(b, dir)?, was_compacting, ..Found::default() };
+    let mut listing = DirListing {
+        side_file_bytes: side_file_bytes(b, dir)?,
+        was_compacting,
+        ..DirListing::default()
+    };
     let has = |base: i64, kind| files.contains(&SegmentFile::live(base, kind));
     for file in &files {
         let path = dir.join(file.to_string());
@@ -77,7 +81,7 @@ pub(super) fn find<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Found, 
         match file.kind {
             FileKind::Log => {
                 let stat = b.stat(&path).map_err(OpenError::io("looking at", &path))?;
-                found.logs.push(LogFiles {
+                listing.logs.push(LogFiles {
                     base,
                     len: stat.len,
                     modified_ms: stat.modified_ms,
@@ -85,11 +89,11 @@ pub(super) fn find<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Found, 
                     has_time_index: has(file.offset, FileKind::TimeIndex),
                 });
             }
-            FileKind::Snapshot => found.snapshots.push(file.offset),
+            FileKind::Snapshot => listing.snapshots.push(file.offset),
             _ if has(file.offset, FileKind::Log) => {}
-            kind => found.orphans.push((base, kind)),
+            kind => listing.orphans.push((base, kind)),
         }
     }
-    found.logs.sort_by_key(|log| log.base);
-    Ok(found)
+    listing.logs.sort_by_key(|log| log.base);
+    Ok(listing)
 }

@@ -6,18 +6,18 @@ use std::path::PathBuf;
 use super::Partition;
 use crate::format::name::{FileKind, file_name};
 use crate::io::{Errno, Op, Outcome};
-use crate::log::error::{AckError, Trouble};
-use crate::log::health::Undone;
-use crate::log::turn::Closing;
+use crate::log::context::CloseState;
+use crate::log::error::{AckError, Failure};
+use crate::log::health::RollbackStatus;
 use crate::types::{Micros, Offset};
 
 impl Partition {
-    pub(super) fn on_trouble(&mut self, trouble: Trouble, now: Micros) {
-        match trouble {
-            Trouble::Shortage(shortage) => {
+    pub(super) fn on_failure(&mut self, failure: Failure, now: Micros) {
+        match failure {
+            Failure::Shortage(shortage) => {
                 self.health.begin_shortage(shortage, &self.common.dir);
             }
-            Trouble::Lost { segment, pos, errno } => self.poison(segment, pos, errno, now),
+            Failure::Fatal { segment, pos, errno } => self.poison(segment, pos, errno, now),
         }
     }
 
@@ -37,12 +37,12 @@ impl Partition {
         if self.health.is_poisoned() {
             return;
         }
-        self.health.poisoned(path, pos, errno);
-        self.write.take_back();
-        self.tail.take_back();
-        self.durable.take_back();
-        self.producers.take_back();
-        self.acks.refuse_all(AckError::Poisoned, now);
+        self.health.poison(path, pos, errno);
+        self.write.roll_back();
+        self.tail.roll_back();
+        self.durable.roll_back();
+        self.producers.roll_back();
+        self.acks.fail_all(AckError::Poisoned, now);
     }
 
     /// Returns true if no operation in flight can still change a segment's file.
@@ -56,45 +56,45 @@ impl Partition {
     ///
     /// The I/O follows in this order: unlink the new segments, `fsync` the directory, truncate the
     /// active segment to its written records, `fdatasync` it.
-    pub(super) fn take_back(&mut self, now: Micros) {
-        self.write.take_back();
-        self.tail.take_back();
-        if self.tail.has_deferred() && self.common.closing != Closing::No {
+    pub(super) fn roll_back(&mut self, now: Micros) {
+        self.write.roll_back();
+        self.tail.roll_back();
+        if self.tail.has_deferred() && self.common.closing != CloseState::Open {
             // A closing log cannot wait for space. The next start replays these records.
             let pos = self.segments.active().progress().written().pos;
             return self.poison(self.segments.active_number(), pos, Errno::ENOSPC, now);
         }
-        self.producers.take_back();
-        let end = self.durable.take_back();
-        self.acks.refuse_behind(end, self.health.ack_error(), now);
-        self.lookup.take_back(end);
+        self.producers.roll_back();
+        let end = self.durable.roll_back();
+        self.acks.fail_after(end, self.health.ack_error(), now);
+        self.lookup.roll_back(end);
         let (dir, mut steps) = (&self.common.dir, VecDeque::new());
-        while let Some(gone) = self.segments.take_back(end) {
-            self.files.take_back(&gone, dir, &mut steps);
+        while let Some(gone) = self.segments.roll_back(end) {
+            self.files.roll_back(&gone, dir, &mut steps);
         }
         if !steps.is_empty() {
             steps.push_back(Op::SyncDir { path: dir.clone() });
         }
-        self.durable.take_back_active(&mut self.segments);
+        self.durable.roll_back_active(&mut self.segments);
         let active = self.segments.active_mut();
         if let Some(file) = active.open_file() {
-            active.room_mut().clear();
+            active.space_mut().clear();
             steps.push_back(Op::Truncate { file, len: active.progress().written().pos });
             steps.push_back(Op::Fdatasync { file });
         }
-        self.health.undo(steps, now);
+        self.health.begin_rollback(steps, now);
     }
 
-    pub(super) fn on_taken_back(&mut self, op: Op, result: Result<Outcome, Errno>, now: Micros) {
-        match self.health.done(op, result, now) {
-            Undone::No => {}
-            Undone::Yes => {
-                self.durable.taken_back(&mut self.segments);
+    pub(super) fn on_rollback_step(&mut self, op: Op, result: Result<Outcome, Errno>, now: Micros) {
+        match self.health.on_step(op, result, now) {
+            RollbackStatus::Pending => {}
+            RollbackStatus::Done => {
+                self.durable.rolled_back(&mut self.segments);
                 if self.tail.has_unwritten() {
-                    self.health.pause(now);
+                    self.health.back_off(now);
                 }
             }
-            Undone::Failed(errno) => {
+            RollbackStatus::Failed(errno) => {
                 let segment = self.segments.active_number();
                 let pos = self.segments.active().progress().written().pos;
                 self.poison(segment, pos, errno, now);
@@ -103,8 +103,8 @@ impl Partition {
     }
 
     /// Poisons the log if a reader hit an unexpected end of file: appends would follow a hole.
-    pub(super) fn stop_behind_a_hole(&mut self, now: Micros) {
-        if let Some((segment, pos)) = self.lookup.damage().take_ended() {
+    pub(super) fn poison_on_early_eof(&mut self, now: Micros) {
+        if let Some((segment, pos)) = self.lookup.damage().take_early_eof() {
             self.poison(segment, pos, Errno::EIO, now);
         }
     }

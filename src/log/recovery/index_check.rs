@@ -6,7 +6,7 @@
 
 use super::Fault;
 use super::cursor::FileCursor;
-use super::files::LogFiles;
+use super::listing::LogFiles;
 use crate::format::batch::BatchHeader;
 use crate::format::damage::DamageRow;
 use crate::format::index::{self, COLUMN_MAX, IndexBuilder, IndexLimits, OffsetEntry, TimeEntry};
@@ -22,15 +22,15 @@ const GAP_BYTES_MAX: u64 = 16 << 20;
 
 /// A mismatch between an index and its `.log`.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Contradiction {
+pub(super) enum IndexMismatch {
     #[error("after its last entries, at position {pos}: {fault}")]
     Log { pos: u64, fault: Fault },
     #[error("the last entry of the offset index has the wrong position for offset {0}")]
     NoSuchBatch(i64),
     #[error("the last entry of the time index has the wrong timestamp for offset {offset}")]
-    OtherTime { offset: i64 },
+    WrongTimestamp { offset: i64 },
     #[error("the time index has no entry for the records at the end")]
-    Older,
+    StaleTimeIndex,
     #[error("the offset index has no entry for much of the log")]
     Sparse,
 }
@@ -66,7 +66,7 @@ impl IndexEnds<'_> {
 
 /// Reads the batch headers of a segment.
 #[derive(Debug)]
-pub(super) struct Headers<'a> {
+pub(super) struct HeaderReader<'a> {
     pub cursor: FileCursor,
     pub log: &'a LogFiles,
     pub next_base: Option<Offset>,
@@ -76,10 +76,10 @@ pub(super) struct Headers<'a> {
 
 /// The facts that a successful cross-check has gathered.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct Agreed {
+pub(super) struct IndexCheck {
     /// All batches that could be newer than the last time entry were read, so the maximum timestamp
     /// is verified.
-    pub is_newest_certain: bool,
+    pub is_max_timestamp_verified: bool,
     /// The greatest leader epoch of the batches that were read.
     pub epoch: i32,
     /// One of those batches is from an idempotent producer.
@@ -87,7 +87,7 @@ pub(super) struct Agreed {
 }
 
 /// The index entries that no header has confirmed yet, and a summary of the headers so far.
-struct Claims {
+struct Unconfirmed {
     base: i64,
     /// The position and offset of the last offset-index entry. The offset is in the batch at that
     /// position, or in a later batch of the same append.
@@ -102,30 +102,30 @@ struct Claims {
     has_producer: bool,
 }
 
-impl Headers<'_> {
+impl HeaderReader<'_> {
     /// Compares the indexes with the `.log`, and reports the batches' timestamps to `builder`.
     pub fn compare<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
         ends: &IndexEnds<'_>,
         builder: &mut IndexBuilder,
-    ) -> Result<Result<Agreed, Contradiction>, Errno> {
+    ) -> Result<Result<IndexCheck, IndexMismatch>, Errno> {
         let last_pos = ends.last().map_or(0, |entry| u64::from(entry.pos));
         let newest_pos = ends.pos_of_newest().unwrap_or(0).min(last_pos);
         let is_near = self.log.len.saturating_sub(newest_pos) <= NEAR_BYTES;
-        let mut claims = Claims::new(self.log.base.get(), ends);
-        if !is_near && let Some(newest) = claims.newest {
-            let until = claims.offset(newest.relative_offset);
-            if let Err(wrong) = self.walk(b, newest_pos, Some(until), &mut claims, builder)? {
-                return Ok(Err(wrong));
+        let mut pending = Unconfirmed::new(self.log.base.get(), ends);
+        if !is_near && let Some(newest) = pending.newest {
+            let until = pending.offset(newest.relative_offset);
+            if let Err(mismatch) = self.walk(b, newest_pos, Some(until), &mut pending, builder)? {
+                return Ok(Err(mismatch));
             }
-            claims = Claims { newest: None, ..Claims::new(self.log.base.get(), ends) };
+            pending = Unconfirmed { newest: None, ..Unconfirmed::new(self.log.base.get(), ends) };
         }
         let from = if is_near { newest_pos } else { last_pos };
-        let walked = self.walk(b, from, None, &mut claims, builder)?;
-        let Claims { epoch, has_producer, .. } = claims;
-        let agreed = Agreed { is_newest_certain: is_near, epoch, has_producer };
-        Ok(walked.and_then(|()| claims.settle(ends, is_near)).map(|()| agreed))
+        let walked = self.walk(b, from, None, &mut pending, builder)?;
+        let Unconfirmed { epoch, has_producer, .. } = pending;
+        let check = IndexCheck { is_max_timestamp_verified: is_near, epoch, has_producer };
+        Ok(walked.and_then(|()| pending.finish(ends, is_near)).map(|()| check))
     }
 
     /// Reads the headers from `pos` to the end of the file, or to the batch that holds `until`.
@@ -134,26 +134,26 @@ impl Headers<'_> {
         b: &mut Blocking<'_, I>,
         pos: u64,
         until: Option<i64>,
-        claims: &mut Claims,
+        pending: &mut Unconfirmed,
         builder: &mut IndexBuilder,
-    ) -> Result<Result<(), Contradiction>, Errno> {
+    ) -> Result<Result<(), IndexMismatch>, Errno> {
         let mut pos = pos;
-        while pos < self.log.len && until.is_none_or(|until| claims.next <= until) {
+        while pos < self.log.len && until.is_none_or(|until| pending.next <= until) {
             let is_here = |row: &&DamageRow| (row.pos..row.end_pos).contains(&pos);
             if let Some(row) = self.damage.iter().find(is_here) {
-                claims.pass_damage(row);
+                pending.pass_damage(row);
                 pos = row.end_pos;
                 continue;
             }
             let header = match self.cursor.header(b, pos)? {
                 Ok(header) => header,
-                Err(fault) => return Ok(Err(Contradiction::Log { pos, fault })),
+                Err(fault) => return Ok(Err(IndexMismatch::Log { pos, fault })),
             };
-            if let Err(fault) = self.follows(&header, claims.next) {
-                return Ok(Err(Contradiction::Log { pos, fault }));
+            if let Err(fault) = self.follows(&header, pending.next) {
+                return Ok(Err(IndexMismatch::Log { pos, fault }));
             }
-            if let Err(wrong) = claims.take(pos, &header) {
-                return Ok(Err(wrong));
+            if let Err(mismatch) = pending.take(pos, &header) {
+                return Ok(Err(mismatch));
             }
             builder.on_stored(header.last_offset(), header.max_timestamp);
             pos += header.total_len() as u64;
@@ -178,11 +178,11 @@ impl Headers<'_> {
     }
 }
 
-impl Claims {
-    fn new(base: i64, ends: &IndexEnds<'_>) -> Claims {
+impl Unconfirmed {
+    fn new(base: i64, ends: &IndexEnds<'_>) -> Unconfirmed {
         let last = ends.last();
         let named = last.map(|entry| base.saturating_add(i64::from(entry.relative_offset)));
-        Claims {
+        Unconfirmed {
             base,
             indexed: (last.map(|entry| u64::from(entry.pos)), named),
             // An entry whose offset was clamped does not identify a batch.
@@ -199,7 +199,7 @@ impl Claims {
         self.base.saturating_add(i64::from(relative))
     }
 
-    fn take(&mut self, pos: u64, header: &BatchHeader) -> Result<(), Contradiction> {
+    fn take(&mut self, pos: u64, header: &BatchHeader) -> Result<(), IndexMismatch> {
         let last = header.last_offset();
         let (begins, ends) = &mut self.indexed;
         begins.take_if(|begins| *begins == pos);
@@ -209,13 +209,13 @@ impl Claims {
         if let Some(named) = ends.take_if(|named| *named <= last)
             && (begins.is_some() || !is_inside(named))
         {
-            return Err(Contradiction::NoSuchBatch(named));
+            return Err(IndexMismatch::NoSuchBatch(named));
         }
         let offset = self.newest.map(|newest| self.offset(newest.relative_offset));
         if let Some(offset) = offset.filter(|offset| *offset <= last) {
             let timestamp = self.newest.take().map(|newest| newest.timestamp);
             if !is_inside(offset) || timestamp != Some(header.max_timestamp) {
-                return Err(Contradiction::OtherTime { offset });
+                return Err(IndexMismatch::WrongTimestamp { offset });
             }
         }
         self.next = header.next_offset();
@@ -237,20 +237,22 @@ impl Claims {
     }
 
     /// Fails if an entry is still unconfirmed after the last header, or an index is incomplete.
-    fn settle(&self, ends: &IndexEnds<'_>, is_near: bool) -> Result<(), Contradiction> {
+    fn finish(&self, ends: &IndexEnds<'_>, is_near: bool) -> Result<(), IndexMismatch> {
         if let Some(named) = self.indexed.1 {
-            return Err(Contradiction::NoSuchBatch(named));
+            return Err(IndexMismatch::NoSuchBatch(named));
         }
         if let Some(newest) = self.newest {
-            return Err(Contradiction::OtherTime { offset: self.offset(newest.relative_offset) });
+            return Err(IndexMismatch::WrongTimestamp {
+                offset: self.offset(newest.relative_offset),
+            });
         }
         // If the newest record is near the end, all later headers were read, so the time index may
         // lag.
         let listed = ends.newest.map_or(-1, |newest| newest.timestamp);
         if self.greatest > listed && (!is_near || ends.newest.is_none()) {
-            return Err(Contradiction::Older);
+            return Err(IndexMismatch::StaleTimeIndex);
         }
-        if self.is_sparse(ends) { Err(Contradiction::Sparse) } else { Ok(()) }
+        if self.is_sparse(ends) { Err(IndexMismatch::Sparse) } else { Ok(()) }
     }
 
     /// Returns true if the offset index is empty or leaves a long tail unindexed, and a rebuild

@@ -2,7 +2,7 @@
 //!
 //! ringlog runs no transactions, and only finds them in logs that a Kafka broker has written.
 
-use super::Readable;
+use super::LogRef;
 use crate::types::Offset;
 
 /// The isolation level of a reader.
@@ -39,21 +39,21 @@ impl OpenTransactions {
     }
 }
 
-impl Readable<'_> {
+impl LogRef<'_> {
     /// The last stable offset, if this reader needs its position and that is not cached.
-    pub(super) fn bound_to_find(&self, view: View) -> Option<Offset> {
+    pub(super) fn uncached_stable_offset(&self, view: View) -> Option<Offset> {
         let end = self.end_for(view);
         let found = self.lookup.transactions.place.is_some_and(|(offset, ..)| offset == end);
         (end < self.ends.high && !found).then_some(end)
     }
 
     /// Caches the position of the batch that holds or follows `offset`.
-    pub(super) fn bound_found(&mut self, offset: Offset, segment: u32, pos: u64) {
+    pub(super) fn cache_stable_position(&mut self, offset: Offset, segment: u32, pos: u64) {
         self.lookup.transactions.place = Some((offset, segment, pos));
     }
 
     /// The position in this segment at which the reader must stop, if it may not read all of it.
-    pub(super) fn bound_in(&self, view: View, segment: u32) -> Option<u64> {
+    pub(super) fn stable_position_in(&self, view: View, segment: u32) -> Option<u64> {
         let end = self.end_for(view);
         let place = self.lookup.transactions.place.filter(|_| end < self.ends.high);
         let (offset, bound, pos) = place?;

@@ -29,9 +29,9 @@ impl FirstBatch {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct RefusedFirstBatches(VecDeque<FirstBatch>);
+pub(super) struct RejectedFirstBatches(VecDeque<FirstBatch>);
 
-impl RefusedFirstBatches {
+impl RejectedFirstBatches {
     /// Notes a rejected batch, unless an earlier one of its producer is known.
     pub fn insert(&mut self, batch: FirstBatch) {
         let known = self.find(batch.producer_id);

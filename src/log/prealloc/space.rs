@@ -15,40 +15,41 @@ const RESERVE_BYTES_MAX: u64 = 64 << 20;
 
 /// The state of a segment's file after its records. By default the file ends with them.
 #[derive(Debug, Default)]
-pub(in crate::log) struct PreparedRoom {
+pub(in crate::log) struct PreallocSpace {
     /// The file is written up to this position, with zeros after the records.
-    ready: u64,
+    zeroed: u64,
     /// The start of the range that is being preallocated.
-    flying: Option<u64>,
+    in_flight: Option<u64>,
     /// The file has allocated blocks, written or not, up to this position.
-    reserved: u64,
+    allocated: u64,
     /// The position and length of zeros in the page cache whose write-back has not started.
-    unsent: Option<(u64, u64)>,
+    dirty: Option<(u64, u64)>,
     /// An upper bound of the file's size.
     len_max: u64,
     /// The truncation to the end of the records is in flight.
-    is_being_cut: bool,
+    is_truncating: bool,
 }
 
-impl PreparedRoom {
+impl PreallocSpace {
     /// Notes that the segment starts with a file of `len` zeros.
     pub(super) fn begin_with(&mut self, len: u64) {
-        *self = PreparedRoom { ready: len, reserved: len, len_max: len, ..PreparedRoom::default() };
+        *self =
+            PreallocSpace { zeroed: len, allocated: len, len_max: len, ..PreallocSpace::default() };
     }
 
     /// The position that writes must not pass while a range is being preallocated.
-    pub fn stop(&self) -> u64 {
-        self.flying.unwrap_or(u64::MAX)
+    pub fn write_limit(&self) -> u64 {
+        self.in_flight.unwrap_or(u64::MAX)
     }
 
     /// Returns true if a write up to `end` does not extend the file.
     pub fn holds(&self, end: u64) -> bool {
-        end <= self.ready.max(self.reserved)
+        end <= self.zeroed.max(self.allocated)
     }
 
     /// Returns true if the file is written, with records or zeros, up to `end`.
     pub fn has_zeros(&self, end: u64) -> bool {
-        end <= self.ready
+        end <= self.zeroed
     }
 
     /// Notes that `O_DIRECT` writes pad the file from `end` to the next block boundary.
@@ -58,14 +59,20 @@ impl PreparedRoom {
 
     /// Returns true if no preallocation or truncation is in flight.
     pub fn is_idle(&self) -> bool {
-        let PreparedRoom { flying, is_being_cut, ready: _, reserved: _, unsent: _, len_max: _ } =
-            self;
-        flying.is_none() && !is_being_cut
+        let PreallocSpace {
+            in_flight,
+            is_truncating,
+            zeroed: _,
+            allocated: _,
+            dirty: _,
+            len_max: _,
+        } = self;
+        in_flight.is_none() && !is_truncating
     }
 
     /// Resets the state after the file was truncated to its records, or removed.
     pub fn clear(&mut self) {
-        *self = PreparedRoom::default();
+        *self = PreallocSpace::default();
     }
 
     /// Returns true if the file may be longer than its records, which end at `end`.
@@ -73,20 +80,20 @@ impl PreparedRoom {
         self.len_max > end || !self.is_idle()
     }
 
-    /// The next range to zero-fill, if the staged records end at `end` and the file at `most`.
+    /// The next range to zero-fill, if the staged records end at `end` and the file at `size_max`.
     pub(super) fn next_zeros(
         &self,
         end: u64,
         window: u64,
-        most: u64,
+        size_max: u64,
         step_max: u64,
     ) -> Option<Range<u64>> {
-        let from = self.ready.max(end.next_multiple_of(BLOCK));
+        let from = self.zeroed.max(end.next_multiple_of(BLOCK));
         if window == 0 || from - end >= window / 2 {
             return None;
         }
         let len = (window / 2).max(WINDOW_BYTES_MIN).min(step_max);
-        let to = (from + len).min(most) / BLOCK * BLOCK;
+        let to = (from + len).min(size_max) / BLOCK * BLOCK;
         (to > from).then_some(from..to)
     }
 
@@ -96,41 +103,41 @@ impl PreparedRoom {
         end: u64,
         until: u64,
         window: u64,
-        most: u64,
+        size_max: u64,
     ) -> Option<Range<u64>> {
-        let from = self.reserved.max(end.next_multiple_of(BLOCK));
-        if window == 0 || until.min(most / BLOCK * BLOCK) <= from {
+        let from = self.allocated.max(end.next_multiple_of(BLOCK));
+        if window == 0 || until.min(size_max / BLOCK * BLOCK) <= from {
             return None;
         }
         let len = (RESERVE_WINDOWS * window).min(RESERVE_BYTES_MAX).max(until - from);
-        Some(from..(from + len).min(most) / BLOCK * BLOCK)
+        Some(from..(from + len).min(size_max) / BLOCK * BLOCK)
     }
 
     pub(super) fn begin(&mut self, range: &Range<u64>) {
-        self.flying = Some(range.start);
+        self.in_flight = Some(range.start);
         self.len_max = self.len_max.max(range.end);
     }
 
     /// Ends the preallocation in flight, successful or not.
     pub(super) fn end(&mut self) {
-        self.flying = None;
+        self.in_flight = None;
     }
 
     pub(super) fn note_allocated(&mut self, end: u64) {
-        self.reserved = end;
+        self.allocated = end;
     }
 
     pub(super) fn note_zeroed(&mut self, pos: u64, len: u64, is_direct: bool) {
-        self.ready = self.ready.max(pos + len);
-        self.unsent = (!is_direct).then_some((pos, len));
+        self.zeroed = self.zeroed.max(pos + len);
+        self.dirty = (!is_direct).then_some((pos, len));
     }
 
     pub(super) fn take_dirty(&mut self) -> Option<(u64, u64)> {
-        self.unsent.take()
+        self.dirty.take()
     }
 
     pub(super) fn set_truncating(&mut self, is_in_flight: bool) {
-        self.is_being_cut = is_in_flight;
+        self.is_truncating = is_in_flight;
     }
 }
 
@@ -139,30 +146,30 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ranges_follow_on_behind_the_records_and_end_with_the_segment() {
-        let mut room = PreparedRoom::default();
-        let (window, most, step) = (1 << 20, 700_000, 1 << 20);
-        assert_eq!(room.next_zeros(5000, window, most, step), Some(8192..532_480));
-        room.ready = 532_480;
-        assert_eq!(room.next_zeros(5000, window, most, step), None, "enough for now");
+    fn zeros_follow_the_records_and_end_with_the_segment() {
+        let mut space = PreallocSpace::default();
+        let (window, size_max, step) = (1 << 20, 700_000, 1 << 20);
+        assert_eq!(space.next_zeros(5000, window, size_max, step), Some(8192..532_480));
+        space.zeroed = 532_480;
+        assert_eq!(space.next_zeros(5000, window, size_max, step), None, "enough for now");
         // The records have overtaken the zeros, which continue after them.
-        assert_eq!(room.next_zeros(600_000, window, most, step), Some(602_112..696_320));
-        room.ready = 696_320;
-        assert_eq!(room.next_zeros(650_000, window, most, step), None, "the segment ends");
+        assert_eq!(space.next_zeros(600_000, window, size_max, step), Some(602_112..696_320));
+        space.zeroed = 696_320;
+        assert_eq!(space.next_zeros(650_000, window, size_max, step), None, "the segment ends");
     }
 
     #[test]
     fn blocks_are_reserved_seldom_and_up_to_the_segments_end() {
-        let (mut room, window, most) = (PreparedRoom::default(), 1 << 20, (9 << 20) + 5);
-        assert_eq!(room.next_blocks(5000, 0, window, most), None, "nobody wants them");
-        assert_eq!(room.next_blocks(5000, 5000, 0, most), None, "idle");
-        let first = room.next_blocks(5000, 1 << 19, window, most).unwrap();
+        let (mut space, window, size_max) = (PreallocSpace::default(), 1 << 20, (9 << 20) + 5);
+        assert_eq!(space.next_blocks(5000, 0, window, size_max), None, "nobody wants them");
+        assert_eq!(space.next_blocks(5000, 5000, 0, size_max), None, "idle");
+        let first = space.next_blocks(5000, 1 << 19, window, size_max).unwrap();
         assert_eq!(first, 8192..8192 + (4 << 20));
-        room.begin(&first);
-        assert_eq!((room.stop(), room.is_longer(4 << 20)), (8192, true));
-        room.reserved = first.end;
-        assert_eq!(room.next_blocks(5000, first.end, window, most), None, "enough for now");
-        let last = room.next_blocks(8 << 20, 9 << 20, window, most);
+        space.begin(&first);
+        assert_eq!((space.write_limit(), space.is_longer(4 << 20)), (8192, true));
+        space.allocated = first.end;
+        assert_eq!(space.next_blocks(5000, first.end, window, size_max), None, "enough for now");
+        let last = space.next_blocks(8 << 20, 9 << 20, window, size_max);
         assert_eq!(last, Some(8 << 20..9 << 20));
     }
 }

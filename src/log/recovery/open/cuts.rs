@@ -1,37 +1,37 @@
 //! The steps of recovery that cut segments or tails. Bytes are only cut if a side file can keep
 //! them; otherwise the log becomes read-only.
 
-use super::Opening;
+use super::Recovery;
 use crate::format::name::FileKind;
 use crate::io::Io;
 use crate::log::durable::marks::Mark;
 use crate::log::recovery::cursor::FileCursor;
-use crate::log::recovery::files::{Found, LogFiles};
+use crate::log::recovery::listing::{DirListing, LogFiles};
 use crate::log::recovery::{Cut, Fault, OpenError, cut, path_of};
-use crate::log::segments::segment::FoundSegment;
+use crate::log::segments::segment::SegmentInit;
 use crate::types::Offset;
 
-impl<I: Io> Opening<'_, '_, I> {
+impl<I: Io> Recovery<'_, '_, I> {
     /// Cuts empty first files that compaction did not leave, if the log is known to start later.
-    pub(super) fn set_aside_stray(&mut self, found: &mut Found) -> Result<(), OpenError> {
-        while let [first, second, ..] = &found.logs[..] {
+    pub(super) fn cut_stray_files(&mut self, listing: &mut DirListing) -> Result<(), OpenError> {
+        while let [first, second, ..] = &listing.logs[..] {
             let begun = self.params.log_start.max(self.params.recovery_point);
-            let behind = self.params.clean || begun >= Some(second.base);
-            if first.len > 0 || !behind || self.gaps.allows_empty(self.b, self.dir, first)? {
+            let after = self.params.clean || begun >= Some(second.base);
+            if first.len > 0 || !after || self.gaps.allows_empty(self.b, self.dir, first)? {
                 break;
             }
             let base = first.base;
-            let side_file = Some(cut::set_aside(self.b, self.dir, base, Fault::Stray.reason())?);
+            let side_file = Some(cut::cut_segment(self.b, self.dir, base, Fault::Stray.reason())?);
             let path = path_of(self.dir, base, FileKind::Log);
             self.report.cuts.push(Cut { path, pos: 0, bytes: 0, fault: Fault::Stray, side_file });
-            found.logs.remove(0);
+            listing.logs.remove(0);
         }
         Ok(())
     }
 
     /// Cuts first segments without a valid batch, unless compaction has emptied them.
-    pub(super) fn drop_empty_front(&mut self, logs: &[LogFiles]) -> Result<(), OpenError> {
-        let is_empty = |first: &&FoundSegment| first.end.pos == 0 && first.lost_behind.is_none();
+    pub(super) fn cut_empty_front(&mut self, logs: &[LogFiles]) -> Result<(), OpenError> {
+        let is_empty = |first: &&SegmentInit| first.end.pos == 0 && first.missing_after.is_none();
         while self.segments.len() > 1
             && !self.report.read_only
             && let Some(base) = self.segments.front().filter(is_empty).map(|first| first.base)
@@ -45,25 +45,25 @@ impl<I: Io> Opening<'_, '_, I> {
             if let Some(file) = self.segments.pop_front().and_then(|first| first.file) {
                 self.b.close(file).map_err(OpenError::io("closing", &path))?;
             }
-            self.set_aside(base, 0, Fault::Stray)?;
+            self.cut_segment(base, 0, Fault::Stray)?;
         }
         Ok(())
     }
 
     /// Cuts these segments, newest first, so that a crash leaves no hole.
-    pub(super) fn set_aside_all(
+    pub(super) fn cut_segments(
         &mut self,
         logs: &[LogFiles],
         fault: Fault,
     ) -> Result<(), OpenError> {
-        logs.iter().rev().try_for_each(|log| self.set_aside(log.base, log.len, fault))
+        logs.iter().rev().try_for_each(|log| self.cut_segment(log.base, log.len, fault))
     }
 
     /// Cuts one segment, and reports it. Without space for the side file, the segment stays.
-    fn set_aside(&mut self, base: Offset, bytes: u64, fault: Fault) -> Result<(), OpenError> {
+    fn cut_segment(&mut self, base: Offset, bytes: u64, fault: Fault) -> Result<(), OpenError> {
         let mut side_file = None;
-        if self.has_room(bytes) {
-            let saved = cut::set_aside(self.b, self.dir, base, fault.reason());
+        if self.reserve_side_bytes(bytes) {
+            let saved = cut::cut_segment(self.b, self.dir, base, fault.reason());
             side_file = self.unless_full(saved)?;
         }
         let path = path_of(self.dir, base, FileKind::Log);
@@ -79,32 +79,32 @@ impl<I: Io> Opening<'_, '_, I> {
         fault: Fault,
     ) -> Result<(), OpenError> {
         let bytes = cursor.used_len() - end.pos;
-        let at = cut::At { base, pos: end.pos, reason: fault.reason() };
+        let at = cut::CutPoint { base, pos: end.pos, reason: fault.reason() };
         let mut side_file = None;
-        if !self.report.read_only && self.has_room(bytes) {
+        if !self.report.read_only && self.reserve_side_bytes(bytes) {
             let saved = cut::cut_tail(self.b, self.dir, at, cursor.file, cursor.used_len());
             side_file = self.unless_full(saved)?;
         }
         let path = path_of(self.dir, base, FileKind::Log);
         self.report.cuts.push(Cut { path, pos: end.pos, bytes, fault, side_file });
-        self.epoch_rises = true;
+        self.needs_new_epoch = true;
         Ok(())
     }
 
     /// Charges `bytes` to `cut_bytes_max`. Once that fails, this recovery cuts nothing more.
-    fn has_room(&mut self, bytes: u64) -> bool {
-        let kept = self.kept_aside.saturating_add(bytes);
+    fn reserve_side_bytes(&mut self, bytes: u64) -> bool {
+        let kept = self.side_file_bytes.saturating_add(bytes);
         if self.report.aside_full || (bytes > 0 && kept > self.params.config.cut_bytes_max) {
             self.report.aside_full = true;
             self.report.read_only = true;
             return false;
         }
-        self.kept_aside = kept;
+        self.side_file_bytes = kept;
         true
     }
 
     /// Restarts the log, empty, at its checkpointed start offset if it ends before that.
-    pub(super) fn start_over_if_behind(&mut self) -> Result<(), OpenError> {
+    pub(super) fn restart_if_before_start(&mut self) -> Result<(), OpenError> {
         let Some(log_start) = self.params.log_start else { return Ok(()) };
         if self.end().is_none_or(|end| end >= log_start) {
             return Ok(());
@@ -114,17 +114,17 @@ impl<I: Io> Opening<'_, '_, I> {
             if let Some(file) = segment.file {
                 self.b.close(file).map_err(OpenError::io("closing", &path))?;
             }
-            self.set_aside(segment.base, segment.end.pos, Fault::BeforeStart { log_start })?;
+            self.cut_segment(segment.base, segment.end.pos, Fault::BeforeStart { log_start })?;
         }
         // The checkpoint may be wrong, so these segments are saved instead of deleted.
         let below = std::mem::take(&mut self.below);
-        self.set_aside_all(&below, Fault::BeforeStart { log_start })?;
+        self.cut_segments(&below, Fault::BeforeStart { log_start })?;
         tracing::error!(
             dir = %self.dir.display(), %log_start,
             "the log ended before its start offset: it begins again there, empty"
         );
         self.producers.start_over(log_start);
-        self.epoch_rises = true;
+        self.needs_new_epoch = true;
         Ok(())
     }
 }

@@ -5,7 +5,7 @@ use crate::format::snapshot::ProducerEntry;
 use crate::log::acks::Waiter;
 use crate::log::config::LogConfig;
 use crate::log::health::PartitionState;
-use crate::log::lookup::view::View;
+use crate::log::lookup::isolation::View;
 use crate::log::retention::epochs::Diverged;
 use crate::log::segments::segment::Phase;
 use crate::types::Offset;
@@ -82,7 +82,7 @@ impl Partition {
 
     /// The bytes that are written but not durable, which a power failure could lose.
     pub fn unflushed_bytes(&self) -> u64 {
-        self.written_bytes().saturating_sub(self.durable.settled().bytes)
+        self.written_bytes().saturating_sub(self.durable.durable_point().bytes)
     }
 
     /// The number of known damaged ranges, and the first offset of the first one.
