@@ -12,6 +12,47 @@
 // Aliases in `compaction`.
 
 // Aliases in `log`.
+pub mod log {
+    use crate::log::{Partition, Waiter};
+    use crate::types::Micros;
+
+    pub use crate::log::{
+        AckTimes as Stamps, AppendBatches as Batches, AppendError as Refusal,
+        DamagedFile as Damaged, DeleteRecordsError as DeleteRefusal, DivergingEpoch as Diverged,
+        LogAck as Ack, LookupStep as Step, PRODUCER_WINDOW_MAX as REMEMBERED_MAX,
+        RecoveryCut as Cut, SharedFile as HeldFile, TimeMatch as Timed, TimeQuery as When,
+        Visibility as Shown, is_incomplete_dir as is_only_begun,
+        open_with_visibility as open_shown,
+    };
+
+    #[doc(hidden)]
+    impl Partition {
+        pub fn forsake(&mut self, now: Micros) {
+            self.close_without_flushing(now);
+        }
+
+        pub fn forget_tail(&mut self) {
+            self.drop_kept_bytes();
+        }
+
+        pub fn waits_for_flush(&self) -> Option<Waiter> {
+            self.first_flush_waiter()
+        }
+    }
+}
+
+pub mod log_datadir {
+    use crate::log::datadir::DataDirError;
+
+    pub use crate::log::datadir::{CheckpointOffsets as Offsets, PartitionPath as LogDir};
+
+    #[doc(hidden)]
+    impl DataDirError {
+        pub fn is_of_storage(&self) -> bool {
+            self.is_storage_failure()
+        }
+    }
+}
 
 // Aliases in `shard`.
 

@@ -11,13 +11,13 @@ use crate::policy::FlushPolicy;
 use crate::policy::ack::{Answer, Exposure, within_bound};
 use crate::types::{AckLevel, Micros, Offset};
 
-/// An opaque token for a request. The log returns it unchanged in [`Ack`].
+/// An opaque token for a request. The log returns it unchanged in [`LogAck`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Waiter(pub u64);
 
 /// The time at which an append reached each stage.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Default)]
-pub struct Stamps {
+pub struct AckTimes {
     pub staged: Micros,
     /// The write was submitted.
     pub submitted: Micros,
@@ -28,14 +28,14 @@ pub struct Stamps {
 
 /// The result of a request that waited. Acks of one level are released in offset order.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Ack {
+pub struct LogAck {
     pub waiter: Waiter,
     /// The first offset of the append, or the end offset that a flush request covers.
     pub base_offset: Offset,
     /// The level that was reached: written or durable.
     pub level: AckLevel,
     pub result: Result<(), AckError>,
-    pub stamps: Stamps,
+    pub stamps: AckTimes,
 }
 
 /// A batch boundary in the log.
@@ -53,13 +53,13 @@ pub(super) struct PendingAck {
     /// The log must be written, or durable, up to this point.
     pub until: LogPoint,
     pub answer: Answer,
-    pub stamps: Stamps,
+    pub stamps: AckTimes,
 }
 
 impl PendingAck {
-    fn ack(&self, level: AckLevel, result: Result<(), AckError>, now: Micros) -> Ack {
-        let stamps = Stamps { settled: now, ..self.stamps };
-        Ack { waiter: self.waiter, base_offset: self.base, level, result, stamps }
+    fn ack(&self, level: AckLevel, result: Result<(), AckError>, now: Micros) -> LogAck {
+        let stamps = AckTimes { settled: now, ..self.stamps };
+        LogAck { waiter: self.waiter, base_offset: self.base, level, result, stamps }
     }
 }
 
@@ -77,7 +77,7 @@ pub(super) struct Acks {
     /// End offsets and times of acks whose records are not durable yet. Only kept if the flush
     /// policy has a time limit.
     ahead: VecDeque<(Offset, Micros)>,
-    ready: Vec<Ack>,
+    ready: Vec<LogAck>,
     released: u64,
     durable_acks: u64,
 }
@@ -106,7 +106,7 @@ impl Acks {
     }
 
     /// The first waiter whose records are written and await a flush.
-    pub fn waits_for_flush(&self) -> Option<Waiter> {
+    pub fn first_flush_waiter(&self) -> Option<Waiter> {
         self.durable.front().or(self.bounded.front()).map(|first| first.waiter)
     }
 
@@ -216,11 +216,11 @@ impl Acks {
     }
 
     /// Queues the ack of a request that is neither an append nor a flush.
-    pub fn answer(&mut self, ack: Ack) {
+    pub fn answer(&mut self, ack: LogAck) {
         self.ready.push(ack);
     }
 
-    pub fn drain(&mut self, out: &mut Vec<Ack>) {
+    pub fn drain(&mut self, out: &mut Vec<LogAck>) {
         out.append(&mut self.ready);
     }
 

@@ -78,26 +78,26 @@ impl Summaries {
 
 /// One or more complete, validated v2 batches that are appended atomically.
 #[derive(Debug)]
-pub struct Batches {
+pub struct AppendBatches {
     pub(super) bytes: Slice,
     pub(super) checked: Summaries,
 }
 
-impl Batches {
+impl AppendBatches {
     /// # Panics
     /// If there is no summary, or the summaries' lengths don't add up to that of `bytes`.
-    pub fn new(bytes: Slice, checked: Summaries) -> Batches {
+    pub fn new(bytes: Slice, checked: Summaries) -> AppendBatches {
         let sum: usize = checked.iter().map(|summary| summary.len as usize).sum();
         assert!(!checked.is_empty(), "an append has at least one batch");
         assert_eq!(sum, bytes.len(), "summaries cover the bytes");
-        Batches { bytes, checked }
+        AppendBatches { bytes, checked }
     }
 
     /// Summarises already validated batches from their headers.
     ///
     /// # Errors
     /// If the bytes are not complete v2 batches with plausible counts.
-    pub fn from_headers(bytes: Slice) -> Result<Batches, BatchError> {
+    pub fn from_headers(bytes: Slice) -> Result<AppendBatches, BatchError> {
         let mut checked = Summaries::default();
         let mut scan = batch::scan(&bytes);
         for found in scan.by_ref() {
@@ -114,7 +114,7 @@ impl Batches {
             _ if checked.is_empty() => {
                 Err(BatchError::NeedMore { have: 0, need: batch::HEADER_LEN })
             }
-            _ => Ok(Batches::new(bytes, checked)),
+            _ => Ok(AppendBatches::new(bytes, checked)),
         }
     }
 

@@ -124,7 +124,7 @@ fn create_files<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<(), Create
 }
 
 /// Returns true if `dir` holds only files that [`create`] writes before the first segment.
-pub fn is_only_begun<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<bool, Errno> {
+pub fn is_incomplete_dir<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<bool, Errno> {
     let is_begun = |name: &str| [epochs::FILE_NAME, METADATA_NAME].contains(&name);
     let entries = b.list(dir)?;
     Ok(entries.iter().all(|entry| {

@@ -18,6 +18,9 @@ use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
 use crate::types::Offset;
 
+#[doc(hidden)]
+pub use crate::compat::log_datadir::*;
+
 const MARKER: &str = ".kafka_cleanshutdown";
 pub const META: &str = "meta.properties";
 /// A directory of Kafka's tiered storage. It holds no log.
@@ -50,7 +53,7 @@ pub enum DataDirError {
 impl DataDirError {
     /// Returns true for an I/O error or a corrupt file: this data directory is unusable, but others
     /// still work. The remaining errors are temporary or need an operator's decision.
-    pub fn is_of_storage(&self) -> bool {
+    pub fn is_storage_failure(&self) -> bool {
         matches!(self, DataDirError::Io { .. } | DataDirError::Text { .. })
             && !self.is_no_space()
             && !self.is_of_process()
@@ -143,11 +146,11 @@ impl Checkpoint {
 }
 
 /// Offsets by topic and partition.
-pub type Offsets = BTreeMap<(String, i32), Offset>;
+pub type CheckpointOffsets = BTreeMap<(String, i32), Offset>;
 
 /// A partition directory found in a data directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LogDir {
+pub struct PartitionPath {
     pub topic: String,
     pub partition: i32,
     pub path: PathBuf,
@@ -175,7 +178,7 @@ impl DataDir {
 
     /// Lists the partition directories. A log in a directory with an invalid name is an error,
     /// because its partition is unknown.
-    pub fn scan<I: Io>(&self, b: &mut Blocking<'_, I>) -> Result<Vec<LogDir>, DataDirError> {
+    pub fn scan<I: Io>(&self, b: &mut Blocking<'_, I>) -> Result<Vec<PartitionPath>, DataDirError> {
         self.scan_all(b).map(|(logs, _)| logs)
     }
 
@@ -183,9 +186,9 @@ impl DataDir {
     pub fn scan_all<I: Io>(
         &self,
         b: &mut Blocking<'_, I>,
-    ) -> Result<(Vec<LogDir>, Vec<PathBuf>), DataDirError> {
+    ) -> Result<(Vec<PartitionPath>, Vec<PathBuf>), DataDirError> {
         let entries = b.list(&self.path).map_err(io("listing", &self.path))?;
-        let (mut found, mut others): (Vec<LogDir>, Vec<PathBuf>) = (Vec::new(), Vec::new());
+        let (mut found, mut others): (Vec<PartitionPath>, Vec<PathBuf>) = (Vec::new(), Vec::new());
         // Detects two directories for one partition, such as `t-1` and `t-01`.
         let mut current: BTreeMap<(String, i32), usize> = BTreeMap::new();
         for entry in entries {
@@ -213,7 +216,7 @@ impl DataDir {
             {
                 return Err(DataDirError::Twice { path, other: found[at].path.clone() });
             }
-            found.push(LogDir { topic, partition: dir.partition, path, state: dir.state });
+            found.push(PartitionPath { topic, partition: dir.partition, path, state: dir.state });
         }
         Ok((found, others))
     }
@@ -275,7 +278,7 @@ impl DataDir {
         &self,
         b: &mut Blocking<'_, I>,
         which: Checkpoint,
-    ) -> Result<Offsets, DataDirError> {
+    ) -> Result<CheckpointOffsets, DataDirError> {
         let path = self.path.join(which.file_name());
         let bytes = b.read_file(&path, TEXT_BYTES_MAX).map_err(io("reading", &path))?;
         let rows = parse_offsets(&bytes.unwrap_or_default())
@@ -306,7 +309,7 @@ impl DataDir {
         &self,
         b: &mut Blocking<'_, I>,
         which: Checkpoint,
-        offsets: &Offsets,
+        offsets: &CheckpointOffsets,
     ) -> Result<(), DataDirError> {
         let rows: Vec<OffsetRow> = offsets
             .iter()

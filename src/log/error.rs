@@ -7,7 +7,7 @@ pub(super) const SHORTAGE_RETRY_US: u64 = 500_000;
 
 /// The reason why an append was rejected. None of its batches is in the log.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum AppendError {
     #[error("a write or flush of this partition failed: restart the server to recover it")]
     Poisoned,
     #[error("no space left: the disk, a quota or the file size limit (ulimit -f) is exhausted")]
@@ -94,11 +94,11 @@ impl Shortage {
         }
     }
 
-    pub fn refusal(self) -> Refusal {
+    pub fn append_error(self) -> AppendError {
         match self {
-            Shortage::Space => Refusal::NoSpace,
-            Shortage::Descriptors => Refusal::NoDescriptors,
-            Shortage::Memory => Refusal::NoMemory,
+            Shortage::Space => AppendError::NoSpace,
+            Shortage::Descriptors => AppendError::NoDescriptors,
+            Shortage::Memory => AppendError::NoMemory,
         }
     }
 

@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
 
 use super::context::Context;
-use super::error::{AckError, Refusal, SHORTAGE_RETRY_US, Shortage};
+use super::error::{AckError, AppendError, SHORTAGE_RETRY_US, Shortage};
 use super::op_sink::Task;
 use crate::io::{Errno, Op, Outcome};
 use crate::throttle::log_seldom;
@@ -111,11 +111,11 @@ impl Health {
         matches!(self.phase, Phase::Normal | Phase::Probing)
     }
 
-    pub fn check_accepts_appends(&self) -> Result<(), Refusal> {
+    pub fn check_accepts_appends(&self) -> Result<(), AppendError> {
         match self.state {
-            PartitionState::Poisoned { .. } => Err(Refusal::Poisoned),
-            PartitionState::ReadOnly => Err(Refusal::ReadOnly),
-            _ if !self.allows_io() => Err(self.shortage.refusal()),
+            PartitionState::Poisoned { .. } => Err(AppendError::Poisoned),
+            PartitionState::ReadOnly => Err(AppendError::ReadOnly),
+            _ if !self.allows_io() => Err(self.shortage.append_error()),
             PartitionState::Open | PartitionState::NoSpace => Ok(()),
         }
     }

@@ -51,27 +51,31 @@ mod seal;
 mod segments;
 mod write;
 
-pub use acks::{Ack, Stamps, Waiter};
-pub use batches::{BatchSummary, Batches, Summaries};
+pub use acks::{AckTimes, LogAck, Waiter};
+pub use batches::{AppendBatches, BatchSummary, Summaries};
 pub use config::LogConfig;
-pub use create::{CreateError, METADATA_NAME, create, create_many, is_only_begun};
+pub use create::{CreateError, METADATA_NAME, create, create_many, is_incomplete_dir};
 pub use damage::Damage;
-pub use error::{AckError, Refusal};
-pub use files::shared::HeldFile;
+pub use error::{AckError, AppendError};
+pub use files::shared::SharedFile;
 pub use health::PartitionState;
 pub(crate) use journal_tail::{JournalMode, JournalOffer};
 pub use lookup::aborted::{AbortedList, AbortedLookup, LostIndex};
 pub use lookup::by_offset::{FileRange, Located, OffsetLookup};
-pub use lookup::by_time::{TimeLookup, Timed, When};
+pub use lookup::by_time::{TimeLookup, TimeMatch, TimeQuery};
 pub use lookup::committed::CommittedLookup;
 pub use lookup::isolation::View;
-pub use lookup::reader::Step;
+pub use lookup::reader::LookupStep;
 pub use op_sink::{LocalTag, OpSink};
 pub use partition::{ClosedSegments, LogCounters, Partition, Staged};
-pub use producers::REMEMBERED_MAX;
+pub use producers::PRODUCER_WINDOW_MAX;
 pub(crate) use recovery::DetachedLog;
 pub use recovery::{
-    Cut, Damaged, Fault, OpenError, OpenParams, OpenReport, Shown, open, open_shown,
+    DamagedFile, Fault, OpenError, OpenParams, OpenReport, RecoveryCut, Visibility, open,
+    open_with_visibility,
 };
-pub use retention::DeleteRefusal;
-pub use retention::epochs::Diverged;
+pub use retention::DeleteRecordsError;
+pub use retention::epochs::DivergingEpoch;
+
+#[doc(hidden)]
+pub use crate::compat::log::*;

@@ -2,7 +2,7 @@
 
 use super::Files;
 use super::log_file::Stage;
-use super::shared::HeldFile;
+use super::shared::SharedFile;
 use crate::format::name::{FileKind, deleted_name, file_name};
 use crate::io::op::OpenHow;
 use crate::io::{Errno, Op, Outcome};
@@ -72,7 +72,7 @@ impl Files {
         let file = segment.file_mut();
         match result {
             Ok(Outcome::File(opened)) => {
-                let opened = HeldFile::opened(opened, config.direct);
+                let opened = SharedFile::opened(opened, config.direct);
                 self.attach(segments, number, opened, config, wake);
             }
             Ok(Outcome::Nothing) if file.is_being_renamed() => file.set_stage(Stage::Closed),

@@ -1,6 +1,6 @@
 //! The state of one segment's `.log` file: its descriptor, and whether its name is durable.
 
-use super::shared::HeldFile;
+use super::shared::SharedFile;
 use crate::io::FileId;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -13,7 +13,7 @@ pub(super) enum Stage {
     Creating,
     /// The rename of a preallocated file is in flight.
     Renaming,
-    Open(HeldFile),
+    Open(SharedFile),
     /// The file exists, and is opened on demand.
     Closed,
 }
@@ -34,7 +34,7 @@ impl LogFile {
     /// Creates the state of a file that is open, closed, or still to be created.
     pub fn new(file: Option<FileId>, is_missing: bool) -> LogFile {
         let stage = match file {
-            Some(file) => Stage::Open(HeldFile::new(file)),
+            Some(file) => Stage::Open(SharedFile::new(file)),
             None if is_missing => Stage::Missing,
             None => Stage::Closed,
         };
@@ -42,7 +42,7 @@ impl LogFile {
     }
 
     #[inline]
-    pub fn held(&self) -> Option<&HeldFile> {
+    pub fn held(&self) -> Option<&SharedFile> {
         match &self.stage {
             Stage::Open(file) => Some(file),
             _ => None,
@@ -51,11 +51,11 @@ impl LogFile {
 
     #[inline]
     pub fn id(&self) -> Option<FileId> {
-        self.held().map(HeldFile::id)
+        self.held().map(SharedFile::id)
     }
 
     pub fn is_direct(&self) -> bool {
-        self.held().is_some_and(HeldFile::is_direct)
+        self.held().is_some_and(SharedFile::is_direct)
     }
 
     #[inline]
@@ -83,7 +83,7 @@ impl LogFile {
     }
 
     /// Takes the descriptor out if the file is open, and leaves the file closed.
-    pub(super) fn take(&mut self) -> Option<HeldFile> {
+    pub(super) fn take(&mut self) -> Option<SharedFile> {
         let file = self.held()?.clone();
         self.stage = Stage::Closed;
         Some(file)

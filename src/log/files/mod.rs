@@ -22,7 +22,7 @@ use crate::io::{Errno, FileId, Op, Outcome};
 use crate::types::{Micros, Offset};
 use log_file::Stage;
 use remove::Removal;
-use shared::HeldFile;
+use shared::SharedFile;
 
 /// The interval at which retired files are polled for their last reader.
 const RETIRED_POLL_US: u64 = 20_000;
@@ -32,7 +32,7 @@ pub(super) struct Files {
     /// The number of segments with an open file.
     open: usize,
     /// Open files that no segment owns. Each is closed after its last reader.
-    retired: Vec<HeldFile>,
+    retired: Vec<SharedFile>,
     /// The LRU clock, which counts lookups.
     uses: u64,
     /// The retry time of a directory sync that found no descriptor or memory.
@@ -59,7 +59,7 @@ impl Files {
         &mut self,
         segments: &mut Segments,
         number: u32,
-        file: HeldFile,
+        file: SharedFile,
         config: &LogConfig,
         wake: &mut Wakeup,
     ) {
@@ -76,14 +76,14 @@ impl Files {
     }
 
     /// Wraps a temporary file, which is closed once the returned handle is dropped.
-    pub fn adopt_temporary(&mut self, file: FileId, wake: &mut Wakeup) -> HeldFile {
-        let held = HeldFile::new(file);
+    pub fn adopt_temporary(&mut self, file: FileId, wake: &mut Wakeup) -> SharedFile {
+        let held = SharedFile::new(file);
         self.retire(held.clone(), wake);
         held
     }
 
     /// Closes a file after its last reader.
-    pub fn retire(&mut self, file: HeldFile, wake: &mut Wakeup) {
+    pub fn retire(&mut self, file: SharedFile, wake: &mut Wakeup) {
         self.retired.push(file);
         wake.soon();
     }

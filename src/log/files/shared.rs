@@ -7,20 +7,20 @@ use crate::io::FileId;
 /// A handle that keeps a file open. A reader keeps a clone until its read is submitted; from then
 /// on the engine keeps the file open.
 #[derive(Clone, Debug)]
-pub struct HeldFile {
+pub struct SharedFile {
     id: FileId,
     is_direct: bool,
     holds: Arc<()>,
 }
 
-impl HeldFile {
-    pub fn new(id: FileId) -> HeldFile {
-        HeldFile { id, is_direct: false, holds: Arc::new(()) }
+impl SharedFile {
+    pub fn new(id: FileId) -> SharedFile {
+        SharedFile { id, is_direct: false, holds: Arc::new(()) }
     }
 
     /// Wraps a file that was opened with `O_DIRECT` if `is_direct`.
-    pub fn opened(id: FileId, is_direct: bool) -> HeldFile {
-        HeldFile { is_direct, ..HeldFile::new(id) }
+    pub fn opened(id: FileId, is_direct: bool) -> SharedFile {
+        SharedFile { is_direct, ..SharedFile::new(id) }
     }
 
     pub fn is_direct(&self) -> bool {
@@ -36,10 +36,10 @@ impl HeldFile {
     }
 }
 
-impl PartialEq for HeldFile {
-    fn eq(&self, other: &HeldFile) -> bool {
+impl PartialEq for SharedFile {
+    fn eq(&self, other: &SharedFile) -> bool {
         self.id == other.id
     }
 }
 
-impl Eq for HeldFile {}
+impl Eq for SharedFile {}

@@ -11,9 +11,9 @@ use crate::format::name::{FileKind, file_name};
 use crate::format::txn_index::{self, AbortedTxn, TXN_ENTRY_LEN};
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId};
-use crate::log::files::shared::HeldFile;
+use crate::log::files::shared::SharedFile;
 use crate::log::lookup::isolation::View;
-use crate::log::lookup::reader::Step;
+use crate::log::lookup::reader::LookupStep;
 use crate::log::partition::Partition;
 use crate::log::segments::segment::Segment;
 use crate::types::Offset;
@@ -47,7 +47,7 @@ pub struct AbortedLookup {
     /// The segment whose index is being read. The number is valid in `generation`.
     segment: Option<u32>,
     generation: u32,
-    opened: Option<Result<HeldFile, Errno>>,
+    opened: Option<Result<SharedFile, Errno>>,
     /// The next entry to read.
     at: u64,
     /// The upper bound of the binary search for the first entry that ends at or after `from`.
@@ -71,7 +71,7 @@ impl AbortedLookup {
         &mut self,
         partition: &mut Partition,
         bytes: Option<&[u8]>,
-    ) -> Step<Result<AbortedList, LostIndex>> {
+    ) -> LookupStep<Result<AbortedList, LostIndex>> {
         let (log, mut bytes) = (partition.log_ref(), bytes);
         if self.generation != log.segments.generation() {
             // Compaction has replaced segments, and may have dropped entries.
@@ -86,7 +86,7 @@ impl AbortedLookup {
                 bytes = None;
             }
             let Some(segment) = number.and_then(|number| log.segments.get(number)) else {
-                return Step::Ready(Ok(self.all(&log)));
+                return LookupStep::Ready(Ok(self.all(&log)));
             };
             let path = log.dir.join(file_name(segment.base().get(), FileKind::TxnIndex));
             if let Some(rows) = segment.aborted_rows() {
@@ -94,30 +94,30 @@ impl AbortedLookup {
                 let at = |entry: u64| entry as usize * TXN_ENTRY_LEN;
                 let rows = rows.get(at(entry)..at(entry + many)).unwrap_or_default();
                 if self.take(rows, segment).is_none() {
-                    return Step::Ready(Err(LostIndex { path }));
+                    return LookupStep::Ready(Err(LostIndex { path }));
                 }
                 if self.found.len() >= FOUND_MAX {
-                    return Step::Ready(Ok(self.first_part(&log)));
+                    return LookupStep::Ready(Ok(self.first_part(&log)));
                 }
                 continue;
             }
             let file = match &self.opened {
-                None => return Step::Open { path, how: OpenHow::default() },
-                Some(Err(Errno::ENOENT)) => return Step::Ready(Err(LostIndex { path })),
-                Some(Err(errno)) => return Step::Failed { path, errno: *errno },
+                None => return LookupStep::Open { path, how: OpenHow::default() },
+                Some(Err(Errno::ENOENT)) => return LookupStep::Ready(Err(LostIndex { path })),
+                Some(Err(errno)) => return LookupStep::Failed { path, errno: *errno },
                 Some(Ok(file)) => file.id(),
             };
             if bytes.take().is_some_and(|bytes| self.take(bytes, segment).is_none()) {
-                return Step::Ready(Err(LostIndex { path }));
+                return LookupStep::Ready(Err(LostIndex { path }));
             }
             if self.found.len() >= FOUND_MAX {
-                return Step::Ready(Ok(self.first_part(&log)));
+                return LookupStep::Ready(Ok(self.first_part(&log)));
             }
             if self.at < segment.aborted() {
                 let (entry, many) = self.next_read(segment);
                 let entry_len = TXN_ENTRY_LEN as u64;
                 let max = u32::try_from(many * entry_len).expect("READ_ENTRIES at most");
-                return Step::Read { file, pos: entry * entry_len, max };
+                return LookupStep::Read { file, pos: entry * entry_len, max };
             }
         }
     }

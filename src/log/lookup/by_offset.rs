@@ -9,9 +9,9 @@ use super::LogRef;
 use super::walk::{BatchWalk, HeaderScan, Resync, scan_headers};
 use crate::io::{Errno, FileId};
 use crate::log::damage::Damage;
-use crate::log::files::shared::HeldFile;
+use crate::log::files::shared::SharedFile;
 use crate::log::lookup::isolation::View;
-use crate::log::lookup::reader::{Reader, Step};
+use crate::log::lookup::reader::{LookupStep, Reader};
 use crate::log::partition::Partition;
 use crate::types::Offset;
 
@@ -19,7 +19,7 @@ use crate::types::Offset;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FileRange {
     /// Keeps the file open. If it uses `O_DIRECT`, it must be read in whole blocks.
-    pub file: HeldFile,
+    pub file: SharedFile,
     pub pos: u64,
     pub len: u64,
     pub first_batch_len: u32,
@@ -104,7 +104,7 @@ impl OffsetLookup {
     }
 
     /// Advances the lookup. `bytes` is the result of the read that the last step requested.
-    pub fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> Step<Located> {
+    pub fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> LookupStep<Located> {
         let bytes = self.reader.trim_read(bytes);
         let log = &mut partition.log_ref();
         let mut step = self.advance(log, bytes);
@@ -114,7 +114,7 @@ impl OffsetLookup {
         self.reader.align_read(step)
     }
 
-    fn advance(&mut self, log: &mut LogRef<'_>, mut bytes: Option<&[u8]>) -> Step<Located> {
+    fn advance(&mut self, log: &mut LogRef<'_>, mut bytes: Option<&[u8]>) -> LookupStep<Located> {
         loop {
             match self.state {
                 State::Segment(number) | State::Scan(number, ..)
@@ -124,10 +124,10 @@ impl OffsetLookup {
                     (self.state, self.reader, bytes) = (State::Start, Reader::default(), None);
                 }
                 State::Start => match log.range_check(self.wanted, self.view) {
-                    Some(answer) => return Step::Ready(answer),
+                    Some(answer) => return LookupStep::Ready(answer),
                     None => {
                         if let Some(gone) = log.in_lost_segment(self.wanted) {
-                            return Step::Ready(gone);
+                            return LookupStep::Ready(gone);
                         }
                         self.offset = log.uncached_stable_offset(self.view).unwrap_or(self.wanted);
                         self.generation = log.segments.generation();
@@ -159,7 +159,7 @@ impl OffsetLookup {
     }
 
     /// Finds one of the newest batches without a read.
-    fn in_tail(&self, log: &LogRef<'_>) -> Option<Step<Located>> {
+    fn in_tail(&self, log: &LogRef<'_>) -> Option<LookupStep<Located>> {
         let found = log.lookup.recent.find(self.offset).filter(|_| self.offset == self.wanted)?;
         let segment = log.segments.get(found.segment)?;
         let file = segment.file().held().filter(|_| segment.damage().ranges().is_empty())?.clone();
@@ -174,7 +174,7 @@ impl OffsetLookup {
         file: FileId,
         pos: u64,
         bytes: Option<&[u8]>,
-    ) -> Option<Step<Located>> {
+    ) -> Option<LookupStep<Located>> {
         let segment = log.segment(number);
         let end = segment.progress().visible().pos;
         if let Some(damage) = segment.damage().at(pos) {
@@ -182,7 +182,7 @@ impl OffsetLookup {
         }
         if pos >= end {
             if number == log.segments.active_number() {
-                return Some(Step::Ready(Located::AtEnd));
+                return Some(LookupStep::Ready(Located::AtEnd));
             }
             self.state = State::Segment(number + 1);
             return None;
@@ -223,7 +223,7 @@ impl OffsetLookup {
         number: u32,
         file: FileId,
         pos: u64,
-    ) -> Option<Step<Located>> {
+    ) -> Option<LookupStep<Located>> {
         match self.walk.on_bad_header(log, number, pos) {
             Resync::ContinueAt(pos) => {
                 self.state = State::Scan(number, file, pos);
@@ -240,7 +240,7 @@ impl OffsetLookup {
         number: u32,
         file: FileId,
         damage: Damage,
-    ) -> Option<Step<Located>> {
+    ) -> Option<LookupStep<Located>> {
         if self.offset >= damage.next {
             self.walk.pass(Some(damage.next));
             self.state = State::Scan(number, file, damage.end_pos);
@@ -251,7 +251,7 @@ impl OffsetLookup {
         }
         let Damage { pos, first, next, .. } = damage;
         let path = log.log_path(log.segment(number).base());
-        Some(Step::Ready(Located::Corrupt { path, pos, first, next }))
+        Some(LookupStep::Ready(Located::Corrupt { path, pos, first, next }))
     }
 
     /// Caches the position of the last stable offset, and restarts for the wanted offset.
@@ -265,25 +265,25 @@ impl OffsetLookup {
         &self,
         log: &LogRef<'_>,
         number: u32,
-        file: HeldFile,
+        file: SharedFile,
         pos: u64,
         first: u32,
-    ) -> Step<Located> {
+    ) -> LookupStep<Located> {
         let segment = log.segment(number);
         let end = log.stable_position_in(self.view, number).unwrap_or(u64::MAX);
         let end = end.min(segment.progress().visible().pos);
         let stop = segment.damage().next_or(pos, end);
         if pos >= stop {
-            return Step::Ready(Located::AtEnd);
+            return LookupStep::Ready(Located::AtEnd);
         }
         let mut len = (stop - pos).min(u64::from(self.bytes_max));
         if self.min_one {
             len = len.max(u64::from(first)).min(stop - pos);
         }
         if len < u64::from(first) {
-            return Step::Ready(Located::NoRoom);
+            return LookupStep::Ready(Located::NoRoom);
         }
-        Step::Ready(Located::Range(FileRange {
+        LookupStep::Ready(Located::Range(FileRange {
             file,
             pos,
             len,

@@ -15,7 +15,7 @@ use crate::format::unpack::{UnpackError, Unpacker};
 use crate::io::{Errno, FileId};
 use crate::log::damage::Damage;
 use crate::log::lookup::isolation::View;
-use crate::log::lookup::reader::{Reader, Step};
+use crate::log::lookup::reader::{LookupStep, Reader};
 use crate::log::partition::Partition;
 use crate::log::segments::segment::Segment;
 use crate::types::{Offset, WallMs};
@@ -25,7 +25,7 @@ const DECODED_BYTES_MAX: u64 = 64 << 20;
 
 /// The target of a lookup by time.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum When {
+pub enum TimeQuery {
     /// The first record with this timestamp or a later one.
     AtOrAfter(WallMs),
     /// The first record with the maximum timestamp.
@@ -34,12 +34,14 @@ pub enum When {
 
 /// The record that a lookup by time has found.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Timed {
+pub struct TimeMatch {
     pub offset: Offset,
     pub timestamp: WallMs,
     /// The leader epoch of its batch, or -1.
     pub leader_epoch: i32,
 }
+
+type TimeStep = LookupStep<Option<TimeMatch>>;
 
 /// Right after a roll, a segment has no visible records and may not even have a file.
 fn has_visible_records(segment: &Segment) -> bool {
@@ -72,7 +74,7 @@ enum State {
 /// Finds a record by time. The caller performs the I/O.
 #[derive(Debug)]
 pub struct TimeLookup {
-    when: When,
+    query: TimeQuery,
     view: View,
     target: WallMs,
     /// The log start offset.
@@ -92,9 +94,9 @@ pub struct TimeLookup {
 
 impl TimeLookup {
     /// Creates a lookup among the records that are visible at this isolation level.
-    pub fn new(when: When, view: View) -> TimeLookup {
+    pub fn new(query: TimeQuery, view: View) -> TimeLookup {
         TimeLookup {
-            when,
+            query,
             view,
             target: 0,
             start: Offset::ZERO,
@@ -117,7 +119,7 @@ impl TimeLookup {
     }
 
     /// Advances the lookup. `bytes` is the result of the read that the last step requested.
-    pub fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> Step<Option<Timed>> {
+    pub fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> TimeStep {
         let bytes = self.reader.trim_read(bytes);
         let log = &mut partition.log_ref();
         let mut step = self.advance(log, bytes);
@@ -127,7 +129,7 @@ impl TimeLookup {
         self.reader.align_read(step)
     }
 
-    fn advance(&mut self, log: &mut LogRef<'_>, mut bytes: Option<&[u8]>) -> Step<Option<Timed>> {
+    fn advance(&mut self, log: &mut LogRef<'_>, mut bytes: Option<&[u8]>) -> TimeStep {
         loop {
             match self.state {
                 State::Segment(number) | State::Scan(number, ..) | State::Batch(number, ..)
@@ -138,7 +140,7 @@ impl TimeLookup {
                     self.batch.clear();
                 }
                 State::Start => {
-                    let Some(first) = self.choose(log) else { return Step::Ready(None) };
+                    let Some(first) = self.choose(log) else { return LookupStep::Ready(None) };
                     self.generation = log.segments.generation();
                     self.state = State::Segment(first);
                 }
@@ -158,18 +160,18 @@ impl TimeLookup {
                 State::Batch(number, file, pos, len) => {
                     let path = || log.log_path(log.segment(number).base());
                     match bytes.take() {
-                        Some([]) => return Step::Failed { path: path(), errno: Errno::EIO },
+                        Some([]) => return LookupStep::Failed { path: path(), errno: Errno::EIO },
                         Some(more) => self.batch.extend_from_slice(more),
                         None => {}
                     }
                     if self.batch.len() < len {
                         let at = pos + self.batch.len() as u64;
                         let max = u32::try_from(len - self.batch.len()).expect("an i32 at most");
-                        return Step::Read { file, pos: at, max };
+                        return LookupStep::Read { file, pos: at, max };
                     }
                     self.batch.truncate(len);
                     if let Some(found) = self.search(log, number, pos) {
-                        return Step::Ready(found);
+                        return LookupStep::Ready(found);
                     }
                     self.batch.clear();
                     self.state = State::Scan(number, file, pos + len as u64);
@@ -183,7 +185,7 @@ impl TimeLookup {
         self.start = log.ends.start;
         self.newest = Newest::Listed;
         let first = log.segments.floor(self.start);
-        if let When::AtOrAfter(target) = self.when {
+        if let TimeQuery::AtOrAfter(target) = self.query {
             self.target = target;
             return self.next_with(log, first);
         }
@@ -221,7 +223,7 @@ impl TimeLookup {
         let next = self.next_with(log, number + 1);
         let first = log.segments.floor(self.start);
         let in_first = log.segments.get(first).is_some_and(|s| s.base() < self.start);
-        let lost = self.when == When::Max && self.newest == Newest::Listed && in_first;
+        let lost = self.query == TimeQuery::Max && self.newest == Newest::Listed && in_first;
         next.or_else(|| lost.then(|| self.read_newest(first)))
     }
 
@@ -258,7 +260,7 @@ impl TimeLookup {
         file: FileId,
         pos: u64,
         bytes: Option<&[u8]>,
-    ) -> Option<Step<Option<Timed>>> {
+    ) -> Option<TimeStep> {
         let segment = log.segment(number);
         let end = segment.progress().visible().pos;
         if let Some(damage) = segment.damage().at(pos) {
@@ -270,7 +272,7 @@ impl TimeLookup {
         if pos >= end {
             match self.next_segment(log, number) {
                 Some(next) => self.state = State::Segment(next),
-                None => return Some(Step::Ready(None)),
+                None => return Some(LookupStep::Ready(None)),
             }
             return None;
         }
@@ -331,7 +333,7 @@ impl TimeLookup {
 
     /// Searches the batch that was read at `pos`. Returns `None` to continue, and `Some(None)` if
     /// the match is not visible to the reader.
-    fn search(&mut self, log: &mut LogRef<'_>, number: u32, pos: u64) -> Option<Option<Timed>> {
+    fn search(&mut self, log: &mut LogRef<'_>, number: u32, pos: u64) -> Option<Option<TimeMatch>> {
         match self.first_of_batch() {
             Ok(found) => {
                 let found = found?;
@@ -360,7 +362,7 @@ impl TimeLookup {
 
     /// The batch's first undeleted record at or after the target. During a scan for the maximum,
     /// this only updates the maximum.
-    fn first_of_batch(&mut self) -> Result<Option<Timed>, Unreadable> {
+    fn first_of_batch(&mut self) -> Result<Option<TimeMatch>, Unreadable> {
         let header = stored::verify(&self.batch).map_err(Unreadable::Batch)?;
         let opened = self.unpacker.open_bytes(&self.batch, &header);
         let mut records = opened.map_err(Unreadable::Records)?;
@@ -375,7 +377,7 @@ impl TimeLookup {
             }
             let (timestamp, leader_epoch) = (record.timestamp, header.leader_epoch);
             let offset = Offset::new(record.offset);
-            return Ok(offset.map(|offset| Timed { offset, timestamp, leader_epoch }));
+            return Ok(offset.map(|offset| TimeMatch { offset, timestamp, leader_epoch }));
         }
         Ok(None)
     }

@@ -6,7 +6,7 @@
 use super::aborted::{AbortedLookup, LostIndex};
 use super::by_offset::{FileRange, Located, OffsetLookup};
 use super::isolation::View;
-use super::reader::Step;
+use super::reader::LookupStep;
 use crate::format::txn_index::AbortedTxn;
 use crate::io::{Errno, FileId};
 use crate::log::partition::Partition;
@@ -56,7 +56,7 @@ impl CommittedLookup {
         &mut self,
         partition: &mut Partition,
         mut bytes: Option<&[u8]>,
-    ) -> Step<Result<Located, LostIndex>> {
+    ) -> LookupStep<Result<Located, LostIndex>> {
         let segments = partition.log_ref().segments;
         let state = (segments.generation(), segments.first_number());
         // Compaction or retention may have removed the index that belongs to these records.
@@ -69,7 +69,7 @@ impl CommittedLookup {
                 Ok(Some(stage)) => self.stage = stage,
                 Ok(None) => {
                     let (range, _) = self.found.take().expect("the records were found first");
-                    return Step::Ready(Ok(Located::Range(range)));
+                    return LookupStep::Ready(Ok(Located::Range(range)));
                 }
                 Err(step) => return step,
             }
@@ -82,7 +82,7 @@ impl CommittedLookup {
         partition: &mut Partition,
         bytes: Option<&[u8]>,
         state: (u32, u32),
-    ) -> Result<Option<Stage>, Step<Result<Located, LostIndex>>> {
+    ) -> Result<Option<Stage>, LookupStep<Result<Located, LostIndex>>> {
         let list_from = |offset| Some(Stage::Transactions(AbortedLookup::new(offset)));
         match &mut self.stage {
             Stage::Records(lookup) => match lookup.step(partition, bytes).ready()? {
@@ -90,11 +90,11 @@ impl CommittedLookup {
                     self.found = Some((range, state));
                     Ok(list_from(self.asked.0))
                 }
-                other => Err(Step::Ready(Ok(other))),
+                other => Err(LookupStep::Ready(Ok(other))),
             },
             Stage::Transactions(lookup) => {
                 let list = lookup.step(partition, bytes).ready()?;
-                let mut list = list.map_err(|lost| Step::Ready(Err(lost)))?;
+                let mut list = list.map_err(|lost| LookupStep::Ready(Err(lost)))?;
                 self.aborted.append(&mut list.transactions);
                 let has_more = list.known_to < partition.last_stable();
                 Ok(has_more

@@ -8,12 +8,12 @@ use crate::format::name::{FileKind, file_name};
 use crate::io::buffers::blocks_around;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId};
-use crate::log::files::shared::HeldFile;
+use crate::log::files::shared::SharedFile;
 use crate::log::segments::segment::Phase;
 
 /// The I/O that a lookup needs from its caller next, or its result.
 #[derive(Debug)]
-pub enum Step<T> {
+pub enum LookupStep<T> {
     /// Read at most `max` bytes and pass them to the next step. An empty slice means end of file.
     Read {
         file: FileId,
@@ -33,14 +33,14 @@ pub enum Step<T> {
     },
 }
 
-impl<T> Step<T> {
+impl<T> LookupStep<T> {
     /// Returns the result if there is one, or else the same request for an enclosing lookup.
-    pub fn ready<U>(self) -> Result<T, Step<U>> {
+    pub fn ready<U>(self) -> Result<T, LookupStep<U>> {
         match self {
-            Step::Ready(found) => Ok(found),
-            Step::Read { file, pos, max } => Err(Step::Read { file, pos, max }),
-            Step::Open { path, how } => Err(Step::Open { path, how }),
-            Step::Failed { path, errno } => Err(Step::Failed { path, errno }),
+            LookupStep::Ready(found) => Ok(found),
+            LookupStep::Read { file, pos, max } => Err(LookupStep::Read { file, pos, max }),
+            LookupStep::Open { path, how } => Err(LookupStep::Open { path, how }),
+            LookupStep::Failed { path, errno } => Err(LookupStep::Failed { path, errno }),
         }
     }
 }
@@ -56,7 +56,7 @@ enum Loading {
         direct: bool,
     },
     Opening(FileKind),
-    Reading(FileKind, HeldFile),
+    Reading(FileKind, SharedFile),
 }
 
 /// Gives one lookup access to one segment at a time.
@@ -67,7 +67,7 @@ pub(super) struct Reader {
     time: Vec<u8>,
     failed: Option<Errno>,
     /// The segment's file, kept open during the scan.
-    held: Option<HeldFile>,
+    held: Option<SharedFile>,
     /// The number of that segment.
     number: u32,
     /// For a block-aligned read, the number of bytes to skip and the number that were requested.
@@ -76,14 +76,14 @@ pub(super) struct Reader {
 
 impl Reader {
     /// A handle that keeps the current segment's file open.
-    pub fn held(&self) -> HeldFile {
+    pub fn held(&self) -> SharedFile {
         self.held.clone().expect("a scanned segment's file is held")
     }
 
     /// Serves a read from memory if it starts at bytes that only the journal has. A read that only
     /// extends into such bytes is shortened.
-    pub fn read_unwritten<T>(&self, log: &LogRef<'_>, step: &mut Step<T>) -> Option<Vec<u8>> {
-        let Step::Read { file, pos, max } = step else { return None };
+    pub fn read_unwritten<T>(&self, log: &LogRef<'_>, step: &mut LookupStep<T>) -> Option<Vec<u8>> {
+        let LookupStep::Read { file, pos, max } = step else { return None };
         self.held.as_ref().filter(|held| held.id() == *file)?;
         let progress = log.segments.get(self.number)?.progress();
         let (written, end) = (progress.written().pos, *pos + u64::from(*max));
@@ -100,14 +100,14 @@ impl Reader {
     }
 
     /// Widens a read to whole blocks if the file uses `O_DIRECT`.
-    pub fn align_read<T>(&mut self, step: Step<T>) -> Step<T> {
-        let Step::Read { file, pos, max } = step else { return step };
+    pub fn align_read<T>(&mut self, step: LookupStep<T>) -> LookupStep<T> {
+        let LookupStep::Read { file, pos, max } = step else { return step };
         if !self.held.as_ref().is_some_and(|held| held.is_direct() && held.id() == file) {
-            return Step::Read { file, pos, max };
+            return LookupStep::Read { file, pos, max };
         }
         let (from, len) = blocks_around(pos, u64::from(max));
         self.asked = Some(((pos - from) as usize, max as usize));
-        Step::Read { file, pos: from, max: u32::try_from(len).unwrap_or(max) }
+        LookupStep::Read { file, pos: from, max: u32::try_from(len).unwrap_or(max) }
     }
 
     /// Trims the result of a widened read to the requested bytes.
@@ -132,7 +132,7 @@ impl Reader {
         }
         match (std::mem::take(&mut self.loading), result) {
             (Loading::OpeningLog { direct }, Ok(file)) => {
-                let file = HeldFile::opened(file, direct);
+                let file = SharedFile::opened(file, direct);
                 log.files.attach(log.segments, number, file, log.config, log.wake);
             }
             (Loading::Opening(kind), Ok(file)) => {
@@ -151,7 +151,7 @@ impl Reader {
         log: &mut LogRef<'_>,
         number: u32,
         bytes: Option<&[u8]>,
-    ) -> Step<FileId> {
+    ) -> LookupStep<FileId> {
         if let (Loading::Reading(kind, _), Some(bytes)) = (&self.loading, bytes) {
             let kind = *kind;
             let into =
@@ -165,15 +165,15 @@ impl Reader {
         let segment = log.segment(number);
         let path = |kind| log.dir.join(file_name(segment.base().get(), kind));
         if let Some(errno) = self.failed.take() {
-            return Step::Failed { path: path(FileKind::Log), errno };
+            return LookupStep::Failed { path: path(FileKind::Log), errno };
         }
         match (&self.loading, segment.open_file()) {
             (Loading::Opening(kind), _) => {
-                Step::Open { path: path(*kind), how: OpenHow::default() }
+                LookupStep::Open { path: path(*kind), how: OpenHow::default() }
             }
             (Loading::Reading(kind, file), _) => {
                 let read = if *kind == FileKind::OffsetIndex { &self.offset } else { &self.time };
-                Step::Read { file: file.id(), pos: read.len() as u64, max: INDEX_READ_BYTES }
+                LookupStep::Read { file: file.id(), pos: read.len() as u64, max: INDEX_READ_BYTES }
             }
             (_, None) => {
                 // A segment that may still get appends is opened for writing at once.
@@ -181,16 +181,16 @@ impl Reader {
                 let direct = write && log.config.direct;
                 self.loading = Loading::OpeningLog { direct };
                 let how = OpenHow { write, direct, ..OpenHow::default() };
-                Step::Open { path: path(FileKind::Log), how }
+                LookupStep::Open { path: path(FileKind::Log), how }
             }
             (_, Some(_)) if segment.index().entries().is_none() => {
                 self.loading = Loading::Opening(FileKind::OffsetIndex);
-                Step::Open { path: path(FileKind::OffsetIndex), how: OpenHow::default() }
+                LookupStep::Open { path: path(FileKind::OffsetIndex), how: OpenHow::default() }
             }
             (_, Some(file)) => {
                 (self.held, self.number) = (segment.file().held().cloned(), number);
                 log.files.note_use(log.segments, number);
-                Step::Ready(file)
+                LookupStep::Ready(file)
             }
         }
     }

@@ -1,7 +1,7 @@
 //! Walks the batch headers of a segment, and delimits the damage if it meets an invalid one.
 
 use super::LogRef;
-use super::reader::Step;
+use super::reader::LookupStep;
 use crate::format::batch::{BatchError, BatchHeader, HEADER_LEN};
 use crate::format::cut_name::CutReason;
 use crate::format::stored;
@@ -177,16 +177,16 @@ impl LogRef<'_> {
         file: FileId,
         pos: u64,
         bytes: Option<&'b [u8]>,
-    ) -> Result<&'b [u8], Option<Step<T>>> {
+    ) -> Result<&'b [u8], Option<LookupStep<T>>> {
         let segment = self.segment(number);
         let (base, left) = (segment.base(), segment.progress().visible().pos - pos);
         let max = u32::try_from(left).unwrap_or(u32::MAX).min(SCAN_BYTES);
         match bytes {
-            None => Err(Some(Step::Read { file, pos, max })),
+            None => Err(Some(LookupStep::Read { file, pos, max })),
             Some([]) => {
                 let (path, why) = (self.log_path(base), self.file_ended(base, pos));
                 tracing::error!("lookup: {why}");
-                Err(Some(Step::Failed { path, errno: Errno::EIO }))
+                Err(Some(LookupStep::Failed { path, errno: Errno::EIO }))
             }
             // The last message may be a legacy one, which is shorter than a batch header.
             Some(bytes) if bytes.len() < HEADER_LEN.min(max as usize) => Err(None),

@@ -6,7 +6,7 @@ use crate::log::acks::Waiter;
 use crate::log::config::LogConfig;
 use crate::log::health::PartitionState;
 use crate::log::lookup::isolation::View;
-use crate::log::retention::epochs::Diverged;
+use crate::log::retention::epochs::DivergingEpoch;
 use crate::log::segments::segment::Phase;
 use crate::types::Offset;
 
@@ -173,8 +173,8 @@ impl Partition {
     }
 
     /// The first waiter whose records are written and await a flush.
-    pub fn waits_for_flush(&self) -> Option<Waiter> {
-        self.acks.waits_for_flush()
+    pub fn first_flush_waiter(&self) -> Option<Waiter> {
+        self.acks.first_flush_waiter()
     }
 
     /// The last stable offset: no record before it belongs to an open transaction.
@@ -199,7 +199,7 @@ impl Partition {
     }
 
     /// Detects truncation for a reader that fetches `offset` and last read in `last_epoch`.
-    pub fn diverged(&self, offset: Offset, last_epoch: i32) -> Option<Diverged> {
+    pub fn diverged(&self, offset: Offset, last_epoch: i32) -> Option<DivergingEpoch> {
         self.retention.diverged(offset, last_epoch, self.written_end())
     }
 

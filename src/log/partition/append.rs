@@ -2,11 +2,11 @@
 
 use super::{Common, Partition};
 use crate::format::batch;
-use crate::log::acks::{LogPoint, PendingAck, Stamps, Waiter};
-use crate::log::batches::Batches;
+use crate::log::acks::{AckTimes, LogPoint, PendingAck, Waiter};
+use crate::log::batches::AppendBatches;
 use crate::log::context::CloseState;
 use crate::log::durable::marks::Mark;
-use crate::log::error::Refusal;
+use crate::log::error::AppendError;
 use crate::log::lookup::recent::RecentBatch;
 use crate::log::producers::check::Duplicate;
 use crate::log::write::StagedAppend;
@@ -26,15 +26,15 @@ pub struct Staged {
 
 impl Partition {
     /// Assigns offsets and file positions to the batches; the next plan writes them. With the level
-    /// `None` the return value is the only answer, otherwise an [`Ack`](crate::log::Ack) follows.
+    /// `None` the return value is the only answer, otherwise a [`crate::log::LogAck`] follows.
     pub fn append(
         &mut self,
-        mut batches: Batches,
+        mut batches: AppendBatches,
         level: AckLevel,
         waiter: Waiter,
         now: Micros,
         wall: WallMs,
-    ) -> Result<Staged, Refusal> {
+    ) -> Result<Staged, AppendError> {
         let last = self.admit(&batches).inspect_err(|_| {
             self.counters.refused += 1;
             batches.checked.iter().for_each(|summary| self.producers.note_rejected(summary));
@@ -43,11 +43,12 @@ impl Partition {
         match self.producers.check(&batches, staged, now) {
             Ok(None) => {}
             Ok(Some(original)) => return Ok(self.append_duplicate(original, level, waiter, now)),
-            Err(refusal) => {
+            Err(error) => {
                 self.counters.refused += 1;
-                let gap = matches!(refusal, Refusal::OutOfOrder { .. } | Refusal::MixedRepeats);
+                let gap =
+                    matches!(error, AppendError::OutOfOrder { .. } | AppendError::MixedRepeats);
                 self.counters.out_of_order += u64::from(gap);
-                return Err(refusal);
+                return Err(error);
             }
         }
         self.roll_if_due(&batches, last, wall);
@@ -94,7 +95,7 @@ impl Partition {
         if answer != Answer::Staged {
             let (base, until) = (original.base, self.point_of(original.last));
             // The original's write may already be in flight, or complete.
-            let stamps = Stamps { staged: now, submitted: now, ..Stamps::default() };
+            let stamps = AckTimes { staged: now, submitted: now, ..AckTimes::default() };
             self.acks.wait_in_order(PendingAck { waiter, base, until, answer, stamps });
             self.advance_watermarks(now);
             self.common.wake.soon();
@@ -118,7 +119,7 @@ impl Partition {
         segment.point(Mark { end, pos: pos.min(segment.progress().staged().pos) })
     }
 
-    fn roll_if_due(&mut self, batches: &Batches, last: Offset, wall: WallMs) {
+    fn roll_if_due(&mut self, batches: &AppendBatches, last: Offset, wall: WallMs) {
         let active = self.segments.active();
         let incoming = Incoming {
             bytes: batches.len() as u64,
@@ -140,35 +141,35 @@ impl Partition {
     }
 
     /// Fails if the log accepts no appends at present.
-    pub(super) fn check_accepts_appends(&self) -> Result<(), Refusal> {
+    pub(super) fn check_accepts_appends(&self) -> Result<(), AppendError> {
         self.health.check_accepts_appends()?;
         match self.common.closing {
             CloseState::Open => Ok(()),
-            _ => Err(Refusal::Closing),
+            _ => Err(AppendError::Closing),
         }
     }
 
     /// Checks the log's state and limits, and returns the last offset that the append would get.
-    fn admit(&self, batches: &Batches) -> Result<Offset, Refusal> {
+    fn admit(&self, batches: &AppendBatches) -> Result<Offset, AppendError> {
         self.check_accepts_appends()?;
         let len_max = self.common.config.max_message_bytes;
         let long = batches.checked.iter().map(|s| s.len as usize).find(|len| *len > len_max);
         if let Some(len) = long {
-            return Err(Refusal::TooLarge { len, len_max });
+            return Err(AppendError::TooLarge { len, len_max });
         }
         let (len, len_max) = (batches.len() as u64, self.common.config.segment_bytes);
         if len > len_max {
-            return Err(Refusal::PastSegment { len, len_max });
+            return Err(AppendError::PastSegment { len, len_max });
         }
         let offsets = batches.offsets();
         if offsets > COLUMN_MAX as i64 {
-            return Err(Refusal::TooManyOffsets { offsets });
+            return Err(AppendError::TooManyOffsets { offsets });
         }
         if !self.can_accept(batches.len()) {
-            return Err(Refusal::Backpressure);
+            return Err(AppendError::Backpressure);
         }
         let last = self.durable.staged().checked_add(offsets - 1);
-        last.filter(|last| last.get() < i64::MAX).ok_or(Refusal::OffsetsExhausted)
+        last.filter(|last| last.get() < i64::MAX).ok_or(AppendError::OffsetsExhausted)
     }
 
     /// Returns true if an append of this size stays within the backpressure limit.
@@ -205,7 +206,7 @@ impl Partition {
             return;
         }
         let until = self.staged_point();
-        let stamps = Stamps { staged: now, ..Stamps::default() };
+        let stamps = AckTimes { staged: now, ..AckTimes::default() };
         self.acks.wait(PendingAck { waiter, base, until, answer, stamps });
     }
 }

@@ -29,11 +29,6 @@ impl Partition {
         self.close(now);
     }
 
-    #[doc(hidden)]
-    pub fn forsake(&mut self, now: Micros) {
-        self.close_without_flushing(now);
-    }
-
     pub fn is_closed(&self) -> bool {
         matches!(self.common.closing, CloseState::Closed { .. })
     }

@@ -18,7 +18,7 @@ pub use compacted::ClosedSegments;
 
 use std::path::PathBuf;
 
-use super::acks::{Ack, Acks};
+use super::acks::{Acks, LogAck};
 use super::config::LogConfig;
 use super::context::{CloseState, Context, Wakeup};
 use super::durable::Durable;
@@ -334,7 +334,7 @@ impl Partition {
     }
 
     /// Moves the released acks to `out`. Acks of one level are in offset order.
-    pub fn drain_acks(&mut self, out: &mut Vec<Ack>) {
+    pub fn drain_acks(&mut self, out: &mut Vec<LogAck>) {
         self.acks.drain(out);
     }
 

@@ -7,10 +7,10 @@ use crate::log::acks::Waiter;
 use crate::log::config::LogConfig;
 use crate::log::context::CloseState;
 use crate::log::durable::progress::Progress;
-use crate::log::error::{AckError, Refusal};
+use crate::log::error::{AckError, AppendError};
 use crate::log::lookup::by_offset::FileRange;
 use crate::log::lookup::{LogOffsets, LogRef};
-use crate::log::retention::DeleteRefusal;
+use crate::log::retention::DeleteRecordsError;
 use crate::policy::FlushPolicy;
 use crate::types::{AckLevel, Micros, Offset, WallMs};
 
@@ -44,7 +44,7 @@ impl Partition {
     }
 
     /// Rolls the active segment unless it is empty. Returns the active segment's base offset.
-    pub fn roll(&mut self, wall: WallMs) -> Result<Offset, Refusal> {
+    pub fn roll(&mut self, wall: WallMs) -> Result<Offset, AppendError> {
         self.check_accepts_appends()?;
         if self.segments.active().progress().staged().pos > 0 {
             self.begin_segment(wall);
@@ -68,16 +68,16 @@ impl Partition {
         before: i64,
         waiter: Waiter,
         now: Micros,
-    ) -> Result<(), DeleteRefusal> {
+    ) -> Result<(), DeleteRecordsError> {
         // An empty `cleanup.policy` allows this request: it is the only way to delete then.
         if self.common.config.compacted && !self.common.config.deletes {
-            return Err(DeleteRefusal::Policy);
+            return Err(DeleteRecordsError::Policy);
         }
         if self.health.is_read_only() {
-            return Err(DeleteRefusal::ReadOnly);
+            return Err(DeleteRecordsError::ReadOnly);
         }
         if self.common.closing != CloseState::Open {
-            return Err(DeleteRefusal::Closing);
+            return Err(DeleteRecordsError::Closing);
         }
         let high = self.durable.high();
         self.retention.delete_before(before, high, waiter, &mut self.acks, now)?;
@@ -153,11 +153,6 @@ impl Partition {
     /// Frees the blocks that the `O_DIRECT` writer caches for readers and for the next append.
     pub fn drop_kept_bytes(&mut self) {
         self.write.drop_kept_bytes();
-    }
-
-    #[doc(hidden)]
-    pub fn forget_tail(&mut self) {
-        self.drop_kept_bytes();
     }
 
     /// The bytes of a range, if the `O_DIRECT` writer still caches all of them.

@@ -17,7 +17,7 @@ use crate::io::{Errno, Op, Outcome, WriteHow};
 use crate::log::context::{Context, Wakeup};
 use crate::log::error::SHORTAGE_RETRY_US;
 use crate::log::files::Files;
-use crate::log::files::shared::HeldFile;
+use crate::log::files::shared::SharedFile;
 use crate::log::op_sink::Task;
 use crate::log::segments::Segments;
 use crate::policy::prealloc::{Prealloc, window_bytes};
@@ -34,12 +34,12 @@ enum State {
     /// The file is chosen, and must be opened.
     Chosen,
     /// The file is zero-filled up to this position.
-    Filling(HeldFile, u64),
+    Filling(SharedFile, u64),
     /// The zeros up to this position need an `fdatasync`. A single one at the end would stall every
     /// other flush.
-    Flushing(HeldFile, u64),
+    Flushing(SharedFile, u64),
     /// The file has all its zeros and its final size.
-    Filled(HeldFile),
+    Filled(SharedFile),
     Ready,
     /// The file must be unlinked.
     Unwanted,
@@ -79,7 +79,7 @@ impl NextSegmentFile {
         matches!(self.state, State::Filling(..) | State::Flushing(..) | State::Filled(_))
     }
 
-    fn take_open(&mut self) -> Option<HeldFile> {
+    fn take_open(&mut self) -> Option<SharedFile> {
         match std::mem::take(&mut self.state) {
             State::Filling(file, _) | State::Flushing(file, _) | State::Filled(file) => Some(file),
             _ => None,
@@ -134,7 +134,7 @@ impl NextSegmentFile {
     fn advance(&mut self, outcome: Outcome, is_direct: bool, files: &mut Files, wake: &mut Wakeup) {
         self.state = match (std::mem::take(&mut self.state), outcome) {
             (State::Chosen, Outcome::File(file)) => {
-                State::Filling(HeldFile::opened(file, is_direct), 0)
+                State::Filling(SharedFile::opened(file, is_direct), 0)
             }
             (State::Filling(file, pos), Outcome::Bytes(n)) => {
                 let pos = pos + u64::from(n) / BLOCK * BLOCK;

@@ -6,8 +6,8 @@
 //! batches.
 
 use super::{BatchEntry, ProducerState, Producers};
-use crate::log::batches::{BatchSummary, Batches};
-use crate::log::error::Refusal;
+use crate::log::batches::{AppendBatches, BatchSummary};
+use crate::log::error::AppendError;
 use crate::types::{Micros, Offset, WallMs};
 
 /// The batches in the log that an append duplicates.
@@ -31,10 +31,10 @@ impl Producers {
     /// that it would get. The state is left unchanged.
     pub fn check(
         &mut self,
-        batches: &Batches,
+        batches: &AppendBatches,
         base: Offset,
         now: Micros,
-    ) -> Result<Option<Duplicate>, Refusal> {
+    ) -> Result<Option<Duplicate>, AppendError> {
         let checked = batches.summaries();
         if checked.iter().all(|summary| summary.producer_id < 0) {
             return Ok(None);
@@ -54,14 +54,14 @@ fn check_all<'a>(
     base: Offset,
     now: Micros,
     several: bool,
-) -> Result<Option<Duplicate>, Refusal> {
+) -> Result<Option<Duplicate>, AppendError> {
     let mut original: Option<Duplicate> = None;
     let mut next = base;
     for (at, summary) in summaries.enumerate() {
         match (check_one(producers, summary, next)?, &mut original) {
             (BatchCheck::New, None) => {
                 let last = next.checked_add(i64::from(summary.last_offset_delta));
-                let last = last.ok_or(Refusal::OffsetsExhausted)?;
+                let last = last.ok_or(AppendError::OffsetsExhausted)?;
                 if several {
                     producers.stage(summary, last, now);
                 }
@@ -76,7 +76,7 @@ fn check_all<'a>(
                 first.last = last;
                 first.batches += 1;
             }
-            _ => return Err(Refusal::MixedRepeats),
+            _ => return Err(AppendError::MixedRepeats),
         }
     }
     Ok(original)
@@ -87,7 +87,7 @@ fn check_one(
     producers: &Producers,
     summary: &BatchSummary,
     base: Offset,
-) -> Result<BatchCheck, Refusal> {
+) -> Result<BatchCheck, AppendError> {
     let BatchSummary { producer_id, producer_epoch, base_sequence: first, .. } = *summary;
     if producer_id < 0 {
         return Ok(BatchCheck::New);
@@ -103,21 +103,21 @@ fn check_one(
         }
     }
     if summary.transactional {
-        return Err(Refusal::Transaction { producer_id, open: false });
+        return Err(AppendError::Transaction { producer_id, open: false });
     }
     let Some(known) = known.filter(|known| known.epoch >= 0) else {
         return check_unknown(producers, summary, base);
     };
     if producer_epoch < known.epoch {
-        return Err(Refusal::StaleEpoch { producer_id, producer_epoch, current: known.epoch });
+        return Err(AppendError::StaleEpoch { producer_id, producer_epoch, current: known.epoch });
     }
     let is_current = producer_epoch == known.epoch;
     let next = if is_current { known.next_sequence() } else { 0 };
     if first != next {
-        return Err(Refusal::OutOfOrder { producer_id, producer_epoch, first, next, is_current });
+        return Err(out_of_order(summary, next, is_current));
     }
     if known.txn_first_offset >= 0 {
-        return Err(Refusal::Transaction { producer_id, open: true });
+        return Err(AppendError::Transaction { producer_id, open: true });
     }
     Ok(BatchCheck::New)
 }
@@ -131,15 +131,17 @@ fn check_unknown(
     producers: &Producers,
     summary: &BatchSummary,
     base: Offset,
-) -> Result<BatchCheck, Refusal> {
-    let BatchSummary { producer_id, producer_epoch, base_sequence: first, .. } = *summary;
+) -> Result<BatchCheck, AppendError> {
     let due = if base == Offset::ZERO { Some(0) } else { producers.rejected.overtaken_by(summary) };
-    match due.filter(|next| *next != first) {
-        Some(next) => {
-            Err(Refusal::OutOfOrder { producer_id, producer_epoch, first, next, is_current: false })
-        }
+    match due.filter(|next| *next != summary.base_sequence) {
+        Some(next) => Err(out_of_order(summary, next, false)),
         None => Ok(BatchCheck::New),
     }
+}
+
+fn out_of_order(summary: &BatchSummary, next: i32, is_current: bool) -> AppendError {
+    let BatchSummary { producer_id, producer_epoch, base_sequence: first, .. } = *summary;
+    AppendError::OutOfOrder { producer_id, producer_epoch, first, next, is_current }
 }
 
 /// Finds the batch in the producer's window that has exactly the same sequences.

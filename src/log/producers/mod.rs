@@ -1,8 +1,8 @@
 //! The state of idempotent producers: epochs, and a window of recent batches to detect duplicates.
 //!
 //! As in Kafka, a window holds five batches. A limited number of producers with deeper pipelines
-//! get up to [`REMEMBERED_MAX`]; a second-chance queue picks the one that shrinks back to five.
-//! Changes made by staged batches can be rolled back until they are written.
+//! get up to [`PRODUCER_WINDOW_MAX`]; a second-chance queue picks the one that shrinks back to
+//! five. Changes made by staged batches can be rolled back until they are written.
 
 pub(super) mod check;
 mod rejected;
@@ -23,7 +23,7 @@ use rejected::{FirstBatch, RejectedFirstBatches};
 /// The size of every producer's window, as in Kafka.
 const WINDOW_MIN: usize = 5;
 /// The number of recent batches among which duplicates of a deeply pipelined producer are detected.
-pub const REMEMBERED_MAX: usize = 64;
+pub const PRODUCER_WINDOW_MAX: usize = 64;
 /// The maximum number of producers per partition with a window larger than [`WINDOW_MIN`].
 const DEEP_MAX: usize = 32;
 /// The number of producers that one step of the expiry examines.
@@ -249,7 +249,7 @@ impl Producers {
         } else if before.0 != epoch {
             Previous::OlderEpoch { window: std::mem::take(&mut known.window) }
         } else {
-            let is_full = known.window.len() >= REMEMBERED_MAX;
+            let is_full = known.window.len() >= PRODUCER_WINDOW_MAX;
             Previous::SameEpoch { evicted: is_full.then(|| known.window.pop_front()).flatten() }
         };
         let goes_deep = !known.deep && known.window.len() >= WINDOW_MIN;

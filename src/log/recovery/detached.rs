@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::open::{ActiveFile, recover};
-use super::{OpenError, OpenParams, OpenReport, Shown};
+use super::{OpenError, OpenParams, OpenReport, Visibility};
 use crate::io::Io;
 use crate::io::blocking::Blocking;
 use crate::io::buffers::Pool;
@@ -13,14 +13,14 @@ use crate::log::partition::{Partition, Recovered};
 pub(crate) struct DetachedLog(Recovered);
 
 impl DetachedLog {
-    /// Recovers a log as [`super::open_shown`] does.
+    /// Recovers a log as [`super::open_with_visibility`] does.
     pub fn recover<I: Io>(
         b: &mut Blocking<'_, I>,
         dir: &Path,
         params: &OpenParams,
-        shown: Shown,
+        visibility: Visibility,
     ) -> Result<(DetachedLog, OpenReport), OpenError> {
-        let (recovered, report) = recover(b, dir, params, shown, ActiveFile::IsClosed)?;
+        let (recovered, report) = recover(b, dir, params, visibility, ActiveFile::IsClosed)?;
         Ok((DetachedLog(recovered), report))
     }
 

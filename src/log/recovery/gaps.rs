@@ -12,7 +12,7 @@ use std::path::Path;
 
 use super::cursor::FileCursor;
 use super::listing::{DirListing, LogFiles};
-use super::{OpenError, OpenParams, Shown, path_of, with_file};
+use super::{OpenError, OpenParams, Visibility, path_of, with_file};
 use crate::format::name::FileKind;
 use crate::io::blocking::Blocking;
 use crate::io::{Errno, Io};
@@ -30,7 +30,7 @@ pub(super) struct GapEvidence {
 }
 
 impl GapEvidence {
-    pub fn new(listing: &DirListing, params: &OpenParams, shown: Shown) -> GapEvidence {
+    pub fn new(listing: &DirListing, params: &OpenParams, visibility: Visibility) -> GapEvidence {
         let indexed = listing.logs.iter().rfind(|log| log.is_indexed()).map(|log| log.base.get());
         let sealed_to = indexed.max(listing.snapshots.iter().copied().max());
         // The policy only replaces the evidence for loose segment files, of which no server has
@@ -38,7 +38,7 @@ impl GapEvidence {
         let is_unrecorded = sealed_to.is_none()
             && params.recovery_point.is_none()
             && params.unflushed_max.is_none()
-            && shown == Shown::Written;
+            && visibility == Visibility::Written;
         GapEvidence {
             sealed_to,
             bare_logs: if sealed_to.is_none() { listing.logs.clone() } else { Vec::new() },

@@ -56,7 +56,7 @@ use crate::io::{Errno, FileId, Io};
 use crate::types::{Micros, Offset};
 
 pub(crate) use detached::DetachedLog;
-pub use open::{open, open_shown};
+pub use open::{open, open_with_visibility};
 
 /// The size up to which an index file is read. A larger offset or time index is rebuilt.
 const INDEX_BYTES_MAX: usize = 64 << 20;
@@ -93,7 +93,7 @@ impl OpenParams {
 
 /// The records that were visible to readers during the log's previous run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Shown {
+pub enum Visibility {
     /// Only durable records, which no crash loses.
     Durable,
     /// Also written but unflushed records. A power failure may lose them without a trace, because a
@@ -149,7 +149,7 @@ impl Fault {
 
 /// A byte range that recovery has cut from the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Cut {
+pub struct RecoveryCut {
     pub path: PathBuf,
     pub pos: u64,
     pub bytes: u64,
@@ -160,7 +160,7 @@ pub struct Cut {
 
 /// A damaged range, with its file and its cause.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Damaged {
+pub struct DamagedFile {
     pub path: PathBuf,
     pub damage: Damage,
     pub fault: Fault,
@@ -176,8 +176,8 @@ pub struct OpenReport {
     pub log_bytes: u64,
     /// The bytes of unused preallocated space that were truncated.
     pub ready_bytes: u64,
-    pub cuts: Vec<Cut>,
-    pub damage: Vec<Damaged>,
+    pub cuts: Vec<RecoveryCut>,
+    pub damage: Vec<DamagedFile>,
     /// The log end offset and the recovery point, if flushed records between them are lost.
     pub shrunk: Option<(Offset, Offset)>,
     /// The new leader epoch, if one was started.

@@ -14,7 +14,7 @@ use super::load::ScanReason;
 use super::order::OffsetBounds;
 use super::scan::{ScanInput, ScanResult, scan};
 use super::snapshots::Replay;
-use super::{Damaged, Fault, OpenError, OpenParams, OpenReport, Shown};
+use super::{DamagedFile, Fault, OpenError, OpenParams, OpenReport, Visibility};
 use super::{aborted, damage, epochs, listing, load, missing, path_of, remove_file};
 use crate::format::checkpoint::EpochCache;
 use crate::format::damage::DamageRow;
@@ -38,18 +38,18 @@ pub fn open<I: Io>(
     params: &OpenParams,
     pool: &Pool,
 ) -> Result<(Partition, OpenReport), OpenError> {
-    open_shown(b, dir, params, Shown::Written, pool)
+    open_with_visibility(b, dir, params, Visibility::Written, pool)
 }
 
 /// Like [`open`], given which records were visible to readers during the previous run.
-pub fn open_shown<I: Io>(
+pub fn open_with_visibility<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
     params: &OpenParams,
-    shown: Shown,
+    visibility: Visibility,
     pool: &Pool,
 ) -> Result<(Partition, OpenReport), OpenError> {
-    let (recovered, report) = recover(b, dir, params, shown, ActiveFile::StaysOpen)?;
+    let (recovered, report) = recover(b, dir, params, visibility, ActiveFile::StaysOpen)?;
     Ok((Partition::recovered(recovered, pool.clone()), report))
 }
 
@@ -64,7 +64,7 @@ pub(super) fn recover<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
     params: &OpenParams,
-    shown: Shown,
+    visibility: Visibility,
     active_file: ActiveFile,
 ) -> Result<(Recovered, OpenReport), OpenError> {
     let started = b.io.now();
@@ -80,13 +80,13 @@ pub(super) fn recover<I: Io>(
         epochs: Vec::new(),
         epoch_trusted: -1,
         has_producers: false,
-        needs_new_epoch: !params.clean && shown == Shown::Written,
+        needs_new_epoch: !params.clean && visibility == Visibility::Written,
         next_base: None,
         keep_closed: false,
         side_file_bytes: 0,
         damage: None,
         flushed: Offset::ZERO,
-        gaps: GapEvidence::new(&listing, params, shown),
+        gaps: GapEvidence::new(&listing, params, visibility),
         producers: Replay::new(&mut listing, wall, started, config.producer_expiration_ms),
         below: Vec::new(),
         scanned: false,
@@ -272,7 +272,7 @@ impl<I: Io> Recovery<'_, '_, I> {
         let rows = self.damage.as_deref().unwrap_or_default();
         let ranges = damage::recheck_damage(self.b, self.dir, log, rows);
         let ranges = ranges.map_err(OpenError::io("reading", &path))?;
-        self.report.damage.extend(ranges.iter().map(|damage| Damaged {
+        self.report.damage.extend(ranges.iter().map(|damage| DamagedFile {
             path: path.clone(),
             damage: *damage,
             fault: Fault::Recorded(damage.reason),
@@ -443,7 +443,7 @@ impl<I: Io> Recovery<'_, '_, I> {
         segment.snapshot = Some(self.producers.state.snapshot());
         for (damage, fault) in scanned.damage {
             segment.damage.push(damage);
-            self.report.damage.push(Damaged { path: path.to_path_buf(), damage, fault });
+            self.report.damage.push(DamagedFile { path: path.to_path_buf(), damage, fault });
         }
         self.epochs.extend(scanned.epochs);
         self.push(segment);
@@ -475,7 +475,7 @@ impl<I: Io> Recovery<'_, '_, I> {
         segment.missing_after = lost;
         let damage = Damage { pos: 0, end_pos: 0, first, next, reason: Fault::Missing.reason() };
         let path = path_of(self.dir, first, FileKind::Log);
-        self.report.damage.push(Damaged { path, damage, fault: Fault::Missing });
+        self.report.damage.push(DamagedFile { path, damage, fault: Fault::Missing });
         Ok(())
     }
 

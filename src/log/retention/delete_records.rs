@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 
 use super::Retention;
-use crate::log::acks::{Ack, Acks, Stamps, Waiter};
+use crate::log::acks::{AckTimes, Acks, LogAck, Waiter};
 use crate::log::context::Wakeup;
 use crate::log::error::AckError;
 use crate::types::{AckLevel, Micros, Offset};
@@ -14,7 +14,7 @@ const CHECKPOINT_RETRY_US: u64 = 1_000_000;
 
 /// The reason why a DeleteRecords request was rejected.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum DeleteRefusal {
+pub enum DeleteRecordsError {
     #[error("cleanup.policy lacks `delete`: the topic's records can only be compacted")]
     Policy,
     #[error("offset {before} is outside {start}..={high_watermark}")]
@@ -49,9 +49,9 @@ impl PendingDeletes {
     }
 }
 
-fn ack(waiter: Waiter, start: Offset, result: Result<(), AckError>, now: Micros) -> Ack {
-    let stamps = Stamps { settled: now, ..Stamps::default() };
-    Ack { waiter, base_offset: start, level: AckLevel::Durable, result, stamps }
+fn ack(waiter: Waiter, start: Offset, result: Result<(), AckError>, now: Micros) -> LogAck {
+    let stamps = AckTimes { settled: now, ..AckTimes::default() };
+    LogAck { waiter, base_offset: start, level: AckLevel::Durable, result, stamps }
 }
 
 impl Retention {
@@ -63,13 +63,13 @@ impl Retention {
         waiter: Waiter,
         acks: &mut Acks,
         now: Micros,
-    ) -> Result<(), DeleteRefusal> {
+    ) -> Result<(), DeleteRecordsError> {
         let to = match before {
             -1 => Some(high),
             before => Offset::new(before).filter(|to| *to <= high),
         };
         let out_of_range =
-            DeleteRefusal::OutOfRange { before, start: self.start, high_watermark: high };
+            DeleteRecordsError::OutOfRange { before, start: self.start, high_watermark: high };
         self.move_start(to.ok_or(out_of_range)?, high);
         self.saving.waiters.push_back((waiter, self.start));
         self.saving.release(acks, now);

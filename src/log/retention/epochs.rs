@@ -15,7 +15,7 @@ use crate::types::Offset;
 
 /// The point up to which a reader's history matches the log.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Diverged {
+pub struct DivergingEpoch {
     pub epoch: i32,
     pub end: Offset,
     /// The reader's epoch is newer than any that this log has had.
@@ -85,16 +85,16 @@ impl Retention {
 
     /// Detects whether a reader that has read up to `offset` in `last_epoch` has diverged from this
     /// log. Offsets before the log start cannot be compared.
-    pub fn diverged(&self, offset: Offset, last_epoch: i32, end: Offset) -> Option<Diverged> {
+    pub fn diverged(&self, offset: Offset, last_epoch: i32, end: Offset) -> Option<DivergingEpoch> {
         if last_epoch < 0 || offset < self.start {
             return None;
         }
         let Some((epoch, epoch_end)) = self.end_offset_for_epoch(last_epoch, end) else {
             let latest = self.epochs.latest().map_or(-1, |latest| latest.epoch);
-            return Some(Diverged { epoch: latest, end: end.min(offset), unknown: true });
+            return Some(DivergingEpoch { epoch: latest, end: end.min(offset), unknown: true });
         };
         let end = epoch_end.max(self.start);
-        (epoch < last_epoch || end < offset).then_some(Diverged {
+        (epoch < last_epoch || end < offset).then_some(DivergingEpoch {
             epoch,
             end: end.min(offset),
             unknown: false,

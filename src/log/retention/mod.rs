@@ -8,7 +8,7 @@ pub(super) mod age;
 mod delete_records;
 pub(super) mod epochs;
 
-pub use delete_records::DeleteRefusal;
+pub use delete_records::DeleteRecordsError;
 
 use std::path::Path;
 

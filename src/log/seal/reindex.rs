@@ -15,7 +15,7 @@ use crate::io::{Errno, Op, Outcome};
 use crate::log::context::{Context, Wakeup};
 use crate::log::files::Files;
 use crate::log::files::replacement::{FileReplacement, POOL_RETRY_US, Status};
-use crate::log::files::shared::HeldFile;
+use crate::log::files::shared::SharedFile;
 use crate::log::op_sink::Task;
 use crate::log::segments::Segments;
 use crate::log::segments::index::SegmentIndex;
@@ -28,7 +28,7 @@ const READ_BYTES: u32 = 64 << 10;
 #[derive(Debug)]
 enum Step {
     Open,
-    Read(HeldFile),
+    Read(SharedFile),
     /// The new index files are being written.
     Files(VecDeque<FileReplacement>),
 }

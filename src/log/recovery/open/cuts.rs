@@ -7,7 +7,7 @@ use crate::io::Io;
 use crate::log::durable::marks::Mark;
 use crate::log::recovery::cursor::FileCursor;
 use crate::log::recovery::listing::{DirListing, LogFiles};
-use crate::log::recovery::{Cut, Fault, OpenError, cut, path_of};
+use crate::log::recovery::{Fault, OpenError, RecoveryCut, cut, path_of};
 use crate::log::segments::segment::SegmentInit;
 use crate::types::Offset;
 
@@ -20,10 +20,10 @@ impl<I: Io> Recovery<'_, '_, I> {
             if first.len > 0 || !after || self.gaps.allows_empty(self.b, self.dir, first)? {
                 break;
             }
-            let base = first.base;
-            let side_file = Some(cut::cut_segment(self.b, self.dir, base, Fault::Stray.reason())?);
+            let (base, fault) = (first.base, Fault::Stray);
+            let side_file = Some(cut::cut_segment(self.b, self.dir, base, fault.reason())?);
             let path = path_of(self.dir, base, FileKind::Log);
-            self.report.cuts.push(Cut { path, pos: 0, bytes: 0, fault: Fault::Stray, side_file });
+            self.report.cuts.push(RecoveryCut { path, pos: 0, bytes: 0, fault, side_file });
             listing.logs.remove(0);
         }
         Ok(())
@@ -67,7 +67,7 @@ impl<I: Io> Recovery<'_, '_, I> {
             side_file = self.unless_full(saved)?;
         }
         let path = path_of(self.dir, base, FileKind::Log);
-        self.report.cuts.push(Cut { path, pos: 0, bytes, fault, side_file });
+        self.report.cuts.push(RecoveryCut { path, pos: 0, bytes, fault, side_file });
         Ok(())
     }
 
@@ -86,7 +86,7 @@ impl<I: Io> Recovery<'_, '_, I> {
             side_file = self.unless_full(saved)?;
         }
         let path = path_of(self.dir, base, FileKind::Log);
-        self.report.cuts.push(Cut { path, pos: end.pos, bytes, fault, side_file });
+        self.report.cuts.push(RecoveryCut { path, pos: end.pos, bytes, fault, side_file });
         self.needs_new_epoch = true;
         Ok(())
     }
