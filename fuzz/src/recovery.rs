@@ -7,7 +7,7 @@
 use ringlog::format::batch::{Codec, assign, counts_possible, reseal, scan};
 use ringlog::format::stored;
 use ringlog::io::sim::World;
-use ringlog::log::{Located, LogConfig, OpenError, OpenParams, Refusal};
+use ringlog::log::{AppendError, Located, LogConfig, OpenError, OpenParams};
 use ringlog::types::{AckLevel, Offset};
 
 use super::support::{Driver, batch, log_dir, params, world};
@@ -167,7 +167,7 @@ fn append(driver: &mut Driver) -> Option<ServedBatch> {
     let mut bytes = batch(&[b"appended after recovery"], Codec::None, 1_700_000_000_000);
     let (waiter, staged) = match driver.append(&bytes, AckLevel::Durable) {
         Ok(appended) => appended,
-        Err(Refusal::OffsetsExhausted) => return None,
+        Err(AppendError::OffsetsExhausted) => return None,
         Err(refusal) => panic!("{refusal}"),
     };
     assert!(staged.base_offset >= end, "an offset is given twice");

@@ -1,7 +1,7 @@
 //! The error with which a request fails, in any protocol.
 
 use crate::errors::ErrorCode;
-use crate::log::DeleteRefusal;
+use crate::log::DeleteRecordsError;
 use crate::protocol::error::Detail;
 
 #[derive(Clone, Debug)]
@@ -28,16 +28,16 @@ impl RequestError {
     }
 }
 
-impl From<DeleteRefusal> for RequestError {
-    fn from(refusal: DeleteRefusal) -> RequestError {
+impl From<DeleteRecordsError> for RequestError {
+    fn from(refusal: DeleteRecordsError) -> RequestError {
         let (code, detail) = match refusal {
-            DeleteRefusal::Policy => (ErrorCode::PolicyViolation, Detail::None),
-            DeleteRefusal::OutOfRange { start, high_watermark, .. } => {
+            DeleteRecordsError::Policy => (ErrorCode::PolicyViolation, Detail::None),
+            DeleteRecordsError::OutOfRange { start, high_watermark, .. } => {
                 let (start, high_watermark) = (start.get(), high_watermark.get());
                 (ErrorCode::OffsetOutOfRange, Detail::Range { start, high_watermark })
             }
-            DeleteRefusal::ReadOnly => (ErrorCode::KafkaStorageError, Detail::None),
-            DeleteRefusal::Closing => (ErrorCode::ShuttingDown, Detail::None),
+            DeleteRecordsError::ReadOnly => (ErrorCode::KafkaStorageError, Detail::None),
+            DeleteRecordsError::Closing => (ErrorCode::ShuttingDown, Detail::None),
         };
         RequestError::new(code, refusal.to_string()).with_detail(detail)
     }

@@ -13,7 +13,9 @@ use super::response::Response;
 use crate::errors::ErrorCode;
 use crate::io::buffers::{DIRECT_BLOCK, Slice, Window, blocks_around};
 use crate::io::{Done, Errno, Io, Op, Outcome};
-use crate::log::{Ack, FileRange, Located, OffsetLookup, Partition, PartitionState, Step, Waiter};
+use crate::log::{
+    FileRange, Located, LogAck, LookupStep, OffsetLookup, Partition, PartitionState, Waiter,
+};
 use crate::types::{AckLevel, Handle, Offset};
 
 /// A read returns this much, unless its first batch is larger.
@@ -86,7 +88,7 @@ impl InternalRequests {
         }
     }
 
-    pub fn acked(&mut self, ack: &Ack) {
+    pub fn acked(&mut self, ack: &LogAck) {
         let Some(reply) = self.staged.remove(&ack.waiter) else { return };
         let failed =
             |error| InternalError { code: code_of_failure(error), why: format!("{error}") };
@@ -171,15 +173,15 @@ impl InternalRead {
         }
         let step = refs.partitions.with(handle, |open| self.look_up(open.log(), done));
         let op = match step.expect("the partition is open")? {
-            Step::Ready(located) => return self.located(refs, located),
-            Step::Failed { path, errno } => {
+            LookupStep::Ready(located) => return self.located(refs, located),
+            LookupStep::Failed { path, errno } => {
                 return Poll::Ready(Err(InternalError::storage(format!(
                     "{}: {errno}",
                     path.display()
                 ))));
             }
-            Step::Open { path, how } => Op::Open { path, how },
-            Step::Read { file, pos, max } => {
+            LookupStep::Open { path, how } => Op::Open { path, how },
+            LookupStep::Read { file, pos, max } => {
                 Op::Read { file, pos, max, into: cx.pool.window_past_bound(max as usize) }
             }
         };
@@ -191,7 +193,7 @@ impl InternalRead {
         &mut self,
         log: &mut Partition,
         done: Option<Done>,
-    ) -> Result<Step<Located>, InternalError> {
+    ) -> Result<LookupStep<Located>, InternalError> {
         // After a failed flush, readers may see records that were written and never acked.
         let is_poisoned = matches!(log.state(), PartitionState::Poisoned { .. });
         self.end = if is_poisoned { log.durable_end() } else { log.high_watermark() }.get();
@@ -200,7 +202,7 @@ impl InternalRead {
         let Some(Done { op, result, .. }) = done else {
             let is_at_end = offset.get() >= self.end;
             return Ok(if is_at_end {
-                Step::Ready(Located::AtEnd)
+                LookupStep::Ready(Located::AtEnd)
             } else {
                 lookup.step(log, None)
             });

@@ -16,7 +16,7 @@ use crate::errors::ErrorCode;
 use crate::format::reencode::Target;
 use crate::io::op::Waker;
 use crate::io::sending::Rates;
-use crate::log::{ClosedSegments, LogConfig, OpenParams, Shown};
+use crate::log::{ClosedSegments, LogConfig, OpenParams, Visibility};
 use crate::policy::compaction::CompactionConfig;
 use crate::policy::flush::FlushMethod;
 use crate::policy::prealloc::Prealloc;
@@ -70,7 +70,7 @@ pub struct PartitionSpec {
     /// from corruption.
     pub unflushed_max: Option<u64>,
     /// Tells recovery whether readers may have seen records that were not flushed.
-    pub shown: Shown,
+    pub shown: Visibility,
     pub recovery_point: Option<Offset>,
     pub log_start: Option<Offset>,
     pub marks: Arc<Marks>,

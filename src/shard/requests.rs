@@ -20,7 +20,7 @@ use super::{Shard, kafka};
 use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::io::buffers::Slice;
-use crate::log::{Partition, Refusal};
+use crate::log::{AppendError, Partition};
 use crate::protocol::aborted::AbortedRequest;
 use crate::protocol::api::{Api, BODY_AT, Message, RequestHeader};
 use crate::protocol::epochs::{EpochEndRequest, EpochEndResponse};
@@ -246,9 +246,9 @@ fn parse<'a, M: Message<'a>>(api: Api, body: &'a [u8]) -> Result<M, RequestError
     M::parse(body).map_err(|error| RequestError::new(ErrorCode::InvalidRequest, invalid(error)))
 }
 
-fn roll_error(refusal: Refusal) -> RequestError {
+fn roll_error(refusal: AppendError) -> RequestError {
     let code = match refusal {
-        Refusal::Closing => ErrorCode::ShuttingDown,
+        AppendError::Closing => ErrorCode::ShuttingDown,
         _ => ErrorCode::KafkaStorageError,
     };
     RequestError::new(code, format!("the segment was not rolled: {refusal}"))

@@ -5,7 +5,7 @@ use super::error::RequestError;
 use super::kafka::gather::Gather;
 use crate::errors::ErrorCode;
 use crate::io::buffers::Shared;
-use crate::log::HeldFile;
+use crate::log::SharedFile;
 use crate::protocol::api::{BODY_AT, Message};
 use crate::protocol::offsets::{DeleteRecordsResponse, ListOffsetsResponse};
 use crate::protocol::produce::ProduceResponse;
@@ -78,7 +78,7 @@ pub(super) enum Encoding {
 #[derive(Debug)]
 pub(super) enum Piece {
     Bytes(Shared),
-    File { file: HeldFile, pos: u64, len: u32, by_splice: bool },
+    File { file: SharedFile, pos: u64, len: u32, by_splice: bool },
 }
 
 impl Piece {

@@ -12,7 +12,7 @@ use ringlog::format::builder::BatchBuilder;
 use ringlog::format::codec::{self, Workspace};
 use ringlog::format::record;
 use ringlog::format::validate::{Limits, Scratch, check_produce};
-use ringlog::log::{LogConfig, When};
+use ringlog::log::{LogConfig, TimeQuery};
 use ringlog::tools::records::RecordReader;
 use ringlog::tools::walk::{Item, Walk};
 
@@ -183,7 +183,7 @@ fn stored_batches_that_expand_too_much_cost_bounded_memory() {
         let params = support::params(LogConfig::default());
         let mut driver = Driver::open_with(&world, world.engine(), params).expect("it opens");
         let (found, Asked { peak_bytes: peak, .. }) =
-            measured(|| driver.by_time(When::AtOrAfter(NOW)).expect("it answers"));
+            measured(|| driver.by_time(TimeQuery::AtOrAfter(NOW)).expect("it answers"));
         assert_eq!(found, Some((support::offset(1), NOW + 5)), "{codec:?}");
         assert!(peak < 3 * 64 * MIB + 8 * MIB, "{codec:?}: {peak} bytes to look for a time");
     }

@@ -9,7 +9,7 @@ use crate::support::{Driver, batch, offset, sequenced, world};
 use ringlog::format::batch::Codec;
 use ringlog::io::{Op, Outcome};
 use ringlog::log::{
-    Ack, Batches, LocalTag, Located, LogConfig, OffsetLookup, OpSink, Step, Waiter,
+    AppendBatches, LocalTag, Located, LogAck, LogConfig, LookupStep, OffsetLookup, OpSink, Waiter,
 };
 use ringlog::types::{AckLevel, Micros};
 
@@ -20,7 +20,7 @@ const ROUNDS: u64 = 1500;
 struct Hands {
     sink: OpSink,
     ops: Vec<(LocalTag, Op)>,
-    acks: Vec<Ack>,
+    acks: Vec<LogAck>,
     at: u64,
 }
 
@@ -71,13 +71,13 @@ fn nothing_is_allocated(config: LogConfig) {
     let sent = batch(&[b"a record"], Codec::None, 1);
     let (mut counted, mut peak_bytes) = (0, 0);
     for i in 0..ROUNDS {
-        let batches: Vec<Batches> = (0..12)
+        let batches: Vec<AppendBatches> = (0..12)
             .map(|at| {
                 // Every second batch is from an idempotent producer.
                 let sequence = (i * 6 + at / 2) as i32;
                 let ours = sequenced(7, 0, sequence, &[b"a record"], 1);
                 let sent = if at % 2 == 0 { &ours } else { &sent };
-                Batches::from_headers(driver.pool.copied(sent).unwrap()).unwrap()
+                AppendBatches::from_headers(driver.pool.copied(sent).unwrap()).unwrap()
             })
             .collect();
         let ((), asked) = measured(|| {
@@ -89,7 +89,7 @@ fn nothing_is_allocated(config: LogConfig) {
             let end = driver.log.high_watermark();
             let mut lookup = OffsetLookup::new(offset(end.get() - 1), 1 << 20, true);
             let found = lookup.step(&mut driver.log, None);
-            assert!(matches!(found, Step::Ready(Located::Range(_))), "{found:?}");
+            assert!(matches!(found, LookupStep::Ready(Located::Range(_))), "{found:?}");
         });
         if i >= ROUNDS - 100 {
             counted += asked.calls;

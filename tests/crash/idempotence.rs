@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 
 use crate::support::{Driver, Stopped, create_topic, offset, sequenced, world};
 use ringlog::io::sim::{Prng, World};
-use ringlog::log::{LogConfig, Refusal, Waiter};
+use ringlog::log::{AppendError, LogConfig, Waiter};
 use ringlog::types::{AckLevel, Micros};
 
 const BATCHES: usize = 14;
@@ -46,13 +46,13 @@ impl Sender {
         }
         match driver.append(&self.batch(number), AckLevel::Durable) {
             Ok((waiter, _)) => self.under_way.push_back(Some(waiter)),
-            Err(Refusal::OutOfOrder { next, is_current: true, first, .. }) => {
+            Err(AppendError::OutOfOrder { next, is_current: true, first, .. }) => {
                 let ahead = next.wrapping_sub(first) & i32::MAX;
                 assert!((2..1000).contains(&ahead), "{first} where {next} is due: acked, and lost");
                 self.under_way.push_back(None);
             }
             // A log without records takes only sequence 0, so the other producer has to begin.
-            Err(Refusal::OutOfOrder { next: 0, .. }) if number == 0 && self.begin != 0 => {}
+            Err(AppendError::OutOfOrder { next: 0, .. }) if number == 0 && self.begin != 0 => {}
             Err(refusal) => panic!("producer {}: {refusal}", self.id),
         }
     }

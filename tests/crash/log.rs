@@ -15,7 +15,7 @@ use ringlog::format::snapshot;
 use ringlog::io::Errno;
 use ringlog::io::Io;
 use ringlog::io::sim::{Effect, On, Prng, World};
-use ringlog::log::{LogConfig, OpenError, Refusal, When};
+use ringlog::log::{AppendError, LogConfig, OpenError, TimeQuery};
 use ringlog::policy::FlushPolicy;
 use ringlog::policy::ahead::Prealloc;
 use ringlog::policy::flush::FlushMethod;
@@ -393,7 +393,7 @@ fn append_one(
     let staged = loop {
         match driver.append_flagged(&bytes, level, flags) {
             Ok(staged) => break staged,
-            Err(Refusal::Backpressure) => driver.tick()?,
+            Err(AppendError::Backpressure) => driver.tick()?,
             Err(_) => {
                 history.failed = true;
                 return Err(Stopped);
@@ -460,11 +460,11 @@ fn judge(
 /// Lookups by time find every record, so recovery was right to trust the time indexes.
 fn check_times(driver: &mut Driver, (start, end): (i64, i64), what: &str) {
     for at in (start..end).step_by(9) {
-        let found = driver.by_time(When::AtOrAfter(FIRST_TIME + at)).unwrap();
+        let found = driver.by_time(TimeQuery::AtOrAfter(FIRST_TIME + at)).unwrap();
         assert_eq!(found, Some((offset(at), FIRST_TIME + at)), "{what}: by time");
     }
     let newest = (end > start).then(|| (offset(end - 1), FIRST_TIME + end - 1));
-    assert_eq!(driver.by_time(When::Max).unwrap(), newest, "{what}: the newest");
+    assert_eq!(driver.by_time(TimeQuery::Max).unwrap(), newest, "{what}: the newest");
 }
 
 /// Checks that no file of a deleted segment remains, and that every snapshot parses.

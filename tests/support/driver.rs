@@ -12,9 +12,10 @@ use ringlog::io::sim::{SimIo, World};
 use ringlog::io::{Done, Errno, FileId, Io, Op, Outcome, Tag, Wait};
 use ringlog::log::datadir::{Checkpoint, DataDir};
 use ringlog::log::{
-    AbortedList, AbortedLookup, Ack, Batches, FileRange, LocalTag, Located, LogConfig, LostIndex,
-    OffsetLookup, OpSink, OpenError, OpenParams, OpenReport, Partition, PartitionState, Refusal,
-    Staged, Step, TimeLookup, Timed, View, Waiter, When, create, open,
+    AbortedList, AbortedLookup, AppendBatches, AppendError, FileRange, LocalTag, Located, LogAck,
+    LogConfig, LookupStep, LostIndex, OffsetLookup, OpSink, OpenError, OpenParams, OpenReport,
+    Partition, PartitionState, Staged, TimeLookup, TimeMatch, TimeQuery, View, Waiter, create,
+    open,
 };
 use ringlog::types::{AckLevel, Micros, Offset, WallMs};
 use uuid::Uuid;
@@ -57,7 +58,7 @@ pub struct Driver {
     pub pool: Pool,
     pub log: Partition,
     pub report: OpenReport,
-    pub acks: Vec<Ack>,
+    pub acks: Vec<LogAck>,
     sink: OpSink,
     done: Vec<Done>,
     next_waiter: u64,
@@ -147,8 +148,12 @@ impl Driver {
     }
 
     /// Stages whole, adjacent batches, as they arrive from a producer.
-    pub fn append(&mut self, bytes: &[u8], level: AckLevel) -> Result<(Waiter, Staged), Refusal> {
-        let batches = Batches::from_headers(self.pool.copied(bytes).unwrap()).unwrap();
+    pub fn append(
+        &mut self,
+        bytes: &[u8],
+        level: AckLevel,
+    ) -> Result<(Waiter, Staged), AppendError> {
+        let batches = AppendBatches::from_headers(self.pool.copied(bytes).unwrap()).unwrap();
         let waiter = self.waiter();
         let (now, wall) = (self.io.now(), self.io.wall_ms());
         self.log.append(batches, level, waiter, now, wall).map(|staged| (waiter, staged))
@@ -174,8 +179,8 @@ impl Driver {
         bytes: &[u8],
         level: AckLevel,
         flags: u64,
-    ) -> Result<Staged, Refusal> {
-        let batches = Batches::from_headers(self.pool.copied(bytes).unwrap()).unwrap();
+    ) -> Result<Staged, AppendError> {
+        let batches = AppendBatches::from_headers(self.pool.copied(bytes).unwrap()).unwrap();
         self.next_waiter += 1;
         let waiter = Waiter(self.next_waiter << 16 | flags);
         let (now, wall) = (self.io.now(), self.io.wall_ms());
@@ -217,14 +222,14 @@ impl Driver {
     }
 
     /// Appends, and retries while disk space, memory or file descriptors are exhausted.
-    pub fn append_retrying(&mut self, bytes: &[u8], level: AckLevel) -> Ack {
+    pub fn append_retrying(&mut self, bytes: &[u8], level: AckLevel) -> LogAck {
         for _ in 0..20 {
             match self.append(bytes, level) {
                 Ok((waiter, _)) => {
                     self.tick_until(|d| d.ack_of(waiter).is_some()).unwrap();
                     return self.ack_of(waiter).unwrap();
                 }
-                Err(Refusal::NoSpace | Refusal::NoDescriptors | Refusal::NoMemory) => {
+                Err(AppendError::NoSpace | AppendError::NoDescriptors | AppendError::NoMemory) => {
                     self.world.advance(Micros(500_000));
                     self.settle().unwrap();
                 }
@@ -285,11 +290,11 @@ impl Driver {
         panic!("what was waited for never came");
     }
 
-    pub fn ack_of(&self, waiter: Waiter) -> Option<Ack> {
+    pub fn ack_of(&self, waiter: Waiter) -> Option<LogAck> {
         self.acks.iter().find(|ack| ack.waiter == waiter).copied()
     }
 
-    pub fn append_acked(&mut self, bytes: &[u8], level: AckLevel) -> Result<Ack, Stopped> {
+    pub fn append_acked(&mut self, bytes: &[u8], level: AckLevel) -> Result<LogAck, Stopped> {
         let (waiter, _) = self.append(bytes, level).expect("accepted");
         self.tick_until(|d| d.ack_of(waiter).is_some())?;
         Ok(self.ack_of(waiter).unwrap())
@@ -415,34 +420,34 @@ impl Driver {
         let mut bytes: Option<Vec<u8>> = None;
         loop {
             match lookup.step(&mut self.log, bytes.take().as_deref()) {
-                Step::Ready(located) => return Ok(located),
-                Step::Read { file, pos, max } => bytes = Some(self.read(file, pos, max)?),
-                Step::Open { path, how } => {
+                LookupStep::Ready(located) => return Ok(located),
+                LookupStep::Read { file, pos, max } => bytes = Some(self.read(file, pos, max)?),
+                LookupStep::Open { path, how } => {
                     let result = self.open_file(&path, how)?;
                     lookup.opened(&mut self.log, result);
                 }
-                Step::Failed { path, errno } => panic!("{}: {errno}", path.display()),
+                LookupStep::Failed { path, errno } => panic!("{}: {errno}", path.display()),
             }
         }
     }
 
-    pub fn by_time(&mut self, when: When) -> Result<Option<(Offset, WallMs)>, Stopped> {
+    pub fn by_time(&mut self, when: TimeQuery) -> Result<Option<(Offset, WallMs)>, Stopped> {
         let found = self.timed(when, View::Uncommitted)?;
         Ok(found.map(|found| (found.offset, found.timestamp)))
     }
 
-    pub fn timed(&mut self, when: When, view: View) -> Result<Option<Timed>, Stopped> {
+    pub fn timed(&mut self, when: TimeQuery, view: View) -> Result<Option<TimeMatch>, Stopped> {
         let mut lookup = TimeLookup::new(when, view);
         let mut bytes: Option<Vec<u8>> = None;
         loop {
             match lookup.step(&mut self.log, bytes.take().as_deref()) {
-                Step::Ready(found) => return Ok(found),
-                Step::Read { file, pos, max } => bytes = Some(self.read(file, pos, max)?),
-                Step::Open { path, how } => {
+                LookupStep::Ready(found) => return Ok(found),
+                LookupStep::Read { file, pos, max } => bytes = Some(self.read(file, pos, max)?),
+                LookupStep::Open { path, how } => {
                     let result = self.open_file(&path, how)?;
                     lookup.opened(&mut self.log, result);
                 }
-                Step::Failed { path, errno } => panic!("{}: {errno}", path.display()),
+                LookupStep::Failed { path, errno } => panic!("{}: {errno}", path.display()),
             }
         }
     }
@@ -459,13 +464,13 @@ impl Driver {
         let mut bytes: Option<Vec<u8>> = None;
         loop {
             match lookup.step(&mut self.log, bytes.take().as_deref()) {
-                Step::Ready(found) => return Ok(found),
-                Step::Read { file, pos, max } => bytes = Some(self.read(file, pos, max)?),
-                Step::Open { path, .. } => {
+                LookupStep::Ready(found) => return Ok(found),
+                LookupStep::Read { file, pos, max } => bytes = Some(self.read(file, pos, max)?),
+                LookupStep::Open { path, .. } => {
                     let result = self.open_to_read(&path)?;
                     lookup.opened(&mut self.log, result);
                 }
-                Step::Failed { path, errno } => panic!("{}: {errno}", path.display()),
+                LookupStep::Failed { path, errno } => panic!("{}: {errno}", path.display()),
             }
         }
     }

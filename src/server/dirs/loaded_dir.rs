@@ -13,8 +13,10 @@ use crate::format::identity::{
 use crate::format::name::{DirState, FileKind, SegmentFile, check_topic, is_of_system};
 use crate::io::blocking::Blocking;
 use crate::io::{Errno, Io};
-use crate::log::datadir::{Checkpoint, DataDir, DataDirError, LogDir, Offsets, holds_log, io};
-use crate::log::{METADATA_NAME, is_only_begun};
+use crate::log::datadir::{
+    Checkpoint, CheckpointOffsets, DataDir, DataDirError, PartitionPath, holds_log, io,
+};
+use crate::log::{METADATA_NAME, is_incomplete_dir};
 use crate::server::topic_file::random_id;
 use crate::types::Offset;
 
@@ -55,7 +57,7 @@ pub struct LogStart {
 /// The rows of one checkpoint file. `is_written` is true if they match the file on disk.
 #[derive(Debug, Default)]
 struct Rows {
-    offsets: Offsets,
+    offsets: CheckpointOffsets,
     is_written: bool,
 }
 
@@ -115,7 +117,7 @@ impl LoadedDir {
         let (logs, mut others) = self.dir.scan_all(b)?;
         let ignore =
             |path: &Path, why| tracing::warn!("{} is kept and not served: {why}", path.display());
-        for LogDir { topic, partition, path, state } in logs {
+        for PartitionPath { topic, partition, path, state } in logs {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
             if is_of_system(&name) && !holds_log(b, &path) {
                 continue;
@@ -133,7 +135,7 @@ impl LoadedDir {
                     // Unfinished partitions get removed, but a user's directory such as
                     // `photos-2024` also looks like one. Only a directory with nothing but our own
                     // initial files qualifies.
-                    let is_begun = |b| is_only_begun(b, &path).map_err(io("listing", &path));
+                    let is_begun = |b| is_incomplete_dir(b, &path).map_err(io("listing", &path));
                     if is_unfinished && !is_begun(b)? {
                         others.push(path);
                         continue;
@@ -226,7 +228,7 @@ impl LoadedDir {
         self.was_clean
     }
 
-    fn rows(&self, which: Checkpoint) -> &Offsets {
+    fn rows(&self, which: Checkpoint) -> &CheckpointOffsets {
         &self.rows[which as usize].offsets
     }
 

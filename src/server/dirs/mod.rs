@@ -385,7 +385,7 @@ impl DataDirs {
     /// Logs an I/O error. A storage error also takes the directory offline, and then the reason to
     /// give for its partitions is returned. `ENOSPC`, `EMFILE` and `ENOMEM` may pass.
     pub(super) fn on_error(&mut self, at: usize, error: &DataDirError) -> Option<String> {
-        if !error.is_of_storage() {
+        if !error.is_storage_failure() {
             tracing::error!("{error}");
         } else if self.dirs[at].failed.is_none() {
             let why = format!("{error}; fix it and restart the server");

@@ -131,7 +131,7 @@ impl DataDirs {
         match id.and_then(|id| LoadedDir::read(b, path, id)) {
             Ok(loaded) => Ok(Ok(loaded)),
             Err(error)
-                if !self.dirs.is_empty() && (error.is_of_storage() || error.is_no_space()) =>
+                if !self.dirs.is_empty() && (error.is_storage_failure() || error.is_no_space()) =>
             {
                 Ok(Err(error.to_string()))
             }

@@ -15,7 +15,7 @@ use crate::io::blocking::Blocking;
 use crate::io::buffers::Pool;
 use crate::io::op::Waker;
 use crate::io::sim::{SimIo, World};
-use crate::log::{LogConfig, Shown};
+use crate::log::{LogConfig, Visibility};
 use crate::shard::catalogue::{self, Catalogue, PartitionEntry, TopicEntry};
 use crate::shard::internal::{InternalCall, InternalError, InternalRequest, InternalResult};
 use crate::shard::mailbox::{ControlBox, FromShard, InternalTopic, PartitionSpec, Settings};
@@ -87,7 +87,7 @@ impl SimulatedServer {
                     settings: settings.clone(),
                     clean: false,
                     unflushed_max: None,
-                    shown: Shown::Written,
+                    shown: Visibility::Written,
                     recovery_point: None,
                     log_start: None,
                     marks: Arc::clone(&marks),

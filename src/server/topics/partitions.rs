@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use super::adoption;
-use crate::log::Shown;
+use crate::log::Visibility;
 use crate::policy::place::shard_of;
 use crate::server::context::Context;
 use crate::server::dirs::Unservable;
@@ -68,7 +68,11 @@ impl PartitionTable {
                     settings: settings.clone(),
                     clean: first_new.is_some() || dir.was_clean(),
                     unflushed_max: topic.unflushed_bytes,
-                    shown: if topic.shows_durable { Shown::Durable } else { Shown::Written },
+                    shown: if topic.shows_durable {
+                        Visibility::Durable
+                    } else {
+                        Visibility::Written
+                    },
                     recovery_point: dir.recovery_point(name, index),
                     log_start: dir.log_start(name, index),
                     marks: Arc::clone(&entry.marks),

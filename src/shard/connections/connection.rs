@@ -233,7 +233,7 @@ impl Connection {
 mod tests {
     use super::*;
     use crate::io::{FileId, Op};
-    use crate::log::HeldFile;
+    use crate::log::SharedFile;
 
     #[test]
     fn short_sends_resume_and_responses_are_told_apart() {
@@ -243,7 +243,7 @@ mod tests {
             (Transport::new(socket, true, now), Protocol::Native { frame_bytes_max: 100 });
         let mut conn = Connection::new(ConnId::new(3, 5), "peer".into(), transport, protocol);
         let bytes = Piece::Bytes(pool.copied(b"abcd").unwrap().into());
-        let file = Piece::File { file: HeldFile::new(socket), pos: 10, len: 6, by_splice: false };
+        let file = Piece::File { file: SharedFile::new(socket), pos: 10, len: 6, by_splice: false };
         for (piece, began) in [(bytes, Micros(1)), (file, Micros(2))] {
             let response = Response::Fetched { pieces: vec![piece], began, send_zc: false };
             let state = RequestState::Ready(response);

@@ -10,7 +10,7 @@ use std::collections::VecDeque;
 use super::receive_buffer::ReceiveBuffer;
 use crate::io::buffers::{Group, Pool, Window};
 use crate::io::{Errno, FileId, Op, Outcome};
-use crate::log::HeldFile;
+use crate::log::SharedFile;
 use crate::shard::response::Piece;
 use crate::types::Micros;
 
@@ -37,7 +37,7 @@ pub(in crate::shard) struct Transport {
     /// An empty list of slices, kept for its capacity.
     spare: Option<Group>,
     /// Keeps the file of a sendfile or splice in flight open.
-    sending_from: Option<HeldFile>,
+    sending_from: Option<SharedFile>,
 }
 
 impl Transport {

@@ -8,7 +8,7 @@ use super::part::{PartResult, PartSpec, Source};
 use super::request::{Fetch, NextPart, Phase};
 use crate::errors::ErrorCode;
 use crate::io::{Done, Io};
-use crate::log::{CommittedLookup, Diverged, Located, OffsetLookup, Partition, View};
+use crate::log::{CommittedLookup, DivergingEpoch, Located, OffsetLookup, Partition, View};
 use crate::protocol::error::Detail;
 use crate::shard::ShardRefs;
 use crate::shard::context::Context;
@@ -165,8 +165,8 @@ fn out_of_range(part: PartSpec, offsets: LogOffsets) -> RequestError {
 }
 
 /// The error for a consumer that has read past a truncation: its offsets may hold other records.
-fn diverged_error(part: PartSpec, diverged: &Diverged) -> RequestError {
-    let Diverged { epoch, end, unknown } = *diverged;
+fn diverged_error(part: PartSpec, diverged: &DivergingEpoch) -> RequestError {
+    let DivergingEpoch { epoch, end, unknown } = *diverged;
     let (code, why) = if unknown {
         (ErrorCode::UnknownLeaderEpoch, "this log never had that epoch")
     } else {

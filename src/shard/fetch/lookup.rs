@@ -5,8 +5,8 @@ use std::task::Poll;
 
 use crate::io::{Done, Io, Op};
 use crate::log::{
-    AbortedList, AbortedLookup, CommittedLookup, Located, LostIndex, OffsetLookup, Partition, Step,
-    TimeLookup, Timed,
+    AbortedList, AbortedLookup, CommittedLookup, Located, LookupStep, LostIndex, OffsetLookup,
+    Partition, TimeLookup, TimeMatch,
 };
 use crate::shard::ColdReads;
 use crate::shard::context::Context;
@@ -18,7 +18,7 @@ const CACHED_READS_MAX: usize = 8;
 
 pub(super) trait Lookup {
     type Output;
-    fn step(&mut self, log: &mut Partition, bytes: Option<&[u8]>) -> Step<Self::Output>;
+    fn step(&mut self, log: &mut Partition, bytes: Option<&[u8]>) -> LookupStep<Self::Output>;
 }
 
 macro_rules! impl_lookup {
@@ -26,7 +26,7 @@ macro_rules! impl_lookup {
         impl Lookup for $lookup {
             type Output = $output;
 
-            fn step(&mut self, log: &mut Partition, bytes: Option<&[u8]>) -> Step<$output> {
+            fn step(&mut self, log: &mut Partition, bytes: Option<&[u8]>) -> LookupStep<$output> {
                 <$lookup>::step(self, log, bytes)
             }
         }
@@ -34,7 +34,7 @@ macro_rules! impl_lookup {
 }
 
 impl_lookup!(OffsetLookup, Located);
-impl_lookup!(TimeLookup, Option<Timed>);
+impl_lookup!(TimeLookup, Option<TimeMatch>);
 impl_lookup!(CommittedLookup, Result<Located, LostIndex>);
 impl_lookup!(AbortedLookup, Result<AbortedList, LostIndex>);
 
@@ -60,7 +60,7 @@ pub(super) fn poll_lookup<I: Io, L: Lookup>(
     };
     let is_dontcache = cx.config.fetch.cold_reads == ColdReads::Dontcache;
     for _ in 0..CACHED_READS_MAX {
-        let Step::Read { file, pos, max } = step else { break };
+        let LookupStep::Read { file, pos, max } = step else { break };
         // A miss would make the kernel load the pages, and they would stay in the page cache.
         if is_dontcache && !cx.events.is_resident(file, pos, max) {
             break;
@@ -72,10 +72,12 @@ pub(super) fn poll_lookup<I: Io, L: Lookup>(
         step = lookup.step(log, Some(into.bytes()));
     }
     let op = match step {
-        Step::Ready(output) => return Poll::Ready(Ok(output)),
-        Step::Failed { path, errno } => return failed(format!("{}: {errno}", path.display())),
-        Step::Open { path, how } => Op::Open { path, how },
-        Step::Read { file, pos, max } => {
+        LookupStep::Ready(output) => return Poll::Ready(Ok(output)),
+        LookupStep::Failed { path, errno } => {
+            return failed(format!("{}: {errno}", path.display()));
+        }
+        LookupStep::Open { path, how } => Op::Open { path, how },
+        LookupStep::Read { file, pos, max } => {
             // Lookups read a few KiB, so they may exceed the pool's limit.
             let into = cx.pool.window_past_bound(max as usize);
             if is_dontcache {

@@ -9,7 +9,7 @@ use super::part::view;
 use crate::errors::ErrorCode;
 use crate::format::txn_index::AbortedTxn;
 use crate::io::{Done, Errno, FileId, Io};
-use crate::log::{AbortedList, AbortedLookup, Partition, TimeLookup, View, When};
+use crate::log::{AbortedList, AbortedLookup, Partition, TimeLookup, TimeQuery, View};
 use crate::protocol::aborted::{AbortedRequest, AbortedResponse, AbortedTransaction};
 use crate::protocol::offsets::{ListOffsetsRequest, ListOffsetsResponse, special};
 use crate::shard::ShardRefs;
@@ -47,8 +47,8 @@ impl Search {
     pub fn offset(request: RequestId, list: &ListOffsetsRequest) -> Search {
         let view = view(list.isolation);
         let query = match list.timestamp {
-            special::MAX_TIMESTAMP => Query::Time(Box::new(TimeLookup::new(When::Max, view))),
-            time @ 0.. => Query::Time(Box::new(TimeLookup::new(When::AtOrAfter(time), view))),
+            special::MAX_TIMESTAMP => Query::Time(Box::new(TimeLookup::new(TimeQuery::Max, view))),
+            time @ 0.. => Query::Time(Box::new(TimeLookup::new(TimeQuery::AtOrAfter(time), view))),
             timestamp => Query::Special { timestamp, view },
         };
         Search { request, handle: list.handle, query, permit: None }

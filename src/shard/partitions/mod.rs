@@ -31,7 +31,7 @@ use super::error::RequestError;
 use super::mailbox::{Closed, Recovered, Settings};
 use crate::errors::ErrorCode;
 use crate::io::{FileId, Io};
-use crate::log::{Ack, OpSink, Partition, PartitionState, Waiter};
+use crate::log::{LogAck, OpSink, Partition, PartitionState, Waiter};
 use crate::protocol::error::Detail;
 use crate::types::{Handle, Micros, Offset};
 use close::Stopping;
@@ -53,7 +53,7 @@ const NOBODY: Waiter = Waiter(u64::MAX);
 #[derive(Default)]
 pub(super) struct LogEvents {
     /// Each ack, with the log start offset of its partition.
-    pub acks: Vec<(Ack, Offset)>,
+    pub acks: Vec<(LogAck, Offset)>,
     /// Partitions whose log was replaced or closed, and why. Running lookups in them must fail.
     pub replaced: Vec<(Handle, Arc<str>)>,
     /// The watchers of partitions that have changed.
@@ -91,7 +91,7 @@ pub(super) struct Partitions {
     memory: LogMemory,
     /// Scratch space for the operations and acks of the log that is being planned.
     ops: OpSink,
-    acks: Vec<Ack>,
+    acks: Vec<LogAck>,
     recovered: Recovered,
     recovery: ParallelRecovery,
     stopping: Stopping,

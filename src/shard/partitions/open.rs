@@ -111,7 +111,13 @@ impl Partitions {
         spec: &PartitionSpec,
     ) -> Result<Partition, String> {
         let opened = cx.events.run_blocking(cx.pool, |blocking| {
-            crate::log::open_shown(blocking, &spec.dir, &spec.open_params(), spec.shown, cx.pool)
+            crate::log::open_with_visibility(
+                blocking,
+                &spec.dir,
+                &spec.open_params(),
+                spec.shown,
+                cx.pool,
+            )
         });
         self.record_recovery(spec, opened)
     }

@@ -132,7 +132,7 @@ impl Partitions {
         log_events.acks.extend(self.acks.drain(..).map(|ack| (ack, log_start)));
         partition.in_flight += self.ops.len() as u32;
         for (local, op) in self.ops.drain() {
-            let client = || Client::of(partition.log.waits_for_flush());
+            let client = || Client::of(partition.log.first_flush_waiter());
             self.flushes.submit(cx.events, op, Label::Log { slot, local }, client);
         }
         // A plan may leave work that no completion will trigger.

@@ -18,7 +18,7 @@ impl Partitions {
             let slot = self.next_tail_cache % slots as u32;
             self.next_tail_cache = slot + 1;
             if let Some(partition) = self.get(slot) {
-                partition.log.forget_tail();
+                partition.log.drop_kept_bytes();
             }
         }
     }

@@ -2,7 +2,7 @@
 //! it.
 
 use super::refusals::{code_of_failure, reason_of_failure};
-use crate::log::Ack;
+use crate::log::LogAck;
 use crate::protocol::offsets::{DeleteRecordsResponse, FlushResponse};
 use crate::protocol::produce::ProduceResponse;
 use crate::shard::connections::queue::RequestState;
@@ -13,7 +13,7 @@ use crate::shard::response::Response;
 use crate::types::Offset;
 
 pub(in crate::shard) fn response(
-    ack: &Ack,
+    ack: &LogAck,
     log_start: Offset,
     request: &RequestState,
     metrics: &mut ShardMetrics,

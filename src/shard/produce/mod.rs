@@ -22,7 +22,7 @@ use crate::format::reencode::differs;
 use crate::format::validate::{self, Checked, Limits, Scratch, check_produce};
 use crate::io::Io;
 use crate::io::buffers::Slice;
-use crate::log::{BatchSummary, Batches, Summaries, Waiter};
+use crate::log::{AppendBatches, BatchSummary, Summaries, Waiter};
 use crate::protocol::api::{BODY_AT, Message};
 use crate::protocol::produce::{BATCHES_AT, ProduceRequest, ProduceResponse};
 use crate::types::{AckLevel, Handle, WallMs};
@@ -132,7 +132,7 @@ impl Produce {
         };
         let records: u64 = checked.iter().map(|batch| u64::from(batch.records)).sum();
         let old_records = older_than_retention(partition.settings(), &checked, wall);
-        let batches = Batches::new(frame, checked);
+        let batches = AppendBatches::new(frame, checked);
         let staged = match partition.log().append(batches, level, waiter, now, wall) {
             Ok(staged) => staged,
             Err(why) => return Ok(refuse(cx, refusals::reason(&why), refusals::error(&why))),

@@ -4,7 +4,7 @@ use crate::errors::ErrorCode;
 use crate::format::batch::parse_header;
 use crate::format::unpack::Unpacker;
 use crate::format::validate::{Limits, Refused};
-use crate::log::{AckError, Refusal};
+use crate::log::{AckError, AppendError};
 use crate::protocol::error::Detail;
 use crate::shard::error::RequestError;
 use crate::shard::histograms::RefusedFor;
@@ -31,25 +31,27 @@ fn keyless(batch: &[u8], limits: &Limits) -> Option<Box<[i32]>> {
 }
 
 /// The error for an append that the log refuses.
-pub(super) fn error(refusal: &Refusal) -> RequestError {
+pub(super) fn error(refusal: &AppendError) -> RequestError {
     let code = match refusal {
-        Refusal::Poisoned
-        | Refusal::NoSpace
-        | Refusal::NoDescriptors
-        | Refusal::NoMemory
-        | Refusal::ReadOnly => ErrorCode::KafkaStorageError,
-        Refusal::Closing => ErrorCode::ShuttingDown,
-        Refusal::Backpressure => ErrorCode::Overloaded,
-        Refusal::TooLarge { .. } => ErrorCode::MessageTooLarge,
-        Refusal::PastSegment { .. } => ErrorCode::RecordListTooLarge,
-        Refusal::TooManyOffsets { .. } => ErrorCode::InvalidRecord,
-        Refusal::OffsetsExhausted => ErrorCode::UnknownServerError,
-        Refusal::StaleEpoch { .. } => ErrorCode::InvalidProducerEpoch,
-        Refusal::OutOfOrder { .. } | Refusal::MixedRepeats => ErrorCode::OutOfOrderSequenceNumber,
-        Refusal::Transaction { .. } => ErrorCode::InvalidTxnState,
+        AppendError::Poisoned
+        | AppendError::NoSpace
+        | AppendError::NoDescriptors
+        | AppendError::NoMemory
+        | AppendError::ReadOnly => ErrorCode::KafkaStorageError,
+        AppendError::Closing => ErrorCode::ShuttingDown,
+        AppendError::Backpressure => ErrorCode::Overloaded,
+        AppendError::TooLarge { .. } => ErrorCode::MessageTooLarge,
+        AppendError::PastSegment { .. } => ErrorCode::RecordListTooLarge,
+        AppendError::TooManyOffsets { .. } => ErrorCode::InvalidRecord,
+        AppendError::OffsetsExhausted => ErrorCode::UnknownServerError,
+        AppendError::StaleEpoch { .. } => ErrorCode::InvalidProducerEpoch,
+        AppendError::OutOfOrder { .. } | AppendError::MixedRepeats => {
+            ErrorCode::OutOfOrderSequenceNumber
+        }
+        AppendError::Transaction { .. } => ErrorCode::InvalidTxnState,
     };
     let detail = match refusal {
-        Refusal::OutOfOrder { producer_epoch, next, is_current: true, .. } => {
+        AppendError::OutOfOrder { producer_epoch, next, is_current: true, .. } => {
             Detail::Sequence { epoch: *producer_epoch, next: *next }
         }
         _ => Detail::None,
@@ -58,13 +60,13 @@ pub(super) fn error(refusal: &Refusal) -> RequestError {
 }
 
 /// The counted reason for an append that the log refuses.
-pub(super) fn reason(refusal: &Refusal) -> RefusedFor {
+pub(super) fn reason(refusal: &AppendError) -> RefusedFor {
     match refusal {
-        Refusal::NoSpace => RefusedFor::NoSpace,
-        Refusal::Poisoned => RefusedFor::Poisoned,
-        Refusal::ReadOnly => RefusedFor::ReadOnly,
-        Refusal::NoDescriptors | Refusal::NoMemory => RefusedFor::NoResources,
-        Refusal::Closing | Refusal::Backpressure => RefusedFor::Unready,
+        AppendError::NoSpace => RefusedFor::NoSpace,
+        AppendError::Poisoned => RefusedFor::Poisoned,
+        AppendError::ReadOnly => RefusedFor::ReadOnly,
+        AppendError::NoDescriptors | AppendError::NoMemory => RefusedFor::NoResources,
+        AppendError::Closing | AppendError::Backpressure => RefusedFor::Unready,
         _ => RefusedFor::Invalid,
     }
 }

@@ -47,7 +47,7 @@ fn init(client: &mut Connection, id: i64, epoch: i16) -> Result<InitProducerResp
 
 #[test]
 fn the_server_remembers_as_many_batches_as_a_producer_may_have_unacked() {
-    assert_eq!(IDEMPOTENT_IN_FLIGHT_MAX, ringlog::log::REMEMBERED_MAX);
+    assert_eq!(IDEMPOTENT_IN_FLIGHT_MAX, ringlog::log::PRODUCER_WINDOW_MAX);
 }
 
 #[test]

@@ -13,7 +13,7 @@ use ringlog::io::buffers::Pool;
 use ringlog::io::kernel::Version;
 use ringlog::io::probe::DirFacts;
 use ringlog::io::sim::{SimIo, World};
-use ringlog::log::{OpenParams, Partition, open_shown};
+use ringlog::log::{OpenParams, Partition, open_with_visibility};
 use ringlog::protocol::Request;
 use ringlog::protocol::topics::{AlterRequest, CreateRequest, DeleteRequest};
 use ringlog::server::config::{Config, Flags};
@@ -147,7 +147,7 @@ impl Server {
             unflushed_max: None,
         };
         let mut b = Blocking::new(&mut self.io, self.pool.clone());
-        let opened = open_shown(&mut b, &spec.dir, &params, spec.shown, &self.pool);
+        let opened = open_with_visibility(&mut b, &spec.dir, &params, spec.shown, &self.pool);
         let handle = spec.handle;
         self.specs.insert(handle.0, spec);
         match opened {

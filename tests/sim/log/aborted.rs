@@ -10,7 +10,7 @@ use ringlog::io::Io;
 use ringlog::io::blocking::Blocking;
 use ringlog::io::buffers::Pool;
 use ringlog::io::sim::{Prng, World};
-use ringlog::log::{AbortedLookup, LogConfig, LostIndex, Step};
+use ringlog::log::{AbortedLookup, LogConfig, LookupStep, LostIndex};
 use ringlog::types::{Micros, Offset};
 
 /// The most transactions in one answer.
@@ -159,12 +159,14 @@ fn a_lookup_goes_on_when_its_segment_is_deleted() {
         driver.settle().unwrap();
         let all = listed(&world, &bases);
         let mut lookup = AbortedLookup::new(Offset::ZERO);
-        let Step::Open { path, .. } = lookup.step(&mut driver.log, None) else { panic!("closed") };
+        let LookupStep::Open { path, .. } = lookup.step(&mut driver.log, None) else {
+            panic!("closed")
+        };
         assert_eq!(path, index(0));
         if is_open {
             let opened = driver.open_to_read(&path).unwrap();
             lookup.opened(&mut driver.log, opened);
-            assert!(matches!(lookup.step(&mut driver.log, None), Step::Read { .. }));
+            assert!(matches!(lookup.step(&mut driver.log, None), LookupStep::Read { .. }));
         }
         driver.log.set_config(LogConfig {
             retention_bytes: driver.log.size_bytes() as i64 / 4,

@@ -9,7 +9,7 @@ use ringlog::format::builder::BatchBuilder;
 use ringlog::format::index::time_entries;
 use ringlog::io::sim::{Effect, On, Prng, World};
 use ringlog::io::{Errno, Io};
-use ringlog::log::{Located, LogConfig, OffsetLookup, Refusal, Step, When};
+use ringlog::log::{AppendError, Located, LogConfig, LookupStep, OffsetLookup, TimeQuery};
 use ringlog::policy::ahead::Prealloc;
 use ringlog::types::AckLevel;
 
@@ -56,9 +56,9 @@ fn a_lookup_by_time_right_after_a_roll_finds_what_readers_see() {
     driver.append_acked(&at(10), AckLevel::Durable).unwrap();
     driver.append(&at(20), AckLevel::Durable).unwrap();
     assert_eq!(driver.log.segment_count(), 2, "the second record begins a segment");
-    assert_eq!(driver.by_time(When::Max).unwrap(), Some((offset(0), 10)));
-    assert_eq!(driver.by_time(When::AtOrAfter(10)).unwrap(), Some((offset(0), 10)));
-    assert_eq!(driver.by_time(When::AtOrAfter(11)).unwrap(), None);
+    assert_eq!(driver.by_time(TimeQuery::Max).unwrap(), Some((offset(0), 10)));
+    assert_eq!(driver.by_time(TimeQuery::AtOrAfter(10)).unwrap(), Some((offset(0), 10)));
+    assert_eq!(driver.by_time(TimeQuery::AtOrAfter(11)).unwrap(), None);
 }
 
 /// Zero-fill costs as much bandwidth as the records, so it does not pay before large flushes.
@@ -200,7 +200,10 @@ fn run_model(seed: u64) {
                         [dice.below(4) as usize];
                 let appended = driver.append(&bytes, level);
                 if bytes.len() as u64 > config.segment_bytes {
-                    assert!(matches!(appended, Err(Refusal::PastSegment { .. })), "seed {seed}");
+                    assert!(
+                        matches!(appended, Err(AppendError::PastSegment { .. })),
+                        "seed {seed}"
+                    );
                     model.records.truncate(first as usize);
                     continue;
                 }
@@ -252,10 +255,10 @@ fn look(driver: &mut Driver, dice: &mut Prng, model: &Model) {
     assert_eq!(got, values[from as usize..]);
     for _ in 0..3 {
         let target = 1_000_000 + dice.below(1010) as i64;
-        let found = driver.by_time(When::AtOrAfter(target)).unwrap();
+        let found = driver.by_time(TimeQuery::AtOrAfter(target)).unwrap();
         assert_eq!(found.map(|(at, time)| (at.get(), time)), model.by_time(target), "{target}");
     }
-    let max = driver.by_time(When::Max).unwrap();
+    let max = driver.by_time(TimeQuery::Max).unwrap();
     assert_eq!(max.map(|(at, time)| (at.get(), time)), model.max());
 }
 
@@ -278,7 +281,7 @@ fn lookups_work_with_times_far_apart_and_out_of_order() {
         driver.log.set_config(config);
         driver.append_acked(&batch(&[b"v"], Codec::None, time), AckLevel::Durable).unwrap();
     }
-    let mut look = |target| driver.by_time(When::AtOrAfter(target)).unwrap();
+    let mut look = |target| driver.by_time(TimeQuery::AtOrAfter(target)).unwrap();
     assert_eq!(look(now - DAY), Some((offset(0), now)));
     assert_eq!(look(now - 100 * DAY), Some((offset(0), now)));
     assert_eq!(look(now + 1), Some((offset(2), now + 60 * DAY)));
@@ -319,7 +322,7 @@ fn the_first_batch_is_whole_and_the_last_may_be_cut() {
     assert_eq!(driver.fetch(offset(0), 6000).unwrap().len(), 6000);
     assert_eq!(driver.fetch(offset(0), 60_000).unwrap().len(), 2 * large.len());
     let mut lookup = OffsetLookup::new(offset(0), 100, false);
-    assert!(matches!(lookup.step(&mut driver.log, None), Step::Ready(Located::NoRoom)));
+    assert!(matches!(lookup.step(&mut driver.log, None), LookupStep::Ready(Located::NoRoom)));
 }
 
 #[test]
@@ -331,7 +334,7 @@ fn a_batch_too_large_is_refused_whole() {
     driver.append_acked(&sent, AckLevel::Durable).unwrap();
     let larger = batch(&[b"vv"], Codec::None, 1);
     let refused = driver.append(&[sent, larger].concat(), AckLevel::Durable).unwrap_err();
-    assert!(matches!(refused, Refusal::TooLarge { .. }), "{refused}");
+    assert!(matches!(refused, AppendError::TooLarge { .. }), "{refused}");
     assert_eq!(driver.log.staged_end(), offset(1), "all or nothing");
 }
 
@@ -396,7 +399,7 @@ fn an_append_that_no_segment_can_index_is_refused() {
     reseal(&mut sparse).unwrap();
     let two = [sparse.clone(), sparse.clone()].concat();
     let refused = driver.append(&two, AckLevel::Durable).unwrap_err();
-    assert!(matches!(refused, Refusal::TooManyOffsets { .. }), "{refused}");
+    assert!(matches!(refused, AppendError::TooManyOffsets { .. }), "{refused}");
     for base in [0, i64::from(i32::MAX)] {
         let ack = driver.append_acked(&sparse, AckLevel::Durable).unwrap();
         assert_eq!(ack.base_offset, offset(base));
@@ -442,11 +445,11 @@ fn a_lookup_keeps_the_way_its_file_is_read_by() {
     }
     let mut lookup = OffsetLookup::new(offset(1), 1 << 20, true);
     let step = lookup.step(&mut driver.log, None);
-    let Step::Read { file, pos, max } = step else { panic!("{step:?}") };
+    let LookupStep::Read { file, pos, max } = step else { panic!("{step:?}") };
     let bytes = driver.read(file, pos, max).unwrap();
     driver.log.roll(0).unwrap();
     driver.settle().unwrap();
     let found = lookup.step(&mut driver.log, Some(&bytes));
-    let Step::Ready(Located::Range(range)) = found else { panic!("{found:?}") };
+    let LookupStep::Ready(Located::Range(range)) = found else { panic!("{found:?}") };
     assert!(range.file.is_direct());
 }

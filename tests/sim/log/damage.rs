@@ -12,7 +12,7 @@ use ringlog::io::blocking::Blocking;
 use ringlog::io::buffers::Pool;
 use ringlog::io::op::OpenHow;
 use ringlog::io::sim::World;
-use ringlog::log::{Located, LogConfig, When};
+use ringlog::log::{Located, LogConfig, TimeQuery};
 use ringlog::types::AckLevel;
 
 /// The time of the record at offset 0, in milliseconds. The time of record n is n more.
@@ -118,10 +118,10 @@ fn a_bad_header_that_a_fetch_meets_is_reported_counted_and_remembered() {
 fn check_times(driver: &mut Driver, gone: std::ops::Range<i64>) {
     for at in 0..40 {
         let first = if gone.contains(&at) { gone.end } else { at };
-        let found = driver.by_time(When::AtOrAfter(TIME + at)).unwrap();
+        let found = driver.by_time(TimeQuery::AtOrAfter(TIME + at)).unwrap();
         assert_eq!(found, Some((offset(first), TIME + first)), "{at}, without {gone:?}");
     }
-    assert_eq!(driver.by_time(When::Max).unwrap(), Some((offset(39), TIME + 39)));
+    assert_eq!(driver.by_time(TimeQuery::Max).unwrap(), Some((offset(39), TIME + 39)));
 }
 
 #[test]
@@ -131,7 +131,7 @@ fn lookups_by_time_go_on_after_a_bad_header() {
         written(&world);
         break_byte(&world, pos + MAGIC);
         let mut driver = Driver::start(&world, config()).unwrap();
-        driver.by_time(When::AtOrAfter(TIME + first)).unwrap().expect("behind it");
+        driver.by_time(TimeQuery::AtOrAfter(TIME + first)).unwrap().expect("behind it");
         assert_eq!(driver.log.damage(), (1, offset(first)), "met, so counted");
         let gone = lost(&mut driver);
         check_times(&mut driver, first..gone.last().unwrap() + 1);
@@ -249,7 +249,7 @@ fn the_maximum_timestamp_is_that_of_a_record_that_still_exists() {
             driver.save_start().unwrap();
             let wanted = wanted.map(|(at, time)| (offset(at), time));
             for _ in 0..2 {
-                assert_eq!(driver.by_time(When::Max).unwrap(), wanted, "{batches:?}");
+                assert_eq!(driver.by_time(TimeQuery::Max).unwrap(), wanted, "{batches:?}");
                 driver.settle().unwrap();
                 driver.stop().unwrap();
                 driver = Driver::start(&world, LogConfig::default()).unwrap();

@@ -7,7 +7,7 @@ use ringlog::format::name::DirState;
 use ringlog::io::blocking::Blocking;
 use ringlog::io::buffers::Pool;
 use ringlog::io::sim::{SimIo, World};
-use ringlog::log::datadir::{Checkpoint, DataDir, DataDirError, Offsets};
+use ringlog::log::datadir::{Checkpoint, CheckpointOffsets, DataDir, DataDirError};
 use uuid::Uuid;
 
 fn with<T>(world: &World, work: impl FnOnce(&DataDir, &mut Blocking<'_, SimIo>) -> T) -> T {
@@ -31,11 +31,11 @@ fn a_clean_marker_counts_for_one_start_only() {
 #[test]
 fn checkpoints_come_back_and_garbled_ones_are_errors() {
     let world = world(1);
-    let offsets: Offsets =
+    let offsets: CheckpointOffsets =
         [(("a-b".to_string(), 3), offset(70)), (("c".to_string(), 0), offset(0))].into();
     for which in Checkpoint::ALL {
         with(&world, |data, b| {
-            assert_eq!(data.read_checkpoint(b, which).unwrap(), Offsets::new());
+            assert_eq!(data.read_checkpoint(b, which).unwrap(), CheckpointOffsets::new());
             data.replace_checkpoint(b, which, &offsets).unwrap();
         });
     }
@@ -45,7 +45,7 @@ fn checkpoints_come_back_and_garbled_ones_are_errors() {
         let path = DataDir::new(DATA).path().join(which.file_name());
         world.write_file_durably(path, b"0\n2\na 0 1\n".to_vec());
         let error = with(&world, |data, b| data.read_checkpoint(b, which).unwrap_err());
-        assert!(error.is_of_storage(), "{error}");
+        assert!(error.is_storage_failure(), "{error}");
         assert!(error.to_string().contains(which.file_name()), "{error}");
     }
 }
@@ -99,5 +99,5 @@ fn the_scan_tells_logs_from_what_is_none() {
     world.write_file_durably(format!("{DATA}/b-1.old/00000000000000000000.log"), Vec::new());
     let foreign = with(&world, |data, b| data.scan(b).unwrap_err());
     assert!(foreign.to_string().starts_with("/data/b-1.old: "), "{foreign}");
-    assert!(!foreign.is_of_storage(), "no broken disk, but a name that is no partition's");
+    assert!(!foreign.is_storage_failure(), "no broken disk, but a name that is no partition's");
 }

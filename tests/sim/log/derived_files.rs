@@ -11,7 +11,7 @@ use ringlog::io::blocking::Blocking;
 use ringlog::io::buffers::Pool;
 use ringlog::io::sim::{Prng, World};
 use ringlog::io::{Errno, Io};
-use ringlog::log::{Located, LogConfig, When};
+use ringlog::log::{Located, LogConfig, TimeQuery};
 use ringlog::types::{AckLevel, Micros};
 
 const HOUR: i64 = 3_600_000;
@@ -152,12 +152,12 @@ fn all_is_there(driver: &mut Driver, written: &Written, what: &str) {
     for time in times.iter().step_by(4).flat_map(|time| [*time, *time + 1]) {
         let first = times.iter().position(|of| *of >= time);
         let wanted = first.map(|at| (offset(at as i64), times[at]));
-        let found = driver.by_time(When::AtOrAfter(time)).unwrap();
+        let found = driver.by_time(TimeQuery::AtOrAfter(time)).unwrap();
         assert_eq!(found, wanted, "{what}: time {time}");
     }
     let newest = times.iter().max().unwrap();
     let first = times.iter().position(|time| time == newest).unwrap();
-    let found = driver.by_time(When::Max).unwrap();
+    let found = driver.by_time(TimeQuery::Max).unwrap();
     assert_eq!(found, Some((offset(first as i64), *newest)), "{what}: the newest");
     // The simulated clock continues from start to start, so retention gets the time when the log
     // was stopped.

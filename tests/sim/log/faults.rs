@@ -5,7 +5,7 @@ use ringlog::format::batch::Codec;
 use ringlog::io::Errno;
 use ringlog::io::Io;
 use ringlog::io::sim::{Effect, On, Prng};
-use ringlog::log::{AckError, Located, LogConfig, PartitionState, Refusal};
+use ringlog::log::{AckError, AppendError, Located, LogConfig, PartitionState};
 use ringlog::policy::FlushPolicy;
 use ringlog::types::{AckLevel, Micros};
 
@@ -198,7 +198,7 @@ fn a_failed_flush_poisons_and_is_never_tried_again() {
         world.faults(|faults| faults.fail_fdatasync(".log", 1, Errno::EIO));
         let ack = driver.append_acked(&one(b"second"), AckLevel::Durable).unwrap();
         assert_eq!(ack.result, Err(AckError::Poisoned));
-        assert_eq!(driver.append(&one(b"x"), AckLevel::None).unwrap_err(), Refusal::Poisoned);
+        assert_eq!(driver.append(&one(b"x"), AckLevel::None).unwrap_err(), AppendError::Poisoned);
         let flush = driver.flush();
         driver.settle().unwrap();
         assert_eq!(driver.ack_of(flush).unwrap().result, Err(AckError::Poisoned));
@@ -256,7 +256,7 @@ fn on_a_full_disk_appends_are_refused_until_there_is_space() {
         let end = 1 + stored as i64;
         let log = world.read_file(log_file()).unwrap();
         assert_eq!(log.len() as i64, 10_000 * end, "torn bytes are cut");
-        assert_eq!(driver.append(&one(b"x"), AckLevel::None).unwrap_err(), Refusal::NoSpace);
+        assert_eq!(driver.append(&one(b"x"), AckLevel::None).unwrap_err(), AppendError::NoSpace);
         assert_eq!(driver.consume(offset(0), 20_000).unwrap().len() as i64, end, "reads go on");
         // The disk is still full, so the next attempt fails, too.
         world.faults(|faults| faults.space_bytes = Some(100));
@@ -389,7 +389,7 @@ fn recovery_on_a_full_disk_serves_sound_records_and_changes_nothing() {
     assert!(driver.report.read_only);
     assert_eq!(driver.log.state(), &PartitionState::ReadOnly);
     assert_eq!(driver.consume(offset(0), 5_000).unwrap().len(), 1);
-    assert_eq!(driver.append(&one(b"x"), AckLevel::None).unwrap_err(), Refusal::ReadOnly);
+    assert_eq!(driver.append(&one(b"x"), AckLevel::None).unwrap_err(), AppendError::ReadOnly);
     assert_eq!(world.read_file(log_file()).unwrap().len(), 1_500, "nothing is lost");
     driver.log.close(driver.io.now());
     driver.tick_until(|d| d.log.is_closed()).unwrap();

@@ -13,7 +13,7 @@ use ringlog::format::builder::BatchBuilder;
 use ringlog::format::snapshot;
 use ringlog::io::Io;
 use ringlog::io::sim::{Prng, World};
-use ringlog::log::{AckError, LogConfig, OpenParams, REMEMBERED_MAX, Refusal, Staged};
+use ringlog::log::{AckError, AppendError, LogConfig, OpenParams, PRODUCER_WINDOW_MAX, Staged};
 use ringlog::policy::FlushPolicy;
 use ringlog::types::{AckLevel, Micros};
 
@@ -75,9 +75,9 @@ impl Model {
         if let Some(at) = batches.iter().rposition(|(known, _)| known == ask) {
             let age = batches.len() - at;
             let base = batches[at].1;
-            return match age <= self.certain.get(&ask.id).copied().unwrap_or(REMEMBERED_MAX) {
+            return match age <= self.certain.get(&ask.id).copied().unwrap_or(PRODUCER_WINDOW_MAX) {
                 true => Says::Repeat(base),
-                false if age > REMEMBERED_MAX => Says::Gap,
+                false if age > PRODUCER_WINDOW_MAX => Says::Gap,
                 false => Says::RepeatOrGap(base),
             };
         }
@@ -135,7 +135,7 @@ fn draw(model: &Model, dice: &mut Prng) -> Ask {
     }
 }
 
-fn agree(says: &Says, got: &Result<Staged, Refusal>, model: &Model) -> Result<(), String> {
+fn agree(says: &Says, got: &Result<Staged, AppendError>, model: &Model) -> Result<(), String> {
     let fits = match (says, got) {
         (Says::New, Ok(staged)) => {
             staged.repeats.is_none() && staged.base_offset.get() == model.end
@@ -143,8 +143,8 @@ fn agree(says: &Says, got: &Result<Staged, Refusal>, model: &Model) -> Result<()
         (Says::Repeat(base) | Says::RepeatOrGap(base), Ok(staged)) => {
             staged.repeats == Some(TIME) && staged.base_offset.get() == *base
         }
-        (Says::Gap | Says::RepeatOrGap(_), Err(Refusal::OutOfOrder { .. })) => true,
-        (Says::Stale, Err(Refusal::StaleEpoch { .. })) => true,
+        (Says::Gap | Says::RepeatOrGap(_), Err(AppendError::OutOfOrder { .. })) => true,
+        (Says::Stale, Err(AppendError::StaleEpoch { .. })) => true,
         _ => false,
     };
     if fits { Ok(()) } else { Err(format!("{says:?}, but {got:?}")) }
@@ -233,8 +233,8 @@ fn fresh(config: &LogConfig) -> (World, Driver) {
     (world, driver)
 }
 
-fn is_gap(got: &Result<(ringlog::log::Waiter, Staged), Refusal>) -> bool {
-    matches!(got, Err(Refusal::OutOfOrder { .. }))
+fn is_gap(got: &Result<(ringlog::log::Waiter, Staged), AppendError>) -> bool {
+    matches!(got, Err(AppendError::OutOfOrder { .. }))
 }
 
 /// Appends one record in each batch, with these sequence numbers, and waits until the log rests.
@@ -316,7 +316,7 @@ fn a_new_producers_batches_cannot_overtake_its_refused_first_one() {
     assert_eq!(ack.result, Err(AckError::NoSpace));
     for first in [40, 41] {
         let refused = driver.append(&ask(3, 0, first).bytes(), AckLevel::Durable);
-        assert_eq!(refused.unwrap_err(), Refusal::NoSpace);
+        assert_eq!(refused.unwrap_err(), AppendError::NoSpace);
     }
     world.faults(|faults| faults.space_bytes = None);
     driver.rest().unwrap();
@@ -366,7 +366,7 @@ fn after_a_failed_write_its_batches_count_as_never_sent() {
 #[test]
 fn a_deep_pipeline_is_remembered_and_many_of_them_only_in_part() {
     let (_world, mut driver) = fresh(&config("os"));
-    let deep = REMEMBERED_MAX as i32;
+    let deep = PRODUCER_WINDOW_MAX as i32;
     send(&mut driver, 7, 0..deep + 1);
     assert_eq!(base_of_repeat(&mut driver, ask(7, 0, 1)), Some(1));
     assert!(is_gap(&driver.append(&ask(7, 0, 0).bytes(), AckLevel::Written)), "one too old");
@@ -401,7 +401,7 @@ fn several_batches_in_one_append_are_judged_in_order_and_taken_whole_or_not() {
         [ask(7, 0, 0).bytes(), plain].concat(),
     ] {
         let refused = driver.append(&mixed, AckLevel::Written);
-        assert!(matches!(refused, Err(Refusal::MixedRepeats)), "{refused:?}");
+        assert!(matches!(refused, Err(AppendError::MixedRepeats)), "{refused:?}");
     }
     driver.append(&ask(7, 0, 2).bytes(), AckLevel::Written).expect("no trace of the refused");
 }
@@ -428,9 +428,9 @@ fn transactions_of_a_foreign_log_are_kept_and_clients_begin_none() {
     driver.tick().unwrap();
     assert_eq!(driver.log.producers_known(), 1, "an open transaction never expires");
     let plain = driver.append(&ask(7, 0, 1).bytes(), AckLevel::Written);
-    assert!(matches!(plain, Err(Refusal::Transaction { open: true, .. })), "{plain:?}");
+    assert!(matches!(plain, Err(AppendError::Transaction { open: true, .. })), "{plain:?}");
     let more = driver.append(&transactional(8, 0), AckLevel::Written);
-    assert!(matches!(more, Err(Refusal::Transaction { open: false, .. })), "{more:?}");
+    assert!(matches!(more, Err(AppendError::Transaction { open: false, .. })), "{more:?}");
     let repeat = driver.append(&transactional(7, 0), AckLevel::Written).unwrap().1;
     assert_eq!(repeat.repeats, Some(TIME), "the duplicate test comes first");
     driver.stop().unwrap();

@@ -11,7 +11,7 @@ use ringlog::format::name::{FileKind, file_name};
 use ringlog::format::stored;
 use ringlog::format::unpack::Unpacker;
 use ringlog::io::sim::World;
-use ringlog::log::{Damage, Fault, Located, LogConfig, OpenParams, When};
+use ringlog::log::{Damage, Fault, Located, LogConfig, OpenParams, TimeQuery};
 use ringlog::types::AckLevel;
 
 /// The offset after the last record of each log.
@@ -89,11 +89,11 @@ fn every_offset_and_time_is_found_and_the_bytes_served_as_they_stand() {
         for step in -3..60 {
             let time = T + step * 100;
             let first = wanted.iter().find(|(_, at)| *at >= time).map(|(o, t)| (offset(*o), *t));
-            assert_eq!(driver.by_time(When::AtOrAfter(time)).unwrap(), first, "{set} {time}");
+            assert_eq!(driver.by_time(TimeQuery::AtOrAfter(time)).unwrap(), first, "{set} {time}");
         }
         let newest = wanted.iter().map(|(_, at)| *at).max().unwrap();
         let first = wanted.iter().find(|(_, at)| *at == newest).map(|(o, t)| (offset(*o), *t));
-        let found = driver.by_time(When::Max).unwrap();
+        let found = driver.by_time(TimeQuery::Max).unwrap();
         assert_eq!(found, first.filter(|_| newest >= 0), "{set}: magic 0 has no times");
         driver.stop().unwrap();
         assert_eq!(world.read_file(file(0, FileKind::Log)).unwrap(), log(set), "{set}");
@@ -121,7 +121,7 @@ fn a_log_goes_on_in_the_new_format() {
         for clean in [true, false] {
             let mut driver = open(&world, clean);
             assert_eq!(consume(&mut driver, 0), wanted, "{set} {clean}");
-            let found = driver.by_time(When::AtOrAfter(T + 9_000)).unwrap();
+            let found = driver.by_time(TimeQuery::AtOrAfter(T + 9_000)).unwrap();
             assert_eq!(found, Some((offset(END), T + 10_000)));
             driver.stop().unwrap();
             assert_eq!(indexes.map(|kind| world.read_file(file(0, kind)).unwrap()), before);

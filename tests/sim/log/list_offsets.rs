@@ -16,7 +16,7 @@ use ringlog::format::txn_index::{self, AbortedTxn};
 use ringlog::io::blocking::Blocking;
 use ringlog::io::buffers::Pool;
 use ringlog::io::sim::World;
-use ringlog::log::{Located, LogConfig, OpenParams, View, When};
+use ringlog::log::{Located, LogConfig, OpenParams, TimeQuery, View};
 use ringlog::types::{AckLevel, Offset};
 
 fn row(part: &str, checkpoint: &str, topic: &str) -> Option<Offset> {
@@ -61,8 +61,8 @@ fn answer(driver: &mut Driver, question: &str, view: View) -> (i64, i64, i32) {
             return (driver.log.log_start().get(), -1, driver.log.epoch_at_start());
         }
         "latest" => return (driver.log.end_for(view).get(), -1, driver.log.leader_epoch()),
-        "max_timestamp" => When::Max,
-        time => When::AtOrAfter(time.strip_prefix("ts:").unwrap().parse().unwrap()),
+        "max_timestamp" => TimeQuery::Max,
+        time => TimeQuery::AtOrAfter(time.strip_prefix("ts:").unwrap().parse().unwrap()),
     };
     let found = driver.timed(when, view).unwrap();
     found.map_or((-1, -1, -1), |f| (f.offset.get(), f.timestamp, f.leader_epoch))
@@ -147,12 +147,13 @@ fn readers_of_committed_records_stop_before_open_transactions() {
         let stable = [Some(5), Some(5), Some(5), Some(5), Some(5), None, None, None];
         assert_eq!(ends(&mut driver, View::Committed), stable, "round {round}");
         let mut found = |time| {
-            [View::Uncommitted, View::Committed]
-                .map(|view| driver.timed(When::AtOrAfter(time), view).unwrap().map(|f| f.offset))
+            [View::Uncommitted, View::Committed].map(|view| {
+                driver.timed(TimeQuery::AtOrAfter(time), view).unwrap().map(|f| f.offset)
+            })
         };
         assert_eq!(found(T + 4), [Some(offset(4)); 2]);
         assert_eq!(found(T + 5), [Some(offset(5)), None]);
-        assert_eq!(driver.timed(When::Max, View::Committed).unwrap(), None);
+        assert_eq!(driver.timed(TimeQuery::Max, View::Committed).unwrap(), None);
         let entry =
             AbortedTxn { producer_id: 9, first_offset: 0, last_offset: 3, last_stable_offset: 4 };
         assert_eq!(driver.aborted(offset(0)).unwrap().unwrap().transactions, [entry]);
@@ -239,10 +240,10 @@ fn lookups_by_time_work_inside_a_compressed_batch() {
         let mut driver = Driver::fresh(&world(1), LogConfig::default());
         driver.append_acked(&bytes, AckLevel::Durable).unwrap();
         for time in 1..=20 {
-            let found = driver.by_time(When::AtOrAfter(time)).unwrap();
+            let found = driver.by_time(TimeQuery::AtOrAfter(time)).unwrap();
             assert_eq!(found, Some((offset(time - 1), time)), "{codec:?}");
         }
-        assert_eq!(driver.by_time(When::AtOrAfter(21)).unwrap(), None);
+        assert_eq!(driver.by_time(TimeQuery::AtOrAfter(21)).unwrap(), None);
     }
 }
 
@@ -258,7 +259,7 @@ fn the_first_record_with_the_maximum_timestamp_is_found() {
         // The same times again do not change the answer, even in a later segment.
         for _ in 0..3 {
             driver.append_acked(&bytes, AckLevel::Durable).unwrap();
-            let max = driver.by_time(When::Max).unwrap();
+            let max = driver.by_time(TimeQuery::Max).unwrap();
             assert_eq!(max, Some((offset(found.0), found.1)), "{times:?}");
             let config = LogConfig { segment_bytes: 100, ..driver.log.config().clone() };
             driver.log.set_config(config);

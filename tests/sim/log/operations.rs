@@ -11,7 +11,7 @@ use crate::support::{Driver, batch, offset, sequenced, world};
 use ringlog::format::batch::Codec;
 use ringlog::io::sim::{Effect, On, Prng, World};
 use ringlog::io::{Errno, Io, Op, Tag};
-use ringlog::log::{LogConfig, LogCounters, OpSink, PartitionState, Waiter, When};
+use ringlog::log::{LogConfig, LogCounters, OpSink, PartitionState, TimeQuery, Waiter};
 use ringlog::policy::ahead::Prealloc;
 use ringlog::policy::flush::FlushMethod;
 use ringlog::types::{AckLevel, Micros, Offset};
@@ -113,7 +113,7 @@ impl Run {
         if is_poisoned || log.written_end() < log.staged_end() {
             return;
         }
-        let when = When::AtOrAfter(1000 + dice.below(5000) as i64);
+        let when = TimeQuery::AtOrAfter(1000 + dice.below(5000) as i64);
         let timed = self.driver.by_time(when).expect("the world goes on");
         self.digest.add(&timed);
     }

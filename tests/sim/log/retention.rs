@@ -7,7 +7,9 @@ use ringlog::io::Errno;
 use ringlog::io::Io;
 use ringlog::io::op::{Op, OpenHow};
 use ringlog::io::sim::{Effect, On, World};
-use ringlog::log::{AckError, DeleteRefusal, Located, LogConfig, PartitionState, Refusal, When};
+use ringlog::log::{
+    AckError, AppendError, DeleteRecordsError, Located, LogConfig, PartitionState, TimeQuery,
+};
 use ringlog::types::{AckLevel, Micros};
 
 const HOUR: i64 = 3_600_000;
@@ -109,7 +111,7 @@ fn a_quiet_log_becomes_empty_and_goes_on_at_the_next_offset() {
     pass(&mut driver);
     assert_eq!(logs(&world), [1]);
     assert_eq!((driver.log.log_start(), driver.log.high_watermark()), (offset(1), offset(1)));
-    assert_eq!(driver.by_time(When::Max).unwrap(), None);
+    assert_eq!(driver.by_time(TimeQuery::Max).unwrap(), None);
     let value = batch(&[b"next"], Codec::None, driver.io.wall_ms());
     let ack = driver.append_acked(&value, AckLevel::Durable).unwrap();
     assert_eq!(ack.base_offset, offset(1));
@@ -201,7 +203,7 @@ fn a_compacted_topic_keeps_its_records_and_refuses_to_delete_them() {
     assert_eq!(driver.log.log_start(), offset(0));
     let waiter = driver.waiter();
     let refused = driver.log.delete_records(3, waiter, driver.io.now());
-    assert_eq!(refused, Err(DeleteRefusal::Policy));
+    assert_eq!(refused, Err(DeleteRecordsError::Policy));
 }
 
 #[test]
@@ -225,7 +227,7 @@ fn deleted_records_are_acked_when_a_restart_would_know() {
     for before in [11, -2, i64::MIN, i64::MAX] {
         let refused = driver.log.delete_records(before, waiter, driver.io.now()).unwrap_err();
         let (start, high_watermark) = (offset(10), offset(10));
-        assert_eq!(refused, DeleteRefusal::OutOfRange { before, start, high_watermark });
+        assert_eq!(refused, DeleteRecordsError::OutOfRange { before, start, high_watermark });
     }
     drop(driver);
     world.power_cut();
@@ -300,7 +302,7 @@ fn a_reader_keeps_the_file_it_found_and_a_lookup_under_way_starts_over() {
     driver.settle().unwrap();
     let mut lookup = ringlog::log::OffsetLookup::new(offset(10), 100, true);
     let step = lookup.step(&mut driver.log, None);
-    let ringlog::log::Step::Open { path, .. } = step else { panic!("{step:?}") };
+    let ringlog::log::LookupStep::Open { path, .. } = step else { panic!("{step:?}") };
     driver
         .io
         .submit(Op::Open { path, how: OpenHow::default() }, ringlog::io::Tag(1 << 50))
@@ -311,7 +313,7 @@ fn a_reader_keeps_the_file_it_found_and_a_lookup_under_way_starts_over() {
     let Ok(ringlog::io::Outcome::File(file)) = done.remove(0).result else { panic!("opened") };
     lookup.opened(&mut driver.log, Ok(file));
     let step = lookup.step(&mut driver.log, None);
-    let gone = matches!(step, ringlog::log::Step::Ready(Located::OutOfRange { .. }));
+    let gone = matches!(step, ringlog::log::LookupStep::Ready(Located::OutOfRange { .. }));
     assert!(gone, "{step:?}");
 }
 
@@ -441,7 +443,7 @@ fn a_roll_on_request_leaves_an_empty_segment_alone() {
     assert_eq!(logs(&world), [0, 1]);
     fill(&mut driver, 1, 1);
     driver.log.close(driver.io.now());
-    assert_eq!(roll(&mut driver), Err(Refusal::Closing));
+    assert_eq!(roll(&mut driver), Err(AppendError::Closing));
     assert_eq!(driver.consume(offset(0), 500).unwrap().len(), 2);
 }
 
@@ -475,7 +477,7 @@ fn sealed_segments_hold_few_descriptors_and_little_memory() {
     assert!(driver.log.index_bytes() <= 1000 + 200, "{}", driver.log.index_bytes());
     // Reading everything opens each segment again, but no more of them stay open.
     assert_eq!(driver.consume(offset(0), 100).unwrap().len(), 400);
-    driver.by_time(When::AtOrAfter(1001)).unwrap().unwrap();
+    driver.by_time(TimeQuery::AtOrAfter(1001)).unwrap().unwrap();
     world.advance(Micros::from_ms(100));
     driver.settle().unwrap();
     assert!(driver.log.open_files() <= 6, "{}", driver.log.open_files());

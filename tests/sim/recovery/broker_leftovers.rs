@@ -10,7 +10,7 @@ use ringlog::format::batch::{self, Codec};
 use ringlog::format::index;
 use ringlog::format::name::{FileKind, FileState, SegmentFile};
 use ringlog::io::sim::World;
-use ringlog::log::{Fault, Located, LogConfig, OpenError, OpenParams, When};
+use ringlog::log::{Fault, Located, LogConfig, OpenError, OpenParams, TimeQuery};
 
 /// Contents of files, by path.
 type Files = BTreeMap<PathBuf, Vec<u8>>;
@@ -215,7 +215,7 @@ fn a_segment_with_offsets_too_far_apart_for_its_index_is_served() {
         assert_eq!(values[..6], wanted);
         for wanted in offsets.into_iter().chain([next]) {
             assert!(matches!(driver.locate(offset(wanted), 1).unwrap(), Located::Range(_)));
-            let found = driver.by_time(When::AtOrAfter(T + wanted)).unwrap();
+            let found = driver.by_time(TimeQuery::AtOrAfter(T + wanted)).unwrap();
             assert_eq!(found, Some((offset(wanted), T + wanted)));
         }
         driver.stop().unwrap();

@@ -12,7 +12,7 @@ use ringlog::format::batch::{
 use ringlog::format::checkpoint::EpochCache;
 use ringlog::io::Errno;
 use ringlog::io::sim::{Effect, On, World};
-use ringlog::log::{Diverged, Fault, Located, LogConfig, OpenParams, When};
+use ringlog::log::{DivergingEpoch, Fault, Located, LogConfig, OpenParams, TimeQuery};
 use ringlog::types::{AckLevel, Offset};
 
 fn config() -> LogConfig {
@@ -132,10 +132,10 @@ fn empty_indexes_are_rebuilt() {
         assert_eq!(read, all[at as usize..], "from {at}");
     }
     for time in 1000..1007 {
-        let found = driver.by_time(When::AtOrAfter(time)).unwrap();
+        let found = driver.by_time(TimeQuery::AtOrAfter(time)).unwrap();
         assert_eq!(found, Some((offset(time - 1000), time)));
     }
-    assert_eq!(driver.by_time(When::Max).unwrap(), Some((offset(6), 1006)));
+    assert_eq!(driver.by_time(TimeQuery::Max).unwrap(), Some((offset(6), 1006)));
     driver.stop().unwrap();
     assert_eq!(indexes(&world), live);
 }
@@ -159,7 +159,7 @@ fn an_empty_time_index_of_a_sealed_segment_is_rebuilt() {
         let mut driver = start_as(&world, point);
         assert_eq!(driver.report.rebuilt, 1, "clean: {clean}");
         for time in 0..8 {
-            let found = driver.by_time(When::AtOrAfter(1000 + time)).unwrap();
+            let found = driver.by_time(TimeQuery::AtOrAfter(1000 + time)).unwrap();
             assert_eq!(found, Some((offset(time), 1000 + time)), "clean: {clean}");
         }
     }
@@ -247,7 +247,7 @@ fn offsets_given_to_new_records_have_a_higher_epoch() {
         assert_eq!(driver.log.end_offset_for_epoch(epoch + 1), None);
         for read_to in 0..=10 {
             let told = driver.log.diverged(offset(read_to), old_epoch);
-            let want = Diverged { epoch: old_epoch, end: kept, unknown: false };
+            let want = DivergingEpoch { epoch: old_epoch, end: kept, unknown: false };
             assert_eq!(told, (read_to > kept.get()).then_some(want), "read up to {read_to}");
             assert_eq!(driver.log.diverged(offset(read_to), -1), None, "knows nothing");
         }
@@ -570,7 +570,7 @@ fn the_recovery_point_waits_for_the_indexes() {
     world.faults(|faults| *faults = Default::default());
     let mut driver = Driver::start(&world, config).unwrap();
     for at in 0..7 {
-        let found = driver.by_time(When::AtOrAfter(10 + at)).unwrap();
+        let found = driver.by_time(TimeQuery::AtOrAfter(10 + at)).unwrap();
         assert_eq!(found, Some((offset(at), 10 + at)));
     }
 }
@@ -594,7 +594,7 @@ fn the_files_of_a_sealed_segment_survive_a_power_cut() {
         world.power_cut();
         let mut driver = Driver::start(&world, config).unwrap();
         for at in 0..5 {
-            let found = driver.by_time(When::AtOrAfter(10 + at)).unwrap();
+            let found = driver.by_time(TimeQuery::AtOrAfter(10 + at)).unwrap();
             assert_eq!(found, Some((offset(at), 10 + at)), "seed {seed}");
         }
     }

@@ -14,7 +14,7 @@ use ringlog::io::buffers::Pool;
 use ringlog::io::op::Waker;
 use ringlog::io::sending::SendPath;
 use ringlog::io::sim::{SimIo, SimSocket, World};
-use ringlog::log::{LogConfig, Shown};
+use ringlog::log::{LogConfig, Visibility};
 use ringlog::protocol::api::{Message, Request, ResponseHeader, encode_request};
 use ringlog::protocol::frame::{Frame, PREFIX, Scan, scan_response};
 use ringlog::protocol::produce::{ProduceResponse, request_head};
@@ -184,7 +184,7 @@ impl SimShard {
                 settings: setup.settings.clone(),
                 clean,
                 unflushed_max: None,
-                shown: Shown::Written,
+                shown: Visibility::Written,
                 recovery_point: Offset::new(point),
                 log_start: None,
                 marks: Arc::clone(&marks),
@@ -208,7 +208,7 @@ impl SimShard {
             settings: setup.settings.clone(),
             clean: true,
             unflushed_max: None,
-            shown: Shown::Written,
+            shown: Visibility::Written,
             recovery_point: None,
             log_start: None,
             marks: Arc::default(),

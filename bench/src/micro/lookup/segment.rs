@@ -13,8 +13,8 @@ use ringlog::io::buffers::{Pool, Window};
 use ringlog::io::syscall::{SyscallIo, SyscallOptions};
 use ringlog::io::{Done, Errno, FileId, Io, Op, Outcome, Tag, Wait};
 use ringlog::log::{
-    Batches, LocalTag, Located, LogConfig, OffsetLookup, OpSink, OpenParams, Partition, Refusal,
-    Step, TimeLookup, Timed, View, Waiter, When, create, open,
+    AppendBatches, AppendError, LocalTag, Located, LogConfig, LookupStep, OffsetLookup, OpSink,
+    OpenParams, Partition, TimeLookup, TimeMatch, TimeQuery, View, Waiter, create, open,
 };
 use ringlog::policy::FlushPolicy;
 use ringlog::types::{AckLevel, Offset};
@@ -98,13 +98,13 @@ impl Segment {
     fn append(&mut self, batch: &[u8]) -> io::Result<()> {
         loop {
             let bytes = self.pool.copied(batch).ok_or_else(|| other("no room for a batch"))?;
-            let batches = Batches::from_headers(bytes).map_err(other)?;
+            let batches = AppendBatches::from_headers(bytes).map_err(other)?;
             let (now, wall) = (self.io.now(), self.io.wall_ms());
             let taken = self.log.append(batches, AckLevel::None, Waiter(0), now, wall);
             self.tick()?;
             match taken {
                 Ok(_) => return Ok(()),
-                Err(Refusal::Backpressure) => {}
+                Err(AppendError::Backpressure) => {}
                 Err(refusal) => return Err(other(refusal)),
             }
         }
@@ -166,7 +166,7 @@ impl Segment {
 
     /// Finds the first record at or after a time, and checks the answer.
     pub fn by_time(&mut self, time_ms: i64) -> io::Result<Reads> {
-        match self.find(TimeLookup::new(When::AtOrAfter(time_ms), View::Uncommitted))? {
+        match self.find(TimeLookup::new(TimeQuery::AtOrAfter(time_ms), View::Uncommitted))? {
             (Some(found), reads) if found.offset.get() == time_ms - FIRST_TIME_MS => Ok(reads),
             (wrong, _) => Err(other(format!("time {time_ms}: {wrong:?}"))),
         }
@@ -177,17 +177,17 @@ impl Segment {
         loop {
             let bytes = answer.as_ref().map(Window::bytes);
             match lookup.step(&mut self.log, bytes) {
-                Step::Ready(found) => return Ok((found, reads)),
-                Step::Read { file, pos, max } => {
+                LookupStep::Ready(found) => return Ok((found, reads)),
+                LookupStep::Read { file, pos, max } => {
                     let into = self.window(max)?;
                     answer = Some(self.read(Op::Read { file, pos, max, into }, &mut reads)?);
                 }
-                Step::Open { path, how } => {
+                LookupStep::Open { path, how } => {
                     let opened = Blocking::new(&mut self.io, self.pool.clone()).open(&path, how);
                     lookup.opened(&mut self.log, opened);
                     answer = None;
                 }
-                Step::Failed { path, errno } => {
+                LookupStep::Failed { path, errno } => {
                     return Err(other(format!("{}: {errno}", path.display())));
                 }
             }
@@ -214,14 +214,14 @@ impl Segment {
 /// The common interface of offset and time lookups, for the loop that drives them.
 trait Lookup {
     type Found: std::fmt::Debug;
-    fn step(&mut self, log: &mut Partition, bytes: Option<&[u8]>) -> Step<Self::Found>;
+    fn step(&mut self, log: &mut Partition, bytes: Option<&[u8]>) -> LookupStep<Self::Found>;
     fn opened(&mut self, log: &mut Partition, result: Result<FileId, Errno>);
 }
 
 impl Lookup for OffsetLookup {
     type Found = Located;
 
-    fn step(&mut self, log: &mut Partition, bytes: Option<&[u8]>) -> Step<Located> {
+    fn step(&mut self, log: &mut Partition, bytes: Option<&[u8]>) -> LookupStep<Located> {
         OffsetLookup::step(self, log, bytes)
     }
 
@@ -231,9 +231,9 @@ impl Lookup for OffsetLookup {
 }
 
 impl Lookup for TimeLookup {
-    type Found = Option<Timed>;
+    type Found = Option<TimeMatch>;
 
-    fn step(&mut self, log: &mut Partition, bytes: Option<&[u8]>) -> Step<Self::Found> {
+    fn step(&mut self, log: &mut Partition, bytes: Option<&[u8]>) -> LookupStep<Self::Found> {
         TimeLookup::step(self, log, bytes)
     }
 

@@ -9,7 +9,7 @@ use ringlog::format::cut_name::{CutFile, CutReason};
 use ringlog::format::index::TimeEntry;
 use ringlog::io::Errno;
 use ringlog::io::sim::{Effect, On};
-use ringlog::log::{Fault, Located, LogConfig, OpenParams, PartitionState, Refusal};
+use ringlog::log::{AppendError, Fault, Located, LogConfig, OpenParams, PartitionState};
 use ringlog::types::AckLevel;
 
 use super::{at_point, config, damaged, file, lost, open, plant, side_files, stored, values};
@@ -83,7 +83,7 @@ fn what_does_not_fit_below_the_bound_is_not_cut() {
         assert_eq!(driver.log.state(), &PartitionState::ReadOnly);
         assert_eq!(values(&mut driver), ["a"], "what counts is served");
         let refused = driver.append(&batch(&[b"x"], Codec::None, 1), AckLevel::None);
-        assert_eq!(refused.unwrap_err(), Refusal::ReadOnly);
+        assert_eq!(refused.unwrap_err(), AppendError::ReadOnly);
         assert_eq!(world.list(log_dir()), before, "everything is in place");
         world.kill();
     }

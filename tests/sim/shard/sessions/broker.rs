@@ -14,7 +14,7 @@ use ringlog::format::name::{FileKind, file_name};
 use ringlog::io::blocking::Blocking;
 use ringlog::io::buffers::Pool;
 use ringlog::io::sim::SimIo;
-use ringlog::log::Shown;
+use ringlog::log::Visibility;
 use ringlog::shard::catalogue::{self, Catalogue, PartitionEntry, TopicEntry};
 use ringlog::shard::mailbox::{CompactionOrder, FromShard, PartitionSpec, Settings, ToShard};
 use ringlog::types::{Handle, Micros, Offset, ShardId};
@@ -89,7 +89,7 @@ impl Broker {
             settings: self.settings.clone(),
             clean: false,
             unflushed_max: None,
-            shown: Shown::Written,
+            shown: Visibility::Written,
             recovery_point: None,
             log_start: None,
             marks: Arc::clone(&marks),
