@@ -1,12 +1,12 @@
 //! Builds the submission queue entries (SQEs) for ops.
 
 use std::ffi::CString;
-use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
+use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
 use io_uring::{opcode, squeue, types};
 
 use super::buffers::{Arena, Group};
-use super::op::{Errno, FileId, Op, OpenHow, Stat};
+use super::op::{Errno, Op, OpenHow, Stat};
 use super::pipes::Passage;
 use super::sys;
 
@@ -321,36 +321,6 @@ pub fn opcode_of(op: &Op) -> Option<u8> {
     })
 }
 
-/// The file that the op works on, for ops that keep it open while they run.
-pub fn file_of(op: &Op) -> Option<FileId> {
-    match op {
-        Op::Accept { listener } => Some(*listener),
-        Op::Recv { socket, .. }
-        | Op::Send { socket, .. }
-        | Op::SendZc { socket, .. }
-        | Op::Sendfile { socket, .. }
-        | Op::Splice { socket, .. } => Some(*socket),
-        Op::Read { file, .. }
-        | Op::ReadOnce { file, .. }
-        | Op::ReadAhead { file, .. }
-        | Op::Write { file, .. }
-        | Op::Fdatasync { file }
-        | Op::SyncRange { file, .. }
-        | Op::DropCache { file }
-        | Op::Allocate { file, .. }
-        | Op::Truncate { file, .. } => Some(*file),
-        _ => None,
-    }
-}
-
-/// The file that a sendfile or splice reads from.
-pub fn source_of(op: &Op) -> Option<FileId> {
-    match op {
-        Op::Sendfile { file, .. } | Op::Splice { file, .. } => Some(*file),
-        _ => None,
-    }
-}
-
 pub fn stat_of(buffer: &libc::statx) -> Stat {
     let time = buffer.stx_mtime;
     Stat {
@@ -358,13 +328,6 @@ pub fn stat_of(buffer: &libc::statx) -> Stat {
         is_dir: u32::from(buffer.stx_mode) & libc::S_IFMT == libc::S_IFDIR,
         modified_ms: time.tv_sec * 1000 + i64::from(time.tv_nsec) / 1_000_000,
     }
-}
-
-/// Takes ownership of a descriptor returned in a CQE.
-pub fn own(fd: u32) -> OwnedFd {
-    // SAFETY: called once for each completed accept or open, with the descriptor that the kernel
-    // installed for this op. Nothing else owns it.
-    unsafe { OwnedFd::from_raw_fd(fd as RawFd) }
 }
 
 fn len_of(len: usize) -> u32 {

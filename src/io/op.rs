@@ -207,6 +207,56 @@ pub enum Op {
     },
 }
 
+impl Op {
+    /// The file or socket that the op holds open while it is in flight.
+    pub(super) fn file(&self) -> Option<FileId> {
+        match self {
+            Op::Accept { listener } => Some(*listener),
+            Op::Recv { socket, .. }
+            | Op::Send { socket, .. }
+            | Op::SendZc { socket, .. }
+            | Op::Sendfile { socket, .. }
+            | Op::Splice { socket, .. }
+            | Op::Shutdown { socket } => Some(*socket),
+            Op::Read { file, .. }
+            | Op::ReadOnce { file, .. }
+            | Op::ReadAhead { file, .. }
+            | Op::Write { file, .. }
+            | Op::Fdatasync { file }
+            | Op::SyncFs { file }
+            | Op::SyncRange { file, .. }
+            | Op::DropCache { file }
+            | Op::Allocate { file, .. }
+            | Op::Truncate { file, .. }
+            | Op::Len { file } => Some(*file),
+            _ => None,
+        }
+    }
+
+    /// The file that a sendfile or splice reads, which it also holds open.
+    pub(super) fn source(&self) -> Option<FileId> {
+        match self {
+            Op::Sendfile { file, .. } | Op::Splice { file, .. } => Some(*file),
+            _ => None,
+        }
+    }
+
+    /// The result of an empty transfer, which needs no system call. `Ok(None)` for other ops.
+    pub(super) fn trivial_result(&self) -> Result<Option<Outcome>, Errno> {
+        match self {
+            // A receive into an empty buffer would return 0, which means end of stream.
+            Op::Recv { into, .. } if into.room() == 0 => Err(Errno::EINVAL),
+            Op::Send { bufs, .. } | Op::SendZc { bufs, .. } | Op::Write { bufs, .. }
+                if bufs.is_empty() =>
+            {
+                Ok(Some(Outcome::Bytes(0)))
+            }
+            Op::Sendfile { len: 0, .. } | Op::Splice { len: 0, .. } => Ok(Some(Outcome::Bytes(0))),
+            _ => Ok(None),
+        }
+    }
+}
+
 /// The result of an op that succeeded.
 #[derive(Debug)]
 pub enum Outcome {

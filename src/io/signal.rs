@@ -46,7 +46,7 @@ impl fmt::Display for Stop {
 pub fn on_stop(on_stop: impl Fn(Stop) + Send + 'static) -> Result<(), Errno> {
     let event = sys::eventfd(false)?.into_raw_fd();
     if EVENT.compare_exchange(-1, event, Ordering::SeqCst, Ordering::SeqCst).is_err() {
-        drop(super::entries::own(event as u32));
+        drop(sys::own_fd(event as u32));
         return Err(Errno::EEXIST);
     }
     std::thread::Builder::new()

@@ -34,6 +34,12 @@ fn check_fd(returned: libc::c_int) -> Result<OwnedFd, Errno> {
     Ok(unsafe { OwnedFd::from_raw_fd(returned) })
 }
 
+/// Takes ownership of a descriptor returned in a CQE.
+pub fn own_fd(fd: u32) -> OwnedFd {
+    // SAFETY: callers pass a descriptor that the kernel installed for them and nothing else owns.
+    unsafe { OwnedFd::from_raw_fd(fd as RawFd) }
+}
+
 pub fn errno_of(error: &std::io::Error) -> Errno {
     Errno(error.raw_os_error().unwrap_or(libc::EINVAL))
 }

@@ -32,7 +32,6 @@ use super::timers::Timers;
 use super::wake::Wake;
 use crate::types::{Micros, WallMs};
 use sockets::Readiness;
-pub(super) use sockets::trivial;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct SyscallOptions {
@@ -187,7 +186,7 @@ impl SyscallIo {
             self.finish_call(op, tag, result);
             return ANSWERED;
         }
-        if let Some(file) = file_of_call(&op) {
+        if let Some(file) = op.file() {
             self.files.hold(file);
         }
         let token = self.pending.insert(Pending { op, tag, place: Place::Worker });
@@ -245,7 +244,7 @@ impl SyscallIo {
     /// no op.
     fn end_call(&mut self, token: Token, result: Result<Answer, Errno>) {
         let Some(Pending { op, tag, .. }) = self.pending.remove(token) else { return };
-        if let Some(file) = file_of_call(&op) {
+        if let Some(file) = op.file() {
             self.release(file);
         }
         self.finish_call(op, tag, result);
@@ -277,23 +276,6 @@ impl SyscallIo {
         let polled = self.poll(timeout);
         let woken = self.wake.awake();
         polled.map(|by_event| by_event || woken)
-    }
-}
-
-fn file_of_call(op: &Op) -> Option<FileId> {
-    match op {
-        Op::Fdatasync { file }
-        | Op::SyncFs { file }
-        | Op::SyncRange { file, .. }
-        | Op::DropCache { file }
-        | Op::Truncate { file, .. }
-        | Op::Allocate { file, .. }
-        | Op::Write { file, .. }
-        | Op::Read { file, .. }
-        | Op::ReadOnce { file, .. }
-        | Op::ReadAhead { file, .. }
-        | Op::Len { file } => Some(*file),
-        _ => None,
     }
 }
 

@@ -326,9 +326,9 @@ impl UringIo {
 
     fn start_entry(&mut self, op: Op, tag: Tag) -> Token {
         let mut op = op;
-        let file = entries::file_of(&op);
+        let file = op.file();
         if let Some(file) = file {
-            let checked = self.files.fd(file).and_then(|_| super::syscall::trivial(&op));
+            let checked = self.files.fd(file).and_then(|_| op.trivial_result());
             match checked {
                 Ok(None) => self.files.hold(file),
                 Ok(Some(outcome)) => return self.answer(op, tag, Ok(outcome)),
@@ -376,7 +376,7 @@ impl UringIo {
     /// Resubmits the SQE of an op that is still in its slot.
     fn resubmit(&mut self, token: Token) {
         let slot = self.slots.get(token).expect("resubmit of an op in flight");
-        let target = entries::file_of(&slot.op).map(|file| self.target(file));
+        let target = slot.op.file().map(|file| self.target(file));
         let slot = self.slots.get_mut(token).expect("found above");
         let entry = match target {
             Some(target) => entries::on_file(&mut slot.op, &mut slot.parts, target),

@@ -235,9 +235,8 @@ impl Machine {
 
     fn prepare(&self, engine: usize, op: Op, tag: Tag) -> Flight {
         let table = &self.engines[engine].table;
-        let (main, source) = ids_of(&op);
         let named = |id: Option<FileId>| id.map(|id| table.get(id).cloned()).transpose();
-        let (open, source, refusal) = match (named(main), named(source)) {
+        let (open, source, refusal) = match (named(op.file()), named(op.source())) {
             (Ok(open), Ok(source)) => (open, source, None),
             (Err(errno), _) | (_, Err(errno)) => (None, None, Some(errno)),
         };
@@ -442,33 +441,6 @@ fn is_step(op: &Op) -> bool {
         | Op::CreateDir { .. }
         | Op::RemoveDir { .. } => true,
         _ => false,
-    }
-}
-
-/// The file or socket that an op works on, and the file that a sendfile or splice reads. A close
-/// has neither, because it keeps nothing open.
-fn ids_of(op: &Op) -> (Option<FileId>, Option<FileId>) {
-    match op {
-        Op::Sendfile { socket, file, .. } | Op::Splice { socket, file, .. } => {
-            (Some(*socket), Some(*file))
-        }
-        Op::Accept { listener: id }
-        | Op::Recv { socket: id, .. }
-        | Op::Send { socket: id, .. }
-        | Op::SendZc { socket: id, .. }
-        | Op::Shutdown { socket: id }
-        | Op::Read { file: id, .. }
-        | Op::ReadOnce { file: id, .. }
-        | Op::ReadAhead { file: id, .. }
-        | Op::Write { file: id, .. }
-        | Op::Fdatasync { file: id }
-        | Op::SyncFs { file: id }
-        | Op::SyncRange { file: id, .. }
-        | Op::DropCache { file: id }
-        | Op::Truncate { file: id, .. }
-        | Op::Allocate { file: id, .. }
-        | Op::Len { file: id } => (Some(*id), None),
-        _ => (None, None),
     }
 }
 

@@ -6,7 +6,6 @@ use std::os::fd::{AsRawFd, OwnedFd};
 use std::time::Duration;
 
 use super::{ANSWERED, Pending, Place, SyscallIo};
-use crate::io::entries::{file_of, source_of};
 use crate::io::files::Kind;
 use crate::io::op::{Errno, FileId, Op, Outcome, Tag, Token};
 use crate::io::pipes::Passage;
@@ -141,13 +140,13 @@ impl SyscallIo {
     /// Validates a socket op and holds its files open. Completes an invalid or empty op and returns
     /// `None`.
     fn hold_sockets(&mut self, op: Op, tag: Tag, socket: FileId, kind: Kind) -> Option<Op> {
-        let source = source_of(&op);
+        let source = op.source();
         let checked = self.files.kind(socket).and_then(|found| {
             if found != kind {
                 return Err(Errno(libc::ENOTSOCK));
             }
             source.map_or(Ok(()), |file| self.files.fd(file).map(drop))?;
-            trivial(&op)
+            op.trivial_result()
         });
         match checked {
             Ok(None) => {
@@ -177,8 +176,8 @@ impl SyscallIo {
             }
             self.pipes.put(passage);
         }
-        self.release(file_of(&op).expect("a socket op has a socket"));
-        if let Some(file) = source_of(&op) {
+        self.release(op.file().expect("a socket op has a socket"));
+        if let Some(file) = op.source() {
             self.release(file);
         }
         self.finish(op, tag, result);
@@ -264,20 +263,5 @@ impl SyscallIo {
             }
         }
         Ok(woken)
-    }
-}
-
-/// The result of an op that needs no system call: an empty transfer.
-pub(in crate::io) fn trivial(op: &Op) -> Result<Option<Outcome>, Errno> {
-    match op {
-        // A receive into an empty buffer would return 0, which means end of stream.
-        Op::Recv { into, .. } if into.room() == 0 => Err(Errno::EINVAL),
-        Op::Send { bufs, .. } | Op::SendZc { bufs, .. } | Op::Write { bufs, .. }
-            if bufs.is_empty() =>
-        {
-            Ok(Some(Outcome::Bytes(0)))
-        }
-        Op::Sendfile { len: 0, .. } | Op::Splice { len: 0, .. } => Ok(Some(Outcome::Bytes(0))),
-        _ => Ok(None),
     }
 }

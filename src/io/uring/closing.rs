@@ -58,7 +58,7 @@ impl UringIo {
 /// The result of a close. If its SQE was cancelled, the descriptor is closed here.
 pub(super) fn closed(raw: i32, result: Result<u32, Errno>) -> Result<Outcome, Errno> {
     match result {
-        Err(Errno::ECANCELED) => sys::close(entries::own(raw as u32)),
+        Err(Errno::ECANCELED) => sys::close(sys::own_fd(raw as u32)),
         result => result.map(drop),
     }
     .map(|()| Outcome::Nothing)

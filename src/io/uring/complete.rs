@@ -103,10 +103,10 @@ impl UringIo {
             self.unheard -= 1;
             return;
         }
-        if let Some(file) = entries::file_of(&op) {
+        if let Some(file) = op.file() {
             self.release(file);
         }
-        if let Some(file) = entries::source_of(&op) {
+        if let Some(file) = op.source() {
             self.release(file);
         }
         self.finish(op, tag, result);
@@ -147,12 +147,12 @@ impl UringIo {
         };
         Ok(match op {
             Op::Accept { .. } => {
-                let socket = entries::own(n);
+                let socket = sys::own_fd(n);
                 let is_near = sys::set_up_connection(socket.as_raw_fd(), peer);
                 Outcome::Accepted { socket: self.add_file(socket, Kind::Socket), peer, is_near }
             }
             Op::Open { .. } => {
-                let file = sys::as_file(entries::own(n))?;
+                let file = sys::as_file(sys::own_fd(n))?;
                 Outcome::File(self.add_file(file, kind_of(op)))
             }
             Op::Recv { into, .. } | Op::Read { into, .. } | Op::ReadOnce { into, .. } => {
