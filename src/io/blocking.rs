@@ -67,8 +67,7 @@ impl<'a, I: Io> Blocking<'a, I> {
     }
 
     /// Runs one op and returns its outcome together with the op.
-    pub fn run(&mut self, op: Op) -> Result<(Outcome, Op), Errno> {
-        let mut op = op;
+    pub fn run(&mut self, mut op: Op) -> Result<(Outcome, Op), Errno> {
         for _ in 0..self.tries {
             let is_flush = matches!(op, Op::Fdatasync { .. } | Op::SyncFs { .. });
             let one = self.once(op)?;
@@ -83,8 +82,7 @@ impl<'a, I: Io> Blocking<'a, I> {
         one.result.map(|outcome| (outcome, one.op))
     }
 
-    fn once(&mut self, op: Op) -> Result<Done, Errno> {
-        let mut op = op;
+    fn once(&mut self, mut op: Op) -> Result<Done, Errno> {
         let mut done = Vec::new();
         loop {
             match self.io.submit(op, TAG) {

@@ -7,7 +7,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use super::files::Files;
-use super::op::{DirEntry, Errno, Op, OpenHow, Stat, WriteHow};
+use super::op::{DirEntry, Errno, Op, OpenHow, Outcome, Stat, WriteHow};
 use super::readahead;
 use super::sys::{self, errno_of};
 
@@ -97,58 +97,43 @@ impl Room {
 // joins its threads before `pending` is dropped.
 unsafe impl Send for Room {}
 
-/// The result of a call. An opened file is not in the engine's file table yet.
+/// The result of a call, which the engine turns into an [`Outcome`].
 #[derive(Debug)]
 pub enum Answer {
-    Nothing,
-    Bytes(u32),
+    Ready(Outcome),
+    /// A descriptor that is not in the file table yet.
     Opened(OwnedFd),
-    Len(u64),
+    /// A number of bytes by which the op's window has yet to grow.
     Read(u32),
-    Entries(Vec<DirEntry>),
-    Stat(Stat),
 }
 
 impl Call {
-    /// Builds the call for `op`. Returns `None` for socket ops, reads, timers and `Close`.
-    pub fn of(op: &Op, files: &Files) -> Option<Result<Call, Errno>> {
-        let call = match op {
-            Op::Open { path, how } => Call::Open { path: path.clone(), how: *how },
-            Op::Fdatasync { file } => return Some(files.fd(*file).map(Call::Fdatasync)),
-            Op::SyncFs { file } => return Some(files.fd(*file).map(Call::SyncFs)),
-            Op::SyncRange { file, pos, len } => {
-                let (pos, len) = (*pos, *len);
-                return Some(files.fd(*file).map(|fd| Call::SyncRange { fd, pos, len }));
-            }
-            Op::ReadAhead { file, pos, len } => {
-                let (pos, len) = (*pos, *len);
-                return Some(files.fd(*file).map(|fd| Call::ReadAhead { fd, pos, len }));
-            }
-            Op::DropCache { file } => return Some(files.fd(*file).map(Call::DropCache)),
-            Op::Truncate { file, len } => {
-                return Some(files.fd(*file).map(|fd| Call::Truncate { fd, len: *len }));
-            }
-            Op::Allocate { file, pos, len } => {
-                let (pos, len) = (*pos, *len);
-                return Some(files.fd(*file).map(|fd| Call::Allocate { fd, pos, len }));
-            }
-            Op::Write { file, pos, bufs, how } => {
-                let (pos, how, mut pieces) = (*pos, *how, Vec::new());
+    /// Builds the call for a file op other than a read or a close.
+    pub fn of(op: &Op, files: &Files) -> Result<Call, Errno> {
+        Ok(match *op {
+            Op::Open { ref path, how } => Call::Open { path: path.clone(), how },
+            Op::Fdatasync { file } => Call::Fdatasync(files.fd(file)?),
+            Op::SyncFs { file } => Call::SyncFs(files.fd(file)?),
+            Op::SyncRange { file, pos, len } => Call::SyncRange { fd: files.fd(file)?, pos, len },
+            Op::ReadAhead { file, pos, len } => Call::ReadAhead { fd: files.fd(file)?, pos, len },
+            Op::DropCache { file } => Call::DropCache(files.fd(file)?),
+            Op::Truncate { file, len } => Call::Truncate { fd: files.fd(file)?, len },
+            Op::Allocate { file, pos, len } => Call::Allocate { fd: files.fd(file)?, pos, len },
+            Op::Write { file, pos, ref bufs, how } => {
+                let mut pieces = Vec::new();
                 sys::gather(bufs, &mut pieces);
-                let pieces = Pieces(pieces);
-                return Some(files.fd(*file).map(|fd| Call::Write { fd, pieces, pos, how }));
+                Call::Write { fd: files.fd(file)?, pieces: Pieces(pieces), pos, how }
             }
-            Op::Len { file } => return Some(files.fd(*file).map(Call::Len)),
-            Op::SyncDir { path } => Call::SyncDir(path.clone()),
-            Op::Rename { from, to } => Call::Rename { from: from.clone(), to: to.clone() },
-            Op::Unlink { path } => Call::Unlink(path.clone()),
-            Op::CreateDir { path } => Call::CreateDir(path.clone()),
-            Op::RemoveDir { path } => Call::RemoveDir(path.clone()),
-            Op::List { path } => Call::List(path.clone()),
-            Op::Stat { path } => Call::Stat(path.clone()),
-            _ => return None,
-        };
-        Some(Ok(call))
+            Op::Len { file } => Call::Len(files.fd(file)?),
+            Op::SyncDir { ref path } => Call::SyncDir(path.clone()),
+            Op::Rename { ref from, ref to } => Call::Rename { from: from.clone(), to: to.clone() },
+            Op::Unlink { ref path } => Call::Unlink(path.clone()),
+            Op::CreateDir { ref path } => Call::CreateDir(path.clone()),
+            Op::RemoveDir { ref path } => Call::RemoveDir(path.clone()),
+            Op::List { ref path } => Call::List(path.clone()),
+            Op::Stat { ref path } => Call::Stat(path.clone()),
+            _ => unreachable!("not a blocking call: {op:?}"),
+        })
     }
 
     /// True if the call may block on the device, directly or through a lock.
@@ -161,10 +146,8 @@ impl Call {
     }
 
     pub fn run(self) -> Result<Answer, Errno> {
-        let nothing = |()| Answer::Nothing;
-        let std_nothing = |result: std::io::Result<()>| {
-            result.map(|()| Answer::Nothing).map_err(|error| errno_of(&error))
-        };
+        let nothing = |()| Answer::Ready(Outcome::Nothing);
+        let std_nothing = |result: std::io::Result<()>| result.map(nothing).map_err(errno_of);
         match self {
             Call::Open { path, how } => sys::open(&path, how).map(Answer::Opened),
             Call::Close(fd) => sys::close(fd).map(nothing),
@@ -176,9 +159,10 @@ impl Call {
             Call::Allocate { fd, pos, len } => sys::allocate(fd, pos, len).map(nothing),
             Call::Write { fd, pieces, pos, how } => {
                 // SAFETY: see `Pieces`.
-                unsafe { sys::write_pieces(fd, &pieces.0, pos, how) }.map(Answer::Bytes)
+                let written = unsafe { sys::write_pieces(fd, &pieces.0, pos, how) }?;
+                Ok(Answer::Ready(Outcome::Bytes(written)))
             }
-            Call::Len(fd) => sys::file_len(fd).map(Answer::Len),
+            Call::Len(fd) => sys::file_len(fd).map(Outcome::Len).map(Answer::Ready),
             Call::ReadAhead { fd, pos, len } => readahead::start(fd, pos, len).map(nothing),
             Call::Read { fd, pos, flags, into } => read(fd, pos, flags, &into).map(Answer::Read),
             Call::SyncDir(path) => sync_dir(&path).map(nothing),
@@ -186,12 +170,12 @@ impl Call {
             Call::Unlink(path) => std_nothing(std::fs::remove_file(path)),
             Call::CreateDir(path) => std_nothing(std::fs::create_dir(path)),
             Call::RemoveDir(path) => std_nothing(std::fs::remove_dir(path)),
-            Call::List(path) => list(&path).map(Answer::Entries),
-            Call::Stat(path) => stat(&path).map(Answer::Stat),
+            Call::List(path) => list(&path).map(Outcome::Entries).map(Answer::Ready),
+            Call::Stat(path) => stat(&path).map(Outcome::Stat).map(Answer::Ready),
             #[cfg(test)]
             Call::Hold(end) => {
                 let _ = end.recv();
-                Ok(Answer::Nothing)
+                Ok(nothing(()))
             }
         }
     }
@@ -219,8 +203,8 @@ fn sync_dir(path: &Path) -> Result<(), Errno> {
 
 fn list(path: &Path) -> Result<Vec<DirEntry>, Errno> {
     let mut entries = Vec::new();
-    for entry in std::fs::read_dir(path).map_err(|e| errno_of(&e))? {
-        let entry = entry.map_err(|e| errno_of(&e))?;
+    for entry in std::fs::read_dir(path).map_err(errno_of)? {
+        let entry = entry.map_err(errno_of)?;
         // The entry was deleted meanwhile.
         let Ok(kind) = entry.file_type() else { continue };
         let name = entry.file_name().to_string_lossy().into_owned();
@@ -230,7 +214,7 @@ fn list(path: &Path) -> Result<Vec<DirEntry>, Errno> {
 }
 
 fn stat(path: &Path) -> Result<Stat, Errno> {
-    let meta = std::fs::metadata(path).map_err(|e| errno_of(&e))?;
+    let meta = std::fs::metadata(path).map_err(errno_of)?;
     let modified_ms = meta.mtime() * 1000 + meta.mtime_nsec() / 1_000_000;
     Ok(Stat { len: meta.len(), is_dir: meta.is_dir(), modified_ms })
 }

@@ -7,6 +7,7 @@ use std::os::fd::AsRawFd;
 use serde::Serialize;
 
 use super::op::Errno;
+use super::sys;
 use crate::types::Micros;
 
 /// CPU time used, in user space and in the kernel.
@@ -68,14 +69,16 @@ pub struct Residency {
 
 /// Counts the pages that contain the `len` bytes at `pos`.
 pub fn residency(file: &File, pos: u64, len: u64) -> Result<Residency, Errno> {
-    let page = page_size();
+    let page = sys::page_bytes();
     let first = pos / page;
     let pages = (pos + len).div_ceil(page) - first;
     if len == 0 {
         return Ok(Residency { pages: 0, resident: 0, dirty: None });
     }
-    match cachestat(file, first * page, pages * page) {
-        Ok((resident, dirty)) => Ok(Residency { pages, resident, dirty: Some(dirty) }),
+    match sys::cachestat(file.as_raw_fd(), first * page, pages * page) {
+        Ok(stat) => {
+            Ok(Residency { pages, resident: stat.cached, dirty: Some(stat.dirty + stat.writeback) })
+        }
         Err(Errno(libc::ENOSYS | libc::EPERM | libc::EOPNOTSUPP)) => {
             let resident = mincore(file, first * page, pages * page)?;
             Ok(Residency { pages, resident, dirty: None })
@@ -84,52 +87,10 @@ pub fn residency(file: &File, pos: u64, len: u64) -> Result<Residency, Errno> {
     }
 }
 
-fn page_size() -> u64 {
-    // SAFETY: sysconf(3) takes no pointers; _SC_PAGESIZE is always known.
-    unsafe { libc::sysconf(libc::_SC_PAGESIZE) as u64 }
-}
-
-/// The number of cachestat(2), the same on every architecture. `libc` does not have it everywhere.
-const SYS_CACHESTAT: libc::c_long = 451;
-
-/// The kernel's `struct cachestat_range`, in bytes.
-#[repr(C)]
-struct Range {
-    off: u64,
-    len: u64,
-}
-
-/// The kernel's `struct cachestat`, in pages.
-#[repr(C)]
-#[derive(Default)]
-struct Stat {
-    cached: u64,
-    dirty: u64,
-    writeback: u64,
-    evicted: u64,
-    recently_evicted: u64,
-}
-
-/// Calls cachestat(2), which exists since Linux 6.5. Returns the pages in the cache, and how many
-/// of them are not on the disk yet.
-fn cachestat(file: &File, off: u64, len: u64) -> Result<(u64, u64), Errno> {
-    let (range, mut stat) = (Range { off, len }, Stat::default());
-    let fd = file.as_raw_fd();
-    // SAFETY: `range` and `stat` are locals of the layouts that cachestat(2) reads and fills.
-    let asked = unsafe {
-        let (range, stat): (*const Range, *mut Stat) = (&range, &mut stat);
-        libc::syscall(SYS_CACHESTAT, fd, range, stat, 0)
-    };
-    match asked {
-        0 => Ok((stat.cached, stat.dirty + stat.writeback)),
-        _ => Err(Errno::last()),
-    }
-}
-
 /// Counts cached pages with mincore(2). The result is accurate only if this process may write the
 /// file.
 fn mincore(file: &File, off: u64, len: u64) -> Result<u64, Errno> {
-    let size = file.metadata().map_err(|error| super::sys::errno_of(&error))?.len();
+    let size = file.metadata().map_err(sys::errno_of)?.len();
     let len = len.min(size.saturating_sub(off)) as usize;
     if len == 0 {
         return Ok(0);
@@ -137,8 +98,8 @@ fn mincore(file: &File, off: u64, len: u64) -> Result<u64, Errno> {
     let mut map = memmap2::MmapOptions::new();
     // SAFETY: the mapping is never read, so the file may change or shrink meanwhile.
     let map = unsafe { map.offset(off).len(len).map(file) };
-    let map = map.map_err(|error| super::sys::errno_of(&error))?;
-    let mut pages = vec![0u8; len.div_ceil(page_size() as usize)];
+    let map = map.map_err(sys::errno_of)?;
+    let mut pages = vec![0u8; len.div_ceil(sys::page_bytes() as usize)];
     let at = map.as_ptr().cast_mut().cast();
     // SAFETY: `at` is the page-aligned start of a mapping of `len` bytes that outlives the call,
     // and `pages` has one byte for each of its pages.
@@ -155,7 +116,7 @@ mod tests {
 
     #[test]
     fn both_ways_to_ask_agree_on_a_file_just_written() {
-        let page = page_size();
+        let page = sys::page_bytes();
         let mut file = tempfile::tempfile().unwrap();
         file.write_all(&vec![1; 10 * page as usize]).unwrap();
         let whole = residency(&file, 0, 10 * page).unwrap();
@@ -170,12 +131,12 @@ mod tests {
 
     #[test]
     fn dropped_pages_are_seen_as_gone() {
-        let page = page_size();
+        let page = sys::page_bytes();
         // The crate's directory is on a disk. A file in memory (tmpfs) would keep its pages.
         let mut file = tempfile::tempfile_in(env!("CARGO_MANIFEST_DIR")).unwrap();
         file.write_all(&vec![1; 16 * page as usize]).unwrap();
         file.sync_all().unwrap();
-        crate::io::sys::drop_cache(file.as_raw_fd()).unwrap();
+        sys::drop_cache(file.as_raw_fd()).unwrap();
         let after = residency(&file, 0, 16 * page).unwrap();
         if after.resident > 0 {
             println!("this file system keeps its pages: {after:?}");

@@ -5,7 +5,7 @@
 
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
-use super::op::{Errno, FileId};
+use super::op::{Errno, FileId, Op};
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Kind {
@@ -18,6 +18,10 @@ pub enum Kind {
 }
 
 impl Kind {
+    pub fn opened_by(op: &Op) -> Kind {
+        if matches!(op, Op::Open { how, .. } if how.direct) { Kind::DirectFile } else { Kind::File }
+    }
+
     pub fn is_socket(self) -> bool {
         matches!(self, Kind::Socket | Kind::Listener)
     }

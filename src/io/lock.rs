@@ -65,7 +65,7 @@ impl DirLock {
         loop {
             let opened =
                 OpenOptions::new().read(true).write(true).create(true).truncate(false).open(&path);
-            let file = opened.map_err(|error| failed(errno_of(&error)))?;
+            let file = opened.map_err(|error| failed(errno_of(error)))?;
             match lock_patiently(&file) {
                 // A stopping broker has unlinked the file, so this lock excludes nobody: reopen.
                 Ok(()) if !is_named(&file, &path) => {}

@@ -395,6 +395,12 @@ pub enum Wait {
     Forever,
 }
 
+impl Wait {
+    pub(super) fn deadline(self) -> Option<Micros> {
+        if let Wait::Until(at) = self { Some(at) } else { None }
+    }
+}
+
 /// Wakes a sleeping [`Io::reap`] from any thread. Wake-ups are never lost, but may be spurious.
 #[derive(Clone)]
 pub struct Waker(pub Arc<dyn Fn() + Send + Sync>);

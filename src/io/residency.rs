@@ -10,27 +10,6 @@ use super::sys;
 /// Sampling distance without cachestat(2): the usual read-ahead window.
 const LOOK_EVERY: u64 = 128 << 10;
 
-/// The number of cachestat(2), the same on every architecture. `libc` does not have it everywhere.
-const SYS_CACHESTAT: libc::c_long = 451;
-
-/// The kernel's `struct cachestat_range`, in bytes.
-#[repr(C)]
-struct Range {
-    pos: u64,
-    len: u64,
-}
-
-/// The kernel's `struct cachestat`, in pages.
-#[repr(C)]
-#[derive(Default)]
-struct Pages {
-    cached: u64,
-    dirty: u64,
-    writeback: u64,
-    evicted: u64,
-    recently_evicted: u64,
-}
-
 pub struct Residency {
     has_cachestat: bool,
 }
@@ -65,17 +44,7 @@ impl Residency {
 pub fn is_cached(fd: RawFd, pos: u64, len: u64) -> Result<bool, Errno> {
     let page = sys::page_bytes();
     let pages = (pos + len - 1) / page - pos / page + 1;
-    cached_pages(fd, pos, len).map(|cached| cached >= pages)
-}
-
-fn cached_pages(fd: RawFd, pos: u64, len: u64) -> Result<u64, Errno> {
-    let (range, mut pages) = (Range { pos, len }, Pages::default());
-    // SAFETY: both are locals of the layouts that the call reads and fills, and they outlive it.
-    let found = unsafe {
-        let (range, pages): (*const Range, *mut Pages) = (&range, &mut pages);
-        libc::syscall(SYS_CACHESTAT, fd, range, pages, 0)
-    };
-    if found == 0 { Ok(pages.cached) } else { Err(Errno::last()) }
+    sys::cachestat(fd, pos, len).map(|stat| stat.cached >= pages)
 }
 
 /// Implements `Io::read_cached` with RWF_NOWAIT.

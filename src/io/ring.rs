@@ -153,7 +153,7 @@ impl Ring {
         let range = libc::iovec { iov_base: at.cast(), iov_len: len };
         // SAFETY: the caller promises that the memory stays.
         let registered = unsafe { self.uring.submitter().register_buffers(&[range]) };
-        registered.map_err(|error| super::sys::errno_of(&error))
+        registered.map_err(super::sys::errno_of)
     }
 
     /// Queues an SQE. Returns false if the submission queue is full.

@@ -272,12 +272,14 @@ fn build(size: Size, flags: Flags) -> Result<IoUring, Errno> {
     if flags.has(Flag::NoSqarray) {
         builder.setup_no_sqarray();
     }
-    builder.build(size.entries).map_err(|error| super::sys::errno_of(&error))
+    builder.build(size.entries).map_err(super::sys::errno_of)
 }
 
 /// Retries with smaller sizes while the result is ENOMEM.
-fn shrink<R>(size: Size, mut try_size: impl FnMut(Size) -> Result<R, Errno>) -> Result<R, Errno> {
-    let mut size = size;
+fn shrink<R>(
+    mut size: Size,
+    mut try_size: impl FnMut(Size) -> Result<R, Errno>,
+) -> Result<R, Errno> {
     loop {
         match (try_size(size), size.smaller()) {
             (Err(Errno(libc::ENOMEM)), Some(smaller)) => size = smaller,

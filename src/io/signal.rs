@@ -52,7 +52,7 @@ pub fn on_stop(on_stop: impl Fn(Stop) + Send + 'static) -> Result<(), Errno> {
     std::thread::Builder::new()
         .name("signals".to_string())
         .spawn(move || watch(event, &on_stop))
-        .map_err(|error| sys::errno_of(&error))?;
+        .map_err(sys::errno_of)?;
     install(libc::SIGTERM)?;
     install(libc::SIGINT)?;
     if is_ignored(libc::SIGHUP) { Ok(()) } else { install(libc::SIGHUP) }

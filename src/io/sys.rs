@@ -40,7 +40,7 @@ pub fn own_fd(fd: u32) -> OwnedFd {
     unsafe { OwnedFd::from_raw_fd(fd as RawFd) }
 }
 
-pub fn errno_of(error: &std::io::Error) -> Errno {
+pub fn errno_of(error: std::io::Error) -> Errno {
     Errno(error.raw_os_error().unwrap_or(libc::EINVAL))
 }
 
@@ -125,6 +125,27 @@ pub unsafe fn read_raw(
     // SAFETY: the iovec is a local, and the caller guarantees exclusive access to its memory.
     let n = unsafe { libc::preadv2(fd, &room, 1, pos as i64, flags) };
     check_call(n).map(|n| n as u32)
+}
+
+/// The kernel's `struct cachestat`, in pages.
+#[repr(C)]
+#[derive(Default)]
+pub struct CacheStat {
+    pub cached: u64,
+    pub dirty: u64,
+    pub writeback: u64,
+    evicted: u64,
+    recently_evicted: u64,
+}
+
+/// cachestat(2), which exists since Linux 6.5.
+pub fn cachestat(fd: RawFd, pos: u64, len: u64) -> Result<CacheStat, Errno> {
+    // The number is the same on every architecture, but `libc` does not define it on all.
+    const SYS_CACHESTAT: libc::c_long = 451;
+    let (range, mut stat) = ([pos, len], CacheStat::default());
+    // SAFETY: `range` and `stat` are locals with the layouts of `cachestat_range` and `cachestat`.
+    check_call(unsafe { libc::syscall(SYS_CACHESTAT, fd, range.as_ptr(), &raw mut stat, 0) })?;
+    Ok(stat)
 }
 
 pub fn page_bytes() -> u64 {
@@ -369,10 +390,10 @@ pub fn own_address(socket: RawFd) -> Option<SocketAddr> {
 
 /// Creates a listening TCP socket and returns it with its bound address.
 pub fn listen(addr: SocketAddr, nonblocking: bool) -> Result<(OwnedFd, SocketAddr), Errno> {
-    let listener = TcpListener::bind(addr).map_err(|e| errno_of(&e))?;
-    listener.set_nonblocking(nonblocking).map_err(|e| errno_of(&e))?;
+    let listener = TcpListener::bind(addr).map_err(errno_of)?;
+    listener.set_nonblocking(nonblocking).map_err(errno_of)?;
     enable_keepalive(listener.as_raw_fd());
-    let bound = listener.local_addr().map_err(|e| errno_of(&e))?;
+    let bound = listener.local_addr().map_err(errno_of)?;
     // SAFETY: listen(2) takes no pointers; on a listening socket it only changes the backlog.
     check_call(unsafe { libc::listen(listener.as_raw_fd(), BACKLOG) })?;
     Ok((listener.into(), bound))

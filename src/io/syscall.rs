@@ -125,6 +125,11 @@ impl SyscallIo {
         self.ready.push_back(Done { tag, op, result });
     }
 
+    fn answer(&mut self, op: Op, tag: Tag, result: Result<Outcome, Errno>) -> Token {
+        self.finish(op, tag, result);
+        ANSWERED
+    }
+
     /// Closes a descriptor, and returns true if a worker does it. The last close of a deleted file
     /// frees its blocks, which can be slow.
     fn close_fd(&mut self, token: Token, fd: OwnedFd, kind: Kind) -> bool {
@@ -152,14 +157,8 @@ impl SyscallIo {
                 }
                 token
             }
-            Ok(None) => {
-                self.finish(op, tag, Ok(Outcome::Nothing));
-                ANSWERED
-            }
-            Err(errno) => {
-                self.finish(op, tag, Err(errno));
-                ANSWERED
-            }
+            Ok(None) => self.answer(op, tag, Ok(Outcome::Nothing)),
+            Err(errno) => self.answer(op, tag, Err(errno)),
         }
     }
 
@@ -168,17 +167,13 @@ impl SyscallIo {
         self.counters.calls += 1;
         let fd = self.files.fd(*file);
         let written = fd.and_then(|fd| sys::write_at(fd, bufs, *pos, &mut self.iovecs));
-        self.finish(op, tag, written.map(Outcome::Bytes));
-        ANSWERED
+        self.answer(op, tag, written.map(Outcome::Bytes))
     }
 
     fn start_call(&mut self, op: Op, tag: Tag) -> Token {
-        let call = match Call::of(&op, &self.files).expect("every other op is handled in submit") {
+        let call = match Call::of(&op, &self.files) {
             Ok(call) => call,
-            Err(errno) => {
-                self.finish(op, tag, Err(errno));
-                return ANSWERED;
-            }
+            Err(errno) => return self.answer(op, tag, Err(errno)),
         };
         if self.workers.are_inline() || !call.may_block() {
             self.counters.calls += 1;
@@ -196,16 +191,8 @@ impl SyscallIo {
 
     fn finish_call(&mut self, mut op: Op, tag: Tag, result: Result<Answer, Errno>) {
         let result = result.map(|answer| match answer {
-            Answer::Nothing => Outcome::Nothing,
-            Answer::Bytes(n) => Outcome::Bytes(n),
-            Answer::Len(len) => Outcome::Len(len),
-            Answer::Entries(entries) => Outcome::Entries(entries),
-            Answer::Stat(stat) => Outcome::Stat(stat),
-            Answer::Opened(fd) => {
-                let direct = matches!(&op, Op::Open { how, .. } if how.direct);
-                let kind = if direct { Kind::DirectFile } else { Kind::File };
-                Outcome::File(self.files.insert(fd, kind))
-            }
+            Answer::Ready(outcome) => outcome,
+            Answer::Opened(fd) => Outcome::File(self.files.insert(fd, Kind::opened_by(&op))),
             Answer::Read(n) => {
                 reads::window_of(&mut op).grow(n as usize);
                 Outcome::Bytes(n)
@@ -302,8 +289,7 @@ impl Io for SyscallIo {
             Op::Shutdown { socket } => {
                 self.counters.calls += 1;
                 let result = self.files.fd(socket).and_then(sys::shutdown);
-                self.finish(op, tag, result.map(|()| Outcome::Nothing));
-                ANSWERED
+                self.answer(op, tag, result.map(|()| Outcome::Nothing))
             }
             Op::Close { file } => self.start_close(file, op, tag),
             Op::Timeout { at } => {
@@ -313,18 +299,14 @@ impl Io for SyscallIo {
             }
             Op::Cancel { token } => {
                 let result = self.cancel(token);
-                self.finish(op, tag, result);
-                ANSWERED
+                self.answer(op, tag, result)
             }
             _ => self.start_call(op, tag),
         })
     }
 
     fn reap(&mut self, wait: Wait, done: &mut Vec<Done>) -> Result<(), Errno> {
-        let deadline = match wait {
-            Wait::Until(at) => Some(at),
-            Wait::No | Wait::Forever => None,
-        };
+        let deadline = wait.deadline();
         self.collect();
         loop {
             if wait == Wait::No || !self.ready.is_empty() {

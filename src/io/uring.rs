@@ -41,7 +41,6 @@ use super::timers::Timers;
 use super::wake::Wake;
 use crate::types::{Micros, WallMs};
 use busy_poll::BusyPoll;
-use complete::kind_of;
 use room::sockets_for_ops;
 use sending::{HEAD_BYTES_MAX, Pins};
 
@@ -324,8 +323,7 @@ impl UringIo {
         }
     }
 
-    fn start_entry(&mut self, op: Op, tag: Tag) -> Token {
-        let mut op = op;
+    fn start_entry(&mut self, mut op: Op, tag: Tag) -> Token {
         let file = op.file();
         if let Some(file) = file {
             let checked = self.files.fd(file).and_then(|_| op.trivial_result());
@@ -395,15 +393,11 @@ impl UringIo {
 
     /// Runs an op without a supported opcode as a system call.
     fn start_call(&mut self, op: Op, tag: Tag) -> Token {
-        let call = Call::of(&op, &self.files).expect("every other op is handled in submit");
+        let call = Call::of(&op, &self.files);
         self.counters.calls += 1;
         let result = call.and_then(Call::run).map(|answer| match answer {
-            Answer::Nothing => Outcome::Nothing,
-            Answer::Bytes(n) => Outcome::Bytes(n),
-            Answer::Len(len) => Outcome::Len(len),
-            Answer::Entries(entries) => Outcome::Entries(entries),
-            Answer::Stat(stat) => Outcome::Stat(stat),
-            Answer::Opened(fd) => Outcome::File(self.add_file(fd, kind_of(&op))),
+            Answer::Ready(outcome) => outcome,
+            Answer::Opened(fd) => Outcome::File(self.add_file(fd, Kind::opened_by(&op))),
             Answer::Read(_) => unreachable!("reads have an entry in every kernel"),
         });
         self.answer(op, tag, result)
@@ -508,10 +502,7 @@ impl Io for UringIo {
 
     fn reap(&mut self, wait: Wait, done: &mut Vec<Done>) -> Result<(), Errno> {
         self.do_postponed()?;
-        let deadline = match wait {
-            Wait::Until(at) => Some(at),
-            Wait::No | Wait::Forever => None,
-        };
+        let deadline = wait.deadline();
         self.expire();
         loop {
             if wait == Wait::No || !self.ready.is_empty() {

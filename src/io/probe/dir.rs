@@ -101,8 +101,8 @@ impl DirFacts {
 
     /// Probes `dir`, which must exist, with temporary files that are unlinked once open.
     pub fn probe(dir: &Path) -> Result<DirFacts, Errno> {
-        let path = dir.canonicalize().map_err(|error| sys::errno_of(&error))?;
-        let meta = std::fs::metadata(&path).map_err(|error| sys::errno_of(&error))?;
+        let path = dir.canonicalize().map_err(sys::errno_of)?;
+        let meta = std::fs::metadata(&path).map_err(sys::errno_of)?;
         let mounts = mounts::read();
         let mount = mounts::holding(&mounts, &path).cloned().unwrap_or(Mount {
             point: PathBuf::from("/"),
@@ -210,8 +210,8 @@ pub(super) fn trial_file(dir: &Path, flags: i32) -> Result<File, Errno> {
         OpenOptions::new().read(true).write(true).create_new(true).custom_flags(flags).open(&path);
     // open(2) creates the file even if it then rejects O_DIRECT, so always unlink.
     let removed = std::fs::remove_file(&path);
-    let file = opened.map_err(|error| sys::errno_of(&error))?;
-    removed.map_err(|error| sys::errno_of(&error))?;
+    let file = opened.map_err(sys::errno_of)?;
+    removed.map_err(sys::errno_of)?;
     Ok(file)
 }
 

@@ -98,7 +98,7 @@ pub fn measure(dir: &Path, direct: bool) -> Result<GrowthCosts, Errno> {
             let first = one(0);
             others.into_iter().fold(first, |all, other| all.and(other.join().expect("no panics")))
         });
-        written.map_err(|error| sys::errno_of(&error))?;
+        written.map_err(sys::errno_of)?;
         Ok(sys::now().since(began).0 / times as u64)
     };
     timed(&ready, 0, ZEROS_BYTES, 1)?;

@@ -89,7 +89,7 @@ fn on_engine(engine: EngineKind, dir: &Path) -> Result<Rates, Errno> {
 fn on<I: Io>(io: &mut I, dir: &Path) -> Result<Rates, Errno> {
     let anywhere = SocketAddr::from(([127, 0, 0, 1], 0));
     let (listener, addr) = io.listen(anywhere)?;
-    let stream = TcpStream::connect(addr).map_err(|error| sys::errno_of(&error))?;
+    let stream = TcpStream::connect(addr).map_err(sys::errno_of)?;
     let cores = affinity::allowed_cores().unwrap_or_default();
     pin(cores.first().copied());
     let reader = std::thread::spawn(move || {

@@ -1,6 +1,6 @@
 //! File reads of the syscall engine: inline on a page cache hit, on a worker thread on a miss.
 
-use super::{ANSWERED, Pending, Place, SyscallIo};
+use super::{Pending, Place, SyscallIo};
 use crate::io::buffers::Window;
 use crate::io::calls::{Call, Room};
 use crate::io::files::Kind;
@@ -15,8 +15,7 @@ pub(super) fn window_of(op: &mut Op) -> &mut Window {
 }
 
 impl SyscallIo {
-    pub(super) fn start_read(&mut self, op: Op, tag: Tag) -> Token {
-        let mut op = op;
+    pub(super) fn start_read(&mut self, mut op: Op, tag: Tag) -> Token {
         let (file, pos, max, flags) = match &op {
             Op::Read { file, pos, max, .. } => (*file, *pos, *max, 0),
             Op::ReadOnce { file, pos, max, .. } => (*file, *pos, *max, libc::RWF_DONTCACHE),
@@ -24,10 +23,7 @@ impl SyscallIo {
         };
         let (fd, kind) = match self.files.fd(file).and_then(|fd| Ok((fd, self.files.kind(file)?))) {
             Ok(found) => found,
-            Err(errno) => {
-                self.finish(op, tag, Err(errno));
-                return ANSWERED;
-            }
+            Err(errno) => return self.answer(op, tag, Err(errno)),
         };
         let into = window_of(&mut op);
         let len = into.room().min(max as usize);
@@ -52,8 +48,7 @@ impl SyscallIo {
                 into.grow(n as usize);
                 Outcome::Bytes(n)
             });
-            self.finish(op, tag, result);
-            return ANSWERED;
+            return self.answer(op, tag, result);
         }
         self.files.hold(file);
         let into = Room::of(room);

@@ -99,10 +99,7 @@ impl SyscallIo {
 
     pub(super) fn start_reader(&mut self, file: FileId, op: Op, tag: Tag) -> Token {
         let wanted = if matches!(op, Op::Accept { .. }) { Kind::Listener } else { Kind::Socket };
-        let mut op = match self.hold_sockets(op, tag, file, wanted) {
-            Some(op) => op,
-            None => return ANSWERED,
-        };
+        let Some(mut op) = self.hold_sockets(op, tag, file, wanted) else { return ANSWERED };
         let state = &self.sockets[file.slot as usize];
         let alone = state.readers.is_empty();
         assert!(alone || wanted == Kind::Listener, "one receive in flight per socket");
@@ -119,9 +116,8 @@ impl SyscallIo {
     }
 
     pub(super) fn start_writer(&mut self, socket: FileId, op: Op, tag: Tag) -> Token {
-        let mut op = match self.hold_sockets(op, tag, socket, Kind::Socket) {
-            Some(op) => op,
-            None => return ANSWERED,
+        let Some(mut op) = self.hold_sockets(op, tag, socket, Kind::Socket) else {
+            return ANSWERED;
         };
         let state = &self.sockets[socket.slot as usize];
         assert!(state.writer.is_none(), "one send in flight per socket");
@@ -165,8 +161,7 @@ impl SyscallIo {
         }
     }
 
-    fn end_socket_op(&mut self, op: Op, tag: Tag, result: Result<Outcome, Errno>) -> Token {
-        let mut result = result;
+    fn end_socket_op(&mut self, op: Op, tag: Tag, mut result: Result<Outcome, Errno>) -> Token {
         if let Op::Splice { socket, .. } = &op
             && let Some(passage) = self.sockets[socket.slot as usize].passage.take()
         {
@@ -180,8 +175,7 @@ impl SyscallIo {
         if let Some(file) = op.source() {
             self.release(file);
         }
-        self.finish(op, tag, result);
-        ANSWERED
+        self.answer(op, tag, result)
     }
 
     /// Ends an op's hold on a file, and performs a deferred close after the last hold.

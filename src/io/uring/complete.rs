@@ -14,13 +14,6 @@ use crate::io::ring::Completion;
 use crate::io::{readahead, sys};
 use crate::types::Micros;
 
-pub(super) fn kind_of(op: &Op) -> Kind {
-    match op {
-        Op::Open { how, .. } if how.direct => Kind::DirectFile,
-        _ => Kind::File,
-    }
-}
-
 impl UringIo {
     /// Starts an RWF_DONTCACHE read, with read-ahead disabled.
     pub(super) fn start_read_once(&mut self, file: FileId, op: Op, tag: Tag) -> Token {
@@ -153,7 +146,7 @@ impl UringIo {
             }
             Op::Open { .. } => {
                 let file = sys::as_file(sys::own_fd(n))?;
-                Outcome::File(self.add_file(file, kind_of(op)))
+                Outcome::File(self.add_file(file, Kind::opened_by(op)))
             }
             Op::Recv { into, .. } | Op::Read { into, .. } | Op::ReadOnce { into, .. } => {
                 into.grow(n as usize);

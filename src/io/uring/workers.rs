@@ -7,7 +7,7 @@ use crate::io::op::{FileId, Op, Outcome, Tag, Token};
 
 impl UringIo {
     pub(super) fn start_on_worker(&mut self, file: FileId, op: Op, tag: Tag) -> Token {
-        let call = match Call::of(&op, &self.files).expect("ops on a file are calls") {
+        let call = match Call::of(&op, &self.files) {
             Ok(call) => call,
             Err(errno) => return self.answer(op, tag, Err(errno)),
         };
