@@ -82,10 +82,12 @@ struct Seen {
 
 impl<'a> Filter<'a> {
     pub fn new(
-        (keys, known_to): (&'a KeyMap, i64),
+        keys: &'a KeyMap,
+        known_to: i64,
         rules: Rules,
         producers: &'a HashMap<i64, LastBatch>,
         asked: Option<i64>,
+        batch_bytes_max: usize,
     ) -> Filter<'a> {
         Filter {
             keys,
@@ -93,18 +95,14 @@ impl<'a> Filter<'a> {
             rules,
             producers,
             transactions: Transactions::default(),
-            batch_bytes_max: UNPACKED_BYTES_MAX as usize,
-            unpacker: Unpacker::new(UNPACKED_BYTES_MAX),
+            batch_bytes_max,
+            unpacker: Unpacker::new(batch_bytes_max as u64),
             rewriter: Rewriter::default(),
             stays: Vec::new(),
             tally: Tally::default(),
             asked,
             answer: None,
         }
-    }
-
-    pub(super) fn with_batch_bytes_max(self, batch_bytes_max: usize) -> Filter<'a> {
-        Filter { batch_bytes_max, unpacker: Unpacker::new(batch_bytes_max as u64), ..self }
     }
 
     /// The decision for the requested record, once the pass has reached it.
@@ -127,19 +125,18 @@ impl<'a> Filter<'a> {
         old: &BatchHeader,
         bytes: &'b [u8],
     ) -> Result<(Option<Left<'b>>, Option<AbortedTxn>), String> {
-        let (is_over, aborted) = match old.is_control() {
-            true => {
-                let marker = marker_of(&mut self.unpacker, old, bytes)?;
-                self.transactions.marker(old, marker)
-            }
-            false => (self.transactions.records(old), None),
+        let (is_over, aborted) = if old.is_control() {
+            let marker = marker_of(&mut self.unpacker, old, bytes)?;
+            self.transactions.marker(old, marker)
+        } else {
+            (self.transactions.records(old), None)
         };
         let horizon = old.delete_horizon_ms();
         let is_due = horizon.is_some_and(|horizon| horizon <= self.rules.now_ms);
-        let goes = match is_over && (is_due || !old.is_control()) {
-            true if old.is_control() => Some(Reason::MarkerOver),
-            true => Some(Reason::Aborted),
-            false => None,
+        let goes = if old.is_control() {
+            (is_over && is_due).then_some(Reason::MarkerOver)
+        } else {
+            is_over.then_some(Reason::Aborted)
         };
         let seen = self.judge(old, bytes, goes)?;
         if seen.kept == 0 {
@@ -171,7 +168,7 @@ impl<'a> Filter<'a> {
         while let Some(unpacked) = records.next() {
             let record = unpacked.map_err(unpack_fault)?.record;
             let reason = goes.unwrap_or_else(|| {
-                judge(&record, old, (self.keys, self.known_to), self.rules.now_ms)
+                judge(&record, old, self.keys, self.known_to, self.rules.now_ms)
             });
             self.tally.count(reason);
             if self.asked == Some(record.offset) {
@@ -240,7 +237,8 @@ impl<'a> Filter<'a> {
 fn judge(
     record: &Record<'_>,
     batch: &BatchHeader,
-    (keys, known_to): (&KeyMap, i64),
+    keys: &KeyMap,
+    known_to: i64,
     now_ms: i64,
 ) -> Reason {
     if batch.is_control() {

@@ -150,10 +150,10 @@ pub(crate) fn run_within<I: Io>(
     let txn_indexes = TxnIndexes::list(b, job.dir, transactions_max)?;
     let input = Input { job, txn_indexes, batch_bytes_max };
     let clean_to = read_keys(b, &input, &mut keys, host)?;
-    let filter = Filter::new((&keys, clean_to), job.rules, job.producers, job.asked);
+    let filter = Filter::new(&keys, clean_to, job.rules, job.producers, job.asked, batch_bytes_max);
     let mut pass = Pass {
         input,
-        filter: filter.with_batch_bytes_max(batch_bytes_max),
+        filter,
         budget,
         bytes_max: job.segment_bytes,
         index_limits: job.index_limits,
@@ -211,6 +211,14 @@ impl Input<'_, '_> {
     }
 }
 
+/// The first phase of a pass, which fills the key map.
+struct KeyScan<'a> {
+    keys: &'a mut KeyMap,
+    first_dirty: i64,
+    transactions: Transactions,
+    unpacker: Unpacker,
+}
+
 /// Fills the key map from the first dirty offset on. Returns the end of the range that it covers.
 fn read_keys<I: Io>(
     b: &mut Blocking<'_, I>,
@@ -218,16 +226,15 @@ fn read_keys<I: Io>(
     keys: &mut KeyMap,
     host: &mut impl Host<I>,
 ) -> Result<i64, Error> {
-    let (job, first) = (input.job, input.job.first_dirty);
-    let mut transactions = Transactions::default();
-    let mut unpacker = Unpacker::new(input.batch_bytes_max as u64);
-    for segment in job.segments.iter().filter(|segment| input.end_of(segment) > first) {
-        let mut source = input.open(b, segment, &mut transactions)?;
-        let read =
-            read_some(b, &mut source, (keys, first), (&mut transactions, &mut unpacker), host);
+    let (job, first_dirty) = (input.job, input.job.first_dirty);
+    let unpacker = Unpacker::new(input.batch_bytes_max as u64);
+    let mut scan = KeyScan { keys, first_dirty, transactions: Transactions::default(), unpacker };
+    for segment in job.segments.iter().filter(|segment| input.end_of(segment) > first_dirty) {
+        let mut source = input.open(b, segment, &mut scan.transactions)?;
+        let read = scan.add_segment(b, &mut source, host);
         source.close(b)?;
         if let Some(known_to) = read? {
-            if known_to <= first {
+            if known_to <= first_dirty {
                 let path = job.dir.join(file_name(segment.base, FileKind::Log));
                 return Err(Error::NoRoom { path });
             }
@@ -237,52 +244,44 @@ fn read_keys<I: Io>(
     Ok(job.rules.end)
 }
 
-/// Adds the keys of one segment. If the map fills up, returns the first offset that is left out.
-fn read_some<I: Io>(
-    b: &mut Blocking<'_, I>,
-    source: &mut Source,
-    (keys, first): (&mut KeyMap, i64),
-    (transactions, unpacker): (&mut Transactions, &mut Unpacker),
-    host: &mut impl Host<I>,
-) -> Result<Option<i64>, Error> {
-    loop {
-        let Some((header, bytes)) = source.next(b)? else { return Ok(None) };
-        let read = if header.is_control() {
-            let marker = marker_of(unpacker, &header, bytes);
-            marker.map(|marker| {
-                transactions.marker(&header, marker);
-                None
-            })
-        } else if transactions.records(&header) {
-            Ok(None)
-        } else {
-            note_keys(unpacker, (&header, bytes), keys, first)
-        };
-        let full = read.map_err(|why| source.unreadable(&why))?;
-        if full.is_some() {
-            return Ok(full);
+impl KeyScan<'_> {
+    /// Adds the keys of one segment. If the map fills up, returns the first offset left out.
+    fn add_segment<I: Io>(
+        &mut self,
+        b: &mut Blocking<'_, I>,
+        source: &mut Source,
+        host: &mut impl Host<I>,
+    ) -> Result<Option<i64>, Error> {
+        while let Some((header, bytes)) = source.next(b)? {
+            let full_at = self.add_batch(&header, bytes).map_err(|why| source.unreadable(&why))?;
+            if full_at.is_some() {
+                return Ok(full_at);
+            }
+            host.moved(b, header.total_len() as u64)?;
         }
-        host.moved(b, header.total_len() as u64)?;
+        Ok(None)
     }
-}
 
-fn note_keys(
-    unpacker: &mut Unpacker,
-    (header, bytes): (&BatchHeader, &[u8]),
-    keys: &mut KeyMap,
-    first: i64,
-) -> Result<Option<i64>, String> {
-    let mut records = unpacker.open_bytes(bytes, header).map_err(unpack_fault)?;
-    while let Some(unpacked) = records.next() {
-        let record = unpacked.map_err(unpack_fault)?.record;
-        if record.offset >= first
-            && let Some(key) = record.key
-            && !keys.put(key, record.offset)
-        {
-            return Ok(Some(record.offset));
+    fn add_batch(&mut self, header: &BatchHeader, bytes: &[u8]) -> Result<Option<i64>, String> {
+        if header.is_control() {
+            self.transactions.marker(header, marker_of(&mut self.unpacker, header, bytes)?);
+            return Ok(None);
         }
+        if self.transactions.records(header) {
+            return Ok(None);
+        }
+        let mut records = self.unpacker.open_bytes(bytes, header).map_err(unpack_fault)?;
+        while let Some(unpacked) = records.next() {
+            let record = unpacked.map_err(unpack_fault)?.record;
+            if record.offset >= self.first_dirty
+                && let Some(key) = record.key
+                && !self.keys.put(key, record.offset)
+            {
+                return Ok(Some(record.offset));
+            }
+        }
+        Ok(None)
     }
-    Ok(None)
 }
 
 /// The number of leading segments that can be merged into one.

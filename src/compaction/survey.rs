@@ -111,9 +111,10 @@ fn read<I: Io>(
 ) -> Result<(), Error> {
     survey.newest_ms.push(-1);
     while let Some((header, bytes)) = source.next(b)? {
-        let marker = match header.is_control() {
-            true => marker_of(unpacker, &header, bytes).unwrap_or(None),
-            false => None,
+        let marker = if header.is_control() {
+            marker_of(unpacker, &header, bytes).unwrap_or(None)
+        } else {
+            None
         };
         survey.take(&header, marker);
         if let Some(newest) = survey.newest_ms.last_mut() {

@@ -29,7 +29,8 @@ fn rename<I: Io>(
     b: &mut Blocking<'_, I>,
     dir: &Path,
     new: &NewSegment,
-    (from, to): (FileState, FileState),
+    from: FileState,
+    to: FileState,
 ) -> Result<(), Error> {
     for kind in FILES {
         if kind == FileKind::TxnIndex && new.txn_index.is_empty() {
@@ -45,7 +46,7 @@ fn rename<I: Io>(
 /// each, so that none takes effect before all are committed.
 pub fn commit<I: Io>(b: &mut Blocking<'_, I>, dir: &Path, new: &[NewSegment]) -> Result<(), Error> {
     for one in new.iter().rev() {
-        rename(b, dir, one, (FileState::Cleaned, FileState::Swap))?;
+        rename(b, dir, one, FileState::Cleaned, FileState::Swap)?;
         sync(b, dir)?;
     }
     Ok(())
@@ -71,7 +72,7 @@ pub fn settle<I: Io>(
     // Sync the unlinks first, or a power cut could leave old segments beside the new ones.
     sync(b, dir)?;
     for one in new {
-        rename(b, dir, one, (FileState::Swap, FileState::Live))?;
+        rename(b, dir, one, FileState::Swap, FileState::Live)?;
     }
     sync(b, dir)
 }

@@ -98,9 +98,10 @@ impl<'a, I: Io> Blocking<'a, I> {
             self.io.reap(Wait::Forever, &mut done)?;
             let mut mine = None;
             for one in done.drain(..) {
-                match one.tag == TAG {
-                    true => mine = Some(one),
-                    false => self.foreign.push(one),
+                if one.tag == TAG {
+                    mine = Some(one);
+                } else {
+                    self.foreign.push(one);
                 }
             }
             if let Some(one) = mine {
@@ -238,9 +239,8 @@ impl<'a, I: Io> Blocking<'a, I> {
         bytes: &[u8],
     ) -> Result<(), Errno> {
         let file = self.open(beside, how)?;
-        let written = self.write_at(file, 0, bytes).and_then(|()| match how.truncate {
-            true => Ok(()),
-            false => self.truncate(file, bytes.len() as u64),
+        let written = self.write_at(file, 0, bytes).and_then(|()| {
+            if how.truncate { Ok(()) } else { self.truncate(file, bytes.len() as u64) }
         });
         let written = written.and_then(|()| self.fdatasync(file));
         self.close(file)?;
@@ -275,10 +275,7 @@ impl<'a, I: Io> Blocking<'a, I> {
     }
 
     pub fn fdatasync(&mut self, file: FileId) -> Result<(), Errno> {
-        match self.puts_off_flushes {
-            true => Ok(()),
-            false => self.run_plain(Op::Fdatasync { file }),
-        }
+        if self.puts_off_flushes { Ok(()) } else { self.run_plain(Op::Fdatasync { file }) }
     }
 
     /// Runs `work` without its fdatasync and directory fsync calls. The files are not durable until
@@ -314,9 +311,10 @@ impl<'a, I: Io> Blocking<'a, I> {
     }
 
     pub fn sync_dir(&mut self, path: &Path) -> Result<(), Errno> {
-        match self.puts_off_flushes {
-            true => Ok(()),
-            false => self.run_plain(Op::SyncDir { path: path.to_path_buf() }),
+        if self.puts_off_flushes {
+            Ok(())
+        } else {
+            self.run_plain(Op::SyncDir { path: path.to_path_buf() })
         }
     }
 

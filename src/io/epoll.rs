@@ -66,10 +66,7 @@ impl Epoll {
     /// Waits for events, a signal or `timeout`, and returns the number of events.
     pub fn wait(&mut self, timeout: Option<Duration>) -> Result<usize, Errno> {
         self.events.clear();
-        let n = match self.has_pwait2 {
-            true => self.pwait2(timeout),
-            false => self.wait_ms(timeout),
-        };
+        let n = if self.has_pwait2 { self.pwait2(timeout) } else { self.wait_ms(timeout) };
         if n >= 0 {
             // SAFETY: the kernel has filled the first `n` entries, and `n` <= EVENTS_MAX <=
             // capacity.

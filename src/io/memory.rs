@@ -25,10 +25,11 @@ impl Memory {
     pub fn new(len: usize) -> Memory {
         assert!(len > 0, "chunks are never empty");
         let layout = Self::layout(len);
-        let raw = match len >= MAPPED_BYTES_MIN {
-            true => map(len),
+        let raw = if len >= MAPPED_BYTES_MIN {
+            map(len)
+        } else {
             // SAFETY: `len` > 0 was asserted above, so the layout is not zero-sized.
-            false => unsafe { std::alloc::alloc_zeroed(layout) },
+            unsafe { std::alloc::alloc_zeroed(layout) }
         };
         let Some(ptr) = NonNull::new(raw) else { std::alloc::handle_alloc_error(layout) };
         Memory { ptr, len, arena: None }
@@ -63,12 +64,13 @@ impl Drop for Memory {
             return;
         }
         let ptr = self.ptr.as_ptr();
-        match self.len >= MAPPED_BYTES_MIN {
+        if self.len >= MAPPED_BYTES_MIN {
             // SAFETY: this is not a part of an arena, so `ptr` came from `map` with the same length
             // in `Memory::new`. `Memory` is not Clone, so it is unmapped only once.
-            true => drop(unsafe { libc::munmap(ptr.cast(), self.len) }),
+            unsafe { libc::munmap(ptr.cast(), self.len) };
+        } else {
             // SAFETY: as above, but `ptr` came from `alloc_zeroed` with the same layout.
-            false => unsafe { std::alloc::dealloc(ptr, Self::layout(self.len)) },
+            unsafe { std::alloc::dealloc(ptr, Self::layout(self.len)) };
         }
     }
 }

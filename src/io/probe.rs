@@ -171,9 +171,10 @@ impl UringFacts {
         facts.fixed_files = ring.fixed_files() > 0;
         facts.registered_ring = ring.is_registered();
         for (name, code) in OPCODES {
-            match ring.supports(code) {
-                true => facts.opcodes.push(name),
-                false => facts.opcodes_missing.push(name),
+            if ring.supports(code) {
+                facts.opcodes.push(name);
+            } else {
+                facts.opcodes_missing.push(name);
             }
         }
         facts

@@ -79,10 +79,8 @@ impl Ring {
         // Older kernels reject this and keep their default limits.
         let mut workers = iowq_max;
         let _ = uring.submitter().register_iowq_max_workers(&mut workers);
-        let fixed_files = match kernel::running() >= FIXED_FILES_SINCE {
-            true => fixed_table(&uring, files_max),
-            false => 0,
-        };
+        let fixed_files =
+            if kernel::running() >= FIXED_FILES_SINCE { fixed_table(&uring, files_max) } else { 0 };
         let registered = register_ring_fd(uring.as_raw_fd());
         let no_iowait = uring.params().is_feature_no_iowait();
         Ok(Ring {
@@ -240,10 +238,7 @@ impl Ring {
 fn fixed_table(uring: &IoUring, files_max: u32) -> u32 {
     let nofile = kernel::nofile().soft.unwrap_or(u64::from(u32::MAX));
     let slots = u64::from(files_max).min(nofile) as u32;
-    match slots > 0 && uring.submitter().register_files_sparse(slots).is_ok() {
-        true => slots,
-        false => 0,
-    }
+    if slots > 0 && uring.submitter().register_files_sparse(slots).is_ok() { slots } else { 0 }
 }
 
 /// Registers the ring's descriptor, which saves a lookup per io_uring_enter. `None` if that is

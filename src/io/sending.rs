@@ -70,13 +70,15 @@ impl Rate {
     /// only if it is clearly faster: the benchmark's file stays in the CPU cache, a log does not.
     pub fn best(&self) -> SendPath {
         let leads = |one, other| u64::from(one) * 100 > u64::from(other) * u64::from(100 + LEAD);
-        let (by_page, rate) = match leads(self.splice, self.sendfile) {
-            true => (SendPath::Splice, self.splice),
-            false => (SendPath::Sendfile, self.sendfile),
+        let (by_page, rate) = if leads(self.splice, self.sendfile) {
+            (SendPath::Splice, self.splice)
+        } else {
+            (SendPath::Sendfile, self.sendfile)
         };
-        let copies = match self.bytes > SIZES[0] && rate > 0 {
-            true => leads(self.send, rate),
-            false => !leads(rate, self.send),
+        let copies = if self.bytes > SIZES[0] && rate > 0 {
+            leads(self.send, rate)
+        } else {
+            !leads(rate, self.send)
         };
         if copies { SendPath::Send } else { by_page }
     }

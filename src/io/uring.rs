@@ -310,9 +310,10 @@ impl UringIo {
     }
 
     fn target(&self, file: FileId) -> Target {
-        match self.fixed[file.slot as usize] {
-            true => Target::Fixed(file.slot),
-            false => Target::Fd(self.files.held_fd(file)),
+        if self.fixed[file.slot as usize] {
+            Target::Fixed(file.slot)
+        } else {
+            Target::Fd(self.files.held_fd(file))
         }
     }
 
@@ -364,9 +365,10 @@ impl UringIo {
     fn insert_and_push(&mut self, op: Op, tag: Tag, parts: Parts, entry: squeue::Entry) -> Token {
         let is_receive = matches!(op, Op::Recv { .. });
         let token = self.insert(op, tag, parts);
-        match is_receive {
-            true => self.postpone_receive(entry.user_data(token.0)),
-            false => self.push(entry.user_data(token.0)),
+        if is_receive {
+            self.postpone_receive(entry.user_data(token.0));
+        } else {
+            self.push(entry.user_data(token.0));
         }
         token
     }

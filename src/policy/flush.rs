@@ -261,9 +261,12 @@ pub fn decide(policy: FlushPolicy, state: &FlushState, now: Micros) -> FlushDeci
         return FlushDecision::No;
     }
     let when = |due: bool| if due || state.asked { FlushDecision::Now } else { FlushDecision::No };
-    let from = |time: Micros| match now >= state.oldest_written.plus(time) {
-        true => FlushDecision::Now,
-        false => FlushDecision::At(state.oldest_written.plus(time)),
+    let from = |time: Micros| {
+        if now >= state.oldest_written.plus(time) {
+            FlushDecision::Now
+        } else {
+            FlushDecision::At(state.oldest_written.plus(time))
+        }
     };
     match policy {
         // These policies flush only on request: for a roll, a close, or a write without RWF_DSYNC.

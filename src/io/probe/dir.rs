@@ -130,10 +130,7 @@ impl DirFacts {
 
     /// The mechanism that the io_uring engine should use for buffered writes here.
     pub fn write_path(&self) -> WritePath {
-        match self.inline_writes.inline {
-            true => WritePath::Ring,
-            false => WritePath::Direct,
-        }
+        if self.inline_writes.inline { WritePath::Ring } else { WritePath::Direct }
     }
 }
 
@@ -216,36 +213,27 @@ pub(super) fn trial_file(dir: &Path, flags: i32) -> Result<File, Errno> {
 }
 
 fn direct(dir: &Path) -> Direct {
-    let refused = |why: String, (memory_align, offset_align)| Direct {
-        works: false,
-        why,
-        memory_align,
-        offset_align,
-    };
-    let file = match trial_file(dir, libc::O_DIRECT) {
-        Ok(file) => file,
-        Err(errno) => return refused(format!("O_DIRECT: {errno}"), (None, None)),
-    };
-    let aligns = dio_align(&file);
-    if let Some(why) = too_coarse(aligns) {
-        return refused(why, aligns);
-    }
-    let pool = Pool::new(DIRECT_ALIGN as usize);
-    let block = pool.copied(&[0; DIRECT_ALIGN as usize]).expect("room for one block");
+    let file = trial_file(dir, libc::O_DIRECT).map_err(|errno| format!("O_DIRECT: {errno}"));
+    let (memory_align, offset_align) = file.as_ref().map_or((None, None), dio_align);
+    let failure = file.map_or_else(Some, |file| {
+        too_coarse(memory_align, offset_align).or_else(|| write_block(&file).err())
+    });
+    let works = failure.is_none();
+    let why = failure.unwrap_or_else(|| format!("an aligned write of {DIRECT_ALIGN} bytes worked"));
+    Direct { works, why, memory_align, offset_align }
+}
+
+fn write_block(file: &File) -> Result<(), String> {
+    let block = Pool::new(0).copied_past_bound(&[0; DIRECT_ALIGN as usize]);
     match sys::write_at(file.as_raw_fd(), &Group::of(block), 0, &mut Vec::new()) {
-        Ok(DIRECT_ALIGN) => Direct {
-            works: true,
-            why: format!("an aligned write of {DIRECT_ALIGN} bytes worked"),
-            memory_align: aligns.0,
-            offset_align: aligns.1,
-        },
-        Ok(n) => refused(format!("an aligned write stopped after {n} bytes"), aligns),
-        Err(errno) => refused(format!("an aligned write failed: {errno}"), aligns),
+        Ok(DIRECT_ALIGN) => Ok(()),
+        Ok(n) => Err(format!("an aligned write stopped after {n} bytes")),
+        Err(errno) => Err(format!("an aligned write failed: {errno}")),
     }
 }
 
 /// Returns an explanation if the device needs a larger alignment than [`DIRECT_ALIGN`].
-fn too_coarse((memory, offset): (Option<u32>, Option<u32>)) -> Option<String> {
+fn too_coarse(memory: Option<u32>, offset: Option<u32>) -> Option<String> {
     let wanted = memory.max(offset).filter(|align| *align > DIRECT_ALIGN)?;
     Some(format!("the device needs an alignment of {wanted} bytes, ringlog uses {DIRECT_ALIGN}"))
 }
@@ -406,11 +394,11 @@ mod tests {
     #[test]
     fn sectors_of_4096_bytes_fit_and_larger_ones_are_told() {
         for sector in [None, Some(512), Some(4096)] {
-            assert_eq!(too_coarse((Some(4), sector)), None);
-            assert_eq!(too_coarse((sector, sector)), None);
+            assert_eq!(too_coarse(Some(4), sector), None);
+            assert_eq!(too_coarse(sector, sector), None);
         }
-        for coarse in [(Some(512), Some(16384)), (Some(8192), None)] {
-            let why = too_coarse(coarse).unwrap();
+        for (memory, offset) in [(Some(512), Some(16384)), (Some(8192), None)] {
+            let why = too_coarse(memory, offset).unwrap();
             assert!(why.contains("16384") || why.contains("8192"), "{why}");
             assert!(why.contains("4096"), "{why}");
         }

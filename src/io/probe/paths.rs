@@ -58,19 +58,20 @@ pub fn table(engine: EngineKind, features: &Features, dir: &DirFacts) -> Vec<OpP
 
 fn on_ring(features: &Features, dir: &DirFacts) -> Vec<OpPath> {
     let worker = "always runs on an io-wq worker";
-    let write = match dir.inline_writes.inline {
-        true => row("write, buffered", Path::RingInline, &dir.inline_writes.why),
-        false => {
-            row("write, buffered", Path::Direct, format!("{}: {}", dir.fs, dir.inline_writes.why))
-        }
+    let write = if dir.inline_writes.inline {
+        row("write, buffered", Path::RingInline, &dir.inline_writes.why)
+    } else {
+        row("write, buffered", Path::Direct, format!("{}: {}", dir.fs, dir.inline_writes.why))
     };
-    let direct = match dir.direct.works {
-        true => row("write, direct", Path::RingInline, "extending the file needs an io-wq worker"),
-        false => row("write, direct", Path::Direct, format!("unavailable: {}", dir.direct.why)),
+    let direct = if dir.direct.works {
+        row("write, direct", Path::RingInline, "extending the file needs an io-wq worker")
+    } else {
+        row("write, direct", Path::Direct, format!("unavailable: {}", dir.direct.why))
     };
-    let truncate = match features.has_opcode("FTRUNCATE") {
-        true => row("truncate", Path::RingWorker, worker),
-        false => row("truncate", Path::Direct, "the opcode needs Linux 6.9"),
+    let truncate = if features.has_opcode("FTRUNCATE") {
+        row("truncate", Path::RingWorker, worker)
+    } else {
+        row("truncate", Path::Direct, "the opcode needs Linux 6.9")
     };
     vec![
         row("accept", Path::RingInline, "io_uring polls the listener"),

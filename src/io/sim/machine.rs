@@ -378,10 +378,8 @@ impl Machine {
 
     fn finish(&mut self, token: u64) {
         let Some(mut flight) = self.flights.remove(&token) else { return };
-        let result = match flight.cancelled {
-            true => Some(Err(Errno::ECANCELED)),
-            false => self.perform(&mut flight),
-        };
+        let result =
+            if flight.cancelled { Some(Err(Errno::ECANCELED)) } else { self.perform(&mut flight) };
         let Some(result) = result else {
             flight.waiting = true;
             self.flights.insert(token, flight);

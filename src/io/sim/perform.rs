@@ -187,9 +187,10 @@ impl Machine {
                 let max = (*max as usize).min(into.room()).min(short);
                 check_direct(file, *pos, &[&*into.spare_mut()])?;
                 let data = self.tree.file(file.inode);
-                let bytes = match file.direct {
-                    true => Cow::Owned(data.uncached()),
-                    false => Cow::Borrowed(data.bytes()),
+                let bytes = if file.direct {
+                    Cow::Owned(data.uncached())
+                } else {
+                    Cow::Borrowed(data.bytes())
                 };
                 let found = part(&bytes, *pos, max);
                 into.extend_from_slice(found);

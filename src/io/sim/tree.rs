@@ -288,9 +288,10 @@ impl Tree {
         }
         let names = std::mem::take(&mut self.names);
         for (name, covered) in names.into_iter().zip(covered) {
-            match covered {
-                true => self.settle(name.change),
-                false => self.names.push(name),
+            if covered {
+                self.settle(name.change);
+            } else {
+                self.names.push(name);
             }
         }
     }
@@ -309,9 +310,10 @@ impl Tree {
             }
         }
         for name in std::mem::take(&mut self.names) {
-            match name.seq < until {
-                true => self.settle(name.change),
-                false => self.names.push(name),
+            if name.seq < until {
+                self.settle(name.change);
+            } else {
+                self.names.push(name);
             }
         }
     }

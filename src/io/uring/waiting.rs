@@ -31,9 +31,10 @@ impl UringIo {
         if self.held_back {
             return self.submit_without_receiving();
         }
-        match self.has_unsubmitted() || self.ring.holds_completions() {
-            true => self.enter(0, None),
-            false => Ok(()),
+        if self.has_unsubmitted() || self.ring.holds_completions() {
+            self.enter(0, None)
+        } else {
+            Ok(())
         }
     }
 
@@ -44,9 +45,10 @@ impl UringIo {
             return Ok(true);
         }
         let until = [deadline, self.timers.next()].into_iter().flatten().min();
-        let entered = match self.busy_poll.is_worth_it() {
-            true => self.look_out(until),
-            false => self.sleep_in_kernel(until),
+        let entered = if self.busy_poll.is_worth_it() {
+            self.look_out(until)
+        } else {
+            self.sleep_in_kernel(until)
         };
         let woken = self.wake.awake();
         entered.map(|()| woken)
