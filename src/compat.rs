@@ -6,8 +6,23 @@
 // Aliases in `format`.
 
 // Aliases in `io`.
+pub mod io {
+    pub use crate::io::host::{cgroup, cpu, kernel, volume};
+    pub use crate::io::probe::ext4 as journal;
+    pub use crate::io::process::{affinity, hangup, heap, lock, signal};
+    pub use crate::io::uring::setup;
+    pub use crate::io::{Io, send_path as sending};
+
+    pub mod figures {
+        pub use crate::io::probe::Figures;
+        pub use crate::io::probe::sample::{Measured, combine};
+    }
+}
 
 // Aliases in `policy`.
+pub mod policy {
+    pub use crate::policy::{group_commit as company, prealloc as ahead};
+}
 
 // Aliases in `compaction`.
 

@@ -4,10 +4,9 @@
 
 use std::path::{Path, PathBuf};
 
+use super::Io;
 use super::buffers::{Group, Pool, Window};
-use super::op::{
-    DirEntry, Done, Errno, FileId, Io, Op, OpenHow, Outcome, Stat, Tag, Wait, WriteHow,
-};
+use super::op::{DirEntry, Done, Errno, FileId, Op, OpenHow, Outcome, Stat, Tag, Wait, WriteHow};
 use crate::types::Micros;
 
 /// Maximum size of a single read or write.

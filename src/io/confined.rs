@@ -5,14 +5,15 @@ use std::io;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Output};
 
+use super::Io;
 use super::blocking::Blocking;
 use super::buffers::{Group, Pool};
+use super::engine::features::Features;
 use super::engine::{EngineKind, choose};
-use super::kernel;
-use super::op::{Errno, Io, Op, OpenHow, Outcome, WriteHow};
-use super::probe::Features;
-use super::setup::{KERNEL_MIN, SetupError};
+use super::host::kernel;
+use super::op::{Errno, Op, OpenHow, Outcome, WriteHow};
 use super::syscall::{SyscallIo, SyscallOptions};
+use super::uring::setup::{KERNEL_MIN, SetupError};
 use super::uring::{UringIo, UringOptions, WritePath};
 
 /// The number of io_uring_setup(2), the same on every architecture.

@@ -2,11 +2,14 @@
 
 use std::fmt;
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::buffers::{Group, Window};
 use crate::types::{Micros, WallMs};
+
+#[doc(hidden)]
+pub use crate::compat::io::Io;
 
 /// Identifies an open file, socket or listener of one engine. The generation changes when the slot
 /// is reused, so a stale id gets EBADF.
@@ -434,96 +437,6 @@ pub struct IoCounters {
     pub cq_overflows: u64,
     /// Ops refused because a queue was full.
     pub refused: u64,
-}
-
-/// Queue slots reserved for file ops, accepts and cancels. See [`Io::sockets_max`].
-pub(super) const OTHER_OPS_MIN: usize = 64;
-
-/// An I/O engine. Each thread has its own.
-pub trait Io {
-    /// Queues `op`, or returns it if the queue is full. The kernel may not see the op until the
-    /// next `reap`, which submits the whole batch with one system call.
-    fn submit(&mut self, op: Op, tag: Tag) -> Result<Token, Refused>;
-
-    /// Runs the ops deferred to this thread, such as buffered writes. `reap` does so too; call this
-    /// first to keep their time out of the measured wait. Fails only if the engine is broken.
-    fn do_postponed(&mut self) -> Result<(), Errno> {
-        Ok(())
-    }
-
-    /// Submits the queued ops, waits as `wait` allows, and appends all completions to `done`. Fails
-    /// only if the engine is broken; the errors of ops are in their completions.
-    fn reap(&mut self, wait: Wait, done: &mut Vec<Done>) -> Result<(), Errno>;
-
-    /// Number of ops that were accepted and not reaped yet.
-    fn in_flight(&self) -> usize;
-
-    /// Reads the monotonic clock.
-    fn now(&self) -> Micros;
-
-    /// Reads the wall clock.
-    fn wall_ms(&self) -> WallMs;
-
-    /// True if the whole range is in the page cache. Never blocks.
-    fn is_resident(&mut self, file: FileId, pos: u64, len: u32) -> bool;
-
-    /// Reads `max` bytes synchronously if all are in the page cache. Otherwise reads nothing and
-    /// returns false; the caller then submits an [`Op::Read`].
-    fn read_cached(&mut self, file: FileId, pos: u64, max: u32, into: &mut Window) -> bool;
-
-    /// CPU time of the calling thread.
-    fn thread_time(&self) -> Micros;
-
-    /// Voluntary context switches of the calling thread. Not for the hot path.
-    fn sleeps(&self) -> u64 {
-        0
-    }
-
-    /// Opens a listening TCP socket and returns its bound address. Not for the hot path.
-    fn listen(&mut self, addr: SocketAddr) -> Result<(FileId, SocketAddr), Errno>;
-
-    /// The descriptor of a socket. `None` in the simulator.
-    #[doc(hidden)]
-    fn socket_fd(&self, _socket: FileId) -> Option<std::os::fd::RawFd> {
-        None
-    }
-
-    /// The local address of a connected socket, if known. Not for the hot path.
-    fn own_address(&self, socket: FileId) -> Option<SocketAddr> {
-        super::sys::own_address(self.socket_fd(socket)?)
-    }
-
-    /// Fixes the send and receive buffers of a listener's future connections at `bytes` each.
-    fn restrict_socket_buffers(&self, listener: FileId, bytes: usize) {
-        if let Some(listener) = self.socket_fd(listener) {
-            super::sys::restrict_socket_buffers(listener, bytes);
-        }
-    }
-
-    /// Enlarges the buffers of one such connection to `bytes` each. Not for the hot path.
-    fn enlarge_socket_buffers(&self, socket: FileId, bytes: usize) {
-        if let Some(socket) = self.socket_fd(socket) {
-            super::sys::enlarge_socket_buffers(socket, bytes);
-        }
-    }
-
-    fn waker(&self) -> Waker;
-
-    fn counters(&self) -> IoCounters;
-
-    /// Maximum number of open sockets. Each may have a receive and a send pending indefinitely, so
-    /// with more sockets, idle peers could fill the queue and starve file ops.
-    fn sockets_max(&self) -> usize {
-        usize::MAX
-    }
-
-    /// Free space that this process may use on the file system of `dir`, if known.
-    fn usable_bytes(&self, dir: &Path) -> Option<u64> {
-        super::volume::space(dir).ok().map(|space| space.usable_bytes)
-    }
-
-    /// The engine's name: `uring`, `syscall` or `sim`.
-    fn name(&self) -> &'static str;
 }
 
 #[cfg(test)]

@@ -6,9 +6,9 @@
 pub mod ack;
 pub mod admit;
 pub mod compaction;
-pub mod company;
 pub mod flush;
 pub mod group;
+pub mod group_commit;
 pub mod place;
 pub mod prealloc;
 pub mod retention;
@@ -18,6 +18,6 @@ pub mod roll;
 pub mod trials;
 pub mod units;
 
-pub use flush::FlushPolicy;
 #[doc(hidden)]
-pub use prealloc as ahead;
+pub use crate::compat::policy::{ahead, company};
+pub use flush::FlushPolicy;

@@ -10,15 +10,15 @@ use std::path::{Path, PathBuf};
 use io_uring::{opcode, types};
 use serde::Serialize;
 
-use super::journal;
-use super::mounts::{self, Mount};
+use super::ext4;
 use crate::io::buffers::{Group, Pool};
-use crate::io::kernel;
+use crate::io::host::kernel;
+use crate::io::host::mounts::{self, Mount};
 use crate::io::op::{Errno, check};
-use crate::io::ring::Ring;
-use crate::io::setup::{ENTRIES_MIN, Size};
 use crate::io::sys;
 use crate::io::uring::WritePath;
+use crate::io::uring::ring::Ring;
+use crate::io::uring::setup::{ENTRIES_MIN, Size};
 
 /// Alignment that ringlog uses for O_DIRECT, even if the device accepts less.
 pub const DIRECT_ALIGN: u32 = 4096;
@@ -91,9 +91,7 @@ impl DirFacts {
         let (holds, why) = match self.fs.as_str() {
             _ if !self.durable.holds => (false, "fdatasync is not durable here".to_owned()),
             _ if self.copies_on_write => (false, format!("{} copies on write", self.fs)),
-            fs if fs == "xfs" || journal::is_ext4(fs) => {
-                (true, format!("{fs} overwrites in place"))
-            }
+            fs if fs == "xfs" || ext4::is_ext4(fs) => (true, format!("{fs} overwrites in place")),
             fs => (false, format!("the journal was not measured on {fs}")),
         };
         Verdict { holds, why }
@@ -110,9 +108,9 @@ impl DirFacts {
             source: String::new(),
             options: Vec::new(),
         });
-        let has_journal = journal::is_kept(&mount.fs, meta.st_dev());
+        let has_journal = ext4::is_kept(&mount.fs, meta.st_dev());
         let forgets_lengths =
-            has_journal == Some(false) && !journal::syncs_lengths_without(&kernel::release());
+            has_journal == Some(false) && !ext4::syncs_lengths_without(&kernel::release());
         Ok(DirFacts {
             has_journal,
             durable: durable(&mount, forgets_lengths),

@@ -9,10 +9,11 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::dir::trial_path;
-use super::figures::Measured;
+use super::sample::{Measured, median};
+use crate::io::Io;
 use crate::io::buffers::Pool;
 use crate::io::engine::EngineKind;
-use crate::io::op::{Errno, Io, Op, OpenHow, Tag, Wait, WriteHow};
+use crate::io::op::{Errno, Op, OpenHow, Tag, Wait, WriteHow};
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::io::uring::{UringIo, UringOptions};
 use crate::io::{Outcome, blocking::Blocking};
@@ -112,11 +113,6 @@ fn wait_for<I: Io>(io: &mut I, count: usize) -> Result<(), Errno> {
         (Op::Write { bufs, .. }, Outcome::Bytes(n)) if (n as usize) < bufs.len() => Err(Errno::EIO),
         _ => Ok(()),
     })
-}
-
-pub(super) fn median(all: &mut [u64]) -> u64 {
-    all.sort_unstable();
-    all[all.len() / 2]
 }
 
 #[cfg(test)]

@@ -13,8 +13,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::dir::trial_file;
-use super::figures::Measured;
-use super::flush::median;
+use super::sample::{Measured, median};
 use crate::io::buffers::DIRECT_BLOCK;
 use crate::io::op::Errno;
 use crate::io::sys;

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use super::dir::{Device, DirFacts};
 use super::{Features, Report};
-use crate::io::kernel::Limit;
+use crate::io::host::kernel::Limit;
 
 const WIDTH: usize = 80;
 /// Column where the values begin.

@@ -9,13 +9,14 @@ use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 
 use super::dir::trial_path;
-use super::figures::Measured;
-use crate::io::affinity;
+use super::sample::Measured;
+use crate::io::Io;
 use crate::io::blocking::Blocking;
 use crate::io::buffers::{Group, Pool, Slice};
 use crate::io::engine::EngineKind;
-use crate::io::op::{Errno, FileId, Io, Op, OpenHow, Outcome};
-use crate::io::sending::{Rate, Rates, SIZES, SendPath};
+use crate::io::op::{Errno, FileId, Op, OpenHow, Outcome};
+use crate::io::process::affinity;
+use crate::io::send_path::{Rate, Rates, SIZES, SendPath};
 use crate::io::sys;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::io::uring::{UringIo, UringOptions};

@@ -2,8 +2,7 @@
 
 use super::{Pending, Place, SyscallIo};
 use crate::io::buffers::Window;
-use crate::io::calls::{Call, Room};
-use crate::io::files::Kind;
+use crate::io::driver::{Call, Kind, Room};
 use crate::io::op::{Errno, Op, Outcome, Tag, Token};
 use crate::io::sys;
 

@@ -6,9 +6,8 @@ use std::os::fd::{AsRawFd, OwnedFd};
 use std::time::Duration;
 
 use super::{ANSWERED, Pending, Place, SyscallIo};
-use crate::io::files::Kind;
+use crate::io::driver::{Kind, Passage};
 use crate::io::op::{Errno, FileId, Op, Outcome, Tag, Token};
-use crate::io::pipes::Passage;
 use crate::io::sys;
 use crate::types::Micros;
 

@@ -5,13 +5,13 @@ use std::os::fd::AsRawFd;
 
 use io_uring::{opcode, types};
 
-use super::closing::closed;
+use super::close::closed;
+use super::entries::{self, Parts};
+use super::ring::Completion;
 use super::{CANCEL_ALL, DRAIN_WAIT, Slot, TRIES_MAX, UringIo, WAKE};
-use crate::io::entries::{self, Parts};
-use crate::io::files::Kind;
+use crate::io::driver::{Kind, readahead};
 use crate::io::op::{Errno, FileId, Op, Outcome, Tag, Token, check};
-use crate::io::ring::Completion;
-use crate::io::{readahead, sys};
+use crate::io::sys;
 use crate::types::Micros;
 
 impl UringIo {

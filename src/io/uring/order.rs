@@ -10,7 +10,7 @@
 use io_uring::squeue;
 
 use super::UringIo;
-use crate::io::entries::Parts;
+use super::entries::Parts;
 use crate::io::op::{Errno, FileId, Op, Tag, Token};
 use crate::io::sys;
 

@@ -1,0 +1,220 @@
+//! File ops as blocking system calls, run by a worker thread or inline.
+//!
+//! A call never owns a buffer: it points into memory that the engine keeps alive.
+
+use std::os::fd::{AsRawFd, OwnedFd, RawFd};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use super::files::Files;
+use super::readahead;
+use crate::io::op::{DirEntry, Errno, Op, OpenHow, Outcome, Stat, WriteHow};
+use crate::io::sys::{self, errno_of};
+
+/// One blocking call. The engine keeps its descriptors open until the op completes.
+#[derive(Debug)]
+pub enum Call {
+    Open {
+        path: PathBuf,
+        how: OpenHow,
+    },
+    Close(OwnedFd),
+    Fdatasync(RawFd),
+    SyncFs(RawFd),
+    SyncRange {
+        fd: RawFd,
+        pos: u64,
+        len: u64,
+    },
+    DropCache(RawFd),
+    Truncate {
+        fd: RawFd,
+        len: u64,
+    },
+    Allocate {
+        fd: RawFd,
+        pos: u64,
+        len: u64,
+    },
+    Write {
+        fd: RawFd,
+        pieces: Pieces,
+        pos: u64,
+        how: WriteHow,
+    },
+    Len(RawFd),
+    ReadAhead {
+        fd: RawFd,
+        pos: u64,
+        len: u32,
+    },
+    Read {
+        fd: RawFd,
+        pos: u64,
+        flags: i32,
+        into: Room,
+    },
+    SyncDir(PathBuf),
+    Rename {
+        from: PathBuf,
+        to: PathBuf,
+    },
+    Unlink(PathBuf),
+    CreateDir(PathBuf),
+    RemoveDir(PathBuf),
+    List(PathBuf),
+    Stat(PathBuf),
+    /// Blocks until the other end of the channel is dropped.
+    #[cfg(test)]
+    Hold(std::sync::mpsc::Receiver<()>),
+}
+
+/// The iovecs of a write that runs on a worker thread.
+#[derive(Debug)]
+pub struct Pieces(Vec<libc::iovec>);
+
+// SAFETY: the pointers refer to the op's buffers, which are immutable while it is in flight. The
+// engine keeps the op until the call has returned: it cancels only calls that have not started, and
+// joins its workers before it drops its ops.
+unsafe impl Send for Pieces {}
+
+/// The spare capacity of a window that a worker thread reads into. The engine keeps the op and its
+/// window until the call has returned or was cancelled before it started.
+#[derive(Debug)]
+pub struct Room {
+    at: *mut u8,
+    len: usize,
+}
+
+impl Room {
+    pub fn of(room: &mut [u8]) -> Room {
+        Room { at: room.as_mut_ptr(), len: room.len() }
+    }
+}
+
+// SAFETY: a `Room` is only an address. The op that owns the memory stays untouched in `pending`
+// until `end_call`, which runs after the only worker that used the address has returned. `Workers`
+// joins its threads before `pending` is dropped.
+unsafe impl Send for Room {}
+
+/// The result of a call, which the engine turns into an [`Outcome`].
+#[derive(Debug)]
+pub enum Answer {
+    Ready(Outcome),
+    /// A descriptor that is not in the file table yet.
+    Opened(OwnedFd),
+    /// A number of bytes by which the op's window has yet to grow.
+    Read(u32),
+}
+
+impl Call {
+    /// Builds the call for a file op other than a read or a close.
+    pub fn of(op: &Op, files: &Files) -> Result<Call, Errno> {
+        Ok(match *op {
+            Op::Open { ref path, how } => Call::Open { path: path.clone(), how },
+            Op::Fdatasync { file } => Call::Fdatasync(files.fd(file)?),
+            Op::SyncFs { file } => Call::SyncFs(files.fd(file)?),
+            Op::SyncRange { file, pos, len } => Call::SyncRange { fd: files.fd(file)?, pos, len },
+            Op::ReadAhead { file, pos, len } => Call::ReadAhead { fd: files.fd(file)?, pos, len },
+            Op::DropCache { file } => Call::DropCache(files.fd(file)?),
+            Op::Truncate { file, len } => Call::Truncate { fd: files.fd(file)?, len },
+            Op::Allocate { file, pos, len } => Call::Allocate { fd: files.fd(file)?, pos, len },
+            Op::Write { file, pos, ref bufs, how } => {
+                let mut pieces = Vec::new();
+                sys::gather(bufs, &mut pieces);
+                Call::Write { fd: files.fd(file)?, pieces: Pieces(pieces), pos, how }
+            }
+            Op::Len { file } => Call::Len(files.fd(file)?),
+            Op::SyncDir { ref path } => Call::SyncDir(path.clone()),
+            Op::Rename { ref from, ref to } => Call::Rename { from: from.clone(), to: to.clone() },
+            Op::Unlink { ref path } => Call::Unlink(path.clone()),
+            Op::CreateDir { ref path } => Call::CreateDir(path.clone()),
+            Op::RemoveDir { ref path } => Call::RemoveDir(path.clone()),
+            Op::List { ref path } => Call::List(path.clone()),
+            Op::Stat { ref path } => Call::Stat(path.clone()),
+            _ => unreachable!("not a blocking call: {op:?}"),
+        })
+    }
+
+    /// True if the call may block on the device, directly or through a lock.
+    pub fn may_block(&self) -> bool {
+        match self {
+            Call::Open { how, .. } => how.create || how.truncate,
+            Call::Len(_) => false,
+            _ => true,
+        }
+    }
+
+    pub fn run(self) -> Result<Answer, Errno> {
+        let nothing = |()| Answer::Ready(Outcome::Nothing);
+        let std_nothing = |result: std::io::Result<()>| result.map(nothing).map_err(errno_of);
+        match self {
+            Call::Open { path, how } => sys::open(&path, how).map(Answer::Opened),
+            Call::Close(fd) => sys::close(fd).map(nothing),
+            Call::Fdatasync(fd) => sys::fdatasync(fd).map(nothing),
+            Call::SyncFs(fd) => sys::sync_fs(fd).map(nothing),
+            Call::SyncRange { fd, pos, len } => sys::sync_range(fd, pos, len).map(nothing),
+            Call::DropCache(fd) => sys::drop_cache(fd).map(nothing),
+            Call::Truncate { fd, len } => sys::truncate(fd, len).map(nothing),
+            Call::Allocate { fd, pos, len } => sys::allocate(fd, pos, len).map(nothing),
+            Call::Write { fd, pieces, pos, how } => {
+                // SAFETY: see `Pieces`.
+                let written = unsafe { sys::write_pieces(fd, &pieces.0, pos, how) }?;
+                Ok(Answer::Ready(Outcome::Bytes(written)))
+            }
+            Call::Len(fd) => sys::file_len(fd).map(Outcome::Len).map(Answer::Ready),
+            Call::ReadAhead { fd, pos, len } => readahead::start(fd, pos, len).map(nothing),
+            Call::Read { fd, pos, flags, into } => read(fd, pos, flags, &into).map(Answer::Read),
+            Call::SyncDir(path) => sync_dir(&path).map(nothing),
+            Call::Rename { from, to } => std_nothing(std::fs::rename(from, to)),
+            Call::Unlink(path) => std_nothing(std::fs::remove_file(path)),
+            Call::CreateDir(path) => std_nothing(std::fs::create_dir(path)),
+            Call::RemoveDir(path) => std_nothing(std::fs::remove_dir(path)),
+            Call::List(path) => list(&path).map(Outcome::Entries).map(Answer::Ready),
+            Call::Stat(path) => stat(&path).map(Outcome::Stat).map(Answer::Ready),
+            #[cfg(test)]
+            Call::Hold(end) => {
+                let _ = end.recv();
+                Ok(nothing(()))
+            }
+        }
+    }
+}
+
+fn read(fd: RawFd, pos: u64, flags: i32, into: &Room) -> Result<u32, Errno> {
+    // SAFETY: the memory is alive and exclusively ours until the call returns, see `Room`.
+    let read = |flags| unsafe { sys::read_raw(fd, into.at, into.len, pos, flags) };
+    if flags == libc::RWF_DONTCACHE {
+        sys::read_exactly(fd, true);
+    }
+    match read(flags) {
+        Err(Errno(libc::EOPNOTSUPP)) if flags != 0 => {
+            sys::read_exactly(fd, false);
+            read(0)
+        }
+        result => result,
+    }
+}
+
+fn sync_dir(path: &Path) -> Result<(), Errno> {
+    let dir = sys::open_dir(path)?;
+    sys::fsync(dir.as_raw_fd())
+}
+
+fn list(path: &Path) -> Result<Vec<DirEntry>, Errno> {
+    let mut entries = Vec::new();
+    for entry in std::fs::read_dir(path).map_err(errno_of)? {
+        let entry = entry.map_err(errno_of)?;
+        // The entry was deleted meanwhile.
+        let Ok(kind) = entry.file_type() else { continue };
+        let name = entry.file_name().to_string_lossy().into_owned();
+        entries.push(DirEntry { name, is_dir: kind.is_dir() });
+    }
+    Ok(entries)
+}
+
+fn stat(path: &Path) -> Result<Stat, Errno> {
+    let meta = std::fs::metadata(path).map_err(errno_of)?;
+    let modified_ms = meta.mtime() * 1000 + meta.mtime_nsec() / 1_000_000;
+    Ok(Stat { len: meta.len(), is_dir: meta.is_dir(), modified_ms })
+}

@@ -1,0 +1,20 @@
+//! The building blocks that the io_uring engine and the syscall engine share.
+
+mod calls;
+mod files;
+mod inflight;
+mod pipes;
+pub(super) mod readahead;
+pub(super) mod residency;
+mod timers;
+mod wake;
+mod workers;
+
+pub(super) use calls::{Answer, Call, Room};
+pub(super) use files::{Files, Kind};
+pub(super) use inflight::Inflight;
+pub(super) use pipes::{Passage, Pipes};
+pub(super) use residency::Residency;
+pub(super) use timers::Timers;
+pub(super) use wake::Wake;
+pub(super) use workers::Workers;

@@ -1,0 +1,79 @@
+//! Reads a whole file range ahead into the page cache.
+//!
+//! Linux caps each POSIX_FADV_WILLNEED at the larger of the device's `read_ahead_kb` and
+//! `max_sectors_kb` (`force_page_cache_readahead`, since 4.10). So the advice is repeated from
+//! where the last one stopped, which cachestat(2) (since 6.5) reveals.
+
+use std::os::fd::RawFd;
+
+use super::residency::is_cached;
+use crate::io::op::Errno;
+use crate::io::sys;
+
+/// Step size without cachestat(2). Common read-ahead windows are at least this large.
+const WINDOW_MIN: u64 = 128 << 10;
+
+/// Starts read-ahead of the range, with as many calls as needed.
+pub fn start(fd: RawFd, pos: u64, len: u32) -> Result<(), Errno> {
+    let (mut from, end) = (pos, pos + u64::from(len));
+    while from < end {
+        sys::advise(fd, from, end - from, libc::POSIX_FADV_WILLNEED)?;
+        match left_out(fd, from, end) {
+            Some(next) => from = next,
+            None => break,
+        }
+    }
+    Ok(())
+}
+
+/// Returns where to continue after advising `from..end`. `None` if the range is cached or being
+/// read, or if the last call made no progress.
+pub fn left_out(fd: RawFd, from: u64, end: u64) -> Option<u64> {
+    if from >= end {
+        return None;
+    }
+    let page = sys::page_bytes();
+    match is_cached(fd, from, end - from) {
+        Ok(true) => return None,
+        Ok(false) => {}
+        Err(_) => return Some(from + WINDOW_MIN).filter(|next| *next < end),
+    }
+    // Pages are read in order, so a binary search finds the first missing one.
+    let (mut there, mut missing) = (from / page, (end - 1) / page);
+    while there < missing {
+        let middle = there + (missing - there) / 2;
+        match is_cached(fd, from, (middle + 1) * page - from) {
+            Ok(true) => there = middle + 1,
+            _ => missing = middle,
+        }
+    }
+    Some(there * page).filter(|next| *next > from)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::fd::AsRawFd;
+
+    use super::*;
+
+    #[test]
+    fn all_of_a_range_comes_and_its_end_is_found() {
+        // The crate's directory is on a disk, unlike some directories for temporary files.
+        let dir = tempfile::tempdir_in(env!("CARGO_MANIFEST_DIR")).unwrap();
+        let path = dir.path().join("f");
+        std::fs::write(&path, vec![7; 24 << 20]).unwrap();
+        let file = std::fs::File::open(&path).unwrap();
+        let fd = file.as_raw_fd();
+        file.sync_all().unwrap();
+        sys::drop_cache(fd).unwrap();
+        if is_cached(fd, 0, 24 << 20) != Ok(false) {
+            return println!("skipped: no cachestat(2), or this file system keeps its cache");
+        }
+        assert_eq!(left_out(fd, 5, 24 << 20), None, "nothing came");
+        start(fd, 5000, 1 << 20).unwrap();
+        assert_eq!(left_out(fd, 5000, 24 << 20), Some((5000 + (1 << 20)) / 4096 * 4096 + 4096));
+        start(fd, 0, 24 << 20).unwrap();
+        assert_eq!(is_cached(fd, 0, 24 << 20), Ok(true));
+        start(fd, 23 << 20, 8 << 20).unwrap(); // past the file's end
+    }
+}

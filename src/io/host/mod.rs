@@ -1,0 +1,7 @@
+//! Read-only facts about the host and this process's share of it.
+
+pub mod cgroup;
+pub mod cpu;
+pub mod kernel;
+pub(super) mod mounts;
+pub mod volume;

@@ -1,0 +1,7 @@
+//! Process set-up: CPU affinity, malloc tuning, signals and the data directory's lock.
+
+pub mod affinity;
+pub mod hangup;
+pub mod heap;
+pub mod lock;
+pub mod signal;

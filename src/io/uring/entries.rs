@@ -1,0 +1,335 @@
+//! Builds the submission queue entries (SQEs) for ops.
+
+use std::ffi::CString;
+use std::os::fd::{AsRawFd, OwnedFd, RawFd};
+
+use io_uring::{opcode, squeue, types};
+
+use crate::io::buffers::{Arena, Group};
+use crate::io::driver::Passage;
+use crate::io::op::{Errno, Op, OpenHow, Stat};
+use crate::io::sys;
+
+/// Per-op state besides the op's buffers, kept until the last CQE. Memory that an SQE points to is
+/// on the heap, so it does not move with this value.
+pub enum Parts {
+    None,
+    Vector(Vector),
+    Peer(Box<Peer>),
+    Path(CString),
+    Paths(CString, CString),
+    Stat(CString, Box<libc::statx>),
+    /// A directory opened for fsync.
+    Dir(OwnedFd),
+    /// A descriptor that the ring closes. Ownership returns only if the SQE is cancelled.
+    Closing(RawFd),
+    /// Marks a read with RWF_DONTCACHE. Removed if the file system rejects the flag.
+    Once,
+    /// The position at which a partial read-ahead continues.
+    Ahead(u64),
+    /// The pipe of a splice.
+    Passage(Passage),
+}
+
+/// The iovecs and msghdr of a vectored op. They are recycled to avoid allocations.
+pub struct Vector(Box<Message>);
+
+struct Message {
+    iovecs: Vec<libc::iovec>,
+    header: libc::msghdr,
+}
+
+/// Receives the peer address of an accept.
+pub struct Peer {
+    pub storage: libc::sockaddr_storage,
+    len: libc::socklen_t,
+}
+
+impl Vector {
+    fn new() -> Vector {
+        let iovecs = Vec::with_capacity(sys::IOV_MAX);
+        Vector(Box::new(Message { iovecs, header: sys::message_of(&mut []) }))
+    }
+
+    fn point_at(&mut self, bufs: &Group) {
+        let Message { iovecs, header } = &mut *self.0;
+        sys::gather(bufs, iovecs);
+        *header = sys::message_of(iovecs);
+    }
+}
+
+/// The file of an SQE: a slot in the fixed file table, or a plain descriptor.
+#[derive(Copy, Clone)]
+pub enum Target {
+    Fixed(u32),
+    Fd(RawFd),
+}
+
+/// Builds an SQE for either kind of [`Target`].
+macro_rules! on {
+    ($target:expr, |$fd:ident| $build:expr) => {
+        match $target {
+            Target::Fixed(slot) => {
+                let $fd = types::Fixed(slot);
+                $build
+            }
+            Target::Fd(raw) => {
+                let $fd = types::Fd(raw);
+                $build
+            }
+        }
+    };
+}
+
+const CWD: types::Fd = types::Fd(libc::AT_FDCWD);
+
+/// Prepares the op's state once; resubmissions reuse it. `vectors` is the free list.
+pub fn prepare(op: &Op, vectors: &mut Vec<Vector>) -> Result<Parts, Errno> {
+    Ok(match op {
+        Op::Accept { .. } => {
+            let len = size_of::<libc::sockaddr_storage>() as libc::socklen_t;
+            Parts::Peer(Box::new(Peer { storage: sys::empty_address(), len }))
+        }
+        Op::Send { bufs, .. } | Op::SendZc { bufs, .. } | Op::Write { bufs, .. }
+            if bufs.remaining().nth(1).is_some() =>
+        {
+            let mut vector = vectors.pop().unwrap_or_else(Vector::new);
+            vector.point_at(bufs);
+            Parts::Vector(vector)
+        }
+        Op::Open { path, .. }
+        | Op::Unlink { path }
+        | Op::CreateDir { path }
+        | Op::RemoveDir { path } => Parts::Path(sys::c_path(path)?),
+        Op::Rename { from, to } => Parts::Paths(sys::c_path(from)?, sys::c_path(to)?),
+        Op::Stat { path } => Parts::Stat(sys::c_path(path)?, Box::new(sys::empty_statx())),
+        Op::SyncDir { path } => Parts::Dir(sys::open_dir(path)?),
+        Op::ReadOnce { .. } => Parts::Once,
+        _ => Parts::None,
+    })
+}
+
+/// The index of the only registered buffer.
+const ARENA: u16 = 0;
+
+/// Builds READ_FIXED or WRITE_FIXED if the op's buffer lies in the registered arena.
+pub fn on_arena(op: &mut Op, target: Target, arena: &Arena) -> Option<squeue::Entry> {
+    match op {
+        Op::Read { pos, max, into, .. } => {
+            let room = into.spare_mut();
+            let (at, len) = (room.as_mut_ptr(), len_of(room.len()).min(*max));
+            arena.contains(room).then(|| {
+                on!(target, |fd| opcode::ReadFixed::new(fd, at, len, ARENA).offset(*pos).build())
+            })
+        }
+        Op::Write { pos, bufs, how, .. } => {
+            let mut slices = bufs.remaining();
+            let (only, more) = (slices.next()?, slices.next());
+            let (at, len, flags) = (only.as_ptr(), len_of(only.len()), sys::write_flags(*how));
+            (more.is_none() && arena.contains(only)).then(|| {
+                on!(target, |fd| opcode::WriteFixed::new(fd, at, len, ARENA)
+                    .offset(*pos)
+                    .rw_flags(flags)
+                    .build())
+            })
+        }
+        _ => None,
+    }
+}
+
+/// Builds a zero-copy send. It yields two CQEs: the result, and a notification when the kernel has
+/// released the buffers.
+pub fn by_reference(
+    op: &Op,
+    parts: &Parts,
+    target: Target,
+    arena: Option<&Arena>,
+) -> squeue::Entry {
+    let Op::SendZc { bufs, more, .. } = op else { unreachable!("{op:?} copies") };
+    let flags = sys::send_flags(*more);
+    if let Parts::Vector(vector) = parts {
+        let message: *const libc::msghdr = &vector.0.header;
+        return on!(target, |fd| opcode::SendMsgZc::new(fd, message).flags(flags as u32).build());
+    }
+    let only = bufs.remaining().next().expect("empty sends complete in submit");
+    let (at, len) = (only.as_ptr(), len_of(only.len()));
+    let index = arena.filter(|arena| arena.contains(only)).map(|_| ARENA);
+    on!(target, |fd| opcode::SendZc::new(fd, at, len).flags(flags).buf_index(index).build())
+}
+
+/// Returns the position and length of the rest of a read-ahead.
+fn left_ahead(parts: &Parts, pos: u64, len: u32) -> (u64, libc::off_t) {
+    let from = if let Parts::Ahead(from) = parts { *from } else { pos };
+    (from, (pos + u64::from(len) - from) as libc::off_t)
+}
+
+/// Builds the SQE for an op on an open file. For sendfile and splice, that is a POLLOUT poll.
+pub fn on_file(op: &mut Op, parts: &mut Parts, target: Target) -> squeue::Entry {
+    match (op, parts) {
+        (Op::Accept { .. }, Parts::Peer(peer)) => {
+            let address: *mut libc::sockaddr_storage = &mut peer.storage;
+            let len: *mut libc::socklen_t = &mut peer.len;
+            on!(target, |fd| opcode::Accept::new(fd, address.cast(), len)
+                .flags(sys::ACCEPT_FLAGS)
+                .build())
+        }
+        (Op::Recv { into, .. }, _) => {
+            let room = into.spare_mut();
+            let (at, len) = (room.as_mut_ptr(), len_of(room.len()));
+            on!(target, |fd| opcode::Recv::new(fd, at, len).build())
+        }
+        (Op::Send { more, .. } | Op::SendZc { more, .. }, Parts::Vector(vector)) => {
+            let flags = sys::send_flags(*more);
+            let message: *const libc::msghdr = &vector.0.header;
+            on!(target, |fd| opcode::SendMsg::new(fd, message).flags(flags as u32).build())
+        }
+        (Op::Send { bufs, more, .. } | Op::SendZc { bufs, more, .. }, _) => {
+            let only = bufs.remaining().next().expect("empty sends complete in submit");
+            let (at, len, flags) = (only.as_ptr(), len_of(only.len()), sys::send_flags(*more));
+            on!(target, |fd| opcode::Send::new(fd, at, len).flags(flags).build())
+        }
+        (Op::Sendfile { .. } | Op::Splice { .. }, _) => {
+            on!(target, |fd| opcode::PollAdd::new(fd, libc::POLLOUT as u32).build())
+        }
+        (Op::Read { pos, max, into, .. } | Op::ReadOnce { pos, max, into, .. }, parts) => {
+            let room = into.spare_mut();
+            let (at, len) = (room.as_mut_ptr(), len_of(room.len()).min(*max));
+            let flags = if matches!(parts, Parts::Once) { libc::RWF_DONTCACHE } else { 0 };
+            on!(target, |fd| opcode::Read::new(fd, at, len).offset(*pos).rw_flags(flags).build())
+        }
+        (Op::ReadAhead { pos, len, .. }, parts) => {
+            let ((from, left), advice) = (left_ahead(parts, *pos, *len), libc::POSIX_FADV_WILLNEED);
+            on!(target, |fd| opcode::Fadvise::new(fd, left, advice).offset(from).build())
+        }
+        (Op::Write { pos, how, .. }, Parts::Vector(vector)) => {
+            let (at, count) = (vector.0.iovecs.as_ptr(), vector.0.iovecs.len() as u32);
+            let flags = sys::write_flags(*how);
+            let entry = |entry: opcode::Writev| entry.offset(*pos).rw_flags(flags).build();
+            on!(target, |fd| entry(opcode::Writev::new(fd, at, count)))
+        }
+        (Op::Write { pos, bufs, how, .. }, _) => {
+            let only = bufs.remaining().next().expect("empty writes complete in submit");
+            let (at, len, flags) = (only.as_ptr(), len_of(only.len()), sys::write_flags(*how));
+            on!(target, |fd| opcode::Write::new(fd, at, len).offset(*pos).rw_flags(flags).build())
+        }
+        (Op::Allocate { pos, len, .. }, _) => {
+            on!(target, |fd| opcode::Fallocate::new(fd, *len).offset(*pos).build())
+        }
+        (Op::Fdatasync { .. }, _) => {
+            let flags = types::FsyncFlags::DATASYNC;
+            on!(target, |fd| opcode::Fsync::new(fd).flags(flags).build())
+        }
+        (Op::SyncRange { pos, len, .. }, _) => {
+            // The SQE's length has 32 bits. 0 means "to end of file", which is harmless for a hint.
+            let (len, flags) = (u32::try_from(*len).unwrap_or(0), libc::SYNC_FILE_RANGE_WRITE);
+            on!(target, |fd| opcode::SyncFileRange::new(fd, len).offset(*pos).flags(flags).build())
+        }
+        (Op::DropCache { .. }, _) => {
+            on!(target, |fd| opcode::Fadvise::new(fd, 0, libc::POSIX_FADV_DONTNEED).build())
+        }
+        (Op::Truncate { len, .. }, _) => {
+            on!(target, |fd| opcode::Ftruncate::new(fd, *len).build())
+        }
+        (op, _) => unreachable!("not an op on one file: {op:?}"),
+    }
+}
+
+/// Builds the SQE for an op on a path.
+pub fn on_path(op: &Op, parts: &mut Parts) -> squeue::Entry {
+    match (op, parts) {
+        (Op::Open { how, .. }, Parts::Path(path)) => open_entry(path, *how),
+        (Op::Unlink { .. }, Parts::Path(path)) => opcode::UnlinkAt::new(CWD, path.as_ptr()).build(),
+        (Op::RemoveDir { .. }, Parts::Path(path)) => {
+            opcode::UnlinkAt::new(CWD, path.as_ptr()).flags(libc::AT_REMOVEDIR).build()
+        }
+        (Op::CreateDir { .. }, Parts::Path(path)) => {
+            opcode::MkDirAt::new(CWD, path.as_ptr()).mode(sys::DIR_MODE).build()
+        }
+        (Op::Rename { .. }, Parts::Paths(from, to)) => {
+            opcode::RenameAt::new(CWD, from.as_ptr(), CWD, to.as_ptr()).build()
+        }
+        (Op::Stat { .. }, Parts::Stat(path, buffer)) => {
+            let buffer: *mut libc::statx = &mut **buffer;
+            opcode::Statx::new(CWD, path.as_ptr(), buffer.cast())
+                .mask(libc::STATX_BASIC_STATS)
+                .build()
+        }
+        (Op::SyncDir { .. }, Parts::Dir(dir)) => {
+            opcode::Fsync::new(types::Fd(dir.as_raw_fd())).build()
+        }
+        (op, _) => unreachable!("not an op on a path, or not prepared: {op:?}"),
+    }
+}
+
+fn open_entry(path: &CString, how: OpenHow) -> squeue::Entry {
+    opcode::OpenAt::new(CWD, path.as_ptr()).flags(sys::open_flags(how)).mode(sys::FILE_MODE).build()
+}
+
+/// Closes a regular file on an io-wq worker: the last close of a deleted file frees its blocks,
+/// which can be slow.
+pub fn close(fd: RawFd) -> squeue::Entry {
+    opcode::Close::new(types::Fd(fd)).build().flags(squeue::Flags::ASYNC)
+}
+
+/// True for ops that every kernel punts to an io-wq worker.
+pub fn is_punted(op: &Op) -> bool {
+    match op {
+        Op::Open { how, .. } => how.create || how.truncate,
+        Op::Fdatasync { .. }
+        | Op::SyncRange { .. }
+        | Op::ReadAhead { .. }
+        | Op::DropCache { .. }
+        | Op::Truncate { .. }
+        | Op::Allocate { .. }
+        | Op::SyncDir { .. }
+        | Op::Rename { .. }
+        | Op::Unlink { .. }
+        | Op::CreateDir { .. }
+        | Op::RemoveDir { .. }
+        | Op::Stat { .. } => true,
+        _ => false,
+    }
+}
+
+/// The op's opcode, or `None` if this engine runs the op as a system call.
+pub fn opcode_of(op: &Op) -> Option<u8> {
+    Some(match op {
+        Op::Accept { .. } => opcode::Accept::CODE,
+        Op::Recv { .. } => opcode::Recv::CODE,
+        Op::Send { .. } | Op::SendZc { .. } => opcode::SendMsg::CODE,
+        Op::Open { .. } => opcode::OpenAt::CODE,
+        Op::Close { .. } => opcode::Close::CODE,
+        Op::Read { .. } | Op::ReadOnce { .. } => opcode::Read::CODE,
+        Op::Write { .. } => opcode::Writev::CODE,
+        Op::Fdatasync { .. } | Op::SyncDir { .. } => opcode::Fsync::CODE,
+        Op::SyncRange { .. } => opcode::SyncFileRange::CODE,
+        Op::DropCache { .. } | Op::ReadAhead { .. } => opcode::Fadvise::CODE,
+        Op::Truncate { .. } => opcode::Ftruncate::CODE,
+        Op::Allocate { .. } => opcode::Fallocate::CODE,
+        Op::Rename { .. } => opcode::RenameAt::CODE,
+        Op::Unlink { .. } | Op::RemoveDir { .. } => opcode::UnlinkAt::CODE,
+        Op::CreateDir { .. } => opcode::MkDirAt::CODE,
+        Op::Stat { .. } => opcode::Statx::CODE,
+        Op::Cancel { .. } => opcode::AsyncCancel::CODE,
+        Op::Sendfile { .. }
+        | Op::Splice { .. }
+        | Op::Shutdown { .. }
+        | Op::SyncFs { .. }
+        | Op::Len { .. }
+        | Op::List { .. }
+        | Op::Timeout { .. } => return None,
+    })
+}
+
+pub fn stat_of(buffer: &libc::statx) -> Stat {
+    let time = buffer.stx_mtime;
+    Stat {
+        len: buffer.stx_size,
+        is_dir: u32::from(buffer.stx_mode) & libc::S_IFMT == libc::S_IFDIR,
+        modified_ms: time.tv_sec * 1000 + i64::from(time.tv_nsec) / 1_000_000,
+    }
+}
+
+fn len_of(len: usize) -> u32 {
+    len.min(i32::MAX as usize) as u32
+}

@@ -1,0 +1,581 @@
+//! The io_uring engine: ops become SQEs, and CQEs become [`Done`]s.
+//!
+//! The engine owns each op and all memory that its SQE points to until the last CQE. It reuses a
+//! file slot only when no SQE can refer to it. `order.rs` defines the order of submission.
+//!
+//! Ops without an opcode (sendfile, shutdown, list) run as system calls. So do splices and buffered
+//! writes where io_uring would punt them to an io-wq worker.
+
+mod busy_poll;
+mod close;
+mod complete;
+mod entries;
+mod order;
+pub(super) mod ring;
+mod send;
+pub mod setup;
+mod sizing;
+mod syncfs;
+mod wait;
+
+use std::collections::VecDeque;
+use std::net::SocketAddr;
+use std::os::fd::{AsRawFd, OwnedFd};
+use std::sync::Arc;
+use std::time::Duration;
+
+use io_uring::{opcode, squeue, types};
+
+use super::Io;
+use super::buffers::{Arena, Window};
+use super::driver::{
+    Answer, Call, Files, Inflight, Kind, Pipes, Residency, Timers, Wake, Workers, residency,
+};
+use super::op::{
+    Done, Errno, FileId, IoCounters, Op, Outcome, Refused, Tag, Token, Wait, Waker, WriteHow,
+};
+use super::sys;
+use crate::types::{Micros, WallMs};
+use busy_poll::BusyPoll;
+use entries::{Parts, Target, Vector};
+use ring::{Completion, Ring};
+use send::{HEAD_BYTES_MAX, Pins};
+use setup::{Flags, SetupError, Size};
+use sizing::sockets_for_ops;
+
+/// The mechanism for buffered writes.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum WritePath {
+    /// An SQE. Best where the file system has non-blocking buffered writes (XFS, btrfs).
+    Ring,
+    /// pwritev2(2) on the engine's thread. On ext4 and others, io_uring punts each buffered write
+    /// to an io-wq worker, which is 20 to 40 times slower.
+    Direct,
+}
+
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct UringOptions {
+    /// Requested length of the submission queue. RLIMIT_MEMLOCK may shorten it.
+    pub entries: u32,
+    /// Size of the fixed file table. Further files use plain descriptors.
+    pub fixed_files_max: u32,
+    /// Limits on this ring's io-wq workers: bounded (files) and unbounded (sockets).
+    pub iowq_max: [u32; 2],
+    pub write_path: WritePath,
+    /// Maximum bytes pinned by zero-copy sends. Beyond it, sends copy.
+    pub pinned_bytes_max: usize,
+    /// Maximum number of splice pipes, two descriptors each. Beyond it, splices use sendfile(2).
+    pub pipes_max: usize,
+}
+
+impl Default for UringOptions {
+    fn default() -> Self {
+        UringOptions {
+            entries: 1024,
+            fixed_files_max: 16384,
+            iowq_max: [8, 4],
+            write_path: WritePath::Direct,
+            pinned_bytes_max: 64 << 20,
+            pipes_max: 8,
+        }
+    }
+}
+
+/// Marks the user_data of the engine's internal SQEs. Tokens never have this bit.
+const OWN: u64 = 1 << 63;
+const WAKE: u64 = OWN | 1;
+const CANCEL_ALL: u64 = OWN | 2;
+
+/// The tag of deferred closes, which are never reported to the submitter.
+const UNHEARD_TAG: Tag = Tag(0);
+
+/// The token of an op that completed during `submit`. It matches no op.
+const ANSWERED: Token = Token(u64::MAX);
+
+/// CQ entries reserved for the engine's internal SQEs.
+const OWN_ENTRIES: u32 = 8;
+
+/// Maximum retries after a transient error (spurious ENOMEM before Linux 6.14, EAGAIN from io-wq).
+const TRIES_MAX: u8 = 16;
+
+/// Timeout of each wait for CQEs while the engine is dropped.
+const DRAIN_WAIT: Duration = Duration::from_millis(100);
+
+struct Slot {
+    op: Op,
+    tag: Tag,
+    parts: Parts,
+    cancelled: bool,
+    /// True if no completion is owed to the submitter: for a deferred close, or for a zero-copy
+    /// send that was completed and awaits its notification.
+    unheard: bool,
+    /// Bytes of a zero-copy send whose notification is outstanding.
+    pinned: Option<usize>,
+    tries: u8,
+}
+
+impl Slot {
+    fn new(op: Op, tag: Tag, parts: Parts) -> Slot {
+        Slot { op, tag, parts, cancelled: false, unheard: false, pinned: None, tries: 0 }
+    }
+}
+
+pub struct UringIo {
+    /// Declared first so that it is dropped before any memory that the kernel references.
+    ring: Ring,
+    /// Runs slow calls without an opcode. Dropped before the files it uses.
+    workers: Workers,
+    called: usize,
+    arena: Option<Arena>,
+    fixed_transfers: u64,
+    files: Files,
+    /// Per slot of `files`, whether the file is registered as a fixed file.
+    fixed: Vec<bool>,
+    slots: Inflight<Slot>,
+    /// Slots whose op is submitted or queued for submission.
+    kernel_ops: usize,
+    /// Slots that are `unheard`.
+    unheard: usize,
+    ready: VecDeque<Done>,
+    /// Receives, which are submitted last in each event-loop iteration.
+    receives: VecDeque<squeue::Entry>,
+    /// Buffered writes that this thread runs at the end of the iteration.
+    writes: VecDeque<Token>,
+    /// True if the previous `reap` postponed its receives and fetched no CQEs; the next one must.
+    held_back: bool,
+    busy_poll: BusyPoll,
+    timers: Timers,
+    wake: Arc<Wake>,
+    /// Receives the eventfd's counter. Boxed for a stable address.
+    wake_count: Box<[u8; 8]>,
+    wake_armed: bool,
+    /// SQEs that found the submission queue full. They are submitted first next time.
+    deferred: VecDeque<squeue::Entry>,
+    vectors: Vec<Vector>,
+    iovecs: Vec<libc::iovec>,
+    completions: Vec<Completion>,
+    counters: IoCounters,
+    write_path: WritePath,
+    ops_max: usize,
+    pins: Pins,
+    has_send_zc: bool,
+    pipes: Pipes,
+    residency: Residency,
+}
+
+impl UringIo {
+    /// Creates an engine that only the calling thread may use.
+    pub fn new(options: UringOptions) -> Result<UringIo, SetupError> {
+        UringIo::with_size(options, Size::of(options.entries))
+    }
+
+    fn with_size(options: UringOptions, size: Size) -> Result<UringIo, SetupError> {
+        let ring = Ring::new(size, options.fixed_files_max, options.iowq_max)?;
+        // Each op in flight has one CQE to come, except zero-copy sends, which `is_full` counts
+        // twice. So the completion queue cannot overflow.
+        let ops_max = (ring.cq_entries() - OWN_ENTRIES) as usize;
+        let codes = [opcode::SendZc::CODE, opcode::SendMsgZc::CODE];
+        let has_send_zc = codes.iter().all(|code| ring.supports(*code));
+        // The eventfd is blocking: io_uring would fail a read of a non-blocking one at once.
+        let wake = Wake::new(false).map_err(SetupError::Failed)?;
+        let mut io = UringIo {
+            ring,
+            workers: Workers::new(1, Arc::clone(&wake)),
+            called: 0,
+            arena: None,
+            fixed_transfers: 0,
+            files: Files::new(),
+            fixed: Vec::new(),
+            slots: Inflight::new(ops_max),
+            kernel_ops: 0,
+            unheard: 0,
+            ready: VecDeque::with_capacity(options.entries as usize),
+            receives: VecDeque::with_capacity(options.entries as usize),
+            writes: VecDeque::with_capacity(options.entries as usize),
+            held_back: false,
+            busy_poll: BusyPoll::off(),
+            timers: Timers::default(),
+            wake,
+            wake_count: Box::new([0; 8]),
+            wake_armed: false,
+            deferred: VecDeque::new(),
+            vectors: Vec::new(),
+            iovecs: Vec::with_capacity(sys::IOV_MAX),
+            completions: Vec::with_capacity(ops_max),
+            counters: IoCounters::default(),
+            write_path: options.write_path,
+            ops_max,
+            pins: Pins::new(options.pinned_bytes_max, ops_max),
+            has_send_zc,
+            pipes: Pipes::new(options.pipes_max),
+            residency: Residency::new(),
+        };
+        io.arm_wake();
+        Ok(io)
+    }
+
+    /// Enables adaptive busy polling: the thread spins briefly before it sleeps if completions
+    /// arrive singly and in quick succession. This trades CPU time for a lone client's latency.
+    pub fn poll_busily(&mut self) {
+        self.busy_poll.turn_on();
+    }
+
+    /// The io_uring_setup flags that the kernel accepted.
+    pub fn flags(&self) -> Flags {
+        self.ring.flags()
+    }
+
+    /// Registers a pool's arena as a fixed buffer for direct I/O. The error, usually from
+    /// RLIMIT_MEMLOCK, is a warning to log: the engine works without the registration.
+    pub fn register_arena(&mut self, arena: &Arena) -> Result<(), String> {
+        assert!(self.arena.is_none(), "one arena per ring");
+        // SAFETY: `self.arena` keeps the memory, and is dropped after `self.ring`.
+        let registered = unsafe { self.ring.register_buffer(arena.as_ptr(), arena.len()) };
+        registered.map_err(|errno| setup::buffers_text(arena.len(), errno))?;
+        self.arena = Some(arena.clone());
+        Ok(())
+    }
+
+    /// Number of transfers that used the fixed buffer.
+    pub fn fixed_transfers(&self) -> u64 {
+        self.fixed_transfers
+    }
+
+    /// Actual length of the submission queue.
+    pub fn entries(&self) -> u32 {
+        self.ring.sq_entries()
+    }
+
+    fn arm_wake(&mut self) {
+        let fd = types::Fd(self.wake.fd());
+        let count = self.wake_count.as_mut_ptr();
+        let entry = opcode::Read::new(fd, count, 8).build().user_data(WAKE);
+        self.wake_armed = true;
+        // `wake_count` outlives the read, because drop waits while `wake_armed` is set.
+        self.push(entry);
+    }
+
+    /// Queues an SQE after any deferred ones. Its memory must be in `slots` or `wake_count`.
+    fn push(&mut self, entry: squeue::Entry) {
+        if !self.deferred.is_empty() || !self.push_now(&entry) {
+            self.deferred.push_back(entry);
+        }
+    }
+
+    /// Pushes an SQE to the submission queue, submitting first if the queue is full.
+    fn push_now(&mut self, entry: &squeue::Entry) -> bool {
+        // SAFETY: an SQE's memory outlives it. An op and its state enter `slots` before the SQE is
+        // pushed and leave after the last CQE (in `end`, or `unpin` for zero-copy sends). Internal
+        // SQEs point to `wake_count` or to nothing. `drop` waits for all CQEs before freeing these.
+        let pushed = unsafe { self.ring.push(entry) };
+        if pushed {
+            return true;
+        }
+        self.counters.enters += 1;
+        // On failure, the next reap fails too and reports the error.
+        let _ = self.ring.enter(0, None);
+        // SAFETY: as above. This is the same entry, which was not queued.
+        unsafe { self.ring.push(entry) }
+    }
+
+    fn flush_deferred(&mut self) {
+        while let Some(entry) = self.deferred.pop_front() {
+            if !self.push_now(&entry) {
+                self.deferred.push_front(entry);
+                return;
+            }
+        }
+    }
+
+    fn finish(&mut self, op: Op, tag: Tag, result: Result<Outcome, Errno>) {
+        self.ready.push_back(Done { tag, op, result });
+    }
+
+    fn answer(&mut self, op: Op, tag: Tag, result: Result<Outcome, Errno>) -> Token {
+        self.finish(op, tag, result);
+        ANSWERED
+    }
+
+    fn add_file(&mut self, fd: OwnedFd, kind: Kind) -> FileId {
+        let raw = fd.as_raw_fd();
+        let id = self.files.insert(fd, kind);
+        let slot = id.slot as usize;
+        if self.fixed.len() <= slot {
+            self.fixed.resize(slot + 1, false);
+        }
+        assert!(!self.fixed[slot], "slot {slot} is free and fixed");
+        self.fixed[slot] = self.ring.fix_file(id.slot, raw);
+        id
+    }
+
+    fn target(&self, file: FileId) -> Target {
+        if self.fixed[file.slot as usize] {
+            Target::Fixed(file.slot)
+        } else {
+            Target::Fd(self.files.held_fd(file))
+        }
+    }
+
+    /// Unregisters a fixed file after `Files` has released its descriptor.
+    fn unfix(&mut self, slot: u32) {
+        if std::mem::take(&mut self.fixed[slot as usize]) {
+            self.ring.unfix_file(slot);
+        }
+    }
+
+    fn start_entry(&mut self, mut op: Op, tag: Tag) -> Token {
+        let file = op.file();
+        if let Some(file) = file {
+            let checked = self.files.fd(file).and_then(|_| op.trivial_result());
+            match checked {
+                Ok(None) => self.files.hold(file),
+                Ok(Some(outcome)) => return self.answer(op, tag, Ok(outcome)),
+                Err(errno) => return self.answer(op, tag, Err(errno)),
+            }
+        }
+        let mut parts = match entries::prepare(&op, &mut self.vectors) {
+            Ok(parts) => parts,
+            Err(errno) => return self.answer(op, tag, Err(errno)),
+        };
+        let entry = match file {
+            Some(file) => {
+                let target = self.target(file);
+                // Buffered transfers copy their data, so a fixed buffer gains nothing.
+                let is_direct = self.files.kind(file) == Ok(Kind::DirectFile);
+                let arena = self.arena.as_ref().filter(|_| is_direct);
+                let fixed = arena.and_then(|arena| entries::on_arena(&mut op, target, arena));
+                self.fixed_transfers += u64::from(fixed.is_some());
+                fixed.unwrap_or_else(|| entries::on_file(&mut op, &mut parts, target))
+            }
+            None => entries::on_path(&op, &mut parts),
+        };
+        self.counters.punted += u64::from(entries::is_punted(&op));
+        self.insert_and_push(op, tag, parts, entry)
+    }
+
+    /// Gives an op a slot, which it keeps until `end`.
+    fn insert(&mut self, op: Op, tag: Tag, parts: Parts) -> Token {
+        let token = self.slots.insert(Slot::new(op, tag, parts));
+        assert!(token.0 < OWN, "tokens stay below our own user_data");
+        self.kernel_ops += 1;
+        token
+    }
+
+    fn insert_and_push(&mut self, op: Op, tag: Tag, parts: Parts, entry: squeue::Entry) -> Token {
+        let is_receive = matches!(op, Op::Recv { .. });
+        let token = self.insert(op, tag, parts);
+        if is_receive {
+            self.postpone_receive(entry.user_data(token.0));
+        } else {
+            self.push(entry.user_data(token.0));
+        }
+        token
+    }
+
+    /// Resubmits the SQE of an op that is still in its slot.
+    fn resubmit(&mut self, token: Token) {
+        let slot = self.slots.get(token).expect("resubmit of an op in flight");
+        let target = slot.op.file().map(|file| self.target(file));
+        let slot = self.slots.get_mut(token).expect("found above");
+        let entry = match target {
+            Some(target) => entries::on_file(&mut slot.op, &mut slot.parts, target),
+            None => entries::on_path(&slot.op, &mut slot.parts),
+        };
+        self.push(entry.user_data(token.0));
+    }
+
+    /// True if the write runs as pwritev2(2) on this thread. Direct, RWF_DSYNC and background
+    /// writes never do.
+    fn writes_directly(&self, file: FileId, how: WriteHow) -> bool {
+        self.write_path == WritePath::Direct
+            && how == WriteHow::Plain
+            && self.files.kind(file) != Ok(Kind::DirectFile)
+    }
+
+    /// Runs an op without a supported opcode as a system call.
+    fn start_call(&mut self, op: Op, tag: Tag) -> Token {
+        let call = Call::of(&op, &self.files);
+        self.counters.calls += 1;
+        let result = call.and_then(Call::run).map(|answer| match answer {
+            Answer::Ready(outcome) => outcome,
+            Answer::Opened(fd) => Outcome::File(self.add_file(fd, Kind::opened_by(&op))),
+            Answer::Read(_) => unreachable!("reads have an entry in every kernel"),
+        });
+        self.answer(op, tag, result)
+    }
+
+    fn cancel(&mut self, op: Op, tag: Tag, token: Token) -> Token {
+        let Some(slot) = self.slots.get_mut(token) else {
+            return self.answer(op, tag, Err(Errno::ENOENT));
+        };
+        slot.cancelled = true;
+        if matches!(slot.op, Op::Timeout { .. }) {
+            let timer = self.slots.remove(token).expect("found above");
+            let slots = &self.slots;
+            self.timers.cancelled(|token| slots.get(token).is_some());
+            self.finish(timer.op, timer.tag, Err(Errno::ECANCELED));
+            return self.answer(op, tag, Ok(Outcome::Nothing));
+        }
+        if matches!(slot.op, Op::Close { .. } | Op::SyncFs { .. }) {
+            // Never cancelled: an interrupted close would leak the descriptor.
+            return self.answer(op, tag, Ok(Outcome::Nothing));
+        }
+        // ASYNC_CANCEL finds only SQEs that were submitted before it.
+        self.queue_receives();
+        let entry = opcode::AsyncCancel::new(token.0).build();
+        self.insert_and_push(op, tag, Parts::None, entry)
+    }
+
+    fn expire(&mut self) {
+        if self.timers.is_empty() {
+            return;
+        }
+        let now = sys::now();
+        while let Some(token) = self.timers.pop_due(now) {
+            if let Some(timer) = self.slots.remove(token) {
+                self.finish(timer.op, timer.tag, Ok(Outcome::Nothing));
+            }
+        }
+    }
+
+    fn is_full(&self) -> bool {
+        let in_kernel = self.slots.len() + self.pins.sends;
+        self.in_flight() >= self.ops_max || in_kernel >= self.ops_max
+    }
+}
+
+impl Drop for UringIo {
+    fn drop(&mut self) {
+        if self.quiesce().is_err() {
+            // The ring is broken and the kernel may still write to this memory, so leak it.
+            let slots = std::mem::replace(&mut self.slots, Inflight::new(1));
+            std::mem::forget(slots);
+            Box::leak(std::mem::take(&mut self.wake_count));
+        }
+        self.ring.unfix_all();
+    }
+}
+
+impl Io for UringIo {
+    fn submit(&mut self, op: Op, tag: Tag) -> Result<Token, Refused> {
+        if self.is_full() {
+            self.counters.refused += 1;
+            return Err(Refused { op });
+        }
+        self.counters.submitted += 1;
+        Ok(match op {
+            Op::Send { more: true, ref bufs, .. } if bufs.len() <= HEAD_BYTES_MAX => {
+                self.start_head(op, tag)
+            }
+            Op::SendZc { .. } => self.start_send_zc(op, tag),
+            Op::Sendfile { .. } | Op::Splice { .. } => self.start_pages(op, tag),
+            Op::Write { file, how, .. } if self.writes_directly(file, how) => {
+                self.postpone_write(file, op, tag)
+            }
+            Op::Shutdown { socket } => {
+                self.counters.calls += 1;
+                let result = self.files.fd(socket).and_then(sys::shutdown);
+                self.answer(op, tag, result.map(|()| Outcome::Nothing))
+            }
+            Op::Close { file } => self.start_close(file, op, tag),
+            Op::SyncFs { file } => self.start_on_worker(file, op, tag),
+            Op::ReadOnce { file, .. } => self.start_read_once(file, op, tag),
+            Op::Timeout { at } => {
+                let token = self.slots.insert(Slot::new(op, tag, Parts::None));
+                self.timers.add(at, token);
+                token
+            }
+            Op::Cancel { token } => self.cancel(op, tag, token),
+            _ => match entries::opcode_of(&op) {
+                Some(code) if self.ring.supports(code) => self.start_entry(op, tag),
+                _ => self.start_call(op, tag),
+            },
+        })
+    }
+
+    fn do_postponed(&mut self) -> Result<(), Errno> {
+        if !self.writes.is_empty() {
+            self.submit_without_receiving()?;
+            self.do_writes();
+        }
+        Ok(())
+    }
+
+    fn reap(&mut self, wait: Wait, done: &mut Vec<Done>) -> Result<(), Errno> {
+        self.do_postponed()?;
+        let deadline = wait.deadline();
+        self.expire();
+        loop {
+            if wait == Wait::No || !self.ready.is_empty() {
+                self.submit_soon()?;
+                self.drain();
+                self.expire();
+                break;
+            }
+            let woken = self.sleep(deadline)?;
+            self.drain();
+            self.expire();
+            if woken || !self.ready.is_empty() || deadline.is_some_and(|at| sys::now() >= at) {
+                break;
+            }
+        }
+        done.extend(self.ready.drain(..));
+        Ok(())
+    }
+
+    fn in_flight(&self) -> usize {
+        self.slots.len() - self.unheard + self.ready.len()
+    }
+
+    fn now(&self) -> Micros {
+        sys::now()
+    }
+
+    fn wall_ms(&self) -> WallMs {
+        sys::wall_ms()
+    }
+
+    fn is_resident(&mut self, file: FileId, pos: u64, len: u32) -> bool {
+        self.counters.calls += 1;
+        self.files.fd(file).is_ok_and(|fd| self.residency.holds(fd, pos, u64::from(len)))
+    }
+
+    fn read_cached(&mut self, file: FileId, pos: u64, max: u32, into: &mut Window) -> bool {
+        self.counters.calls += 1;
+        residency::read(&self.files, file, pos, max, into)
+    }
+
+    fn thread_time(&self) -> Micros {
+        sys::thread_time()
+    }
+
+    fn sleeps(&self) -> u64 {
+        super::host::cpu::thread_sleeps()
+    }
+
+    fn listen(&mut self, addr: SocketAddr) -> Result<(FileId, SocketAddr), Errno> {
+        // The listener is blocking: kernels before 6.10 return EAGAIN for a non-blocking one.
+        let (listener, bound) = sys::listen(addr, false)?;
+        Ok((self.add_file(listener, Kind::Listener), bound))
+    }
+
+    fn waker(&self) -> Waker {
+        self.wake.waker()
+    }
+
+    fn counters(&self) -> IoCounters {
+        self.counters
+    }
+
+    fn socket_fd(&self, socket: FileId) -> Option<std::os::fd::RawFd> {
+        self.files.fd(socket).ok()
+    }
+
+    fn sockets_max(&self) -> usize {
+        sockets_for_ops(self.ops_max)
+    }
+
+    fn name(&self) -> &'static str {
+        "uring"
+    }
+}
