@@ -6,7 +6,7 @@ use super::budget::CHUNK_BYTES;
 use super::keys::KeyMap;
 use super::reason::{Reason, Tally};
 use super::rewrite::Rewriter;
-use super::transactions::{Marker, Transactions};
+use super::transactions::{Marker, TransactionTracker};
 use crate::format::batch::{BatchHeader, Codec};
 use crate::format::codec::CodecError;
 use crate::format::record::Record;
@@ -45,7 +45,7 @@ pub struct Filter<'a> {
     known_to: i64,
     rules: Rules,
     producers: &'a HashMap<i64, LastBatch>,
-    transactions: Transactions,
+    transactions: TransactionTracker,
     /// Maximum decompressed size of a batch in this pass.
     batch_bytes_max: usize,
     unpacker: Unpacker,
@@ -75,7 +75,7 @@ pub struct Left<'b> {
 }
 
 /// A summary of the decisions for one batch.
-struct Seen {
+struct BatchSummary {
     kept: usize,
     has_tombstones: bool,
 }
@@ -94,7 +94,7 @@ impl<'a> Filter<'a> {
             known_to,
             rules,
             producers,
-            transactions: Transactions::default(),
+            transactions: TransactionTracker::default(),
             batch_bytes_max,
             unpacker: Unpacker::new(batch_bytes_max as u64),
             rewriter: Rewriter::default(),
@@ -110,7 +110,7 @@ impl<'a> Filter<'a> {
         self.answer
     }
 
-    pub fn transactions(&mut self) -> &mut Transactions {
+    pub fn transactions(&mut self) -> &mut TransactionTracker {
         &mut self.transactions
     }
 
@@ -125,7 +125,7 @@ impl<'a> Filter<'a> {
         old: &BatchHeader,
         bytes: &'b [u8],
     ) -> Result<(Option<Left<'b>>, Option<AbortedTxn>), String> {
-        let (is_over, aborted) = if old.is_control() {
+        let (is_obsolete, aborted) = if old.is_control() {
             let marker = marker_of(&mut self.unpacker, old, bytes)?;
             self.transactions.marker(old, marker)
         } else {
@@ -133,42 +133,42 @@ impl<'a> Filter<'a> {
         };
         let horizon = old.delete_horizon_ms();
         let is_due = horizon.is_some_and(|horizon| horizon <= self.rules.now_ms);
-        let goes = if old.is_control() {
-            (is_over && is_due).then_some(Reason::MarkerOver)
+        let removal = if old.is_control() {
+            (is_obsolete && is_due).then_some(Reason::MarkerOver)
         } else {
-            is_over.then_some(Reason::Aborted)
+            is_obsolete.then_some(Reason::Aborted)
         };
-        let seen = self.judge(old, bytes, goes)?;
-        if seen.kept == 0 {
+        let summary = self.decide(old, bytes, removal)?;
+        if summary.kept == 0 {
             return Ok((self.empty(old)?, aborted));
         }
         // The delete horizon is set only once the key is in the map, because the key's older
         // records stay until then.
-        let has_tombstones = seen.has_tombstones && old.last_offset() < self.known_to;
-        let has_to_wait = has_tombstones || (is_over && old.is_control());
-        let fresh = (has_to_wait && horizon.is_none())
+        let has_tombstones = summary.has_tombstones && old.last_offset() < self.known_to;
+        let needs_horizon = has_tombstones || (is_obsolete && old.is_control());
+        let new_horizon = (needs_horizon && horizon.is_none())
             .then(|| self.rules.now_ms.saturating_add(self.rules.delete_retention_ms));
-        if seen.kept == self.stays.len() && fresh.is_none() && !old.is_legacy() {
+        if summary.kept == self.stays.len() && new_horizon.is_none() && !old.is_legacy() {
             return Ok((Some(Left { header: *old, bytes }), aborted));
         }
-        let left = self.rewrite(old, bytes, fresh.or(horizon))?;
+        let left = self.rewrite(old, bytes, new_horizon.or(horizon))?;
         Ok((Some(left), aborted))
     }
 
-    /// Decides on every record of a batch. `goes` removes all of them for that reason.
-    fn judge(
+    /// Decides on every record of a batch. `removal` removes all of them for that reason.
+    fn decide(
         &mut self,
         old: &BatchHeader,
         bytes: &[u8],
-        goes: Option<Reason>,
-    ) -> Result<Seen, String> {
+        removal: Option<Reason>,
+    ) -> Result<BatchSummary, String> {
         self.stays.clear();
-        let mut seen = Seen { kept: 0, has_tombstones: false };
+        let mut summary = BatchSummary { kept: 0, has_tombstones: false };
         let mut records = self.unpacker.open_bytes(bytes, old).map_err(unpack_fault)?;
         while let Some(unpacked) = records.next() {
             let record = unpacked.map_err(unpack_fault)?.record;
-            let reason = goes.unwrap_or_else(|| {
-                judge(&record, old, self.keys, self.known_to, self.rules.now_ms)
+            let reason = removal.unwrap_or_else(|| {
+                decide(&record, old, self.keys, self.known_to, self.rules.now_ms)
             });
             self.tally.count(reason);
             if self.asked == Some(record.offset) {
@@ -178,11 +178,11 @@ impl<'a> Filter<'a> {
             }
             self.stays.push(reason.stays());
             if reason.stays() {
-                seen.kept += 1;
-                seen.has_tombstones |= record.value.is_none();
+                summary.kept += 1;
+                summary.has_tombstones |= record.value.is_none();
             }
         }
-        Ok(seen)
+        Ok(summary)
     }
 
     /// Retains a batch without records if it holds a producer's last sequence number, or if it is
@@ -234,7 +234,7 @@ impl<'a> Filter<'a> {
     }
 }
 
-fn judge(
+fn decide(
     record: &Record<'_>,
     batch: &BatchHeader,
     keys: &KeyMap,
@@ -251,10 +251,10 @@ fn judge(
     if keys.newest(key).is_some_and(|newest| newest > record.offset) {
         return Reason::Replaced;
     }
-    let is_seen = batch.delete_horizon_ms().is_some_and(|horizon| horizon <= now_ms);
+    let is_expired = batch.delete_horizon_ms().is_some_and(|horizon| horizon <= now_ms);
     match record.value {
         Some(_) => Reason::Newest,
-        None if is_seen => Reason::Deleted,
+        None if is_expired => Reason::Deleted,
         None => Reason::Tombstone,
     }
 }

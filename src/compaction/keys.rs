@@ -6,7 +6,7 @@
 use std::hash::{BuildHasher, RandomState};
 
 /// One slot in this many stays free, which bounds the length of linear probes.
-const FREE_PART: usize = 5;
+const SLOTS_PER_FREE: usize = 5;
 const SLOTS_MIN: usize = 64;
 
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
@@ -14,7 +14,7 @@ struct Slot {
     hash: u64,
     more_hash: u32,
     /// The offset relative to `first`, plus 1; 0 marks a free slot.
-    place: u32,
+    position: u32,
 }
 
 #[derive(Debug)]
@@ -31,19 +31,21 @@ impl KeyMap {
     pub fn new(bytes_max: usize, first: i64, records_max: u64) -> KeyMap {
         let slots_max = (bytes_max / size_of::<Slot>()).max(SLOTS_MIN);
         let wanted = usize::try_from(records_max).unwrap_or(usize::MAX);
-        let wanted = wanted.saturating_add(wanted / (FREE_PART - 1)).saturating_add(SLOTS_MIN);
+        let wanted = wanted.saturating_add(wanted / (SLOTS_PER_FREE - 1)).saturating_add(SLOTS_MIN);
         let hashers = [RandomState::new(), RandomState::new()];
         KeyMap { slots: vec![Slot::default(); wanted.min(slots_max)], used: 0, first, hashers }
     }
 
     /// Records the latest offset of a key. Returns false if the table is full.
     pub fn put(&mut self, key: &[u8], offset: i64) -> bool {
-        let place = offset.checked_sub(self.first).and_then(|place| place.checked_add(1));
-        let Some(place) = place.and_then(|place| u32::try_from(place).ok()) else { return false };
-        let slot = self.slot_of(key, place);
+        let position = offset.checked_sub(self.first).and_then(|position| position.checked_add(1));
+        let Some(position) = position.and_then(|position| u32::try_from(position).ok()) else {
+            return false;
+        };
+        let slot = self.slot_of(key, position);
         let at = self.find(&slot);
-        let is_new = self.slots[at].place == 0;
-        if is_new && self.used >= self.slots.len() - self.slots.len() / FREE_PART {
+        let is_new = self.slots[at].position == 0;
+        if is_new && self.used >= self.slots.len() - self.slots.len() / SLOTS_PER_FREE {
             return false;
         }
         self.used += usize::from(is_new);
@@ -53,7 +55,7 @@ impl KeyMap {
 
     pub fn newest(&self, key: &[u8]) -> Option<i64> {
         let found = self.slots[self.find(&self.slot_of(key, 0))];
-        (found.place > 0).then(|| self.first + i64::from(found.place) - 1)
+        (found.position > 0).then(|| self.first + i64::from(found.position) - 1)
     }
 
     /// Number of keys.
@@ -66,9 +68,9 @@ impl KeyMap {
         self.slots.len() * size_of::<Slot>()
     }
 
-    fn slot_of(&self, key: &[u8], place: u32) -> Slot {
+    fn slot_of(&self, key: &[u8], position: u32) -> Slot {
         let [hash, more_hash] = [0, 1].map(|at: usize| self.hashers[at].hash_one(key));
-        Slot { hash, more_hash: more_hash as u32, place }
+        Slot { hash, more_hash: more_hash as u32, position }
     }
 
     /// The slot that holds this hash, or the free slot where it belongs.
@@ -78,7 +80,7 @@ impl KeyMap {
         loop {
             let slot = &self.slots[at];
             let is_same = slot.hash == wanted.hash && slot.more_hash == wanted.more_hash;
-            if slot.place == 0 || is_same {
+            if slot.position == 0 || is_same {
                 return at;
             }
             at = if at + 1 == count { 0 } else { at + 1 };

@@ -33,10 +33,10 @@ use aborted::TxnIndexes;
 use budget::PassLimits;
 use filter::{Answer, Filter, LastBatch, Rules, marker_of, unpack_fault};
 use keys::KeyMap;
-use output::Output;
+use output::SegmentWriter;
 use reason::Tally;
-use source::Source;
-use transactions::Transactions;
+use source::SegmentReader;
+use transactions::TransactionTracker;
 
 pub(crate) use budget::PassBudget;
 pub use error::Error;
@@ -204,10 +204,10 @@ impl Input<'_, '_> {
         &self,
         b: &mut Blocking<'_, I>,
         segment: &OldSegment,
-        transactions: &mut Transactions,
-    ) -> Result<Source, Error> {
+        transactions: &mut TransactionTracker,
+    ) -> Result<SegmentReader, Error> {
         transactions.learn(self.txn_indexes.overlapping(b, segment.base..self.end_of(segment))?);
-        Source::open(b, self.job.dir, segment, self.batch_bytes_max)
+        SegmentReader::open(b, self.job.dir, segment, self.batch_bytes_max)
     }
 }
 
@@ -215,7 +215,7 @@ impl Input<'_, '_> {
 struct KeyScan<'a> {
     keys: &'a mut KeyMap,
     first_dirty: i64,
-    transactions: Transactions,
+    transactions: TransactionTracker,
     unpacker: Unpacker,
 }
 
@@ -228,7 +228,8 @@ fn read_keys<I: Io>(
 ) -> Result<i64, Error> {
     let (job, first_dirty) = (input.job, input.job.first_dirty);
     let unpacker = Unpacker::new(input.batch_bytes_max as u64);
-    let mut scan = KeyScan { keys, first_dirty, transactions: Transactions::default(), unpacker };
+    let mut scan =
+        KeyScan { keys, first_dirty, transactions: TransactionTracker::default(), unpacker };
     for segment in job.segments.iter().filter(|segment| input.end_of(segment) > first_dirty) {
         let mut source = input.open(b, segment, &mut scan.transactions)?;
         let read = scan.add_segment(b, &mut source, host);
@@ -249,7 +250,7 @@ impl KeyScan<'_> {
     fn add_segment<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
-        source: &mut Source,
+        source: &mut SegmentReader,
         host: &mut impl Host<I>,
     ) -> Result<Option<i64>, Error> {
         while let Some((header, bytes)) = source.next(b)? {
@@ -294,9 +295,10 @@ fn group_len(segments: &[OldSegment], job: &Job<'_>) -> usize {
         index += segment.index_len;
         time_index += segment.time_index_len;
         let next = segments.get(at + 1).map_or(job.rules.end, |next| next.base);
-        let is_near = segment.len == 0 || next - 1 - base <= i64::from(COLUMN_MAX);
-        let has_room = len <= job.segment_bytes && index <= index_max && time_index <= index_max;
-        *at == 0 || (has_room && is_near)
+        let offsets_fit = segment.len == 0 || next - 1 - base <= i64::from(COLUMN_MAX);
+        let has_capacity =
+            len <= job.segment_bytes && index <= index_max && time_index <= index_max;
+        *at == 0 || (has_capacity && offsets_fit)
     };
     segments.iter().enumerate().take_while(fits).count()
 }
@@ -328,7 +330,7 @@ impl Pass<'_, '_> {
         let old_bytes = group.iter().map(|segment| segment.len).sum();
         self.bytes_max = job.segment_bytes.max(old_bytes);
         self.index_limits = self.budget.index_limits(job.index_limits, old_bytes);
-        let mut output = Output::begin(b, dir, first.base, self.index_limits)?;
+        let mut output = SegmentWriter::begin(b, dir, first.base, self.index_limits)?;
         for segment in group {
             let copied = self.copy_one(b, *segment, &mut output, &mut new, host);
             if let Err(error) = copied {
@@ -344,7 +346,7 @@ impl Pass<'_, '_> {
         &mut self,
         b: &mut Blocking<'_, I>,
         segment: OldSegment,
-        output: &mut Output,
+        output: &mut SegmentWriter,
         new: &mut Vec<NewSegment>,
         host: &mut impl Host<I>,
     ) -> Result<(), Error> {
@@ -357,8 +359,8 @@ impl Pass<'_, '_> {
     fn copy_batches<I: Io>(
         &mut self,
         b: &mut Blocking<'_, I>,
-        source: &mut Source,
-        output: &mut Output,
+        source: &mut SegmentReader,
+        output: &mut SegmentWriter,
         new: &mut Vec<NewSegment>,
         host: &mut impl Host<I>,
     ) -> Result<(), Error> {
@@ -367,18 +369,19 @@ impl Pass<'_, '_> {
         while let Some((header, bytes)) = source.next(b)? {
             let mut moved = header.total_len() as u64;
             let (left, ended) = match self.filter.pass(&header, bytes) {
-                Ok(passed) => passed,
+                Ok(filtered) => filtered,
                 Err(why) => return Err(source.unreadable(&why)),
             };
             if let Some(left) = left {
-                if !output.has_room(&left.header, self.bytes_max) {
-                    let next = Output::begin(b, dir, left.header.base_offset, self.index_limits)?;
+                if !output.has_capacity(&left.header, self.bytes_max) {
+                    let next =
+                        SegmentWriter::begin(b, dir, left.header.base_offset, self.index_limits)?;
                     new.push(std::mem::replace(output, next).finish(b, dir)?);
                 }
                 output.push(b, &left.header, left.bytes)?;
                 moved += left.bytes.len() as u64;
             }
-            ended.iter().for_each(|ended| output.list(ended));
+            ended.iter().for_each(|ended| output.add_aborted(ended));
             host.moved(b, moved)?;
         }
         Ok(())

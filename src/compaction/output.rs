@@ -30,7 +30,7 @@ pub fn path_of(dir: &Path, offset: i64, kind: FileKind, state: FileState) -> Pat
     dir.join(SegmentFile { offset, kind, state }.to_string())
 }
 
-pub struct Output {
+pub(super) struct SegmentWriter {
     /// `None` in a dry run.
     log: Option<(FileId, PathBuf)>,
     base: i64,
@@ -43,16 +43,16 @@ pub struct Output {
     txn_index: Vec<u8>,
 }
 
-impl Output {
+impl SegmentWriter {
     /// Starts a segment. Without a directory, nothing is written.
     pub fn begin<I: Io>(
         b: &mut Blocking<'_, I>,
         dir: Option<&Path>,
         base: i64,
         limits: IndexLimits,
-    ) -> Result<Output, Error> {
+    ) -> Result<SegmentWriter, Error> {
         let log = dir.map(|dir| create(b, path_of(dir, base, FileKind::Log, FileState::Cleaned)));
-        Ok(Output {
+        Ok(SegmentWriter {
             log: log.transpose()?,
             base,
             len: 0,
@@ -65,9 +65,9 @@ impl Output {
     }
 
     /// True if another batch fits a segment of at most `bytes_max`.
-    pub fn has_room(&self, header: &BatchHeader, bytes_max: u64) -> bool {
-        let is_near = relative_offset(self.base, header.last_offset()).is_some();
-        self.len == 0 || (is_near && self.len + header.total_len() as u64 <= bytes_max)
+    pub fn has_capacity(&self, header: &BatchHeader, bytes_max: u64) -> bool {
+        let offsets_fit = relative_offset(self.base, header.last_offset()).is_some();
+        self.len == 0 || (offsets_fit && self.len + header.total_len() as u64 <= bytes_max)
     }
 
     pub fn push<I: Io>(
@@ -99,7 +99,7 @@ impl Output {
     }
 
     /// Adds a `.txnindex` entry for a transaction whose abort marker is in this segment.
-    pub fn list(&mut self, aborted: &AbortedTxn) {
+    pub fn add_aborted(&mut self, aborted: &AbortedTxn) {
         self.txn_index.extend_from_slice(&aborted.encode());
     }
 
@@ -143,7 +143,7 @@ impl Output {
                 written.map_err(Error::io("writing", &path))?;
             }
         }
-        let Output { base, len, index, time_index, txn_index, .. } = self;
+        let SegmentWriter { base, len, index, time_index, txn_index, .. } = self;
         Ok(NewSegment { base, len, index, time_index, txn_index })
     }
 

@@ -20,7 +20,7 @@ const KEPT_BYTES_MAX: usize = CHUNK_BYTES;
 
 /// The batch that is being built.
 #[derive(Debug, Default)]
-pub struct Rewriter {
+pub(super) struct Rewriter {
     header: Option<BatchHeader>,
     is_legacy: bool,
     /// The delete horizon: the time from which the batch's tombstones and markers may be removed.

@@ -16,7 +16,7 @@ use crate::io::{FileId, Io};
 /// A larger batch length is treated as corruption, without allocating for it.
 const BATCH_BYTES_MAX: usize = 1 << 29;
 
-pub struct Source {
+pub(super) struct SegmentReader {
     path: PathBuf,
     file: FileId,
     len: u64,
@@ -24,22 +24,30 @@ pub struct Source {
     at: u64,
     window: Vec<u8>,
     /// Bytes of the window that were already consumed.
-    passed: usize,
+    consumed: usize,
     /// Batches are read whole, so a larger one is an error.
     batch_bytes_max: usize,
 }
 
-impl Source {
+impl SegmentReader {
     pub fn open<I: Io>(
         b: &mut Blocking<'_, I>,
         dir: &Path,
         segment: &OldSegment,
         batch_bytes_max: usize,
-    ) -> Result<Source, Error> {
+    ) -> Result<SegmentReader, Error> {
         let OldSegment { base, len, .. } = *segment;
         let path = dir.join(file_name(base, FileKind::Log));
         let file = b.open(&path, OpenHow::default()).map_err(Error::io("opening", &path))?;
-        Ok(Source { path, file, len, at: 0, window: Vec::new(), passed: 0, batch_bytes_max })
+        Ok(SegmentReader {
+            path,
+            file,
+            len,
+            at: 0,
+            window: Vec::new(),
+            consumed: 0,
+            batch_bytes_max,
+        })
     }
 
     /// The next batch; `None` at the end.
@@ -51,7 +59,7 @@ impl Source {
             return Ok(None);
         }
         let header = loop {
-            let ahead = self.window.get(self.passed..).unwrap_or_default();
+            let ahead = self.window.get(self.consumed..).unwrap_or_default();
             match stored::verify(ahead) {
                 Ok(header) => break header,
                 Err(BatchError::NeedMore { have, need }) => {
@@ -70,14 +78,14 @@ impl Source {
                 Err(fault) => return Err(self.damaged(&fault)),
             }
         };
-        let from = self.passed;
-        self.passed += header.total_len();
-        Ok(Some((header, self.window.get(from..self.passed).unwrap_or_default())))
+        let from = self.consumed;
+        self.consumed += header.total_len();
+        Ok(Some((header, self.window.get(from..self.consumed).unwrap_or_default())))
     }
 
     /// Position of the next batch.
     pub fn pos(&self) -> u64 {
-        self.at + self.passed as u64
+        self.at + self.consumed as u64
     }
 
     /// A corruption error at the current position.
@@ -85,7 +93,7 @@ impl Source {
         Error::Damaged { path: self.path.clone(), pos: self.pos(), why: why.to_string() }
     }
 
-    /// Like [`Source::damaged`], for a reason that may also be [`TOO_LARGE`].
+    /// Like [`SegmentReader::damaged`], for a reason that may also be [`TOO_LARGE`].
     pub fn unreadable(&self, why: &str) -> Error {
         if why == TOO_LARGE {
             Error::NoRoom { path: self.path.clone() }
@@ -97,7 +105,7 @@ impl Source {
     /// Moves the window to the next batch and fills it with at least `need` bytes.
     fn read<I: Io>(&mut self, b: &mut Blocking<'_, I>, need: usize) -> Result<(), Error> {
         self.at = self.pos();
-        self.window.drain(..std::mem::take(&mut self.passed));
+        self.window.drain(..std::mem::take(&mut self.consumed));
         let left = usize::try_from(self.len - self.at).unwrap_or(usize::MAX);
         let len = need.max(CHUNK_BYTES).min(left);
         self.window.reserve_exact(len.saturating_sub(self.window.len()));

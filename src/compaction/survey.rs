@@ -7,7 +7,7 @@ use std::path::Path;
 use super::OldSegment;
 use super::error::Error;
 use super::filter::{LastBatch, UNPACKED_BYTES_MAX, marker_of};
-use super::source::Source;
+use super::source::SegmentReader;
 use super::transactions::Marker;
 use crate::format::batch::BatchHeader;
 use crate::format::name::{FileKind, FileState, SegmentFile};
@@ -33,7 +33,7 @@ pub struct Survey {
 impl Survey {
     /// The last batches of the producers that have written since this time.
     pub fn producers_since(&self, ms: i64) -> HashMap<i64, LastBatch> {
-        let recent = self.producers.iter().filter(|(_, (_, heard_ms))| *heard_ms > ms);
+        let recent = self.producers.iter().filter(|(_, (_, timestamp_ms))| *timestamp_ms > ms);
         recent.map(|(id, (last, _))| (*id, *last)).collect()
     }
 
@@ -49,8 +49,8 @@ impl Survey {
         }
         let (id, epoch) = (header.producer_id, header.producer_epoch);
         let new = LastBatch { offset: None, epoch };
-        let (known, heard_ms) = self.producers.entry(id).or_insert((new, -1));
-        *heard_ms = header.max_timestamp;
+        let (known, timestamp_ms) = self.producers.entry(id).or_insert((new, -1));
+        *timestamp_ms = header.max_timestamp;
         if known.epoch != epoch {
             *known = new;
         }
@@ -89,7 +89,7 @@ pub fn survey<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Survey, Erro
     let mut survey = Survey { segments: files.into_values().collect(), ..Survey::default() };
     let mut unpacker = Unpacker::new(UNPACKED_BYTES_MAX);
     for at in 0..survey.segments.len() {
-        let mut source = Source::open(b, dir, &survey.segments[at], usize::MAX)?;
+        let mut source = SegmentReader::open(b, dir, &survey.segments[at], usize::MAX)?;
         let read = read(b, &mut source, &mut survey, &mut unpacker);
         let end = source.pos();
         source.close(b)?;
@@ -105,7 +105,7 @@ pub fn survey<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Survey, Erro
 
 fn read<I: Io>(
     b: &mut Blocking<'_, I>,
-    source: &mut Source,
+    source: &mut SegmentReader,
     survey: &mut Survey,
     unpacker: &mut Unpacker,
 ) -> Result<(), Error> {

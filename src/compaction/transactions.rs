@@ -35,25 +35,25 @@ struct Aborted {
 
 /// The transaction state at the current position of a pass.
 #[derive(Debug, Default)]
-pub struct Transactions {
+pub struct TransactionTracker {
     /// Aborted transactions that start later, by first offset and producer.
-    coming: BTreeMap<(i64, i64), AbortedTxn>,
+    upcoming: BTreeMap<(i64, i64), AbortedTxn>,
     /// Aborted transactions that have begun, by producer.
     aborted: HashMap<i64, Aborted>,
     /// Producers with records of a transaction that was not aborted.
     committed: HashSet<i64>,
 }
 
-impl Transactions {
+impl TransactionTracker {
     /// Adds aborted transactions, which may be known already.
     pub fn learn(&mut self, transactions: impl IntoIterator<Item = AbortedTxn>) {
         for one in transactions {
-            self.coming.insert((one.first_offset, one.producer_id), one);
+            self.upcoming.insert((one.first_offset, one.producer_id), one);
         }
     }
 
     fn reach(&mut self, last: i64) {
-        while let Some(next) = self.coming.first_entry()
+        while let Some(next) = self.upcoming.first_entry()
             && next.key().0 <= last
         {
             let transaction = next.remove();

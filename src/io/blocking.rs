@@ -16,8 +16,8 @@ const STEP_BYTES: usize = 1 << 20;
 pub const TAG: Tag = Tag(u64::MAX);
 
 /// Number of retries of an op that failed with EMFILE, ENFILE or ENOMEM.
-const PATIENCE_TRIES: u32 = 20;
-const PATIENCE_PAUSE: Micros = Micros(100_000);
+const RETRIES: u32 = 20;
+const RETRY_PAUSE: Micros = Micros(100_000);
 
 /// Name prefix of the reserve files. No partition directory can have such a name.
 const RESERVE_NAME: &str = "ringlog-reserve.";
@@ -36,7 +36,7 @@ pub struct Blocking<'a, I: Io> {
     /// Completions of other ops that arrived during a wait. The engine's owner handles them later.
     pub foreign: Vec<Done>,
     tries: u32,
-    puts_off_flushes: bool,
+    defers_syncs: bool,
     may_use_reserve: bool,
 }
 
@@ -48,7 +48,7 @@ impl<'a, I: Io> Blocking<'a, I> {
             pool,
             foreign: Vec::new(),
             tries: 0,
-            puts_off_flushes: false,
+            defers_syncs: false,
             may_use_reserve: false,
         }
     }
@@ -56,7 +56,7 @@ impl<'a, I: Io> Blocking<'a, I> {
     /// Like [`Blocking::new`], but retries for about two seconds if descriptors or memory run out.
     /// Only for threads that serve no clients.
     pub fn patient(io: &'a mut I, pool: Pool) -> Self {
-        Blocking { tries: PATIENCE_TRIES, ..Blocking::new(io, pool) }
+        Blocking { tries: RETRIES, ..Blocking::new(io, pool) }
     }
 
     /// Lets [`Blocking::replace_file`] and [`Blocking::rename`] succeed on a full disk, by
@@ -74,7 +74,7 @@ impl<'a, I: Io> Blocking<'a, I> {
                 Err(errno) if errno.is_of_process() && !is_flush => op = one.op,
                 result => return result.map(|outcome| (outcome, one.op)),
             }
-            let at = self.io.now().plus(PATIENCE_PAUSE);
+            let at = self.io.now().plus(RETRY_PAUSE);
             self.once(Op::Timeout { at })?;
         }
         let one = self.once(op)?;
@@ -209,14 +209,14 @@ impl<'a, I: Io> Blocking<'a, I> {
     /// Replaces a small file atomically: write a temporary file, fdatasync, rename, fsync the
     /// directory.
     pub fn replace_file(&mut self, path: &Path, bytes: &[u8]) -> Result<(), Errno> {
-        let mut beside = path.as_os_str().to_owned();
-        beside.push(".tmp");
-        let beside = PathBuf::from(beside);
+        let mut temporary = path.as_os_str().to_owned();
+        temporary.push(".tmp");
+        let temporary = PathBuf::from(temporary);
         let how = OpenHow { write: true, create: true, truncate: true, ..OpenHow::default() };
-        let mut replaced = self.replace_by(&beside, how, path, bytes);
+        let mut replaced = self.replace_by(&temporary, how, path, bytes);
         if replaced.is_err_and(Errno::is_no_space) {
             // The incomplete temporary file takes some of the little space that is left.
-            let _ = self.unlink(&beside);
+            let _ = self.unlink(&temporary);
             let how = OpenHow { write: true, ..OpenHow::default() };
             let dir = path.parent().unwrap_or(Path::new("."));
             let mut reserves = reserves(dir).filter(|_| self.may_use_reserve).collect::<Vec<_>>();
@@ -229,22 +229,22 @@ impl<'a, I: Io> Blocking<'a, I> {
         replaced
     }
 
-    /// Makes `bytes` the whole content of the file `beside`, and renames that file to `path`.
+    /// Makes `bytes` the whole content of the file `temporary`, and renames that file to `path`.
     fn replace_by(
         &mut self,
-        beside: &Path,
+        temporary: &Path,
         how: OpenHow,
         path: &Path,
         bytes: &[u8],
     ) -> Result<(), Errno> {
-        let file = self.open(beside, how)?;
+        let file = self.open(temporary, how)?;
         let written = self.write_at(file, 0, bytes).and_then(|()| {
             if how.truncate { Ok(()) } else { self.truncate(file, bytes.len() as u64) }
         });
         let written = written.and_then(|()| self.fdatasync(file));
         self.close(file)?;
         written?;
-        self.rename(beside, path)?;
+        self.rename(temporary, path)?;
         self.sync_dir(path.parent().unwrap_or(Path::new(".")))
     }
 
@@ -274,15 +274,15 @@ impl<'a, I: Io> Blocking<'a, I> {
     }
 
     pub fn fdatasync(&mut self, file: FileId) -> Result<(), Errno> {
-        if self.puts_off_flushes { Ok(()) } else { self.run_plain(Op::Fdatasync { file }) }
+        if self.defers_syncs { Ok(()) } else { self.run_plain(Op::Fdatasync { file }) }
     }
 
     /// Runs `work` without its fdatasync and directory fsync calls. The files are not durable until
     /// the caller has called [`Blocking::sync_fs`].
     pub fn putting_off_flushes<T>(&mut self, work: impl FnOnce(&mut Self) -> T) -> T {
-        self.puts_off_flushes = true;
+        self.defers_syncs = true;
         let done = work(self);
-        self.puts_off_flushes = false;
+        self.defers_syncs = false;
         done
     }
 
@@ -310,7 +310,7 @@ impl<'a, I: Io> Blocking<'a, I> {
     }
 
     pub fn sync_dir(&mut self, path: &Path) -> Result<(), Errno> {
-        if self.puts_off_flushes {
+        if self.defers_syncs {
             Ok(())
         } else {
             self.run_plain(Op::SyncDir { path: path.to_path_buf() })

@@ -105,7 +105,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn another_way_must_lead_clearly() {
+    fn another_path_needs_a_clear_lead() {
         let best = |send, sendfile, splice| Rate { bytes: 1, send, sendfile, splice }.best();
         assert_eq!(best(0, 0, 0), SendPath::Send);
         assert_eq!(best(1000, 1090, 1100), SendPath::Send);

@@ -12,15 +12,15 @@ use super::op::{Errno, OpenHow, WriteHow};
 use crate::types::{Micros, WallMs};
 
 /// Maximum number of iovecs per call (UIO_MAXIOV).
-pub const IOV_MAX: usize = 1024;
+pub(crate) const IOV_MAX: usize = 1024;
 
 const BACKLOG: i32 = 1024;
 
 /// The mode of new files, before the umask.
-pub const FILE_MODE: libc::mode_t = 0o644;
+pub(crate) const FILE_MODE: libc::mode_t = 0o644;
 
 /// The mode of new directories, before the umask. `std::fs::create_dir` uses the same.
-pub const DIR_MODE: libc::mode_t = 0o777;
+pub(crate) const DIR_MODE: libc::mode_t = 0o777;
 
 /// Converts a return value: if it is negative, errno holds the error.
 fn check_call<T: TryInto<u64>>(returned: T) -> Result<u64, Errno> {
@@ -35,22 +35,22 @@ fn check_fd(returned: libc::c_int) -> Result<OwnedFd, Errno> {
 }
 
 /// Takes ownership of a descriptor returned in a CQE.
-pub fn own_fd(fd: u32) -> OwnedFd {
+pub(crate) fn own_fd(fd: u32) -> OwnedFd {
     // SAFETY: callers pass a descriptor that the kernel installed for them and nothing else owns.
     unsafe { OwnedFd::from_raw_fd(fd as RawFd) }
 }
 
-pub fn errno_of(error: std::io::Error) -> Errno {
+pub(crate) fn errno_of(error: std::io::Error) -> Errno {
     Errno(error.raw_os_error().unwrap_or(libc::EINVAL))
 }
 
 /// The path as a C string. EINVAL if it contains a NUL byte.
-pub fn c_path(path: &Path) -> Result<CString, Errno> {
+pub(crate) fn c_path(path: &Path) -> Result<CString, Errno> {
     CString::new(path.as_os_str().as_bytes()).map_err(|_| Errno::EINVAL)
 }
 
 /// The open(2) flags for `how`. O_NONBLOCK prevents a hang on a FIFO; [`as_file`] clears it.
-pub fn open_flags(how: OpenHow) -> libc::c_int {
+pub(crate) fn open_flags(how: OpenHow) -> libc::c_int {
     let mut flags = libc::O_CLOEXEC | libc::O_NONBLOCK;
     flags |= if how.write { libc::O_RDWR } else { libc::O_RDONLY };
     for (wanted, flag) in [
@@ -66,12 +66,12 @@ pub fn open_flags(how: OpenHow) -> libc::c_int {
     flags
 }
 
-pub fn open(path: &Path, how: OpenHow) -> Result<OwnedFd, Errno> {
+pub(crate) fn open(path: &Path, how: OpenHow) -> Result<OwnedFd, Errno> {
     open_raw(path, open_flags(how)).and_then(as_file)
 }
 
 /// Checks that a file opened with [`open_flags`] is regular: EISDIR for a directory, else ENXIO.
-pub fn as_file(fd: OwnedFd) -> Result<OwnedFd, Errno> {
+pub(crate) fn as_file(fd: OwnedFd) -> Result<OwnedFd, Errno> {
     match stat(fd.as_raw_fd())?.st_mode & libc::S_IFMT {
         libc::S_IFREG => {}
         libc::S_IFDIR => return Err(Errno(libc::EISDIR)),
@@ -87,17 +87,17 @@ pub fn as_file(fd: OwnedFd) -> Result<OwnedFd, Errno> {
     Ok(fd)
 }
 
-pub fn open_dir(path: &Path) -> Result<OwnedFd, Errno> {
+pub(crate) fn open_dir(path: &Path) -> Result<OwnedFd, Errno> {
     open_raw(path, libc::O_RDONLY | libc::O_DIRECTORY | libc::O_CLOEXEC)
 }
 
-pub fn open_raw(path: &Path, flags: libc::c_int) -> Result<OwnedFd, Errno> {
+pub(crate) fn open_raw(path: &Path, flags: libc::c_int) -> Result<OwnedFd, Errno> {
     let path = c_path(path)?;
     // SAFETY: `path` is a NUL-terminated string that lives past the call.
     check_fd(unsafe { libc::open(path.as_ptr(), flags, FILE_MODE) })
 }
 
-pub fn read_at(fd: RawFd, buf: &mut [u8], pos: u64) -> Result<u32, Errno> {
+pub(crate) fn read_at(fd: RawFd, buf: &mut [u8], pos: u64) -> Result<u32, Errno> {
     let len = buf.len().min(i32::MAX as usize);
     // SAFETY: `buf` is writable for `len` bytes and borrowed for the whole call.
     let n = unsafe { libc::pread64(fd, buf.as_mut_ptr().cast(), len, pos as i64) };
@@ -105,7 +105,7 @@ pub fn read_at(fd: RawFd, buf: &mut [u8], pos: u64) -> Result<u32, Errno> {
 }
 
 /// preadv2(2) with RWF_* flags.
-pub fn read_flagged(fd: RawFd, buf: &mut [u8], pos: u64, flags: i32) -> Result<u32, Errno> {
+pub(crate) fn read_flagged(fd: RawFd, buf: &mut [u8], pos: u64, flags: i32) -> Result<u32, Errno> {
     // SAFETY: `buf` is writable for its length and borrowed for the whole call.
     unsafe { read_raw(fd, buf.as_mut_ptr(), buf.len(), pos, flags) }
 }
@@ -114,7 +114,7 @@ pub fn read_flagged(fd: RawFd, buf: &mut [u8], pos: u64, flags: i32) -> Result<u
 ///
 /// # Safety
 /// `len` bytes at `at` must be writable and not accessed otherwise during the call.
-pub unsafe fn read_raw(
+pub(crate) unsafe fn read_raw(
     fd: RawFd,
     at: *mut u8,
     len: usize,
@@ -130,7 +130,7 @@ pub unsafe fn read_raw(
 /// The kernel's `struct cachestat`, in pages.
 #[repr(C)]
 #[derive(Default)]
-pub struct CacheStat {
+pub(crate) struct CacheStat {
     pub cached: u64,
     pub dirty: u64,
     pub writeback: u64,
@@ -139,7 +139,7 @@ pub struct CacheStat {
 }
 
 /// cachestat(2), which exists since Linux 6.5.
-pub fn cachestat(fd: RawFd, pos: u64, len: u64) -> Result<CacheStat, Errno> {
+pub(crate) fn cachestat(fd: RawFd, pos: u64, len: u64) -> Result<CacheStat, Errno> {
     // The number is the same on every architecture, but `libc` does not define it on all.
     const SYS_CACHESTAT: libc::c_long = 451;
     let (range, mut stat) = ([pos, len], CacheStat::default());
@@ -148,14 +148,14 @@ pub fn cachestat(fd: RawFd, pos: u64, len: u64) -> Result<CacheStat, Errno> {
     Ok(stat)
 }
 
-pub fn page_bytes() -> u64 {
+pub(crate) fn page_bytes() -> u64 {
     // SAFETY: sysconf(3) takes no pointers.
     check_call(unsafe { libc::sysconf(libc::_SC_PAGESIZE) }).unwrap_or(4096)
 }
 
 /// Lists the rest of `bufs` as at most [`IOV_MAX`] iovecs, valid until `bufs` is dropped or
 /// cleared.
-pub fn gather(bufs: &Group, into: &mut Vec<libc::iovec>) {
+pub(crate) fn gather(bufs: &Group, into: &mut Vec<libc::iovec>) {
     into.clear();
     into.extend(bufs.remaining().take(IOV_MAX).map(|slice| libc::iovec {
         iov_base: slice.as_ptr().cast_mut().cast(),
@@ -164,7 +164,7 @@ pub fn gather(bufs: &Group, into: &mut Vec<libc::iovec>) {
 }
 
 /// Writes the rest of `bufs` at `pos`. `scratch` saves an allocation.
-pub fn write_at(
+pub(crate) fn write_at(
     fd: RawFd,
     bufs: &Group,
     pos: u64,
@@ -172,13 +172,13 @@ pub fn write_at(
 ) -> Result<u32, Errno> {
     gather(bufs, scratch);
     // SAFETY: the iovecs point into `bufs`, which is borrowed for the whole call.
-    let written = unsafe { write_pieces(fd, scratch, pos, WriteHow::Plain) };
+    let written = unsafe { write_iovecs(fd, scratch, pos, WriteHow::Plain) };
     scratch.clear();
     written
 }
 
 /// The RWF_* flags for `how`, for pwritev2(2) and write SQEs.
-pub fn write_flags(how: WriteHow) -> libc::c_int {
+pub(crate) fn write_flags(how: WriteHow) -> libc::c_int {
     if how == WriteHow::Durable { libc::RWF_DSYNC } else { 0 }
 }
 
@@ -186,25 +186,25 @@ pub fn write_flags(how: WriteHow) -> libc::c_int {
 ///
 /// # Safety
 /// The iovecs must point to readable memory that is not modified during the call.
-pub unsafe fn write_pieces(
+pub(crate) unsafe fn write_iovecs(
     fd: RawFd,
-    pieces: &[libc::iovec],
+    iovecs: &[libc::iovec],
     pos: u64,
     how: WriteHow,
 ) -> Result<u32, Errno> {
-    let (at, count, flags) = (pieces.as_ptr(), pieces.len() as libc::c_int, write_flags(how));
+    let (at, count, flags) = (iovecs.as_ptr(), iovecs.len() as libc::c_int, write_flags(how));
     // SAFETY: the caller guarantees that the memory is readable and unchanged.
     let n = unsafe { libc::pwritev2(fd, at, count, pos as i64, flags) };
     check_call(n).map(|n| n as u32)
 }
 
 /// fallocate(2) in mode 0, which extends a shorter file.
-pub fn allocate(fd: RawFd, pos: u64, len: u64) -> Result<(), Errno> {
+pub(crate) fn allocate(fd: RawFd, pos: u64, len: u64) -> Result<(), Errno> {
     // SAFETY: fallocate(2) takes no pointers.
     check_call(unsafe { libc::fallocate64(fd, 0, pos as i64, len as i64) }).map(drop)
 }
 
-pub fn recv(fd: RawFd, buf: &mut [u8]) -> Result<u32, Errno> {
+pub(crate) fn recv(fd: RawFd, buf: &mut [u8]) -> Result<u32, Errno> {
     let len = buf.len().min(i32::MAX as usize);
     // SAFETY: `buf` is writable for `len` bytes and borrowed for the whole call.
     let n = unsafe { libc::recv(fd, buf.as_mut_ptr().cast(), len, libc::MSG_DONTWAIT) };
@@ -212,12 +212,12 @@ pub fn recv(fd: RawFd, buf: &mut [u8]) -> Result<u32, Errno> {
 }
 
 /// The flags of every send. A broken connection gives EPIPE, not SIGPIPE.
-pub fn send_flags(more: bool) -> libc::c_int {
+pub(crate) fn send_flags(more: bool) -> libc::c_int {
     libc::MSG_NOSIGNAL | if more { libc::MSG_MORE } else { 0 }
 }
 
 /// A msghdr with only `iovecs`.
-pub fn message_of(iovecs: &mut [libc::iovec]) -> libc::msghdr {
+pub(crate) fn message_of(iovecs: &mut [libc::iovec]) -> libc::msghdr {
     // SAFETY: all-zero is a valid msghdr: null pointers with zero lengths.
     let mut message: libc::msghdr = unsafe { MaybeUninit::zeroed().assume_init() };
     message.msg_iov = iovecs.as_mut_ptr();
@@ -226,7 +226,7 @@ pub fn message_of(iovecs: &mut [libc::iovec]) -> libc::msghdr {
 }
 
 /// Sends the rest of `bufs` without blocking.
-pub fn send(
+pub(crate) fn send(
     fd: RawFd,
     bufs: &Group,
     more: bool,
@@ -242,7 +242,7 @@ pub fn send(
 }
 
 /// sendfile(2). The socket must be non-blocking.
-pub fn sendfile(socket: RawFd, file: RawFd, pos: u64, len: u32) -> Result<u32, Errno> {
+pub(crate) fn sendfile(socket: RawFd, file: RawFd, pos: u64, len: u32) -> Result<u32, Errno> {
     let mut at = pos as i64;
     // SAFETY: `at` is a local that outlives the call; the kernel reads and writes it only.
     let n = unsafe { libc::sendfile64(socket, file, &mut at, len as usize) };
@@ -250,7 +250,7 @@ pub fn sendfile(socket: RawFd, file: RawFd, pos: u64, len: u32) -> Result<u32, E
 }
 
 /// Non-blocking splice(2). `pos` is required if `from` is a file.
-pub fn splice(from: RawFd, pos: Option<u64>, to: RawFd, len: u32) -> Result<u32, Errno> {
+pub(crate) fn splice(from: RawFd, pos: Option<u64>, to: RawFd, len: u32) -> Result<u32, Errno> {
     let mut at = pos.unwrap_or(0) as i64;
     let at: *mut i64 = if pos.is_some() { &mut at } else { std::ptr::null_mut() };
     let flags = libc::SPLICE_F_NONBLOCK;
@@ -260,21 +260,21 @@ pub fn splice(from: RawFd, pos: Option<u64>, to: RawFd, len: u32) -> Result<u32,
 }
 
 /// Creates a pipe. Returns its read end, its write end and the capacity that the kernel granted.
-pub fn pipe(wanted: u32) -> Result<(OwnedFd, OwnedFd, u32), Errno> {
+pub(crate) fn pipe(wanted: u32) -> Result<(OwnedFd, OwnedFd, u32), Errno> {
     let mut ends = [0; 2];
     // SAFETY: `ends` is a local array of two ints.
     check_call(unsafe { libc::pipe2(ends.as_mut_ptr(), libc::O_CLOEXEC | libc::O_NONBLOCK) })?;
-    let (exit, entry) = (check_fd(ends[0])?, check_fd(ends[1])?);
+    let (read_end, write_end) = (check_fd(ends[0])?, check_fd(ends[1])?);
     // SAFETY: fcntl(2) with these two commands takes no pointers. On failure the size is unchanged.
     let size = unsafe {
-        libc::fcntl(entry.as_raw_fd(), libc::F_SETPIPE_SZ, wanted as libc::c_int);
-        libc::fcntl(entry.as_raw_fd(), libc::F_GETPIPE_SZ)
+        libc::fcntl(write_end.as_raw_fd(), libc::F_SETPIPE_SZ, wanted as libc::c_int);
+        libc::fcntl(write_end.as_raw_fd(), libc::F_GETPIPE_SZ)
     };
-    Ok((exit, entry, check_call(size)? as u32))
+    Ok((read_end, write_end, check_call(size)? as u32))
 }
 
 /// Decodes an IPv4 or IPv6 socket address.
-pub fn peer_of(storage: &libc::sockaddr_storage) -> Option<SocketAddr> {
+pub(crate) fn socket_address(storage: &libc::sockaddr_storage) -> Option<SocketAddr> {
     let at: *const libc::sockaddr_storage = storage;
     match i32::from(storage.ss_family) {
         libc::AF_INET => {
@@ -294,34 +294,34 @@ pub fn peer_of(storage: &libc::sockaddr_storage) -> Option<SocketAddr> {
     }
 }
 
-pub fn empty_address() -> libc::sockaddr_storage {
+pub(crate) fn empty_address() -> libc::sockaddr_storage {
     // SAFETY: all-zero is a valid sockaddr_storage of family AF_UNSPEC.
     unsafe { MaybeUninit::zeroed().assume_init() }
 }
 
-pub fn empty_statx() -> libc::statx {
+pub(crate) fn empty_statx() -> libc::statx {
     // SAFETY: statx is plain integers: all-zero is a valid one.
     unsafe { MaybeUninit::zeroed().assume_init() }
 }
 
-pub const ACCEPT_FLAGS: libc::c_int = libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC;
+pub(crate) const ACCEPT_FLAGS: libc::c_int = libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC;
 
 /// Accepts one connection from a non-blocking listener.
-pub fn accept(listener: RawFd) -> Result<(OwnedFd, Option<SocketAddr>), Errno> {
+pub(crate) fn accept(listener: RawFd) -> Result<(OwnedFd, Option<SocketAddr>), Errno> {
     let mut storage = empty_address();
     let mut len = size_of::<libc::sockaddr_storage>() as libc::socklen_t;
     let address: *mut libc::sockaddr_storage = &mut storage;
     // SAFETY: `address` and `len` are locals that outlive the call, and `len` is the true size.
     let fd = unsafe { libc::accept4(listener, address.cast(), &mut len, ACCEPT_FLAGS) };
     let socket = check_fd(fd)?;
-    Ok((socket, peer_of(&storage)))
+    Ok((socket, socket_address(&storage)))
 }
 
 /// Sets the options of a new connection, ignoring failures. Returns true if the peer is local: it
 /// has a loopback address or the same address as this end.
 ///
 /// Local connections use `reno`, because BBR, a common default, throttles even loopback.
-pub fn set_up_connection(socket: RawFd, peer: Option<SocketAddr>) -> bool {
+pub(crate) fn set_up_connection(socket: RawFd, peer: Option<SocketAddr>) -> bool {
     let on: libc::c_int = 1;
     set_tcp_option(socket, libc::TCP_NODELAY, &on.to_ne_bytes());
     let is_here = |peer: SocketAddr| {
@@ -379,17 +379,17 @@ fn set_option(socket: RawFd, level: libc::c_int, option: libc::c_int, value: &[u
     unsafe { libc::setsockopt(socket, level, option, value.as_ptr().cast(), len) };
 }
 
-pub fn own_address(socket: RawFd) -> Option<SocketAddr> {
+pub(crate) fn own_address(socket: RawFd) -> Option<SocketAddr> {
     let mut storage = empty_address();
     let mut len = size_of::<libc::sockaddr_storage>() as libc::socklen_t;
     let address: *mut libc::sockaddr_storage = &mut storage;
     // SAFETY: `address` and `len` are locals that outlive the call, and `len` is the true size.
     let told = unsafe { libc::getsockname(socket, address.cast(), &mut len) };
-    check_call(told).ok().and_then(|_| peer_of(&storage))
+    check_call(told).ok().and_then(|_| socket_address(&storage))
 }
 
 /// Creates a listening TCP socket and returns it with its bound address.
-pub fn listen(addr: SocketAddr, nonblocking: bool) -> Result<(OwnedFd, SocketAddr), Errno> {
+pub(crate) fn listen(addr: SocketAddr, nonblocking: bool) -> Result<(OwnedFd, SocketAddr), Errno> {
     let listener = TcpListener::bind(addr).map_err(errno_of)?;
     listener.set_nonblocking(nonblocking).map_err(errno_of)?;
     enable_keepalive(listener.as_raw_fd());
@@ -399,15 +399,15 @@ pub fn listen(addr: SocketAddr, nonblocking: bool) -> Result<(OwnedFd, SocketAdd
     Ok((listener.into(), bound))
 }
 
-pub fn shutdown(socket: RawFd) -> Result<(), Errno> {
+pub(crate) fn shutdown(socket: RawFd) -> Result<(), Errno> {
     // SAFETY: shutdown(2) takes no pointers.
     check_call(unsafe { libc::shutdown(socket, libc::SHUT_RDWR) }).map(drop)
 }
 
 /// Prepares to close a socket with zero-copy sends outstanding: sends FIN after the pending data,
-/// and lets the kernel abort the connection after `patience` (TCP_USER_TIMEOUT).
-pub fn part_from(socket: RawFd, patience: std::time::Duration) {
-    let limit = patience.as_millis() as libc::c_uint;
+/// and lets the kernel abort the connection after `timeout` (TCP_USER_TIMEOUT).
+pub(crate) fn shutdown_with_timeout(socket: RawFd, timeout: std::time::Duration) {
+    let limit = timeout.as_millis() as libc::c_uint;
     let value: *const libc::c_uint = &limit;
     let len = size_of::<libc::c_uint>() as libc::socklen_t;
     // SAFETY: `value` points at a local int of `len` bytes that outlives the call; shutdown(2)
@@ -420,7 +420,7 @@ pub fn part_from(socket: RawFd, patience: std::time::Duration) {
 }
 
 /// Aborts a TCP connection. Unsent data is dropped and its buffers are released.
-pub fn break_off(socket: RawFd) {
+pub(crate) fn abort_connection(socket: RawFd) {
     let nobody = empty_address();
     let address: *const libc::sockaddr_storage = &nobody;
     let len = size_of::<libc::sockaddr>() as libc::socklen_t;
@@ -429,26 +429,26 @@ pub fn break_off(socket: RawFd) {
     unsafe { libc::connect(socket, address.cast(), len) };
 }
 
-pub fn fdatasync(fd: RawFd) -> Result<(), Errno> {
+pub(crate) fn fdatasync(fd: RawFd) -> Result<(), Errno> {
     // SAFETY: fdatasync(2) takes no pointers.
     check_call(unsafe { libc::fdatasync(fd) }).map(drop)
 }
 
-pub fn fsync(fd: RawFd) -> Result<(), Errno> {
+pub(crate) fn fsync(fd: RawFd) -> Result<(), Errno> {
     // SAFETY: fsync(2) takes no pointers.
     check_call(unsafe { libc::fsync(fd) }).map(drop)
 }
 
 /// syncfs(2), then fdatasync(2). If an error has made an ext4 read-only, syncfs on older kernels
 /// finds nothing to write and reports success, but fdatasync fails.
-pub fn sync_fs(fd: RawFd) -> Result<(), Errno> {
+pub(crate) fn sync_fs(fd: RawFd) -> Result<(), Errno> {
     // SAFETY: syncfs(2) takes no pointers.
     check_call(unsafe { libc::syncfs(fd) })?;
     fdatasync(fd)
 }
 
 /// Starts write-back of a range without waiting.
-pub fn sync_range(fd: RawFd, pos: u64, len: u64) -> Result<(), Errno> {
+pub(crate) fn sync_range(fd: RawFd, pos: u64, len: u64) -> Result<(), Errno> {
     // SAFETY: sync_file_range(2) takes no pointers.
     check_call(unsafe {
         libc::sync_file_range(fd, pos as i64, len as i64, libc::SYNC_FILE_RANGE_WRITE)
@@ -457,7 +457,7 @@ pub fn sync_range(fd: RawFd, pos: u64, len: u64) -> Result<(), Errno> {
 }
 
 /// posix_fadvise(2). A length of 0 extends to the end of the file.
-pub fn advise(fd: RawFd, pos: u64, len: u64, advice: i32) -> Result<(), Errno> {
+pub(crate) fn advise(fd: RawFd, pos: u64, len: u64, advice: i32) -> Result<(), Errno> {
     // SAFETY: posix_fadvise(2) takes no pointers. It returns the error number itself.
     match unsafe { libc::posix_fadvise64(fd, pos as i64, len as i64, advice) } {
         0 => Ok(()),
@@ -466,23 +466,23 @@ pub fn advise(fd: RawFd, pos: u64, len: u64, advice: i32) -> Result<(), Errno> {
 }
 
 /// Drops the file's clean pages from the page cache.
-pub fn drop_cache(fd: RawFd) -> Result<(), Errno> {
+pub(crate) fn drop_cache(fd: RawFd) -> Result<(), Errno> {
     advise(fd, 0, 0, libc::POSIX_FADV_DONTNEED)
 }
 
 /// Disables or restores read-ahead for a descriptor.
-pub fn read_exactly(fd: RawFd, exactly: bool) {
-    let advice = if exactly { libc::POSIX_FADV_RANDOM } else { libc::POSIX_FADV_NORMAL };
+pub(crate) fn disable_read_ahead(fd: RawFd, disable: bool) {
+    let advice = if disable { libc::POSIX_FADV_RANDOM } else { libc::POSIX_FADV_NORMAL };
     let _ = advise(fd, 0, 0, advice);
 }
 
-pub fn truncate(fd: RawFd, len: u64) -> Result<(), Errno> {
+pub(crate) fn truncate(fd: RawFd, len: u64) -> Result<(), Errno> {
     let len = i64::try_from(len).map_err(|_| Errno(libc::EFBIG))?;
     // SAFETY: ftruncate(2) takes no pointers.
     check_call(unsafe { libc::ftruncate64(fd, len) }).map(drop)
 }
 
-pub fn file_len(fd: RawFd) -> Result<u64, Errno> {
+pub(crate) fn file_len(fd: RawFd) -> Result<u64, Errno> {
     stat(fd).map(|stat| stat.st_size as u64)
 }
 
@@ -495,20 +495,20 @@ fn stat(fd: RawFd) -> Result<libc::stat64, Errno> {
 }
 
 /// Closes a descriptor and returns the error of close(2). The descriptor is closed either way.
-pub fn close(fd: OwnedFd) -> Result<(), Errno> {
+pub(crate) fn close(fd: OwnedFd) -> Result<(), Errno> {
     use std::os::fd::IntoRawFd;
     // SAFETY: ownership of the descriptor was taken from `fd`, so it is closed once.
     check_call(unsafe { libc::close(fd.into_raw_fd()) }).map(drop)
 }
 
-pub fn eventfd(nonblocking: bool) -> Result<OwnedFd, Errno> {
+pub(crate) fn eventfd(nonblocking: bool) -> Result<OwnedFd, Errno> {
     let flags = libc::EFD_CLOEXEC | if nonblocking { libc::EFD_NONBLOCK } else { 0 };
     // SAFETY: eventfd(2) takes no pointers.
     check_fd(unsafe { libc::eventfd(0, flags) })
 }
 
 /// Adds 1 to an eventfd. Async-signal-safe.
-pub fn eventfd_add(fd: RawFd) {
+pub(crate) fn eventfd_add(fd: RawFd) {
     let one = 1u64.to_ne_bytes();
     // SAFETY: `one` is a local of eight bytes. The only failure, EAGAIN on overflow, leaves the
     // eventfd readable.
@@ -516,7 +516,7 @@ pub fn eventfd_add(fd: RawFd) {
 }
 
 /// Reads and resets an eventfd's counter.
-pub fn eventfd_take(fd: RawFd) -> Result<u64, Errno> {
+pub(crate) fn eventfd_take(fd: RawFd) -> Result<u64, Errno> {
     let mut count = [0u8; 8];
     // SAFETY: `count` is a local of eight writable bytes.
     check_call(unsafe { libc::read(fd, count.as_mut_ptr().cast(), count.len()) })?;
@@ -524,12 +524,12 @@ pub fn eventfd_take(fd: RawFd) -> Result<u64, Errno> {
 }
 
 /// Reads the monotonic clock.
-pub fn now() -> Micros {
+pub(crate) fn now() -> Micros {
     clock(libc::CLOCK_MONOTONIC)
 }
 
 /// CPU time of the calling thread.
-pub fn thread_time() -> Micros {
+pub(crate) fn thread_time() -> Micros {
     clock(libc::CLOCK_THREAD_CPUTIME_ID)
 }
 
@@ -541,13 +541,13 @@ fn clock(which: libc::clockid_t) -> Micros {
 }
 
 /// The timeout until `at`, capped at an hour: some kernels overflow when adding it to their clock.
-pub fn until(at: Micros, now: Micros) -> std::time::Duration {
+pub(crate) fn until(at: Micros, now: Micros) -> std::time::Duration {
     const SLEEP_MAX: Micros = Micros(3_600_000_000);
     std::time::Duration::from_micros(at.since(now).min(SLEEP_MAX).0)
 }
 
 /// Reads the wall clock, in milliseconds since 1970. Earlier times count as 0.
-pub fn wall_ms() -> WallMs {
+pub(crate) fn wall_ms() -> WallMs {
     let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
     since.map_or(0, |d| d.as_millis() as WallMs)
 }

@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_level_is_never_answered_by_less_than_it_names() {
+    fn an_ack_waits_for_at_least_its_level() {
         let group = FlushPolicy::default();
         assert_eq!(answer(AckLevel::Durable, FlushPolicy::Os), Answer::Durable);
         assert_eq!(answer(AckLevel::Policy, group), Answer::Durable);

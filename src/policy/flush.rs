@@ -339,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn one_flush_a_file_and_none_for_nothing() {
+    fn at_most_one_flush_per_file_and_none_when_clean() {
         for policy in [FlushPolicy::Each, FlushPolicy::default(), FlushPolicy::Bytes(1)] {
             let busy = FlushState { in_flight: true, asked: true, ..state() };
             assert_eq!(decide(policy, &busy, Micros(9999)), FlushDecision::No);

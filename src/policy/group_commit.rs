@@ -8,12 +8,12 @@
 use crate::types::Micros;
 
 /// The delay is at most the mean flush latency divided by this.
-const WAIT_PART: u64 = 2;
+const DELAY_DIVISOR: u64 = 2;
 /// A delay has succeeded if this percentage of the acked producers has appended again.
-const ENOUGH: u64 = 75;
+const SUCCESS_PERCENT: u64 = 75;
 /// Number of undelayed flushes after a failed delay. A failure doubles it; a success only halves
 /// it, because it may have been chance.
-const PAUSE: std::ops::RangeInclusive<u32> = 2..=64;
+const BACKOFF: std::ops::RangeInclusive<u32> = 2..=64;
 
 /// The state of the group commit delay for one log or journal.
 #[derive(Debug)]
@@ -24,21 +24,21 @@ pub struct Company {
     /// Moving average of the flush latency.
     flush_time: Micros,
     /// The acks of the last flush, until the next flush starts.
-    answered: Option<Answered>,
+    answered: Option<AckedProducers>,
     /// Remaining undelayed flushes.
-    paused: u32,
-    pause: u32,
+    undelayed: u32,
+    backoff: u32,
 }
 
 #[derive(Copy, Clone, Debug)]
-struct Answered {
+struct AckedProducers {
     acks: u64,
     /// The value of `appends` at which all acked producers have appended again.
     back_at: u64,
     /// The end of the delay.
     until: Micros,
     /// True if a flush was delayed for these producers.
-    was_awaited: bool,
+    was_delayed: bool,
 }
 
 impl Default for Company {
@@ -48,8 +48,8 @@ impl Default for Company {
             flush_began: None,
             flush_time: Micros(0),
             answered: None,
-            paused: 0,
-            pause: *PAUSE.start(),
+            undelayed: 0,
+            backoff: *BACKOFF.start(),
         }
     }
 }
@@ -74,29 +74,29 @@ impl Company {
                 mean => (3 * mean + took.min(2 * mean)).div_ceil(4),
             });
         }
-        let until = now.plus(Micros(self.flush_time.0 / WAIT_PART));
+        let until = now.plus(Micros(self.flush_time.0 / DELAY_DIVISOR));
         self.answered =
-            Some(Answered { acks, back_at: self.appends + acks, until, was_awaited: false });
+            Some(AckedProducers { acks, back_at: self.appends + acks, until, was_delayed: false });
     }
 
     /// Called when a flush is due. Returns the time until which to delay it, or `None` to start it
     /// now. `is_written` is true if all staged appends are written, so the flush would cover them.
     pub fn wait_until(&mut self, is_written: bool, now: Micros) -> Option<Micros> {
         let answered = self.answered.as_mut()?;
-        let Answered { acks, back_at, until, was_awaited } = *answered;
+        let AckedProducers { acks, back_at, until, was_delayed } = *answered;
         let missing = back_at.saturating_sub(self.appends);
-        if self.paused == 0 && (missing > 0 || !is_written) && now < until {
-            answered.was_awaited |= missing > 0;
+        if self.undelayed == 0 && (missing > 0 || !is_written) && now < until {
+            answered.was_delayed |= missing > 0;
             return Some(until);
         }
         self.answered = None;
-        if !was_awaited {
-            self.paused = self.paused.saturating_sub(1);
-        } else if (acks - missing) * 100 >= acks * ENOUGH {
-            self.pause = (self.pause / 2).max(*PAUSE.start());
+        if !was_delayed {
+            self.undelayed = self.undelayed.saturating_sub(1);
+        } else if (acks - missing) * 100 >= acks * SUCCESS_PERCENT {
+            self.backoff = (self.backoff / 2).max(*BACKOFF.start());
         } else {
-            self.paused = self.pause;
-            self.pause = (self.pause * 2).min(*PAUSE.end());
+            self.undelayed = self.backoff;
+            self.backoff = (self.backoff * 2).min(*BACKOFF.end());
         }
         None
     }
@@ -111,7 +111,7 @@ mod tests {
     /// Simulates 16 producers for 2,000 flushes. Each appends `back_us` after its ack or, with
     /// `every`, at fixed intervals. Returns the appends per flush and the mean ack latency.
     fn serve(back_us: u64, every: Option<u64>) -> (f64, f64) {
-        let mut company = Company::default();
+        let mut delay = Company::default();
         let mut next: Vec<u64> = (0..16).map(|at| 1 + at * 61).collect();
         let (mut waiting, mut flushing) = (Vec::new(), Vec::new());
         let (mut flush_ends, mut flushes, mut acks, mut waited) = (None, 0, 0, 0);
@@ -119,13 +119,13 @@ mod tests {
         while flushes < 2000 {
             now += 1;
             for (producer, at) in next.iter_mut().enumerate().filter(|(_, at)| **at == now) {
-                company.appended();
+                delay.appended();
                 waiting.push((producer, now));
                 *at = every.map_or(u64::MAX, |every| now + every);
             }
             if flush_ends == Some(now) {
                 flush_ends = None;
-                company.answered(flushing.len() as u64, Micros(now));
+                delay.answered(flushing.len() as u64, Micros(now));
                 for (producer, since) in flushing.drain(..) {
                     (acks, waited) = (acks + 1, waited + now - since);
                     if every.is_none() {
@@ -134,8 +134,8 @@ mod tests {
                 }
             }
             let is_due = flush_ends.is_none() && !waiting.is_empty();
-            if is_due && company.wait_until(true, Micros(now)).is_none() {
-                company.flush_begins(Micros(now));
+            if is_due && delay.wait_until(true, Micros(now)).is_none() {
+                delay.flush_begins(Micros(now));
                 flushing.append(&mut waiting);
                 (flush_ends, flushes) = (Some(now + FLUSH_US), flushes + 1);
             }
@@ -152,33 +152,33 @@ mod tests {
     /// Single appends come slowly, and every third one happens to arrive during a flush.
     #[test]
     fn appends_that_come_by_chance_are_seldom_held_back() {
-        let (mut company, mut held_back) = (Company::default(), 0);
+        let (mut delay, mut held_back) = (Company::default(), 0);
         for flush in 0..3000 {
             let ends = Micros((3 * flush + 1) * FLUSH_US);
-            company.flush_begins(Micros(ends.0 - FLUSH_US));
-            company.answered(1, ends);
+            delay.flush_begins(Micros(ends.0 - FLUSH_US));
+            delay.answered(1, ends);
             match flush % 3 {
-                0 => held_back += u32::from(company.wait_until(true, ends).is_some()),
-                _ => company.appended(),
+                0 => held_back += u32::from(delay.wait_until(true, ends).is_some()),
+                _ => delay.appended(),
             }
-            assert_eq!(company.wait_until(true, ends.plus(Micros(FLUSH_US))), None);
+            assert_eq!(delay.wait_until(true, ends.plus(Micros(FLUSH_US))), None);
         }
         assert!(held_back < 60, "{held_back} of 3000");
     }
 
     #[test]
     fn a_stall_of_the_disk_is_not_followed_by_a_long_wait() {
-        let (mut company, mut now) = (Company::default(), Micros(0));
+        let (mut delay, mut now) = (Company::default(), Micros(0));
         for took in [FLUSH_US, 500 * FLUSH_US] {
-            company.flush_begins(now);
+            delay.flush_begins(now);
             now = now.plus(Micros(took));
-            company.answered(1, now);
+            delay.answered(1, now);
         }
-        assert!(company.wait_until(true, now).unwrap().since(now) < Micros(FLUSH_US));
+        assert!(delay.wait_until(true, now).unwrap().since(now) < Micros(FLUSH_US));
     }
 
     #[test]
-    fn nobody_waits_for_producers_that_do_not_come_back() {
+    fn the_delay_backs_off_if_producers_do_not_return() {
         // Late producers fill the next flush.
         let (acks, wait) = serve(900, None);
         assert!(acks > 7.5 && wait < 1600.0, "{acks} acks a flush, after {wait} us");

@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn zeros_are_for_who_waits_for_the_disk_and_wins_by_them() {
+    fn auto_zero_fills_only_for_small_durable_flushes() {
         let auto = Prealloc::Auto { worth_below: 32 << 10 };
         for (direct, else_) in [(false, Prealloc::None), (true, Prealloc::Fallocate)] {
             let under = |policy: &str, bytes| auto.under(policy.parse().unwrap(), direct, bytes);

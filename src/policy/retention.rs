@@ -71,31 +71,31 @@ pub fn judge(
     limits: &RetentionLimits,
     log: &LogState,
 ) -> Verdict {
-    let settled = |at: usize| {
+    let is_deletable = |at: usize| {
         let one = candidate(at);
         one.end <= log.high_watermark && (at + 1 < count || one.size > 0)
     };
     let mut at = 0;
-    while at + 1 < count && candidate(at).end <= log.start && settled(at) {
+    while at + 1 < count && candidate(at).end <= log.start && is_deletable(at) {
         at += 1;
     }
-    let mut doomed = Doomed { by_start: at, ..Doomed::default() };
+    let mut expired = Doomed { by_start: at, ..Doomed::default() };
     if let Ok(bound) = u64::try_from(limits.retention_bytes)
         && limits.deletes
     {
         let total: u64 = (at..count).map(|at| candidate(at).size).sum();
         let mut excess = total.checked_sub(bound);
-        while at < count && settled(at) {
+        while at < count && is_deletable(at) {
             excess = excess.and_then(|excess| excess.checked_sub(candidate(at).size));
             if excess.is_none() {
                 break;
             }
             at += 1;
         }
-        doomed.by_size = at - doomed.by_start;
+        expired.by_size = at - expired.by_start;
     }
     if limits.deletes && limits.retention_ms >= 0 {
-        while at < count && settled(at) {
+        while at < count && is_deletable(at) {
             let one = candidate(at);
             let is_time = one.newest >= 0 && !is_future(one.newest, log.now);
             let Some(newest) = Some(one.newest).filter(|_| is_time).or(one.modified) else {
@@ -106,9 +106,9 @@ pub fn judge(
             }
             at += 1;
         }
-        doomed.by_age = at - doomed.by_start - doomed.by_size;
+        expired.by_age = at - expired.by_start - expired.by_size;
     }
-    Verdict::Doomed(doomed)
+    Verdict::Doomed(expired)
 }
 
 #[cfg(test)]
@@ -130,9 +130,9 @@ mod tests {
         sizes_and_times.iter().enumerate().map(one).collect()
     }
 
-    fn doomed(log: &[Candidate], limits: RetentionLimits, state: LogState) -> Doomed {
+    fn expired(log: &[Candidate], limits: RetentionLimits, state: LogState) -> Doomed {
         match judge(log.len(), |at| log[at], &limits, &state) {
-            Verdict::Doomed(doomed) => doomed,
+            Verdict::Doomed(expired) => expired,
             Verdict::AskAge(at) => panic!("the age of {at} was asked for"),
         }
     }
@@ -142,7 +142,7 @@ mod tests {
         let segments = log(&[(100, 0), (100, 0), (100, 0), (50, 0)]);
         let at = |bytes| {
             let limits = RetentionLimits { retention_bytes: bytes, ..FOR_EVER };
-            doomed(&segments, limits, NOW).by_size
+            expired(&segments, limits, NOW).by_size
         };
         assert_eq!(
             [351, 350, 251, 250, 249, 151, 150, 50, 49].map(at),
@@ -150,14 +150,14 @@ mod tests {
         );
         assert_eq!(at(0), 4, "the active one too");
         let compacted = RetentionLimits { deletes: false, retention_bytes: 0, retention_ms: 0 };
-        assert_eq!(doomed(&segments, compacted, NOW).count(), 0);
+        assert_eq!(expired(&segments, compacted, NOW).count(), 0);
     }
 
     #[test]
     fn age_is_strict_and_stops_at_the_first_that_stays() {
         let limits = RetentionLimits { retention_ms: 1000, ..FOR_EVER };
         let old = NOW.now - 1001;
-        let of = |times: [i64; 3]| doomed(&log(&times.map(|time| (1, time))), limits, NOW).by_age;
+        let of = |times: [i64; 3]| expired(&log(&times.map(|time| (1, time))), limits, NOW).by_age;
         assert_eq!(of([old, old, old]), 3);
         assert_eq!(of([old, old + 1, old]), 1);
         assert_eq!(of([NOW.now + FUTURE_MS, old, old]), 0, "a lead that is allowed is a time");
@@ -171,29 +171,29 @@ mod tests {
             let verdict = judge(2, |at| segments[at], &limits, &NOW);
             assert_eq!(verdict, Verdict::AskAge(0), "{newest}");
             segments[0].modified = Some(NOW.now - 1001);
-            assert_eq!(doomed(&segments, limits, NOW).by_age, 1, "{newest}");
+            assert_eq!(expired(&segments, limits, NOW).by_age, 1, "{newest}");
             segments[0].modified = Some(NOW.now - 1000);
-            assert_eq!(doomed(&segments, limits, NOW).by_age, 0, "{newest}");
+            assert_eq!(expired(&segments, limits, NOW).by_age, 0, "{newest}");
         }
     }
 
     #[test]
-    fn below_the_start_goes_whatever_the_policy_says_and_never_the_last() {
+    fn closed_segments_below_the_log_start_are_always_deleted() {
         let limits = RetentionLimits { deletes: false, ..FOR_EVER };
         let segments = log(&[(1, 0), (1, 0), (1, 0)]);
-        let at = |start| doomed(&segments, limits, LogState { start, ..NOW }).by_start;
+        let at = |start| expired(&segments, limits, LogState { start, ..NOW }).by_start;
         assert_eq!([9, 10, 20, 29, 30, 99].map(at), [0, 1, 2, 2, 2, 2]);
     }
 
     #[test]
-    fn nothing_goes_that_readers_may_not_see_yet_nor_an_empty_last_one() {
+    fn segments_past_the_high_watermark_and_an_empty_active_one_stay() {
         let limits = RetentionLimits { retention_ms: 0, retention_bytes: 0, ..FOR_EVER };
         let segments = log(&[(1, 0), (1, 0), (1, 0)]);
         let at = |high_watermark| {
-            doomed(&segments, limits, LogState { start: 99, high_watermark, ..NOW }).count()
+            expired(&segments, limits, LogState { start: 99, high_watermark, ..NOW }).count()
         };
         assert_eq!([9, 10, 29, 30].map(at), [0, 1, 2, 3]);
-        assert_eq!(doomed(&log(&[(1, 0), (0, -1)]), limits, NOW).count(), 1);
-        assert_eq!(doomed(&log(&[(0, -1)]), limits, NOW).count(), 0);
+        assert_eq!(expired(&log(&[(1, 0), (0, -1)]), limits, NOW).count(), 1);
+        assert_eq!(expired(&log(&[(0, -1)]), limits, NOW).count(), 0);
     }
 }

@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn the_way_in_which_acks_come_sooner_is_kept() {
+    fn the_method_with_lower_ack_latency_is_kept() {
         for seed in 0..20 {
             for producers in [1, 16] {
                 let mut load = Load { producers, ..Load::new(seed, 5000, 4000) };

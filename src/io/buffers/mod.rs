@@ -24,12 +24,12 @@ pub const CLASS_BYTES: [usize; 7] = [
     16 << 10,
     64 << 10,
     256 << 10,
-    (1 << 20) + REPLY_ROOM,
-    (4 << 20) + REPLY_ROOM,
-    (8 << 20) + REPLY_ROOM,
+    (1 << 20) + HEADER_BYTES,
+    (4 << 20) + HEADER_BYTES,
+    (8 << 20) + HEADER_BYTES,
 ];
 
-const REPLY_ROOM: usize = 64 << 10;
+const HEADER_BYTES: usize = 64 << 10;
 
 /// An arena is split into chunks of this size class and of the next smaller one.
 const ARENA_CLASS: usize = 3;
@@ -76,7 +76,7 @@ impl Arena {
 struct Chunk {
     memory: Memory,
     class: Option<usize>,
-    home: Weak<PoolInner>,
+    pool: Weak<PoolInner>,
 }
 
 struct PoolInner {
@@ -86,7 +86,7 @@ struct PoolInner {
     /// Bytes in the free lists, excluding arena chunks.
     idle: Cell<usize>,
     /// Per size class, the low watermark of the free list since the last [`Pool::trim`].
-    unneeded: Cell<[usize; CLASS_BYTES.len()]>,
+    low_watermark: Cell<[usize; CLASS_BYTES.len()]>,
     bytes_max: usize,
     arena: Option<Arena>,
     zeros: RefCell<Option<Shared>>,
@@ -105,8 +105,8 @@ impl Pool {
     fn of(bytes_max: usize, arena: Option<Arena>) -> Pool {
         let (free, in_use, idle) = (RefCell::default(), Cell::new(0), Cell::new(0));
         let zeros = RefCell::default();
-        let unneeded = Cell::default();
-        Pool(Rc::new(PoolInner { free, in_use, idle, unneeded, bytes_max, arena, zeros }))
+        let low_watermark = Cell::default();
+        Pool(Rc::new(PoolInner { free, in_use, idle, low_watermark, bytes_max, arena, zeros }))
     }
 
     /// Creates a pool with an arena of about `arena_bytes`: half large chunks, half small ones.
@@ -119,8 +119,8 @@ impl Pool {
         while at < memory.len {
             let len = if at < memory.len / 2 { large } else { small };
             let class = CLASS_BYTES.iter().position(|size| *size == len);
-            let home = Rc::downgrade(&pool.0);
-            let chunk = Chunk { memory: Memory::part(&memory, at, len), class, home };
+            let memory = Memory::part(&memory, at, len);
+            let chunk = Chunk { memory, class, pool: Rc::downgrade(&pool.0) };
             pool.0.free.borrow_mut()[class.expect("a class")].push(Rc::new(chunk));
             at += len;
         }
@@ -191,18 +191,18 @@ impl Pool {
         }
         let chunk = pooled.unwrap_or_else(|| {
             self.release_idle();
-            Rc::new(Chunk { memory: Memory::new(len), class, home: Rc::downgrade(&self.0) })
+            Rc::new(Chunk { memory: Memory::new(len), class, pool: Rc::downgrade(&self.0) })
         });
         debug_assert_eq!(Rc::strong_count(&chunk), 1, "a pooled chunk has no other owner");
-        Window { chunk: Hold(Some(chunk)), start: 0, filled: 0, end: len }
+        Window { chunk: ChunkRef(Some(chunk)), start: 0, filled: 0, end: len }
     }
 
     fn take_free(&self, class: usize) -> Option<Rc<Chunk>> {
         let free = &mut self.0.free.borrow_mut()[class];
         let chunk = free.pop();
-        let mut unneeded = self.0.unneeded.get();
-        unneeded[class] = unneeded[class].min(free.len());
-        self.0.unneeded.set(unneeded);
+        let mut low_watermark = self.0.low_watermark.get();
+        low_watermark[class] = low_watermark[class].min(free.len());
+        self.0.low_watermark.set(low_watermark);
         chunk
     }
 
@@ -210,20 +210,20 @@ impl Pool {
     /// peak. Returns true if idle chunks remain.
     pub fn trim(&self) -> bool {
         let pool = &self.0;
-        let mut unneeded = pool.unneeded.get();
-        for (chunks, unneeded) in pool.free.borrow_mut().iter_mut().zip(&mut unneeded) {
+        let mut low_watermark = pool.low_watermark.get();
+        for (chunks, low_watermark) in pool.free.borrow_mut().iter_mut().zip(&mut low_watermark) {
             // The free list is a stack, so its first chunks have been idle longest.
-            let mut left = *unneeded;
+            let mut left = *low_watermark;
             chunks.retain(|chunk| {
                 let len = chunk.memory.own_len();
-                let goes = left > 0 && len > 0;
+                let is_freed = left > 0 && len > 0;
                 left = left.saturating_sub(1);
-                pool.idle.set(pool.idle.get() - if goes { len } else { 0 });
-                !goes
+                pool.idle.set(pool.idle.get() - if is_freed { len } else { 0 });
+                !is_freed
             });
-            *unneeded = chunks.len();
+            *low_watermark = chunks.len();
         }
-        pool.unneeded.set(unneeded);
+        pool.low_watermark.set(low_watermark);
         pool.idle.get() > 0
     }
 
@@ -269,11 +269,11 @@ impl Pool {
 }
 
 /// A counted reference to a chunk. Dropping the last one returns the chunk to its pool.
-struct Hold(Option<Rc<Chunk>>);
+struct ChunkRef(Option<Rc<Chunk>>);
 
-impl Hold {
-    fn share(&self) -> Hold {
-        Hold(self.0.clone())
+impl ChunkRef {
+    fn share(&self) -> ChunkRef {
+        ChunkRef(self.0.clone())
     }
 
     fn base(&self) -> NonNull<u8> {
@@ -281,13 +281,13 @@ impl Hold {
     }
 }
 
-impl Drop for Hold {
+impl Drop for ChunkRef {
     fn drop(&mut self) {
         let Some(chunk) = self.0.take() else { return };
         if Rc::strong_count(&chunk) > 1 {
             return;
         }
-        let Some(pool) = chunk.home.upgrade() else { return };
+        let Some(pool) = chunk.pool.upgrade() else { return };
         pool.in_use.set(pool.in_use.get() - chunk.memory.len);
         if let Some(class) = chunk.class {
             pool.idle.set(pool.idle.get() + chunk.memory.own_len());
@@ -299,7 +299,7 @@ impl Drop for Hold {
 /// The writable tail of a chunk: `start..filled` holds data, `filled..end` is spare capacity. The
 /// window is the only owner of `start..end`.
 pub struct Window {
-    chunk: Hold,
+    chunk: ChunkRef,
     start: usize,
     filled: usize,
     end: usize,
@@ -414,7 +414,7 @@ impl std::fmt::Debug for Window {
 
 /// An immutable, cheaply cloned range of a chunk.
 pub struct Shared {
-    chunk: Hold,
+    chunk: ChunkRef,
     start: usize,
     end: usize,
 }
@@ -583,7 +583,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn slices_of_one_chunk_are_disjoint_and_the_last_sends_it_home() {
+    fn slices_are_disjoint_and_the_last_returns_the_chunk() {
         let pool = Pool::new(1 << 20);
         let mut window = pool.window(100).unwrap();
         window.extend_from_slice(b"abcdef");
@@ -617,7 +617,7 @@ mod tests {
     }
 
     #[test]
-    fn the_memory_of_a_peak_goes_back_and_that_in_use_stays() {
+    fn trim_frees_idle_chunks_and_keeps_used_ones() {
         let pool = Pool::with_arena(64 << 20, 1 << 20);
         let peak: Vec<_> = (0..32).map(|_| pool.window(CLASS_BYTES[4]).unwrap()).collect();
         drop(peak);

@@ -6,14 +6,14 @@ use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use super::files::Files;
+use super::files::FileTable;
 use super::readahead;
 use crate::io::op::{DirEntry, Errno, Op, OpenHow, Outcome, Stat, WriteHow};
 use crate::io::sys::{self, errno_of};
 
 /// One blocking call. The engine keeps its descriptors open until the op completes.
 #[derive(Debug)]
-pub enum Call {
+pub(crate) enum FileCall {
     Open {
         path: PathBuf,
         how: OpenHow,
@@ -38,7 +38,7 @@ pub enum Call {
     },
     Write {
         fd: RawFd,
-        pieces: Pieces,
+        iovecs: WriteIovecs,
         pos: u64,
         how: WriteHow,
     },
@@ -52,7 +52,7 @@ pub enum Call {
         fd: RawFd,
         pos: u64,
         flags: i32,
-        into: Room,
+        into: ReadTarget,
     },
     SyncDir(PathBuf),
     Rename {
@@ -71,35 +71,35 @@ pub enum Call {
 
 /// The iovecs of a write that runs on a worker thread.
 #[derive(Debug)]
-pub struct Pieces(Vec<libc::iovec>);
+pub(crate) struct WriteIovecs(Vec<libc::iovec>);
 
 // SAFETY: the pointers refer to the op's buffers, which are immutable while it is in flight. The
 // engine keeps the op until the call has returned: it cancels only calls that have not started, and
 // joins its workers before it drops its ops.
-unsafe impl Send for Pieces {}
+unsafe impl Send for WriteIovecs {}
 
 /// The spare capacity of a window that a worker thread reads into. The engine keeps the op and its
 /// window until the call has returned or was cancelled before it started.
 #[derive(Debug)]
-pub struct Room {
+pub(crate) struct ReadTarget {
     at: *mut u8,
     len: usize,
 }
 
-impl Room {
-    pub fn of(room: &mut [u8]) -> Room {
-        Room { at: room.as_mut_ptr(), len: room.len() }
+impl ReadTarget {
+    pub fn of(room: &mut [u8]) -> ReadTarget {
+        ReadTarget { at: room.as_mut_ptr(), len: room.len() }
     }
 }
 
-// SAFETY: a `Room` is only an address. The op that owns the memory stays untouched in `pending`
-// until `end_call`, which runs after the only worker that used the address has returned. `Workers`
-// joins its threads before `pending` is dropped.
-unsafe impl Send for Room {}
+// SAFETY: a `ReadTarget` is only an address. The op that owns the memory stays untouched in
+// `pending` until `end_call`, which runs after the only worker that used the address has returned.
+// `Workers` joins its threads before `pending` is dropped.
+unsafe impl Send for ReadTarget {}
 
 /// The result of a call, which the engine turns into an [`Outcome`].
 #[derive(Debug)]
-pub enum Answer {
+pub(crate) enum CallOutput {
     Ready(Outcome),
     /// A descriptor that is not in the file table yet.
     Opened(OwnedFd),
@@ -107,31 +107,37 @@ pub enum Answer {
     Read(u32),
 }
 
-impl Call {
+impl FileCall {
     /// Builds the call for a file op other than a read or a close.
-    pub fn of(op: &Op, files: &Files) -> Result<Call, Errno> {
+    pub fn of(op: &Op, files: &FileTable) -> Result<FileCall, Errno> {
         Ok(match *op {
-            Op::Open { ref path, how } => Call::Open { path: path.clone(), how },
-            Op::Fdatasync { file } => Call::Fdatasync(files.fd(file)?),
-            Op::SyncFs { file } => Call::SyncFs(files.fd(file)?),
-            Op::SyncRange { file, pos, len } => Call::SyncRange { fd: files.fd(file)?, pos, len },
-            Op::ReadAhead { file, pos, len } => Call::ReadAhead { fd: files.fd(file)?, pos, len },
-            Op::DropCache { file } => Call::DropCache(files.fd(file)?),
-            Op::Truncate { file, len } => Call::Truncate { fd: files.fd(file)?, len },
-            Op::Allocate { file, pos, len } => Call::Allocate { fd: files.fd(file)?, pos, len },
-            Op::Write { file, pos, ref bufs, how } => {
-                let mut pieces = Vec::new();
-                sys::gather(bufs, &mut pieces);
-                Call::Write { fd: files.fd(file)?, pieces: Pieces(pieces), pos, how }
+            Op::Open { ref path, how } => FileCall::Open { path: path.clone(), how },
+            Op::Fdatasync { file } => FileCall::Fdatasync(files.fd(file)?),
+            Op::SyncFs { file } => FileCall::SyncFs(files.fd(file)?),
+            Op::SyncRange { file, pos, len } => {
+                FileCall::SyncRange { fd: files.fd(file)?, pos, len }
             }
-            Op::Len { file } => Call::Len(files.fd(file)?),
-            Op::SyncDir { ref path } => Call::SyncDir(path.clone()),
-            Op::Rename { ref from, ref to } => Call::Rename { from: from.clone(), to: to.clone() },
-            Op::Unlink { ref path } => Call::Unlink(path.clone()),
-            Op::CreateDir { ref path } => Call::CreateDir(path.clone()),
-            Op::RemoveDir { ref path } => Call::RemoveDir(path.clone()),
-            Op::List { ref path } => Call::List(path.clone()),
-            Op::Stat { ref path } => Call::Stat(path.clone()),
+            Op::ReadAhead { file, pos, len } => {
+                FileCall::ReadAhead { fd: files.fd(file)?, pos, len }
+            }
+            Op::DropCache { file } => FileCall::DropCache(files.fd(file)?),
+            Op::Truncate { file, len } => FileCall::Truncate { fd: files.fd(file)?, len },
+            Op::Allocate { file, pos, len } => FileCall::Allocate { fd: files.fd(file)?, pos, len },
+            Op::Write { file, pos, ref bufs, how } => {
+                let mut iovecs = Vec::new();
+                sys::gather(bufs, &mut iovecs);
+                FileCall::Write { fd: files.fd(file)?, iovecs: WriteIovecs(iovecs), pos, how }
+            }
+            Op::Len { file } => FileCall::Len(files.fd(file)?),
+            Op::SyncDir { ref path } => FileCall::SyncDir(path.clone()),
+            Op::Rename { ref from, ref to } => {
+                FileCall::Rename { from: from.clone(), to: to.clone() }
+            }
+            Op::Unlink { ref path } => FileCall::Unlink(path.clone()),
+            Op::CreateDir { ref path } => FileCall::CreateDir(path.clone()),
+            Op::RemoveDir { ref path } => FileCall::RemoveDir(path.clone()),
+            Op::List { ref path } => FileCall::List(path.clone()),
+            Op::Stat { ref path } => FileCall::Stat(path.clone()),
             _ => unreachable!("not a blocking call: {op:?}"),
         })
     }
@@ -139,41 +145,43 @@ impl Call {
     /// True if the call may block on the device, directly or through a lock.
     pub fn may_block(&self) -> bool {
         match self {
-            Call::Open { how, .. } => how.create || how.truncate,
-            Call::Len(_) => false,
+            FileCall::Open { how, .. } => how.create || how.truncate,
+            FileCall::Len(_) => false,
             _ => true,
         }
     }
 
-    pub fn run(self) -> Result<Answer, Errno> {
-        let nothing = |()| Answer::Ready(Outcome::Nothing);
+    pub fn run(self) -> Result<CallOutput, Errno> {
+        let nothing = |()| CallOutput::Ready(Outcome::Nothing);
         let std_nothing = |result: std::io::Result<()>| result.map(nothing).map_err(errno_of);
         match self {
-            Call::Open { path, how } => sys::open(&path, how).map(Answer::Opened),
-            Call::Close(fd) => sys::close(fd).map(nothing),
-            Call::Fdatasync(fd) => sys::fdatasync(fd).map(nothing),
-            Call::SyncFs(fd) => sys::sync_fs(fd).map(nothing),
-            Call::SyncRange { fd, pos, len } => sys::sync_range(fd, pos, len).map(nothing),
-            Call::DropCache(fd) => sys::drop_cache(fd).map(nothing),
-            Call::Truncate { fd, len } => sys::truncate(fd, len).map(nothing),
-            Call::Allocate { fd, pos, len } => sys::allocate(fd, pos, len).map(nothing),
-            Call::Write { fd, pieces, pos, how } => {
-                // SAFETY: see `Pieces`.
-                let written = unsafe { sys::write_pieces(fd, &pieces.0, pos, how) }?;
-                Ok(Answer::Ready(Outcome::Bytes(written)))
+            FileCall::Open { path, how } => sys::open(&path, how).map(CallOutput::Opened),
+            FileCall::Close(fd) => sys::close(fd).map(nothing),
+            FileCall::Fdatasync(fd) => sys::fdatasync(fd).map(nothing),
+            FileCall::SyncFs(fd) => sys::sync_fs(fd).map(nothing),
+            FileCall::SyncRange { fd, pos, len } => sys::sync_range(fd, pos, len).map(nothing),
+            FileCall::DropCache(fd) => sys::drop_cache(fd).map(nothing),
+            FileCall::Truncate { fd, len } => sys::truncate(fd, len).map(nothing),
+            FileCall::Allocate { fd, pos, len } => sys::allocate(fd, pos, len).map(nothing),
+            FileCall::Write { fd, iovecs, pos, how } => {
+                // SAFETY: see `WriteIovecs`.
+                let written = unsafe { sys::write_iovecs(fd, &iovecs.0, pos, how) }?;
+                Ok(CallOutput::Ready(Outcome::Bytes(written)))
             }
-            Call::Len(fd) => sys::file_len(fd).map(Outcome::Len).map(Answer::Ready),
-            Call::ReadAhead { fd, pos, len } => readahead::start(fd, pos, len).map(nothing),
-            Call::Read { fd, pos, flags, into } => read(fd, pos, flags, &into).map(Answer::Read),
-            Call::SyncDir(path) => sync_dir(&path).map(nothing),
-            Call::Rename { from, to } => std_nothing(std::fs::rename(from, to)),
-            Call::Unlink(path) => std_nothing(std::fs::remove_file(path)),
-            Call::CreateDir(path) => std_nothing(std::fs::create_dir(path)),
-            Call::RemoveDir(path) => std_nothing(std::fs::remove_dir(path)),
-            Call::List(path) => list(&path).map(Outcome::Entries).map(Answer::Ready),
-            Call::Stat(path) => stat(&path).map(Outcome::Stat).map(Answer::Ready),
+            FileCall::Len(fd) => sys::file_len(fd).map(Outcome::Len).map(CallOutput::Ready),
+            FileCall::ReadAhead { fd, pos, len } => readahead::start(fd, pos, len).map(nothing),
+            FileCall::Read { fd, pos, flags, into } => {
+                read(fd, pos, flags, &into).map(CallOutput::Read)
+            }
+            FileCall::SyncDir(path) => sync_dir(&path).map(nothing),
+            FileCall::Rename { from, to } => std_nothing(std::fs::rename(from, to)),
+            FileCall::Unlink(path) => std_nothing(std::fs::remove_file(path)),
+            FileCall::CreateDir(path) => std_nothing(std::fs::create_dir(path)),
+            FileCall::RemoveDir(path) => std_nothing(std::fs::remove_dir(path)),
+            FileCall::List(path) => list(&path).map(Outcome::Entries).map(CallOutput::Ready),
+            FileCall::Stat(path) => stat(&path).map(Outcome::Stat).map(CallOutput::Ready),
             #[cfg(test)]
-            Call::Hold(end) => {
+            FileCall::Hold(end) => {
                 let _ = end.recv();
                 Ok(nothing(()))
             }
@@ -181,15 +189,15 @@ impl Call {
     }
 }
 
-fn read(fd: RawFd, pos: u64, flags: i32, into: &Room) -> Result<u32, Errno> {
-    // SAFETY: the memory is alive and exclusively ours until the call returns, see `Room`.
+fn read(fd: RawFd, pos: u64, flags: i32, into: &ReadTarget) -> Result<u32, Errno> {
+    // SAFETY: the memory is alive and exclusively ours until the call returns, see `ReadTarget`.
     let read = |flags| unsafe { sys::read_raw(fd, into.at, into.len, pos, flags) };
     if flags == libc::RWF_DONTCACHE {
-        sys::read_exactly(fd, true);
+        sys::disable_read_ahead(fd, true);
     }
     match read(flags) {
         Err(Errno(libc::EOPNOTSUPP)) if flags != 0 => {
-            sys::read_exactly(fd, false);
+            sys::disable_read_ahead(fd, false);
             read(0)
         }
         result => result,

@@ -8,7 +8,7 @@ use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use crate::io::op::{Errno, FileId, Op};
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub(crate) enum FdKind {
     /// Buffered file.
     File,
     /// File opened with O_DIRECT.
@@ -17,13 +17,17 @@ pub enum Kind {
     Listener,
 }
 
-impl Kind {
-    pub fn opened_by(op: &Op) -> Kind {
-        if matches!(op, Op::Open { how, .. } if how.direct) { Kind::DirectFile } else { Kind::File }
+impl FdKind {
+    pub fn opened_by(op: &Op) -> FdKind {
+        if matches!(op, Op::Open { how, .. } if how.direct) {
+            FdKind::DirectFile
+        } else {
+            FdKind::File
+        }
     }
 
     pub fn is_socket(self) -> bool {
-        matches!(self, Kind::Socket | Kind::Listener)
+        matches!(self, FdKind::Socket | FdKind::Listener)
     }
 }
 
@@ -34,7 +38,7 @@ struct Slot {
 
 struct Open {
     fd: OwnedFd,
-    kind: Kind,
+    kind: FdKind,
     /// Number of ops in flight on this file.
     held: u32,
     /// `Close` was submitted: new ops get EBADF.
@@ -42,17 +46,17 @@ struct Open {
 }
 
 #[derive(Default)]
-pub struct Files {
+pub(crate) struct FileTable {
     slots: Vec<Slot>,
     free: Vec<u32>,
 }
 
-impl Files {
-    pub fn new() -> Files {
-        Files::default()
+impl FileTable {
+    pub fn new() -> FileTable {
+        FileTable::default()
     }
 
-    pub fn insert(&mut self, fd: OwnedFd, kind: Kind) -> FileId {
+    pub fn insert(&mut self, fd: OwnedFd, kind: FdKind) -> FileId {
         let open = Some(Open { fd, kind, held: 0, closed: false });
         if let Some(slot) = self.free.pop() {
             let entry = &mut self.slots[slot as usize];
@@ -75,7 +79,7 @@ impl Files {
         self.find(id).map(|open| open.fd.as_raw_fd()).ok_or(Errno::EBADF)
     }
 
-    pub fn kind(&self, id: FileId) -> Result<Kind, Errno> {
+    pub fn kind(&self, id: FileId) -> Result<FdKind, Errno> {
         self.find(id).map(|open| open.kind).ok_or(Errno::EBADF)
     }
 
@@ -98,14 +102,14 @@ impl Files {
         slot.is_some_and(|slot| slot.generation == id.generation && slot.open.is_some())
     }
 
-    /// Keeps the file open until [`Files::release`]. The id must belong to an open file.
+    /// Keeps the file open until [`FileTable::release`]. The id must belong to an open file.
     pub fn hold(&mut self, id: FileId) {
         let open = self.slots[id.slot as usize].open.as_mut().expect("hold of a checked id");
         open.held += 1;
     }
 
-    /// Ends one [`Files::hold`]. Returns the descriptor after the last op on a closed file.
-    pub fn release(&mut self, id: FileId) -> Option<(OwnedFd, Kind)> {
+    /// Ends one [`FileTable::hold`]. Returns the descriptor after the last op on a closed file.
+    pub fn release(&mut self, id: FileId) -> Option<(OwnedFd, FdKind)> {
         let slot = &mut self.slots[id.slot as usize];
         assert_eq!(slot.generation, id.generation, "a held file keeps its slot");
         let open = slot.open.as_mut().expect("a held file stays open");
@@ -115,15 +119,15 @@ impl Files {
     }
 
     /// Closes a file for new ops. Returns the descriptor if no op holds it; otherwise the last
-    /// [`Files::release`] does.
-    pub fn close(&mut self, id: FileId) -> Result<Option<(OwnedFd, Kind)>, Errno> {
+    /// [`FileTable::release`] does.
+    pub fn close(&mut self, id: FileId) -> Result<Option<(OwnedFd, FdKind)>, Errno> {
         self.find(id).ok_or(Errno::EBADF)?;
         let open = self.slots[id.slot as usize].open.as_mut().expect("found above");
         open.closed = true;
         Ok((open.held == 0).then(|| self.take(id.slot)))
     }
 
-    fn take(&mut self, slot: u32) -> (OwnedFd, Kind) {
+    fn take(&mut self, slot: u32) -> (OwnedFd, FdKind) {
         let entry = &mut self.slots[slot as usize];
         let open = entry.open.take().expect("taken once");
         entry.generation = entry.generation.wrapping_add(1);
@@ -139,16 +143,16 @@ mod tests {
 
     #[test]
     fn a_slot_is_not_reused_before_its_last_op_is_done() {
-        let mut files = Files::new();
-        let first = files.insert(sys::eventfd(true).unwrap(), Kind::File);
+        let mut files = FileTable::new();
+        let first = files.insert(sys::eventfd(true).unwrap(), FdKind::File);
         files.hold(first);
         assert!(files.close(first).unwrap().is_none());
         assert_eq!(files.fd(first), Err(Errno::EBADF));
         assert!(files.close(first).is_err());
-        let second = files.insert(sys::eventfd(true).unwrap(), Kind::File);
+        let second = files.insert(sys::eventfd(true).unwrap(), FdKind::File);
         assert_ne!(first.slot, second.slot);
         assert!(files.release(first).is_some());
-        let third = files.insert(sys::eventfd(true).unwrap(), Kind::File);
+        let third = files.insert(sys::eventfd(true).unwrap(), FdKind::File);
         assert_eq!(third.slot, first.slot);
         assert_ne!(third.generation, first.generation);
         assert_eq!(files.fd(first), Err(Errno::EBADF));

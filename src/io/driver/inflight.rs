@@ -10,7 +10,7 @@ struct Entry<T> {
     value: Option<T>,
 }
 
-pub struct Inflight<T> {
+pub(crate) struct Inflight<T> {
     entries: Vec<Entry<T>>,
     free: Vec<u32>,
     capacity: usize,

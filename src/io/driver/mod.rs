@@ -10,11 +10,11 @@ mod timers;
 mod wake;
 mod workers;
 
-pub(super) use calls::{Answer, Call, Room};
-pub(super) use files::{Files, Kind};
+pub(super) use calls::{CallOutput, FileCall, ReadTarget};
+pub(super) use files::{FdKind, FileTable};
 pub(super) use inflight::Inflight;
-pub(super) use pipes::{Passage, Pipes};
-pub(super) use residency::Residency;
+pub(super) use pipes::{PipePool, SplicePipe};
+pub(super) use residency::ResidencyCheck;
 pub(super) use timers::Timers;
 pub(super) use wake::Wake;
 pub(super) use workers::Workers;

@@ -9,93 +9,99 @@ use crate::io::sys;
 const PIPE_BYTES: u32 = 1 << 20;
 
 struct Pipe {
-    exit: OwnedFd,
-    entry: OwnedFd,
-    room: u32,
+    read_end: OwnedFd,
+    write_end: OwnedFd,
+    capacity: u32,
 }
 
-pub struct Pipes {
+pub(crate) struct PipePool {
     spare: Vec<Pipe>,
-    made: usize,
-    made_max: usize,
+    open: usize,
+    open_max: usize,
 }
 
 /// A pipe in use by one splice.
-pub struct Passage {
+pub(crate) struct SplicePipe {
     pipe: Pipe,
     /// Bytes that are in the pipe.
-    inside: u32,
+    buffered: u32,
     /// Bytes that reached the socket.
-    through: u32,
+    sent: u32,
 }
 
-impl Pipes {
-    pub fn new(made_max: usize) -> Pipes {
-        Pipes { spare: Vec::with_capacity(made_max), made: 0, made_max }
+impl PipePool {
+    pub fn new(open_max: usize) -> PipePool {
+        PipePool { spare: Vec::with_capacity(open_max), open: 0, open_max }
     }
 
     /// Returns a free pipe. On `None`, the engine falls back to sendfile(2).
-    pub fn take(&mut self) -> Option<Passage> {
+    pub fn take(&mut self) -> Option<SplicePipe> {
         let pipe = match self.spare.pop() {
             Some(pipe) => pipe,
-            None if self.made < self.made_max => {
-                let (exit, entry, room) = sys::pipe(PIPE_BYTES).ok()?;
-                self.made += 1;
-                Pipe { exit, entry, room }
+            None if self.open < self.open_max => {
+                let (read_end, write_end, capacity) = sys::pipe(PIPE_BYTES).ok()?;
+                self.open += 1;
+                Pipe { read_end, write_end, capacity }
             }
             None => return None,
         };
-        Some(Passage { pipe, inside: 0, through: 0 })
+        Some(SplicePipe { pipe, buffered: 0, sent: 0 })
     }
 
     /// Returns a pipe to the pool, or closes it if it still holds data.
-    pub fn put(&mut self, passage: Passage) {
-        match passage.inside {
-            0 => self.spare.push(passage.pipe),
-            _ => self.made -= 1,
+    pub fn put(&mut self, splice_pipe: SplicePipe) {
+        match splice_pipe.buffered {
+            0 => self.spare.push(splice_pipe.pipe),
+            _ => self.open -= 1,
         }
     }
 }
 
-impl Passage {
-    fn exit(&self) -> RawFd {
-        self.pipe.exit.as_raw_fd()
+impl SplicePipe {
+    fn read_end(&self) -> RawFd {
+        self.pipe.read_end.as_raw_fd()
     }
 
-    fn entry(&self) -> RawFd {
-        self.pipe.entry.as_raw_fd()
+    fn write_end(&self) -> RawFd {
+        self.pipe.write_end.as_raw_fd()
     }
 
     fn fit(&self, len: u32) -> u32 {
-        len.min(self.pipe.room)
+        len.min(self.pipe.capacity)
     }
 
-    fn let_out(&mut self, bytes: u32) {
-        assert!(bytes <= self.inside, "{bytes} left a pipe that held {}", self.inside);
-        self.inside -= bytes;
-        self.through += bytes;
+    fn record_sent(&mut self, bytes: u32) {
+        assert!(bytes <= self.buffered, "{bytes} left a pipe that held {}", self.buffered);
+        self.buffered -= bytes;
+        self.sent += bytes;
     }
 
     /// The result of a failed splice: a short transfer if any bytes were sent, else the error.
-    pub fn ended(&self, errno: Errno) -> Result<u32, Errno> {
-        if self.through > 0 { Ok(self.through) } else { Err(errno) }
+    pub fn result_after(&self, errno: Errno) -> Result<u32, Errno> {
+        if self.sent > 0 { Ok(self.sent) } else { Err(errno) }
     }
 
     /// Splices until the range is sent or the socket is full. On EAGAIN, the rest stays in the pipe
     /// for the next call.
-    pub fn carry(&mut self, socket: RawFd, file: RawFd, pos: u64, len: u32) -> Result<u32, Errno> {
-        if self.inside == 0 {
-            self.inside = sys::splice(file, Some(pos), self.entry(), self.fit(len))?;
+    pub fn transfer(
+        &mut self,
+        socket: RawFd,
+        file: RawFd,
+        pos: u64,
+        len: u32,
+    ) -> Result<u32, Errno> {
+        if self.buffered == 0 {
+            self.buffered = sys::splice(file, Some(pos), self.write_end(), self.fit(len))?;
         }
-        while self.inside > 0 {
-            match sys::splice(self.exit(), None, socket, self.inside) {
-                Ok(0) => return self.ended(Errno(libc::EPIPE)),
-                Ok(bytes) => self.let_out(bytes),
+        while self.buffered > 0 {
+            match sys::splice(self.read_end(), None, socket, self.buffered) {
+                Ok(0) => return self.result_after(Errno(libc::EPIPE)),
+                Ok(bytes) => self.record_sent(bytes),
                 Err(errno) if errno.is_transient() => return Err(errno),
-                Err(errno) => return self.ended(errno),
+                Err(errno) => return self.result_after(errno),
             }
         }
-        Ok(self.through)
+        Ok(self.sent)
     }
 }
 
@@ -105,16 +111,16 @@ mod tests {
 
     #[test]
     fn pipes_are_bounded_kept_and_never_given_away_with_bytes_inside() {
-        let mut pipes = Pipes::new(2);
-        assert_eq!(pipes.made, 0, "none before the first splice");
+        let mut pipes = PipePool::new(2);
+        assert_eq!(pipes.open, 0, "none before the first splice");
         let (first, mut second) = (pipes.take().unwrap(), pipes.take().unwrap());
         assert!(pipes.take().is_none());
-        let entry = first.entry();
+        let write_end = first.write_end();
         pipes.put(first);
-        assert_eq!(pipes.take().unwrap().entry(), entry, "it was kept");
-        second.inside = 1;
+        assert_eq!(pipes.take().unwrap().write_end(), write_end, "it was kept");
+        second.buffered = 1;
         pipes.put(second);
-        assert_eq!((pipes.spare.len(), pipes.made), (0, 1));
-        assert_eq!(pipes.take().unwrap().inside, 0, "a fresh one in its place");
+        assert_eq!((pipes.spare.len(), pipes.open), (0, 1));
+        assert_eq!(pipes.take().unwrap().buffered, 0, "a fresh one in its place");
     }
 }

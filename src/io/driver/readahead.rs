@@ -14,11 +14,11 @@ use crate::io::sys;
 const WINDOW_MIN: u64 = 128 << 10;
 
 /// Starts read-ahead of the range, with as many calls as needed.
-pub fn start(fd: RawFd, pos: u64, len: u32) -> Result<(), Errno> {
+pub(crate) fn start(fd: RawFd, pos: u64, len: u32) -> Result<(), Errno> {
     let (mut from, end) = (pos, pos + u64::from(len));
     while from < end {
         sys::advise(fd, from, end - from, libc::POSIX_FADV_WILLNEED)?;
-        match left_out(fd, from, end) {
+        match next_start(fd, from, end) {
             Some(next) => from = next,
             None => break,
         }
@@ -28,7 +28,7 @@ pub fn start(fd: RawFd, pos: u64, len: u32) -> Result<(), Errno> {
 
 /// Returns where to continue after advising `from..end`. `None` if the range is cached or being
 /// read, or if the last call made no progress.
-pub fn left_out(fd: RawFd, from: u64, end: u64) -> Option<u64> {
+pub(crate) fn next_start(fd: RawFd, from: u64, end: u64) -> Option<u64> {
     if from >= end {
         return None;
     }
@@ -39,15 +39,15 @@ pub fn left_out(fd: RawFd, from: u64, end: u64) -> Option<u64> {
         Err(_) => return Some(from + WINDOW_MIN).filter(|next| *next < end),
     }
     // Pages are read in order, so a binary search finds the first missing one.
-    let (mut there, mut missing) = (from / page, (end - 1) / page);
-    while there < missing {
-        let middle = there + (missing - there) / 2;
+    let (mut cached, mut missing) = (from / page, (end - 1) / page);
+    while cached < missing {
+        let middle = cached + (missing - cached) / 2;
         match is_cached(fd, from, (middle + 1) * page - from) {
-            Ok(true) => there = middle + 1,
+            Ok(true) => cached = middle + 1,
             _ => missing = middle,
         }
     }
-    Some(there * page).filter(|next| *next > from)
+    Some(cached * page).filter(|next| *next > from)
 }
 
 #[cfg(test)]
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn all_of_a_range_comes_and_its_end_is_found() {
+    fn a_whole_range_is_read_ahead() {
         // The crate's directory is on a disk, unlike some directories for temporary files.
         let dir = tempfile::tempdir_in(env!("CARGO_MANIFEST_DIR")).unwrap();
         let path = dir.path().join("f");
@@ -69,9 +69,9 @@ mod tests {
         if is_cached(fd, 0, 24 << 20) != Ok(false) {
             return println!("skipped: no cachestat(2), or this file system keeps its cache");
         }
-        assert_eq!(left_out(fd, 5, 24 << 20), None, "nothing came");
+        assert_eq!(next_start(fd, 5, 24 << 20), None, "nothing came");
         start(fd, 5000, 1 << 20).unwrap();
-        assert_eq!(left_out(fd, 5000, 24 << 20), Some((5000 + (1 << 20)) / 4096 * 4096 + 4096));
+        assert_eq!(next_start(fd, 5000, 24 << 20), Some((5000 + (1 << 20)) / 4096 * 4096 + 4096));
         start(fd, 0, 24 << 20).unwrap();
         assert_eq!(is_cached(fd, 0, 24 << 20), Ok(true));
         start(fd, 23 << 20, 8 << 20).unwrap(); // past the file's end

@@ -2,26 +2,26 @@
 
 use std::os::fd::RawFd;
 
-use super::files::{Files, Kind};
+use super::files::{FdKind, FileTable};
 use crate::io::buffers::Window;
 use crate::io::op::{Errno, FileId};
 use crate::io::sys;
 
 /// Sampling distance without cachestat(2): the usual read-ahead window.
-const LOOK_EVERY: u64 = 128 << 10;
+const SAMPLE_BYTES: u64 = 128 << 10;
 
-pub struct Residency {
+pub(crate) struct ResidencyCheck {
     has_cachestat: bool,
 }
 
-impl Residency {
-    pub fn new() -> Residency {
-        Residency { has_cachestat: true }
+impl ResidencyCheck {
+    pub fn new() -> ResidencyCheck {
+        ResidencyCheck { has_cachestat: true }
     }
 
     /// True if the whole range is cached. cachestat(2) also counts pages under read I/O, so the
     /// last byte is probed too: reads complete roughly in order.
-    pub fn holds(&mut self, fd: RawFd, pos: u64, len: u64) -> bool {
+    pub fn is_resident(&mut self, fd: RawFd, pos: u64, len: u64) -> bool {
         if len == 0 {
             return true;
         }
@@ -30,26 +30,26 @@ impl Residency {
             match is_cached(fd, pos, len) {
                 Ok(false) => return false,
                 // A file system without RWF_NOWAIT is taken to be in memory.
-                Ok(true) => return is_there(fd, last).unwrap_or(true),
+                Ok(true) => return probe_byte(fd, last).unwrap_or(true),
                 // The kernel lacks cachestat(2) or forbids it.
                 Err(_) => self.has_cachestat = false,
             }
         }
-        let mut looks = (pos..last).step_by(LOOK_EVERY as usize).chain([last]);
-        looks.all(|at| is_there(fd, at).unwrap_or(false))
+        let mut looks = (pos..last).step_by(SAMPLE_BYTES as usize).chain([last]);
+        looks.all(|at| probe_byte(fd, at).unwrap_or(false))
     }
 }
 
 /// True if every page of the range is cached or being read. Fails without cachestat(2).
-pub fn is_cached(fd: RawFd, pos: u64, len: u64) -> Result<bool, Errno> {
+pub(crate) fn is_cached(fd: RawFd, pos: u64, len: u64) -> Result<bool, Errno> {
     let page = sys::page_bytes();
     let pages = (pos + len - 1) / page - pos / page + 1;
     sys::cachestat(fd, pos, len).map(|stat| stat.cached >= pages)
 }
 
 /// Implements `Io::read_cached` with RWF_NOWAIT.
-pub fn read(files: &Files, file: FileId, pos: u64, max: u32, into: &mut Window) -> bool {
-    let Ok((fd, Kind::File)) = files.fd(file).and_then(|fd| Ok((fd, files.kind(file)?))) else {
+pub(crate) fn read(files: &FileTable, file: FileId, pos: u64, max: u32, into: &mut Window) -> bool {
+    let Ok((fd, FdKind::File)) = files.fd(file).and_then(|fd| Ok((fd, files.kind(file)?))) else {
         return false;
     };
     let wanted = (max as usize).min(into.room());
@@ -63,7 +63,7 @@ pub fn read(files: &Files, file: FileId, pos: u64, max: u32, into: &mut Window) 
 }
 
 /// Probes the byte at `pos` with RWF_NOWAIT. `None` if the file system lacks that flag.
-fn is_there(fd: RawFd, pos: u64) -> Option<bool> {
+fn probe_byte(fd: RawFd, pos: u64) -> Option<bool> {
     match sys::read_flagged(fd, &mut [0], pos, libc::RWF_NOWAIT) {
         Ok(n) => Some(n == 1),
         Err(Errno::EAGAIN) => Some(false),
@@ -85,15 +85,15 @@ mod tests {
         let file = std::fs::File::open(&path).unwrap();
         let fd = file.as_raw_fd();
         for has_cachestat in [true, false] {
-            let mut residency = Residency { has_cachestat };
-            assert!(residency.holds(fd, 5, 1_000_000), "just written or read");
+            let mut residency = ResidencyCheck { has_cachestat };
+            assert!(residency.is_resident(fd, 5, 1_000_000), "just written or read");
             file.sync_all().unwrap();
             sys::drop_cache(fd).unwrap();
-            if is_there(fd, 0) != Some(false) {
+            if probe_byte(fd, 0) != Some(false) {
                 return println!("skipped: this file system keeps its cache, or cannot say");
             }
-            assert!(!residency.holds(fd, 0, 1 << 20));
-            assert!(!residency.holds(fd, 700_000, 1));
+            assert!(!residency.is_resident(fd, 0, 1 << 20));
+            assert!(!residency.is_resident(fd, 700_000, 1));
             assert_eq!(std::fs::read(&path).unwrap().len(), 1 << 20);
         }
     }

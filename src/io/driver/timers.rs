@@ -11,7 +11,7 @@ use crate::types::Micros;
 const DEAD_MAX: usize = 64;
 
 #[derive(Default)]
-pub struct Timers {
+pub(crate) struct Timers {
     heap: BinaryHeap<Reverse<(Micros, u64)>>,
     cancelled: usize,
 }

@@ -14,7 +14,7 @@ const AWAKE: u8 = 0;
 const ASLEEP: u8 = 1;
 const WOKEN: u8 = 2;
 
-pub struct Wake {
+pub(crate) struct Wake {
     event: OwnedFd,
     state: AtomicU8,
 }

@@ -5,15 +5,15 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::thread::JoinHandle;
 
-use super::calls::{Answer, Call};
+use super::calls::{CallOutput, FileCall};
 use super::wake::Wake;
 use crate::io::op::{Errno, Token};
 
-type Finished = (Token, Result<Answer, Errno>);
+type Finished = (Token, Result<CallOutput, Errno>);
 
 #[derive(Default)]
 struct Queue {
-    calls: VecDeque<(Token, Call)>,
+    calls: VecDeque<(Token, FileCall)>,
     idle: usize,
     stop: bool,
 }
@@ -30,10 +30,10 @@ impl Shared {
     }
 }
 
-pub struct Workers {
+pub(crate) struct Workers {
     shared: Arc<Shared>,
     sender: Sender<Finished>,
-    answers: Receiver<Finished>,
+    results: Receiver<Finished>,
     threads: Vec<JoinHandle<()>>,
     threads_max: usize,
 }
@@ -41,16 +41,16 @@ pub struct Workers {
 impl Workers {
     /// With `threads_max` 0, every call runs on the thread that submits it.
     pub fn new(threads_max: usize, wake: Arc<Wake>) -> Workers {
-        let (sender, answers) = channel();
+        let (sender, results) = channel();
         let shared = Arc::new(Shared { queue: Mutex::default(), ready: Condvar::new(), wake });
-        Workers { shared, sender, answers, threads: Vec::new(), threads_max }
+        Workers { shared, sender, results, threads: Vec::new(), threads_max }
     }
 
     pub fn are_inline(&self) -> bool {
         self.threads_max == 0
     }
 
-    pub fn submit(&mut self, token: Token, call: Call) {
+    pub fn submit(&mut self, token: Token, call: FileCall) {
         let starved = {
             let queue = self.shared.lock();
             queue.idle <= queue.calls.len()
@@ -78,14 +78,15 @@ impl Workers {
     /// Cancels a call that has not started. A close is never cancelled: its caller relies on it.
     pub fn cancel(&mut self, token: Token) -> bool {
         let mut queue = self.shared.lock();
-        let is_it = |(t, call): &(Token, Call)| *t == token && !matches!(call, Call::Close(_));
-        let Some(index) = queue.calls.iter().position(is_it) else { return false };
+        let is_target =
+            |(t, call): &(Token, FileCall)| *t == token && !matches!(call, FileCall::Close(_));
+        let Some(index) = queue.calls.iter().position(is_target) else { return false };
         queue.calls.remove(index);
         true
     }
 
     pub fn collect(&mut self) -> Option<Finished> {
-        self.answers.try_recv().ok()
+        self.results.try_recv().ok()
     }
 }
 
@@ -141,7 +142,7 @@ mod tests {
             let mut workers = Workers::new(threads_max, Wake::new(true).unwrap());
             assert!(workers.threads.is_empty(), "no thread before the first call");
             for token in 0..100 {
-                workers.submit(Token(token), Call::Stat(PathBuf::from("/")));
+                workers.submit(Token(token), FileCall::Stat(PathBuf::from("/")));
             }
             assert!(workers.threads.len() <= threads_max);
             let mut tokens: Vec<u64> =
@@ -156,12 +157,12 @@ mod tests {
     fn a_call_is_answered_or_cancelled_never_both() {
         let mut workers = Workers::new(1, Wake::new(true).unwrap());
         let (other_end, held) = std::sync::mpsc::channel();
-        workers.submit(Token(0), Call::Hold(held)); // the only thread
+        workers.submit(Token(0), FileCall::Hold(held)); // the only thread
         while !workers.shared.lock().calls.is_empty() {
             std::thread::yield_now();
         }
         for token in 1..=200 {
-            workers.submit(Token(token), Call::Stat(PathBuf::from("/")));
+            workers.submit(Token(token), FileCall::Stat(PathBuf::from("/")));
         }
         let begun = workers.cancel(Token(0));
         let cancelled = (1..=200).filter(|t| t % 2 == 0 && workers.cancel(Token(*t))).count();

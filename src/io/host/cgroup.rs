@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn the_older_interface_is_read_too_also_where_the_path_is_the_hosts() {
+    fn cgroup_v1_is_read_even_with_a_host_path() {
         let root = tree(&[
             ("memory/memory.limit_in_bytes", "268435456\n"),
             ("memory/unit/memory.limit_in_bytes", "9223372036854771712\n"),

@@ -115,7 +115,7 @@ mod tests {
     use std::io::Write;
 
     #[test]
-    fn both_ways_to_ask_agree_on_a_file_just_written() {
+    fn cachestat_and_mincore_agree_on_a_new_file() {
         let page = sys::page_bytes();
         let mut file = tempfile::tempfile().unwrap();
         file.write_all(&vec![1; 10 * page as usize]).unwrap();

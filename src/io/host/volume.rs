@@ -32,7 +32,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_system_has_room_and_a_missing_one_says_so() {
+    fn space_is_reported_and_a_missing_path_fails() {
         let dir = tempfile::tempdir().unwrap();
         let found = space(dir.path()).unwrap();
         assert!(found.total_bytes > 0 && found.usable_bytes <= found.total_bytes, "{found:?}");

@@ -182,8 +182,8 @@ pub(super) fn trial_path(dir: &Path) -> PathBuf {
 pub fn remove_leftovers(dir: &Path) {
     for entry in std::fs::read_dir(dir).into_iter().flatten().flatten() {
         let name = entry.file_name();
-        let Some(maker) = name.to_str().and_then(maker_of) else { continue };
-        let runs = maker != std::process::id() && Path::new(&format!("/proc/{maker}")).exists();
+        let Some(pid) = name.to_str().and_then(pid_of) else { continue };
+        let runs = pid != std::process::id() && Path::new(&format!("/proc/{pid}")).exists();
         let is_file = entry.file_type().is_ok_and(|kind| kind.is_file());
         if is_file && !runs {
             // A leftover file does no harm.
@@ -193,9 +193,9 @@ pub fn remove_leftovers(dir: &Path) {
 }
 
 /// The pid in the name of a temporary file.
-fn maker_of(name: &str) -> Option<u32> {
-    let (maker, at) = name.strip_prefix(TRIAL)?.split_once('-')?;
-    at.parse::<u64>().ok().and(maker.parse().ok())
+fn pid_of(name: &str) -> Option<u32> {
+    let (pid, at) = name.strip_prefix(TRIAL)?.split_once('-')?;
+    at.parse::<u64>().ok().and(pid.parse().ok())
 }
 
 /// Creates an unlinked temporary file in `dir`.

@@ -21,7 +21,7 @@ use crate::types::Micros;
 
 const BLOCK_BYTES: usize = 16 << 10;
 /// Queue depth.
-const TOGETHER: u64 = 8;
+const QUEUE_DEPTH: u64 = 8;
 /// Maximum rounds per method.
 const ROUNDS: u64 = 8;
 /// No new round begins after this time.
@@ -38,7 +38,7 @@ pub struct FlushCosts {
 impl fmt::Display for FlushCosts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let FlushCosts { dsync_us, fdatasync_us } = self;
-        write!(f, "{TOGETHER} writes are durable after {dsync_us} us with RWF_DSYNC, ")?;
+        write!(f, "{QUEUE_DEPTH} writes are durable after {dsync_us} us with RWF_DSYNC, ")?;
         write!(f, "and after {fdatasync_us} us with one fdatasync")
     }
 }
@@ -80,12 +80,12 @@ fn try_with<I: Io>(io: &mut I, dir: &Path) -> Result<FlushCosts, Errno> {
     let file = opened?;
     let mut round = |how| -> Result<u64, Errno> {
         let began = io.now();
-        for at in 0..TOGETHER {
+        for at in 0..QUEUE_DEPTH {
             let bufs = pool.zeros_of(BLOCK_BYTES as u64);
             let op = Op::Write { file, pos: at * BLOCK_BYTES as u64, bufs, how };
             io.submit(op, Tag(at)).map_err(|_| Errno::EAGAIN)?;
         }
-        wait_for(io, TOGETHER as usize)?;
+        wait_for(io, QUEUE_DEPTH as usize)?;
         if how == WriteHow::Plain {
             io.submit(Op::Fdatasync { file }, Tag(0)).map_err(|_| Errno::EAGAIN)?;
             wait_for(io, 1)?;
@@ -120,7 +120,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn both_ways_take_time_and_nothing_is_left() {
+    fn both_methods_are_timed_and_no_file_stays() {
         let dir = tempfile::tempdir().unwrap();
         for engine in [EngineKind::Syscall, EngineKind::Uring] {
             match measure(engine, dir.path()) {

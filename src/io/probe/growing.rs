@@ -22,7 +22,7 @@ use crate::types::Micros;
 const APPEND_BYTES: usize = 16 << 10;
 const ZEROS_BYTES: usize = 1 << 20;
 /// Queue depth of direct appends.
-const TOGETHER: usize = 8;
+const QUEUE_DEPTH: usize = 8;
 /// Maximum number of rounds. Each measures all three costs.
 const ROUNDS: u64 = 8;
 /// No new round begins after this time.
@@ -84,7 +84,7 @@ pub fn measure(dir: &Path, direct: bool) -> Result<GrowthCosts, Errno> {
     let memory = vec![0; ZEROS_BYTES + DIRECT_BLOCK];
     let bytes = &memory[memory.as_ptr().align_offset(DIRECT_BLOCK)..];
     // Direct appends run concurrently and share metadata updates.
-    let together = if direct { TOGETHER } else { 1 };
+    let together = if direct { QUEUE_DEPTH } else { 1 };
     let round_bytes = (together * APPEND_BYTES) as u64;
     let timed = |file: &File, pos: u64, len: usize, times: usize| -> Result<u64, Errno> {
         let one = |at: usize| {

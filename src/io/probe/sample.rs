@@ -18,9 +18,9 @@ pub trait Measured: Copy + fmt::Display {
 
 /// Returns the median of the trials and whether they agree. `None` if there are no trials or the
 /// median is implausible.
-pub fn combine<T: Measured>(turns: &[T]) -> Option<(T, bool)> {
-    let first = turns.first()?;
-    let all: Vec<Vec<u64>> = turns.iter().map(Measured::figures).collect();
+pub fn combine<T: Measured>(trials: &[T]) -> Option<(T, bool)> {
+    let first = trials.first()?;
+    let all: Vec<Vec<u64>> = trials.iter().map(Measured::figures).collect();
     let spreads = (0..first.figures().len()).map(|at| {
         let mut values: Vec<u64> = all.iter().map(|figures| figures[at]).collect();
         values.sort_unstable();
@@ -52,16 +52,16 @@ mod tests {
     }
 
     #[test]
-    fn the_median_of_the_turns_counts_and_one_that_was_disturbed_does_no_harm() {
-        let turns = [growth(300, 900), growth(310, 1), growth(9000, 800), growth(290, 950)];
-        let turns = [&turns[..], &[growth(305, 870)]].concat();
-        assert_eq!(combine(&turns), Some((growth(305, 870), true)));
+    fn the_median_ignores_one_disturbed_trial() {
+        let trials = [growth(300, 900), growth(310, 1), growth(9000, 800), growth(290, 950)];
+        let trials = [&trials[..], &[growth(305, 870)]].concat();
+        assert_eq!(combine(&trials), Some((growth(305, 870), true)));
         let restless = [growth(300, 900), growth(700, 900), growth(2000, 900)];
         assert_eq!(combine(&restless).map(|found| found.1), Some(false));
     }
 
     #[test]
-    fn figures_that_no_disk_gives_are_no_result() {
+    fn implausible_values_give_no_result() {
         assert_eq!(combine(&[growth(300, 1); 5]), None, "a MiB in a microsecond");
         assert_eq!(combine(&[growth(0, 900); 5]), None);
         assert_eq!(combine::<GrowthCosts>(&[]), None);

@@ -23,15 +23,15 @@ use crate::io::uring::{UringIo, UringOptions};
 use crate::types::Micros;
 
 /// CPU time per path and response size.
-const TURN: Micros = Micros(8_000);
+const TRIAL_TIME: Micros = Micros(8_000);
 
 /// Warm-up responses, which let the socket buffers autotune.
-const SETTLING_REPLIES: u32 = 60;
+const WARM_UP_REPLIES: u32 = 60;
 /// Maximum CPU time of the warm-up.
-const SETTLING_MAX: Micros = Micros(25_000);
+const WARM_UP_MAX: Micros = Micros(25_000);
 
 /// The paths that are measured, in the order of [`Rate`]'s fields.
-const WAYS: [SendPath; 3] = [SendPath::Send, SendPath::Sendfile, SendPath::Splice];
+const PATHS: [SendPath; 3] = [SendPath::Send, SendPath::Sendfile, SendPath::Splice];
 
 #[derive(Copy, Clone, Default)]
 struct Spent {
@@ -56,7 +56,7 @@ impl Measured for Rates {
     }
 
     fn with(&self, figures: &[u64]) -> Rates {
-        let each = figures.chunks(WAYS.len()).zip(self.0).map(|(figures, rate)| {
+        let each = figures.chunks(PATHS.len()).zip(self.0).map(|(figures, rate)| {
             let of = |at: usize| figures[at].try_into().unwrap_or(u32::MAX);
             Rate { send: of(0), sendfile: of(1), splice: of(2), ..rate }
         });
@@ -158,10 +158,10 @@ struct Trial<'t, 'b, I: Io> {
 
 impl<I: Io> Trial<'_, '_, I> {
     fn run(mut self) -> Result<Rates, Errno> {
-        let mut spent = [[Spent::default(); WAYS.len()]; SIZES.len()];
+        let mut spent = [[Spent::default(); PATHS.len()]; SIZES.len()];
         for (bytes, spent) in SIZES.into_iter().zip(&mut spent) {
-            for (way, spent) in WAYS.into_iter().zip(spent) {
-                *spent = self.turn(way, bytes)?;
+            for (path, spent) in PATHS.into_iter().zip(spent) {
+                *spent = self.measure_path(path, bytes)?;
             }
         }
         Ok(Rates(std::array::from_fn(|at| {
@@ -171,40 +171,40 @@ impl<I: Io> Trial<'_, '_, I> {
     }
 
     /// Warms one path up, then sends until its CPU time is used.
-    fn turn(&mut self, way: SendPath, len: u32) -> Result<Spent, Errno> {
+    fn measure_path(&mut self, path: SendPath, len: u32) -> Result<Spent, Errno> {
         let began = sys::thread_time();
-        for _ in 0..SETTLING_REPLIES {
-            self.reply(way, len)?;
-            if sys::thread_time().since(began) >= SETTLING_MAX {
+        for _ in 0..WARM_UP_REPLIES {
+            self.reply(path, len)?;
+            if sys::thread_time().since(began) >= WARM_UP_MAX {
                 break;
             }
         }
         let began = sys::thread_time();
         let mut bytes = 0;
         loop {
-            self.reply(way, len)?;
+            self.reply(path, len)?;
             bytes += u64::from(len);
             let own = sys::thread_time().since(began).0;
-            if own >= TURN.0 {
+            if own >= TRIAL_TIME.0 {
                 return Ok(Spent { bytes, us: own });
             }
         }
     }
 
     /// Sends a response as a shard does, and waits for the consumer's next request.
-    fn reply(&mut self, way: SendPath, len: u32) -> Result<(), Errno> {
-        self.send_reply(way, len)?;
+    fn reply(&mut self, path: SendPath, len: u32) -> Result<(), Errno> {
+        self.send_reply(path, len)?;
         let into = self.pool.window(1).ok_or(Errno(libc::ENOMEM))?;
         let (asked, _) = self.b.run(Op::Recv { socket: self.socket, into })?;
         moved(&asked).map(|_| ())
     }
 
-    fn send_reply(&mut self, way: SendPath, len: u32) -> Result<(), Errno> {
+    fn send_reply(&mut self, path: SendPath, len: u32) -> Result<(), Errno> {
         let mut head = [0; HEAD_LEN];
         head[..4].copy_from_slice(&len.to_be_bytes());
         let mut into = self.pool.window(HEAD_LEN + len as usize).ok_or(Errno(libc::ENOMEM))?;
         into.extend_from_slice(&head);
-        if !way.is_by_page() {
+        if !path.is_by_page() {
             while into.len() < HEAD_LEN + len as usize {
                 let have = (into.len() - HEAD_LEN) as u32;
                 let (pos, max) = (u64::from(have), len - have);
@@ -219,7 +219,7 @@ impl<I: Io> Trial<'_, '_, I> {
         let (socket, file, mut pos) = (self.socket, self.file, 0);
         while pos < u64::from(len) {
             let left = len - pos as u32;
-            let op = match way {
+            let op = match path {
                 SendPath::Splice => Op::Splice { socket, file, pos, len: left },
                 _ => Op::Sendfile { socket, file, pos, len: left },
             };
@@ -254,7 +254,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_way_is_measured_and_no_file_stays() {
+    fn every_path_is_measured_and_no_file_stays() {
         let dir = tempfile::tempdir().unwrap();
         let rates = measure(EngineKind::Syscall, dir.path()).unwrap();
         for rate in rates.0 {

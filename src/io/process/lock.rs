@@ -19,8 +19,8 @@ use crate::io::sys::errno_of;
 pub const LOCK_FILE: &str = ".lock";
 
 /// Retries of a held lock. A killed server keeps its files until the kernel has torn down its ring.
-const TRIES: u32 = 5;
-const TRY_EVERY: Duration = Duration::from_millis(50);
+const RETRIES: u32 = 5;
+const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
 /// The behaviour on a file system without file locks.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -66,9 +66,9 @@ impl DirLock {
             let opened =
                 OpenOptions::new().read(true).write(true).create(true).truncate(false).open(&path);
             let file = opened.map_err(|error| failed(errno_of(error)))?;
-            match lock_patiently(&file) {
+            match lock_with_retries(&file) {
                 // A stopping broker has unlinked the file, so this lock excludes nobody: reopen.
-                Ok(()) if !is_named(&file, &path) => {}
+                Ok(()) if !is_linked(&file, &path) => {}
                 Ok(()) => return Ok(DirLock { file, is_locked: true }),
                 Err(Errno::EAGAIN | Errno::EACCES) => {
                     let holder = holder_of(&file);
@@ -99,7 +99,7 @@ impl DirLock {
 }
 
 /// True if `path` still refers to the open file.
-fn is_named(file: &File, path: &Path) -> bool {
+fn is_linked(file: &File, path: &Path) -> bool {
     let (Ok(open), Ok(named)) = (file.metadata(), std::fs::metadata(path)) else { return false };
     (open.st_dev(), open.st_ino()) == (named.st_dev(), named.st_ino())
 }
@@ -108,13 +108,13 @@ fn is_unsupported(errno: Errno) -> bool {
     matches!(errno, Errno(libc::ENOLCK | libc::ENOSYS | libc::EOPNOTSUPP) | Errno::EINVAL)
 }
 
-fn lock_patiently(file: &File) -> Result<(), Errno> {
+fn lock_with_retries(file: &File) -> Result<(), Errno> {
     let mut tries = 0;
     loop {
         match set_lock(file) {
-            Err(Errno::EAGAIN | Errno::EACCES) if tries < TRIES => {
+            Err(Errno::EAGAIN | Errno::EACCES) if tries < RETRIES => {
                 tries += 1;
-                std::thread::sleep(TRY_EVERY);
+                std::thread::sleep(RETRY_PAUSE);
             }
             Err(Errno::EINTR) => {}
             result => return result,
@@ -123,7 +123,7 @@ fn lock_patiently(file: &File) -> Result<(), Errno> {
 }
 
 /// An exclusive lock on the whole file.
-fn whole() -> libc::flock {
+fn whole_file_lock() -> libc::flock {
     libc::flock {
         l_type: libc::F_WRLCK as libc::c_short,
         l_whence: libc::SEEK_SET as libc::c_short,
@@ -134,7 +134,7 @@ fn whole() -> libc::flock {
 }
 
 fn set_lock(file: &File) -> Result<(), Errno> {
-    let lock = whole();
+    let lock = whole_file_lock();
     // SAFETY: `lock` is a local of the type the command reads.
     match unsafe { libc::fcntl(file.as_raw_fd(), libc::F_OFD_SETLK, &lock) } {
         0 => Ok(()),
@@ -145,7 +145,7 @@ fn set_lock(file: &File) -> Result<(), Errno> {
 /// Finds the pid that holds the lock. F_OFD_GETLK reports it for a POSIX lock; an OFD lock shows
 /// only in its owner's fdinfo, so all processes are searched.
 fn holder_of(file: &File) -> Option<u32> {
-    let mut lock = whole();
+    let mut lock = whole_file_lock();
     // SAFETY: `lock` is a local of the type the command reads and fills.
     let found = unsafe { libc::fcntl(file.as_raw_fd(), libc::F_OFD_GETLK, &mut lock) };
     if found == 0 && lock.l_pid > 0 {
@@ -191,7 +191,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join(LOCK_FILE);
         let kafka = File::create(&path).unwrap();
-        let posix = whole();
+        let posix = whole_file_lock();
         // SAFETY: `posix` is a local of the type the command reads.
         assert_eq!(unsafe { libc::fcntl(kafka.as_raw_fd(), libc::F_SETLK, &posix) }, 0);
         let error = DirLock::acquire(dir.path(), WithoutLocks::Refuse).unwrap_err();
@@ -209,7 +209,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let dying = DirLock::acquire(dir.path(), WithoutLocks::Refuse).unwrap();
         let ends = std::thread::spawn(move || {
-            std::thread::sleep(TRY_EVERY * 2);
+            std::thread::sleep(RETRY_PAUSE * 2);
             drop(dying);
         });
         DirLock::acquire(dir.path(), WithoutLocks::Refuse).unwrap();
@@ -217,21 +217,21 @@ mod tests {
     }
 
     #[test]
-    fn a_lock_file_removed_by_a_stopping_broker_is_made_and_locked_anew() {
+    fn a_lock_file_unlinked_by_a_broker_is_recreated_and_locked() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join(LOCK_FILE);
         let broker = DirLock::acquire(dir.path(), WithoutLocks::Refuse).unwrap();
         let ends = std::thread::spawn({
             let path = path.clone();
             move || {
-                std::thread::sleep(TRY_EVERY * 2);
+                std::thread::sleep(RETRY_PAUSE * 2);
                 std::fs::remove_file(path).unwrap();
                 drop(broker);
             }
         });
         let ours = DirLock::acquire(dir.path(), WithoutLocks::Refuse).unwrap();
         ends.join().unwrap();
-        assert!(is_named(ours.file(), &path), "the lock is on the file that others will open");
+        assert!(is_linked(ours.file(), &path), "the lock is on the file that others will open");
         DirLock::acquire(dir.path(), WithoutLocks::Refuse).unwrap_err();
     }
 

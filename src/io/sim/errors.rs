@@ -4,7 +4,7 @@
 use std::cell::Cell;
 
 #[derive(Debug, Default)]
-pub struct WriteErrors {
+pub(super) struct WriteErrors {
     count: u64,
     /// True if the last error was reported.
     is_seen: bool,
@@ -24,8 +24,8 @@ impl WriteErrors {
     }
 
     /// Advances a file's cursor. Returns true if the file had an unreported error.
-    pub fn tell(&mut self, told: &Cell<u64>) -> bool {
-        let is_new = told.replace(self.count) != self.count;
+    pub fn check_and_advance(&mut self, cursor: &Cell<u64>) -> bool {
+        let is_new = cursor.replace(self.count) != self.count;
         self.is_seen |= is_new;
         is_new
     }
@@ -41,10 +41,14 @@ mod tests {
         let (early, other) = (errors.at_open(), errors.at_open());
         errors.add();
         let unseen = errors.at_open();
-        assert!(errors.tell(&early) && !errors.tell(&early));
+        assert!(errors.check_and_advance(&early) && !errors.check_and_advance(&early));
         let late = errors.at_open();
-        assert!(errors.tell(&other) && errors.tell(&unseen) && !errors.tell(&late));
+        assert!(
+            errors.check_and_advance(&other)
+                && errors.check_and_advance(&unseen)
+                && !errors.check_and_advance(&late)
+        );
         errors.add();
-        assert!(errors.tell(&late) && errors.tell(&early));
+        assert!(errors.check_and_advance(&late) && errors.check_and_advance(&early));
     }
 }

@@ -173,18 +173,18 @@ impl Faults {
 
     fn due(&mut self, on: On, path: &Path) -> Option<Effect> {
         let path = path.to_string_lossy();
-        let mut strikes = None;
+        let mut due = None;
         for (i, plan) in self.planned.iter_mut().enumerate() {
             if plan.on != on || !path.contains(plan.path_part.as_str()) {
                 continue;
             }
             if plan.skip > 0 {
                 plan.skip -= 1;
-            } else if strikes.is_none() {
-                strikes = Some(i);
+            } else if due.is_none() {
+                due = Some(i);
             }
         }
-        strikes.map(|i| self.planned.remove(i).effect)
+        due.map(|i| self.planned.remove(i).effect)
     }
 
     fn by_chance(&self, op: &Op, prng: &mut Prng) -> Option<Effect> {

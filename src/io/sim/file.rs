@@ -11,7 +11,7 @@ use super::prng::Prng;
 pub const SECTOR_BYTES: u64 = 512;
 
 /// The unit of the page cache.
-pub const PAGE_BYTES: usize = 4096;
+pub(super) const PAGE_BYTES: usize = 4096;
 
 /// Maximum size of a simulated file, which is held in memory twice.
 const FILE_BYTES_MAX: u64 = 1 << 32;
@@ -40,7 +40,7 @@ struct Pending {
 }
 
 #[derive(Debug, Default)]
-pub struct FileData {
+pub(super) struct FileData {
     /// The content that buffered reads see.
     cache: Vec<u8>,
     /// The blocks on disk. Bytes beyond `disk_len` are not part of the file yet.
@@ -129,12 +129,12 @@ impl FileData {
     /// Fails a sync that started at `until`. Its pages are marked clean, so no later sync writes
     /// them, though some sectors may have reached the disk. The file length stays pending.
     pub fn fail_flush(&mut self, until: u64, prng: &mut Prng) {
-        let arrive = if prng.coin() { 0 } else { prng.chance() };
+        let survival = if prng.coin() { 0 } else { prng.chance() };
         let mut kept = Vec::new();
         for Pending { seq, change } in self.take_before(until) {
             let change = match change {
                 Change::Write { pos, bytes } => {
-                    let pieces = sectors(pos, &bytes).filter(|_| prng.per_mille(arrive));
+                    let pieces = sectors(pos, &bytes).filter(|_| prng.per_mille(survival));
                     let pieces: Vec<_> = pieces.collect();
                     pieces.into_iter().for_each(|(pos, piece)| put(&mut self.disk, pos, piece));
                     Change::Extend { to: pos + bytes.len() as u64 }
@@ -157,20 +157,20 @@ impl FileData {
             let sized = i < sizes;
             match change {
                 Change::Write { pos, bytes } => {
-                    let arrive = prng.chance();
-                    pieces.extend(sectors(*pos, bytes).filter(|_| prng.per_mille(arrive)));
+                    let survival = prng.chance();
+                    pieces.extend(sectors(*pos, bytes).filter(|_| prng.per_mille(survival)));
                     len = if sized { len.max(pos + bytes.len() as u64) } else { len };
                 }
                 Change::Extend { to } => len = if sized { len.max(*to) } else { len },
                 Change::Truncate { len: to } if sized => {
-                    land(&mut self.disk, &mut pieces, prng);
+                    apply_sectors(&mut self.disk, &mut pieces, prng);
                     self.disk.truncate(*to as usize);
                     len = *to;
                 }
                 Change::Truncate { .. } => {}
             }
         }
-        land(&mut self.disk, &mut pieces, prng);
+        apply_sectors(&mut self.disk, &mut pieces, prng);
         self.disk.resize(len as usize, 0);
         self.disk_len = len;
         self.cache.clone_from(&self.disk);
@@ -221,18 +221,18 @@ fn put(data: &mut Vec<u8>, pos: u64, bytes: &[u8]) {
 }
 
 /// Applies the surviving sectors in random order, as a device may.
-fn land(disk: &mut Vec<u8>, pieces: &mut Vec<(u64, &[u8])>, prng: &mut Prng) {
+fn apply_sectors(disk: &mut Vec<u8>, pieces: &mut Vec<(u64, &[u8])>, prng: &mut Prng) {
     prng.shuffle(pieces);
     pieces.drain(..).for_each(|(pos, piece)| put(disk, pos, piece));
 }
 
 /// Splits a write at the sector boundaries of the file.
-pub fn sectors(pos: u64, bytes: &[u8]) -> impl Iterator<Item = (u64, &[u8])> {
+pub(super) fn sectors(pos: u64, bytes: &[u8]) -> impl Iterator<Item = (u64, &[u8])> {
     let mut at = 0;
     std::iter::from_fn(move || {
         let here = pos + at as u64;
-        let room = (SECTOR_BYTES - here % SECTOR_BYTES) as usize;
-        let piece = &bytes[at..bytes.len().min(at + room)];
+        let space = (SECTOR_BYTES - here % SECTOR_BYTES) as usize;
+        let piece = &bytes[at..bytes.len().min(at + space)];
         at += piece.len();
         (!piece.is_empty()).then_some((here, piece))
     })

@@ -131,14 +131,14 @@ impl World {
     pub fn write_file_durably(&self, path: impl AsRef<Path>, bytes: impl Into<Vec<u8>>) {
         let mut machine = self.0.borrow_mut();
         let now = machine.wall_ms();
-        machine.tree.plant_file(path.as_ref(), bytes.into(), now);
+        machine.tree.add_durable_file(path.as_ref(), bytes.into(), now);
     }
 
     /// Creates a directory and its parents, durably and without an op.
     pub fn make_dir_durably(&self, path: impl AsRef<Path>) {
         let mut machine = self.0.borrow_mut();
         let now = machine.wall_ms();
-        machine.tree.plant_dir(path.as_ref(), now);
+        machine.tree.add_durable_dir(path.as_ref(), now);
     }
 
     /// Connects a peer to a listener of the process.
@@ -150,7 +150,7 @@ impl World {
         let Some((listener, conn)) = machine.net.connect(listener) else {
             panic!("connection refused: nobody listens on {listener}");
         };
-        machine.rouse_listener(listener);
+        machine.wake_listener(listener);
         SimSocket { machine: self.0.clone(), conn }
     }
 
@@ -201,7 +201,7 @@ impl SimSocket {
     fn act<T>(&self, act: impl FnOnce(&mut Machine, ConnId) -> T) -> T {
         let mut machine = self.machine.borrow_mut();
         let out = act(&mut machine, self.conn);
-        machine.rouse_socket(self.conn);
+        machine.wake_socket(self.conn);
         out
     }
 }
@@ -211,7 +211,7 @@ impl Drop for SimSocket {
         // The machine is still borrowed if it has panicked.
         if let Ok(mut machine) = self.machine.try_borrow_mut() {
             machine.net.peer_close(self.conn, false);
-            machine.rouse_socket(self.conn);
+            machine.wake_socket(self.conn);
         }
     }
 }
@@ -275,7 +275,7 @@ impl Io for SimIo {
             return Err(Errno::EBADF);
         }
         let files_max = machine.faults.files_max;
-        machine.engines[self.engine].table.check_room(files_max)?;
+        machine.engines[self.engine].table.check_limit(files_max)?;
         let (listener, addr) = machine.net.listen(addr)?;
         let file = machine.engines[self.engine].table.insert(Open::Listener(listener));
         Ok((file, addr))

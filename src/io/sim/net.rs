@@ -17,10 +17,10 @@ const FREE_PORTS_FROM: u16 = 40_000;
 const PEER_PORTS_FROM: u16 = 50_000;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct ListenerId(u64);
+pub(super) struct ListenerId(u64);
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct ConnId(u64);
+pub(super) struct ConnId(u64);
 
 #[derive(Debug)]
 struct Listener {
@@ -37,7 +37,7 @@ struct Pipe {
 }
 
 impl Pipe {
-    fn room(&self) -> usize {
+    fn space(&self) -> usize {
         SOCKET_BYTES - self.bytes.len()
     }
 }
@@ -58,14 +58,14 @@ struct Conn {
 
 impl Conn {
     fn refill(&mut self) {
-        let n = self.to_process.room().min(self.outbox.len());
+        let n = self.to_process.space().min(self.outbox.len());
         self.to_process.bytes.extend(self.outbox.drain(..n));
         self.to_process.ended = self.peer_closed && self.outbox.is_empty();
     }
 }
 
 #[derive(Debug, Default)]
-pub struct Net {
+pub(super) struct Net {
     listeners: BTreeMap<ListenerId, Listener>,
     conns: BTreeMap<ConnId, Conn>,
     next_id: u64,
@@ -121,17 +121,17 @@ impl Net {
     pub fn recv(
         &mut self,
         id: ConnId,
-        room: usize,
+        space: usize,
         partial: Option<&mut Prng>,
     ) -> Option<Result<Vec<u8>, Errno>> {
         let conn = self.conn(id);
         if conn.reset {
             return Some(Err(Errno(libc::ECONNRESET)));
         }
-        let n = some_of(conn.to_process.bytes.len().min(room), partial);
+        let n = some_of(conn.to_process.bytes.len().min(space), partial);
         let bytes: Vec<u8> = conn.to_process.bytes.drain(..n).collect();
         conn.refill();
-        let over = conn.shut || conn.to_process.ended || room == 0;
+        let over = conn.shut || conn.to_process.ended || space == 0;
         (!bytes.is_empty() || over).then_some(Ok(bytes))
     }
 
@@ -145,7 +145,7 @@ impl Net {
         if conn.shut || conn.reset || conn.peer_closed {
             return Some(Err(Errno(libc::EPIPE)));
         }
-        let n = some_of(conn.to_peer.room().min(bytes.len()), partial);
+        let n = some_of(conn.to_peer.space().min(bytes.len()), partial);
         conn.to_peer.bytes.extend(&bytes[..n]);
         (n > 0 || bytes.is_empty()).then_some(Ok(n as u32))
     }

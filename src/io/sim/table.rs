@@ -9,7 +9,7 @@ use super::tree::Inode;
 use crate::io::op::{Errno, FileId};
 
 #[derive(Debug)]
-pub struct OpenFile {
+pub(super) struct OpenFile {
     pub inode: Inode,
     pub path: PathBuf,
     pub write: bool,
@@ -17,12 +17,12 @@ pub struct OpenFile {
     /// True if write-back failed while the file was open. The next sync reports that once.
     pub write_error: Cell<bool>,
     /// This file's cursor in the file system's error sequence, for syncfs(2).
-    pub errors_told: Cell<u64>,
+    pub error_cursor: Cell<u64>,
 }
 
 /// An open file, socket or listener. Ops in flight share it, and keep it open after a `Close`.
 #[derive(Debug)]
-pub enum Open {
+pub(super) enum Open {
     File(OpenFile),
     Socket(ConnId),
     Listener(ListenerId),
@@ -44,7 +44,7 @@ struct Slot {
 }
 
 #[derive(Debug, Default)]
-pub struct Table(Vec<Slot>);
+pub(super) struct Table(Vec<Slot>);
 
 impl Table {
     pub fn get(&self, id: FileId) -> Result<&Rc<Open>, Errno> {
@@ -53,7 +53,7 @@ impl Table {
     }
 
     /// Returns EMFILE if `files_max` slots are taken. Call this before creating anything.
-    pub fn check_room(&self, files_max: usize) -> Result<(), Errno> {
+    pub fn check_limit(&self, files_max: usize) -> Result<(), Errno> {
         let open = self.0.iter().filter(|slot| slot.open.is_some()).count();
         if open < files_max { Ok(()) } else { Err(Errno(libc::EMFILE)) }
     }

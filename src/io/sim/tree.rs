@@ -13,7 +13,7 @@ use crate::io::op::{DirEntry, Errno, OpenHow, Stat};
 use crate::types::WallMs;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Inode(u64);
+pub(super) struct Inode(u64);
 
 const ROOT: Inode = Inode(0);
 const NAME_BYTES_MAX: usize = 255;
@@ -70,7 +70,7 @@ struct PendingName {
 }
 
 #[derive(Debug)]
-pub struct Tree {
+pub(super) struct Tree {
     entries: BTreeMap<Inode, Entry>,
     next_inode: u64,
     next_seq: u64,
@@ -289,7 +289,7 @@ impl Tree {
         let names = std::mem::take(&mut self.names);
         for (name, covered) in names.into_iter().zip(covered) {
             if covered {
-                self.settle(name.change);
+                self.make_durable(name.change);
             } else {
                 self.names.push(name);
             }
@@ -311,14 +311,14 @@ impl Tree {
         }
         for name in std::mem::take(&mut self.names) {
             if name.seq < until {
-                self.settle(name.change);
+                self.make_durable(name.change);
             } else {
                 self.names.push(name);
             }
         }
     }
 
-    fn settle(&mut self, change: NameChange) {
+    fn make_durable(&mut self, change: NameChange) {
         let drop_name = |tree: &mut Tree, at: Name, inode| {
             let durable = tree.durable_mut(at.0);
             if durable.get(&at.1) == Some(&inode) {
@@ -345,7 +345,7 @@ impl Tree {
         for PendingName { change, .. } in names {
             let stands = !lost.iter().any(|earlier| earlier.touches(&change));
             if stands && prng.per_mille(chance) {
-                self.settle(change);
+                self.make_durable(change);
             } else {
                 lost.push(change);
             }
@@ -446,7 +446,7 @@ impl Tree {
         }
     }
 
-    pub fn plant_dir(&mut self, path: &Path, now: WallMs) -> Inode {
+    pub fn add_durable_dir(&mut self, path: &Path, now: WallMs) -> Inode {
         let mut here = ROOT;
         for name in components(path).expect("a plain path") {
             here = match self.find(&(here, name.clone())).expect("only directories on the way") {
@@ -456,21 +456,21 @@ impl Tree {
                 }
                 None => {
                     let node = Node::Dir { live: Names::new(), durable: Names::new() };
-                    self.plant(here, name, node, now)
+                    self.insert_durable(here, name, node, now)
                 }
             };
         }
         here
     }
 
-    pub fn plant_file(&mut self, path: &Path, bytes: Vec<u8>, now: WallMs) {
-        let dir = self.plant_dir(path.parent().unwrap_or(Path::new("/")), now);
+    pub fn add_durable_file(&mut self, path: &Path, bytes: Vec<u8>, now: WallMs) {
+        let dir = self.add_durable_dir(path.parent().unwrap_or(Path::new("/")), now);
         let name = components(path).expect("a plain path").pop().expect("a file has a name");
         self.sync_name(dir, &name);
-        self.plant(dir, name, Node::File(FileData::durable(bytes)), now);
+        self.insert_durable(dir, name, Node::File(FileData::durable(bytes)), now);
     }
 
-    fn plant(&mut self, dir: Inode, name: String, node: Node, now: WallMs) -> Inode {
+    fn insert_durable(&mut self, dir: Inode, name: String, node: Node, now: WallMs) -> Inode {
         let inode = self.make(node, now);
         self.live_mut(dir).insert(name.clone(), inode);
         self.durable_mut(dir).insert(name, inode);

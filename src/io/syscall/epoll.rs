@@ -12,7 +12,7 @@ const EVENTS_MAX: usize = 256;
 /// The event data of the engine's eventfd.
 const WAKE: u64 = u64::MAX;
 
-pub struct Epoll {
+pub(super) struct Epoll {
     fd: OwnedFd,
     events: Vec<libc::epoll_event>,
     has_pwait2: bool,
@@ -20,7 +20,7 @@ pub struct Epoll {
 
 /// A readiness event of a socket, or a wake-up.
 #[derive(Copy, Clone, Debug)]
-pub struct Ready {
+pub(super) struct Ready {
     /// `None` for the engine's own eventfd.
     pub file: Option<FileId>,
     pub readable: bool,
@@ -129,7 +129,7 @@ mod tests {
     use crate::io::sys;
 
     #[test]
-    fn both_ways_to_wait_see_the_wake_and_keep_time() {
+    fn pwait2_and_wait_both_wake_and_time_out() {
         let mut epoll = Epoll::new().unwrap();
         let event = sys::eventfd(true).unwrap();
         epoll.watch_wake(event.as_raw_fd()).unwrap();

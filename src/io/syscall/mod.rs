@@ -18,7 +18,8 @@ use std::time::Duration;
 
 use super::buffers::Window;
 use super::driver::{
-    Answer, Call, Files, Inflight, Kind, Pipes, Residency, Timers, Wake, Workers, residency,
+    CallOutput, FdKind, FileCall, FileTable, Inflight, PipePool, ResidencyCheck, Timers, Wake,
+    Workers, residency,
 };
 use super::op::{
     Done, Errno, FileId, IoCounters, Op, Outcome, Refused, Tag, Token, Wait, Waker, WriteHow,
@@ -60,16 +61,16 @@ impl SyscallOptions {
 }
 
 /// The token of an op that completed during `submit`. It matches no op.
-const ANSWERED: Token = Token(u64::MAX);
+const COMPLETED: Token = Token(u64::MAX);
 
 struct Pending {
     op: Op,
     tag: Tag,
-    place: Place,
+    waiting_on: WaitingOn,
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum Place {
+enum WaitingOn {
     Reader(FileId),
     Writer(FileId),
     Timer,
@@ -79,7 +80,7 @@ enum Place {
 pub struct SyscallIo {
     /// Declared first so that it is dropped first: the workers use descriptors of `files`.
     workers: Workers,
-    files: Files,
+    files: FileTable,
     sockets: Vec<Readiness>,
     pending: Inflight<Pending>,
     parked: usize,
@@ -90,8 +91,8 @@ pub struct SyscallIo {
     iovecs: Vec<libc::iovec>,
     counters: IoCounters,
     ops_max: usize,
-    pipes: Pipes,
-    residency: Residency,
+    pipes: PipePool,
+    residency: ResidencyCheck,
 }
 
 impl SyscallIo {
@@ -101,7 +102,7 @@ impl SyscallIo {
         epoll.watch_wake(wake.fd())?;
         Ok(SyscallIo {
             workers: Workers::new(options.workers_max, Arc::clone(&wake)),
-            files: Files::new(),
+            files: FileTable::new(),
             sockets: Vec::new(),
             pending: Inflight::new(options.ops_max),
             parked: 0,
@@ -112,8 +113,8 @@ impl SyscallIo {
             iovecs: Vec::with_capacity(sys::IOV_MAX),
             counters: IoCounters::default(),
             ops_max: options.ops_max,
-            pipes: Pipes::new(options.pipes_max),
-            residency: Residency::new(),
+            pipes: PipePool::new(options.pipes_max),
+            residency: ResidencyCheck::new(),
         })
     }
 
@@ -121,24 +122,24 @@ impl SyscallIo {
         self.ready.push_back(Done { tag, op, result });
     }
 
-    fn answer(&mut self, op: Op, tag: Tag, result: Result<Outcome, Errno>) -> Token {
+    fn complete_now(&mut self, op: Op, tag: Tag, result: Result<Outcome, Errno>) -> Token {
         self.finish(op, tag, result);
-        ANSWERED
+        COMPLETED
     }
 
     /// Closes a descriptor, and returns true if a worker does it. The last close of a deleted file
     /// frees its blocks, which can be slow.
-    fn close_fd(&mut self, token: Token, fd: OwnedFd, kind: Kind) -> bool {
+    fn close_fd(&mut self, token: Token, fd: OwnedFd, kind: FdKind) -> bool {
         if kind.is_socket() || self.workers.are_inline() {
             self.counters.calls += 1;
             drop(fd);
             return false;
         }
-        self.punt(token, Call::Close(fd));
+        self.punt(token, FileCall::Close(fd));
         true
     }
 
-    fn punt(&mut self, token: Token, call: Call) {
+    fn punt(&mut self, token: Token, call: FileCall) {
         self.counters.punted += 1;
         self.workers.submit(token, call);
     }
@@ -146,15 +147,15 @@ impl SyscallIo {
     fn start_close(&mut self, file: FileId, op: Op, tag: Tag) -> Token {
         match self.files.close(file) {
             Ok(Some((fd, kind))) => {
-                let token = self.pending.insert(Pending { op, tag, place: Place::Worker });
+                let token = self.pending.insert(Pending { op, tag, waiting_on: WaitingOn::Worker });
                 if !self.close_fd(token, fd, kind) {
                     let pending = self.pending.remove(token).expect("inserted above");
                     self.finish(pending.op, tag, Ok(Outcome::Nothing));
                 }
                 token
             }
-            Ok(None) => self.answer(op, tag, Ok(Outcome::Nothing)),
-            Err(errno) => self.answer(op, tag, Err(errno)),
+            Ok(None) => self.complete_now(op, tag, Ok(Outcome::Nothing)),
+            Err(errno) => self.complete_now(op, tag, Err(errno)),
         }
     }
 
@@ -163,33 +164,33 @@ impl SyscallIo {
         self.counters.calls += 1;
         let fd = self.files.fd(*file);
         let written = fd.and_then(|fd| sys::write_at(fd, bufs, *pos, &mut self.iovecs));
-        self.answer(op, tag, written.map(Outcome::Bytes))
+        self.complete_now(op, tag, written.map(Outcome::Bytes))
     }
 
     fn start_call(&mut self, op: Op, tag: Tag) -> Token {
-        let call = match Call::of(&op, &self.files) {
+        let call = match FileCall::of(&op, &self.files) {
             Ok(call) => call,
-            Err(errno) => return self.answer(op, tag, Err(errno)),
+            Err(errno) => return self.complete_now(op, tag, Err(errno)),
         };
         if self.workers.are_inline() || !call.may_block() {
             self.counters.calls += 1;
             let result = call.run();
             self.finish_call(op, tag, result);
-            return ANSWERED;
+            return COMPLETED;
         }
         if let Some(file) = op.file() {
             self.files.hold(file);
         }
-        let token = self.pending.insert(Pending { op, tag, place: Place::Worker });
+        let token = self.pending.insert(Pending { op, tag, waiting_on: WaitingOn::Worker });
         self.punt(token, call);
         token
     }
 
-    fn finish_call(&mut self, mut op: Op, tag: Tag, result: Result<Answer, Errno>) {
-        let result = result.map(|answer| match answer {
-            Answer::Ready(outcome) => outcome,
-            Answer::Opened(fd) => Outcome::File(self.files.insert(fd, Kind::opened_by(&op))),
-            Answer::Read(n) => {
+    fn finish_call(&mut self, mut op: Op, tag: Tag, result: Result<CallOutput, Errno>) {
+        let result = result.map(|output| match output {
+            CallOutput::Ready(outcome) => outcome,
+            CallOutput::Opened(fd) => Outcome::File(self.files.insert(fd, FdKind::opened_by(&op))),
+            CallOutput::Read(n) => {
                 reads::window_of(&mut op).grow(n as usize);
                 Outcome::Bytes(n)
             }
@@ -198,23 +199,24 @@ impl SyscallIo {
     }
 
     fn cancel(&mut self, token: Token) -> Result<Outcome, Errno> {
-        let place = self.pending.get(token).map(|pending| pending.place).ok_or(Errno::ENOENT)?;
-        match place {
-            Place::Reader(file) => {
+        let waiting_on =
+            self.pending.get(token).map(|pending| pending.waiting_on).ok_or(Errno::ENOENT)?;
+        match waiting_on {
+            WaitingOn::Reader(file) => {
                 self.sockets[file.slot as usize].readers.retain(|reader| *reader != token);
                 self.end_parked(token, Err(Errno::ECANCELED));
             }
-            Place::Writer(file) => {
+            WaitingOn::Writer(file) => {
                 self.sockets[file.slot as usize].writer = None;
                 self.end_parked(token, Err(Errno::ECANCELED));
             }
-            Place::Timer => {
+            WaitingOn::Timer => {
                 let Pending { op, tag, .. } = self.pending.remove(token).expect("found above");
                 self.finish(op, tag, Err(Errno::ECANCELED));
                 let pending = &self.pending;
                 self.timers.cancelled(|token| pending.get(token).is_some());
             }
-            Place::Worker => {
+            WaitingOn::Worker => {
                 if self.workers.cancel(token) {
                     self.end_call(token, Err(Errno::ECANCELED));
                 }
@@ -225,7 +227,7 @@ impl SyscallIo {
 
     /// Completes an op whose call has returned or was cancelled. Deferred closes (`release`) have
     /// no op.
-    fn end_call(&mut self, token: Token, result: Result<Answer, Errno>) {
+    fn end_call(&mut self, token: Token, result: Result<CallOutput, Errno>) {
         let Some(Pending { op, tag, .. }) = self.pending.remove(token) else { return };
         if let Some(file) = op.file() {
             self.release(file);
@@ -285,17 +287,17 @@ impl Io for SyscallIo {
             Op::Shutdown { socket } => {
                 self.counters.calls += 1;
                 let result = self.files.fd(socket).and_then(sys::shutdown);
-                self.answer(op, tag, result.map(|()| Outcome::Nothing))
+                self.complete_now(op, tag, result.map(|()| Outcome::Nothing))
             }
             Op::Close { file } => self.start_close(file, op, tag),
             Op::Timeout { at } => {
-                let token = self.pending.insert(Pending { op, tag, place: Place::Timer });
+                let token = self.pending.insert(Pending { op, tag, waiting_on: WaitingOn::Timer });
                 self.timers.add(at, token);
                 token
             }
             Op::Cancel { token } => {
                 let result = self.cancel(token);
-                self.answer(op, tag, result)
+                self.complete_now(op, tag, result)
             }
             _ => self.start_call(op, tag),
         })
@@ -336,7 +338,7 @@ impl Io for SyscallIo {
 
     fn is_resident(&mut self, file: FileId, pos: u64, len: u32) -> bool {
         self.counters.calls += 1;
-        self.files.fd(file).is_ok_and(|fd| self.residency.holds(fd, pos, u64::from(len)))
+        self.files.fd(file).is_ok_and(|fd| self.residency.is_resident(fd, pos, u64::from(len)))
     }
 
     fn read_cached(&mut self, file: FileId, pos: u64, max: u32, into: &mut Window) -> bool {
@@ -354,7 +356,7 @@ impl Io for SyscallIo {
 
     fn listen(&mut self, addr: SocketAddr) -> Result<(FileId, SocketAddr), Errno> {
         let (listener, bound) = sys::listen(addr, true)?;
-        Ok((self.add_socket(listener, Kind::Listener)?, bound))
+        Ok((self.add_socket(listener, FdKind::Listener)?, bound))
     }
 
     fn waker(&self) -> Waker {

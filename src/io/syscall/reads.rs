@@ -1,8 +1,8 @@
 //! File reads of the syscall engine: inline on a page cache hit, on a worker thread on a miss.
 
-use super::{Pending, Place, SyscallIo};
+use super::{Pending, SyscallIo, WaitingOn};
 use crate::io::buffers::Window;
-use crate::io::driver::{Call, Kind, Room};
+use crate::io::driver::{FdKind, FileCall, ReadTarget};
 use crate::io::op::{Errno, Op, Outcome, Tag, Token};
 use crate::io::sys;
 
@@ -22,14 +22,14 @@ impl SyscallIo {
         };
         let (fd, kind) = match self.files.fd(file).and_then(|fd| Ok((fd, self.files.kind(file)?))) {
             Ok(found) => found,
-            Err(errno) => return self.answer(op, tag, Err(errno)),
+            Err(errno) => return self.complete_now(op, tag, Err(errno)),
         };
         let into = window_of(&mut op);
         let len = into.room().min(max as usize);
         let room = &mut into.spare_mut()[..len];
         let now = match (self.workers.are_inline(), kind) {
             (true, _) => sys::read_at(fd, room, pos),
-            (false, Kind::DirectFile) => Err(Errno::EAGAIN),
+            (false, FdKind::DirectFile) => Err(Errno::EAGAIN),
             // RWF_NOWAIT would start read-ahead, and those pages would stay cached.
             (false, _) if flags == libc::RWF_DONTCACHE => Err(Errno::EAGAIN),
             (false, _) => match sys::read_flagged(fd, room, pos, libc::RWF_NOWAIT) {
@@ -47,12 +47,12 @@ impl SyscallIo {
                 into.grow(n as usize);
                 Outcome::Bytes(n)
             });
-            return self.answer(op, tag, result);
+            return self.complete_now(op, tag, result);
         }
         self.files.hold(file);
-        let into = Room::of(room);
-        let token = self.pending.insert(Pending { op, tag, place: Place::Worker });
-        self.punt(token, Call::Read { fd, pos, flags, into });
+        let into = ReadTarget::of(room);
+        let token = self.pending.insert(Pending { op, tag, waiting_on: WaitingOn::Worker });
+        self.punt(token, FileCall::Read { fd, pos, flags, into });
         token
     }
 }

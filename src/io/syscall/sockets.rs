@@ -5,8 +5,8 @@ use std::collections::VecDeque;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::time::Duration;
 
-use super::{ANSWERED, Pending, Place, SyscallIo};
-use crate::io::driver::{Kind, Passage};
+use super::{COMPLETED, Pending, SyscallIo, WaitingOn};
+use crate::io::driver::{FdKind, SplicePipe};
 use crate::io::op::{Errno, FileId, Op, Outcome, Tag, Token};
 use crate::io::sys;
 use crate::types::Micros;
@@ -20,11 +20,11 @@ pub(super) struct Readiness {
     pub(super) readers: VecDeque<Token>,
     pub(super) writer: Option<Token>,
     /// The pipe of the splice in flight.
-    passage: Option<Passage>,
+    splice_pipe: Option<SplicePipe>,
 }
 
 impl SyscallIo {
-    pub(super) fn add_socket(&mut self, fd: OwnedFd, kind: Kind) -> Result<FileId, Errno> {
+    pub(super) fn add_socket(&mut self, fd: OwnedFd, kind: FdKind) -> Result<FileId, Errno> {
         let raw = fd.as_raw_fd();
         let id = self.files.insert(fd, kind);
         let slot = id.slot as usize;
@@ -68,11 +68,11 @@ impl SyscallIo {
             Op::Splice { socket, file, pos, len } => {
                 let (to, from) = (self.files.held_fd(*socket), self.files.held_fd(*file));
                 let state = &mut self.sockets[socket.slot as usize];
-                let sent = match state.passage.take().or_else(|| self.pipes.take()) {
+                let sent = match state.splice_pipe.take().or_else(|| self.pipes.take()) {
                     None => sys::sendfile(to, from, *pos, *len),
-                    Some(passage) => {
-                        let passage = state.passage.insert(passage);
-                        passage.carry(to, from, *pos, *len)
+                    Some(splice_pipe) => {
+                        let splice_pipe = state.splice_pipe.insert(splice_pipe);
+                        splice_pipe.transfer(to, from, *pos, *len)
                     }
                 };
                 sent.map(Outcome::Bytes)
@@ -80,14 +80,14 @@ impl SyscallIo {
             Op::Accept { listener } => {
                 let (socket, peer) = sys::accept(self.files.held_fd(*listener))?;
                 let is_near = sys::set_up_connection(socket.as_raw_fd(), peer);
-                let socket = self.add_socket(socket, Kind::Socket)?;
+                let socket = self.add_socket(socket, FdKind::Socket)?;
                 Ok(Outcome::Accepted { socket, peer, is_near })
             }
             other => unreachable!("not a socket op: {other:?}"),
         }
     }
 
-    fn attempt_through_signals(&mut self, op: &mut Op) -> Result<Outcome, Errno> {
+    fn attempt_uninterrupted(&mut self, op: &mut Op) -> Result<Outcome, Errno> {
         loop {
             match self.attempt(op) {
                 Err(Errno::EINTR) => {}
@@ -97,36 +97,37 @@ impl SyscallIo {
     }
 
     pub(super) fn start_reader(&mut self, file: FileId, op: Op, tag: Tag) -> Token {
-        let wanted = if matches!(op, Op::Accept { .. }) { Kind::Listener } else { Kind::Socket };
-        let Some(mut op) = self.hold_sockets(op, tag, file, wanted) else { return ANSWERED };
+        let wanted =
+            if matches!(op, Op::Accept { .. }) { FdKind::Listener } else { FdKind::Socket };
+        let Some(mut op) = self.hold_sockets(op, tag, file, wanted) else { return COMPLETED };
         let state = &self.sockets[file.slot as usize];
         let alone = state.readers.is_empty();
-        assert!(alone || wanted == Kind::Listener, "one receive in flight per socket");
+        assert!(alone || wanted == FdKind::Listener, "one receive in flight per socket");
         if alone && state.readable {
-            match self.attempt_through_signals(&mut op) {
+            match self.attempt_uninterrupted(&mut op) {
                 Err(Errno::EAGAIN) => self.sockets[file.slot as usize].readable = false,
                 result => return self.end_socket_op(op, tag, result),
             }
         }
-        let token = self.pending.insert(Pending { op, tag, place: Place::Reader(file) });
+        let token = self.pending.insert(Pending { op, tag, waiting_on: WaitingOn::Reader(file) });
         self.sockets[file.slot as usize].readers.push_back(token);
         self.parked += 1;
         token
     }
 
     pub(super) fn start_writer(&mut self, socket: FileId, op: Op, tag: Tag) -> Token {
-        let Some(mut op) = self.hold_sockets(op, tag, socket, Kind::Socket) else {
-            return ANSWERED;
+        let Some(mut op) = self.hold_sockets(op, tag, socket, FdKind::Socket) else {
+            return COMPLETED;
         };
         let state = &self.sockets[socket.slot as usize];
         assert!(state.writer.is_none(), "one send in flight per socket");
         if state.writable {
-            match self.attempt_through_signals(&mut op) {
+            match self.attempt_uninterrupted(&mut op) {
                 Err(Errno::EAGAIN) => self.sockets[socket.slot as usize].writable = false,
                 result => return self.end_socket_op(op, tag, result),
             }
         }
-        let token = self.pending.insert(Pending { op, tag, place: Place::Writer(socket) });
+        let token = self.pending.insert(Pending { op, tag, waiting_on: WaitingOn::Writer(socket) });
         self.sockets[socket.slot as usize].writer = Some(token);
         self.parked += 1;
         token
@@ -134,7 +135,7 @@ impl SyscallIo {
 
     /// Validates a socket op and holds its files open. Completes an invalid or empty op and returns
     /// `None`.
-    fn hold_sockets(&mut self, op: Op, tag: Tag, socket: FileId, kind: Kind) -> Option<Op> {
+    fn hold_sockets(&mut self, op: Op, tag: Tag, socket: FileId, kind: FdKind) -> Option<Op> {
         let source = op.source();
         let checked = self.files.kind(socket).and_then(|found| {
             if found != kind {
@@ -162,25 +163,25 @@ impl SyscallIo {
 
     fn end_socket_op(&mut self, op: Op, tag: Tag, mut result: Result<Outcome, Errno>) -> Token {
         if let Op::Splice { socket, .. } = &op
-            && let Some(passage) = self.sockets[socket.slot as usize].passage.take()
+            && let Some(splice_pipe) = self.sockets[socket.slot as usize].splice_pipe.take()
         {
             if let Err(errno) = result {
                 // A splice that was cancelled midway reports the bytes already sent.
-                result = passage.ended(errno).map(Outcome::Bytes);
+                result = splice_pipe.result_after(errno).map(Outcome::Bytes);
             }
-            self.pipes.put(passage);
+            self.pipes.put(splice_pipe);
         }
         self.release(op.file().expect("a socket op has a socket"));
         if let Some(file) = op.source() {
             self.release(file);
         }
-        self.answer(op, tag, result)
+        self.complete_now(op, tag, result)
     }
 
     /// Ends an op's hold on a file, and performs a deferred close after the last hold.
     pub(super) fn release(&mut self, file: FileId) {
         if let Some((fd, kind)) = self.files.release(file) {
-            self.close_fd(ANSWERED, fd, kind);
+            self.close_fd(COMPLETED, fd, kind);
         }
     }
 
@@ -196,7 +197,7 @@ impl SyscallIo {
         let placeholder = Op::Timeout { at: Micros::NEVER };
         let pending = self.pending.get_mut(token).expect("parked ops are pending");
         let mut op = std::mem::replace(&mut pending.op, placeholder);
-        let result = self.attempt_through_signals(&mut op);
+        let result = self.attempt_uninterrupted(&mut op);
         self.pending.get_mut(token).expect("attempts remove nothing").op = op;
         if matches!(result, Err(Errno::EAGAIN)) {
             return false;

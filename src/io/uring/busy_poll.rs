@@ -7,7 +7,7 @@
 use crate::types::Micros;
 
 /// Maximum duration of a spin.
-pub(super) const LOOK_MAX: Micros = Micros(50);
+pub(super) const SPIN_MAX: Micros = Micros(50);
 
 /// A larger gap between two clock readings in a spin means that the thread was preempted.
 pub(super) const GAP_MAX: Micros = Micros(15);
@@ -20,10 +20,10 @@ const SHORT_SLEEPS: std::ops::RangeInclusive<u32> = 16..=256;
 
 /// The result of a spin.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum Look {
+pub(super) enum Spin {
     Found,
-    Nothing,
-    Displaced,
+    TimedOut,
+    Preempted,
 }
 
 #[derive(Debug)]
@@ -55,7 +55,7 @@ impl BusyPoll {
     }
 
     /// Called when the thread is idle. True if a spin is likely to find a completion.
-    pub fn is_worth_it(&mut self) -> bool {
+    pub fn should_spin(&mut self) -> bool {
         let one_by_one = std::mem::take(&mut self.collected) <= ONE_BY_ONE_MAX;
         if !one_by_one {
             self.short_sleeps = 0;
@@ -63,15 +63,15 @@ impl BusyPoll {
         self.is_on && self.short_sleeps >= self.needed
     }
 
-    pub fn slept(&mut self, time: Micros) {
-        self.short_sleeps = if time <= LOOK_MAX { self.short_sleeps.saturating_add(1) } else { 0 };
+    pub fn record_sleep(&mut self, time: Micros) {
+        self.short_sleeps = if time <= SPIN_MAX { self.short_sleeps.saturating_add(1) } else { 0 };
     }
 
-    pub fn looked(&mut self, look: Look) {
-        match look {
-            Look::Found => self.needed = *SHORT_SLEEPS.start(),
-            Look::Nothing => self.short_sleeps = 0,
-            Look::Displaced => {
+    pub fn record_spin(&mut self, result: Spin) {
+        match result {
+            Spin::Found => self.needed = *SHORT_SLEEPS.start(),
+            Spin::TimedOut => self.short_sleeps = 0,
+            Spin::Preempted => {
                 self.short_sleeps = 0;
                 self.needed = (self.needed * 2).min(*SHORT_SLEEPS.end());
             }
@@ -84,39 +84,39 @@ mod tests {
     use super::*;
 
     /// Simulates `waits` waits of `time` each, and returns the number of spins.
-    fn wait(poll: &mut BusyPoll, waits: u32, time: u64, completions: usize, look: Look) -> u32 {
-        let mut looks = 0;
+    fn wait(poll: &mut BusyPoll, waits: u32, time: u64, completions: usize, result: Spin) -> u32 {
+        let mut spins = 0;
         for _ in 0..waits {
             poll.collected(completions);
-            if poll.is_worth_it() {
-                looks += 1;
-                poll.looked(look);
-                if look == Look::Found {
+            if poll.should_spin() {
+                spins += 1;
+                poll.record_spin(result);
+                if result == Spin::Found {
                     continue;
                 }
             }
-            poll.slept(Micros(time));
+            poll.record_sleep(Micros(time));
         }
-        looks
+        spins
     }
 
     #[test]
-    fn only_a_lone_quick_peer_is_looked_out_for() {
+    fn spins_only_for_a_single_fast_peer() {
         let mut poll = BusyPoll::off();
-        assert_eq!(wait(&mut poll, 1000, 20, 2, Look::Found), 0, "it is off");
+        assert_eq!(wait(&mut poll, 1000, 20, 2, Spin::Found), 0, "it is off");
         let mut poll = BusyPoll::off();
         poll.turn_on();
-        assert_eq!(wait(&mut poll, 1000, 200, 2, Look::Nothing), 0, "requests come slowly");
-        assert_eq!(wait(&mut poll, 1000, 20, 30, Look::Found), 0, "many connections are busy");
-        assert!(wait(&mut poll, 1000, 20, 2, Look::Found) > 980);
+        assert_eq!(wait(&mut poll, 1000, 200, 2, Spin::TimedOut), 0, "requests come slowly");
+        assert_eq!(wait(&mut poll, 1000, 20, 30, Spin::Found), 0, "many connections are busy");
+        assert!(wait(&mut poll, 1000, 20, 2, Spin::Found) > 980);
     }
 
     #[test]
-    fn failed_look_outs_are_rare() {
+    fn failed_spins_back_off() {
         let mut poll = BusyPoll::off();
         poll.turn_on();
-        assert!(wait(&mut poll, 10_000, 40, 2, Look::Nothing) < 10_000 / 15);
-        assert!(wait(&mut poll, 100_000, 40, 2, Look::Displaced) < 100_000 / 250);
-        assert!(wait(&mut poll, 10_000, 20, 2, Look::Found) > 5_000, "it tries again");
+        assert!(wait(&mut poll, 10_000, 40, 2, Spin::TimedOut) < 10_000 / 15);
+        assert!(wait(&mut poll, 100_000, 40, 2, Spin::Preempted) < 100_000 / 250);
+        assert!(wait(&mut poll, 10_000, 20, 2, Spin::Found) > 5_000, "it tries again");
     }
 }

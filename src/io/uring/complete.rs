@@ -6,10 +6,10 @@ use std::os::fd::AsRawFd;
 use io_uring::{opcode, types};
 
 use super::close::closed;
-use super::entries::{self, Parts};
-use super::ring::Completion;
+use super::entries::{self, OpState};
+use super::ring::Cqe;
 use super::{CANCEL_ALL, DRAIN_WAIT, Slot, TRIES_MAX, UringIo, WAKE};
-use crate::io::driver::{Kind, readahead};
+use crate::io::driver::{FdKind, readahead};
 use crate::io::op::{Errno, FileId, Op, Outcome, Tag, Token, check};
 use crate::io::sys;
 use crate::types::Micros;
@@ -18,7 +18,7 @@ impl UringIo {
     /// Starts an RWF_DONTCACHE read, with read-ahead disabled.
     pub(super) fn start_read_once(&mut self, file: FileId, op: Op, tag: Tag) -> Token {
         if let Ok(fd) = self.files.fd(file) {
-            sys::read_exactly(fd, true);
+            sys::disable_read_ahead(fd, true);
         }
         self.start_entry(op, tag)
     }
@@ -28,24 +28,24 @@ impl UringIo {
         let mut completions = std::mem::take(&mut self.completions);
         self.ring.take(&mut completions);
         self.busy_poll.collected(completions.len());
-        for completion in completions.drain(..) {
-            self.complete(completion);
+        for cqe in completions.drain(..) {
+            self.complete(cqe);
         }
         self.completions = completions;
         self.collect_calls();
     }
 
-    fn complete(&mut self, completion: Completion) {
-        match completion.user_data {
+    fn complete(&mut self, cqe: Cqe) {
+        match cqe.user_data {
             WAKE => {
                 self.wake_armed = false;
                 self.arm_wake();
             }
             CANCEL_ALL => {}
-            token if completion.is_notice => self.unpin(Token(token)),
+            token if cqe.is_notification => self.unpin(Token(token)),
             token => {
-                self.unpin_refused(Token(token), completion.more);
-                self.complete_op(Token(token), check(completion.result));
+                self.unpin_unless_more(Token(token), cqe.more);
+                self.complete_op(Token(token), check(cqe.result));
             }
         }
     }
@@ -54,29 +54,29 @@ impl UringIo {
         // The token is stale if the op has already completed.
         let Some(slot) = self.slots.get_mut(token) else { return };
         match (&slot.op, result) {
-            (Op::Sendfile { .. } | Op::Splice { .. }, Ok(_)) => self.send_pages(token),
+            (Op::Sendfile { .. } | Op::Splice { .. }, Ok(_)) => self.continue_file_send(token),
             (&Op::ReadOnce { file, .. }, Err(Errno(libc::EOPNOTSUPP)))
-                if matches!(slot.parts, Parts::Once) =>
+                if matches!(slot.state, OpState::DontCache) =>
             {
-                slot.parts = Parts::None;
-                sys::read_exactly(self.files.held_fd(file), false);
+                slot.state = OpState::None;
+                sys::disable_read_ahead(self.files.held_fd(file), false);
                 self.resubmit(token);
             }
             (&Op::ReadAhead { file, pos, len }, Ok(_)) if !slot.cancelled => {
-                let from = if let Parts::Ahead(from) = slot.parts { from } else { pos };
+                let from = if let OpState::ReadAheadFrom(from) = slot.state { from } else { pos };
                 let end = pos + u64::from(len);
-                match readahead::left_out(self.files.held_fd(file), from, end) {
+                match readahead::next_start(self.files.held_fd(file), from, end) {
                     Some(next) => {
-                        slot.parts = Parts::Ahead(next);
+                        slot.state = OpState::ReadAheadFrom(next);
                         self.resubmit(token);
                     }
                     None => self.end(token, result),
                 }
             }
-            (op, Err(errno)) if is_repeated(op, errno) && slot.cancelled => {
+            (op, Err(errno)) if is_retried(op, errno) && slot.cancelled => {
                 self.end(token, Err(Errno::ECANCELED));
             }
-            (op, Err(errno)) if is_repeated(op, errno) && slot.tries < TRIES_MAX => {
+            (op, Err(errno)) if is_retried(op, errno) && slot.tries < TRIES_MAX => {
                 slot.tries += 1;
                 self.resubmit(token);
             }
@@ -86,14 +86,14 @@ impl UringIo {
 
     pub(super) fn end(&mut self, token: Token, result: Result<u32, Errno>) {
         if self.slots.get(token).is_some_and(|slot| slot.pinned.is_some()) {
-            return self.answer_pinned(token, result);
+            return self.complete_pinned(token, result);
         }
         let slot = self.slots.remove(token).expect("ended once");
-        let Slot { mut op, tag, parts, unheard, .. } = slot;
+        let Slot { mut op, tag, state, detached, .. } = slot;
         self.kernel_ops -= 1;
-        let result = self.outcome(&mut op, parts, result);
-        if unheard {
-            self.unheard -= 1;
+        let result = self.outcome(&mut op, state, result);
+        if detached {
+            self.detached -= 1;
             return;
         }
         if let Some(file) = op.file() {
@@ -108,30 +108,30 @@ impl UringIo {
     fn outcome(
         &mut self,
         op: &mut Op,
-        parts: Parts,
+        state: OpState,
         result: Result<u32, Errno>,
     ) -> Result<Outcome, Errno> {
-        let peer = match parts {
-            Parts::Peer(peer) => sys::peer_of(&peer.storage),
-            Parts::Vector(vector) => {
+        let peer = match state {
+            OpState::PeerAddress(peer) => sys::socket_address(&peer.storage),
+            OpState::Iovecs(vector) => {
                 self.vectors.push(vector);
                 None
             }
-            Parts::Stat(_, buffer) => {
+            OpState::Stat(_, buffer) => {
                 return result.map(|_| Outcome::Stat(entries::stat_of(&buffer)));
             }
-            Parts::Closing(raw) => return closed(raw, result),
-            Parts::Passage(passage) => {
-                let sent = result.or_else(|errno| passage.ended(errno));
-                self.pipes.put(passage);
+            OpState::Closing(raw) => return closed(raw, result),
+            OpState::SplicePipe(splice_pipe) => {
+                let sent = result.or_else(|errno| splice_pipe.result_after(errno));
+                self.pipes.put(splice_pipe);
                 return sent.map(Outcome::Bytes);
             }
-            Parts::None
-            | Parts::Once
-            | Parts::Ahead(_)
-            | Parts::Path(_)
-            | Parts::Paths(..)
-            | Parts::Dir(_) => None,
+            OpState::None
+            | OpState::DontCache
+            | OpState::ReadAheadFrom(_)
+            | OpState::Path(_)
+            | OpState::Paths(..)
+            | OpState::Dir(_) => None,
         };
         let n = match (&op, result) {
             // EALREADY: the target is already running and will still complete.
@@ -142,11 +142,11 @@ impl UringIo {
             Op::Accept { .. } => {
                 let socket = sys::own_fd(n);
                 let is_near = sys::set_up_connection(socket.as_raw_fd(), peer);
-                Outcome::Accepted { socket: self.add_file(socket, Kind::Socket), peer, is_near }
+                Outcome::Accepted { socket: self.add_file(socket, FdKind::Socket), peer, is_near }
             }
             Op::Open { .. } => {
                 let file = sys::as_file(sys::own_fd(n))?;
-                Outcome::File(self.add_file(file, Kind::opened_by(op)))
+                Outcome::File(self.add_file(file, FdKind::opened_by(op)))
             }
             Op::Recv { into, .. } | Op::Read { into, .. } | Op::ReadOnce { into, .. } => {
                 into.grow(n as usize);
@@ -179,22 +179,22 @@ impl UringIo {
             self.enter(1, Some(DRAIN_WAIT))?;
             let mut completions = std::mem::take(&mut self.completions);
             self.ring.take(&mut completions);
-            for completion in completions.drain(..) {
-                match completion.user_data {
+            for cqe in completions.drain(..) {
+                match cqe.user_data {
                     WAKE => self.wake_armed = false,
                     CANCEL_ALL => {}
-                    token if completion.is_notice => self.unpin(Token(token)),
+                    token if cqe.is_notification => self.unpin(Token(token)),
                     token if self.slots.get(Token(token)).is_some() => {
-                        self.unpin_refused(Token(token), completion.more);
-                        self.end(Token(token), check(completion.result));
+                        self.unpin_unless_more(Token(token), cqe.more);
+                        self.end(Token(token), check(cqe.result));
                     }
                     _ => {}
                 }
             }
             self.completions = completions;
-            if self.pins.sends > 0 && sys::now().since(begun) > LAST_PATIENCE {
+            if self.pins.sends > 0 && sys::now().since(begun) > DRAIN_TIMEOUT {
                 let held = self.pins.sockets().filter_map(|slot| self.files.raw(slot));
-                held.for_each(sys::break_off);
+                held.for_each(sys::abort_connection);
             }
         }
         Ok(())
@@ -202,11 +202,11 @@ impl UringIo {
 }
 
 /// Time for peers to acknowledge zero-copy sends when the engine is dropped.
-const LAST_PATIENCE: Micros = Micros(1_000_000);
+const DRAIN_TIMEOUT: Micros = Micros(1_000_000);
 
 /// True if the engine retries the op itself after this error. A sync is never retried: the kernel
 /// may have marked its pages clean.
-fn is_repeated(op: &Op, errno: Errno) -> bool {
+fn is_retried(op: &Op, errno: Errno) -> bool {
     match op {
         Op::Recv { .. } | Op::Send { .. } | Op::Accept { .. } => {
             matches!(errno, Errno::EAGAIN | Errno::EINTR | Errno(libc::ENOMEM))

@@ -6,16 +6,16 @@ use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use io_uring::{opcode, squeue, types};
 
 use crate::io::buffers::{Arena, Group};
-use crate::io::driver::Passage;
+use crate::io::driver::SplicePipe;
 use crate::io::op::{Errno, Op, OpenHow, Stat};
 use crate::io::sys;
 
 /// Per-op state besides the op's buffers, kept until the last CQE. Memory that an SQE points to is
 /// on the heap, so it does not move with this value.
-pub enum Parts {
+pub(super) enum OpState {
     None,
-    Vector(Vector),
-    Peer(Box<Peer>),
+    Iovecs(Iovecs),
+    PeerAddress(Box<PeerAddress>),
     Path(CString),
     Paths(CString, CString),
     Stat(CString, Box<libc::statx>),
@@ -24,15 +24,15 @@ pub enum Parts {
     /// A descriptor that the ring closes. Ownership returns only if the SQE is cancelled.
     Closing(RawFd),
     /// Marks a read with RWF_DONTCACHE. Removed if the file system rejects the flag.
-    Once,
+    DontCache,
     /// The position at which a partial read-ahead continues.
-    Ahead(u64),
+    ReadAheadFrom(u64),
     /// The pipe of a splice.
-    Passage(Passage),
+    SplicePipe(SplicePipe),
 }
 
 /// The iovecs and msghdr of a vectored op. They are recycled to avoid allocations.
-pub struct Vector(Box<Message>);
+pub(super) struct Iovecs(Box<Message>);
 
 struct Message {
     iovecs: Vec<libc::iovec>,
@@ -40,15 +40,15 @@ struct Message {
 }
 
 /// Receives the peer address of an accept.
-pub struct Peer {
+pub(super) struct PeerAddress {
     pub storage: libc::sockaddr_storage,
     len: libc::socklen_t,
 }
 
-impl Vector {
-    fn new() -> Vector {
+impl Iovecs {
+    fn new() -> Iovecs {
         let iovecs = Vec::with_capacity(sys::IOV_MAX);
-        Vector(Box::new(Message { iovecs, header: sys::message_of(&mut []) }))
+        Iovecs(Box::new(Message { iovecs, header: sys::message_of(&mut []) }))
     }
 
     fn point_at(&mut self, bufs: &Group) {
@@ -60,20 +60,20 @@ impl Vector {
 
 /// The file of an SQE: a slot in the fixed file table, or a plain descriptor.
 #[derive(Copy, Clone)]
-pub enum Target {
+pub(super) enum SqeFile {
     Fixed(u32),
     Fd(RawFd),
 }
 
-/// Builds an SQE for either kind of [`Target`].
+/// Builds an SQE for either kind of [`SqeFile`].
 macro_rules! on {
     ($target:expr, |$fd:ident| $build:expr) => {
         match $target {
-            Target::Fixed(slot) => {
+            SqeFile::Fixed(slot) => {
                 let $fd = types::Fixed(slot);
                 $build
             }
-            Target::Fd(raw) => {
+            SqeFile::Fd(raw) => {
                 let $fd = types::Fd(raw);
                 $build
             }
@@ -84,28 +84,28 @@ macro_rules! on {
 const CWD: types::Fd = types::Fd(libc::AT_FDCWD);
 
 /// Prepares the op's state once; resubmissions reuse it. `vectors` is the free list.
-pub fn prepare(op: &Op, vectors: &mut Vec<Vector>) -> Result<Parts, Errno> {
+pub(super) fn prepare(op: &Op, vectors: &mut Vec<Iovecs>) -> Result<OpState, Errno> {
     Ok(match op {
         Op::Accept { .. } => {
             let len = size_of::<libc::sockaddr_storage>() as libc::socklen_t;
-            Parts::Peer(Box::new(Peer { storage: sys::empty_address(), len }))
+            OpState::PeerAddress(Box::new(PeerAddress { storage: sys::empty_address(), len }))
         }
         Op::Send { bufs, .. } | Op::SendZc { bufs, .. } | Op::Write { bufs, .. }
             if bufs.remaining().nth(1).is_some() =>
         {
-            let mut vector = vectors.pop().unwrap_or_else(Vector::new);
+            let mut vector = vectors.pop().unwrap_or_else(Iovecs::new);
             vector.point_at(bufs);
-            Parts::Vector(vector)
+            OpState::Iovecs(vector)
         }
         Op::Open { path, .. }
         | Op::Unlink { path }
         | Op::CreateDir { path }
-        | Op::RemoveDir { path } => Parts::Path(sys::c_path(path)?),
-        Op::Rename { from, to } => Parts::Paths(sys::c_path(from)?, sys::c_path(to)?),
-        Op::Stat { path } => Parts::Stat(sys::c_path(path)?, Box::new(sys::empty_statx())),
-        Op::SyncDir { path } => Parts::Dir(sys::open_dir(path)?),
-        Op::ReadOnce { .. } => Parts::Once,
-        _ => Parts::None,
+        | Op::RemoveDir { path } => OpState::Path(sys::c_path(path)?),
+        Op::Rename { from, to } => OpState::Paths(sys::c_path(from)?, sys::c_path(to)?),
+        Op::Stat { path } => OpState::Stat(sys::c_path(path)?, Box::new(sys::empty_statx())),
+        Op::SyncDir { path } => OpState::Dir(sys::open_dir(path)?),
+        Op::ReadOnce { .. } => OpState::DontCache,
+        _ => OpState::None,
     })
 }
 
@@ -113,7 +113,7 @@ pub fn prepare(op: &Op, vectors: &mut Vec<Vector>) -> Result<Parts, Errno> {
 const ARENA: u16 = 0;
 
 /// Builds READ_FIXED or WRITE_FIXED if the op's buffer lies in the registered arena.
-pub fn on_arena(op: &mut Op, target: Target, arena: &Arena) -> Option<squeue::Entry> {
+pub(super) fn on_arena(op: &mut Op, target: SqeFile, arena: &Arena) -> Option<squeue::Entry> {
     match op {
         Op::Read { pos, max, into, .. } => {
             let room = into.spare_mut();
@@ -139,15 +139,15 @@ pub fn on_arena(op: &mut Op, target: Target, arena: &Arena) -> Option<squeue::En
 
 /// Builds a zero-copy send. It yields two CQEs: the result, and a notification when the kernel has
 /// released the buffers.
-pub fn by_reference(
+pub(super) fn send_zc(
     op: &Op,
-    parts: &Parts,
-    target: Target,
+    state: &OpState,
+    target: SqeFile,
     arena: Option<&Arena>,
 ) -> squeue::Entry {
     let Op::SendZc { bufs, more, .. } = op else { unreachable!("{op:?} copies") };
     let flags = sys::send_flags(*more);
-    if let Parts::Vector(vector) = parts {
+    if let OpState::Iovecs(vector) = state {
         let message: *const libc::msghdr = &vector.0.header;
         return on!(target, |fd| opcode::SendMsgZc::new(fd, message).flags(flags as u32).build());
     }
@@ -158,15 +158,15 @@ pub fn by_reference(
 }
 
 /// Returns the position and length of the rest of a read-ahead.
-fn left_ahead(parts: &Parts, pos: u64, len: u32) -> (u64, libc::off_t) {
-    let from = if let Parts::Ahead(from) = parts { *from } else { pos };
+fn read_ahead_rest(state: &OpState, pos: u64, len: u32) -> (u64, libc::off_t) {
+    let from = if let OpState::ReadAheadFrom(from) = state { *from } else { pos };
     (from, (pos + u64::from(len) - from) as libc::off_t)
 }
 
 /// Builds the SQE for an op on an open file. For sendfile and splice, that is a POLLOUT poll.
-pub fn on_file(op: &mut Op, parts: &mut Parts, target: Target) -> squeue::Entry {
-    match (op, parts) {
-        (Op::Accept { .. }, Parts::Peer(peer)) => {
+pub(super) fn on_file(op: &mut Op, state: &mut OpState, target: SqeFile) -> squeue::Entry {
+    match (op, state) {
+        (Op::Accept { .. }, OpState::PeerAddress(peer)) => {
             let address: *mut libc::sockaddr_storage = &mut peer.storage;
             let len: *mut libc::socklen_t = &mut peer.len;
             on!(target, |fd| opcode::Accept::new(fd, address.cast(), len)
@@ -178,7 +178,7 @@ pub fn on_file(op: &mut Op, parts: &mut Parts, target: Target) -> squeue::Entry 
             let (at, len) = (room.as_mut_ptr(), len_of(room.len()));
             on!(target, |fd| opcode::Recv::new(fd, at, len).build())
         }
-        (Op::Send { more, .. } | Op::SendZc { more, .. }, Parts::Vector(vector)) => {
+        (Op::Send { more, .. } | Op::SendZc { more, .. }, OpState::Iovecs(vector)) => {
             let flags = sys::send_flags(*more);
             let message: *const libc::msghdr = &vector.0.header;
             on!(target, |fd| opcode::SendMsg::new(fd, message).flags(flags as u32).build())
@@ -191,17 +191,18 @@ pub fn on_file(op: &mut Op, parts: &mut Parts, target: Target) -> squeue::Entry 
         (Op::Sendfile { .. } | Op::Splice { .. }, _) => {
             on!(target, |fd| opcode::PollAdd::new(fd, libc::POLLOUT as u32).build())
         }
-        (Op::Read { pos, max, into, .. } | Op::ReadOnce { pos, max, into, .. }, parts) => {
+        (Op::Read { pos, max, into, .. } | Op::ReadOnce { pos, max, into, .. }, state) => {
             let room = into.spare_mut();
             let (at, len) = (room.as_mut_ptr(), len_of(room.len()).min(*max));
-            let flags = if matches!(parts, Parts::Once) { libc::RWF_DONTCACHE } else { 0 };
+            let flags = if matches!(state, OpState::DontCache) { libc::RWF_DONTCACHE } else { 0 };
             on!(target, |fd| opcode::Read::new(fd, at, len).offset(*pos).rw_flags(flags).build())
         }
-        (Op::ReadAhead { pos, len, .. }, parts) => {
-            let ((from, left), advice) = (left_ahead(parts, *pos, *len), libc::POSIX_FADV_WILLNEED);
+        (Op::ReadAhead { pos, len, .. }, state) => {
+            let ((from, left), advice) =
+                (read_ahead_rest(state, *pos, *len), libc::POSIX_FADV_WILLNEED);
             on!(target, |fd| opcode::Fadvise::new(fd, left, advice).offset(from).build())
         }
-        (Op::Write { pos, how, .. }, Parts::Vector(vector)) => {
+        (Op::Write { pos, how, .. }, OpState::Iovecs(vector)) => {
             let (at, count) = (vector.0.iovecs.as_ptr(), vector.0.iovecs.len() as u32);
             let flags = sys::write_flags(*how);
             let entry = |entry: opcode::Writev| entry.offset(*pos).rw_flags(flags).build();
@@ -235,26 +236,28 @@ pub fn on_file(op: &mut Op, parts: &mut Parts, target: Target) -> squeue::Entry 
 }
 
 /// Builds the SQE for an op on a path.
-pub fn on_path(op: &Op, parts: &mut Parts) -> squeue::Entry {
-    match (op, parts) {
-        (Op::Open { how, .. }, Parts::Path(path)) => open_entry(path, *how),
-        (Op::Unlink { .. }, Parts::Path(path)) => opcode::UnlinkAt::new(CWD, path.as_ptr()).build(),
-        (Op::RemoveDir { .. }, Parts::Path(path)) => {
+pub(super) fn on_path(op: &Op, state: &mut OpState) -> squeue::Entry {
+    match (op, state) {
+        (Op::Open { how, .. }, OpState::Path(path)) => open_entry(path, *how),
+        (Op::Unlink { .. }, OpState::Path(path)) => {
+            opcode::UnlinkAt::new(CWD, path.as_ptr()).build()
+        }
+        (Op::RemoveDir { .. }, OpState::Path(path)) => {
             opcode::UnlinkAt::new(CWD, path.as_ptr()).flags(libc::AT_REMOVEDIR).build()
         }
-        (Op::CreateDir { .. }, Parts::Path(path)) => {
+        (Op::CreateDir { .. }, OpState::Path(path)) => {
             opcode::MkDirAt::new(CWD, path.as_ptr()).mode(sys::DIR_MODE).build()
         }
-        (Op::Rename { .. }, Parts::Paths(from, to)) => {
+        (Op::Rename { .. }, OpState::Paths(from, to)) => {
             opcode::RenameAt::new(CWD, from.as_ptr(), CWD, to.as_ptr()).build()
         }
-        (Op::Stat { .. }, Parts::Stat(path, buffer)) => {
+        (Op::Stat { .. }, OpState::Stat(path, buffer)) => {
             let buffer: *mut libc::statx = &mut **buffer;
             opcode::Statx::new(CWD, path.as_ptr(), buffer.cast())
                 .mask(libc::STATX_BASIC_STATS)
                 .build()
         }
-        (Op::SyncDir { .. }, Parts::Dir(dir)) => {
+        (Op::SyncDir { .. }, OpState::Dir(dir)) => {
             opcode::Fsync::new(types::Fd(dir.as_raw_fd())).build()
         }
         (op, _) => unreachable!("not an op on a path, or not prepared: {op:?}"),
@@ -267,12 +270,12 @@ fn open_entry(path: &CString, how: OpenHow) -> squeue::Entry {
 
 /// Closes a regular file on an io-wq worker: the last close of a deleted file frees its blocks,
 /// which can be slow.
-pub fn close(fd: RawFd) -> squeue::Entry {
+pub(super) fn close(fd: RawFd) -> squeue::Entry {
     opcode::Close::new(types::Fd(fd)).build().flags(squeue::Flags::ASYNC)
 }
 
 /// True for ops that every kernel punts to an io-wq worker.
-pub fn is_punted(op: &Op) -> bool {
+pub(super) fn is_punted(op: &Op) -> bool {
     match op {
         Op::Open { how, .. } => how.create || how.truncate,
         Op::Fdatasync { .. }
@@ -292,7 +295,7 @@ pub fn is_punted(op: &Op) -> bool {
 }
 
 /// The op's opcode, or `None` if this engine runs the op as a system call.
-pub fn opcode_of(op: &Op) -> Option<u8> {
+pub(super) fn opcode_of(op: &Op) -> Option<u8> {
     Some(match op {
         Op::Accept { .. } => opcode::Accept::CODE,
         Op::Recv { .. } => opcode::Recv::CODE,
@@ -321,7 +324,7 @@ pub fn opcode_of(op: &Op) -> Option<u8> {
     })
 }
 
-pub fn stat_of(buffer: &libc::statx) -> Stat {
+pub(super) fn stat_of(buffer: &libc::statx) -> Stat {
     let time = buffer.stx_mtime;
     Stat {
         len: buffer.stx_size,

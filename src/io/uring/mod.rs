@@ -29,7 +29,8 @@ use io_uring::{opcode, squeue, types};
 use super::Io;
 use super::buffers::{Arena, Window};
 use super::driver::{
-    Answer, Call, Files, Inflight, Kind, Pipes, Residency, Timers, Wake, Workers, residency,
+    CallOutput, FdKind, FileCall, FileTable, Inflight, PipePool, ResidencyCheck, Timers, Wake,
+    Workers, residency,
 };
 use super::op::{
     Done, Errno, FileId, IoCounters, Op, Outcome, Refused, Tag, Token, Wait, Waker, WriteHow,
@@ -37,9 +38,9 @@ use super::op::{
 use super::sys;
 use crate::types::{Micros, WallMs};
 use busy_poll::BusyPoll;
-use entries::{Parts, Target, Vector};
-use ring::{Completion, Ring};
-use send::{HEAD_BYTES_MAX, Pins};
+use entries::{Iovecs, OpState, SqeFile};
+use ring::{Cqe, Ring};
+use send::{HEADER_BYTES_MAX, Pins};
 use setup::{Flags, SetupError, Size};
 use sizing::sockets_for_ops;
 
@@ -82,18 +83,18 @@ impl Default for UringOptions {
 }
 
 /// Marks the user_data of the engine's internal SQEs. Tokens never have this bit.
-const OWN: u64 = 1 << 63;
-const WAKE: u64 = OWN | 1;
-const CANCEL_ALL: u64 = OWN | 2;
+const INTERNAL: u64 = 1 << 63;
+const WAKE: u64 = INTERNAL | 1;
+const CANCEL_ALL: u64 = INTERNAL | 2;
 
 /// The tag of deferred closes, which are never reported to the submitter.
-const UNHEARD_TAG: Tag = Tag(0);
+const DETACHED_TAG: Tag = Tag(0);
 
 /// The token of an op that completed during `submit`. It matches no op.
-const ANSWERED: Token = Token(u64::MAX);
+const COMPLETED: Token = Token(u64::MAX);
 
 /// CQ entries reserved for the engine's internal SQEs.
-const OWN_ENTRIES: u32 = 8;
+const INTERNAL_ENTRIES: u32 = 8;
 
 /// Maximum retries after a transient error (spurious ENOMEM before Linux 6.14, EAGAIN from io-wq).
 const TRIES_MAX: u8 = 16;
@@ -104,19 +105,19 @@ const DRAIN_WAIT: Duration = Duration::from_millis(100);
 struct Slot {
     op: Op,
     tag: Tag,
-    parts: Parts,
+    state: OpState,
     cancelled: bool,
     /// True if no completion is owed to the submitter: for a deferred close, or for a zero-copy
     /// send that was completed and awaits its notification.
-    unheard: bool,
+    detached: bool,
     /// Bytes of a zero-copy send whose notification is outstanding.
     pinned: Option<usize>,
     tries: u8,
 }
 
 impl Slot {
-    fn new(op: Op, tag: Tag, parts: Parts) -> Slot {
-        Slot { op, tag, parts, cancelled: false, unheard: false, pinned: None, tries: 0 }
+    fn new(op: Op, tag: Tag, state: OpState) -> Slot {
+        Slot { op, tag, state, cancelled: false, detached: false, pinned: None, tries: 0 }
     }
 }
 
@@ -125,24 +126,24 @@ pub struct UringIo {
     ring: Ring,
     /// Runs slow calls without an opcode. Dropped before the files it uses.
     workers: Workers,
-    called: usize,
+    worker_calls: usize,
     arena: Option<Arena>,
     fixed_transfers: u64,
-    files: Files,
+    files: FileTable,
     /// Per slot of `files`, whether the file is registered as a fixed file.
     fixed: Vec<bool>,
     slots: Inflight<Slot>,
     /// Slots whose op is submitted or queued for submission.
     kernel_ops: usize,
-    /// Slots that are `unheard`.
-    unheard: usize,
+    /// Slots that are `detached`.
+    detached: usize,
     ready: VecDeque<Done>,
     /// Receives, which are submitted last in each event-loop iteration.
     receives: VecDeque<squeue::Entry>,
     /// Buffered writes that this thread runs at the end of the iteration.
     writes: VecDeque<Token>,
     /// True if the previous `reap` postponed its receives and fetched no CQEs; the next one must.
-    held_back: bool,
+    receives_postponed: bool,
     busy_poll: BusyPoll,
     timers: Timers,
     wake: Arc<Wake>,
@@ -151,16 +152,16 @@ pub struct UringIo {
     wake_armed: bool,
     /// SQEs that found the submission queue full. They are submitted first next time.
     deferred: VecDeque<squeue::Entry>,
-    vectors: Vec<Vector>,
+    vectors: Vec<Iovecs>,
     iovecs: Vec<libc::iovec>,
-    completions: Vec<Completion>,
+    completions: Vec<Cqe>,
     counters: IoCounters,
     write_path: WritePath,
     ops_max: usize,
     pins: Pins,
     has_send_zc: bool,
-    pipes: Pipes,
-    residency: Residency,
+    pipes: PipePool,
+    residency: ResidencyCheck,
 }
 
 impl UringIo {
@@ -173,7 +174,7 @@ impl UringIo {
         let ring = Ring::new(size, options.fixed_files_max, options.iowq_max)?;
         // Each op in flight has one CQE to come, except zero-copy sends, which `is_full` counts
         // twice. So the completion queue cannot overflow.
-        let ops_max = (ring.cq_entries() - OWN_ENTRIES) as usize;
+        let ops_max = (ring.cq_entries() - INTERNAL_ENTRIES) as usize;
         let codes = [opcode::SendZc::CODE, opcode::SendMsgZc::CODE];
         let has_send_zc = codes.iter().all(|code| ring.supports(*code));
         // The eventfd is blocking: io_uring would fail a read of a non-blocking one at once.
@@ -181,18 +182,18 @@ impl UringIo {
         let mut io = UringIo {
             ring,
             workers: Workers::new(1, Arc::clone(&wake)),
-            called: 0,
+            worker_calls: 0,
             arena: None,
             fixed_transfers: 0,
-            files: Files::new(),
+            files: FileTable::new(),
             fixed: Vec::new(),
             slots: Inflight::new(ops_max),
             kernel_ops: 0,
-            unheard: 0,
+            detached: 0,
             ready: VecDeque::with_capacity(options.entries as usize),
             receives: VecDeque::with_capacity(options.entries as usize),
             writes: VecDeque::with_capacity(options.entries as usize),
-            held_back: false,
+            receives_postponed: false,
             busy_poll: BusyPoll::off(),
             timers: Timers::default(),
             wake,
@@ -207,8 +208,8 @@ impl UringIo {
             ops_max,
             pins: Pins::new(options.pinned_bytes_max, ops_max),
             has_send_zc,
-            pipes: Pipes::new(options.pipes_max),
-            residency: Residency::new(),
+            pipes: PipePool::new(options.pipes_max),
+            residency: ResidencyCheck::new(),
         };
         io.arm_wake();
         Ok(io)
@@ -291,12 +292,12 @@ impl UringIo {
         self.ready.push_back(Done { tag, op, result });
     }
 
-    fn answer(&mut self, op: Op, tag: Tag, result: Result<Outcome, Errno>) -> Token {
+    fn complete_now(&mut self, op: Op, tag: Tag, result: Result<Outcome, Errno>) -> Token {
         self.finish(op, tag, result);
-        ANSWERED
+        COMPLETED
     }
 
-    fn add_file(&mut self, fd: OwnedFd, kind: Kind) -> FileId {
+    fn add_file(&mut self, fd: OwnedFd, kind: FdKind) -> FileId {
         let raw = fd.as_raw_fd();
         let id = self.files.insert(fd, kind);
         let slot = id.slot as usize;
@@ -304,22 +305,22 @@ impl UringIo {
             self.fixed.resize(slot + 1, false);
         }
         assert!(!self.fixed[slot], "slot {slot} is free and fixed");
-        self.fixed[slot] = self.ring.fix_file(id.slot, raw);
+        self.fixed[slot] = self.ring.register_file(id.slot, raw);
         id
     }
 
-    fn target(&self, file: FileId) -> Target {
+    fn target(&self, file: FileId) -> SqeFile {
         if self.fixed[file.slot as usize] {
-            Target::Fixed(file.slot)
+            SqeFile::Fixed(file.slot)
         } else {
-            Target::Fd(self.files.held_fd(file))
+            SqeFile::Fd(self.files.held_fd(file))
         }
     }
 
-    /// Unregisters a fixed file after `Files` has released its descriptor.
-    fn unfix(&mut self, slot: u32) {
+    /// Unregisters a fixed file after `FileTable` has released its descriptor.
+    fn unregister(&mut self, slot: u32) {
         if std::mem::take(&mut self.fixed[slot as usize]) {
-            self.ring.unfix_file(slot);
+            self.ring.unregister_file(slot);
         }
     }
 
@@ -329,41 +330,41 @@ impl UringIo {
             let checked = self.files.fd(file).and_then(|_| op.trivial_result());
             match checked {
                 Ok(None) => self.files.hold(file),
-                Ok(Some(outcome)) => return self.answer(op, tag, Ok(outcome)),
-                Err(errno) => return self.answer(op, tag, Err(errno)),
+                Ok(Some(outcome)) => return self.complete_now(op, tag, Ok(outcome)),
+                Err(errno) => return self.complete_now(op, tag, Err(errno)),
             }
         }
-        let mut parts = match entries::prepare(&op, &mut self.vectors) {
-            Ok(parts) => parts,
-            Err(errno) => return self.answer(op, tag, Err(errno)),
+        let mut state = match entries::prepare(&op, &mut self.vectors) {
+            Ok(state) => state,
+            Err(errno) => return self.complete_now(op, tag, Err(errno)),
         };
         let entry = match file {
             Some(file) => {
                 let target = self.target(file);
                 // Buffered transfers copy their data, so a fixed buffer gains nothing.
-                let is_direct = self.files.kind(file) == Ok(Kind::DirectFile);
+                let is_direct = self.files.kind(file) == Ok(FdKind::DirectFile);
                 let arena = self.arena.as_ref().filter(|_| is_direct);
                 let fixed = arena.and_then(|arena| entries::on_arena(&mut op, target, arena));
                 self.fixed_transfers += u64::from(fixed.is_some());
-                fixed.unwrap_or_else(|| entries::on_file(&mut op, &mut parts, target))
+                fixed.unwrap_or_else(|| entries::on_file(&mut op, &mut state, target))
             }
-            None => entries::on_path(&op, &mut parts),
+            None => entries::on_path(&op, &mut state),
         };
         self.counters.punted += u64::from(entries::is_punted(&op));
-        self.insert_and_push(op, tag, parts, entry)
+        self.insert_and_push(op, tag, state, entry)
     }
 
     /// Gives an op a slot, which it keeps until `end`.
-    fn insert(&mut self, op: Op, tag: Tag, parts: Parts) -> Token {
-        let token = self.slots.insert(Slot::new(op, tag, parts));
-        assert!(token.0 < OWN, "tokens stay below our own user_data");
+    fn insert(&mut self, op: Op, tag: Tag, state: OpState) -> Token {
+        let token = self.slots.insert(Slot::new(op, tag, state));
+        assert!(token.0 < INTERNAL, "tokens stay below our own user_data");
         self.kernel_ops += 1;
         token
     }
 
-    fn insert_and_push(&mut self, op: Op, tag: Tag, parts: Parts, entry: squeue::Entry) -> Token {
+    fn insert_and_push(&mut self, op: Op, tag: Tag, state: OpState, entry: squeue::Entry) -> Token {
         let is_receive = matches!(op, Op::Recv { .. });
-        let token = self.insert(op, tag, parts);
+        let token = self.insert(op, tag, state);
         if is_receive {
             self.postpone_receive(entry.user_data(token.0));
         } else {
@@ -378,8 +379,8 @@ impl UringIo {
         let target = slot.op.file().map(|file| self.target(file));
         let slot = self.slots.get_mut(token).expect("found above");
         let entry = match target {
-            Some(target) => entries::on_file(&mut slot.op, &mut slot.parts, target),
-            None => entries::on_path(&slot.op, &mut slot.parts),
+            Some(target) => entries::on_file(&mut slot.op, &mut slot.state, target),
+            None => entries::on_path(&slot.op, &mut slot.state),
         };
         self.push(entry.user_data(token.0));
     }
@@ -389,24 +390,24 @@ impl UringIo {
     fn writes_directly(&self, file: FileId, how: WriteHow) -> bool {
         self.write_path == WritePath::Direct
             && how == WriteHow::Plain
-            && self.files.kind(file) != Ok(Kind::DirectFile)
+            && self.files.kind(file) != Ok(FdKind::DirectFile)
     }
 
     /// Runs an op without a supported opcode as a system call.
     fn start_call(&mut self, op: Op, tag: Tag) -> Token {
-        let call = Call::of(&op, &self.files);
+        let call = FileCall::of(&op, &self.files);
         self.counters.calls += 1;
-        let result = call.and_then(Call::run).map(|answer| match answer {
-            Answer::Ready(outcome) => outcome,
-            Answer::Opened(fd) => Outcome::File(self.add_file(fd, Kind::opened_by(&op))),
-            Answer::Read(_) => unreachable!("reads have an entry in every kernel"),
+        let result = call.and_then(FileCall::run).map(|output| match output {
+            CallOutput::Ready(outcome) => outcome,
+            CallOutput::Opened(fd) => Outcome::File(self.add_file(fd, FdKind::opened_by(&op))),
+            CallOutput::Read(_) => unreachable!("reads have an entry in every kernel"),
         });
-        self.answer(op, tag, result)
+        self.complete_now(op, tag, result)
     }
 
     fn cancel(&mut self, op: Op, tag: Tag, token: Token) -> Token {
         let Some(slot) = self.slots.get_mut(token) else {
-            return self.answer(op, tag, Err(Errno::ENOENT));
+            return self.complete_now(op, tag, Err(Errno::ENOENT));
         };
         slot.cancelled = true;
         if matches!(slot.op, Op::Timeout { .. }) {
@@ -414,16 +415,16 @@ impl UringIo {
             let slots = &self.slots;
             self.timers.cancelled(|token| slots.get(token).is_some());
             self.finish(timer.op, timer.tag, Err(Errno::ECANCELED));
-            return self.answer(op, tag, Ok(Outcome::Nothing));
+            return self.complete_now(op, tag, Ok(Outcome::Nothing));
         }
         if matches!(slot.op, Op::Close { .. } | Op::SyncFs { .. }) {
             // Never cancelled: an interrupted close would leak the descriptor.
-            return self.answer(op, tag, Ok(Outcome::Nothing));
+            return self.complete_now(op, tag, Ok(Outcome::Nothing));
         }
         // ASYNC_CANCEL finds only SQEs that were submitted before it.
         self.queue_receives();
         let entry = opcode::AsyncCancel::new(token.0).build();
-        self.insert_and_push(op, tag, Parts::None, entry)
+        self.insert_and_push(op, tag, OpState::None, entry)
     }
 
     fn expire(&mut self) {
@@ -452,7 +453,7 @@ impl Drop for UringIo {
             std::mem::forget(slots);
             Box::leak(std::mem::take(&mut self.wake_count));
         }
-        self.ring.unfix_all();
+        self.ring.unregister_files();
     }
 }
 
@@ -464,24 +465,24 @@ impl Io for UringIo {
         }
         self.counters.submitted += 1;
         Ok(match op {
-            Op::Send { more: true, ref bufs, .. } if bufs.len() <= HEAD_BYTES_MAX => {
-                self.start_head(op, tag)
+            Op::Send { more: true, ref bufs, .. } if bufs.len() <= HEADER_BYTES_MAX => {
+                self.start_header(op, tag)
             }
             Op::SendZc { .. } => self.start_send_zc(op, tag),
-            Op::Sendfile { .. } | Op::Splice { .. } => self.start_pages(op, tag),
+            Op::Sendfile { .. } | Op::Splice { .. } => self.start_file_send(op, tag),
             Op::Write { file, how, .. } if self.writes_directly(file, how) => {
                 self.postpone_write(file, op, tag)
             }
             Op::Shutdown { socket } => {
                 self.counters.calls += 1;
                 let result = self.files.fd(socket).and_then(sys::shutdown);
-                self.answer(op, tag, result.map(|()| Outcome::Nothing))
+                self.complete_now(op, tag, result.map(|()| Outcome::Nothing))
             }
             Op::Close { file } => self.start_close(file, op, tag),
             Op::SyncFs { file } => self.start_on_worker(file, op, tag),
             Op::ReadOnce { file, .. } => self.start_read_once(file, op, tag),
             Op::Timeout { at } => {
-                let token = self.slots.insert(Slot::new(op, tag, Parts::None));
+                let token = self.slots.insert(Slot::new(op, tag, OpState::None));
                 self.timers.add(at, token);
                 token
             }
@@ -524,7 +525,7 @@ impl Io for UringIo {
     }
 
     fn in_flight(&self) -> usize {
-        self.slots.len() - self.unheard + self.ready.len()
+        self.slots.len() - self.detached + self.ready.len()
     }
 
     fn now(&self) -> Micros {
@@ -537,7 +538,7 @@ impl Io for UringIo {
 
     fn is_resident(&mut self, file: FileId, pos: u64, len: u32) -> bool {
         self.counters.calls += 1;
-        self.files.fd(file).is_ok_and(|fd| self.residency.holds(fd, pos, u64::from(len)))
+        self.files.fd(file).is_ok_and(|fd| self.residency.is_resident(fd, pos, u64::from(len)))
     }
 
     fn read_cached(&mut self, file: FileId, pos: u64, max: u32, into: &mut Window) -> bool {
@@ -556,7 +557,7 @@ impl Io for UringIo {
     fn listen(&mut self, addr: SocketAddr) -> Result<(FileId, SocketAddr), Errno> {
         // The listener is blocking: kernels before 6.10 return EAGAIN for a non-blocking one.
         let (listener, bound) = sys::listen(addr, false)?;
-        Ok((self.add_file(listener, Kind::Listener), bound))
+        Ok((self.add_file(listener, FdKind::Listener), bound))
     }
 
     fn waker(&self) -> Waker {

@@ -10,7 +10,7 @@
 use io_uring::squeue;
 
 use super::UringIo;
-use super::entries::Parts;
+use super::entries::OpState;
 use crate::io::op::{Errno, FileId, Op, Tag, Token};
 use crate::io::sys;
 
@@ -32,13 +32,13 @@ impl UringIo {
     /// Defers a buffered write to the end of the iteration, and holds its file open.
     pub(super) fn postpone_write(&mut self, file: FileId, op: Op, tag: Tag) -> Token {
         if let Err(errno) = self.files.fd(file) {
-            return self.answer(op, tag, Err(errno));
+            return self.complete_now(op, tag, Err(errno));
         }
         if self.writes.len() == self.writes.capacity() {
             self.do_writes();
         }
         self.files.hold(file);
-        let token = self.insert(op, tag, Parts::None);
+        let token = self.insert(op, tag, OpState::None);
         self.writes.push_back(token);
         token
     }

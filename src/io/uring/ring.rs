@@ -48,16 +48,16 @@ struct RsrcUpdate {
 
 /// A copy of a completion queue entry.
 #[derive(Copy, Clone, Debug)]
-pub struct Completion {
+pub(crate) struct Cqe {
     pub user_data: u64,
     pub result: i32,
     /// IORING_CQE_F_MORE: another CQE for the same SQE will follow.
     pub more: bool,
     /// IORING_CQE_F_NOTIF: the kernel has released the buffers of a zero-copy send.
-    pub is_notice: bool,
+    pub is_notification: bool,
 }
 
-pub struct Ring {
+pub(crate) struct Ring {
     uring: IoUring,
     flags: Flags,
     probe: Probe,
@@ -123,19 +123,19 @@ impl Ring {
     }
 
     /// Registers a fixed file. Returns false if the table has no such slot.
-    pub fn fix_file(&self, slot: u32, fd: RawFd) -> bool {
+    pub fn register_file(&self, slot: u32, fd: RawFd) -> bool {
         slot < self.fixed_files && self.uring.submitter().register_files_update(slot, &[fd]).is_ok()
     }
 
     /// Unregisters a fixed file, so that closing its descriptor closes the file.
-    pub fn unfix_file(&self, slot: u32) {
+    pub fn unregister_file(&self, slot: u32) {
         let removed = self.uring.submitter().register_files_update(slot, &[-1]);
         assert!(removed.is_ok(), "slot {slot} of the fixed table cannot be emptied: {removed:?}");
     }
 
     /// Unregisters all fixed files. Ring teardown is asynchronous and would keep a listener's port
     /// bound for a while.
-    pub fn unfix_all(&mut self) {
+    pub fn unregister_files(&mut self) {
         if self.fixed_files > 0 {
             self.fixed_files = 0;
             // On failure, the kernel releases the files at teardown.
@@ -169,17 +169,17 @@ impl Ring {
     }
 
     /// True if task work or overflowed CQEs are pending, which only io_uring_enter delivers.
-    pub fn holds_completions(&mut self) -> bool {
+    pub fn has_pending_cqes(&mut self) -> bool {
         let queue = self.uring.submission();
         queue.taskrun() || queue.cq_overflow()
     }
 
     /// True if a CQE is ready or pending.
-    pub fn has_news(&mut self) -> bool {
-        !self.uring.completion().is_empty() || self.holds_completions()
+    pub fn has_cqes(&mut self) -> bool {
+        !self.uring.completion().is_empty() || self.has_pending_cqes()
     }
 
-    pub fn is_overflown(&mut self) -> bool {
+    pub fn has_overflowed(&mut self) -> bool {
         self.uring.submission().cq_overflow()
     }
 
@@ -224,12 +224,12 @@ impl Ring {
     }
 
     /// Moves all ready CQEs into `into`.
-    pub fn take(&mut self, into: &mut Vec<Completion>) {
-        into.extend(self.uring.completion().map(|cqe| Completion {
+    pub fn take(&mut self, into: &mut Vec<Cqe>) {
+        into.extend(self.uring.completion().map(|cqe| Cqe {
             user_data: cqe.user_data(),
             result: cqe.result(),
             more: io_uring::cqueue::more(cqe.flags()),
-            is_notice: io_uring::cqueue::notif(cqe.flags()),
+            is_notification: io_uring::cqueue::notif(cqe.flags()),
         }));
     }
 }

@@ -4,7 +4,7 @@
 //! until the notification, within limits.
 
 use super::UringIo;
-use super::entries::{self, Parts};
+use super::entries::{self, OpState};
 use crate::io::buffers::Group;
 use crate::io::op::{Errno, FileId, Op, Outcome, Tag, Token};
 use crate::io::sys;
@@ -13,10 +13,10 @@ use crate::io::sys;
 const SOCKET_BYTES_MAX: usize = 4 << 20;
 
 /// Largest MSG_MORE send that is treated as a response header.
-pub(super) const HEAD_BYTES_MAX: usize = 1 << 10;
+pub(super) const HEADER_BYTES_MAX: usize = 1 << 10;
 
 /// At most one op in this many may be a pinned zero-copy send.
-pub(super) const PART_OF_OPS: usize = 8;
+pub(super) const OPS_PER_PIN: usize = 8;
 
 /// Accounts for the memory that zero-copy sends have pinned.
 pub(super) struct Pins {
@@ -38,7 +38,7 @@ impl Pins {
             bytes: 0,
             bytes_max,
             sends: 0,
-            sends_max: ops_max / PART_OF_OPS,
+            sends_max: ops_max / OPS_PER_PIN,
             spare: Vec::new(),
         }
     }
@@ -47,7 +47,7 @@ impl Pins {
         self.of_sockets.get(socket as usize).copied().unwrap_or(0)
     }
 
-    fn have_room(&self, socket: FileId) -> bool {
+    fn have_capacity(&self, socket: FileId) -> bool {
         self.sends < self.sends_max
             && self.bytes < self.bytes_max
             && self.of(socket.slot) < SOCKET_BYTES_MAX
@@ -82,38 +82,38 @@ impl UringIo {
     pub(super) fn start_send_zc(&mut self, op: Op, tag: Tag) -> Token {
         let Op::SendZc { socket, bufs, .. } = &op else { unreachable!("only zero-copy sends") };
         let (socket, bytes) = (*socket, bufs.len());
-        if bytes == 0 || !self.has_send_zc || !self.pins.have_room(socket) {
+        if bytes == 0 || !self.has_send_zc || !self.pins.have_capacity(socket) {
             return self.start_entry(op, tag);
         }
         if let Err(errno) = self.files.fd(socket) {
-            return self.answer(op, tag, Err(errno));
+            return self.complete_now(op, tag, Err(errno));
         }
-        let parts = match entries::prepare(&op, &mut self.vectors) {
-            Ok(parts) => parts,
-            Err(errno) => return self.answer(op, tag, Err(errno)),
+        let state = match entries::prepare(&op, &mut self.vectors) {
+            Ok(state) => state,
+            Err(errno) => return self.complete_now(op, tag, Err(errno)),
         };
         self.files.hold(socket);
         self.pins.add(socket, bytes);
         self.counters.by_reference += 1;
-        let entry = entries::by_reference(&op, &parts, self.target(socket), self.arena.as_ref());
-        let token = self.insert_and_push(op, tag, parts, entry);
+        let entry = entries::send_zc(&op, &state, self.target(socket), self.arena.as_ref());
+        let token = self.insert_and_push(op, tag, state, entry);
         self.slots.get_mut(token).expect("inserted above").pinned = Some(bytes);
         token
     }
 
     /// Completes a send whose buffers are still pinned. The op returns to the submitter; the slot
     /// keeps its own references to the buffers until the notification.
-    pub(super) fn answer_pinned(&mut self, token: Token, result: Result<u32, Errno>) {
+    pub(super) fn complete_pinned(&mut self, token: Token, result: Result<u32, Errno>) {
         let mut held = self.pins.spare.pop().unwrap_or_default();
         let slot = self.slots.get_mut(token).expect("answered once");
         let Op::SendZc { socket, bufs, .. } = &slot.op else { unreachable!("only sends pin") };
         held.hold_all(bufs);
         let stays = Op::SendZc { socket: *socket, bufs: held, more: false };
         let op = std::mem::replace(&mut slot.op, stays);
-        slot.unheard = true;
-        self.unheard += 1;
+        slot.detached = true;
+        self.detached += 1;
         let tag = slot.tag;
-        if let Parts::Vector(vector) = std::mem::replace(&mut slot.parts, Parts::None) {
+        if let OpState::Iovecs(vector) = std::mem::replace(&mut slot.state, OpState::None) {
             self.vectors.push(vector);
         }
         self.finish(op, tag, result.map(Outcome::Bytes));
@@ -126,13 +126,13 @@ impl UringIo {
         let Op::SendZc { socket, .. } = &slot.op else { unreachable!("only sends pin") };
         let socket = *socket;
         self.pins.remove(socket, bytes);
-        if !slot.unheard {
+        if !slot.detached {
             // The send has not completed yet, so its op still needs the slot.
             return;
         }
         let slot = self.slots.remove(token).expect("found above");
         self.kernel_ops -= 1;
-        self.unheard -= 1;
+        self.detached -= 1;
         if let Op::SendZc { mut bufs, .. } = slot.op {
             bufs.clear();
             self.pins.spare.push(bufs);
@@ -141,7 +141,7 @@ impl UringIo {
     }
 
     /// A zero-copy send whose CQE lacks IORING_CQE_F_MORE gets no notification: unpin it now.
-    pub(super) fn unpin_refused(&mut self, token: Token, more: bool) {
+    pub(super) fn unpin_unless_more(&mut self, token: Token, more: bool) {
         let slot = self.slots.get(token);
         // A retry copies, and the notification of the first attempt is still to come.
         if !more && slot.is_some_and(|slot| slot.pinned.is_some() && slot.tries == 0) {
@@ -151,40 +151,42 @@ impl UringIo {
 
     /// Sends the header of a sendfile or splice response as a system call, because an SQE would
     /// delay the body by one iteration. MSG_MORE corks the header until the body follows.
-    pub(super) fn start_head(&mut self, op: Op, tag: Tag) -> Token {
+    pub(super) fn start_header(&mut self, op: Op, tag: Tag) -> Token {
         let Op::Send { socket, bufs, more } = &op else { unreachable!("only sends") };
         let fd = self.files.fd(*socket);
         match fd.and_then(|fd| sys::send(fd, bufs, *more, &mut self.iovecs)) {
             Err(Errno::EAGAIN | Errno::EINTR) => self.start_entry(op, tag),
             result => {
                 self.counters.calls += 1;
-                self.answer(op, tag, result.map(Outcome::Bytes))
+                self.complete_now(op, tag, result.map(Outcome::Bytes))
             }
         }
     }
 
     /// Starts a sendfile or splice as system calls, with a POLLOUT SQE while the socket is full.
     /// IORING_OP_SPLICE is slower, because it always runs on an io-wq worker.
-    pub(super) fn start_pages(&mut self, op: Op, tag: Tag) -> Token {
+    pub(super) fn start_file_send(&mut self, op: Op, tag: Tag) -> Token {
         let (Op::Sendfile { socket, file, .. } | Op::Splice { socket, file, .. }) = op else {
             unreachable!("only ops that send a file")
         };
         if let Err(errno) = self.files.fd(socket).and_then(|_| self.files.fd(file)) {
-            return self.answer(op, tag, Err(errno));
+            return self.complete_now(op, tag, Err(errno));
         }
-        let parts = match op {
-            Op::Splice { len: 1.., .. } => self.pipes.take().map_or(Parts::None, Parts::Passage),
-            _ => Parts::None,
+        let state = match op {
+            Op::Splice { len: 1.., .. } => {
+                self.pipes.take().map_or(OpState::None, OpState::SplicePipe)
+            }
+            _ => OpState::None,
         };
         self.files.hold(socket);
         self.files.hold(file);
-        let token = self.insert(op, tag, parts);
-        self.send_pages(token);
+        let token = self.insert(op, tag, state);
+        self.continue_file_send(token);
         token
     }
 
     /// Sends until the socket is full: through the op's pipe, or with sendfile(2) if it has none.
-    pub(super) fn send_pages(&mut self, token: Token) {
+    pub(super) fn continue_file_send(&mut self, token: Token) {
         let slot = self.slots.get_mut(token).expect("checked by the caller");
         let (Op::Sendfile { socket, file, pos, len } | Op::Splice { socket, file, pos, len }) =
             slot.op
@@ -193,8 +195,8 @@ impl UringIo {
         };
         let (to, from) = (self.files.held_fd(socket), self.files.held_fd(file));
         self.counters.calls += 1;
-        let sent = match &mut slot.parts {
-            Parts::Passage(passage) => passage.carry(to, from, pos, len),
+        let sent = match &mut slot.state {
+            OpState::SplicePipe(splice_pipe) => splice_pipe.transfer(to, from, pos, len),
             _ => sys::sendfile(to, from, pos, len),
         };
         match sent {

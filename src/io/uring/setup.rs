@@ -121,11 +121,11 @@ pub fn settle<R>(
 ) -> Result<(R, Flags), Errno> {
     let mut wanted = Flags::all();
     let mut dropped = Vec::new();
-    let mut settled = None;
+    let mut accepted = None;
     for flag in Flag::ALL.into_iter().map(Some).chain([None]) {
         match try_setup(wanted.allowed()) {
             Ok(ring) => {
-                settled = Some((ring, wanted));
+                accepted = Some((ring, wanted));
                 break;
             }
             Err(Errno::EINVAL) => {}
@@ -136,7 +136,7 @@ pub fn settle<R>(
             dropped.push(flag);
         }
     }
-    let (mut ring, mut flags) = settled.ok_or(Errno::EINVAL)?;
+    let (mut ring, mut flags) = accepted.ok_or(Errno::EINVAL)?;
     // The flag dropped last is the one that the kernel rejected.
     dropped.pop();
     for flag in dropped.into_iter().rev() {

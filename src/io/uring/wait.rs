@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::UringIo;
-use super::busy_poll::{GAP_MAX, LOOK_MAX, Look};
+use super::busy_poll::{GAP_MAX, SPIN_MAX, Spin};
 use crate::io::op::Errno;
 use crate::io::sys;
 use crate::types::Micros;
@@ -13,9 +13,9 @@ impl UringIo {
     pub(super) fn enter(&mut self, min: u32, timeout: Option<Duration>) -> Result<(), Errno> {
         self.queue_receives();
         self.flush_deferred();
-        self.held_back = false;
+        self.receives_postponed = false;
         self.counters.enters += 1;
-        self.counters.cq_overflows += u64::from(self.ring.is_overflown());
+        self.counters.cq_overflows += u64::from(self.ring.has_overflowed());
         self.ring.enter(min, timeout)
     }
 
@@ -27,11 +27,11 @@ impl UringIo {
     /// by one iteration, so that the responses to those results leave first, in the same system
     /// call.
     pub(super) fn submit_soon(&mut self) -> Result<(), Errno> {
-        self.held_back = !self.held_back && !self.ready.is_empty();
-        if self.held_back {
+        self.receives_postponed = !self.receives_postponed && !self.ready.is_empty();
+        if self.receives_postponed {
             return self.submit_without_receiving();
         }
-        if self.has_unsubmitted() || self.ring.holds_completions() {
+        if self.has_unsubmitted() || self.ring.has_pending_cqes() {
             self.enter(0, None)
         } else {
             Ok(())
@@ -45,8 +45,8 @@ impl UringIo {
             return Ok(true);
         }
         let until = [deadline, self.timers.next()].into_iter().flatten().min();
-        let entered = if self.busy_poll.is_worth_it() {
-            self.look_out(until)
+        let entered = if self.busy_poll.should_spin() {
+            self.spin(until)
         } else {
             self.sleep_in_kernel(until)
         };
@@ -58,36 +58,36 @@ impl UringIo {
         let from = sys::now();
         let entered = self.enter(1, until.map(|at| sys::until(at, from)));
         if self.busy_poll.is_on() {
-            self.busy_poll.slept(sys::now().since(from));
+            self.busy_poll.record_sleep(sys::now().since(from));
         }
         entered
     }
 
     /// Spins for the next CQE, and sleeps if none arrives.
-    fn look_out(&mut self, until: Option<Micros>) -> Result<(), Errno> {
+    fn spin(&mut self, until: Option<Micros>) -> Result<(), Errno> {
         if self.has_unsubmitted() {
             self.enter(0, None)?;
         }
         let from = sys::now();
         let mut now = from;
-        let look = loop {
-            if self.ring.has_news() {
-                break Look::Found;
+        let result = loop {
+            if self.ring.has_cqes() {
+                break Spin::Found;
             }
             std::hint::spin_loop();
             let last = std::mem::replace(&mut now, sys::now());
             if now.since(last) > GAP_MAX {
-                break Look::Displaced;
+                break Spin::Preempted;
             }
-            if now.since(from) > LOOK_MAX || until.is_some_and(|at| now >= at) {
-                break Look::Nothing;
+            if now.since(from) > SPIN_MAX || until.is_some_and(|at| now >= at) {
+                break Spin::TimedOut;
             }
         };
-        self.busy_poll.looked(look);
-        match look {
-            Look::Found if self.ring.holds_completions() => self.enter(0, None),
-            Look::Found => Ok(()),
-            Look::Nothing | Look::Displaced => self.sleep_in_kernel(until),
+        self.busy_poll.record_spin(result);
+        match result {
+            Spin::Found if self.ring.has_pending_cqes() => self.enter(0, None),
+            Spin::Found => Ok(()),
+            Spin::TimedOut | Spin::Preempted => self.sleep_in_kernel(until),
         }
     }
 }

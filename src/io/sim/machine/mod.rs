@@ -35,7 +35,7 @@ pub(super) struct Engine {
 }
 
 /// An op in flight.
-pub(super) struct Flight {
+pub(super) struct Request {
     pub engine: usize,
     tag: Tag,
     pub op: Op,
@@ -44,7 +44,7 @@ pub(super) struct Flight {
     /// The file that a sendfile or splice reads.
     pub source: Option<Rc<Open>>,
     /// An error decided at submission: a stale id or an injected fault.
-    pub refusal: Option<Errno>,
+    pub failure: Option<Errno>,
     pub short: Option<u32>,
     /// A sync covers the changes with sequence numbers below this one.
     pub until: Option<u64>,
@@ -59,7 +59,7 @@ enum Phase {
     Finish,
 }
 
-pub struct Machine {
+pub(super) struct Machine {
     pub now: Micros,
     pub wall_offset_ms: WallMs,
     pub prng: Prng,
@@ -72,7 +72,7 @@ pub struct Machine {
     stop_at: Option<u64>,
     process: u32,
     pub(super) engines: Vec<Engine>,
-    pub(super) flights: BTreeMap<u64, Flight>,
+    pub(super) requests: BTreeMap<u64, Request>,
     events: BTreeMap<(Micros, u64), (u64, Phase)>,
     next_token: u64,
     next_event: u64,
@@ -93,7 +93,7 @@ impl Machine {
             stop_at: None,
             process: 0,
             engines: Vec::new(),
-            flights: BTreeMap::new(),
+            requests: BTreeMap::new(),
             events: BTreeMap::new(),
             next_token: 0,
             next_event: 0,
@@ -159,8 +159,8 @@ impl Machine {
         let until = self.tree.seq();
         self.tree.file_mut(inode).fail_flush(until, &mut self.prng);
         let tables = self.engines.iter().flat_map(|engine| engine.table.files());
-        let flying = self.flights.values().filter_map(|flight| flight.open.as_ref()?.file());
-        for file in tables.chain(flying).filter(|file| file.inode == inode) {
+        let in_flight = self.requests.values().filter_map(|request| request.open.as_ref()?.file());
+        for file in tables.chain(in_flight).filter(|file| file.inode == inode) {
             file.write_error.set(true);
         }
         self.write_errors.add();
@@ -173,12 +173,12 @@ impl Machine {
 
     /// Shuts one engine down and abandons its ops.
     pub fn retire(&mut self, engine: usize) {
-        let mut tokens: Vec<u64> = self.flights.keys().copied().collect();
-        tokens.retain(|token| self.flights[token].engine == engine);
+        let mut tokens: Vec<u64> = self.requests.keys().copied().collect();
+        tokens.retain(|token| self.requests[token].engine == engine);
         self.prng.shuffle(&mut tokens);
         for token in tokens {
-            let flight = self.flights.remove(&token).expect("listed above");
-            self.abandon(flight);
+            let request = self.requests.remove(&token).expect("listed above");
+            self.abandon(request);
         }
         let gone = &mut self.engines[engine];
         gone.ready.clear();
@@ -187,24 +187,24 @@ impl Machine {
     }
 
     /// Ends an op without a completion. The op takes effect fully, partly or not at all.
-    fn abandon(&mut self, mut flight: Flight) {
-        if is_step(&flight.op) && self.prng.coin() {
-            let file = flight.open.as_ref().and_then(|open| open.file());
-            match (&flight.op, file) {
-                (Op::Write { pos, bufs, .. }, Some(file)) if flight.refusal.is_none() => {
+    fn abandon(&mut self, mut request: Request) {
+        if is_step(&request.op) && self.prng.coin() {
+            let file = request.open.as_ref().and_then(|open| open.file());
+            match (&request.op, file) {
+                (Op::Write { pos, bufs, .. }, Some(file)) if request.failure.is_none() => {
                     let (bytes, inode) = (joined(bufs.remaining(), usize::MAX), file.inode);
                     self.write_partly(inode, *pos, &bytes);
                 }
-                _ => drop(self.perform(&mut flight)),
+                _ => drop(self.perform(&mut request)),
             }
         }
-        self.release_all(flight.open, flight.source);
+        self.release_all(request.open, request.source);
     }
 
     fn write_partly(&mut self, inode: Inode, pos: u64, bytes: &[u8]) {
-        let (wall, arrive) = (self.wall_ms(), self.prng.chance());
+        let (wall, survival) = (self.wall_ms(), self.prng.chance());
         for (pos, piece) in sectors(pos, bytes) {
-            if self.prng.per_mille(arrive) {
+            if self.prng.per_mille(survival) {
                 self.tree.write(inode, pos, piece, wall);
             }
         }
@@ -226,29 +226,29 @@ impl Machine {
         self.next_token += 1;
         self.engines[engine].in_flight += 1;
         self.engines[engine].counters.submitted += 1;
-        let mut flight = self.prepare(engine, op, tag);
-        let delay = self.draw_fault(&mut flight);
+        let mut request = self.prepare(engine, op, tag);
+        let delay = self.draw_fault(&mut request);
         if !self.stopped {
-            self.schedule(token, &flight, delay);
-            self.flights.insert(token, flight);
+            self.schedule(token, &request, delay);
+            self.requests.insert(token, request);
         }
         Ok(Token(token))
     }
 
-    fn prepare(&self, engine: usize, op: Op, tag: Tag) -> Flight {
+    fn prepare(&self, engine: usize, op: Op, tag: Tag) -> Request {
         let table = &self.engines[engine].table;
         let named = |id: Option<FileId>| id.map(|id| table.get(id).cloned()).transpose();
-        let (open, source, refusal) = match (named(op.file()), named(op.source())) {
+        let (open, source, failure) = match (named(op.file()), named(op.source())) {
             (Ok(open), Ok(source)) => (open, source, None),
             (Err(errno), _) | (_, Err(errno)) => (None, None, Some(errno)),
         };
-        Flight {
+        Request {
             engine,
             tag,
             op,
             open,
             source,
-            refusal,
+            failure,
             short: None,
             until: None,
             waiting: false,
@@ -257,17 +257,17 @@ impl Machine {
     }
 
     /// Chooses a fault for the op, and returns the added delay in microseconds.
-    fn draw_fault(&mut self, flight: &mut Flight) -> u64 {
-        let file = flight.open.as_ref().and_then(|open| open.file());
-        let path = file.map(|file| file.path.as_path()).or(path_of(&flight.op));
+    fn draw_fault(&mut self, request: &mut Request) -> u64 {
+        let file = request.open.as_ref().and_then(|open| open.file());
+        let path = file.map(|file| file.path.as_path()).or(path_of(&request.op));
         let Some(path) = path else { return 0 };
-        match self.faults.draw(&flight.op, path, &mut self.prng) {
+        match self.faults.draw(&request.op, path, &mut self.prng) {
             Some(Effect::Fail(errno)) => {
-                flight.refusal = flight.refusal.or(Some(errno));
+                request.failure = request.failure.or(Some(errno));
                 0
             }
             Some(Effect::Short(n)) => {
-                flight.short = Some(n);
+                request.short = Some(n);
                 0
             }
             Some(Effect::DelayUs(us)) => us,
@@ -275,10 +275,10 @@ impl Machine {
         }
     }
 
-    fn schedule(&mut self, token: u64, flight: &Flight, delay_us: u64) {
+    fn schedule(&mut self, token: u64, request: &Request, delay_us: u64) {
         let now = self.now;
-        let engine = &mut self.engines[flight.engine];
-        let usual = match flight.op {
+        let engine = &mut self.engines[request.engine];
+        let usual = match request.op {
             Op::Write { how: WriteHow::Durable, .. } => self.faults.fdatasync_us,
             Op::Write { .. } => self.faults.write_us,
             Op::Fdatasync { .. } | Op::SyncFs { .. } | Op::SyncDir { .. } => {
@@ -286,7 +286,7 @@ impl Machine {
             }
             _ => self.faults.other_us,
         };
-        let (start, due) = match (&flight.op, self.faults.order) {
+        let (start, due) = match (&request.op, self.faults.order) {
             (Op::Timeout { at }, _) => (now, now.max(*at)),
             (_, Order::Fifo) => {
                 let start = engine.last_due.max(now);
@@ -299,7 +299,7 @@ impl Machine {
                 (start, now.plus(Micros(took + delay_us)))
             }
         };
-        if matches!(flight.op, Op::Fdatasync { .. } | Op::SyncFs { .. } | Op::SyncDir { .. }) {
+        if matches!(request.op, Op::Fdatasync { .. } | Op::SyncFs { .. } | Op::SyncDir { .. }) {
             self.push_event(start, token, Phase::Start);
         }
         self.push_event(due, token, Phase::Finish);
@@ -339,8 +339,8 @@ impl Machine {
     }
 
     fn panic_deadlock(&self, engine: usize) -> ! {
-        let waiting = self.flights.values().filter(|flight| flight.engine == engine);
-        let waiting: Vec<_> = waiting.map(|flight| &flight.op).collect();
+        let waiting = self.requests.values().filter(|request| request.engine == engine);
+        let waiting: Vec<_> = waiting.map(|request| &request.op).collect();
         panic!(
             "deadlock: a reap without end, and nothing that could end it; in flight: {waiting:?}"
         )
@@ -369,8 +369,8 @@ impl Machine {
             match phase {
                 Phase::Start => {
                     let seq = self.tree.seq();
-                    if let Some(flight) = self.flights.get_mut(&token) {
-                        flight.until = Some(seq);
+                    if let Some(request) = self.requests.get_mut(&token) {
+                        request.until = Some(seq);
                     }
                 }
                 Phase::Finish => self.finish(token),
@@ -379,18 +379,21 @@ impl Machine {
     }
 
     fn finish(&mut self, token: u64) {
-        let Some(mut flight) = self.flights.remove(&token) else { return };
-        let result =
-            if flight.cancelled { Some(Err(Errno::ECANCELED)) } else { self.perform(&mut flight) };
+        let Some(mut request) = self.requests.remove(&token) else { return };
+        let result = if request.cancelled {
+            Some(Err(Errno::ECANCELED))
+        } else {
+            self.perform(&mut request)
+        };
         let Some(result) = result else {
-            flight.waiting = true;
-            self.flights.insert(token, flight);
+            request.waiting = true;
+            self.requests.insert(token, request);
             return;
         };
-        self.steps += u64::from(is_step(&flight.op));
-        let done = Done { tag: flight.tag, op: flight.op, result };
-        self.engines[flight.engine].ready.push_back(done);
-        self.release_all(flight.open, flight.source);
+        self.steps += u64::from(is_step(&request.op));
+        let done = Done { tag: request.tag, op: request.op, result };
+        self.engines[request.engine].ready.push_back(done);
+        self.release_all(request.open, request.source);
         self.stopped |= self.stop_at == Some(self.steps);
     }
 
@@ -399,21 +402,21 @@ impl Machine {
     }
 
     /// Schedules a retry of the ops parked on this connection.
-    pub fn rouse_socket(&mut self, conn: ConnId) {
-        self.rouse(|open| matches!(open, Open::Socket(other) if *other == conn));
+    pub fn wake_socket(&mut self, conn: ConnId) {
+        self.wake_parked(|open| matches!(open, Open::Socket(other) if *other == conn));
     }
 
-    pub fn rouse_listener(&mut self, listener: ListenerId) {
-        self.rouse(|open| matches!(open, Open::Listener(other) if *other == listener));
+    pub fn wake_listener(&mut self, listener: ListenerId) {
+        self.wake_parked(|open| matches!(open, Open::Listener(other) if *other == listener));
     }
 
-    fn rouse(&mut self, concerns: impl Fn(&Open) -> bool) {
+    fn wake_parked(&mut self, concerns: impl Fn(&Open) -> bool) {
         let waits =
-            |flight: &Flight| flight.waiting && flight.open.as_deref().is_some_and(&concerns);
+            |request: &Request| request.waiting && request.open.as_deref().is_some_and(&concerns);
         let tokens: Vec<u64> = self
-            .flights
+            .requests
             .iter()
-            .filter(|(_, flight)| waits(flight))
+            .filter(|(_, request)| waits(request))
             .map(|(&token, _)| token)
             .collect();
         for token in tokens {

@@ -5,7 +5,7 @@ use std::cell::Cell;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use super::{Flight, Machine};
+use super::{Machine, Request};
 use crate::io::buffers::Window;
 use crate::io::op::{Errno, FileId, Op, OpenHow, Outcome, Token, WriteHow};
 use crate::io::sim::faults::Order;
@@ -19,63 +19,63 @@ const DIRECT_ALIGN: usize = 512;
 
 impl Machine {
     /// Applies the op. `None` if it would block on its socket.
-    pub(super) fn perform(&mut self, flight: &mut Flight) -> Option<Result<Outcome, Errno>> {
-        if let Some(errno) = flight.refusal {
-            self.perform_failing(flight);
+    pub(super) fn perform(&mut self, request: &mut Request) -> Option<Result<Outcome, Errno>> {
+        if let Some(errno) = request.failure {
+            self.perform_failing(request);
             return Some(Err(errno));
         }
-        match &flight.op {
+        match &request.op {
             Op::Accept { .. }
             | Op::Recv { .. }
             | Op::Send { .. }
             | Op::SendZc { .. }
             | Op::Sendfile { .. }
-            | Op::Splice { .. } => self.perform_on_socket(flight).transpose(),
+            | Op::Splice { .. } => self.perform_on_socket(request).transpose(),
             Op::Shutdown { .. } | Op::Close { .. } | Op::Timeout { .. } | Op::Cancel { .. } => {
-                Some(self.perform_on_table(flight).map(|()| Outcome::Nothing))
+                Some(self.perform_on_table(request).map(|()| Outcome::Nothing))
             }
-            _ if flight.open.is_some() => Some(self.perform_on_file(flight)),
-            _ => Some(self.perform_on_names(flight)),
+            _ if request.open.is_some() => Some(self.perform_on_file(request)),
+            _ => Some(self.perform_on_names(request)),
         }
     }
 
     /// Applies the side effect of a failed sync: its pages are marked clean.
-    fn perform_failing(&mut self, flight: &Flight) {
-        if let Op::SyncFs { .. } = &flight.op {
+    fn perform_failing(&mut self, request: &Request) {
+        if let Op::SyncFs { .. } = &request.op {
             return self.tree.files().into_iter().for_each(|inode| self.fail_writeback(inode));
         }
-        let file = flight.open.as_ref().and_then(|open| open.file());
-        if let (Op::Fdatasync { .. }, Some(file)) = (&flight.op, file) {
-            let until = flight.until.unwrap_or(self.tree.seq());
+        let file = request.open.as_ref().and_then(|open| open.file());
+        if let (Op::Fdatasync { .. }, Some(file)) = (&request.op, file) {
+            let until = request.until.unwrap_or(self.tree.seq());
             self.tree.file_mut(file.inode).fail_flush(until, &mut self.prng);
             self.write_errors.add();
         }
     }
 
-    fn perform_on_table(&mut self, flight: &Flight) -> Result<(), Errno> {
-        match &flight.op {
+    fn perform_on_table(&mut self, request: &Request) -> Result<(), Errno> {
+        match &request.op {
             Op::Close { file } => {
-                let open = self.engines[flight.engine].table.remove(*file)?;
+                let open = self.engines[request.engine].table.remove(*file)?;
                 self.release(open);
             }
             Op::Shutdown { .. } => {
-                let Some(Open::Socket(conn)) = flight.open.as_deref() else {
+                let Some(Open::Socket(conn)) = request.open.as_deref() else {
                     return Err(Errno(libc::ENOTSOCK));
                 };
                 self.net.shutdown(*conn);
-                self.rouse_socket(*conn);
+                self.wake_socket(*conn);
             }
-            Op::Cancel { token } => self.cancel(flight.engine, *token)?,
+            Op::Cancel { token } => self.cancel(request.engine, *token)?,
             _ => {}
         }
         Ok(())
     }
 
-    fn perform_on_names(&mut self, flight: &Flight) -> Result<Outcome, Errno> {
+    fn perform_on_names(&mut self, request: &Request) -> Result<Outcome, Errno> {
         let wall = self.wall_ms();
-        match &flight.op {
+        match &request.op {
             Op::Open { path, how } => {
-                return self.open(flight.engine, path.clone(), *how).map(Outcome::File);
+                return self.open(request.engine, path.clone(), *how).map(Outcome::File);
             }
             Op::List { path } => {
                 self.check_access(path)?;
@@ -84,7 +84,7 @@ impl Machine {
             Op::Stat { path } => return self.tree.stat(path).map(Outcome::Stat),
             Op::SyncDir { path } => {
                 let dir = self.tree.lookup_dir(path)?;
-                self.tree.sync_dir(dir, flight.until.unwrap_or(self.tree.seq()));
+                self.tree.sync_dir(dir, request.until.unwrap_or(self.tree.seq()));
             }
             Op::Rename { from, to } => {
                 let freed = self.tree.rename(from, to)?;
@@ -101,26 +101,27 @@ impl Machine {
         Ok(Outcome::Nothing)
     }
 
-    fn perform_on_file(&mut self, flight: &mut Flight) -> Result<Outcome, Errno> {
+    fn perform_on_file(&mut self, request: &mut Request) -> Result<Outcome, Errno> {
         let wall = self.wall_ms();
-        let Some(Open::File(file)) = flight.open.as_deref() else {
+        let Some(Open::File(file)) = request.open.as_deref() else {
             return Err(Errno(libc::ESPIPE));
         };
         let inode = file.inode;
-        match &mut flight.op {
+        match &mut request.op {
             Op::Read { .. } | Op::ReadOnce { .. } | Op::Write { .. } => {
-                return self.transfer(flight);
+                return self.transfer(request);
             }
             Op::Fdatasync { .. } => {
-                let until = flight.until.unwrap_or(self.tree.seq());
+                let until = request.until.unwrap_or(self.tree.seq());
                 self.tree.file_mut(inode).flush(until);
                 if file.write_error.take() {
                     return Err(Errno::EIO);
                 }
             }
             Op::SyncFs { .. } => {
-                self.tree.sync_all(flight.until.unwrap_or(self.tree.seq()));
-                if self.write_errors.tell(&file.errors_told) | file.write_error.take() {
+                self.tree.sync_all(request.until.unwrap_or(self.tree.seq()));
+                if self.write_errors.check_and_advance(&file.error_cursor) | file.write_error.take()
+                {
                     return Err(Errno::EIO);
                 }
             }
@@ -178,11 +179,11 @@ impl Machine {
         has_all
     }
 
-    fn transfer(&mut self, flight: &mut Flight) -> Result<Outcome, Errno> {
+    fn transfer(&mut self, request: &mut Request) -> Result<Outcome, Errno> {
         let wall = self.wall_ms();
-        let Some(Open::File(file)) = flight.open.as_deref() else { return Err(Errno::EBADF) };
-        let short = flight.short.map_or(usize::MAX, |n| n as usize);
-        let moved = match &mut flight.op {
+        let Some(Open::File(file)) = request.open.as_deref() else { return Err(Errno::EBADF) };
+        let short = request.short.map_or(usize::MAX, |n| n as usize);
+        let moved = match &mut request.op {
             Op::Read { pos, max, into, .. } | Op::ReadOnce { pos, max, into, .. } => {
                 let max = (*max as usize).min(into.room()).min(short);
                 check_direct(file, *pos, &[&*into.spare_mut()])?;
@@ -216,20 +217,20 @@ impl Machine {
         Ok(Outcome::Bytes(moved as u32))
     }
 
-    fn perform_on_socket(&mut self, flight: &mut Flight) -> Result<Option<Outcome>, Errno> {
+    fn perform_on_socket(&mut self, request: &mut Request) -> Result<Option<Outcome>, Errno> {
         let order = self.faults.order;
-        match (&mut flight.op, flight.open.as_deref()) {
+        match (&mut request.op, request.open.as_deref()) {
             (Op::Accept { .. }, Some(Open::Listener(listener))) => {
-                self.engines[flight.engine].table.check_room(self.faults.files_max)?;
+                self.engines[request.engine].table.check_limit(self.faults.files_max)?;
                 let Some((conn, peer)) = self.net.accept(*listener) else { return Ok(None) };
-                let socket = self.engines[flight.engine].table.insert(Open::Socket(conn));
+                let socket = self.engines[request.engine].table.insert(Open::Socket(conn));
                 let is_near = peer.ip().is_loopback();
                 Ok(Some(Outcome::Accepted { socket, peer: Some(peer), is_near }))
             }
             (Op::Accept { .. }, Some(Open::Socket(_))) => Err(Errno::EINVAL),
             (Op::Recv { into, .. }, Some(Open::Socket(conn))) => {
-                let dice = partial(order, &mut self.prng);
-                let Some(bytes) = self.net.recv(*conn, into.room(), dice).transpose()? else {
+                let prng = partial(order, &mut self.prng);
+                let Some(bytes) = self.net.recv(*conn, into.room(), prng).transpose()? else {
                     return Ok(None);
                 };
                 into.extend_from_slice(&bytes);
@@ -237,18 +238,18 @@ impl Machine {
             }
             (Op::Send { bufs, .. } | Op::SendZc { bufs, .. }, Some(Open::Socket(conn))) => {
                 let bytes = joined(bufs.remaining(), SOCKET_BYTES);
-                let dice = partial(order, &mut self.prng);
-                Ok(self.net.send(*conn, &bytes, dice).transpose()?.map(Outcome::Bytes))
+                let prng = partial(order, &mut self.prng);
+                Ok(self.net.send(*conn, &bytes, prng).transpose()?.map(Outcome::Bytes))
             }
             (
                 Op::Sendfile { pos, len, .. } | Op::Splice { pos, len, .. },
                 Some(Open::Socket(conn)),
             ) => {
-                let file = flight.source.as_ref().and_then(|open| open.file());
+                let file = request.source.as_ref().and_then(|open| open.file());
                 let file = file.ok_or(Errno::EINVAL)?;
                 let bytes = part(self.tree.file(file.inode).bytes(), *pos, *len as usize);
-                let dice = partial(order, &mut self.prng);
-                Ok(self.net.send(*conn, bytes, dice).transpose()?.map(Outcome::Bytes))
+                let prng = partial(order, &mut self.prng);
+                Ok(self.net.send(*conn, bytes, prng).transpose()?.map(Outcome::Bytes))
             }
             _ => Err(Errno(libc::ENOTSOCK)),
         }
@@ -256,7 +257,7 @@ impl Machine {
 
     fn open(&mut self, engine: usize, path: PathBuf, how: OpenHow) -> Result<FileId, Errno> {
         self.check_access(&path)?;
-        self.engines[engine].table.check_room(self.faults.files_max)?;
+        self.engines[engine].table.check_limit(self.faults.files_max)?;
         let (inode, freed) = self.tree.open(&path, how, self.wall_ms())?;
         self.give_space(freed);
         let file = OpenFile {
@@ -265,7 +266,7 @@ impl Machine {
             write: how.write,
             direct: how.direct,
             write_error: Cell::default(),
-            errors_told: self.write_errors.at_open(),
+            error_cursor: self.write_errors.at_open(),
         };
         Ok(self.engines[engine].table.insert(Open::File(file)))
     }
@@ -296,10 +297,10 @@ impl Machine {
     /// Cancels a parked op or a timer. For other ops, the seed decides whether the cancel wins.
     fn cancel(&mut self, engine: usize, token: Token) -> Result<(), Errno> {
         let coin = self.prng.coin();
-        let found = self.flights.get_mut(&token.0).filter(|flight| flight.engine == engine);
-        let flight = found.ok_or(Errno::ENOENT)?;
-        if matches!(flight.op, Op::Timeout { .. }) || flight.waiting || coin {
-            flight.cancelled = true;
+        let found = self.requests.get_mut(&token.0).filter(|request| request.engine == engine);
+        let request = found.ok_or(Errno::ENOENT)?;
+        if matches!(request.op, Op::Timeout { .. }) || request.waiting || coin {
+            request.cancelled = true;
             self.finish_at(self.now, token.0);
         }
         Ok(())
