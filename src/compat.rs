@@ -7,24 +7,98 @@
 
 // Aliases in `io`.
 pub mod io {
+    use crate::io::Errno;
+    use crate::io::buffers::Pool;
+
+    pub use crate::io::blocking::BlockingFs as Blocking;
+    pub use crate::io::buffers::{BufList as Group, SharedSlice as Shared};
+    pub use crate::io::engine::EngineChoice as Chosen;
+    pub use crate::io::host::cpu::PageResidency as Residency;
+    pub use crate::io::host::kernel::{Rlimit as Limit, UringRestrictions as Gate};
     pub use crate::io::host::{cgroup, cpu, kernel, volume};
+    pub use crate::io::op::{Completion as Done, QueueFull as Refused};
+    pub use crate::io::probe::dir::{
+        BlockDevice as Device, DirCheck as Verdict, DirectIo as Direct,
+    };
     pub use crate::io::probe::ext4 as journal;
+    pub use crate::io::probe::ext4::has_journal as is_kept;
+    pub use crate::io::probe::{ProbeReport as Report, ProbeResults as Figures};
+    pub use crate::io::process::affinity::lower_priority as let_others_first;
+    pub use crate::io::process::signal::StopSignal as Stop;
     pub use crate::io::process::{affinity, hangup, heap, lock, signal};
+    pub use crate::io::send_path::{SendRate as Rate, SendRates as Rates};
+    pub use crate::io::sim::FaultEffect as Effect;
     pub use crate::io::uring::setup;
+    pub use crate::io::uring::setup::{
+        NewRing as Made, RingSize as Size, SetupFlag as Flag, SetupFlags as Flags,
+        negotiate_flags as settle,
+    };
     pub use crate::io::{Io, send_path as sending};
 
     pub mod figures {
-        pub use crate::io::probe::Figures;
-        pub use crate::io::probe::sample::{Measured, combine};
+        pub use super::Figures;
+        pub use crate::io::probe::sample::{ProbeSample as Measured, combine};
+    }
+
+    #[doc(hidden)]
+    impl<'a, I: Io> Blocking<'a, I> {
+        pub fn patient(io: &'a mut I, pool: Pool) -> Self {
+            Self::with_retries(io, pool)
+        }
+        pub fn putting_off_flushes<T>(&mut self, work: impl FnOnce(&mut Self) -> T) -> T {
+            self.with_deferred_syncs(work)
+        }
+        pub fn settle(&mut self, path: &std::path::Path) -> Result<(), Errno> {
+            self.sync_fs_at(path)
+        }
+    }
+    #[doc(hidden)]
+    impl Errno {
+        pub fn is_of_process(self) -> bool {
+            self.is_resource_limit()
+        }
+    }
+    #[doc(hidden)]
+    impl sending::SendPath {
+        pub fn is_by_page(self) -> bool {
+            self.uses_page_cache()
+        }
+    }
+    #[doc(hidden)]
+    impl crate::io::buffers::Window {
+        pub fn room(&self) -> usize {
+            self.spare_len()
+        }
+    }
+    #[doc(hidden)]
+    impl crate::io::uring::UringIo {
+        pub fn poll_busily(&mut self) {
+            self.enable_busy_poll();
+        }
     }
 }
 
 // Aliases in `policy`.
 pub mod policy {
+    pub use crate::policy::ack::{AckCondition as Answer, UnflushedAcks as Exposure};
+    pub use crate::policy::compaction::{CleanerOffsets as Ends, CleanerSegment as Segment};
+    pub use crate::policy::group_commit::GroupCommitDelay as Company;
+    pub use crate::policy::retention::{
+        ExpiredSegments as Doomed, RetentionCandidate as Candidate, RetentionDecision as Verdict,
+    };
     pub use crate::policy::{group_commit as company, prealloc as ahead};
 }
 
 // Aliases in `compaction`.
+pub mod compaction {
+    pub use crate::compaction::filter::{
+        FilterRules as Rules, RecordDecision as Answer, RetainedBatch as Left,
+    };
+    pub use crate::compaction::{
+        CompactionJob as Job, LogSurvey as Survey, OfflineHost as Alone, PassHost as Host,
+        PassResult as Done, finish_swap as settle, roll_back as undo,
+    };
+}
 
 // Aliases in `log`.
 pub mod log {

@@ -8,7 +8,7 @@ use super::budget::CHUNK_BYTES;
 use super::error::Error;
 use crate::format::name::{FileKind, FileState, SegmentFile, file_name};
 use crate::format::txn_index::{self, AbortedTxn, TXN_ENTRY_LEN};
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Io};
 
@@ -26,7 +26,7 @@ pub(super) struct TxnIndexes<'a> {
 
 impl<'a> TxnIndexes<'a> {
     pub fn list<I: Io>(
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         dir: &'a Path,
         found_max: usize,
     ) -> Result<TxnIndexes<'a>, Error> {
@@ -41,7 +41,7 @@ impl<'a> TxnIndexes<'a> {
     /// Finds the aborted transactions that overlap the offsets of a segment.
     pub fn overlapping<I: Io>(
         &self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         offsets: Range<i64>,
     ) -> Result<Vec<AbortedTxn>, Error> {
         let mut found = Vec::new();
@@ -64,7 +64,7 @@ impl<'a> TxnIndexes<'a> {
     /// Searches one file. Returns true if no later entry can overlap `offsets`.
     fn search<I: Io>(
         &self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         file: FileId,
         path: &Path,
         offsets: &Range<i64>,

@@ -36,7 +36,7 @@ impl Error {
     /// True if the log is intact and a later pass may succeed.
     pub fn may_pass(&self) -> bool {
         match self {
-            Error::Io { errno, .. } => errno.is_no_space() || errno.is_of_process(),
+            Error::Io { errno, .. } => errno.is_no_space() || errno.is_resource_limit(),
             Error::Damaged { .. } | Error::NoRoom { .. } | Error::Unnamed(_) => false,
             Error::Changed | Error::Stopped => true,
         }

@@ -13,6 +13,9 @@ use crate::format::record::Record;
 use crate::format::txn_index::AbortedTxn;
 use crate::format::unpack::{UnpackError, UnpackFault, Unpacker};
 
+#[doc(hidden)]
+pub use crate::compat::compaction::{Answer, Left, Rules};
+
 /// Maximum decompressed size of a batch.
 pub const UNPACKED_BYTES_MAX: u64 = 1 << 30;
 
@@ -30,7 +33,7 @@ pub struct LastBatch {
 
 /// The times and offsets that decide whether a record is retained.
 #[derive(Copy, Clone, Debug)]
-pub struct Rules {
+pub struct FilterRules {
     /// Start time of this pass, in milliseconds since 1970.
     pub now_ms: i64,
     /// `delete.retention.ms`: the time for which tombstones are retained.
@@ -43,7 +46,7 @@ pub struct Filter<'a> {
     keys: &'a KeyMap,
     /// `keys` covers all records before this offset.
     known_to: i64,
-    rules: Rules,
+    rules: FilterRules,
     producers: &'a HashMap<i64, LastBatch>,
     transactions: TransactionTracker,
     /// Maximum decompressed size of a batch in this pass.
@@ -55,12 +58,12 @@ pub struct Filter<'a> {
     tally: Tally,
     /// The offset of the record whose decision is reported in `answer`.
     asked: Option<i64>,
-    answer: Option<Answer>,
+    answer: Option<RecordDecision>,
 }
 
 /// The decision for one record, with details.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Answer {
+pub struct RecordDecision {
     pub reason: Reason,
     /// The offset of the newest record with the same key, if it is known.
     pub newest: Option<i64>,
@@ -69,7 +72,7 @@ pub struct Answer {
 }
 
 /// The retained part of a batch.
-pub struct Left<'b> {
+pub struct RetainedBatch<'b> {
     pub header: BatchHeader,
     pub bytes: &'b [u8],
 }
@@ -84,7 +87,7 @@ impl<'a> Filter<'a> {
     pub fn new(
         keys: &'a KeyMap,
         known_to: i64,
-        rules: Rules,
+        rules: FilterRules,
         producers: &'a HashMap<i64, LastBatch>,
         asked: Option<i64>,
         batch_bytes_max: usize,
@@ -106,7 +109,7 @@ impl<'a> Filter<'a> {
     }
 
     /// The decision for the requested record, once the pass has reached it.
-    pub fn answer(&self) -> Option<Answer> {
+    pub fn answer(&self) -> Option<RecordDecision> {
         self.answer
     }
 
@@ -124,7 +127,7 @@ impl<'a> Filter<'a> {
         &'b mut self,
         old: &BatchHeader,
         bytes: &'b [u8],
-    ) -> Result<(Option<Left<'b>>, Option<AbortedTxn>), String> {
+    ) -> Result<(Option<RetainedBatch<'b>>, Option<AbortedTxn>), String> {
         let (is_obsolete, aborted) = if old.is_control() {
             let marker = marker_of(&mut self.unpacker, old, bytes)?;
             self.transactions.marker(old, marker)
@@ -149,7 +152,7 @@ impl<'a> Filter<'a> {
         let new_horizon = (needs_horizon && horizon.is_none())
             .then(|| self.rules.now_ms.saturating_add(self.rules.delete_retention_ms));
         if summary.kept == self.stays.len() && new_horizon.is_none() && !old.is_legacy() {
-            return Ok((Some(Left { header: *old, bytes }), aborted));
+            return Ok((Some(RetainedBatch { header: *old, bytes }), aborted));
         }
         let left = self.rewrite(old, bytes, new_horizon.or(horizon))?;
         Ok((Some(left), aborted))
@@ -174,7 +177,7 @@ impl<'a> Filter<'a> {
             if self.asked == Some(record.offset) {
                 let newest = record.key.and_then(|key| self.keys.newest(key));
                 let until_ms = old.delete_horizon_ms();
-                self.answer = Some(Answer { reason, newest, until_ms });
+                self.answer = Some(RecordDecision { reason, newest, until_ms });
             }
             self.stays.push(reason.stays());
             if reason.stays() {
@@ -187,7 +190,7 @@ impl<'a> Filter<'a> {
 
     /// Retains a batch without records if it holds a producer's last sequence number, or if it is
     /// the last batch of the pass, from which recovery takes the next offset.
-    fn empty(&mut self, old: &BatchHeader) -> Result<Option<Left<'_>>, String> {
+    fn empty(&mut self, old: &BatchHeader) -> Result<Option<RetainedBatch<'_>>, String> {
         let last = self.producers.get(&old.producer_id).filter(|_| old.has_producer());
         let is_last = last.is_some_and(|last| match last.offset {
             Some(offset) => old.last_offset() == offset,
@@ -198,7 +201,7 @@ impl<'a> Filter<'a> {
         }
         self.rewriter.begin(old, None);
         let built = self.rewriter.finish(Codec::None).map_err(|error| error.to_string())?;
-        Ok(Some(Left { header: built.0, bytes: built.1 }))
+        Ok(Some(RetainedBatch { header: built.0, bytes: built.1 }))
     }
 
     fn rewrite(
@@ -206,7 +209,7 @@ impl<'a> Filter<'a> {
         old: &BatchHeader,
         bytes: &[u8],
         horizon_ms: Option<i64>,
-    ) -> Result<Left<'_>, String> {
+    ) -> Result<RetainedBatch<'_>, String> {
         let codec = old.codec().unwrap_or(Codec::None);
         // A delete horizon lengthens the timestamp deltas, so a batch may grow. An uncompressed
         // batch can use the codec's share of the budget for that.
@@ -230,7 +233,7 @@ impl<'a> Filter<'a> {
             self.unpacker = Unpacker::new(self.batch_bytes_max as u64);
         }
         let built = self.rewriter.finish(codec).map_err(|error| error.to_string())?;
-        Ok(Left { header: built.0, bytes: built.1 })
+        Ok(RetainedBatch { header: built.0, bytes: built.1 })
     }
 }
 

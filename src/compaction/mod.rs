@@ -5,7 +5,7 @@
 //! merging small segments, and swaps the copies in (`swap`). If the key map fills up, the pass
 //! covers a shorter range and the next one continues there. `budget` bounds the memory of a pass.
 //!
-//! This module works on files only. A server coordinates with the open log through [`Host`].
+//! This module works on files only. A server coordinates with the open log through [`PassHost`].
 
 mod aborted;
 mod budget;
@@ -28,21 +28,23 @@ use crate::format::index::{COLUMN_MAX, IndexLimits};
 use crate::format::name::{FileKind, file_name};
 use crate::format::unpack::Unpacker;
 use crate::io::Io;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use aborted::TxnIndexes;
 use budget::PassLimits;
-use filter::{Answer, Filter, LastBatch, Rules, marker_of, unpack_fault};
+use filter::{Filter, FilterRules, LastBatch, RecordDecision, marker_of, unpack_fault};
 use keys::KeyMap;
 use output::SegmentWriter;
 use reason::Tally;
 use source::SegmentReader;
 use transactions::TransactionTracker;
 
+#[doc(hidden)]
+pub use crate::compat::compaction::{Alone, Done, Host, Job, Survey, settle, undo};
 pub(crate) use budget::PassBudget;
 pub use error::Error;
 pub use output::{NewSegment, path_of};
-pub use survey::{Survey, survey};
-pub use swap::{commit, settle, undo};
+pub use survey::{LogSurvey, survey};
+pub use swap::{commit, finish_swap, roll_back};
 
 /// A closed segment, and the lengths of its files in bytes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -54,13 +56,13 @@ pub struct OldSegment {
 }
 
 /// The input of a compaction pass.
-pub struct Job<'a> {
+pub struct CompactionJob<'a> {
     pub dir: &'a Path,
     /// All closed segments before `rules.end`, oldest first.
     pub segments: &'a [OldSegment],
     /// The first offset that no pass has compacted.
     pub first_dirty: i64,
-    pub rules: Rules,
+    pub rules: FilterRules,
     /// The last batch of each active producer.
     pub producers: &'a HashMap<i64, LastBatch>,
     /// `segment.bytes`
@@ -75,41 +77,41 @@ pub struct Job<'a> {
 }
 
 /// The callbacks of a pass into its caller.
-pub trait Host<I: Io> {
+pub trait PassHost<I: Io> {
     /// Reports bytes read or written. May block to throttle the pass, or fail to abort it.
-    fn moved(&mut self, b: &mut Blocking<'_, I>, bytes: u64) -> Result<(), Error>;
+    fn moved(&mut self, b: &mut BlockingFs<'_, I>, bytes: u64) -> Result<(), Error>;
 
     /// Replaces old segments with new ones, whose content is already durable.
     fn exchange(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         old: &[OldSegment],
         new: &[NewSegment],
     ) -> Result<(), Error>;
 }
 
 /// The host for a log that is not open anywhere else. It does not throttle.
-pub struct Alone<'a>(pub &'a Path);
+pub struct OfflineHost<'a>(pub &'a Path);
 
-impl<I: Io> Host<I> for Alone<'_> {
-    fn moved(&mut self, _: &mut Blocking<'_, I>, _: u64) -> Result<(), Error> {
+impl<I: Io> PassHost<I> for OfflineHost<'_> {
+    fn moved(&mut self, _: &mut BlockingFs<'_, I>, _: u64) -> Result<(), Error> {
         Ok(())
     }
 
     fn exchange(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         old: &[OldSegment],
         new: &[NewSegment],
     ) -> Result<(), Error> {
         commit(b, self.0, new)?;
-        settle(b, self.0, old, new)
+        finish_swap(b, self.0, old, new)
     }
 }
 
 /// The result of a pass.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub struct Done {
+pub struct PassResult {
     /// The new cleaner checkpoint: all earlier offsets are compacted.
     pub clean_to: i64,
     pub bytes_before: u64,
@@ -121,27 +123,27 @@ pub struct Done {
     pub keys_bytes: usize,
     pub records: Tally,
     /// The decision for the record in `asked`.
-    pub answer: Option<Answer>,
+    pub answer: Option<RecordDecision>,
 }
 
 /// Runs one compaction pass.
 pub fn run<I: Io>(
-    b: &mut Blocking<'_, I>,
-    job: &Job<'_>,
-    host: &mut impl Host<I>,
-) -> Result<Done, Error> {
+    b: &mut BlockingFs<'_, I>,
+    job: &CompactionJob<'_>,
+    host: &mut impl PassHost<I>,
+) -> Result<PassResult, Error> {
     run_within(b, job, PassBudget::UNLIMITED, host)
 }
 
 /// Like [`run`], within a memory budget.
 pub(crate) fn run_within<I: Io>(
-    b: &mut Blocking<'_, I>,
-    job: &Job<'_>,
+    b: &mut BlockingFs<'_, I>,
+    job: &CompactionJob<'_>,
     budget: PassBudget,
-    host: &mut impl Host<I>,
-) -> Result<Done, Error> {
+    host: &mut impl PassHost<I>,
+) -> Result<PassResult, Error> {
     if !job.is_dry {
-        undo(b, job.dir)?;
+        roll_back(b, job.dir)?;
     }
     let records_max = u64::try_from(job.rules.end.saturating_sub(job.first_dirty)).unwrap_or(0);
     let key_map_bytes = job.memory.min(budget.key_map_bytes_max());
@@ -158,7 +160,12 @@ pub(crate) fn run_within<I: Io>(
         bytes_max: job.segment_bytes,
         index_limits: job.index_limits,
     };
-    let mut done = Done { clean_to, keys: keys.len(), keys_bytes: keys.bytes(), ..Done::default() };
+    let mut done = PassResult {
+        clean_to,
+        keys: keys.len(),
+        keys_bytes: keys.bytes(),
+        ..PassResult::default()
+    };
     let copied = job.segments.partition_point(|segment| segment.base < clean_to);
     let mut rest = job.segments.get(..copied).unwrap_or_default();
     while !rest.is_empty() {
@@ -167,7 +174,7 @@ pub(crate) fn run_within<I: Io>(
             Ok(new) => new,
             Err(error) => {
                 // Remove the incomplete segments: the disk may be full.
-                let _ = if job.is_dry { Ok(()) } else { undo(b, job.dir) };
+                let _ = if job.is_dry { Ok(()) } else { roll_back(b, job.dir) };
                 return Err(error);
             }
         };
@@ -186,7 +193,7 @@ pub(crate) fn run_within<I: Io>(
 
 /// The segments that a pass reads.
 struct Input<'a, 'j> {
-    job: &'a Job<'j>,
+    job: &'a CompactionJob<'j>,
     txn_indexes: TxnIndexes<'j>,
     batch_bytes_max: usize,
 }
@@ -194,7 +201,7 @@ struct Input<'a, 'j> {
 impl Input<'_, '_> {
     /// The exclusive end offset of a segment of the job.
     fn end_of(&self, segment: &OldSegment) -> i64 {
-        let Job { segments, rules, .. } = self.job;
+        let CompactionJob { segments, rules, .. } = self.job;
         let next = segments.partition_point(|other| other.base <= segment.base);
         segments.get(next).map_or(rules.end, |next| next.base)
     }
@@ -202,7 +209,7 @@ impl Input<'_, '_> {
     /// Opens a segment, and loads its aborted transactions into `transactions`.
     fn open<I: Io>(
         &self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         segment: &OldSegment,
         transactions: &mut TransactionTracker,
     ) -> Result<SegmentReader, Error> {
@@ -221,10 +228,10 @@ struct KeyScan<'a> {
 
 /// Fills the key map from the first dirty offset on. Returns the end of the range that it covers.
 fn read_keys<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     input: &Input<'_, '_>,
     keys: &mut KeyMap,
-    host: &mut impl Host<I>,
+    host: &mut impl PassHost<I>,
 ) -> Result<i64, Error> {
     let (job, first_dirty) = (input.job, input.job.first_dirty);
     let unpacker = Unpacker::new(input.batch_bytes_max as u64);
@@ -249,9 +256,9 @@ impl KeyScan<'_> {
     /// Adds the keys of one segment. If the map fills up, returns the first offset left out.
     fn add_segment<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         source: &mut SegmentReader,
-        host: &mut impl Host<I>,
+        host: &mut impl PassHost<I>,
     ) -> Result<Option<i64>, Error> {
         while let Some((header, bytes)) = source.next(b)? {
             let full_at = self.add_batch(&header, bytes).map_err(|why| source.unreadable(&why))?;
@@ -286,7 +293,7 @@ impl KeyScan<'_> {
 }
 
 /// The number of leading segments that can be merged into one.
-fn group_len(segments: &[OldSegment], job: &Job<'_>) -> usize {
+fn group_len(segments: &[OldSegment], job: &CompactionJob<'_>) -> usize {
     let index_max = job.index_limits.index_bytes_max as u64;
     let (mut len, mut index, mut time_index) = (0, 0, 0);
     let base = segments.first().map_or(0, |first| first.base);
@@ -320,9 +327,9 @@ impl Pass<'_, '_> {
     /// them.
     fn copy<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         group: &[OldSegment],
-        host: &mut impl Host<I>,
+        host: &mut impl PassHost<I>,
     ) -> Result<Vec<NewSegment>, Error> {
         let job = self.input.job;
         let dir = Some(job.dir).filter(|_| !job.is_dry);
@@ -344,11 +351,11 @@ impl Pass<'_, '_> {
 
     fn copy_one<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         segment: OldSegment,
         output: &mut SegmentWriter,
         new: &mut Vec<NewSegment>,
-        host: &mut impl Host<I>,
+        host: &mut impl PassHost<I>,
     ) -> Result<(), Error> {
         let mut source = self.input.open(b, &segment, self.filter.transactions())?;
         let copied = self.copy_batches(b, &mut source, output, new, host);
@@ -358,11 +365,11 @@ impl Pass<'_, '_> {
 
     fn copy_batches<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         source: &mut SegmentReader,
         output: &mut SegmentWriter,
         new: &mut Vec<NewSegment>,
-        host: &mut impl Host<I>,
+        host: &mut impl PassHost<I>,
     ) -> Result<(), Error> {
         let job = self.input.job;
         let dir = Some(job.dir).filter(|_| !job.is_dry);

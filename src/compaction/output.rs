@@ -9,7 +9,7 @@ use crate::format::batch::BatchHeader;
 use crate::format::index::{IndexBuilder, IndexLimits, relative_offset};
 use crate::format::name::{FileKind, FileState, SegmentFile};
 use crate::format::txn_index::AbortedTxn;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Io};
 
@@ -46,7 +46,7 @@ pub(super) struct SegmentWriter {
 impl SegmentWriter {
     /// Starts a segment. Without a directory, nothing is written.
     pub fn begin<I: Io>(
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         dir: Option<&Path>,
         base: i64,
         limits: IndexLimits,
@@ -72,7 +72,7 @@ impl SegmentWriter {
 
     pub fn push<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         header: &BatchHeader,
         bytes: &[u8],
     ) -> Result<(), Error> {
@@ -103,7 +103,7 @@ impl SegmentWriter {
         self.txn_index.extend_from_slice(&aborted.encode());
     }
 
-    fn write<I: Io>(&mut self, b: &mut Blocking<'_, I>) -> Result<(), Error> {
+    fn write<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> Result<(), Error> {
         let Some((file, path)) = &self.log else { return Ok(()) };
         let pos = self.len - self.unwritten.len() as u64;
         b.write_at(*file, pos, &self.unwritten).map_err(Error::io("writing", path))?;
@@ -114,7 +114,7 @@ impl SegmentWriter {
     /// Completes the segment and syncs its files. Their directory entries are not durable yet.
     pub fn finish<I: Io>(
         mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         dir: Option<&Path>,
     ) -> Result<NewSegment, Error> {
         self.time_index.extend(self.builder.close().into_iter().flat_map(|last| last.encode()));
@@ -148,7 +148,7 @@ impl SegmentWriter {
     }
 
     /// Closes the file of a discarded segment.
-    pub fn abandon<I: Io>(self, b: &mut Blocking<'_, I>) {
+    pub fn abandon<I: Io>(self, b: &mut BlockingFs<'_, I>) {
         if let Some((file, _)) = self.log {
             let _ = b.close(file); // the content is discarded
         }
@@ -157,7 +157,7 @@ impl SegmentWriter {
 
 /// Writes a whole file in chunks, to avoid a large pool buffer.
 fn write_in_chunks<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     file: FileId,
     bytes: &[u8],
 ) -> Result<(), Errno> {
@@ -165,7 +165,7 @@ fn write_in_chunks<I: Io>(
     chunks.try_for_each(|(pos, chunk)| b.write_at(file, pos, chunk))
 }
 
-fn create<I: Io>(b: &mut Blocking<'_, I>, path: PathBuf) -> Result<(FileId, PathBuf), Error> {
+fn create<I: Io>(b: &mut BlockingFs<'_, I>, path: PathBuf) -> Result<(FileId, PathBuf), Error> {
     let how = OpenHow { write: true, create: true, truncate: true, ..OpenHow::default() };
     let file = b.open(&path, how).map_err(Error::io("creating", &path))?;
     Ok((file, path))

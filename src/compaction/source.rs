@@ -9,7 +9,7 @@ use super::filter::TOO_LARGE;
 use crate::format::batch::{BatchError, BatchHeader, HEADER_LEN};
 use crate::format::name::{FileKind, file_name};
 use crate::format::stored;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
 use crate::io::{FileId, Io};
 
@@ -31,7 +31,7 @@ pub(super) struct SegmentReader {
 
 impl SegmentReader {
     pub fn open<I: Io>(
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         dir: &Path,
         segment: &OldSegment,
         batch_bytes_max: usize,
@@ -53,7 +53,7 @@ impl SegmentReader {
     /// The next batch; `None` at the end.
     pub fn next<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
     ) -> Result<Option<(BatchHeader, &[u8])>, Error> {
         if self.pos() >= self.len {
             return Ok(None);
@@ -103,7 +103,7 @@ impl SegmentReader {
     }
 
     /// Moves the window to the next batch and fills it with at least `need` bytes.
-    fn read<I: Io>(&mut self, b: &mut Blocking<'_, I>, need: usize) -> Result<(), Error> {
+    fn read<I: Io>(&mut self, b: &mut BlockingFs<'_, I>, need: usize) -> Result<(), Error> {
         self.at = self.pos();
         self.window.drain(..std::mem::take(&mut self.consumed));
         let left = usize::try_from(self.len - self.at).unwrap_or(usize::MAX);
@@ -123,7 +123,7 @@ impl SegmentReader {
         if self.window.len() < need { Err(self.damaged(&"unexpected end of file")) } else { Ok(()) }
     }
 
-    pub fn close<I: Io>(self, b: &mut Blocking<'_, I>) -> Result<(), Error> {
+    pub fn close<I: Io>(self, b: &mut BlockingFs<'_, I>) -> Result<(), Error> {
         b.close(self.file).map_err(Error::io("closing", &self.path))
     }
 }

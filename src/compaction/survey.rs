@@ -13,11 +13,11 @@ use crate::format::batch::BatchHeader;
 use crate::format::name::{FileKind, FileState, SegmentFile};
 use crate::format::unpack::Unpacker;
 use crate::io::Io;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 
 /// The state of a log.
 #[derive(Debug, Default)]
-pub struct Survey {
+pub struct LogSurvey {
     /// All segments in order. The last one is the active segment.
     pub segments: Vec<OldSegment>,
     /// The greatest timestamp in each segment, in milliseconds since 1970; -1 if it has none.
@@ -30,7 +30,7 @@ pub struct Survey {
     pub end: i64,
 }
 
-impl Survey {
+impl LogSurvey {
     /// The last batches of the producers that have written since this time.
     pub fn producers_since(&self, ms: i64) -> HashMap<i64, LastBatch> {
         let recent = self.producers.iter().filter(|(_, (_, timestamp_ms))| *timestamp_ms > ms);
@@ -68,7 +68,7 @@ impl Survey {
 }
 
 /// Scans a whole log. An invalid tail of the active segment is ignored: a server may be writing it.
-pub fn survey<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Survey, Error> {
+pub fn survey<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<LogSurvey, Error> {
     let entries = b.list(dir).map_err(Error::io("listing", dir))?;
     let mut files: BTreeMap<i64, OldSegment> = BTreeMap::new();
     for file in entries.iter().filter_map(|entry| SegmentFile::parse(&entry.name)) {
@@ -86,7 +86,7 @@ pub fn survey<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Survey, Erro
             FileKind::TxnIndex | FileKind::Snapshot => {}
         }
     }
-    let mut survey = Survey { segments: files.into_values().collect(), ..Survey::default() };
+    let mut survey = LogSurvey { segments: files.into_values().collect(), ..LogSurvey::default() };
     let mut unpacker = Unpacker::new(UNPACKED_BYTES_MAX);
     for at in 0..survey.segments.len() {
         let mut source = SegmentReader::open(b, dir, &survey.segments[at], usize::MAX)?;
@@ -104,9 +104,9 @@ pub fn survey<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Survey, Erro
 }
 
 fn read<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     source: &mut SegmentReader,
-    survey: &mut Survey,
+    survey: &mut LogSurvey,
     unpacker: &mut Unpacker,
 ) -> Result<(), Error> {
     survey.newest_ms.push(-1);

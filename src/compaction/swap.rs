@@ -14,19 +14,19 @@ use super::OldSegment;
 use super::error::Error;
 use super::output::{NewSegment, path_of};
 use crate::format::name::{FileKind, FileState, SegmentFile};
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
 
 /// The files of a new segment, in rename order.
 const FILES: [FileKind; 4] =
     [FileKind::Log, FileKind::OffsetIndex, FileKind::TimeIndex, FileKind::TxnIndex];
 
-fn sync<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<(), Error> {
+fn sync<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<(), Error> {
     b.sync_dir(dir).map_err(Error::io("syncing", dir))
 }
 
 fn rename<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     new: &NewSegment,
     from: FileState,
@@ -44,7 +44,11 @@ fn rename<I: Io>(
 
 /// Renames the new segments from `.cleaned` to `.swap`: last to first, with a directory fsync after
 /// each, so that none takes effect before all are committed.
-pub fn commit<I: Io>(b: &mut Blocking<'_, I>, dir: &Path, new: &[NewSegment]) -> Result<(), Error> {
+pub fn commit<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    dir: &Path,
+    new: &[NewSegment],
+) -> Result<(), Error> {
     for one in new.iter().rev() {
         rename(b, dir, one, FileState::Cleaned, FileState::Swap)?;
         sync(b, dir)?;
@@ -53,8 +57,8 @@ pub fn commit<I: Io>(b: &mut Blocking<'_, I>, dir: &Path, new: &[NewSegment]) ->
 }
 
 /// Deletes the old segments and renames the `.swap` files to their final names.
-pub fn settle<I: Io>(
-    b: &mut Blocking<'_, I>,
+pub fn finish_swap<I: Io>(
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     old: &[OldSegment],
     new: &[NewSegment],
@@ -77,7 +81,7 @@ pub fn settle<I: Io>(
     sync(b, dir)
 }
 
-fn remove<I: Io>(b: &mut Blocking<'_, I>, dir: &Path, file: SegmentFile) -> Result<(), Error> {
+fn remove<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path, file: SegmentFile) -> Result<(), Error> {
     let path = dir.join(file.to_string());
     match b.unlink(&path) {
         Ok(()) | Err(Errno::ENOENT) => Ok(()),
@@ -87,7 +91,7 @@ fn remove<I: Io>(b: &mut Blocking<'_, I>, dir: &Path, file: SegmentFile) -> Resu
 
 /// Deletes the `.cleaned` and `.swap` files of an interrupted pass, leaving the old log. Files
 /// without a matching `.log` stay: they belong to an index that the server is rebuilding.
-pub fn undo<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<(), Error> {
+pub fn roll_back<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<(), Error> {
     let entries = b.list(dir).map_err(Error::io("listing", dir))?;
     let files = entries.iter().filter_map(|entry| SegmentFile::parse(&entry.name));
     let is_new = |file: &SegmentFile| matches!(file.state, FileState::Cleaned | FileState::Swap);

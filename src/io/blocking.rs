@@ -5,9 +5,14 @@
 use std::path::{Path, PathBuf};
 
 use super::Io;
-use super::buffers::{Group, Pool, Window};
-use super::op::{DirEntry, Done, Errno, FileId, Op, OpenHow, Outcome, Stat, Tag, Wait, WriteHow};
+use super::buffers::{BufList, Pool, Window};
+use super::op::{
+    Completion, DirEntry, Errno, FileId, Op, OpenHow, Outcome, Stat, Tag, Wait, WriteHow,
+};
 use crate::types::Micros;
+
+#[doc(hidden)]
+pub use crate::compat::io::Blocking;
 
 /// Maximum size of a single read or write.
 const STEP_BYTES: usize = 1 << 20;
@@ -24,26 +29,26 @@ const RESERVE_NAME: &str = "ringlog-reserve.";
 /// Reserve files per directory. Each serves one request on a full disk.
 const RESERVES: u32 = 4;
 
-/// The paths of the files in `dir` that hold disk space for [`Blocking::with_reserve`].
+/// The paths of the files in `dir` that hold disk space for [`BlockingFs::with_reserve`].
 pub fn reserves(dir: &Path) -> impl Iterator<Item = PathBuf> {
     (1..=RESERVES).map(move |number| dir.join(format!("{RESERVE_NAME}{number}")))
 }
 
 /// Borrows an engine and runs one op at a time to completion.
-pub struct Blocking<'a, I: Io> {
+pub struct BlockingFs<'a, I: Io> {
     pub io: &'a mut I,
     pool: Pool,
     /// Completions of other ops that arrived during a wait. The engine's owner handles them later.
-    pub foreign: Vec<Done>,
+    pub foreign: Vec<Completion>,
     tries: u32,
     defers_syncs: bool,
     may_use_reserve: bool,
 }
 
-impl<'a, I: Io> Blocking<'a, I> {
+impl<'a, I: Io> BlockingFs<'a, I> {
     /// `pool` must be large enough for one window of 1 MiB.
     pub fn new(io: &'a mut I, pool: Pool) -> Self {
-        Blocking {
+        BlockingFs {
             io,
             pool,
             foreign: Vec::new(),
@@ -53,16 +58,16 @@ impl<'a, I: Io> Blocking<'a, I> {
         }
     }
 
-    /// Like [`Blocking::new`], but retries for about two seconds if descriptors or memory run out.
-    /// Only for threads that serve no clients.
-    pub fn patient(io: &'a mut I, pool: Pool) -> Self {
-        Blocking { tries: RETRIES, ..Blocking::new(io, pool) }
+    /// Like [`BlockingFs::new`], but retries for about two seconds if descriptors or memory run
+    /// out. Only for threads that serve no clients.
+    pub fn with_retries(io: &'a mut I, pool: Pool) -> Self {
+        BlockingFs { tries: RETRIES, ..BlockingFs::new(io, pool) }
     }
 
-    /// Lets [`Blocking::replace_file`] and [`Blocking::rename`] succeed on a full disk, by
+    /// Lets [`BlockingFs::replace_file`] and [`BlockingFs::rename`] succeed on a full disk, by
     /// consuming a reserve file of the same directory.
     pub fn with_reserve(self) -> Self {
-        Blocking { may_use_reserve: true, ..self }
+        BlockingFs { may_use_reserve: true, ..self }
     }
 
     /// Runs one op and returns its outcome together with the op.
@@ -71,7 +76,7 @@ impl<'a, I: Io> Blocking<'a, I> {
             let is_flush = matches!(op, Op::Fdatasync { .. } | Op::SyncFs { .. });
             let one = self.once(op)?;
             match one.result {
-                Err(errno) if errno.is_of_process() && !is_flush => op = one.op,
+                Err(errno) if errno.is_resource_limit() && !is_flush => op = one.op,
                 result => return result.map(|outcome| (outcome, one.op)),
             }
             let at = self.io.now().plus(RETRY_PAUSE);
@@ -81,7 +86,7 @@ impl<'a, I: Io> Blocking<'a, I> {
         one.result.map(|outcome| (outcome, one.op))
     }
 
-    fn once(&mut self, mut op: Op) -> Result<Done, Errno> {
+    fn once(&mut self, mut op: Op) -> Result<Completion, Errno> {
         let mut done = Vec::new();
         loop {
             match self.io.submit(op, TAG) {
@@ -130,7 +135,7 @@ impl<'a, I: Io> Blocking<'a, I> {
         self.read_by(op, pos, buf)
     }
 
-    /// Like [`Blocking::read_at`], but does not populate the page cache (see [`Op::ReadOnce`]).
+    /// Like [`BlockingFs::read_at`], but does not populate the page cache (see [`Op::ReadOnce`]).
     pub fn read_once_at(&mut self, file: FileId, pos: u64, buf: &mut [u8]) -> Result<usize, Errno> {
         let op = |pos, max, into| Op::ReadOnce { file, pos, max, into };
         self.read_by(op, pos, buf)
@@ -172,7 +177,7 @@ impl<'a, I: Io> Blocking<'a, I> {
             let op = Op::Write {
                 file,
                 pos: pos + written as u64,
-                bufs: Group::of(slice),
+                bufs: BufList::of(slice),
                 how: WriteHow::Plain,
             };
             match self.run(op) {
@@ -278,8 +283,8 @@ impl<'a, I: Io> Blocking<'a, I> {
     }
 
     /// Runs `work` without its fdatasync and directory fsync calls. The files are not durable until
-    /// the caller has called [`Blocking::sync_fs`].
-    pub fn putting_off_flushes<T>(&mut self, work: impl FnOnce(&mut Self) -> T) -> T {
+    /// the caller has called [`BlockingFs::sync_fs`].
+    pub fn with_deferred_syncs<T>(&mut self, work: impl FnOnce(&mut Self) -> T) -> T {
         self.defers_syncs = true;
         let done = work(self);
         self.defers_syncs = false;
@@ -292,9 +297,9 @@ impl<'a, I: Io> Blocking<'a, I> {
         self.run_plain(Op::SyncFs { file })
     }
 
-    /// Like [`Blocking::sync_fs`], but opens `path` for this call only. Write-back errors that the
-    /// kernel already reported to another descriptor are therefore missed.
-    pub fn settle(&mut self, path: &Path) -> Result<(), Errno> {
+    /// Like [`BlockingFs::sync_fs`], but opens `path` for this call only. Write-back errors that
+    /// the kernel already reported to another descriptor are therefore missed.
+    pub fn sync_fs_at(&mut self, path: &Path) -> Result<(), Errno> {
         let file = self.open(path, OpenHow::default())?;
         let synced = self.sync_fs(file);
         self.close(file)?;

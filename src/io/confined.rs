@@ -6,8 +6,8 @@ use std::os::unix::process::CommandExt;
 use std::process::{Command, Output};
 
 use super::Io;
-use super::blocking::Blocking;
-use super::buffers::{Group, Pool};
+use super::blocking::BlockingFs;
+use super::buffers::{BufList, Pool};
 use super::engine::features::Features;
 use super::engine::{EngineKind, choose};
 use super::host::kernel;
@@ -204,10 +204,10 @@ fn write_past_the_limit(mut io: impl Io) {
     let path = dir.path().join("f");
     let bytes: Vec<u8> = (0..10_000_u32).map(|i| (i % 251) as u8).collect();
     let pool = Pool::new(4 << 20);
-    let mut blocking = Blocking::new(&mut io, pool.clone());
+    let mut blocking = BlockingFs::new(&mut io, pool.clone());
     let how = OpenHow { write: true, create: true, ..OpenHow::default() };
     let file = blocking.open(&path, how).unwrap();
-    let mut bufs = Group::of(pool.copied(&bytes[..1000]).unwrap());
+    let mut bufs = BufList::of(pool.copied(&bytes[..1000]).unwrap());
     bufs.push(pool.copied(&bytes[1000..]).unwrap());
     match blocking.run(Op::Write { file, pos: 0, bufs, how: WriteHow::Plain }).unwrap() {
         (Outcome::Bytes(4096), Op::Write { bufs, .. }) => assert_eq!(bufs.len(), 10_000),

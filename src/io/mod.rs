@@ -1,4 +1,4 @@
-//! The kernel interface: callers submit an [`Op`] to an engine and reap a [`Done`].
+//! The kernel interface: callers submit an [`Op`] to an engine and reap a [`Completion`].
 //!
 //! The engines are [`uring`] (io_uring), [`syscall`] (epoll and plain system calls) and [`sim`] (a
 //! deterministic simulator). All `unsafe` code of the crate is in this module. It knows nothing of
@@ -39,9 +39,10 @@ use op::{IoCounters, Waker};
 
 #[doc(hidden)]
 pub use crate::compat::io::{
-    affinity, cgroup, cpu, hangup, heap, kernel, lock, sending, setup, signal, volume,
+    Done, Refused, affinity, cgroup, cpu, hangup, heap, kernel, lock, sending, setup, signal,
+    volume,
 };
-pub use op::{Done, Errno, FileId, Op, Outcome, Refused, Tag, Token, Wait, WriteHow};
+pub use op::{Completion, Errno, FileId, Op, Outcome, QueueFull, Tag, Token, Wait, WriteHow};
 
 /// Queue slots reserved for file ops, accepts and cancels. See [`Io::sockets_max`].
 const OTHER_OPS_MIN: usize = 64;
@@ -50,7 +51,7 @@ const OTHER_OPS_MIN: usize = 64;
 pub trait Io {
     /// Queues `op`, or returns it if the queue is full. The kernel may not see the op until the
     /// next `reap`, which submits the whole batch with one system call.
-    fn submit(&mut self, op: Op, tag: Tag) -> Result<Token, Refused>;
+    fn submit(&mut self, op: Op, tag: Tag) -> Result<Token, QueueFull>;
 
     /// Runs the ops deferred to this thread, such as buffered writes. `reap` does so too; call this
     /// first to keep their time out of the measured wait. Fails only if the engine is broken.
@@ -60,7 +61,7 @@ pub trait Io {
 
     /// Submits the queued ops, waits as `wait` allows, and appends all completions to `done`. Fails
     /// only if the engine is broken; the errors of ops are in their completions.
-    fn reap(&mut self, wait: Wait, done: &mut Vec<Done>) -> Result<(), Errno>;
+    fn reap(&mut self, wait: Wait, done: &mut Vec<Completion>) -> Result<(), Errno>;
 
     /// Number of ops that were accepted and not reaped yet.
     fn in_flight(&self) -> usize;

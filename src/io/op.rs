@@ -5,11 +5,11 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use super::buffers::{Group, Window};
+use super::buffers::{BufList, Window};
 use crate::types::{Micros, WallMs};
 
 #[doc(hidden)]
-pub use crate::compat::io::Io;
+pub use crate::compat::io::{Done, Io, Refused};
 
 /// Identifies an open file, socket or listener of one engine. The generation changes when the slot
 /// is reused, so a stale id gets EBADF.
@@ -19,7 +19,7 @@ pub struct FileId {
     pub generation: u32,
 }
 
-/// An opaque value of the submitter, returned in [`Done`].
+/// An opaque value of the submitter, returned in [`Completion`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Tag(pub u64);
 
@@ -53,8 +53,8 @@ pub enum WriteHow {
     Ahead,
 }
 
-/// One request to the kernel. It owns its buffers and is returned in [`Done`]. An arrow below names
-/// the [`Outcome`] of a success.
+/// One request to the kernel. It owns its buffers and is returned in [`Completion`]. An arrow below
+/// names the [`Outcome`] of a success.
 #[derive(Debug)]
 pub enum Op {
     /// Accepts a connection -> `Accepted`. The socket is non-blocking and has TCP_NODELAY.
@@ -69,14 +69,14 @@ pub enum Op {
     /// Sends the rest of `bufs` -> `Bytes`, possibly short. `more` sets MSG_MORE.
     Send {
         socket: FileId,
-        bufs: Group,
+        bufs: BufList,
         more: bool,
     },
     /// Like `Send`, but zero-copy where the kernel supports it. The kernel references the memory
     /// until the peer has acknowledged it; the engine keeps it alive that long, up to a limit.
     SendZc {
         socket: FileId,
-        bufs: Group,
+        bufs: BufList,
         more: bool,
     },
     /// Sends a file range with sendfile(2) -> `Bytes`, possibly short. Waits while the socket is
@@ -132,7 +132,7 @@ pub enum Op {
     Write {
         file: FileId,
         pos: u64,
-        bufs: Group,
+        bufs: BufList,
         how: WriteHow,
     },
     /// fallocate(2) -> `Nothing`. Extends a shorter file; unwritten extents read as zeros.
@@ -248,7 +248,7 @@ impl Op {
     pub(super) fn trivial_result(&self) -> Result<Option<Outcome>, Errno> {
         match self {
             // A receive into an empty buffer would return 0, which means end of stream.
-            Op::Recv { into, .. } if into.room() == 0 => Err(Errno::EINVAL),
+            Op::Recv { into, .. } if into.spare_len() == 0 => Err(Errno::EINVAL),
             Op::Send { bufs, .. } | Op::SendZc { bufs, .. } | Op::Write { bufs, .. }
                 if bufs.is_empty() =>
             {
@@ -296,7 +296,7 @@ pub struct Stat {
 /// A receive or read has grown its window. A write or send has NOT advanced its buffers: the
 /// submitter does that, and resubmits the rest of a short transfer.
 #[derive(Debug)]
-pub struct Done {
+pub struct Completion {
     pub tag: Tag,
     pub op: Op,
     pub result: Result<Outcome, Errno>,
@@ -304,7 +304,7 @@ pub struct Done {
 
 /// An op that was rejected because the engine's queue is full. Reap, then submit it again.
 #[derive(Debug)]
-pub struct Refused {
+pub struct QueueFull {
     pub op: Op,
 }
 
@@ -348,7 +348,7 @@ impl Errno {
 
     /// True for EMFILE, ENFILE and ENOMEM: no data is lost, and the op can be retried later. This
     /// does not hold for a sync, whose pages may be lost after any error.
-    pub fn is_of_process(self) -> bool {
+    pub fn is_resource_limit(self) -> bool {
         self.is_no_descriptors() || self == Errno(libc::ENOMEM)
     }
 

@@ -6,6 +6,9 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+#[doc(hidden)]
+pub use crate::compat::io::{Rate, Rates};
+
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[repr(usize)]
 pub enum SendPath {
@@ -33,7 +36,7 @@ impl SendPath {
     }
 
     /// True if the path sends straight from the page cache, and so blocks on a cache miss.
-    pub fn is_by_page(self) -> bool {
+    pub fn uses_page_cache(self) -> bool {
         matches!(self, SendPath::Sendfile | SendPath::Splice)
     }
 }
@@ -58,14 +61,14 @@ const LEAD: u32 = 10;
 /// means not measured. `send-zc` is missing because loopback copies its data anyway.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Rate {
+pub struct SendRate {
     pub bytes: u32,
     pub send: u32,
     pub sendfile: u32,
     pub splice: u32,
 }
 
-impl Rate {
+impl SendRate {
     /// The initial send path. Small responses are copied unless that is clearly slower, large ones
     /// only if it is clearly faster: the benchmark's file stays in the CPU cache, a log does not.
     pub fn best(&self) -> SendPath {
@@ -84,14 +87,14 @@ impl Rate {
     }
 }
 
-/// One [`Rate`] for each of [`SIZES`].
+/// One [`SendRate`] for each of [`SIZES`].
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Rates(pub [Rate; SIZES.len()]);
+pub struct SendRates(pub [SendRate; SIZES.len()]);
 
-impl fmt::Display for Rates {
+impl fmt::Display for SendRates {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (at, rate) in self.0.iter().enumerate() {
-            let Rate { bytes, send, sendfile, splice } = rate;
+            let SendRate { bytes, send, sendfile, splice } = rate;
             let (lead, size, best) = (if at > 0 { "; " } else { "" }, bytes >> 10, rate.best());
             write!(f, "{lead}{size} KiB by {} (", best.name())?;
             write!(f, "send {send}, sendfile {sendfile}, splice {splice})")?;
@@ -106,12 +109,12 @@ mod tests {
 
     #[test]
     fn another_path_needs_a_clear_lead() {
-        let best = |send, sendfile, splice| Rate { bytes: 1, send, sendfile, splice }.best();
+        let best = |send, sendfile, splice| SendRate { bytes: 1, send, sendfile, splice }.best();
         assert_eq!(best(0, 0, 0), SendPath::Send);
         assert_eq!(best(1000, 1090, 1100), SendPath::Send);
         assert_eq!(best(1000, 1200, 1300), SendPath::Sendfile);
         assert_eq!(best(1000, 1050, 1600), SendPath::Splice);
-        let large = |send| Rate { bytes: 1 << 20, send, sendfile: 1000, splice: 1000 }.best();
+        let large = |send| SendRate { bytes: 1 << 20, send, sendfile: 1000, splice: 1000 }.best();
         assert_eq!([large(1090), large(1200)], [SendPath::Sendfile, SendPath::Send]);
         assert_eq!(SIZES.map(|bytes| size_class(u64::from(bytes))), [0, 1, 2]);
     }

@@ -7,7 +7,7 @@ use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
-use super::buffers::Group;
+use super::buffers::BufList;
 use super::op::{Errno, OpenHow, WriteHow};
 use crate::types::{Micros, WallMs};
 
@@ -121,9 +121,9 @@ pub(crate) unsafe fn read_raw(
     pos: u64,
     flags: i32,
 ) -> Result<u32, Errno> {
-    let room = libc::iovec { iov_base: at.cast(), iov_len: len.min(i32::MAX as usize) };
+    let spare = libc::iovec { iov_base: at.cast(), iov_len: len.min(i32::MAX as usize) };
     // SAFETY: the iovec is a local, and the caller guarantees exclusive access to its memory.
-    let n = unsafe { libc::preadv2(fd, &room, 1, pos as i64, flags) };
+    let n = unsafe { libc::preadv2(fd, &spare, 1, pos as i64, flags) };
     check_call(n).map(|n| n as u32)
 }
 
@@ -155,7 +155,7 @@ pub(crate) fn page_bytes() -> u64 {
 
 /// Lists the rest of `bufs` as at most [`IOV_MAX`] iovecs, valid until `bufs` is dropped or
 /// cleared.
-pub(crate) fn gather(bufs: &Group, into: &mut Vec<libc::iovec>) {
+pub(crate) fn gather(bufs: &BufList, into: &mut Vec<libc::iovec>) {
     into.clear();
     into.extend(bufs.remaining().take(IOV_MAX).map(|slice| libc::iovec {
         iov_base: slice.as_ptr().cast_mut().cast(),
@@ -166,7 +166,7 @@ pub(crate) fn gather(bufs: &Group, into: &mut Vec<libc::iovec>) {
 /// Writes the rest of `bufs` at `pos`. `scratch` saves an allocation.
 pub(crate) fn write_at(
     fd: RawFd,
-    bufs: &Group,
+    bufs: &BufList,
     pos: u64,
     scratch: &mut Vec<libc::iovec>,
 ) -> Result<u32, Errno> {
@@ -228,7 +228,7 @@ pub(crate) fn message_of(iovecs: &mut [libc::iovec]) -> libc::msghdr {
 /// Sends the rest of `bufs` without blocking.
 pub(crate) fn send(
     fd: RawFd,
-    bufs: &Group,
+    bufs: &BufList,
     more: bool,
     scratch: &mut Vec<libc::iovec>,
 ) -> Result<u32, Errno> {

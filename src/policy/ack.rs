@@ -3,9 +3,12 @@
 use super::flush::FlushPolicy;
 use crate::types::{AckLevel, Micros};
 
+#[doc(hidden)]
+pub use crate::compat::policy::{Answer, Exposure};
+
 /// The event that the ack of an append waits for.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Answer {
+pub enum AckCondition {
     /// Nothing: the ack is sent once the append is staged.
     Staged,
     /// The append's write.
@@ -16,20 +19,20 @@ pub enum Answer {
     Durable,
 }
 
-pub fn answer(level: AckLevel, policy: FlushPolicy) -> Answer {
+pub fn answer(level: AckLevel, policy: FlushPolicy) -> AckCondition {
     match level {
-        AckLevel::None => Answer::Staged,
-        AckLevel::Written => Answer::Written,
-        AckLevel::Durable => Answer::Durable,
-        AckLevel::Policy if policy.promises_durable() => Answer::Durable,
-        AckLevel::Policy if policy.is_bounded() => Answer::Bounded,
-        AckLevel::Policy => Answer::Written,
+        AckLevel::None => AckCondition::Staged,
+        AckLevel::Written => AckCondition::Written,
+        AckLevel::Durable => AckCondition::Durable,
+        AckLevel::Policy if policy.promises_durable() => AckCondition::Durable,
+        AckLevel::Policy if policy.is_bounded() => AckCondition::Bounded,
+        AckLevel::Policy => AckCondition::Written,
     }
 }
 
 /// The acked data that a power cut could lose, counting the ack being decided.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Exposure {
+pub struct UnflushedAcks {
     pub bytes: u64,
     pub records: u64,
     /// Send time of the oldest ack that is not durable, or `now` if there is none.
@@ -37,7 +40,7 @@ pub struct Exposure {
 }
 
 /// True if an ack may be sent before its flush.
-pub fn within_bound(policy: FlushPolicy, exposure: &Exposure, now: Micros) -> bool {
+pub fn within_bound(policy: FlushPolicy, exposure: &UnflushedAcks, now: Micros) -> bool {
     match policy {
         FlushPolicy::Os => true,
         FlushPolicy::Interval(time) => now.since(exposure.oldest_ack) < time,
@@ -57,17 +60,17 @@ mod tests {
     #[test]
     fn an_ack_waits_for_at_least_its_level() {
         let group = FlushPolicy::default();
-        assert_eq!(answer(AckLevel::Durable, FlushPolicy::Os), Answer::Durable);
-        assert_eq!(answer(AckLevel::Policy, group), Answer::Durable);
-        assert_eq!(answer(AckLevel::Policy, FlushPolicy::Os), Answer::Written);
-        assert_eq!(answer(AckLevel::Policy, FlushPolicy::Records(5)), Answer::Bounded);
-        assert_eq!(answer(AckLevel::Written, group), Answer::Written);
-        assert_eq!(answer(AckLevel::None, group), Answer::Staged);
+        assert_eq!(answer(AckLevel::Durable, FlushPolicy::Os), AckCondition::Durable);
+        assert_eq!(answer(AckLevel::Policy, group), AckCondition::Durable);
+        assert_eq!(answer(AckLevel::Policy, FlushPolicy::Os), AckCondition::Written);
+        assert_eq!(answer(AckLevel::Policy, FlushPolicy::Records(5)), AckCondition::Bounded);
+        assert_eq!(answer(AckLevel::Written, group), AckCondition::Written);
+        assert_eq!(answer(AckLevel::None, group), AckCondition::Staged);
     }
 
     #[test]
     fn acks_wait_exactly_past_the_bound() {
-        let exposure = Exposure { bytes: 100, records: 10, oldest_ack: Micros(50) };
+        let exposure = UnflushedAcks { bytes: 100, records: 10, oldest_ack: Micros(50) };
         assert!(within_bound(FlushPolicy::Bytes(100), &exposure, Micros(0)));
         assert!(!within_bound(FlushPolicy::Bytes(99), &exposure, Micros(0)));
         assert!(within_bound(FlushPolicy::Records(10), &exposure, Micros(0)));

@@ -1,8 +1,11 @@
 //! Decides, by Kafka's rules, which range of a log is cleanable and whether compaction is due.
 
+#[doc(hidden)]
+pub use crate::compat::policy::{Ends, Segment};
+
 /// The properties of a closed segment that these rules use.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Segment {
+pub struct CleanerSegment {
     pub base: i64,
     pub bytes: u64,
     /// The largest timestamp, in milliseconds since 1970; -1 if there is none.
@@ -35,7 +38,7 @@ impl Default for CompactionConfig {
 
 /// The offsets that bound the cleanable range.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Ends {
+pub struct CleanerOffsets {
     pub start: i64,
     pub end: i64,
     /// The last stable offset: the start of the oldest open transaction.
@@ -74,8 +77,8 @@ impl Cleanable {
 
 /// Finds the cleanable range. `segments` are all closed segments, in order.
 pub fn cleanable(
-    segments: &[Segment],
-    ends: &Ends,
+    segments: &[CleanerSegment],
+    ends: &CleanerOffsets,
     config: &CompactionConfig,
     now_ms: i64,
 ) -> Cleanable {
@@ -84,7 +87,7 @@ pub fn cleanable(
     let next_bases = segments.iter().skip(1).map(|next| next.base).chain([ends.growing]);
     let each = || segments.iter().zip(next_bases.clone());
     let young_from = now_ms.saturating_sub(config.lag_min_ms);
-    let is_young = |one: &Segment| config.lag_min_ms > 0 && one.newest_ms > young_from;
+    let is_young = |one: &CleanerSegment| config.lag_min_ms > 0 && one.newest_ms > young_from;
     let mut dirty = each().filter(|(_, next)| *next > first_dirty).map(|(one, _)| one);
     let young = dirty.find(|one| is_young(one)).map_or(i64::MAX, |one| one.base);
     let bound = ends.last_stable.min(ends.growing).min(young).max(first_dirty);
@@ -107,13 +110,15 @@ mod tests {
     use super::*;
 
     /// Segments of 10 offsets and 100 bytes each; the newest record of each is as old as its base.
-    fn segments(many: i64) -> Vec<Segment> {
-        (0..many).map(|at| Segment { base: at * 10, bytes: 100, newest_ms: at * 10 }).collect()
+    fn segments(many: i64) -> Vec<CleanerSegment> {
+        (0..many)
+            .map(|at| CleanerSegment { base: at * 10, bytes: 100, newest_ms: at * 10 })
+            .collect()
     }
 
-    fn ends(many: i64, clean_to: Option<i64>) -> Ends {
+    fn ends(many: i64, clean_to: Option<i64>) -> CleanerOffsets {
         let end = many * 10 + 5;
-        Ends { start: 0, end, last_stable: end, growing: many * 10, clean_to }
+        CleanerOffsets { start: 0, end, last_stable: end, growing: many * 10, clean_to }
     }
 
     #[test]
@@ -121,7 +126,7 @@ mod tests {
         let config = CompactionConfig::default();
         let all = cleanable(&segments(4), &ends(4, None), &config, 1_000);
         assert_eq!((all.first_dirty, all.end, all.dirty_bytes), (0, 40, 400));
-        let open = Ends { last_stable: 25, ..ends(4, None) };
+        let open = CleanerOffsets { last_stable: 25, ..ends(4, None) };
         let before = cleanable(&segments(4), &open, &config, 1_000);
         assert_eq!((before.end, before.dirty_bytes), (20, 200));
         let young = CompactionConfig { lag_min_ms: 980, ..config };

@@ -7,6 +7,9 @@
 
 use crate::types::Micros;
 
+#[doc(hidden)]
+pub use crate::compat::policy::Company;
+
 /// The delay is at most the mean flush latency divided by this.
 const DELAY_DIVISOR: u64 = 2;
 /// A delay has succeeded if this percentage of the acked producers has appended again.
@@ -17,7 +20,7 @@ const BACKOFF: std::ops::RangeInclusive<u32> = 2..=64;
 
 /// The state of the group commit delay for one log or journal.
 #[derive(Debug)]
-pub struct Company {
+pub struct GroupCommitDelay {
     appends: u64,
     /// Start time of the flush in flight.
     flush_began: Option<Micros>,
@@ -41,9 +44,9 @@ struct AckedProducers {
     was_delayed: bool,
 }
 
-impl Default for Company {
-    fn default() -> Company {
-        Company {
+impl Default for GroupCommitDelay {
+    fn default() -> GroupCommitDelay {
+        GroupCommitDelay {
             appends: 0,
             flush_began: None,
             flush_time: Micros(0),
@@ -54,7 +57,7 @@ impl Default for Company {
     }
 }
 
-impl Company {
+impl GroupCommitDelay {
     #[inline]
     pub fn appended(&mut self) {
         self.appends += 1;
@@ -111,7 +114,7 @@ mod tests {
     /// Simulates 16 producers for 2,000 flushes. Each appends `back_us` after its ack or, with
     /// `every`, at fixed intervals. Returns the appends per flush and the mean ack latency.
     fn serve(back_us: u64, every: Option<u64>) -> (f64, f64) {
-        let mut delay = Company::default();
+        let mut delay = GroupCommitDelay::default();
         let mut next: Vec<u64> = (0..16).map(|at| 1 + at * 61).collect();
         let (mut waiting, mut flushing) = (Vec::new(), Vec::new());
         let (mut flush_ends, mut flushes, mut acks, mut waited) = (None, 0, 0, 0);
@@ -152,7 +155,7 @@ mod tests {
     /// Single appends come slowly, and every third one happens to arrive during a flush.
     #[test]
     fn appends_that_come_by_chance_are_seldom_held_back() {
-        let (mut delay, mut held_back) = (Company::default(), 0);
+        let (mut delay, mut held_back) = (GroupCommitDelay::default(), 0);
         for flush in 0..3000 {
             let ends = Micros((3 * flush + 1) * FLUSH_US);
             delay.flush_begins(Micros(ends.0 - FLUSH_US));
@@ -168,7 +171,7 @@ mod tests {
 
     #[test]
     fn a_stall_of_the_disk_is_not_followed_by_a_long_wait() {
-        let (mut delay, mut now) = (Company::default(), Micros(0));
+        let (mut delay, mut now) = (GroupCommitDelay::default(), Micros(0));
         for took in [FLUSH_US, 500 * FLUSH_US] {
             delay.flush_begins(now);
             now = now.plus(Micros(took));

@@ -3,19 +3,22 @@
 
 use crate::types::WallMs;
 
+#[doc(hidden)]
+pub use crate::compat::policy::{Candidate, Doomed, Verdict};
+
 /// The most that a valid timestamp may be ahead of the clock, as in Kafka's default. Beyond it,
 /// retention uses the file's mtime.
 pub const FUTURE_MS: i64 = 3_600_000;
 
 /// A segment as retention sees it, including staged appends.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Candidate {
+pub struct RetentionCandidate {
     /// The next segment's base offset, or the log end offset for the last segment.
     pub end: i64,
     pub size: u64,
     /// The greatest timestamp in the segment, or -1 if there is none.
     pub newest: WallMs,
-    /// The file's mtime. Only known after [`Verdict::AskAge`].
+    /// The file's mtime. Only known after [`RetentionDecision::AskAge`].
     pub modified: Option<WallMs>,
 }
 
@@ -39,21 +42,21 @@ pub struct LogState {
 
 /// The number of leading segments to delete, by the rule that selected them.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub struct Doomed {
+pub struct ExpiredSegments {
     pub by_start: usize,
     pub by_size: usize,
     pub by_age: usize,
 }
 
-impl Doomed {
+impl ExpiredSegments {
     pub fn count(&self) -> usize {
         self.by_start + self.by_size + self.by_age
     }
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Verdict {
-    Doomed(Doomed),
+pub enum RetentionDecision {
+    Doomed(ExpiredSegments),
     /// The decision needs the mtime of the segment at this index.
     AskAge(usize),
 }
@@ -67,10 +70,10 @@ pub fn is_future(timestamp: WallMs, now: WallMs) -> bool {
 /// the caller must then roll first.
 pub fn judge(
     count: usize,
-    candidate: impl Fn(usize) -> Candidate,
+    candidate: impl Fn(usize) -> RetentionCandidate,
     limits: &RetentionLimits,
     log: &LogState,
-) -> Verdict {
+) -> RetentionDecision {
     let is_deletable = |at: usize| {
         let one = candidate(at);
         one.end <= log.high_watermark && (at + 1 < count || one.size > 0)
@@ -79,7 +82,7 @@ pub fn judge(
     while at + 1 < count && candidate(at).end <= log.start && is_deletable(at) {
         at += 1;
     }
-    let mut expired = Doomed { by_start: at, ..Doomed::default() };
+    let mut expired = ExpiredSegments { by_start: at, ..ExpiredSegments::default() };
     if let Ok(bound) = u64::try_from(limits.retention_bytes)
         && limits.deletes
     {
@@ -99,7 +102,7 @@ pub fn judge(
             let one = candidate(at);
             let is_time = one.newest >= 0 && !is_future(one.newest, log.now);
             let Some(newest) = Some(one.newest).filter(|_| is_time).or(one.modified) else {
-                return Verdict::AskAge(at);
+                return RetentionDecision::AskAge(at);
             };
             if log.now.saturating_sub(newest) <= limits.retention_ms {
                 break;
@@ -108,7 +111,7 @@ pub fn judge(
         }
         expired.by_age = at - expired.by_start - expired.by_size;
     }
-    Verdict::Doomed(expired)
+    RetentionDecision::Doomed(expired)
 }
 
 #[cfg(test)]
@@ -120,8 +123,8 @@ mod tests {
     const NOW: LogState = LogState { start: 0, high_watermark: 100, now: 10_000_000 };
 
     /// Segments of ten offsets each.
-    fn log(sizes_and_times: &[(u64, i64)]) -> Vec<Candidate> {
-        let one = |(at, (size, newest)): (usize, &(u64, i64))| Candidate {
+    fn log(sizes_and_times: &[(u64, i64)]) -> Vec<RetentionCandidate> {
+        let one = |(at, (size, newest)): (usize, &(u64, i64))| RetentionCandidate {
             end: (at as i64 + 1) * 10,
             size: *size,
             newest: *newest,
@@ -130,10 +133,14 @@ mod tests {
         sizes_and_times.iter().enumerate().map(one).collect()
     }
 
-    fn expired(log: &[Candidate], limits: RetentionLimits, state: LogState) -> Doomed {
+    fn expired(
+        log: &[RetentionCandidate],
+        limits: RetentionLimits,
+        state: LogState,
+    ) -> ExpiredSegments {
         match judge(log.len(), |at| log[at], &limits, &state) {
-            Verdict::Doomed(expired) => expired,
-            Verdict::AskAge(at) => panic!("the age of {at} was asked for"),
+            RetentionDecision::Doomed(expired) => expired,
+            RetentionDecision::AskAge(at) => panic!("the age of {at} was asked for"),
         }
     }
 
@@ -169,7 +176,7 @@ mod tests {
         for newest in [-1, NOW.now + FUTURE_MS + 1, i64::MAX] {
             let mut segments = log(&[(1, newest), (1, NOW.now)]);
             let verdict = judge(2, |at| segments[at], &limits, &NOW);
-            assert_eq!(verdict, Verdict::AskAge(0), "{newest}");
+            assert_eq!(verdict, RetentionDecision::AskAge(0), "{newest}");
             segments[0].modified = Some(NOW.now - 1001);
             assert_eq!(expired(&segments, limits, NOW).by_age, 1, "{newest}");
             segments[0].modified = Some(NOW.now - 1000);

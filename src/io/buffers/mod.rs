@@ -14,6 +14,9 @@ use std::rc::{Rc, Weak};
 
 use memory::Memory;
 
+#[doc(hidden)]
+pub use crate::compat::io::{Group, Shared};
+
 /// The pool's size classes. Larger chunks are allocated and freed on each use.
 ///
 /// The three largest classes add space for response headers to a power of two. Otherwise each
@@ -89,7 +92,7 @@ struct PoolInner {
     low_watermark: Cell<[usize; CLASS_BYTES.len()]>,
     bytes_max: usize,
     arena: Option<Arena>,
-    zeros: RefCell<Option<Shared>>,
+    zeros: RefCell<Option<SharedSlice>>,
 }
 
 /// The buffer pool of one shard. With `bytes_max` bytes in use, [`Pool::window`] returns `None` and
@@ -128,8 +131,8 @@ impl Pool {
     }
 
     /// Returns `len` zero bytes, as repeated references to one small buffer.
-    pub fn zeros_of(&self, len: u64) -> Group {
-        let (zeros, mut group) = (self.zeros(), Group::new());
+    pub fn zeros_of(&self, len: u64) -> BufList {
+        let (zeros, mut group) = (self.zeros(), BufList::new());
         while (group.len() as u64) < len {
             let more = zeros.len().min((len - group.len() as u64) as usize);
             group.push(zeros.part(0, more));
@@ -137,7 +140,7 @@ impl Pool {
         group
     }
 
-    fn zeros(&self) -> Shared {
+    fn zeros(&self) -> SharedSlice {
         let zeros = &self.0.zeros;
         if let Some(made) = &*zeros.borrow() {
             return made.clone();
@@ -145,7 +148,7 @@ impl Pool {
         let mut window = self.window_past_bound(ZEROS_BYTES);
         window.spare_mut()[..ZEROS_BYTES].fill(0);
         window.grow(ZEROS_BYTES);
-        let made = Shared::from(window.take(ZEROS_BYTES));
+        let made = SharedSlice::from(window.take(ZEROS_BYTES));
         *zeros.borrow_mut() = Some(made.clone());
         made
     }
@@ -341,7 +344,7 @@ impl Window {
         }
     }
 
-    pub fn room(&self) -> usize {
+    pub fn spare_len(&self) -> usize {
         self.end - self.filled
     }
 
@@ -359,20 +362,20 @@ impl Window {
     }
 
     /// Limits the spare capacity to `n` bytes.
-    pub(crate) fn limit_room(&mut self, n: usize) {
+    pub(crate) fn limit_spare(&mut self, n: usize) {
         self.end = self.end.min(self.filled.saturating_add(n));
     }
 
     /// Marks the first `n` bytes of the spare capacity as filled.
     pub fn grow(&mut self, n: usize) {
-        assert!(n <= self.room(), "window overrun: {n} into {}", self.room());
+        assert!(n <= self.spare_len(), "window overrun: {n} into {}", self.spare_len());
         self.filled += n;
     }
 
     /// Appends `bytes`.
     ///
     /// # Panics
-    /// When `bytes` is longer than [`Window::room`].
+    /// When `bytes` is longer than [`Window::spare_len`].
     pub fn extend_from_slice(&mut self, bytes: &[u8]) {
         self.spare_mut()[..bytes.len()].copy_from_slice(bytes);
         self.grow(bytes.len());
@@ -383,7 +386,7 @@ impl Window {
         assert!(n <= self.len(), "take {n} of {}", self.len());
         let start = self.start;
         self.start += n;
-        Slice(Shared { chunk: self.chunk.share(), start, end: start + n })
+        Slice(SharedSlice { chunk: self.chunk.share(), start, end: start + n })
     }
 
     /// Drops the first `n` bytes.
@@ -408,33 +411,33 @@ impl Window {
 
 impl std::fmt::Debug for Window {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "Window({} bytes, {} spare)", self.len(), self.room())
+        write!(f, "Window({} bytes, {} spare)", self.len(), self.spare_len())
     }
 }
 
 /// An immutable, cheaply cloned range of a chunk.
-pub struct Shared {
+pub struct SharedSlice {
     chunk: ChunkRef,
     start: usize,
     end: usize,
 }
 
-impl Shared {
+impl SharedSlice {
     /// Returns `len` bytes of this range, beginning at `from`.
-    pub fn part(&self, from: usize, len: usize) -> Shared {
+    pub fn part(&self, from: usize, len: usize) -> SharedSlice {
         assert!(from + len <= self.len(), "{len} from {from} of {}", self.len());
         let start = self.start + from;
-        Shared { chunk: self.chunk.share(), start, end: start + len }
+        SharedSlice { chunk: self.chunk.share(), start, end: start + len }
     }
 }
 
-impl Clone for Shared {
-    fn clone(&self) -> Shared {
+impl Clone for SharedSlice {
+    fn clone(&self) -> SharedSlice {
         self.part(0, self.len())
     }
 }
 
-impl Deref for Shared {
+impl Deref for SharedSlice {
     type Target = [u8];
 
     fn deref(&self) -> &[u8] {
@@ -450,17 +453,17 @@ impl Deref for Shared {
     }
 }
 
-impl std::fmt::Debug for Shared {
+impl std::fmt::Debug for SharedSlice {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "Shared({} bytes)", self.len())
     }
 }
 
 /// A uniquely owned, mutable range of a chunk.
-pub struct Slice(Shared);
+pub struct Slice(SharedSlice);
 
-impl From<Slice> for Shared {
-    fn from(slice: Slice) -> Shared {
+impl From<Slice> for SharedSlice {
+    fn from(slice: Slice) -> SharedSlice {
         slice.0
     }
 }
@@ -491,8 +494,8 @@ impl Deref for Slice {
 impl DerefMut for Slice {
     fn deref_mut(&mut self) -> &mut [u8] {
         // SAFETY: `start..end` lies inside the chunk and is initialised, and this slice is its only
-        // owner: `take` and `split_to` give each range away once, and no `Shared` of it is handed
-        // out while the slice exists.
+        // owner: `take` and `split_to` give each range away once, and no `SharedSlice` of it is
+        // handed out while the slice exists.
         unsafe {
             std::slice::from_raw_parts_mut(
                 self.0.chunk.base().as_ptr().add(self.0.start),
@@ -510,32 +513,32 @@ impl std::fmt::Debug for Slice {
 
 /// The buffers of one vectored write or send, in order.
 #[derive(Debug, Default)]
-pub struct Group {
-    slices: Vec<Shared>,
+pub struct BufList {
+    slices: Vec<SharedSlice>,
     /// Leading bytes that short transfers have already consumed.
     skip: usize,
     len: usize,
 }
 
-impl Group {
-    pub fn new() -> Group {
-        Group::default()
+impl BufList {
+    pub fn new() -> BufList {
+        BufList::default()
     }
 
-    pub fn of(slice: impl Into<Shared>) -> Group {
-        let mut group = Group::new();
+    pub fn of(slice: impl Into<SharedSlice>) -> BufList {
+        let mut group = BufList::new();
         group.push(slice);
         group
     }
 
-    pub fn push(&mut self, slice: impl Into<Shared>) {
+    pub fn push(&mut self, slice: impl Into<SharedSlice>) {
         let slice = slice.into();
         self.len += slice.len();
         self.slices.push(slice);
     }
 
     /// Adds references to all slices of `other`, which keeps their memory alive.
-    pub fn hold_all(&mut self, other: &Group) {
+    pub fn hold_all(&mut self, other: &BufList) {
         other.slices.iter().for_each(|slice| self.push(slice.clone()));
     }
 
@@ -598,7 +601,7 @@ mod tests {
         drop(second);
         assert_eq!(pool.in_use(), 0);
         let again = pool.window(100).unwrap();
-        assert_eq!(again.room(), CLASS_BYTES[0]);
+        assert_eq!(again.spare_len(), CLASS_BYTES[0]);
     }
 
     #[test]
@@ -667,7 +670,7 @@ mod tests {
     #[test]
     fn a_group_resumes_where_a_short_write_stopped() {
         let pool = Pool::new(1 << 20);
-        let mut group = Group::of(pool.copied(b"abc").unwrap());
+        let mut group = BufList::of(pool.copied(b"abc").unwrap());
         group.push(pool.copied(b"defg").unwrap());
         group.advance(2);
         assert_eq!(group.remaining().collect::<Vec<_>>(), [&b"c"[..], b"defg"]);
@@ -686,6 +689,6 @@ mod tests {
         assert!(!window.rewind());
         drop(slice);
         assert!(window.rewind());
-        assert_eq!(window.room(), CLASS_BYTES[0]);
+        assert_eq!(window.spare_len(), CLASS_BYTES[0]);
     }
 }

@@ -87,8 +87,8 @@ pub(crate) struct ReadTarget {
 }
 
 impl ReadTarget {
-    pub fn of(room: &mut [u8]) -> ReadTarget {
-        ReadTarget { at: room.as_mut_ptr(), len: room.len() }
+    pub fn of(spare: &mut [u8]) -> ReadTarget {
+        ReadTarget { at: spare.as_mut_ptr(), len: spare.len() }
     }
 }
 

@@ -52,10 +52,10 @@ pub(crate) fn read(files: &FileTable, file: FileId, pos: u64, max: u32, into: &m
     let Ok((fd, FdKind::File)) = files.fd(file).and_then(|fd| Ok((fd, files.kind(file)?))) else {
         return false;
     };
-    let wanted = (max as usize).min(into.room());
-    let room = &mut into.spare_mut()[..wanted];
+    let wanted = (max as usize).min(into.spare_len());
+    let spare = &mut into.spare_mut()[..wanted];
     let has_all =
-        sys::read_flagged(fd, room, pos, libc::RWF_NOWAIT).is_ok_and(|n| n as usize == wanted);
+        sys::read_flagged(fd, spare, pos, libc::RWF_NOWAIT).is_ok_and(|n| n as usize == wanted);
     if has_all {
         into.grow(wanted);
     }

@@ -3,10 +3,10 @@
 use io_uring::opcode;
 use serde::Serialize;
 
-use crate::io::host::kernel::{self, Gate, Limit, Version};
+use crate::io::host::kernel::{self, Rlimit, UringRestrictions, Version};
 use crate::io::process::affinity;
 use crate::io::uring::ring::Ring;
-use crate::io::uring::setup::{ENTRIES_MIN, KERNEL_MIN, Size};
+use crate::io::uring::setup::{ENTRIES_MIN, KERNEL_MIN, RingSize};
 
 const PROBE_FILES: u32 = 16;
 
@@ -17,8 +17,8 @@ pub struct Features {
     pub kernel: String,
     pub version: Version,
     pub io_uring: UringFacts,
-    pub memlock_bytes: Limit,
-    pub open_files: Limit,
+    pub memlock_bytes: Rlimit,
+    pub open_files: Rlimit,
     /// Cores this process may run on.
     pub cores: Vec<usize>,
 }
@@ -98,7 +98,7 @@ impl Features {
 
 impl UringFacts {
     fn probe() -> UringFacts {
-        let gate = Gate::read();
+        let gate = UringRestrictions::read();
         let mut facts = UringFacts {
             refused: None,
             sysctl: gate.sysctl,
@@ -110,7 +110,7 @@ impl UringFacts {
             opcodes_missing: Vec::new(),
         };
         // Zeros keep the kernel's default io-wq limits.
-        let ring = match Ring::new(Size::of(ENTRIES_MIN), PROBE_FILES, [0, 0]) {
+        let ring = match Ring::new(RingSize::of(ENTRIES_MIN), PROBE_FILES, [0, 0]) {
             Ok(ring) => ring,
             Err(error) => {
                 facts.refused = Some(error.to_string());

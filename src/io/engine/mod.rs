@@ -9,6 +9,9 @@ use serde::Serialize;
 
 use features::Features;
 
+#[doc(hidden)]
+pub use crate::compat::io::Chosen;
+
 /// The value of `--engine`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Default, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -54,7 +57,7 @@ impl FromStr for EngineKind {
 
 /// The engine that will run, and why. `kind` is never [`EngineKind::Auto`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Chosen {
+pub struct EngineChoice {
     pub kind: EngineKind,
     pub why: String,
     /// True if `auto` could not use io_uring. `why` is then a warning with a remedy.
@@ -67,8 +70,8 @@ pub enum EngineError {
     NoUring { why: String },
 }
 
-pub fn choose(kind: EngineKind, features: &Features) -> Result<Chosen, EngineError> {
-    let chosen = |kind, why: String| Chosen { kind, why, is_fallback: false };
+pub fn choose(kind: EngineKind, features: &Features) -> Result<EngineChoice, EngineError> {
+    let chosen = |kind, why: String| EngineChoice { kind, why, is_fallback: false };
     match (kind, &features.io_uring.refused) {
         (EngineKind::Syscall, _) => Ok(chosen(EngineKind::Syscall, "asked for".to_string())),
         (EngineKind::Uring, None) => Ok(chosen(EngineKind::Uring, "asked for".to_string())),
@@ -77,7 +80,7 @@ pub fn choose(kind: EngineKind, features: &Features) -> Result<Chosen, EngineErr
             let why = format!("io_uring works on Linux {}", features.kernel);
             Ok(chosen(EngineKind::Uring, why))
         }
-        (EngineKind::Auto, Some(why)) => Ok(Chosen {
+        (EngineKind::Auto, Some(why)) => Ok(EngineChoice {
             kind: EngineKind::Syscall,
             why: format!("running on plain system calls, which is slower: {why}"),
             is_fallback: true,

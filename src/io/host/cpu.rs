@@ -10,6 +10,9 @@ use crate::io::op::Errno;
 use crate::io::sys;
 use crate::types::Micros;
 
+#[doc(hidden)]
+pub use crate::compat::io::Residency;
+
 /// CPU time used, in user space and in the kernel.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub struct CpuTime {
@@ -60,7 +63,7 @@ fn usage(who: libc::c_int) -> libc::rusage {
 
 /// The number of pages in a file range, and how many of them are in the page cache.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Residency {
+pub struct PageResidency {
     pub pages: u64,
     pub resident: u64,
     /// Resident pages that are dirty or under write-back. `None` without cachestat(2).
@@ -68,20 +71,22 @@ pub struct Residency {
 }
 
 /// Counts the pages that contain the `len` bytes at `pos`.
-pub fn residency(file: &File, pos: u64, len: u64) -> Result<Residency, Errno> {
+pub fn residency(file: &File, pos: u64, len: u64) -> Result<PageResidency, Errno> {
     let page = sys::page_bytes();
     let first = pos / page;
     let pages = (pos + len).div_ceil(page) - first;
     if len == 0 {
-        return Ok(Residency { pages: 0, resident: 0, dirty: None });
+        return Ok(PageResidency { pages: 0, resident: 0, dirty: None });
     }
     match sys::cachestat(file.as_raw_fd(), first * page, pages * page) {
-        Ok(stat) => {
-            Ok(Residency { pages, resident: stat.cached, dirty: Some(stat.dirty + stat.writeback) })
-        }
+        Ok(stat) => Ok(PageResidency {
+            pages,
+            resident: stat.cached,
+            dirty: Some(stat.dirty + stat.writeback),
+        }),
         Err(Errno(libc::ENOSYS | libc::EPERM | libc::EOPNOTSUPP)) => {
             let resident = mincore(file, first * page, pages * page)?;
-            Ok(Residency { pages, resident, dirty: None })
+            Ok(PageResidency { pages, resident, dirty: None })
         }
         Err(errno) => Err(errno),
     }

@@ -6,6 +6,9 @@ use serde::Serialize;
 
 use crate::io::op::Errno;
 
+#[doc(hidden)]
+pub use crate::compat::io::{Gate, Limit};
+
 /// A kernel version. Distributions backport features, so use it only where probing is impossible.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct Version {
@@ -46,7 +49,7 @@ pub fn running() -> Version {
 
 /// The settings that can forbid io_uring to this process.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Gate {
+pub struct UringRestrictions {
     /// The sysctl kernel.io_uring_disabled: 0 allows io_uring to all, 1 to a group, 2 to nobody.
     /// `None` before Linux 6.6.
     pub sysctl: Option<u32>,
@@ -54,12 +57,12 @@ pub struct Gate {
     pub seccomp: bool,
 }
 
-impl Gate {
-    pub fn read() -> Gate {
+impl UringRestrictions {
+    pub fn read() -> UringRestrictions {
         let sysctl = std::fs::read_to_string("/proc/sys/kernel/io_uring_disabled").ok();
         let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
         let mode = status.lines().find_map(|line| line.strip_prefix("Seccomp:"));
-        Gate {
+        UringRestrictions {
             sysctl: sysctl.and_then(|text| text.trim().parse().ok()),
             seccomp: mode.is_some_and(|mode| mode.trim() == "2"),
         }
@@ -93,30 +96,30 @@ impl Gate {
 
 /// A resource limit, in bytes or as a count. `None` means unlimited.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Limit {
+pub struct Rlimit {
     pub soft: Option<u64>,
     pub hard: Option<u64>,
 }
 
 /// Calls getrlimit(2).
-pub fn limit(resource: libc::__rlimit_resource_t) -> Limit {
+pub fn limit(resource: libc::__rlimit_resource_t) -> Rlimit {
     let mut raw = libc::rlimit64 { rlim_cur: 0, rlim_max: 0 };
     // SAFETY: `raw` is a local of the type the call fills.
     unsafe { libc::getrlimit64(resource, &mut raw) };
     let known = |value: u64| (value != libc::RLIM64_INFINITY).then_some(value);
-    Limit { soft: known(raw.rlim_cur), hard: known(raw.rlim_max) }
+    Rlimit { soft: known(raw.rlim_cur), hard: known(raw.rlim_max) }
 }
 
-pub fn memlock() -> Limit {
+pub fn memlock() -> Rlimit {
     limit(libc::RLIMIT_MEMLOCK)
 }
 
 /// RLIMIT_DATA (`ulimit -d`): the limit on the heap and other private mappings.
-pub(crate) fn data_limit() -> Limit {
+pub(crate) fn data_limit() -> Rlimit {
     limit(libc::RLIMIT_DATA)
 }
 
-pub fn nofile() -> Limit {
+pub fn nofile() -> Rlimit {
     limit(libc::RLIMIT_NOFILE)
 }
 
@@ -136,7 +139,7 @@ mod tests {
 
     #[test]
     fn each_refusal_names_what_to_change() {
-        let gate = |sysctl, seccomp| Gate { sysctl, seccomp };
+        let gate = |sysctl, seccomp| UringRestrictions { sysctl, seccomp };
         let (eperm, enosys) = (Errno(libc::EPERM), Errno(libc::ENOSYS));
         for (gate, errno, part) in [
             (gate(Some(2), true), eperm, "kernel.io_uring_disabled is 2"),

@@ -11,14 +11,17 @@ use io_uring::{opcode, types};
 use serde::Serialize;
 
 use super::ext4;
-use crate::io::buffers::{Group, Pool};
+use crate::io::buffers::{BufList, Pool};
 use crate::io::host::kernel;
 use crate::io::host::mounts::{self, Mount};
 use crate::io::op::{Errno, check};
 use crate::io::sys;
 use crate::io::uring::WritePath;
 use crate::io::uring::ring::Ring;
-use crate::io::uring::setup::{ENTRIES_MIN, Size};
+use crate::io::uring::setup::{ENTRIES_MIN, RingSize};
+
+#[doc(hidden)]
+pub use crate::compat::io::{Device, Direct, Verdict};
 
 /// Alignment that ringlog uses for O_DIRECT, even if the device accepts less.
 pub const DIRECT_ALIGN: u32 = 4096;
@@ -36,23 +39,23 @@ pub struct DirFacts {
     pub options: Vec<String>,
     /// True if an ext4 has a journal. `None` for other file systems, or if unknown.
     pub has_journal: Option<bool>,
-    pub durable: Verdict,
-    pub direct: Direct,
+    pub durable: DirCheck,
+    pub direct: DirectIo,
     pub inline_writes: InlineWrites,
     /// True for a copy-on-write file system, where zero-fill preallocation gains nothing.
     pub copies_on_write: bool,
-    pub device: Option<Device>,
+    pub device: Option<BlockDevice>,
 }
 
 /// A yes or no, with its reason.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Verdict {
+pub struct DirCheck {
     pub holds: bool,
     pub why: String,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Direct {
+pub struct DirectIo {
     /// True if an aligned O_DIRECT write of one block worked here.
     pub works: bool,
     pub why: String,
@@ -70,7 +73,7 @@ pub struct InlineWrites {
 
 /// A block device as described in sysfs. Missing attributes are `None`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct Device {
+pub struct BlockDevice {
     pub name: String,
     pub model: Option<String>,
     pub scheduler: Option<String>,
@@ -87,14 +90,14 @@ pub struct Device {
 impl DirFacts {
     /// Tells whether `--flush-method auto` chooses the journal here. The journal pays off only if
     /// overwrites change no metadata and a sync reaches a device.
-    pub(crate) fn suits_journal(&self) -> Verdict {
+    pub(crate) fn suits_journal(&self) -> DirCheck {
         let (holds, why) = match self.fs.as_str() {
             _ if !self.durable.holds => (false, "fdatasync is not durable here".to_owned()),
             _ if self.copies_on_write => (false, format!("{} copies on write", self.fs)),
             fs if fs == "xfs" || ext4::is_ext4(fs) => (true, format!("{fs} overwrites in place")),
             fs => (false, format!("the journal was not measured on {fs}")),
         };
-        Verdict { holds, why }
+        DirCheck { holds, why }
     }
 
     /// Probes `dir`, which must exist, with temporary files that are unlinked once open.
@@ -108,7 +111,7 @@ impl DirFacts {
             source: String::new(),
             options: Vec::new(),
         });
-        let has_journal = ext4::is_kept(&mount.fs, meta.st_dev());
+        let has_journal = ext4::has_journal(&mount.fs, meta.st_dev());
         let forgets_lengths =
             has_journal == Some(false) && !ext4::syncs_lengths_without(&kernel::release());
         Ok(DirFacts {
@@ -134,8 +137,8 @@ impl DirFacts {
 
 /// Tells whether synced data survives a power cut. `forgets_lengths` marks an ext4 without a
 /// journal on a kernel whose fdatasync(2) may skip the file length.
-fn durable(mount: &Mount, forgets_lengths: bool) -> Verdict {
-    let no = |why: String| Verdict { holds: false, why };
+fn durable(mount: &Mount, forgets_lengths: bool) -> DirCheck {
+    let no = |why: String| DirCheck { holds: false, why };
     let has = |option: &str| mount.options.iter().any(|known| known == option);
     let fs = mount.fs.as_str();
     match fs {
@@ -161,12 +164,12 @@ fn durable(mount: &Mount, forgets_lengths: bool) -> Verdict {
             "this {fs} has no journal, and before Linux 7.0 (6.18.21, 6.12.80, 6.6.131) fdatasync \
              may not persist the length of a file"
         )),
-        "overlay" => Verdict {
+        "overlay" => DirCheck {
             holds: true,
             why: "if flushes of the upper file system reach the disk".to_string(),
         },
         "unknown" => no("/proc/self/mountinfo does not say which file system this is".to_string()),
-        _ => Verdict { holds: true, why: format!("{fs} flushes the device's cache") },
+        _ => DirCheck { holds: true, why: format!("{fs} flushes the device's cache") },
     }
 }
 
@@ -210,7 +213,7 @@ pub(super) fn trial_file(dir: &Path, flags: i32) -> Result<File, Errno> {
     Ok(file)
 }
 
-fn direct(dir: &Path) -> Direct {
+fn direct(dir: &Path) -> DirectIo {
     let file = trial_file(dir, libc::O_DIRECT).map_err(|errno| format!("O_DIRECT: {errno}"));
     let (memory_align, offset_align) = file.as_ref().map_or((None, None), dio_align);
     let failure = file.map_or_else(Some, |file| {
@@ -218,12 +221,12 @@ fn direct(dir: &Path) -> Direct {
     });
     let works = failure.is_none();
     let why = failure.unwrap_or_else(|| format!("an aligned write of {DIRECT_ALIGN} bytes worked"));
-    Direct { works, why, memory_align, offset_align }
+    DirectIo { works, why, memory_align, offset_align }
 }
 
 fn write_block(file: &File) -> Result<(), String> {
     let block = Pool::new(0).copied_past_bound(&[0; DIRECT_ALIGN as usize]);
-    match sys::write_at(file.as_raw_fd(), &Group::of(block), 0, &mut Vec::new()) {
+    match sys::write_at(file.as_raw_fd(), &BufList::of(block), 0, &mut Vec::new()) {
         Ok(DIRECT_ALIGN) => Ok(()),
         Ok(n) => Err(format!("an aligned write stopped after {n} bytes")),
         Err(errno) => Err(format!("an aligned write failed: {errno}")),
@@ -274,7 +277,8 @@ fn inline_writes(dir: &Path, fs: &str) -> InlineWrites {
 /// Writes through a ring of the calling thread. Returns true if an io-wq worker appeared.
 fn try_inline(dir: &Path) -> Result<bool, Errno> {
     let file = trial_file(dir, 0)?;
-    let mut ring = Ring::new(Size::of(ENTRIES_MIN), 0, [1, 1]).map_err(|_| Errno(libc::ENOSYS))?;
+    let mut ring =
+        Ring::new(RingSize::of(ENTRIES_MIN), 0, [1, 1]).map_err(|_| Errno(libc::ENOSYS))?;
     let bytes = vec![0u8; TRIAL_BYTES];
     let mut completions = Vec::new();
     for index in 0..TRIAL_WRITES {
@@ -313,7 +317,7 @@ fn has_worker() -> bool {
 
 /// Finds the disk by device number, or by the mount source if the file system has an anonymous
 /// device number (btrfs, overlay).
-fn device_of(number: u64, source: &str) -> Option<Device> {
+fn device_of(number: u64, source: &str) -> Option<BlockDevice> {
     let of_source = || std::fs::metadata(source).ok().map(|meta| meta.st_rdev());
     [Some(number), of_source()].into_iter().flatten().find_map(|number| {
         let (major, minor) = (libc::major(number), libc::minor(number));
@@ -327,14 +331,14 @@ fn device_of(number: u64, source: &str) -> Option<Device> {
     })
 }
 
-fn read_device(disk: &Path) -> Device {
+fn read_device(disk: &Path) -> BlockDevice {
     let text = |name: &str| {
         let text = std::fs::read_to_string(disk.join(name)).ok()?;
         Some(text.trim().to_string()).filter(|text| !text.is_empty())
     };
     let number = |name: &str| text(name)?.parse().ok();
     let flag = |name: &str| text(name).map(|text| text == "1");
-    Device {
+    BlockDevice {
         name: disk.file_name().unwrap_or_default().to_string_lossy().into_owned(),
         model: text("device/model"),
         scheduler: text("queue/scheduler").map(|all| active_scheduler(&all).to_string()),
@@ -411,7 +415,7 @@ mod tests {
             let opened = trial_file(path, libc::O_DIRECT);
             let block = Pool::new(4096).copied(&[0; 4096]).unwrap();
             let wrote = opened.and_then(|file| {
-                sys::write_at(file.as_raw_fd(), &Group::of(block), 0, &mut Vec::new())
+                sys::write_at(file.as_raw_fd(), &BufList::of(block), 0, &mut Vec::new())
             });
             assert_eq!(facts.direct.works, wrote == Ok(4096), "{:?}", facts.direct);
             assert!(!facts.direct.why.is_empty());

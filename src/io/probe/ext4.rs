@@ -5,6 +5,9 @@
 
 use std::path::{Path, PathBuf};
 
+#[doc(hidden)]
+pub use crate::compat::io::is_kept;
+
 /// File system types handled by the ext4 driver.
 const DRIVEN_BY_EXT4: [&str; 3] = ["ext2", "ext3", "ext4"];
 
@@ -20,7 +23,7 @@ pub fn is_ext4(fs: &str) -> bool {
 
 /// True if the ext4 on this device has a journal. `None` for other file systems, or if sysfs does
 /// not tell (old kernel, container).
-pub fn is_kept(fs: &str, device: u64) -> Option<bool> {
+pub fn has_journal(fs: &str, device: u64) -> Option<bool> {
     let number = format!("{}:{}", libc::major(device), libc::minor(device));
     let disk: PathBuf = Path::new("/sys/dev/block").join(number).canonicalize().ok()?;
     let task = Path::new("/sys/fs/ext4").join(disk.file_name()?).join("journal_task");
@@ -63,7 +66,7 @@ mod tests {
     fn only_an_ext4_is_asked_for_its_journal() {
         use std::os::linux::fs::MetadataExt;
         let device = std::fs::metadata("/").unwrap().st_dev();
-        assert_eq!(is_kept("xfs", device), None);
-        assert_eq!(is_kept("ext4", 0), None);
+        assert_eq!(has_journal("xfs", device), None);
+        assert_eq!(has_journal("ext4", 0), None);
     }
 }

@@ -9,14 +9,14 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::dir::trial_path;
-use super::sample::{Measured, median};
+use super::sample::{ProbeSample, median};
 use crate::io::Io;
 use crate::io::buffers::Pool;
 use crate::io::engine::EngineKind;
 use crate::io::op::{Errno, Op, OpenHow, Tag, Wait, WriteHow};
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::io::uring::{UringIo, UringOptions};
-use crate::io::{Outcome, blocking::Blocking};
+use crate::io::{Outcome, blocking::BlockingFs};
 use crate::types::Micros;
 
 const BLOCK_BYTES: usize = 16 << 10;
@@ -43,7 +43,7 @@ impl fmt::Display for FlushCosts {
     }
 }
 
-impl Measured for FlushCosts {
+impl ProbeSample for FlushCosts {
     fn figures(&self) -> Vec<u64> {
         vec![self.dsync_us, self.fdatasync_us]
     }
@@ -73,7 +73,7 @@ pub fn measure(engine: EngineKind, dir: &Path) -> Result<FlushCosts, Errno> {
 fn try_with<I: Io>(io: &mut I, dir: &Path) -> Result<FlushCosts, Errno> {
     let (path, pool) = (trial_path(dir), Pool::new(1 << 20));
     let how = OpenHow { write: true, create: true, exclusive: true, truncate: false, direct: true };
-    let mut b = Blocking::new(io, pool.clone());
+    let mut b = BlockingFs::new(io, pool.clone());
     let opened = b.open(&path, how);
     // open(2) creates the file even if it then rejects O_DIRECT, so always unlink.
     b.unlink(&path)?;
@@ -100,7 +100,7 @@ fn try_with<I: Io>(io: &mut I, dir: &Path) -> Result<FlushCosts, Errno> {
         shared.push(round(WriteHow::Plain)?);
         took += dsync.last().unwrap_or(&0) + shared.last().unwrap_or(&0);
     }
-    Blocking::new(io, pool).close(file)?;
+    BlockingFs::new(io, pool).close(file)?;
     Ok(FlushCosts { dsync_us: median(&mut dsync), fdatasync_us: median(&mut shared) })
 }
 

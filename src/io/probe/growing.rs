@@ -13,7 +13,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::dir::trial_file;
-use super::sample::{Measured, median};
+use super::sample::{ProbeSample, median};
 use crate::io::buffers::DIRECT_BLOCK;
 use crate::io::op::Errno;
 use crate::io::sys;
@@ -61,7 +61,7 @@ impl fmt::Display for GrowthCosts {
     }
 }
 
-impl Measured for GrowthCosts {
+impl ProbeSample for GrowthCosts {
     fn figures(&self) -> Vec<u64> {
         vec![self.grows_us, self.ready_us, self.zeros_us]
     }

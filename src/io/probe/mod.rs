@@ -19,49 +19,49 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::engine::{self, Chosen, EngineKind};
+use super::engine::{self, EngineChoice, EngineKind};
 use super::op::Errno;
-use super::send_path::Rates;
+use super::send_path::SendRates;
 use flush::FlushCosts;
 use growing::GrowthCosts;
 
 pub use super::engine::features::{Features, UringFacts};
 #[doc(hidden)]
-pub use crate::compat::io::{figures, journal};
+pub use crate::compat::io::{Figures, Report, figures, journal};
 pub use dir::DirFacts;
 pub use paths::OpPath;
 
 /// Everything that `ringlog probe` reports, as text ([`render::render`]) or as JSON.
 #[derive(Clone, Debug, Serialize)]
-pub struct Report {
+pub struct ProbeReport {
     pub features: Features,
     /// The engine that `--engine auto` chooses here.
-    pub engine: Chosen,
+    pub engine: EngineChoice,
     pub dir: Option<DirFacts>,
     /// The mechanism of each operation. Empty without a directory.
     pub paths: Vec<OpPath>,
     /// The throughput of each send path. `None` without a directory or if the benchmark failed.
-    pub sending: Option<Rates>,
+    pub sending: Option<SendRates>,
 }
 
-impl Report {
+impl ProbeReport {
     /// Probes the kernel and, if given, a directory. Fails only if that cannot be examined.
-    pub fn probe(dir: Option<&Path>) -> Result<Report, Errno> {
+    pub fn probe(dir: Option<&Path>) -> Result<ProbeReport, Errno> {
         let features = Features::probe();
         let engine = engine::choose(EngineKind::Auto, &features).expect("auto always has one");
         let dir = dir.map(DirFacts::probe).transpose()?;
         let paths = dir.as_ref().map(|dir| paths::table(engine.kind, &features, dir));
         let sending = dir.as_ref().and_then(|dir| sending::measure(engine.kind, &dir.path).ok());
-        Ok(Report { features, engine, dir, paths: paths.unwrap_or_default(), sending })
+        Ok(ProbeReport { features, engine, dir, paths: paths.unwrap_or_default(), sending })
     }
 }
 
 /// The benchmark results for this machine. A field is `None` if it was not needed or not
 /// measurable.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Figures {
+pub struct ProbeResults {
     /// Throughput of the send paths, for `--fetch-path auto`.
-    pub fetch: Option<Rates>,
+    pub fetch: Option<SendRates>,
     /// Latency of the flush methods. The server does not measure this.
     pub flush: Option<FlushCosts>,
     /// Latency of appends with and without zero-fill. The server does not measure this.

@@ -2,16 +2,16 @@
 
 use std::fmt::Write;
 
-use super::dir::{Device, DirFacts};
-use super::{Features, Report};
-use crate::io::host::kernel::Limit;
+use super::dir::{BlockDevice, DirFacts};
+use super::{Features, ProbeReport};
+use crate::io::host::kernel::Rlimit;
 
 const WIDTH: usize = 80;
 /// Column where the values begin.
 const LABEL: usize = 18;
 
 /// The whole report as text.
-pub fn render(report: &Report) -> String {
+pub fn render(report: &ProbeReport) -> String {
     let mut out = String::new();
     kernel(&mut out, &report.features);
     let engine = &report.engine;
@@ -80,7 +80,7 @@ fn directory(out: &mut String, dir: &DirFacts) {
     }
 }
 
-fn device(out: &mut String, disk: &Device) {
+fn device(out: &mut String, disk: &BlockDevice) {
     let model = disk.model.as_deref().unwrap_or("no model name");
     line(out, "device", &format!("{} ({model})", disk.name));
     let mut facts = Vec::new();
@@ -109,7 +109,7 @@ fn bytes(bytes: u64) -> String {
     }
 }
 
-fn limit(limit: Limit, show: impl Fn(u64) -> String) -> String {
+fn limit(limit: Rlimit, show: impl Fn(u64) -> String) -> String {
     let show = |value: Option<u64>| value.map_or("unlimited".to_string(), &show);
     format!("{} (hard limit {})", show(limit.soft), show(limit.hard))
 }
@@ -142,7 +142,7 @@ mod tests {
     #[test]
     fn every_line_fits_and_nothing_is_lost() {
         let dir = tempfile::tempdir().unwrap();
-        let mut report = Report::probe(Some(dir.path())).unwrap();
+        let mut report = ProbeReport::probe(Some(dir.path())).unwrap();
         let dir = report.dir.clone().unwrap();
         for refused in [None, Some("a reason that is long enough to be folded ".repeat(5))] {
             report.features.io_uring.refused = refused;

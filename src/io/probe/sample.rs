@@ -6,10 +6,10 @@
 use std::fmt;
 
 /// The result of one trial of a benchmark, as a list of values.
-pub trait Measured: Copy + fmt::Display {
+pub trait ProbeSample: Copy + fmt::Display {
     fn figures(&self) -> Vec<u64>;
 
-    /// A copy with other values, in the order of [`Measured::figures`].
+    /// A copy with other values, in the order of [`ProbeSample::figures`].
     fn with(&self, figures: &[u64]) -> Self;
 
     /// False for implausible values, which mean that the trials were too few or disturbed.
@@ -18,9 +18,9 @@ pub trait Measured: Copy + fmt::Display {
 
 /// Returns the median of the trials and whether they agree. `None` if there are no trials or the
 /// median is implausible.
-pub fn combine<T: Measured>(trials: &[T]) -> Option<(T, bool)> {
+pub fn combine<T: ProbeSample>(trials: &[T]) -> Option<(T, bool)> {
     let first = trials.first()?;
-    let all: Vec<Vec<u64>> = trials.iter().map(Measured::figures).collect();
+    let all: Vec<Vec<u64>> = trials.iter().map(ProbeSample::figures).collect();
     let spreads = (0..first.figures().len()).map(|at| {
         let mut values: Vec<u64> = all.iter().map(|figures| figures[at]).collect();
         values.sort_unstable();

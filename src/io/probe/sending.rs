@@ -9,14 +9,14 @@ use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 
 use super::dir::trial_path;
-use super::sample::Measured;
+use super::sample::ProbeSample;
 use crate::io::Io;
-use crate::io::blocking::Blocking;
-use crate::io::buffers::{Group, Pool, Slice};
+use crate::io::blocking::BlockingFs;
+use crate::io::buffers::{BufList, Pool, Slice};
 use crate::io::engine::EngineKind;
 use crate::io::op::{Errno, FileId, Op, OpenHow, Outcome};
 use crate::io::process::affinity;
-use crate::io::send_path::{Rate, Rates, SIZES, SendPath};
+use crate::io::send_path::{SIZES, SendPath, SendRate, SendRates};
 use crate::io::sys;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::io::uring::{UringIo, UringOptions};
@@ -30,7 +30,7 @@ const WARM_UP_REPLIES: u32 = 60;
 /// Maximum CPU time of the warm-up.
 const WARM_UP_MAX: Micros = Micros(25_000);
 
-/// The paths that are measured, in the order of [`Rate`]'s fields.
+/// The paths that are measured, in the order of [`SendRate`]'s fields.
 const PATHS: [SendPath; 3] = [SendPath::Send, SendPath::Sendfile, SendPath::Splice];
 
 #[derive(Copy, Clone, Default)]
@@ -49,18 +49,18 @@ impl Spent {
 /// Rates from this many MB/s on are measurement errors.
 const RATE_MAX: u64 = 1_000_000;
 
-impl Measured for Rates {
+impl ProbeSample for SendRates {
     fn figures(&self) -> Vec<u64> {
         let each = self.0.iter().flat_map(|rate| [rate.send, rate.sendfile, rate.splice]);
         each.map(u64::from).collect()
     }
 
-    fn with(&self, figures: &[u64]) -> Rates {
+    fn with(&self, figures: &[u64]) -> SendRates {
         let each = figures.chunks(PATHS.len()).zip(self.0).map(|(figures, rate)| {
             let of = |at: usize| figures[at].try_into().unwrap_or(u32::MAX);
-            Rate { send: of(0), sendfile: of(1), splice: of(2), ..rate }
+            SendRate { send: of(0), sendfile: of(1), splice: of(2), ..rate }
         });
-        Rates(each.collect::<Vec<_>>().try_into().expect("as many as it gave"))
+        SendRates(each.collect::<Vec<_>>().try_into().expect("as many as it gave"))
     }
 
     fn is_possible(&self) -> bool {
@@ -72,12 +72,12 @@ impl Measured for Rates {
 const HEAD_LEN: usize = 64;
 
 /// Benchmarks the given engine in about 0.4 s, on a new thread, since a ring is tied to its thread.
-pub fn measure(engine: EngineKind, dir: &Path) -> Result<Rates, Errno> {
+pub fn measure(engine: EngineKind, dir: &Path) -> Result<SendRates, Errno> {
     let tried = std::thread::scope(|scope| scope.spawn(|| on_engine(engine, dir)).join());
     tried.unwrap_or(Err(Errno::EIO))
 }
 
-fn on_engine(engine: EngineKind, dir: &Path) -> Result<Rates, Errno> {
+fn on_engine(engine: EngineKind, dir: &Path) -> Result<SendRates, Errno> {
     match engine {
         EngineKind::Syscall => on(&mut SyscallIo::new(SyscallOptions::default())?, dir),
         EngineKind::Auto | EngineKind::Uring => {
@@ -87,7 +87,7 @@ fn on_engine(engine: EngineKind, dir: &Path) -> Result<Rates, Errno> {
     }
 }
 
-fn on<I: Io>(io: &mut I, dir: &Path) -> Result<Rates, Errno> {
+fn on<I: Io>(io: &mut I, dir: &Path) -> Result<SendRates, Errno> {
     let anywhere = SocketAddr::from(([127, 0, 0, 1], 0));
     let (listener, addr) = io.listen(anywhere)?;
     let stream = TcpStream::connect(addr).map_err(sys::errno_of)?;
@@ -98,7 +98,7 @@ fn on<I: Io>(io: &mut I, dir: &Path) -> Result<Rates, Errno> {
         consume(stream);
     });
     let pool = Pool::new(16 << 20);
-    let mut b = Blocking::new(io, pool.clone());
+    let mut b = BlockingFs::new(io, pool.clone());
     let (accepted, _) = b.run(Op::Accept { listener })?;
     let Outcome::Accepted { socket, .. } = accepted else { unreachable!("accept gave a file") };
     let measured = trial_file(&mut b, dir).and_then(|file| {
@@ -139,7 +139,7 @@ fn consume(mut stream: TcpStream) {
 }
 
 /// Creates an unlinked, cached file of the largest response size.
-fn trial_file<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<FileId, Errno> {
+fn trial_file<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<FileId, Errno> {
     let path = trial_path(dir);
     let how = OpenHow { write: true, create: true, exclusive: true, ..OpenHow::default() };
     let file = b.open(&path, how)?;
@@ -150,23 +150,23 @@ fn trial_file<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<FileId, Errn
 }
 
 struct Trial<'t, 'b, I: Io> {
-    b: &'t mut Blocking<'b, I>,
+    b: &'t mut BlockingFs<'b, I>,
     pool: Pool,
     socket: FileId,
     file: FileId,
 }
 
 impl<I: Io> Trial<'_, '_, I> {
-    fn run(mut self) -> Result<Rates, Errno> {
+    fn run(mut self) -> Result<SendRates, Errno> {
         let mut spent = [[Spent::default(); PATHS.len()]; SIZES.len()];
         for (bytes, spent) in SIZES.into_iter().zip(&mut spent) {
             for (path, spent) in PATHS.into_iter().zip(spent) {
                 *spent = self.measure_path(path, bytes)?;
             }
         }
-        Ok(Rates(std::array::from_fn(|at| {
+        Ok(SendRates(std::array::from_fn(|at| {
             let [send, sendfile, splice] = spent[at].map(|spent| spent.rate());
-            Rate { bytes: SIZES[at], send, sendfile, splice }
+            SendRate { bytes: SIZES[at], send, sendfile, splice }
         })))
     }
 
@@ -204,7 +204,7 @@ impl<I: Io> Trial<'_, '_, I> {
         head[..4].copy_from_slice(&len.to_be_bytes());
         let mut into = self.pool.window(HEAD_LEN + len as usize).ok_or(Errno(libc::ENOMEM))?;
         into.extend_from_slice(&head);
-        if !path.is_by_page() {
+        if !path.uses_page_cache() {
             while into.len() < HEAD_LEN + len as usize {
                 let have = (into.len() - HEAD_LEN) as u32;
                 let (pos, max) = (u64::from(have), len - have);
@@ -229,7 +229,7 @@ impl<I: Io> Trial<'_, '_, I> {
     }
 
     fn send(&mut self, bytes: Slice, more: bool) -> Result<(), Errno> {
-        let mut bufs = Group::of(bytes);
+        let mut bufs = BufList::of(bytes);
         while !bufs.is_empty() {
             let (sent, op) = self.b.run(Op::Send { socket: self.socket, bufs, more })?;
             let Op::Send { bufs: back, .. } = op else { unreachable!("the op comes back") };

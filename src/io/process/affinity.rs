@@ -2,6 +2,9 @@
 
 use crate::io::op::Errno;
 
+#[doc(hidden)]
+pub use crate::compat::io::let_others_first;
+
 /// Number of bits in the affinity mask.
 const CORES_MAX: usize = 8192;
 
@@ -34,7 +37,7 @@ pub fn pin(core: usize) -> Result<(), Errno> {
 
 /// Sets nice 10 for the calling thread and the threads it spawns later. On a contended core, such a
 /// thread gets about a tenth of the CPU time.
-pub fn let_others_first() {
+pub fn lower_priority() {
     // SAFETY: setpriority(2) takes no pointers. A thread may always lower its own priority.
     unsafe { libc::setpriority(libc::PRIO_PROCESS as _, 0, 10) };
 }

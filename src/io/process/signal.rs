@@ -5,9 +5,12 @@ use std::fmt;
 use std::os::fd::{IntoRawFd, RawFd};
 use std::sync::atomic::{AtomicI32, AtomicU32, Ordering};
 
-use crate::io::host::kernel::{self, Limit};
+use crate::io::host::kernel::{self, Rlimit};
 use crate::io::op::Errno;
 use crate::io::sys;
+
+#[doc(hidden)]
+pub use crate::compat::io::Stop;
 
 /// The last stop signal.
 static LAST: AtomicI32 = AtomicI32::new(0);
@@ -22,14 +25,14 @@ pub const STOPS: [libc::c_int; 3] = [libc::SIGTERM, libc::SIGINT, libc::SIGHUP];
 
 /// A received stop signal.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Stop {
+pub struct StopSignal {
     /// SIGTERM, SIGINT or SIGHUP.
     pub signal: i32,
     /// 1 for the first signal, 2 for the second, and so on. A repeat asks for an immediate exit.
     pub nth: u32,
 }
 
-impl fmt::Display for Stop {
+impl fmt::Display for StopSignal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self.signal {
             libc::SIGTERM => "SIGTERM",
@@ -43,7 +46,7 @@ impl fmt::Display for Stop {
 /// not be async-signal-safe. A second registration fails with EEXIST.
 ///
 /// SIGHUP stays ignored if it is already, as under nohup(1).
-pub fn on_stop(on_stop: impl Fn(Stop) + Send + 'static) -> Result<(), Errno> {
+pub fn on_stop(on_stop: impl Fn(StopSignal) + Send + 'static) -> Result<(), Errno> {
     let event = sys::eventfd(false)?.into_raw_fd();
     if EVENT.compare_exchange(-1, event, Ordering::SeqCst, Ordering::SeqCst).is_err() {
         drop(sys::own_fd(event as u32));
@@ -72,13 +75,13 @@ pub fn is_ignored(signal: libc::c_int) -> bool {
 
 /// Ignores SIGXFSZ, so that a write beyond RLIMIT_FSIZE (`ulimit -f`) fails with EFBIG. Also raises
 /// the soft limit to the hard one, and returns the resulting limit.
-pub fn survive_file_size_limit() -> Limit {
+pub fn survive_file_size_limit() -> Rlimit {
     // SAFETY: ignoring a signal takes no pointers and runs no code.
     unsafe { libc::signal(libc::SIGXFSZ, libc::SIG_IGN) };
     raise(libc::RLIMIT_FSIZE).unwrap_or_else(|_| kernel::limit(libc::RLIMIT_FSIZE))
 }
 
-fn watch(event: RawFd, on_stop: &dyn Fn(Stop)) {
+fn watch(event: RawFd, on_stop: &dyn Fn(StopSignal)) {
     let mut seen = 0;
     loop {
         match sys::eventfd_take(event) {
@@ -89,7 +92,7 @@ fn watch(event: RawFd, on_stop: &dyn Fn(Stop)) {
         let (signal, count) = (LAST.load(Ordering::SeqCst), COUNT.load(Ordering::SeqCst));
         while seen < count {
             seen += 1;
-            on_stop(Stop { signal, nth: seen });
+            on_stop(StopSignal { signal, nth: seen });
         }
     }
 }
@@ -132,11 +135,11 @@ pub fn end_by(signal: i32) -> ! {
 }
 
 /// Raises the soft RLIMIT_NOFILE to the hard limit, and returns the resulting limit.
-pub fn raise_nofile() -> Result<Limit, Errno> {
+pub fn raise_nofile() -> Result<Rlimit, Errno> {
     raise(libc::RLIMIT_NOFILE)
 }
 
-fn raise(resource: libc::__rlimit_resource_t) -> Result<Limit, Errno> {
+fn raise(resource: libc::__rlimit_resource_t) -> Result<Rlimit, Errno> {
     let hard = kernel::limit(resource).hard.unwrap_or(libc::RLIM64_INFINITY);
     let wanted = libc::rlimit64 { rlim_cur: hard, rlim_max: hard };
     // SAFETY: `wanted` is a local of the type the call reads.
@@ -160,7 +163,7 @@ mod tests {
             // SAFETY: raise(3) takes no pointers; the handler above is installed for SIGTERM.
             assert_eq!(unsafe { libc::raise(libc::SIGTERM) }, 0);
             let stop = stops.recv_timeout(Duration::from_secs(30)).unwrap();
-            assert_eq!(stop, Stop { signal: libc::SIGTERM, nth });
+            assert_eq!(stop, StopSignal { signal: libc::SIGTERM, nth });
         }
         assert_eq!(on_stop(|_| {}), Err(Errno::EEXIST));
     }

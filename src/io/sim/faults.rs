@@ -42,7 +42,7 @@ impl On {
 
 /// The effect of a fault on its op.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Effect {
+pub enum FaultEffect {
     Fail(Errno),
     /// A write or read transfers at most this many bytes, possibly 0.
     Short(u32),
@@ -65,7 +65,7 @@ struct Planned {
     path_part: String,
     /// Number of matching ops to let through first.
     skip: u32,
-    effect: Effect,
+    effect: FaultEffect,
 }
 
 /// The fault settings of a world. By default nothing fails, but ops are reordered.
@@ -125,28 +125,28 @@ impl Faults {
     ///
     /// If several plans are due, each op consumes the oldest. A series of plans with the same `nth`
     /// therefore works as a script.
-    pub fn plan(&mut self, on: On, path_part: &str, nth: u32, effect: Effect) {
+    pub fn plan(&mut self, on: On, path_part: &str, nth: u32, effect: FaultEffect) {
         assert!(nth > 0, "the first op is number 1");
         let path_part = path_part.to_owned();
         self.planned.push(Planned { on, path_part, skip: nth - 1, effect });
     }
 
     pub fn fail_write(&mut self, path_part: &str, nth: u32, errno: Errno) {
-        self.plan(On::Write, path_part, nth, Effect::Fail(errno));
+        self.plan(On::Write, path_part, nth, FaultEffect::Fail(errno));
     }
 
     pub fn fail_fdatasync(&mut self, path_part: &str, nth: u32, errno: Errno) {
-        self.plan(On::Fdatasync, path_part, nth, Effect::Fail(errno));
+        self.plan(On::Fdatasync, path_part, nth, FaultEffect::Fail(errno));
     }
 
     /// Limits each of the next writes to the corresponding number of bytes.
     pub fn script_writes(&mut self, path_part: &str, moved: &[u32]) {
-        moved.iter().for_each(|&n| self.plan(On::Write, path_part, 1, Effect::Short(n)));
+        moved.iter().for_each(|&n| self.plan(On::Write, path_part, 1, FaultEffect::Short(n)));
     }
 
     /// Delays the `nth` fdatasync by `us` microseconds.
     pub fn stall_fdatasync(&mut self, path_part: &str, nth: u32, us: u64) {
-        self.plan(On::Fdatasync, path_part, nth, Effect::DelayUs(us));
+        self.plan(On::Fdatasync, path_part, nth, FaultEffect::DelayUs(us));
     }
 
     /// Fails opens and listings with EACCES if the path contains `path_part`.
@@ -166,12 +166,12 @@ impl Faults {
     }
 
     /// Chooses the op's fault, if any: a planned one that is due, otherwise a random one.
-    pub(super) fn draw(&mut self, op: &Op, path: &Path, prng: &mut Prng) -> Option<Effect> {
+    pub(super) fn draw(&mut self, op: &Op, path: &Path, prng: &mut Prng) -> Option<FaultEffect> {
         let on = On::of(op)?;
         self.due(on, path).or_else(|| self.by_chance(op, prng))
     }
 
-    fn due(&mut self, on: On, path: &Path) -> Option<Effect> {
+    fn due(&mut self, on: On, path: &Path) -> Option<FaultEffect> {
         let path = path.to_string_lossy();
         let mut due = None;
         for (i, plan) in self.planned.iter_mut().enumerate() {
@@ -187,22 +187,22 @@ impl Faults {
         due.map(|i| self.planned.remove(i).effect)
     }
 
-    fn by_chance(&self, op: &Op, prng: &mut Prng) -> Option<Effect> {
+    fn by_chance(&self, op: &Op, prng: &mut Prng) -> Option<FaultEffect> {
         let (len, short_per_mille) = match op {
             Op::Write { bufs, .. } => (bufs.len() as u64, self.short_write_per_mille),
             Op::Read { max, into, .. } | Op::ReadOnce { max, into, .. } => {
-                (u64::from(*max).min(into.room() as u64), self.short_read_per_mille)
+                (u64::from(*max).min(into.spare_len() as u64), self.short_read_per_mille)
             }
             _ => return None,
         };
         if prng.per_mille(self.eintr_per_mille) {
-            return Some(Effect::Fail(Errno::EINTR));
+            return Some(FaultEffect::Fail(Errno::EINTR));
         }
         if prng.per_mille(self.eagain_per_mille) {
-            return Some(Effect::Fail(Errno::EAGAIN));
+            return Some(FaultEffect::Fail(Errno::EAGAIN));
         }
         (len > 1 && prng.per_mille(short_per_mille))
-            .then(|| Effect::Short(1 + prng.below(len - 1) as u32))
+            .then(|| FaultEffect::Short(1 + prng.below(len - 1) as u32))
     }
 }
 
@@ -221,8 +221,8 @@ mod tests {
         let mut draw = |path: &str| faults.draw(&op, Path::new(path), &mut prng);
         assert_eq!(draw("/a/x"), None);
         assert_eq!(draw("/b/x"), None);
-        assert_eq!(draw("/a/x"), Some(Effect::Fail(Errno::EIO)));
-        assert_eq!(draw("/a/x"), Some(Effect::DelayUs(7)));
+        assert_eq!(draw("/a/x"), Some(FaultEffect::Fail(Errno::EIO)));
+        assert_eq!(draw("/a/x"), Some(FaultEffect::DelayUs(7)));
         assert_eq!(draw("/a/x"), None);
     }
 }

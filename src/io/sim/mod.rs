@@ -24,13 +24,15 @@ use std::sync::atomic::Ordering;
 
 use super::Io;
 use super::buffers::Window;
-use super::op::{Done, Errno, FileId, IoCounters, Op, Refused, Tag, Token, Wait, Waker};
+use super::op::{Completion, Errno, FileId, IoCounters, Op, QueueFull, Tag, Token, Wait, Waker};
 use crate::types::{Micros, WallMs};
 use machine::Machine;
 use net::ConnId;
 use table::Open;
 
-pub use faults::{Effect, Faults, On, Order};
+#[doc(hidden)]
+pub use crate::compat::io::Effect;
+pub use faults::{FaultEffect, Faults, On, Order};
 pub use file::SECTOR_BYTES;
 pub use net::SOCKET_BYTES;
 pub use prng::Prng;
@@ -234,11 +236,11 @@ impl Drop for SimIo {
 }
 
 impl Io for SimIo {
-    fn submit(&mut self, op: Op, tag: Tag) -> Result<Token, Refused> {
+    fn submit(&mut self, op: Op, tag: Tag) -> Result<Token, QueueFull> {
         self.machine.borrow_mut().submit(self.engine, op, tag)
     }
 
-    fn reap(&mut self, wait: Wait, done: &mut Vec<Done>) -> Result<(), Errno> {
+    fn reap(&mut self, wait: Wait, done: &mut Vec<Completion>) -> Result<(), Errno> {
         self.machine.borrow_mut().reap(self.engine, wait, done)
     }
 

@@ -22,7 +22,8 @@ use super::driver::{
     Workers, residency,
 };
 use super::op::{
-    Done, Errno, FileId, IoCounters, Op, Outcome, Refused, Tag, Token, Wait, Waker, WriteHow,
+    Completion, Errno, FileId, IoCounters, Op, Outcome, QueueFull, Tag, Token, Wait, Waker,
+    WriteHow,
 };
 use super::sys;
 use super::{Io, OTHER_OPS_MIN};
@@ -84,7 +85,7 @@ pub struct SyscallIo {
     sockets: Vec<Readiness>,
     pending: Inflight<Pending>,
     parked: usize,
-    ready: VecDeque<Done>,
+    ready: VecDeque<Completion>,
     timers: Timers,
     epoll: Epoll,
     wake: Arc<Wake>,
@@ -119,7 +120,7 @@ impl SyscallIo {
     }
 
     fn finish(&mut self, op: Op, tag: Tag, result: Result<Outcome, Errno>) {
-        self.ready.push_back(Done { tag, op, result });
+        self.ready.push_back(Completion { tag, op, result });
     }
 
     fn complete_now(&mut self, op: Op, tag: Tag, result: Result<Outcome, Errno>) -> Token {
@@ -265,10 +266,10 @@ impl SyscallIo {
 }
 
 impl Io for SyscallIo {
-    fn submit(&mut self, op: Op, tag: Tag) -> Result<Token, Refused> {
+    fn submit(&mut self, op: Op, tag: Tag) -> Result<Token, QueueFull> {
         if self.in_flight() >= self.ops_max {
             self.counters.refused += 1;
-            return Err(Refused { op });
+            return Err(QueueFull { op });
         }
         self.counters.submitted += 1;
         Ok(match op {
@@ -303,7 +304,7 @@ impl Io for SyscallIo {
         })
     }
 
-    fn reap(&mut self, wait: Wait, done: &mut Vec<Done>) -> Result<(), Errno> {
+    fn reap(&mut self, wait: Wait, done: &mut Vec<Completion>) -> Result<(), Errno> {
         let deadline = wait.deadline();
         self.collect();
         loop {

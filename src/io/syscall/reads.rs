@@ -25,19 +25,19 @@ impl SyscallIo {
             Err(errno) => return self.complete_now(op, tag, Err(errno)),
         };
         let into = window_of(&mut op);
-        let len = into.room().min(max as usize);
-        let room = &mut into.spare_mut()[..len];
+        let len = into.spare_len().min(max as usize);
+        let spare = &mut into.spare_mut()[..len];
         let now = match (self.workers.are_inline(), kind) {
-            (true, _) => sys::read_at(fd, room, pos),
+            (true, _) => sys::read_at(fd, spare, pos),
             (false, FdKind::DirectFile) => Err(Errno::EAGAIN),
             // RWF_NOWAIT would start read-ahead, and those pages would stay cached.
             (false, _) if flags == libc::RWF_DONTCACHE => Err(Errno::EAGAIN),
-            (false, _) => match sys::read_flagged(fd, room, pos, libc::RWF_NOWAIT) {
+            (false, _) => match sys::read_flagged(fd, spare, pos, libc::RWF_NOWAIT) {
                 // A short read before end of file means that only a part is cached.
                 Ok(n) if (n as usize) < len && !ends_at(fd, pos + u64::from(n)) => {
                     Err(Errno::EAGAIN)
                 }
-                Err(Errno(libc::EOPNOTSUPP)) => sys::read_at(fd, room, pos),
+                Err(Errno(libc::EOPNOTSUPP)) => sys::read_at(fd, spare, pos),
                 result => result,
             },
         };
@@ -50,7 +50,7 @@ impl SyscallIo {
             return self.complete_now(op, tag, result);
         }
         self.files.hold(file);
-        let into = ReadTarget::of(room);
+        let into = ReadTarget::of(spare);
         let token = self.pending.insert(Pending { op, tag, waiting_on: WaitingOn::Worker });
         self.punt(token, FileCall::Read { fd, pos, flags, into });
         token

@@ -48,13 +48,13 @@ impl SyscallIo {
         self.counters.calls += 1;
         match op {
             Op::Recv { socket, into } => {
-                let (fd, room) = (self.files.held_fd(*socket), into.room());
+                let (fd, spare) = (self.files.held_fd(*socket), into.spare_len());
                 let n = sys::recv(fd, into.spare_mut())?;
                 into.grow(n as usize);
                 let state = &mut self.sockets[socket.slot as usize];
                 // A short read has drained the socket, and epoll will report new data. After a
                 // hang-up there is no further edge, so the socket stays readable.
-                state.readable = n as usize == room || state.hangup;
+                state.readable = n as usize == spare || state.hangup;
                 Ok(Outcome::Bytes(n))
             }
             Op::Send { socket, bufs, more } | Op::SendZc { socket, bufs, more } => {

@@ -5,7 +5,7 @@ use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
 use io_uring::{opcode, squeue, types};
 
-use crate::io::buffers::{Arena, Group};
+use crate::io::buffers::{Arena, BufList};
 use crate::io::driver::SplicePipe;
 use crate::io::op::{Errno, Op, OpenHow, Stat};
 use crate::io::sys;
@@ -51,7 +51,7 @@ impl Iovecs {
         Iovecs(Box::new(Message { iovecs, header: sys::message_of(&mut []) }))
     }
 
-    fn point_at(&mut self, bufs: &Group) {
+    fn point_at(&mut self, bufs: &BufList) {
         let Message { iovecs, header } = &mut *self.0;
         sys::gather(bufs, iovecs);
         *header = sys::message_of(iovecs);
@@ -116,9 +116,9 @@ const ARENA: u16 = 0;
 pub(super) fn on_arena(op: &mut Op, target: SqeFile, arena: &Arena) -> Option<squeue::Entry> {
     match op {
         Op::Read { pos, max, into, .. } => {
-            let room = into.spare_mut();
-            let (at, len) = (room.as_mut_ptr(), len_of(room.len()).min(*max));
-            arena.contains(room).then(|| {
+            let spare = into.spare_mut();
+            let (at, len) = (spare.as_mut_ptr(), len_of(spare.len()).min(*max));
+            arena.contains(spare).then(|| {
                 on!(target, |fd| opcode::ReadFixed::new(fd, at, len, ARENA).offset(*pos).build())
             })
         }
@@ -174,8 +174,8 @@ pub(super) fn on_file(op: &mut Op, state: &mut OpState, target: SqeFile) -> sque
                 .build())
         }
         (Op::Recv { into, .. }, _) => {
-            let room = into.spare_mut();
-            let (at, len) = (room.as_mut_ptr(), len_of(room.len()));
+            let spare = into.spare_mut();
+            let (at, len) = (spare.as_mut_ptr(), len_of(spare.len()));
             on!(target, |fd| opcode::Recv::new(fd, at, len).build())
         }
         (Op::Send { more, .. } | Op::SendZc { more, .. }, OpState::Iovecs(vector)) => {
@@ -192,8 +192,8 @@ pub(super) fn on_file(op: &mut Op, state: &mut OpState, target: SqeFile) -> sque
             on!(target, |fd| opcode::PollAdd::new(fd, libc::POLLOUT as u32).build())
         }
         (Op::Read { pos, max, into, .. } | Op::ReadOnce { pos, max, into, .. }, state) => {
-            let room = into.spare_mut();
-            let (at, len) = (room.as_mut_ptr(), len_of(room.len()).min(*max));
+            let spare = into.spare_mut();
+            let (at, len) = (spare.as_mut_ptr(), len_of(spare.len()).min(*max));
             let flags = if matches!(state, OpState::DontCache) { libc::RWF_DONTCACHE } else { 0 };
             on!(target, |fd| opcode::Read::new(fd, at, len).offset(*pos).rw_flags(flags).build())
         }

@@ -1,4 +1,4 @@
-//! The io_uring engine: ops become SQEs, and CQEs become [`Done`]s.
+//! The io_uring engine: ops become SQEs, and CQEs become [`Completion`]s.
 //!
 //! The engine owns each op and all memory that its SQE points to until the last CQE. It reuses a
 //! file slot only when no SQE can refer to it. `order.rs` defines the order of submission.
@@ -33,7 +33,8 @@ use super::driver::{
     Workers, residency,
 };
 use super::op::{
-    Done, Errno, FileId, IoCounters, Op, Outcome, Refused, Tag, Token, Wait, Waker, WriteHow,
+    Completion, Errno, FileId, IoCounters, Op, Outcome, QueueFull, Tag, Token, Wait, Waker,
+    WriteHow,
 };
 use super::sys;
 use crate::types::{Micros, WallMs};
@@ -41,7 +42,7 @@ use busy_poll::BusyPoll;
 use entries::{Iovecs, OpState, SqeFile};
 use ring::{Cqe, Ring};
 use send::{HEADER_BYTES_MAX, Pins};
-use setup::{Flags, SetupError, Size};
+use setup::{RingSize, SetupError, SetupFlags};
 use sizing::sockets_for_ops;
 
 /// The mechanism for buffered writes.
@@ -137,7 +138,7 @@ pub struct UringIo {
     kernel_ops: usize,
     /// Slots that are `detached`.
     detached: usize,
-    ready: VecDeque<Done>,
+    ready: VecDeque<Completion>,
     /// Receives, which are submitted last in each event-loop iteration.
     receives: VecDeque<squeue::Entry>,
     /// Buffered writes that this thread runs at the end of the iteration.
@@ -167,10 +168,10 @@ pub struct UringIo {
 impl UringIo {
     /// Creates an engine that only the calling thread may use.
     pub fn new(options: UringOptions) -> Result<UringIo, SetupError> {
-        UringIo::with_size(options, Size::of(options.entries))
+        UringIo::with_size(options, RingSize::of(options.entries))
     }
 
-    fn with_size(options: UringOptions, size: Size) -> Result<UringIo, SetupError> {
+    fn with_size(options: UringOptions, size: RingSize) -> Result<UringIo, SetupError> {
         let ring = Ring::new(size, options.fixed_files_max, options.iowq_max)?;
         // Each op in flight has one CQE to come, except zero-copy sends, which `is_full` counts
         // twice. So the completion queue cannot overflow.
@@ -217,12 +218,12 @@ impl UringIo {
 
     /// Enables adaptive busy polling: the thread spins briefly before it sleeps if completions
     /// arrive singly and in quick succession. This trades CPU time for a lone client's latency.
-    pub fn poll_busily(&mut self) {
+    pub fn enable_busy_poll(&mut self) {
         self.busy_poll.turn_on();
     }
 
     /// The io_uring_setup flags that the kernel accepted.
-    pub fn flags(&self) -> Flags {
+    pub fn flags(&self) -> SetupFlags {
         self.ring.flags()
     }
 
@@ -289,7 +290,7 @@ impl UringIo {
     }
 
     fn finish(&mut self, op: Op, tag: Tag, result: Result<Outcome, Errno>) {
-        self.ready.push_back(Done { tag, op, result });
+        self.ready.push_back(Completion { tag, op, result });
     }
 
     fn complete_now(&mut self, op: Op, tag: Tag, result: Result<Outcome, Errno>) -> Token {
@@ -458,10 +459,10 @@ impl Drop for UringIo {
 }
 
 impl Io for UringIo {
-    fn submit(&mut self, op: Op, tag: Tag) -> Result<Token, Refused> {
+    fn submit(&mut self, op: Op, tag: Tag) -> Result<Token, QueueFull> {
         if self.is_full() {
             self.counters.refused += 1;
-            return Err(Refused { op });
+            return Err(QueueFull { op });
         }
         self.counters.submitted += 1;
         Ok(match op {
@@ -502,7 +503,7 @@ impl Io for UringIo {
         Ok(())
     }
 
-    fn reap(&mut self, wait: Wait, done: &mut Vec<Done>) -> Result<(), Errno> {
+    fn reap(&mut self, wait: Wait, done: &mut Vec<Completion>) -> Result<(), Errno> {
         self.do_postponed()?;
         let deadline = wait.deadline();
         self.expire();

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use io_uring::{IoUring, Probe, squeue};
 
-use super::setup::{self, Flags, SetupError, Size};
+use super::setup::{self, RingSize, SetupError, SetupFlags};
 use crate::io::host::kernel::{self, Version};
 use crate::io::op::Errno;
 
@@ -59,7 +59,7 @@ pub(crate) struct Cqe {
 
 pub(crate) struct Ring {
     uring: IoUring,
-    flags: Flags,
+    flags: SetupFlags,
     probe: Probe,
     /// The ring's registered index if `enter_flags` has ENTER_REGISTERED_RING, else its descriptor.
     enter_fd: i32,
@@ -71,8 +71,8 @@ pub(crate) struct Ring {
 impl Ring {
     /// Creates a ring that only the calling thread may submit to. `files_max` limits the fixed file
     /// table, `iowq_max` the bounded (file) and unbounded (socket) io-wq workers.
-    pub fn new(size: Size, files_max: u32, iowq_max: [u32; 2]) -> Result<Ring, SetupError> {
-        let setup::Made { uring, flags } = setup::make_sized(size)?;
+    pub fn new(size: RingSize, files_max: u32, iowq_max: [u32; 2]) -> Result<Ring, SetupError> {
+        let setup::NewRing { uring, flags } = setup::make_sized(size)?;
         let mut probe = Probe::new();
         // If probing fails, no opcode counts as supported and the engine uses system calls.
         let _ = uring.submitter().register_probe(&mut probe);
@@ -97,7 +97,7 @@ impl Ring {
         })
     }
 
-    pub fn flags(&self) -> Flags {
+    pub fn flags(&self) -> SetupFlags {
         self.flags
     }
 
@@ -276,7 +276,7 @@ mod tests {
     fn a_dropped_ring_leaves_its_place_in_the_threads_table() {
         // The kernel's table has 16 slots per thread.
         let registered: Vec<bool> = (0..40)
-            .filter_map(|_| Ring::new(Size::of(setup::ENTRIES_MIN), 0, [0, 0]).ok())
+            .filter_map(|_| Ring::new(RingSize::of(setup::ENTRIES_MIN), 0, [0, 0]).ok())
             .map(|ring| ring.is_registered())
             .collect();
         assert!(registered.windows(2).all(|pair| pair[0] == pair[1]), "{registered:?}");

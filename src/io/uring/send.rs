@@ -5,7 +5,7 @@
 
 use super::UringIo;
 use super::entries::{self, OpState};
-use crate::io::buffers::Group;
+use crate::io::buffers::BufList;
 use crate::io::op::{Errno, FileId, Op, Outcome, Tag, Token};
 use crate::io::sys;
 
@@ -28,7 +28,7 @@ pub(super) struct Pins {
     pub sends: usize,
     sends_max: usize,
     /// Empty buffer lists, kept for their capacity.
-    spare: Vec<Group>,
+    spare: Vec<BufList>,
 }
 
 impl Pins {

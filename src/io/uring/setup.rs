@@ -4,8 +4,11 @@ use std::fmt;
 
 use io_uring::IoUring;
 
-use crate::io::host::kernel::{self, Gate, Version};
+use crate::io::host::kernel::{self, UringRestrictions, Version};
 use crate::io::op::Errno;
+
+#[doc(hidden)]
+pub use crate::compat::io::{Flag, Flags, Made, Size, settle};
 
 /// The oldest kernel whose io_uring is used. 6.1 brought DEFER_TASKRUN and reliable cancellation.
 pub const KERNEL_MIN: Version = Version::new(6, 1);
@@ -21,7 +24,7 @@ const COMPLETIONS_MAX: u32 = 65_536;
 
 /// An optional io_uring_setup flag.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Flag {
+pub enum SetupFlag {
     NoSqarray,
     DeferTaskrun,
     SingleIssuer,
@@ -30,36 +33,36 @@ pub enum Flag {
     CqSize,
 }
 
-impl Flag {
+impl SetupFlag {
     /// All flags, newest first: the order in which they are dropped.
-    pub const ALL: [Flag; 6] = [
-        Flag::NoSqarray,
-        Flag::DeferTaskrun,
-        Flag::SingleIssuer,
-        Flag::CoopTaskrun,
-        Flag::SubmitAll,
-        Flag::CqSize,
+    pub const ALL: [SetupFlag; 6] = [
+        SetupFlag::NoSqarray,
+        SetupFlag::DeferTaskrun,
+        SetupFlag::SingleIssuer,
+        SetupFlag::CoopTaskrun,
+        SetupFlag::SubmitAll,
+        SetupFlag::CqSize,
     ];
 
     pub fn name(self) -> &'static str {
         match self {
-            Flag::NoSqarray => "NO_SQARRAY",
-            Flag::DeferTaskrun => "DEFER_TASKRUN",
-            Flag::SingleIssuer => "SINGLE_ISSUER",
-            Flag::CoopTaskrun => "COOP_TASKRUN",
-            Flag::SubmitAll => "SUBMIT_ALL",
-            Flag::CqSize => "CQSIZE",
+            SetupFlag::NoSqarray => "NO_SQARRAY",
+            SetupFlag::DeferTaskrun => "DEFER_TASKRUN",
+            SetupFlag::SingleIssuer => "SINGLE_ISSUER",
+            SetupFlag::CoopTaskrun => "COOP_TASKRUN",
+            SetupFlag::SubmitAll => "SUBMIT_ALL",
+            SetupFlag::CqSize => "CQSIZE",
         }
     }
 
     pub fn since(self) -> Version {
         match self {
-            Flag::NoSqarray => Version::new(6, 6),
-            Flag::DeferTaskrun => Version::new(6, 1),
-            Flag::SingleIssuer => Version::new(6, 0),
-            Flag::CoopTaskrun => Version::new(5, 19),
-            Flag::SubmitAll => Version::new(5, 18),
-            Flag::CqSize => Version::new(5, 5),
+            SetupFlag::NoSqarray => Version::new(6, 6),
+            SetupFlag::DeferTaskrun => Version::new(6, 1),
+            SetupFlag::SingleIssuer => Version::new(6, 0),
+            SetupFlag::CoopTaskrun => Version::new(5, 19),
+            SetupFlag::SubmitAll => Version::new(5, 18),
+            SetupFlag::CqSize => Version::new(5, 5),
         }
     }
 
@@ -68,45 +71,45 @@ impl Flag {
     }
 }
 
-/// A set of [`Flag`]s.
+/// A set of [`SetupFlag`]s.
 #[derive(Copy, Clone, PartialEq, Eq, Default)]
-pub struct Flags(u8);
+pub struct SetupFlags(u8);
 
-impl Flags {
-    fn all() -> Flags {
-        Flags(Flag::ALL.iter().fold(0, |bits, flag| bits | flag.bit()))
+impl SetupFlags {
+    fn all() -> SetupFlags {
+        SetupFlags(SetupFlag::ALL.iter().fold(0, |bits, flag| bits | flag.bit()))
     }
 
-    pub fn has(self, flag: Flag) -> bool {
+    pub fn has(self, flag: SetupFlag) -> bool {
         self.0 & flag.bit() != 0
     }
 
-    fn with(self, flag: Flag) -> Flags {
-        Flags(self.0 | flag.bit())
+    fn with(self, flag: SetupFlag) -> SetupFlags {
+        SetupFlags(self.0 | flag.bit())
     }
 
-    fn without(self, flag: Flag) -> Flags {
-        Flags(self.0 & !flag.bit())
+    fn without(self, flag: SetupFlag) -> SetupFlags {
+        SetupFlags(self.0 & !flag.bit())
     }
 
     /// Removes invalid combinations: DEFER_TASKRUN needs SINGLE_ISSUER and supersedes COOP_TASKRUN.
-    fn allowed(self) -> Flags {
+    fn allowed(self) -> SetupFlags {
         let mut flags = self;
-        if !flags.has(Flag::SingleIssuer) {
-            flags = flags.without(Flag::DeferTaskrun);
+        if !flags.has(SetupFlag::SingleIssuer) {
+            flags = flags.without(SetupFlag::DeferTaskrun);
         }
-        if flags.has(Flag::DeferTaskrun) {
-            flags = flags.without(Flag::CoopTaskrun);
+        if flags.has(SetupFlag::DeferTaskrun) {
+            flags = flags.without(SetupFlag::CoopTaskrun);
         }
         flags
     }
 
     pub fn names(self) -> Vec<&'static str> {
-        Flag::ALL.into_iter().filter(|flag| self.has(*flag)).map(Flag::name).collect()
+        SetupFlag::ALL.into_iter().filter(|flag| self.has(*flag)).map(SetupFlag::name).collect()
     }
 }
 
-impl fmt::Debug for Flags {
+impl fmt::Debug for SetupFlags {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.names().join("|"))
     }
@@ -116,13 +119,13 @@ impl fmt::Debug for Flags {
 ///
 /// Starts with all flags and drops the newest while the result is EINVAL. Then retries each dropped
 /// flag, so that one rejected flag does not cost the others.
-pub fn settle<R>(
-    mut try_setup: impl FnMut(Flags) -> Result<R, Errno>,
-) -> Result<(R, Flags), Errno> {
-    let mut wanted = Flags::all();
+pub fn negotiate_flags<R>(
+    mut try_setup: impl FnMut(SetupFlags) -> Result<R, Errno>,
+) -> Result<(R, SetupFlags), Errno> {
+    let mut wanted = SetupFlags::all();
     let mut dropped = Vec::new();
     let mut accepted = None;
-    for flag in Flag::ALL.into_iter().map(Some).chain([None]) {
+    for flag in SetupFlag::ALL.into_iter().map(Some).chain([None]) {
         match try_setup(wanted.allowed()) {
             Ok(ring) => {
                 accepted = Some((ring, wanted));
@@ -189,25 +192,25 @@ pub fn buffers_text(bytes: usize, errno: Errno) -> String {
 
 /// Lengths of a ring's two queues. Both are powers of two.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Size {
+pub struct RingSize {
     /// Entries of the submission queue.
     pub entries: u32,
     /// Entries of the completion queue, which bound the number of ops in flight.
     pub completions: u32,
 }
 
-impl Size {
+impl RingSize {
     /// The default size for this many submission entries.
-    pub fn of(entries: u32) -> Size {
-        Size::with_completions(entries, 0)
+    pub fn of(entries: u32) -> RingSize {
+        RingSize::with_completions(entries, 0)
     }
 
     /// A size with at least `completions` completion entries, up to the kernel's maximum.
-    pub fn with_completions(entries: u32, completions: u32) -> Size {
+    pub fn with_completions(entries: u32, completions: u32) -> RingSize {
         let entries = entries.clamp(ENTRIES_MIN, COMPLETIONS_MAX / CQ_FACTOR).next_power_of_two();
         let least = entries * CQ_FACTOR;
         let completions = completions.clamp(least, COMPLETIONS_MAX).next_power_of_two();
-        Size { entries, completions }
+        RingSize { entries, completions }
     }
 
     /// Bytes that the kernel charges to RLIMIT_MEMLOCK.
@@ -219,19 +222,19 @@ impl Size {
     }
 
     /// Halves the queue that takes more memory. `None` at the minimum size.
-    fn smaller(self) -> Option<Size> {
-        let Size { entries, completions } = self;
+    fn smaller(self) -> Option<RingSize> {
+        let RingSize { entries, completions } = self;
         if completions > entries * CQ_FACTOR {
-            Some(Size { entries, completions: completions / 2 })
+            Some(RingSize { entries, completions: completions / 2 })
         } else if entries > ENTRIES_MIN {
-            Some(Size { entries: entries / 2, completions })
+            Some(RingSize { entries: entries / 2, completions })
         } else {
             None
         }
     }
 
     /// Shrinks this size until it takes at most `bytes` or is the minimum.
-    pub fn within(self, bytes: u64) -> Size {
+    pub fn within(self, bytes: u64) -> RingSize {
         let sizes = std::iter::successors(Some(self), |size| size.smaller());
         sizes
             .clone()
@@ -242,34 +245,34 @@ impl Size {
 
 /// Locked memory that a ring with this many submission entries takes, in bytes.
 pub fn ring_bytes(entries: u32) -> u64 {
-    Size::of(entries).bytes()
+    RingSize::of(entries).bytes()
 }
 
-pub struct Made {
+pub struct NewRing {
     pub uring: IoUring,
-    pub flags: Flags,
+    pub flags: SetupFlags,
 }
 
-fn build(size: Size, flags: Flags) -> Result<IoUring, Errno> {
+fn build(size: RingSize, flags: SetupFlags) -> Result<IoUring, Errno> {
     let mut builder = IoUring::builder();
     // Keeps the ring's mappings out of forked children, where copy-on-write could divert writes.
     builder.dontfork();
-    if flags.has(Flag::CqSize) {
+    if flags.has(SetupFlag::CqSize) {
         builder.setup_cqsize(size.completions);
     }
-    if flags.has(Flag::SubmitAll) {
+    if flags.has(SetupFlag::SubmitAll) {
         builder.setup_submit_all();
     }
-    if flags.has(Flag::SingleIssuer) {
+    if flags.has(SetupFlag::SingleIssuer) {
         builder.setup_single_issuer();
     }
-    if flags.has(Flag::DeferTaskrun) {
+    if flags.has(SetupFlag::DeferTaskrun) {
         builder.setup_defer_taskrun().setup_taskrun_flag();
     }
-    if flags.has(Flag::CoopTaskrun) {
+    if flags.has(SetupFlag::CoopTaskrun) {
         builder.setup_coop_taskrun().setup_taskrun_flag();
     }
-    if flags.has(Flag::NoSqarray) {
+    if flags.has(SetupFlag::NoSqarray) {
         builder.setup_no_sqarray();
     }
     builder.build(size.entries).map_err(crate::io::sys::errno_of)
@@ -277,8 +280,8 @@ fn build(size: Size, flags: Flags) -> Result<IoUring, Errno> {
 
 /// Retries with smaller sizes while the result is ENOMEM.
 fn shrink<R>(
-    mut size: Size,
-    mut try_size: impl FnMut(Size) -> Result<R, Errno>,
+    mut size: RingSize,
+    mut try_size: impl FnMut(RingSize) -> Result<R, Errno>,
 ) -> Result<R, Errno> {
     loop {
         match (try_size(size), size.smaller()) {
@@ -289,29 +292,29 @@ fn shrink<R>(
 }
 
 /// Creates a ring with at most `entries` submission entries, for the calling thread only.
-pub fn make(entries: u32) -> Result<Made, SetupError> {
-    make_sized(Size::of(entries))
+pub fn make(entries: u32) -> Result<NewRing, SetupError> {
+    make_sized(RingSize::of(entries))
 }
 
 /// Like [`make`], but the caller also chooses the length of the completion queue.
-pub fn make_sized(size: Size) -> Result<Made, SetupError> {
-    make_on(kernel::running(), size, build).map(|(uring, flags)| Made { uring, flags })
+pub fn make_sized(size: RingSize) -> Result<NewRing, SetupError> {
+    make_on(kernel::running(), size, build).map(|(uring, flags)| NewRing { uring, flags })
 }
 
 fn make_on<R>(
     running: Version,
-    size: Size,
-    mut build: impl FnMut(Size, Flags) -> Result<R, Errno>,
-) -> Result<(R, Flags), SetupError> {
+    size: RingSize,
+    mut build: impl FnMut(RingSize, SetupFlags) -> Result<R, Errno>,
+) -> Result<(R, SetupFlags), SetupError> {
     if running < KERNEL_MIN {
         return Err(SetupError::TooOld { running });
     }
-    shrink(size, |size| settle(|flags| build(size, flags))).map_err(|errno| match errno {
+    shrink(size, |size| negotiate_flags(|flags| build(size, flags))).map_err(|errno| match errno {
         Errno(libc::ENOMEM) => {
             SetupError::Memlock { limit: kernel::memlock().soft, need: ring_bytes(ENTRIES_MIN) }
         }
         Errno(libc::EPERM | libc::ENOSYS | libc::EACCES) => {
-            SetupError::Forbidden { why: Gate::read().explain(errno) }
+            SetupError::Forbidden { why: UringRestrictions::read().explain(errno) }
         }
         errno => SetupError::Failed(errno),
     })
@@ -322,13 +325,13 @@ mod tests {
     use super::*;
 
     /// Acts like a kernel that knows only the flags up to its own version.
-    fn kernel_at(version: Version) -> impl FnMut(Flags) -> Result<u32, Errno> {
+    fn kernel_at(version: Version) -> impl FnMut(SetupFlags) -> Result<u32, Errno> {
         let mut calls = 0;
         move |flags| {
             calls += 1;
-            let known = |flag: &Flag| !flags.has(*flag) || flag.since() <= version;
-            assert!(!flags.has(Flag::DeferTaskrun) || flags.has(Flag::SingleIssuer));
-            if Flag::ALL.iter().all(known) { Ok(calls) } else { Err(Errno::EINVAL) }
+            let known = |flag: &SetupFlag| !flags.has(*flag) || flag.since() <= version;
+            assert!(!flags.has(SetupFlag::DeferTaskrun) || flags.has(SetupFlag::SingleIssuer));
+            if SetupFlag::ALL.iter().all(known) { Ok(calls) } else { Err(Errno::EINVAL) }
         }
     }
 
@@ -344,31 +347,34 @@ mod tests {
             ((6, 6), vec!["NO_SQARRAY", "DEFER_TASKRUN", "SINGLE_ISSUER", "SUBMIT_ALL", "CQSIZE"]),
         ] {
             let version = Version::new(version.0, version.1);
-            let (_, flags) = settle(kernel_at(version)).unwrap();
+            let (_, flags) = negotiate_flags(kernel_at(version)).unwrap();
             assert_eq!(flags.names(), names, "{version}");
         }
     }
 
     #[test]
     fn one_refused_flag_costs_only_itself_and_what_needs_it() {
-        for refused in Flag::ALL {
+        for refused in SetupFlag::ALL {
             let mut tries = 0;
-            let (_, flags) = settle(|flags| {
+            let (_, flags) = negotiate_flags(|flags| {
                 tries += 1;
                 if flags.has(refused) { Err(Errno::EINVAL) } else { Ok(()) }
             })
             .unwrap();
-            let best = Flags::all().without(refused).allowed();
+            let best = SetupFlags::all().without(refused).allowed();
             assert_eq!(flags, best, "without {}", refused.name());
-            assert!(tries <= 2 * Flag::ALL.len() + 1);
+            assert!(tries <= 2 * SetupFlag::ALL.len() + 1);
         }
-        assert_eq!(settle(|_| Err::<(), _>(Errno::EINVAL)).unwrap_err(), Errno::EINVAL);
-        assert_eq!(settle(|_| Err::<(), _>(Errno(libc::EPERM))).unwrap_err().0, libc::EPERM);
+        assert_eq!(negotiate_flags(|_| Err::<(), _>(Errno::EINVAL)).unwrap_err(), Errno::EINVAL);
+        assert_eq!(
+            negotiate_flags(|_| Err::<(), _>(Errno(libc::EPERM))).unwrap_err().0,
+            libc::EPERM
+        );
     }
 
     #[test]
     fn an_old_kernel_is_named_before_anything_is_tried() {
-        let made = make_on(Version::new(5, 15), Size::of(256), |_, _| -> Result<(), Errno> {
+        let made = make_on(Version::new(5, 15), RingSize::of(256), |_, _| -> Result<(), Errno> {
             panic!("no set-up on an old kernel")
         });
         let text = made.unwrap_err().to_string();
@@ -378,13 +384,13 @@ mod tests {
     #[test]
     fn a_small_memlock_makes_a_smaller_ring_then_one_message() {
         let fits = |max: u64| {
-            move |size: Size, _| {
+            move |size: RingSize, _| {
                 if size.bytes() <= max { Ok(size) } else { Err(Errno(libc::ENOMEM)) }
             }
         };
-        let (size, _) = make_on(KERNEL_MIN, Size::of(1024), fits(64 << 10)).unwrap();
-        assert_eq!(size, Size { entries: 256, completions: 2048 });
-        let text = make_on(KERNEL_MIN, Size::of(1024), fits(0)).unwrap_err().to_string();
+        let (size, _) = make_on(KERNEL_MIN, RingSize::of(1024), fits(64 << 10)).unwrap();
+        assert_eq!(size, RingSize { entries: 256, completions: 2048 });
+        let text = make_on(KERNEL_MIN, RingSize::of(1024), fits(0)).unwrap_err().to_string();
         for part in ["KiB", "LimitMEMLOCK", "--ulimit memlock", "Kubernetes", "ulimit -l"] {
             assert!(text.contains(part), "{part} is not in: {text}");
         }

@@ -1,7 +1,7 @@
 //! Sizes a ring for a number of sockets, and the reverse.
 
 use super::send::OPS_PER_PIN;
-use super::setup::{SetupError, Size};
+use super::setup::{RingSize, SetupError};
 use super::{INTERNAL_ENTRIES, UringIo, UringOptions};
 use crate::io::OTHER_OPS_MIN;
 
@@ -27,7 +27,7 @@ impl UringIo {
     ) -> Result<UringIo, SetupError> {
         let ops = ops_for_sockets(sockets).saturating_add(INTERNAL_ENTRIES as usize);
         let completions = u32::try_from(ops).unwrap_or(u32::MAX);
-        let size = Size::with_completions(options.entries, completions).within(locked_bytes);
+        let size = RingSize::with_completions(options.entries, completions).within(locked_bytes);
         UringIo::with_size(options, size)
     }
 }

@@ -132,7 +132,7 @@ impl ReceiveBuffer {
                 larger.extend_from_slice(window.bytes());
                 if past_bound {
                     // Bytes of the next frame would keep this chunk in use.
-                    larger.limit_room(missing.max(1));
+                    larger.limit_spare(missing.max(1));
                 }
                 window = larger;
             }

@@ -13,20 +13,22 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::errors::WriteErrors;
-use super::faults::{Effect, Faults, Order};
+use super::faults::{FaultEffect, Faults, Order};
 use super::file::sectors;
 use super::net::{ConnId, ListenerId, Net};
 use super::prng::Prng;
 use super::table::{Open, Table};
 use super::tree::{Inode, Tree};
-use crate::io::op::{Done, Errno, FileId, IoCounters, Op, Refused, Tag, Token, Wait, WriteHow};
+use crate::io::op::{
+    Completion, Errno, FileId, IoCounters, Op, QueueFull, Tag, Token, Wait, WriteHow,
+};
 use crate::types::{Micros, WallMs};
 use perform::joined;
 
 pub(super) struct Engine {
     process: u32,
     pub(super) table: Table,
-    ready: VecDeque<Done>,
+    ready: VecDeque<Completion>,
     in_flight: usize,
     /// Completion time of the last op, in FIFO order.
     last_due: Micros,
@@ -216,11 +218,11 @@ impl Machine {
 
     // Submit and reap.
 
-    pub fn submit(&mut self, engine: usize, op: Op, tag: Tag) -> Result<Token, Refused> {
+    pub fn submit(&mut self, engine: usize, op: Op, tag: Tag) -> Result<Token, QueueFull> {
         let full = self.engines[engine].in_flight >= self.faults.queue_max;
         if full || !self.is_alive(engine) {
             self.engines[engine].counters.refused += 1;
-            return Err(Refused { op });
+            return Err(QueueFull { op });
         }
         let token = self.next_token;
         self.next_token += 1;
@@ -262,15 +264,15 @@ impl Machine {
         let path = file.map(|file| file.path.as_path()).or(path_of(&request.op));
         let Some(path) = path else { return 0 };
         match self.faults.draw(&request.op, path, &mut self.prng) {
-            Some(Effect::Fail(errno)) => {
+            Some(FaultEffect::Fail(errno)) => {
                 request.failure = request.failure.or(Some(errno));
                 0
             }
-            Some(Effect::Short(n)) => {
+            Some(FaultEffect::Short(n)) => {
                 request.short = Some(n);
                 0
             }
-            Some(Effect::DelayUs(us)) => us,
+            Some(FaultEffect::DelayUs(us)) => us,
             None => 0,
         }
     }
@@ -310,7 +312,12 @@ impl Machine {
         self.next_event += 1;
     }
 
-    pub fn reap(&mut self, engine: usize, wait: Wait, done: &mut Vec<Done>) -> Result<(), Errno> {
+    pub fn reap(
+        &mut self,
+        engine: usize,
+        wait: Wait,
+        done: &mut Vec<Completion>,
+    ) -> Result<(), Errno> {
         if !self.is_alive(engine) {
             return Err(Errno::EBADF);
         }
@@ -351,7 +358,7 @@ impl Machine {
         self.run_due();
     }
 
-    fn hand_out(&mut self, engine: usize, done: &mut Vec<Done>) -> bool {
+    fn hand_out(&mut self, engine: usize, done: &mut Vec<Completion>) -> bool {
         let engine = &mut self.engines[engine];
         let some = !engine.ready.is_empty();
         engine.in_flight -= engine.ready.len();
@@ -391,7 +398,7 @@ impl Machine {
             return;
         };
         self.steps += u64::from(is_step(&request.op));
-        let done = Done { tag: request.tag, op: request.op, result };
+        let done = Completion { tag: request.tag, op: request.op, result };
         self.engines[request.engine].ready.push_back(done);
         self.release_all(request.open, request.source);
         self.stopped |= self.stop_at == Some(self.steps);

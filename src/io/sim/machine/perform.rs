@@ -185,7 +185,7 @@ impl Machine {
         let short = request.short.map_or(usize::MAX, |n| n as usize);
         let moved = match &mut request.op {
             Op::Read { pos, max, into, .. } | Op::ReadOnce { pos, max, into, .. } => {
-                let max = (*max as usize).min(into.room()).min(short);
+                let max = (*max as usize).min(into.spare_len()).min(short);
                 check_direct(file, *pos, &[&*into.spare_mut()])?;
                 let data = self.tree.file(file.inode);
                 let bytes = if file.direct {
@@ -230,7 +230,7 @@ impl Machine {
             (Op::Accept { .. }, Some(Open::Socket(_))) => Err(Errno::EINVAL),
             (Op::Recv { into, .. }, Some(Open::Socket(conn))) => {
                 let prng = partial(order, &mut self.prng);
-                let Some(bytes) = self.net.recv(*conn, into.room(), prng).transpose()? else {
+                let Some(bytes) = self.net.recv(*conn, into.spare_len(), prng).transpose()? else {
                     return Ok(None);
                 };
                 into.extend_from_slice(&bytes);
