@@ -36,10 +36,8 @@ impl LogThrottle {
     }
 }
 
-pub type Kind = LocalKey<RefCell<LogThrottle>>;
-
 /// Like [`LogThrottle::allow`], for a thread-local throttle and the monotonic clock.
-pub fn allow(kind: &'static Kind) -> Option<u64> {
+pub fn allow(kind: &'static LocalKey<RefCell<LogThrottle>>) -> Option<u64> {
     static START: OnceLock<Instant> = OnceLock::new();
     let since = START.get_or_init(Instant::now).elapsed();
     kind.with_borrow_mut(|throttle| throttle.allow(Micros(since.as_micros() as u64)))

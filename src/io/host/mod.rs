@@ -3,5 +3,7 @@
 pub mod cgroup;
 pub mod cpu;
 pub mod kernel;
-pub(super) mod mounts;
+// Public for `ringlog-bench`.
+#[doc(hidden)]
+pub mod mounts;
 pub mod volume;

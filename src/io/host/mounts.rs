@@ -2,47 +2,60 @@
 
 use std::path::{Path, PathBuf};
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// One line of mountinfo.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Mount {
     pub point: PathBuf,
     pub fs: String,
     pub source: String,
-    /// Options of the mount and of the file system, in one list.
-    pub options: Vec<String>,
+    /// The comma-separated options of the mount.
+    pub options: String,
+    /// The comma-separated options of the file system.
+    pub super_options: String,
+}
+
+impl Mount {
+    /// Both kinds of options in one list, without duplicates.
+    pub(crate) fn all_options(&self) -> Vec<String> {
+        let mut all = Vec::new();
+        for option in self.options.split(',').chain(self.super_options.split(',')) {
+            if !option.is_empty() && !all.iter().any(|known| known == option) {
+                all.push(option.to_string());
+            }
+        }
+        all
+    }
 }
 
 /// The mount that contains the canonical `path`: the longest matching mount point, and among equal
 /// ones the last, which hides the others.
-pub fn holding<'a>(mounts: &'a [Mount], path: &Path) -> Option<&'a Mount> {
+pub fn containing<'a>(mounts: &'a [Mount], path: &Path) -> Option<&'a Mount> {
     mounts
         .iter()
         .filter(|mount| path.starts_with(&mount.point))
         .max_by_key(|mount| mount.point.components().count())
 }
 
+/// The mounts of this process. Empty without /proc.
 pub fn read() -> Vec<Mount> {
-    let text = std::fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
-    text.lines().filter_map(parse_line).collect()
+    parse(&std::fs::read_to_string("/proc/self/mountinfo").unwrap_or_default())
+}
+
+/// Parses the content of a mountinfo file, skipping invalid lines.
+pub fn parse(mountinfo: &str) -> Vec<Mount> {
+    mountinfo.lines().filter_map(parse_line).collect()
 }
 
 /// Parses `36 35 98:0 /root /point rw,noatime master:1 - ext4 /dev/sda1 rw,errors=continue`.
 fn parse_line(line: &str) -> Option<Mount> {
     let (mount, fs) = line.split_once(" - ")?;
-    let mut mount = mount.split(' ').skip(4);
-    let (point, per_mount) = (mount.next()?, mount.next()?);
-    let mut fs = fs.split(' ');
-    let (name, source, per_fs) = (fs.next()?, fs.next()?, fs.next().unwrap_or(""));
-    let mut options: Vec<String> = Vec::new();
-    for option in per_mount.split(',').chain(per_fs.split(',')).filter(|o| !o.is_empty()) {
-        if !options.iter().any(|known| known == option) {
-            options.push(option.to_string());
-        }
-    }
+    let (mut mount, mut fs) = (mount.split(' ').skip(4), fs.split(' '));
     Some(Mount {
-        point: PathBuf::from(unescape(point)),
-        fs: name.to_string(),
-        source: unescape(source),
-        options,
+        point: PathBuf::from(unescape(mount.next()?)),
+        options: mount.next()?.to_string(),
+        fs: fs.next()?.to_string(),
+        source: unescape(fs.next()?),
+        super_options: fs.next().unwrap_or_default().to_string(),
     })
 }
 
@@ -70,12 +83,12 @@ garbage
 
     #[test]
     fn the_longest_and_last_mount_holds_a_path() {
-        let mounts: Vec<Mount> = TEXT.lines().filter_map(parse_line).collect();
+        let mounts = parse(TEXT);
         assert_eq!(mounts.len(), 5);
-        let fs_of = |path: &str| holding(&mounts, Path::new(path)).map(|m| m.fs.as_str());
+        let fs_of = |path: &str| containing(&mounts, Path::new(path)).map(|m| m.fs.as_str());
         assert_eq!(fs_of("/data/topic"), Some("xfs"));
         assert_eq!(fs_of("/database"), Some("ext4"));
         assert_eq!(fs_of("/with space/x"), Some("overlay"));
-        assert_eq!(mounts[1].options, ["rw", "relatime", "nobarrier", "data=ordered"]);
+        assert_eq!(mounts[1].all_options(), ["rw", "relatime", "nobarrier", "data=ordered"]);
     }
 }

@@ -105,12 +105,8 @@ impl DirFacts {
         let path = dir.canonicalize().map_err(sys::errno_of)?;
         let meta = std::fs::metadata(&path).map_err(sys::errno_of)?;
         let mounts = mounts::read();
-        let mount = mounts::holding(&mounts, &path).cloned().unwrap_or(Mount {
-            point: PathBuf::from("/"),
-            fs: "unknown".to_string(),
-            source: String::new(),
-            options: Vec::new(),
-        });
+        let unknown = Mount { point: "/".into(), fs: "unknown".into(), ..Mount::default() };
+        let mount = mounts::containing(&mounts, &path).cloned().unwrap_or(unknown);
         let has_journal = ext4::has_journal(&mount.fs, meta.st_dev());
         let forgets_lengths =
             has_journal == Some(false) && !ext4::syncs_lengths_without(&kernel::release());
@@ -122,10 +118,10 @@ impl DirFacts {
             copies_on_write: ["btrfs", "zfs", "bcachefs"].contains(&mount.fs.as_str()),
             device: device_of(meta.st_dev(), &mount.source),
             path,
+            options: mount.all_options(),
             fs: mount.fs,
             source: mount.source,
             mount_point: mount.point,
-            options: mount.options,
         })
     }
 
@@ -139,7 +135,7 @@ impl DirFacts {
 /// journal on a kernel whose fdatasync(2) may skip the file length.
 fn durable(mount: &Mount, forgets_lengths: bool) -> DirCheck {
     let no = |why: String| DirCheck { holds: false, why };
-    let has = |option: &str| mount.options.iter().any(|known| known == option);
+    let has = |option: &str| mount.all_options().iter().any(|known| known == option);
     let fs = mount.fs.as_str();
     match fs {
         "tmpfs" | "ramfs" | "devtmpfs" | "hugetlbfs" => {
@@ -363,12 +359,7 @@ mod tests {
     use super::*;
 
     fn mount(fs: &str, options: &[&str]) -> Mount {
-        Mount {
-            point: PathBuf::from("/"),
-            fs: fs.to_string(),
-            source: String::new(),
-            options: options.iter().map(|option| option.to_string()).collect(),
-        }
+        Mount { fs: fs.to_string(), options: options.join(","), ..Mount::default() }
     }
 
     #[test]
