@@ -3,9 +3,13 @@
 use std::ffi::CString;
 use std::mem::MaybeUninit;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV4, SocketAddrV6, TcpListener};
-use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
+use std::os::fd::{AsRawFd, BorrowedFd, FromRawFd, OwnedFd, RawFd};
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
+
+use rustix::fs::{self, FileType, OFlags};
+use rustix::net::{self, sockopt};
+use rustix::pipe::{self, PipeFlags};
 
 use super::buffers::BufList;
 use super::op::{Errno, OpenHow, WriteHow};
@@ -40,8 +44,14 @@ pub(crate) fn own_fd(fd: u32) -> OwnedFd {
     unsafe { OwnedFd::from_raw_fd(fd as RawFd) }
 }
 
-pub(crate) fn errno_of(error: std::io::Error) -> Errno {
-    Errno(error.raw_os_error().unwrap_or(libc::EINVAL))
+/// Borrows a descriptor for one call.
+fn borrow<'a>(fd: RawFd) -> BorrowedFd<'a> {
+    // SAFETY: the engines keep a descriptor open for as long as an op uses it.
+    unsafe { BorrowedFd::borrow_raw(fd) }
+}
+
+pub(crate) fn errno_of(error: impl Into<std::io::Error>) -> Errno {
+    Errno(error.into().raw_os_error().unwrap_or(libc::EINVAL))
 }
 
 /// The path as a C string. EINVAL if it contains a NUL byte.
@@ -72,18 +82,14 @@ pub(crate) fn open(path: &Path, how: OpenHow) -> Result<OwnedFd, Errno> {
 
 /// Checks that a file opened with [`open_flags`] is regular: EISDIR for a directory, else ENXIO.
 pub(crate) fn as_file(fd: OwnedFd) -> Result<OwnedFd, Errno> {
-    match stat(fd.as_raw_fd())?.st_mode & libc::S_IFMT {
-        libc::S_IFREG => {}
-        libc::S_IFDIR => return Err(Errno(libc::EISDIR)),
+    match FileType::from_raw_mode(fs::fstat(&fd).map_err(errno_of)?.st_mode) {
+        FileType::RegularFile => {}
+        FileType::Directory => return Err(Errno(libc::EISDIR)),
         _ => return Err(Errno::ENXIO),
     }
-    // SAFETY: fcntl(2) with these two commands takes no pointers.
-    let flags = unsafe { libc::fcntl(fd.as_raw_fd(), libc::F_GETFL) };
-    check_call(flags)?;
     // With O_NONBLOCK, io_uring returns EAGAIN instead of waiting for the device.
-    let flags = flags & !libc::O_NONBLOCK;
-    // SAFETY: as above.
-    check_call(unsafe { libc::fcntl(fd.as_raw_fd(), libc::F_SETFL, flags) })?;
+    let flags = fs::fcntl_getfl(&fd).map_err(errno_of)? - OFlags::NONBLOCK;
+    fs::fcntl_setfl(&fd, flags).map_err(errno_of)?;
     Ok(fd)
 }
 
@@ -261,16 +267,11 @@ pub(crate) fn splice(from: RawFd, pos: Option<u64>, to: RawFd, len: u32) -> Resu
 
 /// Creates a pipe. Returns its read end, its write end and the capacity that the kernel granted.
 pub(crate) fn pipe(wanted: u32) -> Result<(OwnedFd, OwnedFd, u32), Errno> {
-    let mut ends = [0; 2];
-    // SAFETY: `ends` is a local array of two ints.
-    check_call(unsafe { libc::pipe2(ends.as_mut_ptr(), libc::O_CLOEXEC | libc::O_NONBLOCK) })?;
-    let (read_end, write_end) = (check_fd(ends[0])?, check_fd(ends[1])?);
-    // SAFETY: fcntl(2) with these two commands takes no pointers. On failure the size is unchanged.
-    let size = unsafe {
-        libc::fcntl(write_end.as_raw_fd(), libc::F_SETPIPE_SZ, wanted as libc::c_int);
-        libc::fcntl(write_end.as_raw_fd(), libc::F_GETPIPE_SZ)
-    };
-    Ok((read_end, write_end, check_call(size)? as u32))
+    let (read_end, write_end) =
+        pipe::pipe_with(PipeFlags::CLOEXEC | PipeFlags::NONBLOCK).map_err(errno_of)?;
+    let _ = pipe::fcntl_setpipe_size(&write_end, wanted as usize);
+    let capacity = pipe::fcntl_getpipe_size(&write_end).map_err(errno_of)?;
+    Ok((read_end, write_end, capacity as u32))
 }
 
 /// Decodes an IPv4 or IPv6 socket address.
@@ -308,13 +309,9 @@ pub(crate) const ACCEPT_FLAGS: libc::c_int = libc::SOCK_NONBLOCK | libc::SOCK_CL
 
 /// Accepts one connection from a non-blocking listener.
 pub(crate) fn accept(listener: RawFd) -> Result<(OwnedFd, Option<SocketAddr>), Errno> {
-    let mut storage = empty_address();
-    let mut len = size_of::<libc::sockaddr_storage>() as libc::socklen_t;
-    let address: *mut libc::sockaddr_storage = &mut storage;
-    // SAFETY: `address` and `len` are locals that outlive the call, and `len` is the true size.
-    let fd = unsafe { libc::accept4(listener, address.cast(), &mut len, ACCEPT_FLAGS) };
-    let socket = check_fd(fd)?;
-    Ok((socket, socket_address(&storage)))
+    let flags = net::SocketFlags::NONBLOCK | net::SocketFlags::CLOEXEC;
+    let (socket, peer) = net::acceptfrom_with(borrow(listener), flags).map_err(errno_of)?;
+    Ok((socket, peer.and_then(|peer| peer.try_into().ok())))
 }
 
 /// Sets the options of a new connection, ignoring failures. Returns true if the peer is local: it
@@ -380,12 +377,7 @@ fn set_option(socket: RawFd, level: libc::c_int, option: libc::c_int, value: &[u
 }
 
 pub(crate) fn own_address(socket: RawFd) -> Option<SocketAddr> {
-    let mut storage = empty_address();
-    let mut len = size_of::<libc::sockaddr_storage>() as libc::socklen_t;
-    let address: *mut libc::sockaddr_storage = &mut storage;
-    // SAFETY: `address` and `len` are locals that outlive the call, and `len` is the true size.
-    let told = unsafe { libc::getsockname(socket, address.cast(), &mut len) };
-    check_call(told).ok().and_then(|_| socket_address(&storage))
+    net::getsockname(borrow(socket)).ok()?.try_into().ok()
 }
 
 /// Creates a listening TCP socket and returns it with its bound address.
@@ -394,39 +386,24 @@ pub(crate) fn listen(addr: SocketAddr, nonblocking: bool) -> Result<(OwnedFd, So
     listener.set_nonblocking(nonblocking).map_err(errno_of)?;
     enable_keepalive(listener.as_raw_fd());
     let bound = listener.local_addr().map_err(errno_of)?;
-    // SAFETY: listen(2) takes no pointers; on a listening socket it only changes the backlog.
-    check_call(unsafe { libc::listen(listener.as_raw_fd(), BACKLOG) })?;
+    net::listen(&listener, BACKLOG).map_err(errno_of)?;
     Ok((listener.into(), bound))
 }
 
 pub(crate) fn shutdown(socket: RawFd) -> Result<(), Errno> {
-    // SAFETY: shutdown(2) takes no pointers.
-    check_call(unsafe { libc::shutdown(socket, libc::SHUT_RDWR) }).map(drop)
+    net::shutdown(borrow(socket), net::Shutdown::Both).map_err(errno_of)
 }
 
 /// Prepares to close a socket with zero-copy sends outstanding: sends FIN after the pending data,
 /// and lets the kernel abort the connection after `timeout` (TCP_USER_TIMEOUT).
 pub(crate) fn shutdown_with_timeout(socket: RawFd, timeout: std::time::Duration) {
-    let limit = timeout.as_millis() as libc::c_uint;
-    let value: *const libc::c_uint = &limit;
-    let len = size_of::<libc::c_uint>() as libc::socklen_t;
-    // SAFETY: `value` points at a local int of `len` bytes that outlives the call; shutdown(2)
-    // takes no pointers.
-    unsafe {
-        let (level, name) = (libc::IPPROTO_TCP, libc::TCP_USER_TIMEOUT);
-        libc::setsockopt(socket, level, name, value.cast(), len);
-        libc::shutdown(socket, libc::SHUT_WR);
-    }
+    let _ = sockopt::set_tcp_user_timeout(borrow(socket), timeout.as_millis() as u32);
+    let _ = net::shutdown(borrow(socket), net::Shutdown::Write);
 }
 
 /// Aborts a TCP connection. Unsent data is dropped and its buffers are released.
 pub(crate) fn abort_connection(socket: RawFd) {
-    let nobody = empty_address();
-    let address: *const libc::sockaddr_storage = &nobody;
-    let len = size_of::<libc::sockaddr>() as libc::socklen_t;
-    // SAFETY: `address` points at a local of at least `len` bytes; its family is AF_UNSPEC, which
-    // is zero and means "no peer any more".
-    unsafe { libc::connect(socket, address.cast(), len) };
+    let _ = net::connect_unspec(borrow(socket));
 }
 
 pub(crate) fn fdatasync(fd: RawFd) -> Result<(), Errno> {
@@ -483,15 +460,7 @@ pub(crate) fn truncate(fd: RawFd, len: u64) -> Result<(), Errno> {
 }
 
 pub(crate) fn file_len(fd: RawFd) -> Result<u64, Errno> {
-    stat(fd).map(|stat| stat.st_size as u64)
-}
-
-fn stat(fd: RawFd) -> Result<libc::stat64, Errno> {
-    let mut stat = MaybeUninit::<libc::stat64>::uninit();
-    // SAFETY: `stat` is a local of the type the call fills.
-    check_call(unsafe { libc::fstat64(fd, stat.as_mut_ptr()) })?;
-    // SAFETY: fstat64 succeeded, so it has filled all of `stat`.
-    Ok(unsafe { stat.assume_init() })
+    fs::fstat(borrow(fd)).map(|stat| stat.st_size as u64).map_err(errno_of)
 }
 
 /// Closes a descriptor and returns the error of close(2). The descriptor is closed either way.

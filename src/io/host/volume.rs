@@ -1,10 +1,9 @@
 //! The size and free space of a file system, from statvfs(3).
 
-use std::ffi::CString;
-use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use crate::io::op::Errno;
+use crate::io::sys::errno_of;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Space {
@@ -14,17 +13,9 @@ pub struct Space {
 }
 
 pub fn space(dir: &Path) -> Result<Space, Errno> {
-    let path = CString::new(dir.as_os_str().as_bytes()).map_err(|_| Errno::EINVAL)?;
-    // SAFETY: statvfs consists of integers, so all zeros is a valid value.
-    let mut found: libc::statvfs = unsafe { std::mem::zeroed() };
-    // SAFETY: `path` is a C string, and `found` is a local of the type that the call fills.
-    match unsafe { libc::statvfs(path.as_ptr(), &mut found) } {
-        0 => Ok(Space {
-            total_bytes: found.f_blocks.saturating_mul(found.f_frsize),
-            usable_bytes: found.f_bavail.saturating_mul(found.f_frsize),
-        }),
-        _ => Err(Errno::last()),
-    }
+    let stat = rustix::fs::statvfs(dir).map_err(errno_of)?;
+    let bytes = |blocks: u64| blocks.saturating_mul(stat.f_frsize);
+    Ok(Space { total_bytes: bytes(stat.f_blocks), usable_bytes: bytes(stat.f_bavail) })
 }
 
 #[cfg(test)]

@@ -2,12 +2,13 @@
 //! whether O_DIRECT works.
 
 use std::fs::{File, OpenOptions};
-use std::os::fd::{AsFd, AsRawFd};
+use std::os::fd::AsRawFd;
 use std::os::linux::fs::MetadataExt;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use io_uring::{opcode, types};
+use rustix::fs::{AtFlags, StatxFlags};
 use serde::Serialize;
 
 use super::ext4;
@@ -238,19 +239,12 @@ fn too_coarse(memory: Option<u32>, offset: Option<u32>) -> Option<String> {
 /// The buffer and offset alignment from STATX_DIOALIGN. Zero (no direct I/O) becomes `None`: the
 /// test write will show that.
 fn dio_align(file: &File) -> (Option<u32>, Option<u32>) {
-    let mut buffer = sys::empty_statx();
-    let fd = file.as_fd().as_raw_fd();
-    // SAFETY: the empty path is a static string, and `buffer` is a local of the type that the call
-    // fills.
-    let found = unsafe {
-        let (flags, mask) = (libc::AT_EMPTY_PATH, libc::STATX_DIOALIGN);
-        libc::statx(fd, c"".as_ptr(), flags, mask, &mut buffer)
-    };
-    if found != 0 || buffer.stx_mask & libc::STATX_DIOALIGN == 0 {
-        return (None, None);
-    }
-    let told = |align: u32| (align != 0).then_some(align);
-    (told(buffer.stx_dio_mem_align), told(buffer.stx_dio_offset_align))
+    let stat = rustix::fs::statx(file, c"", AtFlags::EMPTY_PATH, StatxFlags::DIOALIGN);
+    let stat = stat.ok().filter(|stat| stat.stx_mask & StatxFlags::DIOALIGN.bits() != 0);
+    let nonzero = |align: u32| (align != 0).then_some(align);
+    stat.map_or((None, None), |stat| {
+        (nonzero(stat.stx_dio_mem_align), nonzero(stat.stx_dio_offset_align))
+    })
 }
 
 /// Submits some writes and checks whether an io-wq worker appears. On XFS a worker proves nothing:
