@@ -4,13 +4,10 @@
 //! iterations, unless a part has called [`EventLoop::stay_awake`].
 
 use std::collections::VecDeque;
-use std::net::SocketAddr;
-use std::path::Path;
 
 use super::label::Label;
 use crate::io::blocking::Blocking;
 use crate::io::buffers::{Pool, Window};
-use crate::io::op::IoCounters;
 use crate::io::{Done, Errno, FileId, Io, Op, Tag, Wait};
 use crate::types::{Micros, WallMs};
 
@@ -52,14 +49,9 @@ impl<I: Io> EventLoop<I> {
         self.wall
     }
 
-    /// Reads the clock, to time something within an iteration.
-    pub fn read_clock(&self) -> Micros {
-        self.io.now()
-    }
-
-    /// CPU time of this thread.
-    pub fn thread_time(&self) -> Micros {
-        self.io.thread_time()
+    /// The engine, for queries. Operations go through [`EventLoop::submit`].
+    pub fn io(&self) -> &I {
+        &self.io
     }
 
     /// Submits an operation, or keeps it for the next iteration if the submission queue is full.
@@ -142,28 +134,6 @@ impl<I: Io> EventLoop<I> {
     /// Reads the range synchronously if all of it is in the page cache; else reads nothing.
     pub fn read_cached(&mut self, file: FileId, pos: u64, max: u32, into: &mut Window) -> bool {
         self.io.read_cached(file, pos, max, into)
-    }
-
-    /// Free bytes on the file system of `dir`, if known.
-    pub fn usable_bytes(&self, dir: &Path) -> Option<u64> {
-        self.io.usable_bytes(dir)
-    }
-
-    /// The local address of a socket.
-    pub fn own_address(&self, socket: FileId) -> Option<SocketAddr> {
-        self.io.own_address(socket)
-    }
-
-    pub fn enlarge_socket_buffers(&self, socket: FileId, bytes: usize) {
-        self.io.enlarge_socket_buffers(socket, bytes);
-    }
-
-    pub fn sleeps(&self) -> u64 {
-        self.io.sleeps()
-    }
-
-    pub fn io_counters(&self) -> IoCounters {
-        self.io.counters()
     }
 
     /// Runs blocking file work, such as opening a log. The next iteration does not sleep: the wait

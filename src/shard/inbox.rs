@@ -146,8 +146,8 @@ impl<I: Io> Shard<I> {
         counters.recovery_read_bytes = recovered.scanned_bytes;
         counters.recovery_cuts = recovered.cuts;
         counters.recovery_cut_bytes = recovered.cut_bytes;
-        counters.sleeps = self.events.sleeps();
-        let io = self.events.io_counters();
+        counters.sleeps = self.events.io().sleeps();
+        let io = self.events.io().counters();
         counters.io_submitted = io.submitted;
         counters.io_enters = io.enters;
         counters.io_calls = io.calls;

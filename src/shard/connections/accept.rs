@@ -88,11 +88,11 @@ impl Connections {
         let Some(slot) = self.free_slot() else { return self.refuse(cx, socket) };
         cx.metrics.count(|sum| sum.connections_accepted += 1);
         if let Some(bytes) = self.limits.larger_socket_buffer_bytes(self.open()) {
-            cx.events.enlarge_socket_buffers(socket, bytes);
+            cx.events.io().enlarge_socket_buffers(socket, bytes);
         }
         let protocol = match (kind, &self.kafka) {
             (Listener::Kafka, Some((_, cluster))) => {
-                Protocol::Kafka(KafkaProtocol::new(cluster, || cx.events.own_address(socket)))
+                Protocol::Kafka(KafkaProtocol::new(cluster, || cx.events.io().own_address(socket)))
             }
             _ => Protocol::Native { frame_bytes_max: cx.config.frame_bytes_max },
         };

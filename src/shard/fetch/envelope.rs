@@ -1,11 +1,11 @@
 //! The bytes of a fetch response around its records, in the client's protocol. They are written
 //! while the response is assembled, so that records can be read into place or sent zero-copy.
 
-use super::part::{PartResult, PartSpec};
+use super::part::PartResult;
 use crate::errors::ErrorCode;
 use crate::io::buffers::Window;
 use crate::protocol::error::ErrorBody;
-use crate::protocol::fetch::{FRAME_HEAD, PART_HEAD, PartHead, frame_head, part_head};
+use crate::protocol::fetch::{FRAME_HEAD, FetchPart, PART_HEAD, PartHead, frame_head, part_head};
 use crate::protocol::frame::FRAME_BYTES_CEILING;
 use crate::shard::error::RequestError;
 use crate::shard::kafka::fetch::KafkaEnvelope;
@@ -79,7 +79,7 @@ impl Envelope {
     /// The response after a storage error in the partition `handle`.
     pub fn failed(
         &self,
-        parts: &[PartSpec],
+        parts: &[FetchPart],
         results: &[PartResult],
         handle: Handle,
         why: &str,

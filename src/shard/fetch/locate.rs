@@ -4,12 +4,13 @@ use std::task::{Poll, ready};
 
 use super::Fetches;
 use super::lookup::{lost_index_error, poll_lookup};
-use super::part::{PartResult, PartSpec, Source};
+use super::part::{PartResult, Source};
 use super::request::{Fetch, NextPart, Phase};
 use crate::errors::ErrorCode;
 use crate::io::{Done, Io};
 use crate::log::{CommittedLookup, DivergingEpoch, Located, OffsetLookup, Partition, View};
 use crate::protocol::error::Detail;
+use crate::protocol::fetch::FetchPart;
 use crate::shard::ShardRefs;
 use crate::shard::context::Context;
 use crate::shard::error::RequestError;
@@ -128,7 +129,7 @@ fn poll_log<I: Io>(
 
 fn part_result(
     located: Result<Located, RequestError>,
-    part: PartSpec,
+    part: FetchPart,
     offsets: LogOffsets,
 ) -> PartResult {
     match located {
@@ -156,7 +157,7 @@ fn part_result(
     }
 }
 
-fn out_of_range(part: PartSpec, offsets: LogOffsets) -> RequestError {
+fn out_of_range(part: FetchPart, offsets: LogOffsets) -> RequestError {
     let LogOffsets { start, high_watermark, .. } = offsets;
     let message = format!("offset {} is outside {start}..={high_watermark}", part.offset);
     tracing::info!("fetch: {message}");
@@ -165,7 +166,7 @@ fn out_of_range(part: PartSpec, offsets: LogOffsets) -> RequestError {
 }
 
 /// The error for a consumer that has read past a truncation: its offsets may hold other records.
-fn diverged_error(part: PartSpec, diverged: &DivergingEpoch) -> RequestError {
+fn diverged_error(part: FetchPart, diverged: &DivergingEpoch) -> RequestError {
     let DivergingEpoch { epoch, end, unknown } = *diverged;
     let (code, why) = if unknown {
         (ErrorCode::UnknownLeaderEpoch, "this log never had that epoch")

@@ -1,4 +1,4 @@
-//! One part of a fetch, which is one partition: what is requested, and what its lookup has found.
+//! One part of a fetch, which is one partition: the result of its lookup.
 
 use crate::io::buffers::Shared;
 use crate::log::{FileRange, View};
@@ -6,14 +6,6 @@ use crate::protocol::fetch::Isolation;
 use crate::shard::error::RequestError;
 use crate::shard::partitions::watchers::LogOffsets;
 use crate::types::Handle;
-
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) struct PartSpec {
-    pub handle: Handle,
-    pub offset: i64,
-    pub last_epoch: i32,
-    pub max_bytes: u32,
-}
 
 /// The records that a consumer may see at an isolation level.
 pub(crate) fn view(isolation: Isolation) -> View {
@@ -55,7 +47,7 @@ pub(in crate::shard) enum Source {
     ResidencyUnknown,
     /// Reads within the cold-read budget.
     CopyFromDisk,
-    /// The same with `O_DIRECT`: whole blocks, into a buffer of their own.
+    /// Reads of whole `O_DIRECT` blocks within that budget, into a separate buffer.
     DirectRead,
     /// sendfile(2) or splice(2) from the page cache.
     ZeroCopy,

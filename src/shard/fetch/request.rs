@@ -23,7 +23,7 @@
 use std::collections::HashMap;
 
 use super::envelope::Envelope;
-use super::part::{Observation, PartResult, PartSpec, Source, view};
+use super::part::{Observation, PartResult, Source, view};
 use crate::io::buffers::Window;
 use crate::io::sending::SendPath;
 use crate::io::{Errno, FileId};
@@ -47,20 +47,14 @@ pub(in crate::shard) struct FetchSpec {
     pub min_bytes: u32,
     pub max_wait: Micros,
     pub view: View,
-    pub parts: Vec<PartSpec>,
+    pub parts: Vec<FetchPart>,
     pub envelope: Envelope,
 }
 
 impl FetchSpec {
     pub fn native(request: &FetchRequest<'_>, correlation: u32, bytes_max: usize) -> FetchSpec {
         let wait = Micros::from_ms(u64::from(request.max_wait_ms)).min(WAIT_MAX);
-        let part = |FetchPart { handle, offset, last_epoch, max_bytes }| PartSpec {
-            handle,
-            offset,
-            last_epoch,
-            max_bytes,
-        };
-        let parts: Vec<PartSpec> = request.parts.iter().map(part).collect();
+        let parts: Vec<FetchPart> = request.parts.iter().collect();
         FetchSpec {
             max_bytes: (request.max_bytes as usize).min(bytes_max) as u32,
             min_bytes: request.min_bytes,
@@ -75,7 +69,7 @@ impl FetchSpec {
 /// The part that a fetch looks up now, and its limits.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct NextPart {
-    pub part: PartSpec,
+    pub part: FetchPart,
     pub max_bytes: u32,
     /// The first batch is returned even if it exceeds the limits.
     pub whole_first: bool,
@@ -109,7 +103,7 @@ pub(super) struct LongPoll {
     pub is_registered: bool,
     /// The partitions whose watcher has fired, and which were not probed since.
     pub changed: Vec<u32>,
-    pub probe: Option<(u32, PartSpec)>,
+    pub probe: Option<(u32, FetchPart)>,
     /// The bytes that the fetch would get from each partition that has any, and their sum.
     pub available: HashMap<u32, u32>,
     pub available_bytes: u64,

@@ -79,7 +79,7 @@ struct SizeChoice {
     rival: SendPath,
     wins: u8,
     replies: u32,
-    /// Number of replies before the next trial.
+    /// The number of responses before the next trial.
     pause: u32,
 }
 
@@ -98,7 +98,7 @@ struct TrialRun {
 #[derive(Debug)]
 pub(super) struct SendPathChooser {
     forced: Option<SendPath>,
-    /// `--autotune off`: the size of a reply alone decides.
+    /// `--autotune off`: the size of a response alone decides.
     is_fixed: bool,
     has_send_zc: bool,
     choices: [SizeChoice; 2 * SIZES.len()],
@@ -158,7 +158,7 @@ impl SendPathChooser {
         let peer = if transport.is_local() { Peer::Local } else { Peer::Remote };
         let path = self.choose(peer, bytes);
         if self.wants_sample() {
-            let (now, thread_time) = (cx.events.now(), cx.events.thread_time());
+            let (now, thread_time) = (cx.events.now(), cx.events.io().thread_time());
             let moved = cx.metrics.bytes_moved();
             if let Some(cost) = self.sample(Sample { now, thread_time, moved }) {
                 cx.metrics.count(|sum| sum.charge(cost.path, cost.bytes, cost.took));

@@ -1,17 +1,18 @@
 //! Long polling: a fetch with fewer than `min_bytes` waits for more, and holds no file meanwhile.
 //!
-//! It watches its partitions and remembers how many bytes each has for it. A change costs one
-//! lookup in the partition that changed, a *probe*. All parts are looked up again only when the
-//! probes show that the response is due.
+//! The fetch watches its partitions and remembers how many bytes each has for it. A change costs
+//! one lookup in that partition, a *probe*. All parts are looked up again only when the probes show
+//! that the response is due.
 
 use std::task::{Poll, ready};
 
 use super::Fetches;
 use super::locate::poll_part;
-use super::part::{Observation, PartResult, PartSpec};
+use super::part::{Observation, PartResult};
 use super::request::{Fetch, Phase};
 use super::tasks::Task;
 use crate::io::{Done, Io};
+use crate::protocol::fetch::FetchPart;
 use crate::shard::ShardRefs;
 use crate::shard::partitions::watchers::{Watch, Watcher};
 
@@ -118,7 +119,7 @@ impl Fetches {
         &mut self,
         refs: &mut ShardRefs<'_, I>,
         fetch: &mut Fetch,
-    ) -> Option<(u32, PartSpec)> {
+    ) -> Option<(u32, FetchPart)> {
         let slot = fetch.wait.changed.pop()?;
         let part = match fetch.session_id() {
             Some(id) => self.sessions.session(id).part(slot, refs.cx.catalogue, refs.cx.config.id),

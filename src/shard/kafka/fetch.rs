@@ -17,9 +17,10 @@ use crate::format::txn_index::AbortedTxn;
 use crate::io::Io;
 use crate::log::View;
 use crate::protocol::error::Detail;
+use crate::protocol::fetch::FetchPart;
 use crate::shard::ShardRefs;
 use crate::shard::context::Context;
-use crate::shard::fetch::part::{PartResult, PartSpec};
+use crate::shard::fetch::part::PartResult;
 use crate::shard::partitions::watchers::LogOffsets;
 use crate::types::{Micros, ShardId};
 
@@ -96,7 +97,7 @@ impl KafkaEnvelope {
         refs: &mut ShardRefs<'_, I>,
         sessions: &mut SessionCache,
         fetch: u32,
-    ) -> Result<Vec<PartSpec>, Code> {
+    ) -> Result<Vec<FetchPart>, Code> {
         let request = self.request.take().expect("a fetch begins once");
         let uses_topic_ids = self.head.version >= TOPIC_IDS_FROM;
         match sessions.admit(refs, Arrival { request, fetch, view: self.view, uses_topic_ids }) {
@@ -109,7 +110,7 @@ impl KafkaEnvelope {
         }
     }
 
-    fn add_all<I: Io>(&mut self, cx: &Context<'_, I>, request: FetchRequest) -> Vec<PartSpec> {
+    fn add_all<I: Io>(&mut self, cx: &Context<'_, I>, request: FetchRequest) -> Vec<FetchPart> {
         let count = request.topics.iter().map(|topic| topic.partitions.len()).sum();
         let mut parts = Vec::with_capacity(count);
         self.rows.reserve_exact(count);
@@ -132,7 +133,7 @@ impl KafkaEnvelope {
         topic: Named<'_>,
         request: PartitionRequest,
         shard: ShardId,
-    ) -> Option<PartSpec> {
+    ) -> Option<FetchPart> {
         let (part, index) = (request.resolve(topic, shard), request.index);
         let (error, mut leader) = (Code::of(part), LeaderIdAndEpoch::default());
         if part.is_err() {
@@ -162,7 +163,7 @@ impl KafkaEnvelope {
         cx: &Context<'_, I>,
         sessions: &mut SessionCache,
         is_full: bool,
-    ) -> Option<PartSpec> {
+    ) -> Option<FetchPart> {
         let session = sessions.session(self.session_id?);
         loop {
             let (slot, cached) = session.next_pending(self.rank, is_full)?;
@@ -303,7 +304,7 @@ impl KafkaEnvelope {
     }
 }
 
-fn has_duplicates(parts: &[PartSpec]) -> bool {
+fn has_duplicates(parts: &[FetchPart]) -> bool {
     if parts.len() < 2 {
         return false;
     }

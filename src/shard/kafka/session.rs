@@ -13,8 +13,9 @@ use ringlog_kafka::{Code, TopicId};
 
 use super::named::Named;
 use crate::log::View;
+use crate::protocol::fetch::FetchPart;
 use crate::shard::catalogue::Catalogue;
-use crate::shard::fetch::part::{Observation, PartSpec};
+use crate::shard::fetch::part::Observation;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::watchers::{LogOffsets, Watch, Watcher};
 use crate::types::{Handle, ShardId};
@@ -56,8 +57,8 @@ impl From<&FetchPartition> for PartitionRequest {
 }
 
 impl PartitionRequest {
-    pub fn resolve(self, topic: Named<'_>, shard: ShardId) -> Result<PartSpec, Code> {
-        Ok(PartSpec {
+    pub fn resolve(self, topic: Named<'_>, shard: ShardId) -> Result<FetchPart, Code> {
+        Ok(FetchPart {
             handle: topic.led_by(shard, self.index, self.current_leader_epoch)?,
             offset: self.fetch_offset,
             last_epoch: self.last_fetched_epoch,
@@ -79,7 +80,7 @@ pub(super) struct CachedPartition {
     watched: Option<Handle>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(in crate::shard) struct Session {
     id: i32,
     view: View,
@@ -97,17 +98,7 @@ pub(in crate::shard) struct Session {
 
 impl Session {
     pub(super) fn new(id: i32, request: &FetchRequest) -> Session {
-        Session {
-            id,
-            view: View::default(),
-            slots: Vec::with_capacity(partition_count(request)),
-            free: Vec::new(),
-            topics: BTreeMap::new(),
-            topic_bytes: 0,
-            pending: BTreeMap::new(),
-            changed: BTreeMap::new(),
-            last_rank: 0,
-        }
+        Session { id, slots: Vec::with_capacity(partition_count(request)), ..Session::default() }
     }
 
     /// At least the [`Session::bytes`] of a session that this full fetch creates.
@@ -197,7 +188,7 @@ impl Session {
     }
 
     /// The part to look up for the partition in `slot`, unless that has an error.
-    pub fn part(&self, slot: u32, catalogue: &Catalogue, shard: ShardId) -> Option<PartSpec> {
+    pub fn part(&self, slot: u32, catalogue: &Catalogue, shard: ShardId) -> Option<FetchPart> {
         let cached = self.partition(slot)?;
         let topic = Named::find(catalogue, &cached.topic.name, cached.topic.id);
         cached.request.resolve(topic, shard).ok()

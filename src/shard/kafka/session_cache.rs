@@ -80,7 +80,7 @@ pub(crate) struct SessionCache {
 
 impl SessionCache {
     /// Creates, updates or closes the session that a request asks for. The caller then has to
-    /// answer [`SessionCache::take_superseded`].
+    /// fail [`SessionCache::take_superseded`].
     pub(super) fn admit<I: Io>(
         &mut self,
         refs: &mut ShardRefs<'_, I>,
@@ -166,7 +166,7 @@ impl SessionCache {
         Admission::Session(id)
     }
 
-    /// `error` is the answer to the session's running fetch, if it has one.
+    /// `error` is the response to the session's running fetch, if it has one.
     fn remove(&mut self, id: i32, error: Code) -> Option<Box<Entry>> {
         let entry = self.entries.remove(&id)?;
         self.bytes -= entry.session.bytes();

@@ -68,10 +68,11 @@ enum Closing {
     Stop,
     /// The disk was full during recovery, and the partition will be reopened.
     Reopen,
-    /// Its data directory failed.
+    /// The data directory has failed.
     Offline,
 }
 
+#[derive(Default)]
 pub(super) struct Partitions {
     slots: Vec<Option<OpenPartition>>,
     free: Vec<u32>,
@@ -104,27 +105,7 @@ pub(super) struct Partitions {
 impl Partitions {
     /// `syncfs_file` must be used only for syncfs(2). Without it, each log uses fdatasync(2).
     pub fn new(syncfs_file: Option<FileId>) -> Partitions {
-        Partitions {
-            slots: Vec::new(),
-            free: Vec::new(),
-            by_index: Vec::new(),
-            scheduled: Vec::new(),
-            deadlines: BinaryHeap::new(),
-            offline: HashMap::new(),
-            flushes: Flushes::new(syncfs_file),
-            journals: Journals::default(),
-            open_files: OpenFiles::default(),
-            next_tail_cache: 0,
-            totals: Totals::default(),
-            memory: LogMemory::default(),
-            ops: OpSink::default(),
-            acks: Vec::new(),
-            recovered: Recovered::default(),
-            recovery: ParallelRecovery::default(),
-            stopping: Stopping::default(),
-            closed: Vec::new(),
-            report_disk_full_at: Micros(0),
-        }
+        Partitions { flushes: Flushes::new(syncfs_file), ..Partitions::default() }
     }
 
     fn find(&self, handle: Handle) -> Option<u32> {

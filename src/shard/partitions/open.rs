@@ -70,7 +70,7 @@ impl Partitions {
             Ok(log) => {
                 let producer_id = log.greatest_producer_id();
                 let is_read_only = *log.state() == PartitionState::ReadOnly;
-                let usable = is_read_only.then(|| cx.events.usable_bytes(&spec.dir)).flatten();
+                let usable = is_read_only.then(|| cx.events.io().usable_bytes(&spec.dir)).flatten();
                 let retain_at = first_retention_pass(handle, now, cx.config.retention_interval);
                 let mut partition = OpenPartition::new(spec, log, now, retain_at);
                 partition.reopen = Reopen::new(now, usable);

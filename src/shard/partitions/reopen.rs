@@ -57,7 +57,7 @@ impl Partitions {
         if !partition.waits_for_space() || now < partition.reopen.check_at {
             return;
         }
-        let usable = cx.events.usable_bytes(&partition.spec.dir);
+        let usable = cx.events.io().usable_bytes(&partition.spec.dir);
         if partition.reopen.is_due(now, usable) {
             partition.closing = Closing::Reopen;
             partition.log.close(now);
@@ -86,7 +86,7 @@ impl Partitions {
         let Ok(log) = self.open_log(cx, &spec) else { return self.remove(slot, handle) };
         self.retire_counts(slot);
         let Some(partition) = self.get(slot) else { return };
-        let usable = cx.events.usable_bytes(&spec.dir);
+        let usable = cx.events.io().usable_bytes(&spec.dir);
         partition.reopen = match log.state() {
             PartitionState::ReadOnly => partition.reopen.after_failure(now, usable),
             _ => Reopen::new(now, usable),

@@ -80,10 +80,6 @@ impl Totals {
         self.changed.reserve(slots.saturating_sub(self.changed.len()));
     }
 
-    pub fn note(&mut self, slot: u32) {
-        self.changed.push(slot);
-    }
-
     /// Memory of all indexes, as of the last [`Partitions::totals`].
     pub fn index_bytes(&self) -> usize {
         self.index_bytes
@@ -101,7 +97,7 @@ impl Partitions {
         if let Some(partition) = self.get(slot)
             && !std::mem::replace(&mut partition.is_changed, true)
         {
-            self.totals.note(slot);
+            self.totals.changed.push(slot);
         }
     }
 

@@ -45,7 +45,7 @@ pub(crate) enum Watcher {
 
 /// A request to be notified as soon as a partition's offsets differ from `offsets`.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct Watch {
+pub(in crate::shard) struct Watch {
     pub handle: Handle,
     pub offsets: LogOffsets,
     pub watcher: Watcher,
@@ -107,7 +107,7 @@ impl Partitions {
 
     /// Registers a watcher. Returns false instead if the partition has changed already, or is gone.
     /// `is_running` says whether the fetch with an id still exists.
-    pub(crate) fn watch(&mut self, watch: Watch, is_running: impl Fn(u32) -> bool) -> bool {
+    pub fn watch(&mut self, watch: Watch, is_running: impl Fn(u32) -> bool) -> bool {
         let partition = self.find(watch.handle).and_then(|slot| self.get(slot));
         let Some(partition) = partition.filter(|one| LogOffsets::of(&one.log) == watch.offsets)
         else {

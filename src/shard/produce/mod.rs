@@ -167,7 +167,7 @@ impl Produce {
     pub fn time_staged<I: Io>(&mut self, cx: &mut Context<'_, I>) {
         let staged = std::mem::take(&mut self.staged);
         if staged > 0 {
-            let took = cx.events.read_clock().since(cx.events.now());
+            let took = cx.events.io().now().since(cx.events.now());
             cx.metrics.record_latency_n(Stage::Parse, took, staged);
         }
     }

@@ -15,7 +15,7 @@ struct Pin {
     end: Offset,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(in crate::shard::partitions) struct JournalLink {
     /// The index of the journal in its shard.
     pub(super) journal: usize,
@@ -38,18 +38,7 @@ pub(in crate::shard::partitions) struct JournalLink {
 
 impl JournalLink {
     pub(super) fn new(journal: usize, stagger: u8) -> JournalLink {
-        JournalLink {
-            journal,
-            key: None,
-            stagger,
-            is_waiting: false,
-            is_deferred: false,
-            is_dirty: false,
-            appends_counted: 0,
-            staged_end: None,
-            pins: VecDeque::new(),
-            released: 0,
-        }
+        JournalLink { journal, stagger, ..JournalLink::default() }
     }
 
     /// Returns true if the log's end has advanced since the last call.

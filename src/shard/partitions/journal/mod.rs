@@ -384,7 +384,7 @@ impl Journal {
     fn plan_files<I: Io>(&mut self, cx: &mut Context<'_, I>) {
         let now = cx.events.now();
         if self.is_wanted && now >= self.check_space_at {
-            let usable = cx.events.usable_bytes(self.files.data_dir());
+            let usable = cx.events.io().usable_bytes(self.files.data_dir());
             self.has_space = usable.is_none_or(|bytes| bytes >= FREE_BYTES_MIN);
             self.check_space_at = now.plus(SPACE_CHECK_INTERVAL);
         }
