@@ -145,6 +145,13 @@ pub mod log_datadir {
 
 // Aliases in `shard`.
 
+pub mod shard {
+    pub use crate::shard::histograms::CounterKind as Kind;
+    pub use crate::shard::mailbox::{
+        CalibrationUpdate as Learnt, MetricsSnapshot as Figures, TopicSettings as Settings,
+    };
+}
+
 // Aliases in `server`.
 
 pub mod server {

@@ -10,6 +10,9 @@ use hdrhistogram::serialization::{Serializer, V2DeflateSerializer};
 use crate::io::sending::SendPath;
 use crate::types::Micros;
 
+#[doc(hidden)]
+pub use crate::compat::shard::Kind;
+
 /// Highest trackable latency, in microseconds. Higher ones are clamped to it.
 pub const LATENCY_US_MAX: u64 = 60_000_000;
 const SIGNIFICANT_DIGITS: u8 = 3;
@@ -194,7 +197,7 @@ impl Stages {
 
 /// The metric type of a field of [`Counters`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum CounterKind {
     /// A counter: it grows from the server's start on.
     Total,
     /// A gauge: it rises and falls.
@@ -208,8 +211,8 @@ macro_rules! counters {
         pub struct Counters { $($(#[doc = $doc])* pub $name: u64,)+ }
 
         /// Name, type and help text of each of [`Counters::named`], in their order.
-        pub const COUNTERS: &[(&str, Kind, &str)] =
-            &[$((stringify!($name), Kind::$kind, concat!($($doc),+)),)+];
+        pub const COUNTERS: &[(&str, CounterKind, &str)] =
+            &[$((stringify!($name), CounterKind::$kind, concat!($($doc),+)),)+];
 
         impl Counters {
             pub fn add(&mut self, other: &Counters) {

@@ -6,7 +6,7 @@ use super::histograms::Stages;
 use super::ids::RequestId;
 use super::internal::{InternalCall, InternalError, InternalReply, InternalRequest};
 use super::internal_requests::{InternalRead, epoch_ends};
-use super::mailbox::{FromShard, Learnt, MAILBOX_MESSAGES_MAX, ToShard};
+use super::mailbox::{CalibrationUpdate, FromShard, MAILBOX_MESSAGES_MAX, ToShard};
 use super::response::Response;
 use super::{Lifecycle, Shard, ShardRefs};
 use crate::errors::ErrorCode;
@@ -85,7 +85,7 @@ impl<I: Io> Shard<I> {
             ToShard::Drop(handle) => partitions.delete(cx, handle, parts.log_events),
             ToShard::Offline { handle, why } => partitions.take_offline(handle, why, now),
             ToShard::Alter(handle, settings) => partitions.alter(handle, *settings, now),
-            ToShard::Learnt(learnt) => self.recalibrate(*learnt),
+            ToShard::Learnt(update) => self.recalibrate(*update),
             ToShard::StartSaved(handle, saved) => partitions.start_saved(handle, saved, now),
             ToShard::Compact(handle, order) => partitions.compact(cx, handle, *order),
             ToShard::RemoveNow => partitions.remove_now(),
@@ -163,8 +163,8 @@ impl<I: Io> Shard<I> {
     }
 
     /// Applies a calibration that finished after the start.
-    fn recalibrate(&mut self, learnt: Learnt) {
-        let Learnt { rates, server, .. } = learnt;
+    fn recalibrate(&mut self, update: CalibrationUpdate) {
+        let CalibrationUpdate { rates, server, .. } = update;
         let fetch = &mut self.config.fetch;
         if rates != fetch.rates {
             fetch.rates = rates;

@@ -28,11 +28,13 @@ use crate::shard::kafka::groups_mailbox::GroupsMailbox;
 use crate::types::{Handle, Offset, ShardId};
 
 pub use super::config::MAILBOX_MESSAGES_MAX;
+#[doc(hidden)]
+pub use crate::compat::shard::{Figures, Learnt, Settings};
 pub use crate::log::Waiter;
 
 /// A topic's effective settings: those of its logs, and the limits for validating batches.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Settings {
+pub struct TopicSettings {
     pub log: LogConfig,
     pub timestamp_before_max_ms: i64,
     pub timestamp_after_max_ms: i64,
@@ -43,9 +45,9 @@ pub struct Settings {
     pub compaction: CompactionConfig,
 }
 
-impl Default for Settings {
+impl Default for TopicSettings {
     fn default() -> Self {
-        Settings {
+        TopicSettings {
             log: LogConfig::default(),
             timestamp_before_max_ms: i64::MAX,
             timestamp_after_max_ms: 3_600_000,
@@ -63,7 +65,7 @@ pub struct PartitionSpec {
     pub dir: PathBuf,
     pub topic: String,
     pub index: u32,
-    pub settings: Settings,
+    pub settings: TopicSettings,
     /// The last shutdown of this data directory was clean.
     pub clean: bool,
     /// The bound on unflushed bytes since the last recovery. Recovery uses it to tell a torn tail
@@ -97,8 +99,8 @@ pub enum ToShard {
         handle: Handle,
         why: Arc<str>,
     },
-    Alter(Handle, Box<Settings>),
-    Learnt(Box<Learnt>),
+    Alter(Handle, Box<TopicSettings>),
+    Learnt(Box<CalibrationUpdate>),
     /// The partition's log start offset was checkpointed; `None` if that failed.
     StartSaved(Handle, Option<Offset>),
     Compact(Handle, Box<CompactionOrder>),
@@ -184,14 +186,14 @@ pub struct ToCompact {
     /// Topic and index.
     pub name: String,
     pub dir: PathBuf,
-    pub settings: Settings,
+    pub settings: TopicSettings,
     /// The log is known to be compacted up to this offset.
     pub clean_to: Option<i64>,
 }
 
 /// The results of a calibration that finished while the shard was already serving.
 #[derive(Clone, Debug)]
-pub struct Learnt {
+pub struct CalibrationUpdate {
     pub rates: Option<Rates>,
     /// The description of the server in hello responses.
     pub server: String,
@@ -310,14 +312,14 @@ pub enum FromShard {
     /// The signal thread asks for a shutdown.
     StopAsked,
     /// The metrics thread asks for a snapshot.
-    FiguresAsked(oneshot::Sender<Figures>),
+    FiguresAsked(oneshot::Sender<MetricsSnapshot>),
     /// A request from the thread that owns an internal topic.
     Internal(ControlCall),
 }
 
 /// The counters and latency summaries of all shards.
 #[derive(Clone, Debug, Default)]
-pub struct Figures {
+pub struct MetricsSnapshot {
     pub uptime: std::time::Duration,
     pub partitions: usize,
     /// Partitions in each state of [`crate::shard::catalogue::STATE_NAMES`], in that order.

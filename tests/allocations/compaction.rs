@@ -22,7 +22,7 @@ use ringlog::server::config::{Config, Flags};
 use ringlog::server::control::Control;
 use ringlog::server::homes::Homes;
 use ringlog::shard::mailbox::{
-    CompactionOrder, FromShard, LogToCompact, Settings, ShardBox, ToCompact, ToShard,
+    CompactionOrder, FromShard, LogToCompact, ShardBox, ToCompact, ToShard, TopicSettings,
 };
 use ringlog::types::{Handle, ShardId};
 
@@ -65,7 +65,7 @@ impl Log {
 
     /// Runs rounds up to the first pass that succeeds, and checks their memory. Returns the number
     /// of removed records, or the error that the cleaner has logged.
-    fn compact(&self, settings: &Settings) -> Result<u64, String> {
+    fn compact(&self, settings: &TopicSettings) -> Result<u64, String> {
         let path = self.dir.path().join(file_name(0, FileKind::Log));
         fs::write(&path, &self.bytes).unwrap();
         let mut sim_io = World::new(0).engine();
@@ -106,7 +106,7 @@ impl Log {
     }
 }
 
-fn to_compact(dir: &Path, settings: &Settings) -> ToCompact {
+fn to_compact(dir: &Path, settings: &TopicSettings) -> ToCompact {
     ToCompact {
         handle: Handle(0),
         shard: ShardId(0),
@@ -130,14 +130,14 @@ fn batches_of_the_default_size_are_compacted_in_every_codec() {
     for first in (1000..100_000).step_by(1000) {
         log.push(Codec::None, first..first + 1000, b"");
     }
-    assert_eq!(log.compact(&Settings::default()), Ok(5));
+    assert_eq!(log.compact(&TopicSettings::default()), Ok(5));
 }
 
 #[test]
 fn dense_indexes_are_thinned_out() {
     let mut log = Log::new();
     (0..40_000).for_each(|key| log.push(Codec::None, [key].into_iter(), b""));
-    let mut settings = Settings::default();
+    let mut settings = TopicSettings::default();
     settings.log.index_interval_bytes = 0;
     assert_eq!(log.compact(&settings), Ok(0));
     let index = fs::metadata(log.dir.path().join(file_name(0, FileKind::OffsetIndex))).unwrap();
@@ -161,7 +161,7 @@ fn a_log_that_does_not_fit_is_refused_with_a_reason() {
     fs::write(log.dir.path().join(file_name(0, FileKind::TxnIndex)), txn_index).unwrap();
     logs.push(log);
     for log in logs {
-        let why = log.compact(&Settings::default()).unwrap_err();
+        let why = log.compact(&TopicSettings::default()).unwrap_err();
         assert!(
             why.contains("t-0 is not compacted") && why.contains("--compaction-memory"),
             "{why}"

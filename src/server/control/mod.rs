@@ -24,7 +24,7 @@ use super::topics::{FinishedChange, ReplyTo, TopicFile, Topics};
 use crate::io::Io;
 use crate::io::probe::Figures;
 use crate::shard::internal::InternalError;
-use crate::shard::mailbox::{Closed, ControlRequest, FromShard, Learnt, Recovered};
+use crate::shard::mailbox::{CalibrationUpdate, Closed, ControlRequest, FromShard, Recovered};
 use crate::shard::mailbox::{MAILBOX_MESSAGES_MAX, ShardBox, ToShard};
 use crate::types::{Handle, ShardId};
 use lifecycle::Lifecycle;
@@ -183,8 +183,9 @@ impl<I: Io> Control<I> {
 
     fn on_calibrated(&self, results: &Figures) {
         let (storage, rates) = (self.cx.config.storage, results.fetch);
-        let learnt = || Learnt { rates, server: storage.greeting(), storage: storage.for_logs() };
-        self.cx.broadcast(|| ToShard::Learnt(Box::new(learnt())));
+        let update =
+            || CalibrationUpdate { rates, server: storage.greeting(), storage: storage.for_logs() };
+        self.cx.broadcast(|| ToShard::Learnt(Box::new(update())));
     }
 
     fn on_shard_recovered(&mut self, recovered: &Recovered) {

@@ -15,12 +15,12 @@ use crate::protocol::topics::AlterRequest;
 use crate::server::config::Flags;
 use crate::server::topic_file::{StoredTopic, random_id};
 use crate::server::topics::window::{larger, of};
-use crate::shard::mailbox::{Settings, Waiter};
+use crate::shard::mailbox::{TopicSettings, Waiter};
 
 const FRAME_MAX: usize = 8 << 20;
 
-fn with(flush: &str) -> Settings {
-    let mut settings = Settings::default();
+fn with(flush: &str) -> TopicSettings {
+    let mut settings = TopicSettings::default();
     settings.log.flush = flush.parse().unwrap();
     settings
 }
@@ -109,7 +109,7 @@ fn the_recorded_window_covers_every_policy_since_the_last_recovery() {
 fn no_bound_is_the_largest() {
     assert_eq!(larger(Some(1), Some(2)), Some(2));
     assert_eq!((larger(None, Some(2)), larger(Some(1), None)), (None, None));
-    let of = |settings: &Settings| of(settings, FRAME_MAX);
+    let of = |settings: &TopicSettings| of(settings, FRAME_MAX);
     assert_eq!((of(&with("os")), of(&with("interval:1s"))), (None, None));
     assert_eq!(of(&with("group")), Some(32 << 20));
     assert!(of(&with("bytes:1MiB")) > of(&with("group")));

@@ -13,12 +13,12 @@ use crate::protocol::stats::{
 use crate::server::context::{Context, Requester, encode};
 use crate::shard::catalogue::{Catalogue, STATE_NAMES};
 use crate::shard::histograms::{Counters, Stages};
-use crate::shard::mailbox::{Figures, ToShard};
+use crate::shard::mailbox::{MetricsSnapshot, ToShard};
 use crate::types::ShardId;
 
 enum Recipient {
     Client(Requester, StatsRequest),
-    Prometheus(oneshot::Sender<Figures>),
+    Prometheus(oneshot::Sender<MetricsSnapshot>),
 }
 
 /// A request that waits for a snapshot from each of its shards.
@@ -61,7 +61,7 @@ impl StatsCollector {
         }
     }
 
-    pub fn on_scrape<I>(&mut self, cx: &Context<I>, to: oneshot::Sender<Figures>) {
+    pub fn on_scrape<I>(&mut self, cx: &Context<I>, to: oneshot::Sender<MetricsSnapshot>) {
         self.request_snapshots(cx, Recipient::Prometheus(to), (0..cx.shards.len()).collect());
     }
 
@@ -139,13 +139,13 @@ impl StatsCollector {
         cx.respond(to, encode(&response));
     }
 
-    fn server_metrics<I>(&self, cx: &Context<I>, catalogue: &Catalogue) -> Figures {
+    fn server_metrics<I>(&self, cx: &Context<I>, catalogue: &Catalogue) -> MetricsSnapshot {
         let mut states = [0; STATE_NAMES.len()];
         for partition in catalogue.topics().iter().flat_map(|topic| &topic.partitions) {
             states[partition.marks.now().state as usize] += 1;
         }
         let (dirs, shards) = (cx.dirs.dirs().iter(), self.totals.iter());
-        Figures {
+        MetricsSnapshot {
             states,
             dirs: dirs.map(|dir| (dir.path.clone(), dir.failure().is_none())).collect(),
             uptime: self.started.elapsed(),

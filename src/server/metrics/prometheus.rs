@@ -9,10 +9,10 @@ use prometheus_client::registry::Registry;
 
 use crate::io::volume;
 use crate::shard::catalogue::STATE_NAMES;
-use crate::shard::histograms::{BUCKETS_US, Buckets, COUNTERS, Kind, STAGES};
-use crate::shard::mailbox::Figures;
+use crate::shard::histograms::{BUCKETS_US, Buckets, COUNTERS, CounterKind, STAGES};
+use crate::shard::mailbox::MetricsSnapshot;
 
-pub(super) fn text(metrics: Figures) -> String {
+pub(super) fn text(metrics: MetricsSnapshot) -> String {
     let mut registry = Registry::with_prefix("ringlog");
     registry.register_collector(Box::new(Page(metrics)));
     let mut text = String::new();
@@ -22,7 +22,7 @@ pub(super) fn text(metrics: Figures) -> String {
 }
 
 #[derive(Debug)]
-struct Page(Figures);
+struct Page(MetricsSnapshot);
 
 impl Collector for Page {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
@@ -96,8 +96,8 @@ impl Page {
         let shards: Vec<_> = self.0.shards.iter().map(|(counters, _)| counters.named()).collect();
         for (at, (name, kind, help)) in COUNTERS.iter().enumerate() {
             let metric_type = match kind {
-                Kind::Total => MetricType::Counter,
-                Kind::Now => MetricType::Gauge,
+                CounterKind::Total => MetricType::Counter,
+                CounterKind::Now => MetricType::Gauge,
             };
             let (name, is_time) = in_seconds(name);
             let mut family = encoder.encode_descriptor(&name, help.trim(), None, metric_type)?;
@@ -105,11 +105,11 @@ impl Page {
                 let labels = [("shard", shard as u64)];
                 let one = family.encode_family(&labels)?;
                 match (kind, named[at].1) {
-                    (Kind::Total, us) if is_time => {
+                    (CounterKind::Total, us) if is_time => {
                         ConstCounter::new(us as f64 / 1e6).encode(one)?
                     }
-                    (Kind::Total, value) => ConstCounter::new(value).encode(one)?,
-                    (Kind::Now, value) => ConstGauge::new(value).encode(one)?,
+                    (CounterKind::Total, value) => ConstCounter::new(value).encode(one)?,
+                    (CounterKind::Now, value) => ConstGauge::new(value).encode(one)?,
                 }
             }
         }

@@ -18,7 +18,7 @@ use crate::io::sim::{SimIo, World};
 use crate::log::{LogConfig, Visibility};
 use crate::shard::catalogue::{self, Catalogue, PartitionEntry, TopicEntry};
 use crate::shard::internal::{InternalCall, InternalError, InternalRequest, InternalResult};
-use crate::shard::mailbox::{ControlBox, FromShard, InternalTopic, PartitionSpec, Settings};
+use crate::shard::mailbox::{ControlBox, FromShard, InternalTopic, PartitionSpec, TopicSettings};
 use crate::shard::mailbox::{ShardBox, ToShard};
 use crate::shard::{FetchConfig, Hello, Shard, ShardConfig};
 use crate::types::{AckLevel, Micros, ShardId};
@@ -74,7 +74,7 @@ impl SimulatedServer {
         let (to_control, from_shard) = sync_channel(1024);
         let (pool, control) = (Pool::new(64 << 20), ControlBox::new(to_control));
         let shard = RefCell::new(Shard::new(io, pool, shard_config(), listener, inbox, control));
-        let settings = Settings { log: log.clone(), ..Settings::default() };
+        let settings = TopicSettings { log: log.clone(), ..TopicSettings::default() };
         let mut handles = (0..).map(|at| catalogue::handle(at, 1));
         let entries = (1..).zip(topics).map(|(id, (name, partitions))| {
             let partitions = (0..*partitions).zip(&mut handles).map(|(index, handle)| {

@@ -10,7 +10,7 @@ use crate::policy::FlushPolicy;
 use crate::policy::compaction::CompactionConfig;
 use crate::policy::prealloc::Prealloc;
 use crate::protocol::topics::ConfigSource;
-use crate::shard::mailbox::Settings;
+use crate::shard::mailbox::TopicSettings;
 
 /// The settings that one layer defines.
 pub(super) type Layer = BTreeMap<&'static str, Value>;
@@ -95,7 +95,7 @@ impl Values {
     }
 
     /// Converts to the shard's settings. Fields that topics cannot set come from `base`.
-    pub fn settings(&self, base: &LogConfig) -> Settings {
+    pub fn settings(&self, base: &LogConfig) -> TopicSettings {
         // `preallocate` asks for `fallocate` only, so a stronger server-wide method stays.
         let reserves = matches!(base.prealloc, Prealloc::Auto { .. } | Prealloc::None);
         let prealloc =
@@ -117,7 +117,7 @@ impl Values {
             max_compaction_lag_ms: self.int("max.compaction.lag.ms"),
             ..base.clone()
         };
-        Settings {
+        TopicSettings {
             log,
             timestamp_before_max_ms: self.int("message.timestamp.before.max.ms"),
             timestamp_after_max_ms: self.int("message.timestamp.after.max.ms"),

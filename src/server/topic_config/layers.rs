@@ -8,7 +8,7 @@ use super::value::Value;
 use super::{checks, notices};
 use crate::log::LogConfig;
 use crate::protocol::topics::ConfigSource;
-use crate::shard::mailbox::Settings;
+use crate::shard::mailbox::TopicSettings;
 
 /// The settings that define the flush policy together.
 const FLUSH: [&str; 3] = ["flush.messages", "flush.ms", "flush.policy"];
@@ -51,7 +51,7 @@ pub(crate) struct SettingRow {
 /// The effective settings of a topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct EffectiveSettings {
-    pub settings: Settings,
+    pub settings: TopicSettings,
     pub rows: Vec<SettingRow>,
     /// Notices about values that are invalid or have no effect.
     pub notices: Vec<String>,
@@ -99,7 +99,7 @@ impl TopicDefaults {
     }
 
     /// The settings of a topic without overrides.
-    pub fn settings(&self) -> Settings {
+    pub fn settings(&self) -> TopicSettings {
         merge(&self.given, &Layer::new()).settings(&self.base)
     }
 
@@ -176,7 +176,7 @@ mod tests {
     #[test]
     fn without_settings_everything_is_as_built_in() {
         let resolved = defaults(&[]).resolve(&texts(&[])).expect("valid");
-        assert_eq!(resolved.settings, Settings::default());
+        assert_eq!(resolved.settings, TopicSettings::default());
         assert_eq!(resolved.rows.len(), SETTINGS.len());
         assert!(resolved.notices.is_empty());
         for row in &resolved.rows {
@@ -321,7 +321,7 @@ mod tests {
         let log = &held.settings.log;
         assert_eq!(log.flush, FlushPolicy::Each);
         assert_eq!((log.segment_bytes, log.max_message_bytes), (4096, 4096));
-        assert_eq!(log.segment_ms, Settings::default().log.segment_ms);
+        assert_eq!(log.segment_ms, TopicSettings::default().log.segment_ms);
         for name in ["segment.ms=soon", "gone.setting=1", "contradict"] {
             assert!(held.notices.iter().any(|notice| notice.contains(name)), "{:?}", held.notices);
         }

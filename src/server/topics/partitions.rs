@@ -13,7 +13,7 @@ use crate::server::topic_config::TopicDefaults;
 use crate::server::topic_file::{StoredTopic, TopicFile, topic_id};
 use crate::shard::catalogue::{self, Catalogue, MarksNow, PartitionEntry, TopicEntry};
 use crate::shard::catalogue::{STATE_NAMES, STATE_NOT_OPEN};
-use crate::shard::mailbox::{PartitionSpec, Settings, ToShard};
+use crate::shard::mailbox::{PartitionSpec, ToShard, TopicSettings};
 use crate::types::{Handle, ShardId};
 
 /// Messages that tell shards to open partitions, or why those stay offline.
@@ -141,7 +141,11 @@ pub(super) fn all(catalogue: &Catalogue) -> impl Iterator<Item = (&str, &Partiti
 }
 
 /// Returns a topic's effective settings. Invalid ones are logged and skipped.
-fn resolve_and_log(file: &TopicFile, defaults: &TopicDefaults, topic: &StoredTopic) -> Settings {
+fn resolve_and_log(
+    file: &TopicFile,
+    defaults: &TopicDefaults,
+    topic: &StoredTopic,
+) -> TopicSettings {
     let name = &topic.name;
     let resolved = defaults.resolve(&topic.configs).unwrap_or_else(|why| {
         tracing::error!("topic {name:?}: {why}; serving it with its other settings");

@@ -13,14 +13,14 @@ use crate::server::context::Context;
 use crate::server::topic_config::TopicDefaults;
 use crate::server::topic_file::StoredTopic;
 use crate::shard::catalogue::Catalogue;
-use crate::shard::mailbox::Settings;
+use crate::shard::mailbox::TopicSettings;
 
 /// TOML's largest integer.
 const WINDOW_MAX: u64 = i64::MAX as u64;
 
 /// Computes the window. An append of any size is accepted when no other is pending, so the window
 /// includes the largest append: one request, or one segment if batches are recompressed.
-pub(crate) fn of(settings: &Settings, frame_bytes_max: usize) -> Option<u64> {
+pub(crate) fn of(settings: &TopicSettings, frame_bytes_max: usize) -> Option<u64> {
     let log = &settings.log;
     let append_max = match settings.compression {
         None => log.segment_bytes.min(frame_bytes_max as u64),
@@ -35,7 +35,7 @@ pub(crate) fn larger(one: Option<u64>, other: Option<u64>) -> Option<u64> {
 }
 
 /// Makes a topic's recovery assumptions hold for `settings` as well as for its earlier ones.
-pub(super) fn widen(topic: &mut StoredTopic, settings: &Settings, frame_bytes_max: usize) {
+pub(super) fn widen(topic: &mut StoredTopic, settings: &TopicSettings, frame_bytes_max: usize) {
     topic.unflushed_bytes = larger(topic.unflushed_bytes, of(settings, frame_bytes_max));
     topic.shows_durable &= settings.log.flush.promises_durable();
 }

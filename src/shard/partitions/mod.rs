@@ -28,7 +28,7 @@ use std::sync::Arc;
 use super::catalogue::{Owner, handle_index};
 use super::context::Context;
 use super::error::RequestError;
-use super::mailbox::{Closed, Recovered, Settings};
+use super::mailbox::{Closed, Recovered, TopicSettings};
 use crate::errors::ErrorCode;
 use crate::io::{FileId, Io};
 use crate::log::{LogAck, OpSink, Partition, PartitionState, Waiter};
@@ -185,7 +185,7 @@ impl Partitions {
     }
 
     /// Applies a topic's new settings.
-    pub fn alter(&mut self, handle: Handle, settings: Settings, now: Micros) {
+    pub fn alter(&mut self, handle: Handle, settings: TopicSettings, now: Micros) {
         self.with(handle, |partition| {
             partition.log.set_config(settings.log.clone());
             // A change of the policy flushes the log. No request waits for that flush.

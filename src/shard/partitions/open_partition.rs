@@ -10,7 +10,7 @@ use super::traffic::Traffic;
 use super::watchers::Watchers;
 use crate::log::{Partition, PartitionState};
 use crate::shard::catalogue::{Marks, MarksNow, STATE_POISONED};
-use crate::shard::mailbox::{PartitionSpec, Settings};
+use crate::shard::mailbox::{PartitionSpec, TopicSettings};
 use crate::types::{Handle, Micros};
 
 /// Each partition warns at most this often of records older than `retention.ms`.
@@ -21,7 +21,7 @@ pub(crate) struct OpenPartition {
     pub(super) log: Partition,
     /// `None` if the flush method is not the journal.
     pub(super) link: Option<JournalLink>,
-    pub(super) settings: Settings,
+    pub(super) settings: TopicSettings,
     /// Kept for reopening.
     pub(super) spec: Box<PartitionSpec>,
     pub(super) marks: Arc<Marks>,
@@ -88,7 +88,7 @@ impl OpenPartition {
         &mut self.log
     }
 
-    pub fn settings(&self) -> &Settings {
+    pub fn settings(&self) -> &TopicSettings {
         &self.settings
     }
 

@@ -13,7 +13,7 @@ use super::ShardConfig;
 use super::context::Context;
 use super::error::RequestError;
 use super::histograms::{RefusedFor, Stage};
-use super::mailbox::Settings;
+use super::mailbox::TopicSettings;
 use super::partitions::{OpenPartition, Partitions};
 use super::response::Response;
 use crate::errors::ErrorCode;
@@ -190,7 +190,7 @@ pub(super) fn count_refused<I: Io>(cx: &mut Context<'_, I>, reason: RefusedFor) 
     });
 }
 
-fn limits_of(config: &ShardConfig, topic: &Settings, now_ms: WallMs) -> Limits {
+fn limits_of(config: &ShardConfig, topic: &TopicSettings, now_ms: WallMs) -> Limits {
     Limits {
         message_bytes_max: topic.log.max_message_bytes,
         depth: config.depth,
@@ -238,7 +238,7 @@ fn check_all(
 }
 
 /// The number of records in batches that are already older than `retention.ms`.
-fn older_than_retention(settings: &Settings, batches: &Summaries, wall: WallMs) -> u64 {
+fn older_than_retention(settings: &TopicSettings, batches: &Summaries, wall: WallMs) -> u64 {
     let log = &settings.log;
     if !log.deletes || log.retention_ms < 0 {
         return 0;

@@ -21,7 +21,9 @@ use ringlog::protocol::produce::{ProduceResponse, request_head};
 use ringlog::shard::catalogue::{self, Catalogue, PartitionEntry, TopicEntry};
 use ringlog::shard::histograms::{Counters, Stages};
 use ringlog::shard::kafka::cluster::Cluster;
-use ringlog::shard::mailbox::{ControlBox, FromShard, PartitionSpec, Settings, ShardBox, ToShard};
+use ringlog::shard::mailbox::{
+    ControlBox, FromShard, PartitionSpec, ShardBox, ToShard, TopicSettings,
+};
 use ringlog::shard::{ColdReads, FetchConfig, Hello, Shard, ShardConfig};
 use ringlog::types::{AckLevel, Handle, Micros, Offset, ShardId};
 
@@ -46,7 +48,7 @@ pub struct SimShard {
 #[derive(Clone)]
 pub struct Setup {
     pub partitions: u32,
-    pub settings: Settings,
+    pub settings: TopicSettings,
     pub fetch_path: Option<SendPath>,
     pub cold_reads: ColdReads,
     pub frame_bytes_max: u32,
@@ -60,7 +62,7 @@ impl Default for Setup {
     fn default() -> Self {
         Setup {
             partitions: 1,
-            settings: Settings::default(),
+            settings: TopicSettings::default(),
             fetch_path: Some(SendPath::Send),
             cold_reads: ColdReads::Cached,
             frame_bytes_max: 8 << 20,

@@ -14,14 +14,14 @@ use ringlog::format::reencode::Target;
 use ringlog::protocol::api::Message;
 use ringlog::protocol::fetch::{FetchResponse, Isolation};
 use ringlog::protocol::offsets::{ListOffsetsRequest, ListOffsetsResponse, special};
-use ringlog::shard::mailbox::{Settings, ToShard};
+use ringlog::shard::mailbox::{ToShard, TopicSettings};
 use ringlog::types::{AckLevel, Handle};
 
 const SEED: u64 = 23;
 const NOW: i64 = 1_800_000_000_000;
 const HOUR_MS: i64 = 3_600_000;
 
-fn setup(change: impl FnOnce(&mut Settings)) -> Setup {
+fn setup(change: impl FnOnce(&mut TopicSettings)) -> Setup {
     let mut setup = Setup::default();
     change(&mut setup.settings);
     setup
@@ -245,9 +245,9 @@ fn records_that_retention_will_soon_delete_are_counted() {
     let [line] = said::with(&told, "took 3 records")[..] else { panic!("{told:#?}") };
     assert!(line.contains("retention.ms") && line.contains("t-0"), "{line}");
     for change in [
-        |s: &mut Settings| s.log_append_time = true,
-        |s: &mut Settings| s.log.retention_ms = -1,
-        |s: &mut Settings| s.log.deletes = false,
+        |s: &mut TopicSettings| s.log_append_time = true,
+        |s: &mut TopicSettings| s.log.retention_ms = -1,
+        |s: &mut TopicSettings| s.log.deletes = false,
     ] {
         let mut server = create(&setup(change));
         let (mut wire, handle) = (server.connect(), server.handles[0]);

@@ -16,7 +16,7 @@ use ringlog::io::buffers::Pool;
 use ringlog::io::sim::SimIo;
 use ringlog::log::Visibility;
 use ringlog::shard::catalogue::{self, Catalogue, PartitionEntry, TopicEntry};
-use ringlog::shard::mailbox::{CompactionOrder, FromShard, PartitionSpec, Settings, ToShard};
+use ringlog::shard::mailbox::{CompactionOrder, FromShard, PartitionSpec, ToShard, TopicSettings};
 use ringlog::types::{Handle, Micros, Offset, ShardId};
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{Records, TopicId};
@@ -34,7 +34,7 @@ pub struct Key {
 
 pub struct Broker {
     pub served: SimShard,
-    pub settings: Settings,
+    pub settings: TopicSettings,
     topics: Vec<(&'static str, TopicEntry)>,
     handles_used: u32,
     /// The connection for appends and deletions, whose responses nobody reads.
@@ -45,7 +45,7 @@ pub struct Broker {
 impl Broker {
     pub fn new(seed: u64, setup: Setup) -> Broker {
         let mut served = SimShard::create(seed, &Setup { kafka: true, partitions: 0, ..setup });
-        let (writer, settings) = (served.connect(), Settings::default());
+        let (writer, settings) = (served.connect(), TopicSettings::default());
         Broker { served, settings, topics: Vec::new(), handles_used: 0, writer, unanswered: 0 }
     }
 
