@@ -77,7 +77,6 @@
 //! |---|---|
 //! | `tokio`, on by default | the async API |
 //! | `zstd` | zstd by its C library, which is faster and has all levels; it needs a C compiler |
-//! | `uring` | io_uring for the connections of [`raw`], on Linux |
 //!
 //! [`raw`] is for programs that fill batches themselves or bring their own sockets, such as load
 //! generators, and [`wire`] has the messages of the protocol.
@@ -86,6 +85,7 @@ pub mod blocking;
 mod builder;
 #[cfg(feature = "tokio")]
 mod client;
+mod compat;
 mod consume;
 mod core;
 mod error;

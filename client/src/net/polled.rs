@@ -16,10 +16,9 @@ use std::time::{Duration, Instant};
 
 use mio::net::TcpStream;
 use mio::{Events, Interest, Registry, Token};
-use socket2::SockRef;
 
 use super::{Net, Pause, Stream};
-use crate::raw::transport::{dial, unpace};
+use crate::raw::transport::dial;
 
 /// Number of ready sockets that one wait learns of. Others are found by the next.
 const EVENTS_MAX: usize = 64;
@@ -55,7 +54,6 @@ impl Net for Polled {
         let stream = dial(address, within)?;
         stream.set_nodelay(true)?;
         stream.set_nonblocking(true)?;
-        unpace(&SockRef::from(&stream));
         let mut stream = TcpStream::from_std(stream);
         // Nobody asks which socket is ready: the future tries all that it waits for.
         let interests = Interest::READABLE | Interest::WRITABLE;

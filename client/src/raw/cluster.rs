@@ -13,8 +13,7 @@ use ringlog_wire::protocol::Request;
 use ringlog_wire::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta};
 use ringlog_wire::types::ShardId;
 
-/// A client of one server. It is not `Send`, because a tokio-uring connection belongs to the thread
-/// that opened it.
+/// A client of one server.
 ///
 /// It stays with the server that its first connection has reached. If a later one reaches another
 /// server, or the wrong shard, that is an [`Error::Io`] which is not [`Error::is_disconnect`].

@@ -18,6 +18,7 @@ pub struct Options {
     /// Sent to the server, which shows it in its log.
     pub client_name: String,
     pub token: Option<String>,
+    #[doc(hidden)]
     pub transport: Transport,
     pub connect_timeout: Duration,
     pub request_timeout: Duration,
@@ -40,7 +41,6 @@ impl fmt::Debug for Options {
 }
 
 impl Default for Options {
-    /// Uses blocking sockets, which work everywhere. For io_uring set [`Transport::auto`].
     fn default() -> Options {
         Options {
             client_name: concat!("ringlog-client ", env!("CARGO_PKG_VERSION")).to_owned(),

@@ -3,17 +3,16 @@
 //! async API.
 //!
 //! Start with [`Client`], then [`Producer`] and [`Consumer`]. The protocol itself is in
-//! [`machine`], which does no I/O; a connection runs it over blocking sockets or tokio-uring.
+//! [`machine`], which does no I/O.
 //!
 //! ```no_run
 //! use std::time::Duration;
-//! use ringlog_client::raw::{Backoff, Client, Options, Transport};
+//! use ringlog_client::raw::{Backoff, Client, Options};
 //! use ringlog_client::raw::{Consumer, ConsumerOptions, Producer, ProducerOptions, Start};
 //! use ringlog_client::wire::types::AckLevel;
 //!
 //! # fn main() -> Result<(), ringlog_client::raw::Error> {
-//! let options = Options { transport: Transport::auto(), ..Options::default() };
-//! let mut client = Client::connect("127.0.0.1:7440", options, Backoff::default())?;
+//! let mut client = Client::connect("127.0.0.1:7440", Options::default(), Backoff::default())?;
 //! client.create_topic("readings", 1, &[("flush.policy", "group")])?;
 //!
 //! // Every ack says what it waited for.
@@ -62,9 +61,9 @@ pub mod producer;
 pub mod resume;
 pub(crate) mod routes;
 pub mod transport;
-#[cfg_attr(not(all(feature = "uring", target_os = "linux")), path = "no_uring.rs")]
-pub mod uring;
 
+#[doc(hidden)]
+pub use crate::compat::uring;
 pub use crate::core::growth::METADATA_MAX_AGE;
 pub use crate::core::identity::IDEMPOTENT_IN_FLIGHT_MAX;
 pub use backoff::Backoff;

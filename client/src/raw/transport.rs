@@ -1,4 +1,4 @@
-//! Connects to a server and hides which kind of socket is used: blocking, or tokio-uring.
+//! Sets up TCP connections.
 
 use std::io;
 use std::net::{TcpStream, ToSocketAddrs};
@@ -6,35 +6,14 @@ use std::time::Duration;
 
 use socket2::{SockAddr, SockRef};
 
-use super::blocking::Blocking;
-use super::error::Error;
-use super::machine::Machine;
-use super::uring::{self, Uring};
+pub use crate::compat::Socket;
 
-/// The kind of socket that a connection uses. [`Transport::auto`] finds out what works here.
+/// Has no effect: both variants select blocking sockets.
+#[doc(hidden)]
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Transport {
     Blocking,
     Uring,
-}
-
-impl Transport {
-    /// Chooses tokio-uring where io_uring works, else blocking sockets. Each call creates a ring to
-    /// find out, so call it once and keep the answer.
-    pub fn auto() -> Transport {
-        Transport::from_probe(uring::probe().is_ok())
-    }
-
-    pub fn from_probe(io_uring_works: bool) -> Transport {
-        if io_uring_works { Transport::Uring } else { Transport::Blocking }
-    }
-
-    pub fn name(self) -> &'static str {
-        match self {
-            Transport::Blocking => "blocking",
-            Transport::Uring => "tokio-uring",
-        }
-    }
 }
 
 /// The result of a receive.
@@ -46,52 +25,15 @@ pub enum Received {
     Closed,
 }
 
-/// A connected socket.
-pub enum Socket {
-    Blocking(Blocking),
-    Uring(Box<Uring>),
-}
-
-impl Socket {
-    pub fn dial(address: &str, transport: Transport, timeout: Duration) -> Result<Socket, Error> {
-        let stream = dial(address, timeout).map_err(|e| Error::io(address, "connecting", e))?;
-        unpace(&SockRef::from(&stream));
-        match transport {
-            Transport::Blocking => Blocking::new(stream)
-                .map(Socket::Blocking)
-                .map_err(|e| Error::io(address, "setting up the socket", e)),
-            Transport::Uring => Uring::new(stream)
-                .map(|uring| Socket::Uring(Box::new(uring)))
-                .map_err(Error::NoUring),
-        }
-    }
-
-    pub fn send(
-        &mut self,
-        machine: &mut Machine,
-        tail: &[u8],
-        patience: Duration,
-    ) -> io::Result<()> {
-        match self {
-            Socket::Blocking(socket) => socket.send(machine, tail, patience),
-            Socket::Uring(socket) => socket.send(machine, tail, patience),
-        }
-    }
-
-    pub fn receive(&mut self, machine: &mut Machine, timeout: Duration) -> io::Result<Received> {
-        match self {
-            Socket::Blocking(socket) => socket.receive(machine, timeout),
-            Socket::Uring(socket) => socket.receive(machine, timeout),
-        }
-    }
-}
-
 /// Tries each address that the name resolves to, and returns the first that accepts.
 pub(crate) fn dial(address: &str, timeout: Duration) -> io::Result<TcpStream> {
     let mut last = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
     for resolved in address.to_socket_addrs()? {
         match TcpStream::connect_timeout(&resolved, timeout) {
-            Ok(stream) => return Ok(stream),
+            Ok(stream) => {
+                unpace(&SockRef::from(&stream));
+                return Ok(stream);
+            }
             Err(error) => last = error,
         }
     }

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use ringlog::client::{Backoff, Client, Options, Transport, uring};
+use ringlog::client::{Backoff, Client, Options, Transport};
 use ringlog::format::batch::Codec;
 use ringlog::format::builder::BatchBuilder;
 
@@ -15,13 +15,7 @@ pub const LONG: Duration = Duration::from_secs(30);
 pub const SHORT: Duration = Duration::from_millis(40);
 
 pub fn transports() -> Vec<Transport> {
-    match uring::probe() {
-        Ok(()) => vec![Transport::Blocking, Transport::Uring],
-        Err(error) => {
-            eprintln!("skipped for tokio-uring: io_uring cannot be used here ({error})");
-            vec![Transport::Blocking]
-        }
-    }
+    vec![Transport::Blocking, Transport::Uring]
 }
 
 pub fn options(transport: Transport) -> Options {
