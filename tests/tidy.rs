@@ -73,10 +73,11 @@ const WIRE_LAYERS: &[(&str, &[&str])] = &[
 /// The same for the client library.
 const CLIENT_LAYERS: &[(&str, &[&str])] = &[
     ("core", &[]),
-    ("raw", &["core"]),
-    ("error", &["core", "raw"]),
+    ("error", &["core"]),
     ("record", &[]),
-    ("net", &["core", "raw", "record"]),
+    ("net", &["core", "record"]),
+    ("compat", &["core", "error", "net"]),
+    ("raw", &["core", "net", "compat"]),
     ("produce", &["core", "error", "record", "net"]),
     ("consume", &["core", "error", "record", "net", "produce"]),
     ("builder", &["core", "raw", "error", "record", "net", "produce", "consume"]),

@@ -6,12 +6,17 @@ use std::time::Duration;
 
 use crate::core::error::Error;
 use crate::core::machine::Machine;
-use crate::raw::blocking::Blocking;
-use crate::raw::transport::{Received, Transport, dial};
+use crate::net::blocking::Blocking;
+use crate::net::transport::{Received, Transport, dial};
 use uring::Uring;
 
+pub mod transport {
+    pub use super::Socket;
+    pub use crate::net::transport::{Received, Transport};
+}
+
 pub mod uring {
-    pub use crate::raw::blocking::Blocking as Uring;
+    pub use crate::net::blocking::Blocking as Uring;
 
     pub fn probe() -> std::io::Result<()> {
         Ok(())

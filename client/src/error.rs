@@ -4,7 +4,6 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::core::error::{Error as Cause, ServerError};
-use crate::raw;
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::error::Detail;
 
@@ -169,7 +168,7 @@ impl Error {
 
     /// The same error with its details, for programs that write messages of their own. `None` if
     /// this library has found it before it sent anything.
-    pub fn cause(&self) -> Option<&raw::Error> {
+    pub fn cause(&self) -> Option<&Cause> {
         self.0.cause.as_deref()
     }
 }

@@ -3,9 +3,9 @@
 use std::time::{Duration, SystemTime};
 
 use super::Net;
+use super::descriptions::{Altered, Stats, TopicDescription, owned_notices};
 use super::session::Session;
 use crate::core::error::Error;
-use crate::raw::admin::{Altered, CREATE_PARTITION_MAX, Stats, TopicDescription, owned_notices};
 use crate::record::Start;
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::fetch::Isolation;
@@ -17,6 +17,10 @@ use ringlog_wire::protocol::stats::{StatsRequest, flags};
 use ringlog_wire::protocol::topics::{
     AlterRequest, CreateRequest, CreateResponse, DeleteRequest, DescribeRequest,
 };
+
+/// Time that is added to the request's time-out for each partition of a new topic. The server
+/// creates a directory and files for each, and flushes them.
+pub(crate) const CREATE_PARTITION_MAX: Duration = Duration::from_millis(50);
 
 /// The place to look for an offset.
 #[derive(Copy, Clone, Debug)]

@@ -7,13 +7,26 @@ use std::pin::pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use super::options::Options;
+use super::server_info::ServerInfo;
 use super::{Net, Pause, Stream};
 use crate::core::error::{Error, ServerError};
-use crate::core::machine::{Answer, Machine};
-use crate::raw::connection::{Options, SILENCE, ServerInfo, refused, silence};
+use crate::core::machine::{Answer, Machine, SendError};
 use ringlog_wire::protocol::hello::HelloRequest;
 use ringlog_wire::protocol::{Message, Request};
 use ringlog_wire::types::{AckLevel, Handle, ShardId};
+
+/// If hello is unanswered for this long, the caller is told. A working server answers at once.
+pub(crate) const SILENCE: Duration = Duration::from_secs(3);
+
+/// The error for a server that stays silent.
+pub(crate) fn silence(address: &str) -> String {
+    format!(
+        "{address} accepted the connection, but has said nothing for {} s. A ringlog server \
+         answers at once: this one is stuck, or another program uses the port",
+        SILENCE.as_secs()
+    )
+}
 
 pub struct Link<S> {
     address: String,
@@ -206,4 +219,11 @@ async fn telling<T>(call: impl Future<Output = T>, mut pause: Pause, tell: impl 
         answer
     })
     .await
+}
+
+pub(crate) fn refused(error: SendError) -> Error {
+    match error {
+        SendError::Full { in_flight, max } => Error::Full { in_flight, max },
+        SendError::Wire(error) => Error::Unsendable(error),
+    }
 }

@@ -4,11 +4,19 @@
 //! [`link`] is one connection, [`session`] all that a client knows of its server.
 
 pub mod admin;
+pub mod backoff;
+pub mod blocking;
+pub mod descriptions;
 pub mod link;
+pub mod metadata;
+pub mod options;
 pub mod polled;
+pub mod routes;
+pub mod server_info;
 pub mod session;
 #[cfg(feature = "tokio")]
 pub mod tokio;
+pub mod transport;
 pub mod trouble;
 
 use std::future::Future;

@@ -17,8 +17,8 @@ use std::time::{Duration, Instant};
 use mio::net::TcpStream;
 use mio::{Events, Interest, Registry, Token};
 
+use super::transport::dial;
 use super::{Net, Pause, Stream};
-use crate::raw::transport::dial;
 
 /// Number of ready sockets that one wait learns of. Others are found by the next.
 const EVENTS_MAX: usize = 64;

@@ -4,12 +4,13 @@
 use std::time::Duration;
 
 use super::Net;
+use super::backoff::Backoff;
 use super::link::Link;
+use super::metadata::{Metadata, Topic};
+use super::options::Options;
+use super::routes::{LOOKUPS_MAX, Routes, ServerId};
+use super::server_info::ServerInfo;
 use crate::core::error::Error;
-use crate::raw::Backoff;
-use crate::raw::connection::{Options, ServerInfo};
-use crate::raw::metadata::{Metadata, Topic};
-use crate::raw::routes::{LOOKUPS_MAX, Routes, ServerId};
 use ringlog_wire::protocol::Request;
 use ringlog_wire::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta};
 use ringlog_wire::types::{Handle, ShardId};

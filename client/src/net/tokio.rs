@@ -10,8 +10,8 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::{sleep, timeout};
 
+use super::transport::unpace;
 use super::{Net, Pause, Stream};
-use crate::raw::transport::unpace;
 
 #[derive(Clone)]
 pub struct Tokio;

@@ -3,9 +3,9 @@
 use std::time::{Duration, Instant};
 
 use super::Net;
+use super::backoff::Backoff;
 use super::session::Session;
 use crate::core::error::Error;
-use crate::raw::Backoff;
 
 /// The longest wait between two attempts.
 const PAUSE_MAX: Duration = Duration::from_secs(1);

@@ -1,11 +1,14 @@
 //! The administration calls of [`Client`]: topics and their settings, offsets, flushes, statistics.
 
-use std::time::Duration;
-
 use super::cluster::Client;
 use super::connection::Connection;
 use super::error::Error;
 use super::metadata::Topic;
+use crate::net::admin::CREATE_PARTITION_MAX;
+use crate::net::descriptions::owned_notices;
+pub use crate::net::descriptions::{
+    Altered, Config, HistogramExport, PartitionDescription, Stats, TopicDescription,
+};
 use ringlog_wire::protocol::epochs::{EpochEndRequest, EpochEndResponse};
 use ringlog_wire::protocol::fetch::Isolation;
 use ringlog_wire::protocol::offsets::{
@@ -14,68 +17,10 @@ use ringlog_wire::protocol::offsets::{
 };
 use ringlog_wire::protocol::stats::{self, StatsRequest, StatsResponse};
 use ringlog_wire::protocol::topics::{
-    AlterRequest, AlterResponse, ConfigEntry, ConfigSource, CreateRequest, CreateResponse,
+    AlterRequest, AlterResponse, CreateRequest, CreateResponse,
     DeleteRequest, DescribeRequest, DescribeResponse,
 };
-use ringlog_wire::types::{Handle, Offset, ShardId, WallMs};
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Config {
-    pub key: String,
-    pub value: String,
-    pub source: ConfigSource,
-    pub default: String,
-}
-
-/// A topic's settings after a change. `notices` are hints for the user about them.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Altered {
-    pub configs: Vec<Config>,
-    pub notices: Vec<String>,
-}
-
-/// The state of a partition. Offsets that are not known are -1.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PartitionDescription {
-    pub index: u32,
-    pub handle: Handle,
-    pub shard: ShardId,
-    pub start: i64,
-    pub high_watermark: i64,
-    pub staged: i64,
-    pub written: i64,
-    pub durable: i64,
-    pub leader_epoch: i32,
-    pub bytes: u64,
-    pub segments: u32,
-    pub state: String,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TopicDescription {
-    pub name: String,
-    pub id: [u8; 16],
-    pub configs: Vec<Config>,
-    pub partitions: Vec<PartitionDescription>,
-    /// Hints for the user about the settings.
-    pub notices: Vec<String>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct HistogramExport {
-    pub name: String,
-    pub unit: String,
-    /// The histogram in HdrHistogram's compressed V2 format.
-    pub data: Vec<u8>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Stats {
-    pub uptime_ms: u64,
-    pub shards: u16,
-    pub counters: Vec<(String, u64)>,
-    pub histograms: Vec<HistogramExport>,
-}
+use ringlog_wire::types::{Offset, ShardId, WallMs};
 
 /// The bytes in and out of a partition since the server started, and its offsets: records from
 /// `durable` to `staged` are not yet safe on the disk.
@@ -98,10 +43,6 @@ pub struct BusiestPartitions {
     /// The busiest partition of the last seconds comes first.
     pub partitions: Vec<BusyPartition>,
 }
-
-/// Time that is added to the request's time-out for each partition of a new topic. The server
-/// creates a directory and files for each, and flushes them.
-pub(crate) const CREATE_PARTITION_MAX: Duration = Duration::from_millis(50);
 
 impl Client {
     /// Creates a topic. Returns its id, and hints for the user about the settings.
@@ -267,70 +208,6 @@ impl Client {
     }
 }
 
-impl TopicDescription {
-    pub(crate) fn read(described: &DescribeResponse<'_>) -> TopicDescription {
-        let partitions = described.partitions.iter().map(|partition| PartitionDescription {
-            index: partition.index,
-            handle: partition.handle,
-            shard: partition.shard,
-            start: partition.start,
-            high_watermark: partition.high_watermark,
-            staged: partition.staged,
-            written: partition.written,
-            durable: partition.durable,
-            leader_epoch: partition.leader_epoch,
-            bytes: partition.bytes,
-            segments: partition.segments,
-            state: partition.state.to_owned(),
-        });
-        TopicDescription {
-            name: described.name.to_owned(),
-            id: described.id,
-            configs: owned(&described.configs),
-            partitions: partitions.collect(),
-            notices: owned_notices(&described.notices),
-        }
-    }
-}
-
-impl Altered {
-    pub(crate) fn read(altered: &AlterResponse<'_>) -> Altered {
-        let notices = owned_notices(&altered.notices);
-        Altered { configs: owned(&altered.configs), notices }
-    }
-}
-
-impl Stats {
-    pub(crate) fn read(stats: &StatsResponse<'_>) -> Stats {
-        let counters = stats.counters.iter().map(|one| (one.name.to_owned(), one.value));
-        let histograms = stats.histograms.iter().map(|one| HistogramExport {
-            name: one.name.to_owned(),
-            unit: one.unit.to_owned(),
-            data: one.data.to_vec(),
-        });
-        Stats {
-            uptime_ms: stats.uptime_ms,
-            shards: stats.shards,
-            counters: counters.collect(),
-            histograms: histograms.collect(),
-        }
-    }
-}
-
 fn owned_stats(connection: &Connection) -> Result<Stats, Error> {
     Ok(Stats::read(&connection.response()?))
-}
-
-fn owned(entries: &[ConfigEntry<'_>]) -> Vec<Config> {
-    let config = |entry: &ConfigEntry<'_>| Config {
-        key: entry.key.to_owned(),
-        value: entry.value.to_owned(),
-        source: entry.source,
-        default: entry.default.to_owned(),
-    };
-    entries.iter().map(config).collect()
-}
-
-pub(crate) fn owned_notices(notices: &[&str]) -> Vec<String> {
-    notices.iter().map(|notice| (*notice).to_owned()).collect()
 }

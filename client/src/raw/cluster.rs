@@ -8,7 +8,7 @@ use super::backoff::Backoff;
 use super::connection::{Connection, Options, ServerInfo};
 use super::error::Error;
 use super::metadata::Metadata;
-use super::routes::{LOOKUPS_MAX, Routes, ServerId};
+use crate::net::routes::{LOOKUPS_MAX, Routes, ServerId};
 use ringlog_wire::protocol::Request;
 use ringlog_wire::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta};
 use ringlog_wire::types::ShardId;

@@ -1,86 +1,17 @@
 //! One connection to one shard of a server. It does not reconnect and knows no topics: a
 //! [`Client`](super::Client) does.
 
-use std::fmt;
 use std::time::{Duration, Instant};
 
 use super::error::{Error, ServerError};
-use super::machine::{Answer, Machine, SendError, Ticket};
-use super::transport::{Received, Socket, Transport};
-use ringlog_wire::protocol::api::CONTROL_BYTES_MAX;
-use ringlog_wire::protocol::hello::{HelloRequest, HelloResponse, Limits, ShardAddress};
+use super::machine::{Answer, Machine, Ticket};
+use super::transport::{Received, Socket};
+use crate::net::link::{SILENCE, refused, silence};
+pub use crate::net::options::Options;
+pub use crate::net::server_info::ServerInfo;
+use ringlog_wire::protocol::hello::HelloRequest;
 use ringlog_wire::protocol::{Api, Message, Request, WireError};
-use ringlog_wire::types::{AckLevel, Handle, ShardId};
-
-/// Settings for all connections of a client.
-#[derive(Clone)]
-pub struct Options {
-    /// Sent to the server, which shows it in its log.
-    pub client_name: String,
-    pub token: Option<String>,
-    #[doc(hidden)]
-    pub transport: Transport,
-    pub connect_timeout: Duration,
-    pub request_timeout: Duration,
-    /// The most unanswered requests on one connection. The server may set a lower limit.
-    pub in_flight_max: usize,
-}
-
-/// Hides the token, because settings end up in logs.
-impl fmt::Debug for Options {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Options")
-            .field("client_name", &self.client_name)
-            .field("token", &self.token.as_ref().map(|_| "<hidden>"))
-            .field("transport", &self.transport)
-            .field("connect_timeout", &self.connect_timeout)
-            .field("request_timeout", &self.request_timeout)
-            .field("in_flight_max", &self.in_flight_max)
-            .finish()
-    }
-}
-
-impl Default for Options {
-    fn default() -> Options {
-        Options {
-            client_name: concat!("ringlog-client ", env!("CARGO_PKG_VERSION")).to_owned(),
-            token: None,
-            transport: Transport::Blocking,
-            connect_timeout: Duration::from_secs(5),
-            request_timeout: Duration::from_secs(30),
-            in_flight_max: 64,
-        }
-    }
-}
-
-/// The server's description of itself, from its answer to hello.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ServerInfo {
-    pub server: String,
-    pub features: u64,
-    pub limits: Limits,
-    pub engine: String,
-    pub flush_policy: String,
-    pub policy_level: AckLevel,
-    /// Says in words what a power cut can take under the server's default flush policy.
-    pub promise: String,
-    pub shard: ShardId,
-    /// The address of each shard, in shard order. That of the shard which answered is the one that
-    /// was dialled, whatever the server says: the connection may pass through a forwarded port.
-    pub shards: Vec<String>,
-}
-
-/// If hello is unanswered for this long, the caller is told. A working server answers at once.
-pub(crate) const SILENCE: Duration = Duration::from_secs(3);
-
-/// The error for a server that stays silent.
-pub(crate) fn silence(address: &str) -> String {
-    format!(
-        "{address} accepted the connection, but has said nothing for {} s. A ringlog server \
-         answers at once: this one is stuck, or another program uses the port",
-        SILENCE.as_secs()
-    )
-}
+use ringlog_wire::types::{AckLevel, Handle};
 
 pub struct Connection {
     address: String,
@@ -297,95 +228,5 @@ impl Connection {
 
     fn closed(&self) -> Error {
         Error::Closed { address: self.address.clone(), unanswered: self.machine.awaited() }
-    }
-}
-
-impl ServerInfo {
-    /// A placeholder until hello is answered.
-    pub(crate) fn unasked() -> ServerInfo {
-        let limits = Limits {
-            frame_bytes_max: CONTROL_BYTES_MAX,
-            in_flight_max: 1,
-            fetch_bytes_max: CONTROL_BYTES_MAX,
-        };
-        ServerInfo {
-            server: String::new(),
-            features: 0,
-            limits,
-            engine: String::new(),
-            flush_policy: String::new(),
-            policy_level: AckLevel::None,
-            promise: String::new(),
-            shard: ShardId(0),
-            shards: Vec::new(),
-        }
-    }
-
-    pub(crate) fn read(hello: &HelloResponse<'_>, dialled: &str) -> ServerInfo {
-        let mut shards: Vec<_> = hello.shards.iter().map(|one| address_of(one, dialled)).collect();
-        if let Some(own) = shards.get_mut(usize::from(hello.shard.0)) {
-            dialled.clone_into(own);
-        }
-        ServerInfo {
-            server: hello.server.to_owned(),
-            features: hello.features,
-            limits: hello.limits,
-            engine: hello.engine.to_owned(),
-            flush_policy: hello.flush_policy.to_owned(),
-            policy_level: hello.policy_level,
-            promise: hello.promise.to_owned(),
-            shard: hello.shard,
-            shards,
-        }
-    }
-}
-
-/// The address at which to reach a shard. A server that listens on all interfaces names no usable
-/// host, so the host that the client connected to is used.
-fn address_of(shard: &ShardAddress<'_>, dialled: &str) -> String {
-    let host = match shard.host {
-        "" | "0.0.0.0" | "::" | "[::]" => {
-            dialled.rsplit_once(':').map_or(dialled, |(host, _)| host)
-        }
-        host => host,
-    };
-    if host.contains(':') && !host.starts_with('[') {
-        format!("[{host}]:{}", shard.port)
-    } else {
-        format!("{host}:{}", shard.port)
-    }
-}
-
-pub(crate) fn refused(error: SendError) -> Error {
-    match error {
-        SendError::Full { in_flight, max } => Error::Full { in_flight, max },
-        SendError::Wire(error) => Error::Unsendable(error),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn debug_output_never_shows_the_token() {
-        let options = Options { token: Some("sesame".into()), ..Options::default() };
-        let hello = HelloRequest { client: "test", token: Some("sesame") };
-        let mut machine = Machine::new(1);
-        machine.request(&hello).unwrap();
-        let shown = format!("{options:?} {hello:?} {machine:?}");
-        let as_numbers = format!("{:?}", b"sesame");
-        assert!(!shown.contains("sesame"), "{shown}");
-        assert!(!shown.contains(as_numbers.trim_matches(['[', ']'])), "{shown}");
-    }
-
-    #[test]
-    fn an_unspecified_host_keeps_the_one_dialled() {
-        let at = |host, dialled| address_of(&ShardAddress { host, port: 7441 }, dialled);
-        assert_eq!(at("0.0.0.0", "log.example:7440"), "log.example:7441");
-        assert_eq!(at("::", "[::1]:7440"), "[::1]:7441");
-        assert_eq!(at("", "127.0.0.1:7440"), "127.0.0.1:7441");
-        assert_eq!(at("fe80::1", "x:1"), "[fe80::1]:7441");
-        assert_eq!(at("other", "x:1"), "other:7441");
     }
 }

@@ -4,7 +4,7 @@ use super::backoff::Backoff;
 use super::cluster::Client;
 use super::connection::Options;
 use super::error::Error;
-use super::routes::Routes;
+use crate::net::routes::Routes;
 use crate::core::identity::{Identity, new_id};
 use ringlog_wire::protocol::hello::features;
 

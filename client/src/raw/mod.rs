@@ -45,25 +45,23 @@
 //! ```
 
 pub use crate::core::{batches, error, machine, partitioner};
+#[doc(hidden)]
+pub use crate::net::blocking;
+pub use crate::net::{backoff, metadata};
 
 pub mod admin;
-pub mod backoff;
-pub mod blocking;
 pub mod cluster;
 pub mod connection;
 pub mod consumer;
 pub mod delivery;
 mod home;
 pub mod log_dirs;
-pub mod metadata;
 pub mod pipeline;
 pub mod producer;
 pub mod resume;
-pub(crate) mod routes;
-pub mod transport;
 
 #[doc(hidden)]
-pub use crate::compat::uring;
+pub use crate::compat::{transport, uring};
 pub use crate::core::growth::METADATA_MAX_AGE;
 pub use crate::core::identity::IDEMPOTENT_IN_FLIGHT_MAX;
 pub use backoff::Backoff;
@@ -76,4 +74,5 @@ pub use partitioner::partition_for_key;
 pub use pipeline::Pipeline;
 pub use producer::Producer;
 pub use resume::{Resume, resume_point};
+#[doc(hidden)]
 pub use transport::Transport;

@@ -5,8 +5,8 @@ use std::io::{self, IoSlice, Read, Write};
 use std::net::{Shutdown, TcpStream};
 use std::time::{Duration, Instant};
 
-use super::machine::Machine;
 use super::transport::Received;
+use crate::core::machine::Machine;
 
 /// A send that is stuck for this long receives what has come, then goes on. The server may be
 /// unable to read more before its answers are taken.

@@ -8,9 +8,8 @@
 use std::fmt;
 use std::io;
 
-use super::connection::ServerInfo;
-use super::error::{Error, ServerError};
-use crate::core::error::WrongServer;
+use super::server_info::ServerInfo;
+use crate::core::error::{Error, ServerError, WrongServer};
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::Api;
 use ringlog_wire::protocol::error::Detail;

@@ -1,5 +1,4 @@
 //! The client's cache of topics: for each partition its handle and the shard that owns it.
-//! [`Client::refresh`](super::Client::refresh) fills it.
 
 use std::collections::BTreeMap;
 

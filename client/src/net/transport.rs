@@ -6,8 +6,6 @@ use std::time::Duration;
 
 use socket2::{SockAddr, SockRef};
 
-pub use crate::compat::Socket;
-
 /// Has no effect: both variants select blocking sockets.
 #[doc(hidden)]
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
