@@ -103,7 +103,7 @@ impl Client {
         configs: &[(&str, &str)],
     ) -> Result<Vec<String>> {
         self.call(About::Topic(name), async |session| {
-            session.create_topic(name, partitions, configs).await
+            Ok(session.create_topic(name, partitions, configs).await?.1)
         })
     }
 
@@ -138,7 +138,7 @@ impl Client {
     /// Deletes a partition's records before an offset. Returns the new log start offset.
     pub fn delete_records(&self, topic: &str, partition: u32, before: i64) -> Result<i64> {
         self.call(About::Partition(topic, partition), async |session| {
-            session.delete_records(topic, partition, before).await
+            Ok(session.delete_records(topic, partition, before).await?.get())
         })
     }
 

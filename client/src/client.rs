@@ -76,7 +76,7 @@ impl Client {
         configs: &[(&str, &str)],
     ) -> Result<Vec<String>> {
         let made = self.session().await.create_topic(name, partitions, configs).await;
-        made.map_err(failed(About::Topic(name)))
+        made.map(|(_, notices)| notices).map_err(failed(About::Topic(name)))
     }
 
     pub async fn delete_topic(&self, name: &str) -> Result<()> {
@@ -117,7 +117,7 @@ impl Client {
     /// Deletes a partition's records before an offset. Returns the new log start offset.
     pub async fn delete_records(&self, topic: &str, partition: u32, before: i64) -> Result<i64> {
         let deleted = self.session().await.delete_records(topic, partition, before).await;
-        deleted.map_err(failed(About::Partition(topic, partition)))
+        deleted.map(|start| start.get()).map_err(failed(About::Partition(topic, partition)))
     }
 
     /// Makes all records of a partition durable. Returns the offset after the last of them.

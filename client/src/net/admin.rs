@@ -9,6 +9,7 @@ use crate::core::error::Error;
 use crate::record::Start;
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::fetch::Isolation;
+use ringlog_wire::protocol::metadata::PartitionMeta;
 use ringlog_wire::protocol::offsets::{
     DeleteRecordsRequest, DeleteRecordsResponse, FlushRequest, FlushResponse, ListOffsetsRequest,
     ListOffsetsResponse, special,
@@ -17,10 +18,11 @@ use ringlog_wire::protocol::stats::{StatsRequest, flags};
 use ringlog_wire::protocol::topics::{
     AlterRequest, CreateRequest, CreateResponse, DeleteRequest, DescribeRequest,
 };
+use ringlog_wire::types::Offset;
 
 /// Time that is added to the request's time-out for each partition of a new topic. The server
 /// creates a directory and files for each, and flushes them.
-pub(crate) const CREATE_PARTITION_MAX: Duration = Duration::from_millis(50);
+const CREATE_PARTITION_MAX: Duration = Duration::from_millis(50);
 
 /// The place to look for an offset.
 #[derive(Copy, Clone, Debug)]
@@ -48,25 +50,22 @@ impl Find {
 }
 
 impl<N: Net> Session<N> {
-    fn patience(&self) -> Duration {
+    fn timeout(&self) -> Duration {
         self.settings().options.request_timeout
     }
 
-    /// Creates a topic. Returns hints for the user about its settings.
+    /// Creates a topic. Returns its id and the server's notices about its config.
     pub async fn create_topic(
         &mut self,
         name: &str,
         partitions: u32,
         configs: &[(&str, &str)],
-    ) -> Result<Vec<String>, Error> {
+    ) -> Result<([u8; 16], Vec<String>), Error> {
         self.forget(name);
         let request = CreateRequest { name, partitions, configs: configs.to_vec() };
-        let within = self.patience() + CREATE_PARTITION_MAX * partitions;
-        self.order(&request, within, |link| {
-            let created: CreateResponse<'_> = link.response()?;
-            Ok(owned_notices(&created.notices))
-        })
-        .await
+        let timeout = self.timeout() + CREATE_PARTITION_MAX * partitions;
+        let created: CreateResponse<'_> = self.command(&request, timeout).await?.response()?;
+        Ok((created.id, owned_notices(&created.notices)))
     }
 
     /// Creates a topic if there is none with this name.
@@ -88,7 +87,7 @@ impl<N: Net> Session<N> {
 
     pub async fn delete_topic(&mut self, name: &str) -> Result<(), Error> {
         self.forget(name);
-        self.order(&DeleteRequest { name }, self.patience(), |_| Ok(())).await
+        self.command(&DeleteRequest { name }, self.timeout()).await.map(drop)
     }
 
     pub async fn alter_topic(
@@ -97,25 +96,23 @@ impl<N: Net> Session<N> {
         changes: &[(&str, Option<&str>)],
     ) -> Result<Altered, Error> {
         let request = AlterRequest { name, changes: changes.to_vec() };
-        let within = self.patience();
-        self.order(&request, within, |link| Ok(Altered::read(&link.response()?))).await
+        Ok(Altered::read(&self.command(&request, self.timeout()).await?.response()?))
     }
 
     pub async fn describe_topic(&mut self, name: &str) -> Result<TopicDescription, Error> {
-        let request = DescribeRequest { name };
-        self.ask_any(&request, |link| Ok(TopicDescription::read(&link.response()?))).await
+        Ok(TopicDescription::read(&self.query(&DescribeRequest { name }).await?.response()?))
     }
 
     /// The names of all topics, in order, with the number of their partitions.
     pub async fn topic_names(&mut self) -> Result<Vec<(String, u32)>, Error> {
-        let topics = self.topics().await?.topics();
+        let topics = self.refresh(None).await?.topics();
         Ok(topics.map(|(name, topic)| (name.to_owned(), topic.partitions.len() as u32)).collect())
     }
 
     pub async fn stats(&mut self) -> Result<Stats, Error> {
         let flags = flags::COUNTERS | flags::HISTOGRAMS;
         let request = StatsRequest { flags, partitions_max: None };
-        self.ask_any(&request, |link| Ok(Stats::read(&link.response()?))).await
+        Ok(Stats::read(&self.query(&request).await?.response()?))
     }
 
     pub async fn find(&mut self, topic: &str, partition: u32, find: Find) -> Result<i64, Error> {
@@ -136,46 +133,52 @@ impl<N: Net> Session<N> {
             // Negative numbers have special meanings, and no record is older than 1970.
             Find::Time(time) => to_ms(time).max(0),
         };
-        match self.list_offsets(topic, partition, timestamp, isolation).await? {
-            -1 => self.list_offsets(topic, partition, special::LATEST, isolation).await,
-            offset => Ok(offset),
-        }
+        self.offset_or_end(topic, partition, timestamp, isolation).await
     }
 
-    async fn list_offsets(
+    /// Resolves a ListOffsets timestamp to an offset, or to the log's end if no record matches.
+    pub async fn offset_or_end(
         &mut self,
         topic: &str,
         partition: u32,
         timestamp: i64,
         isolation: Isolation,
     ) -> Result<i64, Error> {
+        match self.list_offsets(topic, partition, timestamp, isolation).await?.offset {
+            -1 => Ok(self.list_offsets(topic, partition, special::LATEST, isolation).await?.offset),
+            offset => Ok(offset),
+        }
+    }
+
+    pub async fn list_offsets(
+        &mut self,
+        topic: &str,
+        partition: u32,
+        timestamp: i64,
+        isolation: Isolation,
+    ) -> Result<ListOffsetsResponse, Error> {
         let request = |handle| ListOffsetsRequest { handle, timestamp, isolation };
-        self.ask_owner(topic, partition, request, |link| {
-            Ok(link.response::<ListOffsetsResponse>()?.offset)
-        })
-        .await
+        self.call_owner(topic, partition, true, |owner| request(owner.handle)).await?.response()
     }
 
     pub async fn flush(&mut self, topic: &str, partition: u32) -> Result<i64, Error> {
-        let request = |handle| FlushRequest { handle };
-        self.ask_owner(topic, partition, request, |link| {
-            Ok(link.response::<FlushResponse>()?.durable.get())
-        })
-        .await
+        let request = |owner: PartitionMeta| FlushRequest { handle: owner.handle };
+        let link = self.call_owner(topic, partition, true, request).await?;
+        Ok(link.response::<FlushResponse>()?.durable.get())
     }
 
-    /// Deletes all records before an offset. Returns the offset at which the log starts now.
+    /// Deletes all records before an offset. Returns the new log start offset.
     pub async fn delete_records(
         &mut self,
         topic: &str,
         partition: u32,
         before: i64,
-    ) -> Result<i64, Error> {
-        let request = |handle| DeleteRecordsRequest { handle, before };
-        self.ask_owner(topic, partition, request, |link| {
-            Ok(link.response::<DeleteRecordsResponse>()?.start.get())
-        })
-        .await
+    ) -> Result<Offset, Error> {
+        // A retry with -1 (the high watermark) could delete records appended after the first try.
+        let repeatable = before >= 0;
+        let request = |owner: PartitionMeta| DeleteRecordsRequest { handle: owner.handle, before };
+        let link = self.call_owner(topic, partition, repeatable, request).await?;
+        Ok(link.response::<DeleteRecordsResponse>()?.start)
     }
 }
 

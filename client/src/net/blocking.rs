@@ -1,111 +1,189 @@
-//! The transport over blocking sockets. A time-out loses no bytes: `SO_RCVTIMEO` ends a receive
-//! only when nothing was received.
+//! Blocking sockets, for `raw`. A round trip costs one `writev` and one `read`, and needs no epoll
+//! instance. Futures over [`BlockingNet`] wait inside these calls, so one poll completes them.
 
 use std::io::{self, IoSlice, Read, Write};
 use std::net::{Shutdown, TcpStream};
+use std::pin::pin;
+use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
-use super::transport::Received;
-use crate::core::machine::Machine;
+use super::link::Link;
+use super::transport::{Received, dial};
+use super::{Net, Pause, Stream};
+use crate::core::error::Error;
+use crate::core::machine::{Answer, Machine};
 
-/// A send that is stuck for this long receives what has come, then goes on. The server may be
-/// unable to read more before its answers are taken.
-const SEND_SLICE: Duration = Duration::from_millis(20);
-/// The shortest receive time-out. Zero would mean "no time-out" to `SO_RCVTIMEO`.
-const RECEIVE_MIN: Duration = Duration::from_millis(1);
+/// `SO_SNDTIMEO`. A write that blocks this long reads pending responses before it continues,
+/// because the server may have stopped reading until they are taken.
+const WRITE_TIMEOUT: Duration = Duration::from_millis(20);
+/// The smallest `SO_RCVTIMEO`; zero would disable the timeout.
+const READ_TIMEOUT_MIN: Duration = Duration::from_millis(1);
 
+#[derive(Clone)]
+pub(crate) struct BlockingNet;
+
+impl Net for BlockingNet {
+    type Stream = Blocking;
+
+    async fn dial(&self, address: &str, within: Duration) -> io::Result<Blocking> {
+        Blocking::new(dial(address, within)?)
+    }
+
+    fn pause(&self, time: Duration) -> Pause {
+        Box::pin(async move { std::thread::sleep(time) })
+    }
+
+    async fn round_trip(
+        &self,
+        link: &mut Link<Blocking>,
+        timeout: Duration,
+    ) -> Result<Option<Answer>, Error> {
+        link.send(&[])?;
+        link.receive(timeout)
+    }
+}
+
+/// Runs a future over [`BlockingNet`].
+pub(crate) fn block_on<T>(future: impl Future<Output = T>) -> T {
+    match pin!(future).poll(&mut context()) {
+        Poll::Ready(output) => output,
+        Poll::Pending => unreachable!("futures over blocking sockets never yield"),
+    }
+}
+
+fn context() -> Context<'static> {
+    Context::from_waker(Waker::noop())
+}
+
+impl Link<Blocking> {
+    /// Sends the queued request, followed by `batch`.
+    pub(crate) fn send(&mut self, batch: &[u8]) -> Result<(), Error> {
+        let timeout = self.request_timeout();
+        let sent = self.stream.send(&mut self.machine, batch, timeout);
+        sent.map_err(|error| Error::io(self.address(), "sending", error))
+    }
+
+    /// Waits up to `timeout` for the next response. A timeout loses no bytes.
+    pub(crate) fn receive(&mut self, timeout: Duration) -> Result<Option<Answer>, Error> {
+        self.stream.set_deadline(timeout);
+        match self.poll_answer(&mut context()) {
+            Poll::Ready(answer) => answer.map(Some),
+            Poll::Pending => Ok(None),
+        }
+    }
+}
+
+/// A blocking socket. As a `Stream`, it returns `Pending` when a call times out.
 #[derive(Debug)]
 pub struct Blocking {
     stream: TcpStream,
-    /// The present value of `SO_RCVTIMEO`, to save system calls that would not change it.
-    timeout: Option<Duration>,
+    /// The current `SO_RCVTIMEO`, cached to skip redundant `setsockopt` calls.
+    read_timeout: Option<Duration>,
+    deadline: Option<Instant>,
+    /// Time until `deadline` as of the last read. The first read gets the caller's exact timeout,
+    /// which usually equals `read_timeout`.
+    remaining: Duration,
 }
 
 impl Blocking {
     pub fn new(stream: TcpStream) -> io::Result<Blocking> {
         stream.set_nodelay(true)?;
-        stream.set_write_timeout(Some(SEND_SLICE))?;
+        stream.set_write_timeout(Some(WRITE_TIMEOUT))?;
         stream.set_read_timeout(None)?;
-        Ok(Blocking { stream, timeout: None })
+        Ok(Blocking { stream, read_timeout: None, deadline: None, remaining: Duration::ZERO })
     }
 
-    /// Sends the machine's output, then `tail`. Fails with a time-out when no byte was sent or
-    /// received for `patience`.
+    /// Sends the machine's output, then `tail`. Times out when no byte was sent or received for
+    /// `patience`.
     pub fn send(
         &mut self,
         machine: &mut Machine,
         mut tail: &[u8],
         patience: Duration,
     ) -> io::Result<()> {
-        let mut moved = Instant::now();
+        let mut last_progress = Instant::now();
         while !machine.output().is_empty() || !tail.is_empty() {
-            let head = machine.output();
-            let head_len = head.len();
-            match self.stream.write_vectored(&[IoSlice::new(head), IoSlice::new(tail)]) {
-                Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
-                Ok(len) => {
-                    machine.sent(len.min(head_len));
-                    tail = tail.get(len.saturating_sub(head_len)..).unwrap_or_default();
-                    moved = Instant::now();
-                }
-                Err(error) if would_block(&error) => {
-                    while let Received::Bytes(_) = self.receive_now(machine)? {
-                        moved = Instant::now();
-                    }
-                    if moved.elapsed() >= patience {
-                        return Err(io::ErrorKind::TimedOut.into());
-                    }
-                }
-                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                Err(error) => return Err(error),
+            if let Poll::Ready(sent) = self.poll_output(&mut context(), machine, tail)? {
+                tail = tail.get(sent..).unwrap_or_default();
+                last_progress = Instant::now();
+                continue;
+            }
+            while let Received::Bytes(_) = self.receive(machine, Duration::ZERO)? {
+                last_progress = Instant::now();
+            }
+            if last_progress.elapsed() >= patience {
+                return Err(io::ErrorKind::TimedOut.into());
             }
         }
         Ok(())
     }
 
-    /// Receives bytes and waits for them at most `timeout`; zero means not at all.
+    /// Waits up to `timeout` for bytes. With zero it does not block.
     pub fn receive(&mut self, machine: &mut Machine, timeout: Duration) -> io::Result<Received> {
+        self.set_deadline(timeout);
+        Ok(match self.poll_input(&mut context(), machine)? {
+            Poll::Ready(0) => Received::Closed,
+            Poll::Ready(len) => Received::Bytes(len),
+            Poll::Pending => Received::Nothing,
+        })
+    }
+
+    fn set_deadline(&mut self, timeout: Duration) {
+        (self.deadline, self.remaining) = (Instant::now().checked_add(timeout), timeout);
+    }
+
+    fn read(&mut self, into: &mut [u8], timeout: Duration) -> io::Result<usize> {
         if timeout.is_zero() {
-            return self.receive_now(machine);
+            self.stream.set_nonblocking(true)?;
+            let read = self.stream.read(into);
+            return self.stream.set_nonblocking(false).and(read);
         }
-        let timeout = Some(timeout.max(RECEIVE_MIN));
-        if self.timeout != timeout {
+        let timeout = Some(timeout.max(READ_TIMEOUT_MIN));
+        if self.read_timeout != timeout {
             self.stream.set_read_timeout(timeout)?;
-            self.timeout = timeout;
+            self.read_timeout = timeout;
         }
-        self.read(machine)
+        self.stream.read(into)
     }
+}
 
-    fn receive_now(&mut self, machine: &mut Machine) -> io::Result<Received> {
-        self.stream.set_nonblocking(true)?;
-        let received = self.read(machine);
-        self.stream.set_nonblocking(false)?;
-        received
-    }
-
-    fn read(&mut self, machine: &mut Machine) -> io::Result<Received> {
+impl Stream for Blocking {
+    fn poll_read(&mut self, _: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>> {
         loop {
-            match self.stream.read(machine.room_to_receive()) {
-                Ok(0) => return Ok(Received::Closed),
-                Ok(len) => {
-                    machine.received(len);
-                    return Ok(Received::Bytes(len));
-                }
-                Err(error) if would_block(&error) => return Ok(Received::Nothing),
-                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                Err(error) => return Err(error),
+            let timeout = self.remaining;
+            let read = self.read(into, timeout);
+            if let Some(deadline) = self.deadline {
+                self.remaining = deadline.saturating_duration_since(Instant::now());
             }
+            match read {
+                Err(error) if is_timeout(&error) && timeout.is_zero() => return Poll::Pending,
+                Err(error) if is_timeout(&error) || error.kind() == io::ErrorKind::Interrupted => {}
+                read => return Poll::Ready(read),
+            }
+        }
+    }
+
+    fn poll_write(
+        &mut self,
+        _: &mut Context<'_>,
+        bytes: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        match self.stream.write_vectored(bytes) {
+            Err(error) if is_timeout(&error) || error.kind() == io::ErrorKind::Interrupted => {
+                Poll::Pending
+            }
+            written => Poll::Ready(written),
         }
     }
 }
 
 impl Drop for Blocking {
     fn drop(&mut self) {
-        // Tells the server at once, even if a child process still holds a copy of the descriptor.
+        // Sends FIN even if a child process has inherited the descriptor.
         let _ = self.stream.shutdown(Shutdown::Both);
     }
 }
 
-fn would_block(error: &io::Error) -> bool {
+fn is_timeout(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut)
 }

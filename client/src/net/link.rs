@@ -1,38 +1,27 @@
 //! One connection to one shard of a server. It does not reconnect: a [`Session`](super::session)
 //! does.
 
-use std::future::{Future, poll_fn};
-use std::io::{self, IoSlice};
-use std::pin::pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use super::options::Options;
 use super::server_info::ServerInfo;
-use super::{Net, Pause, Stream};
+use super::{Net, Stream};
 use crate::core::error::{Error, ServerError};
-use crate::core::machine::{Answer, Machine, SendError};
+use crate::core::machine::{Answer, Machine, MachineError, SendError, Ticket};
 use ringlog_wire::protocol::hello::HelloRequest;
-use ringlog_wire::protocol::{Message, Request};
+use ringlog_wire::protocol::{Api, Message, Request};
 use ringlog_wire::types::{AckLevel, Handle, ShardId};
 
 /// If hello is unanswered for this long, the caller is told. A working server answers at once.
-pub(crate) const SILENCE: Duration = Duration::from_secs(3);
-
-/// The error for a server that stays silent.
-pub(crate) fn silence(address: &str) -> String {
-    format!(
-        "{address} accepted the connection, but has said nothing for {} s. A ringlog server \
-         answers at once: this one is stuck, or another program uses the port",
-        SILENCE.as_secs()
-    )
-}
+const HELLO_WARN_AFTER: Duration = Duration::from_secs(3);
 
 pub struct Link<S> {
     address: String,
     info: ServerInfo,
-    machine: Machine,
-    stream: S,
+    request_timeout: Duration,
+    pub(super) machine: Machine,
+    pub(super) stream: S,
     /// Length of the batch that follows the machine's output, and how much of it was sent.
     batch_len: usize,
     batch_sent: usize,
@@ -47,12 +36,13 @@ impl<S: Stream> Link<S> {
         net: &N,
         address: &str,
         options: &Options,
-        tell: fn(&str),
+        mut tell: impl FnMut(&str),
     ) -> Result<Link<S>, Error> {
         let dialled = net.dial(address, options.connect_timeout).await;
         let mut link = Link {
             address: address.to_owned(),
             info: ServerInfo::unasked(),
+            request_timeout: options.request_timeout,
             machine: Machine::new(options.in_flight_max),
             stream: dialled.map_err(|error| Error::io(address, "connecting", error))?,
             batch_len: 0,
@@ -60,8 +50,18 @@ impl<S: Stream> Link<S> {
             was_heard: false,
         };
         let hello = HelloRequest { client: &options.client_name, token: options.token.as_deref() };
-        let answered = link.call(net, &hello, options.request_timeout);
-        telling(answered, net.pause(SILENCE), || tell(&silence(address))).await?;
+        link.begin(&hello)?;
+        let timeout = options.request_timeout;
+        let mut answer = net.round_trip(&mut link, timeout.min(HELLO_WARN_AFTER)).await?;
+        if answer.is_none() && timeout > HELLO_WARN_AFTER {
+            tell(&format!(
+                "{address} accepted the connection, but has said nothing for {} s. A ringlog \
+                 server answers at once: this one is stuck, or another program uses the port",
+                HELLO_WARN_AFTER.as_secs()
+            ));
+            answer = net.round_trip(&mut link, timeout - HELLO_WARN_AFTER).await?;
+        }
+        link.require_ok(&answer.ok_or_else(|| link.timed_out(Api::Hello, timeout))?)?;
         let info = ServerInfo::read(&link.response()?, address);
         let in_flight_max = usize::try_from(info.limits.in_flight_max).unwrap_or(usize::MAX);
         link.machine.limit(in_flight_max, info.limits.frame_bytes_max);
@@ -81,6 +81,14 @@ impl<S: Stream> Link<S> {
         &self.address
     }
 
+    pub fn request_timeout(&self) -> Duration {
+        self.request_timeout
+    }
+
+    pub fn machine(&self) -> &Machine {
+        &self.machine
+    }
+
     /// True if no request is unanswered.
     pub fn is_idle(&self) -> bool {
         self.machine.in_flight() == 0
@@ -88,7 +96,11 @@ impl<S: Stream> Link<S> {
 
     /// True if everything that was begun is sent, and the server takes another request.
     pub fn can_begin(&self) -> bool {
-        self.machine.output().is_empty() && self.batch_sent == self.batch_len && !self.is_full()
+        self.is_sent() && !self.is_full()
+    }
+
+    fn is_sent(&self) -> bool {
+        self.machine.output().is_empty() && self.batch_sent == self.batch_len
     }
 
     pub fn is_full(&self) -> bool {
@@ -97,61 +109,67 @@ impl<S: Stream> Link<S> {
 
     /// Begins to send a request. [`Self::poll_send`] must have sent everything before it.
     pub fn begin<'a, R: Request<'a>>(&mut self, request: &R) -> Result<(), Error> {
-        self.was_heard |= self.machine.in_flight() == 0;
-        self.machine.request(request).map_err(refused)?;
+        self.queue(request).map(drop)
+    }
+
+    pub fn begin_batch(&mut self, handle: Handle, ack: AckLevel, len: usize) -> Result<(), Error> {
+        self.queue_batch(handle, ack, len).map(drop)
+    }
+
+    pub fn queue<'a, R: Request<'a>>(&mut self, request: &R) -> Result<Ticket, Error> {
+        self.was_heard |= self.is_idle();
+        let ticket = self.machine.request(request).map_err(refused)?;
         (self.batch_len, self.batch_sent) = (0, 0);
-        Ok(())
+        Ok(ticket)
     }
 
     /// Like [`Self::begin`], for a batch of this length. The caller keeps the batch, and passes it
     /// to [`Self::poll_send`].
-    pub fn begin_batch(&mut self, handle: Handle, ack: AckLevel, len: usize) -> Result<(), Error> {
-        self.was_heard |= self.machine.in_flight() == 0;
-        self.machine.produce(handle, ack, len).map_err(refused)?;
+    pub fn queue_batch(
+        &mut self,
+        handle: Handle,
+        ack: AckLevel,
+        len: usize,
+    ) -> Result<Ticket, Error> {
+        self.was_heard |= self.is_idle();
+        let ticket = self.machine.produce(handle, ack, len).map_err(refused)?;
         (self.batch_len, self.batch_sent) = (len, 0);
-        Ok(())
+        Ok(ticket)
+    }
+
+    /// Makes the link skip the response to this request.
+    pub fn abandon(&mut self, ticket: Ticket) {
+        self.machine.abandon(ticket);
     }
 
     /// Sends what was begun. The batch goes to the socket from where it is.
     pub fn poll_send(&mut self, cx: &mut Context<'_>, batch: &[u8]) -> Poll<Result<(), Error>> {
-        loop {
-            let head = self.machine.output();
-            if head.is_empty() && self.batch_sent == self.batch_len {
-                return Poll::Ready(Ok(()));
-            }
+        while !self.is_sent() {
             let rest = batch.get(self.batch_sent..self.batch_len).unwrap_or_default();
-            let bytes = [IoSlice::new(head), IoSlice::new(rest)];
-            let sent = match ready!(self.stream.poll_write(cx, &bytes)) {
-                Ok(0) => Err(io::ErrorKind::WriteZero.into()),
-                sent => sent,
-            };
-            let sent = sent.map_err(|error| Error::io(&self.address, "sending", error))?;
-            let of_head = sent.min(head.len());
-            self.machine.sent(of_head);
-            self.batch_sent += sent - of_head;
+            let sent = ready!(self.stream.poll_output(cx, &mut self.machine, rest));
+            self.batch_sent += sent.map_err(|error| Error::io(&self.address, "sending", error))?;
         }
+        Poll::Ready(Ok(()))
     }
 
     /// Receives the next answer, in the order of the requests.
     pub fn poll_answer(&mut self, cx: &mut Context<'_>) -> Poll<Result<Answer, Error>> {
         loop {
-            let next = self
-                .machine
-                .next_answer()
-                .map_err(|source| Error::Protocol { address: self.address.clone(), source })?;
-            if let Some(answer) = next {
-                self.was_heard = true;
+            if let Some(answer) = self.buffered()? {
                 return Poll::Ready(Ok(answer));
             }
-            let received = ready!(self.stream.poll_read(cx, self.machine.room_to_receive()));
-            match received.map_err(|error| Error::io(&self.address, "receiving", error))? {
-                0 => {
-                    let (address, unanswered) = (self.address.clone(), self.machine.awaited());
-                    return Poll::Ready(Err(Error::Closed { address, unanswered }));
-                }
-                len => self.machine.received(len),
+            let received = ready!(self.stream.poll_input(cx, &mut self.machine));
+            if received.map_err(|error| Error::io(&self.address, "receiving", error))? == 0 {
+                return Poll::Ready(Err(self.closed()));
             }
         }
+    }
+
+    /// Takes the next response from the input buffer, without reading from the socket.
+    pub fn buffered(&mut self) -> Result<Option<Answer>, Error> {
+        let answer = self.machine.next_answer().map_err(|error| self.protocol_error(error))?;
+        self.was_heard |= answer.is_some();
+        Ok(answer)
     }
 
     /// True if a request is unanswered, and no answer has come since the last call. The server is
@@ -162,27 +180,23 @@ impl<S: Stream> Link<S> {
 
     /// Sends a request and waits for its answer, which [`Self::response`] reads. If the wait is
     /// given up, the connection can't be used any more.
-    pub async fn call<'a, N: Net, R: Request<'a>>(
+    pub async fn call<'a, N: Net<Stream = S>, R: Request<'a>>(
         &mut self,
         net: &N,
         request: &R,
         within: Duration,
     ) -> Result<(), Error> {
-        self.begin(request)?;
-        let mut pause = net.pause(within);
-        let answer = poll_fn(|cx| {
-            if let Poll::Ready(Err(error)) = self.poll_send(cx, &[]) {
-                return Poll::Ready(Err(error));
-            }
-            if let Poll::Ready(answer) = self.poll_answer(cx) {
-                return Poll::Ready(answer);
-            }
-            ready!(pause.as_mut().poll(cx));
-            let address = self.address.clone();
-            Poll::Ready(Err(Error::TimedOut { address, api: R::API, after: within }))
-        });
-        let answer = answer.await?;
-        self.check(&answer)?.map_or(Ok(()), |error| Err(Error::Server(error)))
+        let ticket = self.queue(request)?;
+        let Some(answer) = net.round_trip(self, within).await? else {
+            self.abandon(ticket);
+            return Err(self.timed_out(R::API, within));
+        };
+        self.require_ok(&answer)
+    }
+
+    /// Turns an error response into [`Error::Server`].
+    pub fn require_ok(&self, answer: &Answer) -> Result<(), Error> {
+        self.check(answer)?.map_or(Ok(()), |error| Err(Error::Server(error)))
     }
 
     /// The error that the last answer holds, if it is one.
@@ -191,37 +205,28 @@ impl<S: Stream> Link<S> {
             return Ok(None);
         }
         let error = ServerError::read(answer.api, answer.error, self.machine.body());
-        error.map(Some).map_err(|error| self.unreadable(error))
+        error.map(Some).map_err(|error| self.protocol_error(error))
     }
 
     /// The last answer, decoded as a message of type `M`.
     pub fn response<'s, M: Message<'s>>(&'s self) -> Result<M, Error> {
-        M::parse(self.machine.body()).map_err(|error| self.unreadable(error))
+        M::parse(self.machine.body()).map_err(|error| self.protocol_error(error))
     }
 
-    fn unreadable(&self, error: ringlog_wire::protocol::WireError) -> Error {
+    pub fn closed(&self) -> Error {
+        Error::Closed { address: self.address.clone(), unanswered: self.machine.awaited() }
+    }
+
+    pub fn timed_out(&self, api: Api, after: Duration) -> Error {
+        Error::TimedOut { address: self.address.clone(), api, after }
+    }
+
+    fn protocol_error(&self, error: impl Into<MachineError>) -> Error {
         Error::Protocol { address: self.address.clone(), source: error.into() }
     }
 }
 
-/// Runs a call to its end, and calls `tell` if the pause is over before that.
-async fn telling<T>(call: impl Future<Output = T>, mut pause: Pause, tell: impl FnOnce()) -> T {
-    let (mut call, mut tell) = (pin!(call), Some(tell));
-    poll_fn(|cx| {
-        let answer = call.as_mut().poll(cx);
-        if answer.is_pending()
-            && tell.is_some()
-            && pause.as_mut().poll(cx).is_ready()
-            && let Some(tell) = tell.take()
-        {
-            tell();
-        }
-        answer
-    })
-    .await
-}
-
-pub(crate) fn refused(error: SendError) -> Error {
+fn refused(error: SendError) -> Error {
     match error {
         SendError::Full { in_flight, max } => Error::Full { in_flight, max },
         SendError::Wire(error) => Error::Unsendable(error),

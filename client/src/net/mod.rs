@@ -1,7 +1,13 @@
-//! Connections to a server, written once for both APIs. What differs is behind the trait [`Net`]:
-//! [`polled`] has sockets for the calling thread, [`tokio`] has those of tokio.
+//! The client stack under the async API, the blocking API and `raw`.
 //!
-//! [`link`] is one connection, [`session`] all that a client knows of its server.
+//! [`link`] is one connection, [`session`] routes and retries requests, and [`admin`] has the admin
+//! requests. All are generic over [`Net`], which provides sockets and timers:
+//!
+//! | Module | Waits in | Used by |
+//! |---|---|---|
+//! | [`tokio`] | the tokio runtime | the async API |
+//! | [`polled`] | `epoll_wait`, for all sockets of a producer or consumer | the blocking API |
+//! | [`blocking`] | `read` and `write`, on one socket at a time | `raw` |
 
 pub mod admin;
 pub mod backoff;
@@ -19,11 +25,15 @@ pub mod tokio;
 pub mod transport;
 pub mod trouble;
 
-use std::future::Future;
+use std::future::{Future, poll_fn};
 use std::io::{self, IoSlice};
 use std::pin::Pin;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
+
+use crate::core::error::Error;
+use crate::core::machine::{Answer, Machine};
+use link::Link;
 
 /// A wait that ends by itself.
 pub type Pause = Pin<Box<dyn Future<Output = ()> + Send>>;
@@ -40,6 +50,23 @@ pub trait Net: Clone + Send + Sync + 'static {
     ) -> impl Future<Output = io::Result<Self::Stream>> + Send;
 
     fn pause(&self, time: Duration) -> Pause;
+
+    /// Sends the link's queued request, if any, and waits for the next response. Returns `None`
+    /// after `timeout`.
+    fn round_trip(
+        &self,
+        link: &mut Link<Self::Stream>,
+        timeout: Duration,
+    ) -> impl Future<Output = Result<Option<Answer>, Error>> + Send {
+        let mut timer = self.pause(timeout);
+        poll_fn(move |cx| {
+            let _ = link.poll_send(cx, &[])?;
+            match link.poll_answer(cx)? {
+                Poll::Ready(answer) => Poll::Ready(Ok(Some(answer))),
+                Poll::Pending => timer.as_mut().poll(cx).map(|()| Ok(None)),
+            }
+        })
+    }
 }
 
 /// A connected socket. If it is not ready, it wakes the task later, and nothing is lost.
@@ -53,4 +80,33 @@ pub trait Stream: Send + Sync + 'static {
         cx: &mut Context<'_>,
         bytes: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>>;
+
+    /// Issues one vectored write of the machine's output followed by `tail`, which is not copied.
+    /// Returns how many bytes of `tail` were written.
+    fn poll_output(
+        &mut self,
+        cx: &mut Context<'_>,
+        machine: &mut Machine,
+        tail: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        let head = machine.output();
+        let written = ready!(self.poll_write(cx, &[IoSlice::new(head), IoSlice::new(tail)]))?;
+        if written == 0 {
+            return Poll::Ready(Err(io::ErrorKind::WriteZero.into()));
+        }
+        let of_head = written.min(head.len());
+        machine.sent(of_head);
+        Poll::Ready(Ok(written - of_head))
+    }
+
+    /// Issues one read into the machine's input buffer. Returns the byte count; 0 means EOF.
+    fn poll_input(
+        &mut self,
+        cx: &mut Context<'_>,
+        machine: &mut Machine,
+    ) -> Poll<io::Result<usize>> {
+        let len = ready!(self.poll_read(cx, machine.room_to_receive()))?;
+        machine.received(len);
+        Poll::Ready(Ok(len))
+    }
 }

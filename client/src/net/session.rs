@@ -13,10 +13,7 @@ use super::server_info::ServerInfo;
 use crate::core::error::Error;
 use ringlog_wire::protocol::Request;
 use ringlog_wire::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta};
-use ringlog_wire::types::{Handle, ShardId};
-
-/// Attempts for a request to a partition that has moved, or whose server is stopping.
-const ATTEMPTS: u32 = 6;
+use ringlog_wire::types::ShardId;
 
 /// The settings with which a client connects.
 #[derive(Clone, Debug)]
@@ -28,34 +25,71 @@ pub struct Settings {
     pub tell: fn(&str),
 }
 
+/// How a session retries single requests. Producers and consumers retry on top of this.
+#[derive(Clone, Debug)]
+pub struct RetryPolicy {
+    /// Attempts to open a connection.
+    pub connect: Backoff,
+    /// Retries of a request to a partition's owner.
+    pub request: Backoff,
+    /// If true, a request that can't be retried gets a new connection: a pooled one may be dead.
+    pub redial_unless_repeatable: bool,
+}
+
+impl Default for RetryPolicy {
+    fn default() -> RetryPolicy {
+        RetryPolicy {
+            connect: Backoff { attempts_max: 1, ..Backoff::default() },
+            request: Backoff { attempts_max: 6, ..Backoff::default() },
+            redial_unless_repeatable: true,
+        }
+    }
+}
+
 pub struct Session<N: Net> {
     net: N,
     settings: Settings,
+    retries: RetryPolicy,
     routes: Routes,
-    /// Connections for single requests, at most one to each shard. A connection is taken out while
-    /// it is used, so one whose call was given up is closed.
+    /// Pooled connections for single requests, at most one per shard, the most recently used last.
+    /// A connection leaves the pool during a call, so cancelling the call closes it.
     links: Vec<Link<N::Stream>>,
     metadata: Metadata,
 }
 
 impl<N: Net> Session<N> {
-    /// Connects to a server; the address may be that of any shard. Tries only once.
+    /// Connects to any shard of a server, in a single attempt.
     pub async fn connect(net: N, address: &str, settings: Settings) -> Result<Session<N>, Error> {
-        let (link, id) = dial(&net, address, &settings).await?;
-        let routes = Routes::new(address, link.info(), id);
-        Ok(Session { net, settings, routes, links: vec![link], metadata: Metadata::default() })
+        let tell = settings.tell;
+        Session::connect_telling(net, address, settings, tell).await
     }
 
-    /// A session with the same server and connections of its own, which it opens when it needs
-    /// them.
+    /// Like [`Self::connect`], with `tell` in place of [`Settings::tell`] for this connection.
+    pub async fn connect_telling(
+        net: N,
+        address: &str,
+        settings: Settings,
+        tell: impl FnMut(&str),
+    ) -> Result<Session<N>, Error> {
+        let (link, id) = dial(&net, address, &settings.options, tell).await?;
+        let routes = Routes::new(address, link.info(), id);
+        let (retries, metadata) = Default::default();
+        Ok(Session { net, settings, retries, routes, links: vec![link], metadata })
+    }
+
+    /// Returns a session with the same server, no connections yet, and the default retry policy.
     pub fn fork(&self, net: N) -> Session<N> {
-        Session {
-            net,
-            settings: self.settings.clone(),
-            routes: self.routes.clone(),
-            links: Vec::new(),
-            metadata: self.metadata.clone(),
-        }
+        let (retries, links, metadata) = Default::default();
+        let (settings, routes) = (self.settings.clone(), self.routes.clone());
+        Session { net, settings, retries, routes, links, metadata }
+    }
+
+    pub fn with_retries(self, retries: RetryPolicy) -> Session<N> {
+        Session { retries, ..self }
+    }
+
+    pub fn metadata(&self) -> &Metadata {
+        &self.metadata
     }
 
     pub fn net(&self) -> &N {
@@ -80,14 +114,36 @@ impl<N: Net> Session<N> {
         self.links.clear();
     }
 
-    fn keep(&mut self, link: Link<N::Stream>) {
+    /// Puts a connection into the pool.
+    pub fn keep(&mut self, link: Link<N::Stream>) {
         self.links.retain(|kept| kept.shard() != link.shard());
         self.links.push(link);
+    }
+
+    /// The connection that holds the response to the last successful call.
+    fn last(&self) -> &Link<N::Stream> {
+        self.links.last().expect("a successful call pools its connection")
+    }
+
+    /// Takes the most recently used connection out of the pool.
+    pub fn take_last(&mut self) -> Option<Link<N::Stream>> {
+        self.links.pop()
     }
 
     /// Opens a connection that only the caller uses. It is checked to have reached this shard of
     /// the server that the client connected to first.
     pub async fn open(&mut self, shard: ShardId) -> Result<Link<N::Stream>, Error> {
+        let mut attempts = 0;
+        loop {
+            attempts += 1;
+            match (self.open_once(shard).await, self.retries.connect.delay(attempts)) {
+                (Err(error), Some(delay)) if error.is_disconnect() => self.net.pause(delay).await,
+                (opened, _) => return opened,
+            }
+        }
+    }
+
+    async fn open_once(&mut self, shard: ShardId) -> Result<Link<N::Stream>, Error> {
         for _ in 0..LOOKUPS_MAX {
             let mut failure = None;
             if shard != self.info().shard {
@@ -97,7 +153,7 @@ impl<N: Net> Session<N> {
                 }
             }
             // The server may have restarted with other ports. The bootstrap address tells them.
-            let (link, id) = dial(&self.net, self.address(), &self.settings).await?;
+            let (link, id) = self.dial(self.address()).await?;
             let has_changed = self.routes.update(link.info(), &id)?;
             if link.shard() == shard {
                 return Ok(link);
@@ -111,88 +167,139 @@ impl<N: Net> Session<N> {
     }
 
     async fn dial_shard(&self, shard: ShardId) -> Result<Link<N::Stream>, Error> {
-        let (link, id) = dial(&self.net, self.routes.address_of(shard)?, &self.settings).await?;
+        let (link, id) = self.dial(self.routes.address_of(shard)?).await?;
         self.routes.check(shard, link.info(), &id)?;
         Ok(link)
     }
 
-    /// Sends a request to a shard, and reads the answer with `read`.
-    async fn ask<'a, R: Request<'a>, T>(
+    async fn dial(&self, address: &str) -> Result<(Link<N::Stream>, ServerId), Error> {
+        dial(&self.net, address, &self.settings.options, self.settings.tell).await
+    }
+
+    /// Takes the connection to a shard out of the pool, or opens one.
+    async fn checkout(
+        &mut self,
+        shard: ShardId,
+        repeatable: bool,
+    ) -> Result<Link<N::Stream>, Error> {
+        let may_reuse = repeatable || !self.retries.redial_unless_repeatable;
+        match self.links.iter().position(|link| link.shard() == shard) {
+            Some(at) if may_reuse => Ok(self.links.swap_remove(at)),
+            _ => self.open(shard).await,
+        }
+    }
+
+    /// Sends a request and waits for the response. The connection returns to the pool unless it
+    /// failed or timed out.
+    async fn call_on<'a, R: Request<'a>>(
+        &mut self,
+        mut link: Link<N::Stream>,
+        request: &R,
+        timeout: Duration,
+    ) -> Result<(), Error> {
+        let result = link.call(&self.net, request, timeout).await;
+        if matches!(result, Ok(()) | Err(Error::Server(_) | Error::Unsendable(_))) {
+            self.keep(link);
+        }
+        result
+    }
+
+    /// Sends a request to a shard, without retries. Returns the connection that has the response.
+    pub async fn call<'a, R: Request<'a>>(
         &mut self,
         shard: ShardId,
         request: &R,
-        within: Duration,
-        read: impl FnOnce(&Link<N::Stream>) -> Result<T, Error>,
-    ) -> Result<T, Error> {
-        let kept = self.links.iter().position(|link| link.shard() == shard);
-        let mut link = match kept {
-            Some(at) => self.links.swap_remove(at),
-            None => self.open(shard).await?,
-        };
-        let answer = link.call(&self.net, request, within).await.and_then(|()| read(&link));
-        if matches!(answer, Ok(_) | Err(Error::Server(_))) {
-            self.keep(link);
-        }
-        answer
+    ) -> Result<&Link<N::Stream>, Error> {
+        let link = self.checkout(shard, true).await?;
+        self.call_on(link, request, self.settings.options.request_timeout).await?;
+        Ok(self.last())
     }
 
-    /// Sends a request that any shard can answer, and that may be repeated: if the connection turns
-    /// out to be dead, it is sent once more.
+    /// Sends a repeatable request that any shard can answer. It is retried once if the connection
+    /// turns out to be dead.
+    pub async fn query<'a, R: Request<'a>>(
+        &mut self,
+        request: &R,
+    ) -> Result<&Link<N::Stream>, Error> {
+        let timeout = self.settings.options.request_timeout;
+        let link = self.checkout_bootstrap(true).await?;
+        match self.call_on(link, request, timeout).await {
+            Err(error) if error.is_disconnect() => {
+                let link = self.checkout_bootstrap(true).await?;
+                self.call_on(link, request, timeout).await?;
+            }
+            result => result?,
+        }
+        Ok(self.last())
+    }
+
+    /// Like [`Self::query`], and decodes the response with `read`.
     pub async fn ask_any<'a, R: Request<'a>, T>(
         &mut self,
         request: &R,
         read: impl Fn(&Link<N::Stream>) -> Result<T, Error>,
     ) -> Result<T, Error> {
-        let within = self.settings.options.request_timeout;
-        match self.ask(self.info().shard, request, within, &read).await {
-            Err(error) if error.is_disconnect() || error.is_moved() => {
-                self.ask(self.info().shard, request, within, &read).await
-            }
-            answer => answer,
+        read(self.query(request).await?)
+    }
+
+    /// Sends a request that any shard can answer, and that must not be repeated.
+    pub async fn command<'a, R: Request<'a>>(
+        &mut self,
+        request: &R,
+        timeout: Duration,
+    ) -> Result<&Link<N::Stream>, Error> {
+        let link = self.checkout_bootstrap(false).await?;
+        self.call_on(link, request, timeout).await?;
+        Ok(self.last())
+    }
+
+    async fn checkout_bootstrap(&mut self, repeatable: bool) -> Result<Link<N::Stream>, Error> {
+        match self.checkout(self.info().shard, repeatable).await {
+            // After a restart with fewer shards, another shard may have the bootstrap address.
+            Err(error) if error.is_moved() => self.checkout(self.info().shard, true).await,
+            link => link,
         }
     }
 
-    /// Sends a request that changes something, so that it must not be repeated. It goes over a new
-    /// connection, because an old one may be dead.
-    pub async fn order<'a, R: Request<'a>, T>(
-        &mut self,
-        request: &R,
-        within: Duration,
-        read: impl FnOnce(&Link<N::Stream>) -> Result<T, Error>,
-    ) -> Result<T, Error> {
-        let (link, id) = dial(&self.net, self.address(), &self.settings).await?;
-        self.routes.update(link.info(), &id)?;
-        self.keep(link);
-        self.ask(self.info().shard, request, within, read).await
-    }
-
-    /// Sends a request to the shard that owns a partition, again if the partition has moved or the
-    /// connection was lost.
-    pub async fn ask_owner<'a, R: Request<'a>, T>(
+    /// Sends a request to the shard that owns a partition. It is retried with fresh metadata if the
+    /// partition has moved, and after other retriable errors only if it is `repeatable`.
+    pub async fn call_owner<'a, R: Request<'a>>(
         &mut self,
         topic: &str,
         partition: u32,
-        request: impl Fn(Handle) -> R,
-        read: impl Fn(&Link<N::Stream>) -> Result<T, Error>,
-    ) -> Result<T, Error> {
-        let backoff = Backoff { attempts_max: ATTEMPTS, ..Backoff::default() };
-        let within = self.settings.options.request_timeout;
-        let mut attempts = 0;
+        repeatable: bool,
+        request: impl Fn(PartitionMeta) -> R,
+    ) -> Result<&Link<N::Stream>, Error> {
+        let timeout = self.settings.options.request_timeout;
+        let mut retries = 0;
         loop {
             let owner = self.partition(topic, partition).await?;
-            let answer = self.ask(owner.shard, &request(owner.handle), within, &read).await;
-            attempts += 1;
-            match (answer, backoff.delay(attempts)) {
-                (Err(error), Some(delay)) if error.asks_to_reconnect() => {
-                    self.metadata.forget(topic);
-                    self.net.pause(delay).await;
-                }
-                (answer, _) => return answer,
+            let result = match self.checkout(owner.shard, repeatable).await {
+                Ok(link) => self.call_on(link, &request(owner), timeout).await,
+                Err(error) if error.is_moved() => Err(error),
+                Err(error) => return Err(error),
+            };
+            let Err(error) = result else { return Ok(self.last()) };
+            let is_retriable = error.is_moved() || (repeatable && error.may_pass());
+            if !is_retriable || !self.back_off(retries).await {
+                return Err(error);
             }
+            if error.is_moved() {
+                self.metadata.forget(topic);
+            }
+            retries += 1;
         }
     }
 
-    async fn partition(&mut self, topic: &str, partition: u32) -> Result<PartitionMeta, Error> {
+    /// Waits before a request's retry, counted from 0. Returns false if no retry is left.
+    pub async fn back_off(&self, retry: u32) -> bool {
+        let Some(delay) = self.retries.request.delay(retry) else { return false };
+        self.net.pause(delay).await;
+        true
+    }
+
+    /// Looks up a partition in the metadata cache, and refreshes the topic on a miss.
+    pub async fn partition(&mut self, topic: &str, partition: u32) -> Result<PartitionMeta, Error> {
         if self.metadata.partition(topic, partition).is_none() {
             self.topic(topic).await?;
         }
@@ -200,41 +307,38 @@ impl<N: Net> Session<N> {
         self.metadata.partition(topic, partition).ok_or_else(missing)
     }
 
-    /// Asks the server for a topic. `None` if there is none with this name.
-    pub async fn topic(&mut self, name: &str) -> Result<Option<&Topic>, Error> {
-        self.refresh(&MetadataRequest::Names(vec![name])).await?;
-        Ok(self.metadata.topic(name))
-    }
-
-    /// Asks the server for all topics.
-    pub async fn topics(&mut self) -> Result<&Metadata, Error> {
-        self.refresh(&MetadataRequest::All).await?;
+    /// Refreshes the metadata of these topics, or of all if `None`.
+    pub async fn refresh(&mut self, topics: Option<&[&str]>) -> Result<&Metadata, Error> {
+        let request =
+            topics.map_or(MetadataRequest::All, |names| MetadataRequest::Names(names.to_vec()));
+        self.query(&request).await?;
+        if let Some(link) = self.links.last() {
+            let response: MetadataResponse<'_> = link.response()?;
+            match topics {
+                Some(_) => self.metadata.update(&response),
+                None => self.metadata.replace(&response),
+            }
+        }
         Ok(&self.metadata)
     }
 
-    async fn refresh(&mut self, request: &MetadataRequest<'_>) -> Result<(), Error> {
-        let known = self.metadata.clone();
-        let read = |link: &Link<N::Stream>| {
-            let response: MetadataResponse<'_> = link.response()?;
-            let mut metadata = known.clone();
-            match request {
-                MetadataRequest::All => metadata.replace(&response),
-                MetadataRequest::Names(_) => metadata.update(&response),
-            }
-            Ok(metadata)
-        };
-        self.metadata = self.ask_any(request, read).await?;
-        Ok(())
+    /// Refreshes a topic's metadata. Returns `None` if the topic does not exist.
+    pub async fn topic(&mut self, name: &str) -> Result<Option<&Topic>, Error> {
+        Ok(self.refresh(Some(&[name])).await?.topic(name))
     }
 
-    /// The owners of a topic's partitions, in index order, as the server tells them now. `id` is
-    /// that of the topic that is meant: another topic may have taken its name.
-    pub async fn owners(&mut self, name: &str, id: [u8; 16]) -> Result<Vec<PartitionMeta>, Error> {
+    /// Like [`Self::topic`], and fails if the name now belongs to a topic with another id.
+    pub async fn same_topic(&mut self, name: &str, id: [u8; 16]) -> Result<Option<&Topic>, Error> {
         match self.topic(name).await? {
-            Some(topic) if topic.id == id => Ok(topic.partitions.clone()),
-            Some(_) => Err(Error::TopicReplaced { topic: name.to_owned() }),
-            None => Err(Error::NoPartition { topic: name.to_owned(), partition: 0 }),
+            Some(topic) if topic.id != id => Err(Error::TopicReplaced { topic: name.to_owned() }),
+            topic => Ok(topic),
         }
+    }
+
+    /// Refreshes the metadata of the topic with this id, and returns its partitions in index order.
+    pub async fn owners(&mut self, name: &str, id: [u8; 16]) -> Result<Vec<PartitionMeta>, Error> {
+        let missing = || Error::NoPartition { topic: name.to_owned(), partition: 0 };
+        Ok(self.same_topic(name, id).await?.ok_or_else(missing)?.partitions.clone())
     }
 
     pub fn forget(&mut self, topic: &str) {
@@ -246,10 +350,11 @@ impl<N: Net> Session<N> {
 async fn dial<N: Net>(
     net: &N,
     address: &str,
-    settings: &Settings,
+    options: &Options,
+    tell: impl FnMut(&str),
 ) -> Result<(Link<N::Stream>, ServerId), Error> {
-    let mut link = Link::open(net, address, &settings.options, settings.tell).await?;
-    link.call(net, &ServerId::request(), settings.options.request_timeout).await?;
+    let mut link = Link::open(net, address, options, tell).await?;
+    link.call(net, &ServerId::request(), options.request_timeout).await?;
     let id = ServerId::read(&link.response()?);
     Ok((link, id))
 }

@@ -4,22 +4,16 @@ use super::cluster::Client;
 use super::connection::Connection;
 use super::error::Error;
 use super::metadata::Topic;
-use crate::net::admin::CREATE_PARTITION_MAX;
-use crate::net::descriptions::owned_notices;
+use crate::net::blocking::block_on;
 pub use crate::net::descriptions::{
     Altered, Config, HistogramExport, PartitionDescription, Stats, TopicDescription,
 };
 use ringlog_wire::protocol::epochs::{EpochEndRequest, EpochEndResponse};
 use ringlog_wire::protocol::fetch::Isolation;
 use ringlog_wire::protocol::offsets::{
-    DeleteRecordsRequest, DeleteRecordsResponse, FlushRequest, FlushResponse, ListOffsetsRequest,
-    ListOffsetsResponse, RollRequest, RollResponse,
+    FlushRequest, FlushResponse, ListOffsetsResponse, RollRequest, RollResponse,
 };
 use ringlog_wire::protocol::stats::{self, StatsRequest, StatsResponse};
-use ringlog_wire::protocol::topics::{
-    AlterRequest, AlterResponse, CreateRequest, CreateResponse,
-    DeleteRequest, DescribeRequest, DescribeResponse,
-};
 use ringlog_wire::types::{Offset, ShardId, WallMs};
 
 /// The bytes in and out of a partition since the server started, and its offsets: records from
@@ -52,19 +46,11 @@ impl Client {
         partitions: u32,
         configs: &[(&str, &str)],
     ) -> Result<([u8; 16], Vec<String>), Error> {
-        let request = CreateRequest { name, partitions, configs: configs.to_vec() };
-        let timeout = self.options().request_timeout + CREATE_PARTITION_MAX * partitions;
-        let connection = self.call_any_within(&request, timeout)?;
-        let made: CreateResponse<'_> = connection.response()?;
-        let made = (made.id, owned_notices(&made.notices));
-        self.forget(name);
-        Ok(made)
+        block_on(self.session().create_topic(name, partitions, configs))
     }
 
     pub fn delete_topic(&mut self, name: &str) -> Result<(), Error> {
-        self.call_any(&DeleteRequest { name }, false)?;
-        self.forget(name);
-        Ok(())
+        block_on(self.session().delete_topic(name))
     }
 
     /// All topics, in name order.
@@ -74,9 +60,7 @@ impl Client {
     }
 
     pub fn describe_topic(&mut self, name: &str) -> Result<TopicDescription, Error> {
-        let connection = self.call_any(&DescribeRequest { name }, true)?;
-        let described: DescribeResponse<'_> = connection.response()?;
-        Ok(TopicDescription::read(&described))
+        block_on(self.session().describe_topic(name))
     }
 
     /// Changes settings of a topic; `None` resets one to the server's default.
@@ -85,10 +69,7 @@ impl Client {
         name: &str,
         changes: &[(&str, Option<&str>)],
     ) -> Result<Altered, Error> {
-        let request = AlterRequest { name, changes: changes.to_vec() };
-        let connection = self.call_any(&request, false)?;
-        let altered: AlterResponse<'_> = connection.response()?;
-        Ok(Altered::read(&altered))
+        block_on(self.session().alter_topic(name, changes))
     }
 
     /// Finds the first record with this timestamp or a later one. `timestamp` is in milliseconds
@@ -113,12 +94,7 @@ impl Client {
         timestamp: i64,
         isolation: Isolation,
     ) -> Result<ListOffsetsResponse, Error> {
-        let connection = self.call_owner(topic, partition, true, |owner| ListOffsetsRequest {
-            handle: owner.handle,
-            timestamp,
-            isolation,
-        })?;
-        connection.response()
+        block_on(self.session().list_offsets(topic, partition, timestamp, isolation))
     }
 
     /// Finds where the records of a leader epoch end. Returns the greatest known epoch that is not
@@ -153,12 +129,7 @@ impl Client {
         partition: u32,
         before: i64,
     ) -> Result<Offset, Error> {
-        // With -1 a second request could delete records that came after the first.
-        let repeatable = before >= 0;
-        let connection = self.call_owner(topic, partition, repeatable, |owner| {
-            DeleteRecordsRequest { handle: owner.handle, before }
-        })?;
-        Ok(connection.response::<DeleteRecordsResponse>()?.start)
+        block_on(self.session().delete_records(topic, partition, before))
     }
 
     /// Begins a new segment, unless the active one is empty. Returns the base offset of the segment
@@ -172,8 +143,7 @@ impl Client {
     /// The server's counters, histograms, or both, merged over all shards. `flags` choose: see
     /// [`ringlog_wire::protocol::stats::flags`].
     pub fn stats(&mut self, flags: u32) -> Result<Stats, Error> {
-        let connection = self.call_any(&StatsRequest { flags, partitions_max: None }, true)?;
-        owned_stats(connection)
+        Ok(Stats::read(&self.query(&StatsRequest { flags, partitions_max: None })?))
     }
 
     /// Like [`Self::stats`], for one shard.
@@ -191,8 +161,7 @@ impl Client {
     /// than [`PARTITIONS_MAX`](stats::PARTITIONS_MAX).
     pub fn busiest(&mut self, partitions_max: u16) -> Result<BusiestPartitions, Error> {
         let request = StatsRequest { flags: 0, partitions_max: Some(partitions_max) };
-        let connection = self.call_any(&request, true)?;
-        let stats: StatsResponse<'_> = connection.response()?;
+        let stats: StatsResponse<'_> = self.query(&request)?;
         let Some(busiest) = stats.busiest else { return Ok(BusiestPartitions::default()) };
         let partitions = busiest.partitions.iter().map(|busy| BusyPartition {
             topic: busy.topic.to_owned(),

@@ -10,6 +10,7 @@ use super::machine::Ticket;
 use crate::core::batches::{Decoder, Expansion};
 pub use crate::core::reading::Polled;
 use crate::core::reading::{Place, ReadingRules};
+use crate::net::blocking::block_on;
 use ringlog_wire::format::record::Record;
 use ringlog_wire::protocol::Api;
 use ringlog_wire::protocol::aborted::AbortedRequest;
@@ -97,29 +98,30 @@ impl Consumer {
         start: Start,
         options: ConsumerOptions,
     ) -> Result<Consumer, Error> {
+        let session = client.session();
         let mut find = |timestamp| {
-            let found = client.find_offset(topic, partition, timestamp, options.isolation);
-            found.map(|found| found.offset)
+            block_on(session.offset_or_end(topic, partition, timestamp, options.isolation))
         };
         let position = match start {
             Start::Offset(offset) => offset,
             Start::Earliest => find(special::EARLIEST)?,
             Start::Latest => find(special::LATEST)?,
-            Start::Time(at) => match find(at)? {
-                -1 => find(special::LATEST)?,
-                offset => offset,
-            },
+            Start::Time(timestamp) => find(timestamp)?,
         };
         let owner = client.partition(topic, partition)?;
-        let id = client.metadata().topic(topic).map_or([0; 16], |topic| topic.id);
+        let connection = match client.idle.iter().position(|idle| idle.link.shard() == owner.shard)
+        {
+            Some(at) => client.idle.swap_remove(at),
+            None => client.open(owner.shard)?,
+        };
         let rules = ReadingRules {
             isolation: options.isolation,
             skip_damage: options.skip_damage,
             expansion: Expansion::AllBatches,
         };
         Ok(Consumer {
-            connection: client.open_to_read(owner.shard)?,
-            id,
+            connection,
+            id: client.topic_id(topic),
             handle: owner.handle,
             decoder: Decoder::new(options.check_crc, options.batch_bytes_max),
             options,
@@ -133,7 +135,9 @@ impl Consumer {
     /// zero: a fetch that still waits at the log's end would delay the next consumer.
     pub fn end(mut self, client: &mut Client) {
         self.drop_fetch();
-        client.give_back(self.connection);
+        if !self.connection.is_broken() {
+            client.idle.push(self.connection);
+        }
     }
 
     /// The offset at which the next poll goes on.
@@ -183,10 +187,8 @@ impl Consumer {
             None => self.ask(self.position(), self.epoch())?,
         };
         let patience = self.options.max_wait + self.connection.request_timeout();
-        let Some(answer) = self.connection.poll(patience)? else {
-            let address = self.connection.address().to_owned();
-            return Err(Error::TimedOut { address, api: Api::Fetch, after: patience });
-        };
+        let answer = self.connection.poll(patience)?;
+        let answer = answer.ok_or_else(|| self.connection.link.timed_out(Api::Fetch, patience))?;
         debug_assert_eq!(answer.ticket, ticket, "one fetch is in flight");
         self.asked = None;
         self.connection.check(&answer)?;
@@ -271,7 +273,10 @@ impl Consumer {
         let mut reopens = 0;
         loop {
             match self.poll_once(&mut visit) {
-                Err(error) if (error.is_moved() || error.may_pass()) && client.pause(reopens) => {
+                Err(error)
+                    if error.asks_to_reconnect()
+                        && block_on(client.session().back_off(reopens)) =>
+                {
                     reopens += 1;
                     self.reopen(client)?;
                 }
@@ -284,11 +289,8 @@ impl Consumer {
     /// if the topic was deleted and created again.
     pub fn reopen(&mut self, client: &mut Client) -> Result<(), Error> {
         let topic = self.place.topic();
-        client.refresh(Some(&[topic]))?;
+        block_on(client.session().same_topic(topic, self.id))?;
         let owner = client.partition(topic, self.place.partition())?;
-        if client.metadata().topic(topic).is_some_and(|topic| topic.id != self.id) {
-            return Err(Error::TopicReplaced { topic: topic.to_owned() });
-        }
         self.asked = None;
         self.handle = owner.handle;
         self.connection = client.open(owner.shard)?;

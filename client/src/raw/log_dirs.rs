@@ -29,8 +29,8 @@ impl Client {
     /// Describes all data directories. Only partitions of `topics` are listed; if it is empty,
     /// those of all topics.
     pub fn describe_log_dirs(&mut self, topics: &[&str]) -> Result<Vec<LogDirDescription>, Error> {
-        let connection = self.call_any(&LogDirsRequest { topics: topics.to_vec() }, true)?;
-        let described: LogDirsResponse<'_> = connection.response()?;
+        let request = LogDirsRequest { topics: topics.to_vec() };
+        let described: LogDirsResponse<'_> = self.query(&request)?;
         let known = |figure: i64| u64::try_from(figure).ok();
         let dirs = described.dirs.iter().map(|dir| LogDirDescription {
             path: dir.path.to_owned(),

@@ -54,7 +54,6 @@ pub mod cluster;
 pub mod connection;
 pub mod consumer;
 pub mod delivery;
-mod home;
 pub mod log_dirs;
 pub mod pipeline;
 pub mod producer;

@@ -15,15 +15,14 @@ use super::cluster::Client;
 use super::connection::Connection;
 use super::delivery::{Ack, ProducerOptions, Sent};
 use super::error::Error;
-use super::home::{Home, new_identity};
 use super::machine::Answer;
-use crate::core::identity::IDEMPOTENT_IN_FLIGHT_MAX;
+use crate::core::identity::{IDEMPOTENT_IN_FLIGHT_MAX, Identity, new_id};
 use crate::core::sending::{AfterRefusal, Next, Sending};
+use crate::net::blocking::{BlockingNet, block_on};
+use crate::net::session::Session;
 use ringlog_wire::format::builder::BatchBuilder;
-use ringlog_wire::protocol::offsets::InitProducerResponse;
-use ringlog_wire::protocol::produce::ProduceResponse;
+use ringlog_wire::protocol::hello::features;
 use ringlog_wire::protocol::{Api, WireError};
-use ringlog_wire::types::ShardId;
 
 /// Room for this many unacked batches a connection is allocated at the start. It grows if needed.
 const ROOM_MAX: usize = 1024;
@@ -53,11 +52,14 @@ const WAIT_SLICE: Duration = Duration::from_millis(5);
 /// # }
 /// ```
 pub struct Pipeline {
-    home: Home,
+    /// Used only to reconnect. It keeps no connections.
+    session: Session<BlockingNet>,
+    topic: String,
+    topic_id: [u8; 16],
     options: ProducerOptions,
     sending: Sending,
     /// One connection for each shard that owns some of the partitions.
-    connections: Vec<(ShardId, Connection)>,
+    connections: Vec<Connection>,
     reconnects: u64,
 }
 
@@ -76,17 +78,18 @@ impl Pipeline {
         owners.sort_by_key(|owner| owner.index);
         owners.dedup_by_key(|owner| owner.index);
         let identity = options.idempotent.then(|| new_identity(client)).transpose()?;
-        let home = Home::new(client, topic);
-        let mut connections: Vec<(ShardId, Connection)> = Vec::new();
+        let mut connections: Vec<Connection> = Vec::new();
         for owner in &owners {
-            if !connections.iter().any(|(shard, _)| *shard == owner.shard) {
-                connections.push((owner.shard, client.open(owner.shard)?));
+            if !connections.iter().any(|known| known.link.shard() == owner.shard) {
+                connections.push(client.open(owner.shard)?);
             }
         }
-        let room = connections.iter().map(|(_, connection)| connection.in_flight_max()).max();
+        let room = connections.iter().map(Connection::in_flight_max).max();
         let room = room.unwrap_or(0).min(ROOM_MAX);
         let sending = Sending::new(&owners, identity, AfterRefusal::Report, room);
-        Ok(Pipeline { home, options, sending, connections, reconnects: 0 })
+        let session = client.session().fork(BlockingNet);
+        let (topic_id, topic) = (client.topic_id(topic), topic.to_owned());
+        Ok(Pipeline { session, topic, topic_id, options, sending, connections, reconnects: 0 })
     }
 
     pub fn options(&self) -> &ProducerOptions {
@@ -94,14 +97,14 @@ impl Pipeline {
     }
 
     fn part(&self, partition: u32) -> Result<usize, Error> {
-        let missing = || Error::NoPartition { topic: self.home.topic().to_owned(), partition };
+        let missing = || Error::NoPartition { topic: self.topic.clone(), partition };
         self.sending.position(partition).ok_or_else(missing)
     }
 
     /// Index of the connection to the shard that owns a partition.
     fn connection_of(&self, part: usize) -> usize {
         let shard = self.sending.shard_of(part);
-        let at = self.connections.iter().position(|(known, _)| *known == shard);
+        let at = self.connections.iter().position(|known| known.link.shard() == shard);
         at.expect("each partition's shard has a connection")
     }
 
@@ -130,7 +133,7 @@ impl Pipeline {
     fn send_once(&mut self, part: usize, batch: &[u8], records: u32) -> Result<(), Error> {
         let at = self.connection_of(part);
         let handle = self.sending.handle_of(part);
-        let ticket = self.connections[at].1.send_batches(handle, self.options.ack, batch);
+        let ticket = self.connections[at].send_batches(handle, self.options.ack, batch);
         if matches!(ticket, Ok(_) | Err(Error::Io { .. })) {
             self.sending.push_sent(part, batch.len(), records);
         }
@@ -140,7 +143,7 @@ impl Pipeline {
     /// Sends a copy of a batch with its sequence numbers, and keeps the copy until the ack.
     fn send_kept(&mut self, part: usize, batch: &[u8], records: u32) -> Result<(), Error> {
         let at = self.connection_of(part);
-        let (len, max) = (batch.len(), self.connections[at].1.batches_bytes_max());
+        let (len, max) = (batch.len(), self.connections[at].batches_bytes_max());
         if len > max {
             return Err(Error::Unsendable(WireError::TooLong { field: "batches", len, max }));
         }
@@ -153,9 +156,10 @@ impl Pipeline {
 
     /// Sends what waits for a connection, as far as that has room.
     fn send_on(&mut self, at: usize) -> Result<(), Error> {
-        let (shard, connection) = &mut self.connections[at];
+        let connection = &mut self.connections[at];
+        let shard = connection.link.shard();
         while connection.in_flight() < connection.in_flight_max()
-            && let Some(next) = self.sending.next(*shard, Instant::now())
+            && let Some(next) = self.sending.next(shard, Instant::now())
         {
             match next {
                 Next::Batch { handle, bytes } => {
@@ -164,7 +168,7 @@ impl Pipeline {
                 Next::Flush(request) => connection.send(&request)?,
                 Next::Renew(request) => connection.send(&request)?,
             };
-            self.sending.sent(*shard, Instant::now());
+            self.sending.sent(shard, Instant::now());
         }
         Ok(())
     }
@@ -177,8 +181,8 @@ impl Pipeline {
         }
         loop {
             let at = self.connection_of(part);
-            let (shard, connection) = &self.connections[at];
-            let is_full = self.sending.load(*shard) >= connection.in_flight_max();
+            let connection = &self.connections[at];
+            let is_full = self.sending.load(connection.link.shard()) >= connection.in_flight_max();
             if !is_full && self.sending.has_room(part, max, Instant::now()) {
                 return Ok(());
             }
@@ -190,12 +194,11 @@ impl Pipeline {
         if self.collect(at, self.options.ack_timeout)? {
             return Ok(());
         }
-        let address = self.connections[at].1.address().to_owned();
-        Err(Error::TimedOut { address, api: Api::Produce, after: self.options.ack_timeout })
+        Err(self.connections[at].link.timed_out(Api::Produce, self.options.ack_timeout))
     }
 
     fn is_idle(&self, at: usize) -> bool {
-        self.sending.is_idle(self.connections[at].0)
+        self.sending.is_idle(self.connections[at].link.shard())
     }
 
     /// Collects acks; waits at most `timeout` for the first one. Returns how many acks
@@ -238,35 +241,27 @@ impl Pipeline {
 
     fn take_answers(&mut self, at: usize, timeout: Duration) -> Result<bool, Error> {
         self.send_on(at)?;
-        let mut next = self.connections[at].1.poll(timeout)?;
+        let mut next = self.connections[at].poll(timeout)?;
         let any = next.is_some();
         while let Some(answer) = next {
             self.take_answer(at, &answer)?;
-            next = self.connections[at].1.buffered()?;
+            next = self.connections[at].buffered()?;
         }
         self.send_on(at)?;
         Ok(any)
     }
 
     fn take_answer(&mut self, at: usize, answer: &Answer) -> Result<(), Error> {
-        let (shard, connection) = &self.connections[at];
-        let refused = match connection.check(answer) {
-            Ok(()) => None,
-            Err(Error::Server(error)) => Some(error),
-            Err(error) => return Err(error),
-        };
-        let taken = match (answer.api, refused) {
-            (Api::Produce, Some(error)) => self.sending.batch_answered(*shard, Err(error)),
-            (Api::Produce, None) => {
-                let response: ProduceResponse = connection.response()?;
-                self.sending.batch_answered(*shard, Ok(response))
-            }
-            (_, Some(error)) => self.sending.errand_answered(*shard, Err(error)),
+        let link = &self.connections[at].link;
+        let shard = link.shard();
+        let taken = match (answer.api, link.check(answer)?) {
+            (Api::Produce, Some(error)) => self.sending.batch_answered(shard, Err(error)),
+            (Api::Produce, None) => self.sending.batch_answered(shard, Ok(link.response()?)),
+            (_, Some(error)) => self.sending.errand_answered(shard, Err(error)),
             (Api::InitProducer, None) => {
-                let response: InitProducerResponse = connection.response()?;
-                self.sending.errand_answered(*shard, Ok(Some(response)))
+                self.sending.errand_answered(shard, Ok(Some(link.response()?)))
             }
-            _ => self.sending.errand_answered(*shard, Ok(None)),
+            _ => self.sending.errand_answered(shard, Ok(None)),
         };
         taken.map_err(Error::Server)
     }
@@ -276,7 +271,7 @@ impl Pipeline {
     /// idempotence, or if a new connection can't help, it returns `error` at once.
     fn reconnect(&mut self, mut lost: usize, mut error: Error) -> Result<(), Error> {
         while self.options.idempotent && error.asks_to_reconnect() && self.pause(lost) {
-            self.sending.lost(self.connections[lost].0);
+            self.sending.lost(self.connections[lost].link.shard());
             match self.relocate(lost) {
                 Err(again) => error = again,
                 Ok(()) => match self.send_on_all() {
@@ -295,7 +290,7 @@ impl Pipeline {
     /// Waits before the next attempt to reconnect. Returns false when no attempt is left.
     fn pause(&mut self, lost: usize) -> bool {
         let backoff = &self.options.reconnect;
-        let tried = self.sending.count_attempt(self.connections[lost].0);
+        let tried = self.sending.count_attempt(self.connections[lost].link.shard());
         let Some(attempt) = tried.filter(|attempt| *attempt <= backoff.attempts_max) else {
             return false;
         };
@@ -307,14 +302,15 @@ impl Pipeline {
     /// Tries once to move the partitions of a lost connection, with their unacked batches, to
     /// connections to the shards that own them now.
     fn relocate(&mut self, lost: usize) -> Result<(), Error> {
-        let mut client = self.home.dial(&self.options.reconnect)?;
-        let shard = self.connections[lost].0;
-        let (mut owners, mut opened) = (Vec::new(), Vec::<(ShardId, Connection)>::new());
+        let mut session = self.session.fork(BlockingNet);
+        block_on(session.same_topic(&self.topic, self.topic_id))?;
+        let shard = self.connections[lost].link.shard();
+        let (mut owners, mut opened) = (Vec::new(), Vec::new());
         for partition in self.sending.partitions_of(shard) {
-            let owner = client.partition(self.home.topic(), partition)?;
-            let others = self.connections.iter().filter(|(known, _)| *known != shard);
-            if !others.chain(&opened).any(|(known, _)| *known == owner.shard) {
-                opened.push((owner.shard, client.open(owner.shard)?));
+            let owner = block_on(session.partition(&self.topic, partition))?;
+            let others = self.connections.iter().filter(|known| known.link.shard() != shard);
+            if !others.chain(&opened).any(|known| known.link.shard() == owner.shard) {
+                opened.push(Connection::new(block_on(session.open(owner.shard))?));
             }
             owners.push(owner);
         }
@@ -343,7 +339,7 @@ impl Pipeline {
 
     /// The size of the largest batch that every partition accepts, in bytes.
     pub fn batch_bytes_max(&self) -> usize {
-        let max = self.connections.iter().map(|(_, connection)| connection.batches_bytes_max());
+        let max = self.connections.iter().map(Connection::batches_bytes_max);
         max.min().unwrap_or(usize::MAX)
     }
 
@@ -351,4 +347,12 @@ impl Pipeline {
     pub fn reconnects(&self) -> u64 {
         self.reconnects
     }
+}
+
+/// Requests a producer id.
+fn new_identity(client: &mut Client) -> Result<Identity, Error> {
+    if client.info().features & features::IDEMPOTENCE == 0 {
+        return Err(Error::NoProducerIds { server: client.info().server.clone() });
+    }
+    Ok(Identity::new(client.query(&new_id())?))
 }
