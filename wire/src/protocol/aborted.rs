@@ -3,6 +3,7 @@
 
 use super::api::{Api, Message, Request};
 use super::cursor::{Reader, WireError, Writer};
+use super::field::Field;
 use crate::types::{Handle, Offset};
 
 /// Lists the aborted transactions that end at or after `from`.
@@ -33,26 +34,14 @@ pub struct AbortedTransaction {
     pub last: Offset,
 }
 
-/// Length of a transaction in a response, in bytes.
-const TRANSACTION: usize = 8 + 8 + 8;
+nested!(AbortedTransaction {
+    producer_id: "producer id",
+    first: "first offset",
+    last: "last offset",
+});
 
 impl<'a> Message<'a> for AbortedRequest {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let request = AbortedRequest {
-            handle: Handle(reader.u32("handle")?),
-            from: reader.offset("from offset")?,
-        };
-        reader.end("aborted transactions request")?;
-        Ok(request)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        let mut writer = Writer::new(out);
-        writer.u32(self.handle.0);
-        writer.i64(self.from.get());
-        Ok(())
-    }
+    message!("aborted transactions request" { handle: "handle", from: "from offset" });
 }
 
 impl<'a> Request<'a> for AbortedRequest {
@@ -61,32 +50,9 @@ impl<'a> Request<'a> for AbortedRequest {
 }
 
 impl<'a> Message<'a> for AbortedResponse {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let response = AbortedResponse {
-            next: reader.offset("next offset")?,
-            known_to: reader.offset("known to offset")?,
-            transactions: reader.list("transactions", TRANSACTION, |reader| {
-                Ok(AbortedTransaction {
-                    producer_id: reader.i64("producer id")?,
-                    first: reader.offset("first offset")?,
-                    last: reader.offset("last offset")?,
-                })
-            })?,
-        };
-        reader.end("aborted transactions response")?;
-        Ok(response)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        let mut writer = Writer::new(out);
-        writer.i64(self.next.get());
-        writer.i64(self.known_to.get());
-        writer.list("transactions", &self.transactions, |writer, transaction| {
-            writer.i64(transaction.producer_id);
-            writer.i64(transaction.first.get());
-            writer.i64(transaction.last.get());
-            Ok(())
-        })
-    }
+    message!("aborted transactions response" {
+        next: "next offset",
+        known_to: "known to offset",
+        transactions: "transactions",
+    });
 }

@@ -2,6 +2,7 @@
 
 use super::api::{Api, Message, Request};
 use super::cursor::{Reader, WireError, Writer};
+use super::field::Field;
 use crate::types::Handle;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -20,22 +21,7 @@ pub struct EpochEndResponse {
 }
 
 impl<'a> Message<'a> for EpochEndRequest {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let request = EpochEndRequest {
-            handle: Handle(reader.u32("handle")?),
-            epoch: reader.i32("leader epoch")?,
-        };
-        reader.end("end offset for epoch request")?;
-        Ok(request)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        let mut writer = Writer::new(out);
-        writer.u32(self.handle.0);
-        writer.i32(self.epoch);
-        Ok(())
-    }
+    message!("end offset for epoch request" { handle: "handle", epoch: "leader epoch" });
 }
 
 impl<'a> Request<'a> for EpochEndRequest {
@@ -44,18 +30,5 @@ impl<'a> Request<'a> for EpochEndRequest {
 }
 
 impl<'a> Message<'a> for EpochEndResponse {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let response =
-            EpochEndResponse { epoch: reader.i32("leader epoch")?, end: reader.i64("end offset")? };
-        reader.end("end offset for epoch response")?;
-        Ok(response)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        let mut writer = Writer::new(out);
-        writer.i32(self.epoch);
-        writer.i64(self.end);
-        Ok(())
-    }
+    message!("end offset for epoch response" { epoch: "leader epoch", end: "end offset" });
 }

@@ -12,6 +12,7 @@
 
 use super::api::{Api, BODY_AT, CONTROL_BYTES_MAX, Message, Request, ResponseHeader, VERSION};
 use super::cursor::{Head, Reader, WireError, Writer};
+use super::field::Field;
 use crate::types::Handle;
 
 /// Length of a response frame before its first part, in bytes.
@@ -37,18 +38,13 @@ pub enum Isolation {
     ReadCommitted,
 }
 
-impl Isolation {
-    #[inline]
-    pub(super) fn read(reader: &mut Reader<'_>) -> Result<Isolation, WireError> {
-        Ok(match reader.bool("isolation")? {
-            false => Isolation::ReadUncommitted,
-            true => Isolation::ReadCommitted,
-        })
-    }
+fixed! {
+    Isolation: 1, Isolation::read, |level| [u8::from(level == Isolation::ReadCommitted)];
+}
 
-    #[inline]
-    pub(super) fn write(self, writer: &mut Writer<'_>) {
-        writer.bool(self == Isolation::ReadCommitted);
+impl Isolation {
+    fn read(reader: &mut Reader<'_>, name: &'static str) -> Result<Isolation, WireError> {
+        Ok(if reader.bool(name)? { Isolation::ReadCommitted } else { Isolation::ReadUncommitted })
     }
 }
 
@@ -195,7 +191,7 @@ impl<'a> Message<'a> for FetchRequest<'a> {
         let max_bytes = reader.u32("max bytes")?;
         let min_bytes = reader.u32("min bytes")?;
         let max_wait_ms = reader.u32("max wait ms")?;
-        let isolation = Isolation::read(&mut reader)?;
+        let isolation = Isolation::read(&mut reader, "isolation")?;
         reader.reserved::<1>("reserved")?;
         let count = reader.u16("partitions")?;
         let len = reader.fits("partitions", u32::from(count), PART)?;
@@ -211,7 +207,7 @@ impl<'a> Message<'a> for FetchRequest<'a> {
         writer.u32(self.max_bytes);
         writer.u32(self.min_bytes);
         writer.u32(self.max_wait_ms);
-        self.isolation.write(&mut writer);
+        self.isolation.write(&mut writer, "isolation")?;
         writer.u8(0);
         writer.u16(short("partitions", self.parts.len())?);
         self.parts.iter().for_each(|part| writer.raw(&part.bytes()));

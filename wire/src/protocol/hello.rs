@@ -4,6 +4,7 @@ use std::fmt;
 
 use super::api::{Api, Message, Request};
 use super::cursor::{Reader, WireError, Writer};
+use super::field::Field;
 use crate::types::{AckLevel, ShardId};
 
 /// Bits of [`HelloResponse::features`]. A client ignores bits that it does not know.
@@ -50,6 +51,12 @@ pub struct Limits {
     pub fetch_bytes_max: u32,
 }
 
+nested!(Limits {
+    frame_bytes_max: "frame bytes max",
+    in_flight_max: "in flight max",
+    fetch_bytes_max: "fetch bytes max",
+});
+
 /// The address of a shard.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShardAddress<'a> {
@@ -58,6 +65,8 @@ pub struct ShardAddress<'a> {
     pub host: &'a str,
     pub port: u16,
 }
+
+nested!(ShardAddress<'a> { host: "host", port: "port" });
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HelloResponse<'a> {
@@ -80,21 +89,7 @@ pub struct HelloResponse<'a> {
 }
 
 impl<'a> Message<'a> for HelloRequest<'a> {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let request = HelloRequest {
-            client: reader.string("client name")?,
-            token: reader.option_string("token")?,
-        };
-        reader.end("hello request")?;
-        Ok(request)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        let mut writer = Writer::new(out);
-        writer.string("client name", self.client)?;
-        writer.option_string("token", self.token)
-    }
+    message!("hello request" { client: "client name", token: "token" });
 }
 
 impl<'a> Request<'a> for HelloRequest<'a> {
@@ -103,45 +98,15 @@ impl<'a> Request<'a> for HelloRequest<'a> {
 }
 
 impl<'a> Message<'a> for HelloResponse<'a> {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let response = HelloResponse {
-            server: reader.string("server version")?,
-            features: reader.u64("features")?,
-            limits: Limits {
-                frame_bytes_max: reader.u32("frame bytes max")?,
-                in_flight_max: reader.u32("in flight max")?,
-                fetch_bytes_max: reader.u32("fetch bytes max")?,
-            },
-            engine: reader.string("engine")?,
-            flush_policy: reader.string("flush policy")?,
-            policy_level: reader.ack_level("policy level")?,
-            promise: reader.string("promise")?,
-            shard: ShardId(reader.u16("shard")?),
-            shards: reader.list("shard addresses", 4, |reader| {
-                Ok(ShardAddress { host: reader.string("host")?, port: reader.u16("port")? })
-            })?,
-        };
-        reader.end("hello response")?;
-        Ok(response)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        let mut writer = Writer::new(out);
-        writer.string("server version", self.server)?;
-        writer.u64(self.features);
-        writer.u32(self.limits.frame_bytes_max);
-        writer.u32(self.limits.in_flight_max);
-        writer.u32(self.limits.fetch_bytes_max);
-        writer.string("engine", self.engine)?;
-        writer.string("flush policy", self.flush_policy)?;
-        writer.u8(self.policy_level.to_wire());
-        writer.string("promise", self.promise)?;
-        writer.u16(self.shard.0);
-        writer.list("shard addresses", &self.shards, |writer, address| {
-            writer.string("host", address.host)?;
-            writer.u16(address.port);
-            Ok(())
-        })
-    }
+    message!("hello response" {
+        server: "server version",
+        features: "features",
+        limits: "limits",
+        engine: "engine",
+        flush_policy: "flush policy",
+        policy_level: "policy level",
+        promise: "promise",
+        shard: "shard",
+        shards: "shard addresses",
+    });
 }

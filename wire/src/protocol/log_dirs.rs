@@ -2,6 +2,7 @@
 
 use super::api::{Api, Message, Request};
 use super::cursor::{Reader, WireError, Writer};
+use super::field::Field;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogDirsRequest<'a> {
@@ -31,11 +32,23 @@ pub struct LogDir<'a> {
     pub topics: Vec<DirTopic<'a>>,
 }
 
+nested!(LogDir<'a> {
+    path: "path",
+    id: "directory id",
+    error: "directory error",
+    why: "why",
+    total_bytes: "total bytes",
+    usable_bytes: "usable bytes",
+    topics: "topics",
+});
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DirTopic<'a> {
     pub name: &'a str,
     pub partitions: Vec<DirPartition>,
 }
+
+nested!(DirTopic<'a> { name: "topic name", partitions: "partitions" });
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct DirPartition {
@@ -46,23 +59,10 @@ pub struct DirPartition {
     pub lag: i64,
 }
 
-const NAME_MIN: usize = 2;
-const DIR_MIN: usize = 2 + 16 + 2 + 2 + 8 + 8 + 4;
-const TOPIC_MIN: usize = 2 + 4;
-const PARTITION: usize = 4 + 8 + 8;
+nested!(DirPartition { index: "partition index", bytes: "bytes", lag: "lag" });
 
 impl<'a> Message<'a> for LogDirsRequest<'a> {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let topics = reader.list("topics", NAME_MIN, |reader| reader.string("topic name"))?;
-        reader.end("log dirs request")?;
-        Ok(LogDirsRequest { topics })
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        Writer::new(out)
-            .list("topics", &self.topics, |writer, name| writer.string("topic name", name))
-    }
+    message!("log dirs request" { topics: "topics" });
 }
 
 impl<'a> Request<'a> for LogDirsRequest<'a> {
@@ -71,57 +71,5 @@ impl<'a> Request<'a> for LogDirsRequest<'a> {
 }
 
 impl<'a> Message<'a> for LogDirsResponse<'a> {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let dirs = reader.list("directories", DIR_MIN, LogDir::read)?;
-        reader.end("log dirs response")?;
-        Ok(LogDirsResponse { dirs })
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        Writer::new(out).list("directories", &self.dirs, |writer, dir| dir.write(writer))
-    }
-}
-
-impl<'a> LogDir<'a> {
-    fn read(reader: &mut Reader<'a>) -> Result<LogDir<'a>, WireError> {
-        Ok(LogDir {
-            path: reader.string("path")?,
-            id: reader.id("directory id")?,
-            error: reader.i16("directory error")?,
-            why: reader.string("why")?,
-            total_bytes: reader.i64("total bytes")?,
-            usable_bytes: reader.i64("usable bytes")?,
-            topics: reader.list("topics", TOPIC_MIN, |reader| {
-                Ok(DirTopic {
-                    name: reader.string("topic name")?,
-                    partitions: reader.list("partitions", PARTITION, |reader| {
-                        Ok(DirPartition {
-                            index: reader.u32("partition index")?,
-                            bytes: reader.u64("bytes")?,
-                            lag: reader.i64("lag")?,
-                        })
-                    })?,
-                })
-            })?,
-        })
-    }
-
-    fn write(&self, writer: &mut Writer<'_>) -> Result<(), WireError> {
-        writer.string("path", self.path)?;
-        writer.raw(&self.id);
-        writer.i16(self.error);
-        writer.string("why", self.why)?;
-        writer.i64(self.total_bytes);
-        writer.i64(self.usable_bytes);
-        writer.list("topics", &self.topics, |writer, topic| {
-            writer.string("topic name", topic.name)?;
-            writer.list("partitions", &topic.partitions, |writer, partition| {
-                writer.u32(partition.index);
-                writer.u64(partition.bytes);
-                writer.i64(partition.lag);
-                Ok(())
-            })
-        })
-    }
+    message!("log dirs response" { dirs: "directories" });
 }

@@ -2,6 +2,7 @@
 
 use super::api::{Api, Message, Request};
 use super::cursor::{Reader, WireError, Writer};
+use super::field::Field;
 use crate::types::{Handle, ShardId};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,6 +24,15 @@ pub struct PartitionMeta {
     pub error: i16,
 }
 
+nested!(PartitionMeta {
+    index: "partition index",
+    handle: "handle",
+    shard: "shard",
+    start: "log start",
+    high_watermark: "high watermark",
+    error: "partition error",
+});
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TopicMeta<'a> {
     pub name: &'a str,
@@ -33,6 +43,13 @@ pub struct TopicMeta<'a> {
     pub partitions: Vec<PartitionMeta>,
 }
 
+nested!(TopicMeta<'a> {
+    name: "topic name",
+    id: "topic id",
+    error: "topic error",
+    partitions: "partitions",
+});
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MetadataResponse<'a> {
     pub cluster_id: &'a str,
@@ -40,19 +57,13 @@ pub struct MetadataResponse<'a> {
     pub topics: Vec<TopicMeta<'a>>,
 }
 
-/// Length of a partition's entry, in bytes.
-const PARTITION: usize = 4 + 4 + 2 + 8 + 8 + 2;
-/// Length of the shortest topic's entry, in bytes: an empty name, id, error, and no partitions.
-const TOPIC_MIN: usize = 2 + 16 + 2 + 4;
-
 impl<'a> Message<'a> for MetadataRequest<'a> {
     fn parse(body: &'a [u8]) -> Result<Self, WireError> {
         let mut reader = Reader::new(body);
-        let request = match reader.bool("by name")? {
-            false => MetadataRequest::All,
-            true => MetadataRequest::Names(
-                reader.list("topic names", 2, |reader| reader.string("topic name"))?,
-            ),
+        let request = if reader.bool("by name")? {
+            MetadataRequest::Names(Field::read(&mut reader, "topic names")?)
+        } else {
+            MetadataRequest::All
         };
         reader.end("metadata request")?;
         Ok(request)
@@ -60,15 +71,10 @@ impl<'a> Message<'a> for MetadataRequest<'a> {
 
     fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
         let mut writer = Writer::new(out);
+        writer.bool(matches!(self, MetadataRequest::Names(_)));
         match self {
-            MetadataRequest::All => {
-                writer.bool(false);
-                Ok(())
-            }
-            MetadataRequest::Names(names) => {
-                writer.bool(true);
-                writer.list("topic names", names, |writer, name| writer.string("topic name", name))
-            }
+            MetadataRequest::All => Ok(()),
+            MetadataRequest::Names(names) => names.write(&mut writer, "topic names"),
         }
     }
 }
@@ -78,59 +84,10 @@ impl<'a> Request<'a> for MetadataRequest<'a> {
     type Response<'r> = MetadataResponse<'r>;
 }
 
-impl PartitionMeta {
-    fn read(reader: &mut Reader<'_>) -> Result<PartitionMeta, WireError> {
-        Ok(PartitionMeta {
-            index: reader.u32("partition index")?,
-            handle: Handle(reader.u32("handle")?),
-            shard: ShardId(reader.u16("shard")?),
-            start: reader.i64("log start")?,
-            high_watermark: reader.i64("high watermark")?,
-            error: reader.i16("partition error")?,
-        })
-    }
-
-    fn write(&self, writer: &mut Writer<'_>) {
-        writer.u32(self.index);
-        writer.u32(self.handle.0);
-        writer.u16(self.shard.0);
-        writer.i64(self.start);
-        writer.i64(self.high_watermark);
-        writer.i16(self.error);
-    }
-}
-
 impl<'a> Message<'a> for MetadataResponse<'a> {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let response = MetadataResponse {
-            cluster_id: reader.string("cluster id")?,
-            server_id: reader.i32("server id")?,
-            topics: reader.list("topics", TOPIC_MIN, |reader| {
-                Ok(TopicMeta {
-                    name: reader.string("topic name")?,
-                    id: reader.id("topic id")?,
-                    error: reader.i16("topic error")?,
-                    partitions: reader.list("partitions", PARTITION, PartitionMeta::read)?,
-                })
-            })?,
-        };
-        reader.end("metadata response")?;
-        Ok(response)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        let mut writer = Writer::new(out);
-        writer.string("cluster id", self.cluster_id)?;
-        writer.i32(self.server_id);
-        writer.list("topics", &self.topics, |writer, topic| {
-            writer.string("topic name", topic.name)?;
-            writer.raw(&topic.id);
-            writer.i16(topic.error);
-            writer.list("partitions", &topic.partitions, |writer, partition| {
-                partition.write(writer);
-                Ok(())
-            })
-        })
-    }
+    message!("metadata response" {
+        cluster_id: "cluster id",
+        server_id: "server id",
+        topics: "topics",
+    });
 }

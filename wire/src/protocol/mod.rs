@@ -11,6 +11,9 @@
 //! checked against the remaining bytes ([`cursor::Reader::list`]).
 #![deny(clippy::indexing_slicing, clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
+#[macro_use]
+mod field;
+
 pub mod aborted;
 pub mod api;
 pub mod cursor;

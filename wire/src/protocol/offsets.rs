@@ -3,6 +3,7 @@
 use super::api::{Api, Message, Request};
 use super::cursor::{Reader, WireError, Writer};
 use super::fetch::Isolation;
+use super::field::Field;
 use crate::types::{Handle, Offset, WallMs};
 
 /// Kafka's sentinel values of [`ListOffsetsRequest::timestamp`].
@@ -93,24 +94,11 @@ pub struct RollResponse {
 }
 
 impl<'a> Message<'a> for ListOffsetsRequest {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let request = ListOffsetsRequest {
-            handle: Handle(reader.u32("handle")?),
-            timestamp: reader.i64("timestamp")?,
-            isolation: Isolation::read(&mut reader)?,
-        };
-        reader.end("list offsets request")?;
-        Ok(request)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        let mut writer = Writer::new(out);
-        writer.u32(self.handle.0);
-        writer.i64(self.timestamp);
-        self.isolation.write(&mut writer);
-        Ok(())
-    }
+    message!("list offsets request" {
+        handle: "handle",
+        timestamp: "timestamp",
+        isolation: "isolation",
+    });
 }
 
 impl<'a> Request<'a> for ListOffsetsRequest {
@@ -119,47 +107,20 @@ impl<'a> Request<'a> for ListOffsetsRequest {
 }
 
 impl<'a> Message<'a> for ListOffsetsResponse {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let response = ListOffsetsResponse {
-            offset: reader.i64("offset")?,
-            timestamp: reader.i64("timestamp")?,
-            leader_epoch: reader.i32("leader epoch")?,
-        };
-        reader.end("list offsets response")?;
-        Ok(response)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        let mut writer = Writer::new(out);
-        writer.i64(self.offset);
-        writer.i64(self.timestamp);
-        writer.i32(self.leader_epoch);
-        Ok(())
-    }
+    message!("list offsets response" {
+        offset: "offset",
+        timestamp: "timestamp",
+        leader_epoch: "leader epoch",
+    });
 }
 
 impl<'a> Message<'a> for InitProducerRequest<'a> {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let request = InitProducerRequest {
-            transactional_id: reader.option_string("transactional id")?,
-            timeout_ms: reader.u32("timeout ms")?,
-            producer_id: reader.i64("producer id")?,
-            epoch: reader.i16("producer epoch")?,
-        };
-        reader.end("init producer request")?;
-        Ok(request)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        let mut writer = Writer::new(out);
-        writer.option_string("transactional id", self.transactional_id)?;
-        writer.u32(self.timeout_ms);
-        writer.i64(self.producer_id);
-        writer.i16(self.epoch);
-        Ok(())
-    }
+    message!("init producer request" {
+        transactional_id: "transactional id",
+        timeout_ms: "timeout ms",
+        producer_id: "producer id",
+        epoch: "producer epoch",
+    });
 }
 
 impl<'a> Request<'a> for InitProducerRequest<'a> {
@@ -168,36 +129,11 @@ impl<'a> Request<'a> for InitProducerRequest<'a> {
 }
 
 impl<'a> Message<'a> for InitProducerResponse {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let response = InitProducerResponse {
-            producer_id: reader.i64("producer id")?,
-            epoch: reader.i16("producer epoch")?,
-        };
-        reader.end("init producer response")?;
-        Ok(response)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        let mut writer = Writer::new(out);
-        writer.i64(self.producer_id);
-        writer.i16(self.epoch);
-        Ok(())
-    }
+    message!("init producer response" { producer_id: "producer id", epoch: "producer epoch" });
 }
 
 impl<'a> Message<'a> for FlushRequest {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let request = FlushRequest { handle: Handle(reader.u32("handle")?) };
-        reader.end("flush request")?;
-        Ok(request)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        Writer::new(out).u32(self.handle.0);
-        Ok(())
-    }
+    message!("flush request" { handle: "handle" });
 }
 
 impl<'a> Request<'a> for FlushRequest {
@@ -206,36 +142,11 @@ impl<'a> Request<'a> for FlushRequest {
 }
 
 impl<'a> Message<'a> for FlushResponse {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let response = FlushResponse { durable: reader.offset("durable offset")? };
-        reader.end("flush response")?;
-        Ok(response)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        Writer::new(out).i64(self.durable.get());
-        Ok(())
-    }
+    message!("flush response" { durable: "durable offset" });
 }
 
 impl<'a> Message<'a> for DeleteRecordsRequest {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let request = DeleteRecordsRequest {
-            handle: Handle(reader.u32("handle")?),
-            before: reader.i64("before offset")?,
-        };
-        reader.end("delete records request")?;
-        Ok(request)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        let mut writer = Writer::new(out);
-        writer.u32(self.handle.0);
-        writer.i64(self.before);
-        Ok(())
-    }
+    message!("delete records request" { handle: "handle", before: "before offset" });
 }
 
 impl<'a> Request<'a> for DeleteRecordsRequest {
@@ -244,31 +155,11 @@ impl<'a> Request<'a> for DeleteRecordsRequest {
 }
 
 impl<'a> Message<'a> for DeleteRecordsResponse {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let response = DeleteRecordsResponse { start: reader.offset("log start")? };
-        reader.end("delete records response")?;
-        Ok(response)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        Writer::new(out).i64(self.start.get());
-        Ok(())
-    }
+    message!("delete records response" { start: "log start" });
 }
 
 impl<'a> Message<'a> for RollRequest {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let request = RollRequest { handle: Handle(reader.u32("handle")?) };
-        reader.end("roll request")?;
-        Ok(request)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        Writer::new(out).u32(self.handle.0);
-        Ok(())
-    }
+    message!("roll request" { handle: "handle" });
 }
 
 impl<'a> Request<'a> for RollRequest {
@@ -277,15 +168,5 @@ impl<'a> Request<'a> for RollRequest {
 }
 
 impl<'a> Message<'a> for RollResponse {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let response = RollResponse { base: reader.offset("base offset")? };
-        reader.end("roll response")?;
-        Ok(response)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        Writer::new(out).i64(self.base.get());
-        Ok(())
-    }
+    message!("roll response" { base: "base offset" });
 }

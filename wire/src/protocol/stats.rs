@@ -2,6 +2,7 @@
 
 use super::api::{Api, Message, Request};
 use super::cursor::{Reader, WireError, Writer};
+use super::field::Field;
 use crate::types::ShardId;
 
 /// Bits of [`StatsRequest::flags`].
@@ -31,6 +32,8 @@ pub struct Counter<'a> {
     pub value: u64,
 }
 
+nested!(Counter<'a> { name: "counter name", value: "counter value" });
+
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Histogram<'a> {
     pub name: &'a str,
@@ -39,6 +42,8 @@ pub struct Histogram<'a> {
     /// The histogram in the compressed V2 format of HdrHistogram.
     pub data: &'a [u8],
 }
+
+nested!(Histogram<'a> { name: "histogram name", unit: "histogram unit", data: "histogram data" });
 
 /// A partition with its end offsets, and its traffic since the server's start.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -58,6 +63,17 @@ pub struct Busy<'a> {
     pub bytes_out: u64,
 }
 
+nested!(Busy<'a> {
+    topic: "topic name",
+    partition: "partition",
+    shard: "shard",
+    staged: "staged end",
+    written: "written end",
+    durable: "durable end",
+    bytes_in: "bytes in",
+    bytes_out: "bytes out",
+});
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Busiest<'a> {
     /// The total number of partitions.
@@ -65,6 +81,8 @@ pub struct Busiest<'a> {
     /// The busiest partitions, in descending order.
     pub partitions: Vec<Busy<'a>>,
 }
+
+nested!(Busiest<'a> { of: "partitions", partitions: "busiest partitions" });
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StatsResponse<'a> {
@@ -110,63 +128,17 @@ impl<'a> Request<'a> for StatsRequest {
     type Response<'r> = StatsResponse<'r>;
 }
 
-impl<'a> Busiest<'a> {
-    fn parse(reader: &mut Reader<'a>) -> Result<Busiest<'a>, WireError> {
-        Ok(Busiest {
-            of: reader.u32("partitions")?,
-            partitions: reader.list("busiest partitions", 2 + 4 + 2 + 5 * 8, |reader| {
-                Ok(Busy {
-                    topic: reader.string("topic name")?,
-                    partition: reader.u32("partition")?,
-                    shard: ShardId(reader.u16("shard")?),
-                    staged: reader.i64("staged end")?,
-                    written: reader.i64("written end")?,
-                    durable: reader.i64("durable end")?,
-                    bytes_in: reader.u64("bytes in")?,
-                    bytes_out: reader.u64("bytes out")?,
-                })
-            })?,
-        })
-    }
-
-    fn encode(&self, writer: &mut Writer<'_>) -> Result<(), WireError> {
-        writer.u32(self.of);
-        writer.list("busiest partitions", &self.partitions, |writer, busy| {
-            writer.string("topic name", busy.topic)?;
-            writer.u32(busy.partition);
-            writer.u16(busy.shard.0);
-            for end in [busy.staged, busy.written, busy.durable] {
-                writer.i64(end);
-            }
-            writer.u64(busy.bytes_in);
-            writer.u64(busy.bytes_out);
-            Ok(())
-        })
-    }
-}
-
 impl<'a> Message<'a> for StatsResponse<'a> {
     fn parse(body: &'a [u8]) -> Result<Self, WireError> {
         let mut reader = Reader::new(body);
         let response = StatsResponse {
             uptime_ms: reader.u64("uptime ms")?,
             shards: reader.u16("shards")?,
-            counters: reader.list("counters", 2 + 8, |reader| {
-                Ok(Counter {
-                    name: reader.string("counter name")?,
-                    value: reader.u64("counter value")?,
-                })
-            })?,
-            histograms: reader.list("histograms", 2 + 2 + 4, |reader| {
-                Ok(Histogram {
-                    name: reader.string("histogram name")?,
-                    unit: reader.string("histogram unit")?,
-                    data: reader.bytes("histogram data")?,
-                })
-            })?,
+            counters: Field::read(&mut reader, "counters")?,
+            histograms: Field::read(&mut reader, "histograms")?,
             busiest: match reader.left() {
                 0 => None,
-                _ => Some(Busiest::parse(&mut reader)?),
+                _ => Some(Busiest::read(&mut reader, "busiest")?),
             },
         };
         reader.end("stats response")?;
@@ -177,19 +149,8 @@ impl<'a> Message<'a> for StatsResponse<'a> {
         let mut writer = Writer::new(out);
         writer.u64(self.uptime_ms);
         writer.u16(self.shards);
-        writer.list("counters", &self.counters, |writer, counter| {
-            writer.string("counter name", counter.name)?;
-            writer.u64(counter.value);
-            Ok(())
-        })?;
-        writer.list("histograms", &self.histograms, |writer, histogram| {
-            writer.string("histogram name", histogram.name)?;
-            writer.string("histogram unit", histogram.unit)?;
-            writer.bytes("histogram data", histogram.data)
-        })?;
-        match &self.busiest {
-            Some(busiest) => busiest.encode(&mut writer),
-            None => Ok(()),
-        }
+        self.counters.write(&mut writer, "counters")?;
+        self.histograms.write(&mut writer, "histograms")?;
+        self.busiest.as_ref().map_or(Ok(()), |busiest| busiest.write(&mut writer, "busiest"))
     }
 }

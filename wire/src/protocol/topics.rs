@@ -2,6 +2,7 @@
 
 use super::api::{Api, Message, Request};
 use super::cursor::{Reader, WireError, Writer};
+use super::field::Field;
 use crate::types::{Handle, ShardId};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,6 +18,8 @@ pub struct Placed {
     pub handle: Handle,
     pub shard: ShardId,
 }
+
+nested!(Placed { handle: "handle", shard: "shard" });
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CreateResponse<'a> {
@@ -50,6 +53,10 @@ pub enum ConfigSource {
     Topic,
 }
 
+fixed! {
+    ConfigSource: 1, ConfigSource::read, |source| [source.to_wire()];
+}
+
 impl ConfigSource {
     const ALL: [ConfigSource; 3] =
         [ConfigSource::Default, ConfigSource::Server, ConfigSource::Topic];
@@ -60,6 +67,11 @@ impl ConfigSource {
 
     pub fn from_wire(raw: u8) -> Option<ConfigSource> {
         ConfigSource::ALL.get(usize::from(raw)).copied()
+    }
+
+    fn read(reader: &mut Reader<'_>, field: &'static str) -> Result<ConfigSource, WireError> {
+        let raw = reader.u8(field)?;
+        ConfigSource::from_wire(raw).ok_or(WireError::Value { field, got: u64::from(raw) })
     }
 
     pub const fn name(self) -> &'static str {
@@ -79,6 +91,13 @@ pub struct ConfigEntry<'a> {
     /// The value that the setting has if neither topic nor server sets it.
     pub default: &'a str,
 }
+
+nested!(ConfigEntry<'a> {
+    key: "config key",
+    value: "config value",
+    source: "config source",
+    default: "config default",
+});
 
 /// The names for the state of a partition that is not offline.
 pub const STATE_NAMES: [&str; 6] =
@@ -109,6 +128,21 @@ pub struct PartitionInfo<'a> {
     pub state: &'a str,
 }
 
+nested!(PartitionInfo<'a> {
+    index: "partition index",
+    handle: "handle",
+    shard: "shard",
+    start: "log start",
+    high_watermark: "high watermark",
+    staged: "staged",
+    written: "written",
+    durable: "durable",
+    leader_epoch: "leader epoch",
+    bytes: "bytes",
+    segments: "segments",
+    state: "state",
+});
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DescribeResponse<'a> {
     pub name: &'a str,
@@ -132,36 +166,8 @@ pub struct AlterResponse<'a> {
     pub notices: Notices<'a>,
 }
 
-const CONFIG_MIN: usize = 2 + 2;
-const ENTRY_MIN: usize = 2 + 2 + 1 + 2;
-const NOTICE_MIN: usize = 2;
-const CHANGE_MIN: usize = 2 + 1;
-const PLACED: usize = 4 + 2;
-const INFO_MIN: usize = 4 + 4 + 2 + 5 * 8 + 4 + 8 + 4 + 2;
-
 impl<'a> Message<'a> for CreateRequest<'a> {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let request = CreateRequest {
-            name: reader.string("topic name")?,
-            partitions: reader.u32("partitions")?,
-            configs: reader.list("configs", CONFIG_MIN, |reader| {
-                Ok((reader.string("config key")?, reader.string("config value")?))
-            })?,
-        };
-        reader.end("create request")?;
-        Ok(request)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        let mut writer = Writer::new(out);
-        writer.string("topic name", self.name)?;
-        writer.u32(self.partitions);
-        writer.list("configs", &self.configs, |writer, (key, value)| {
-            writer.string("config key", key)?;
-            writer.string("config value", value)
-        })
-    }
+    message!("create request" { name: "topic name", partitions: "partitions", configs: "configs" });
 }
 
 impl<'a> Request<'a> for CreateRequest<'a> {
@@ -169,54 +175,12 @@ impl<'a> Request<'a> for CreateRequest<'a> {
     type Response<'r> = CreateResponse<'r>;
 }
 
-fn read_notices<'a>(reader: &mut Reader<'a>) -> Result<Notices<'a>, WireError> {
-    reader.list("notices", NOTICE_MIN, |reader| reader.string("notice"))
-}
-
-fn write_notices(writer: &mut Writer<'_>, notices: &Notices<'_>) -> Result<(), WireError> {
-    writer.list("notices", notices, |writer, notice| writer.string("notice", notice))
-}
-
 impl<'a> Message<'a> for CreateResponse<'a> {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let response = CreateResponse {
-            id: reader.id("topic id")?,
-            partitions: reader.list("partitions", PLACED, |reader| {
-                Ok(Placed {
-                    handle: Handle(reader.u32("handle")?),
-                    shard: ShardId(reader.u16("shard")?),
-                })
-            })?,
-            notices: read_notices(&mut reader)?,
-        };
-        reader.end("create response")?;
-        Ok(response)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        let mut writer = Writer::new(out);
-        writer.raw(&self.id);
-        writer.list("partitions", &self.partitions, |writer, placed| {
-            writer.u32(placed.handle.0);
-            writer.u16(placed.shard.0);
-            Ok(())
-        })?;
-        write_notices(&mut writer, &self.notices)
-    }
+    message!("create response" { id: "topic id", partitions: "partitions", notices: "notices" });
 }
 
 impl<'a> Message<'a> for DeleteRequest<'a> {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let request = DeleteRequest { name: reader.string("topic name")? };
-        reader.end("delete request")?;
-        Ok(request)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        Writer::new(out).string("topic name", self.name)
-    }
+    message!("delete request" { name: "topic name" });
 }
 
 impl<'a> Request<'a> for DeleteRequest<'a> {
@@ -235,16 +199,7 @@ impl<'a> Message<'a> for DeleteResponse {
 }
 
 impl<'a> Message<'a> for DescribeRequest<'a> {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let request = DescribeRequest { name: reader.string("topic name")? };
-        reader.end("describe request")?;
-        Ok(request)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        Writer::new(out).string("topic name", self.name)
-    }
+    message!("describe request" { name: "topic name" });
 }
 
 impl<'a> Request<'a> for DescribeRequest<'a> {
@@ -252,104 +207,18 @@ impl<'a> Request<'a> for DescribeRequest<'a> {
     type Response<'r> = DescribeResponse<'r>;
 }
 
-fn read_entries<'a>(reader: &mut Reader<'a>) -> Result<Vec<ConfigEntry<'a>>, WireError> {
-    reader.list("configs", ENTRY_MIN, |reader| {
-        let key = reader.string("config key")?;
-        let value = reader.string("config value")?;
-        let raw = reader.u8("config source")?;
-        let source = ConfigSource::from_wire(raw)
-            .ok_or(WireError::Value { field: "config source", got: u64::from(raw) })?;
-        let default = reader.string("config default")?;
-        Ok(ConfigEntry { key, value, source, default })
-    })
-}
-
-fn write_entries(writer: &mut Writer<'_>, entries: &[ConfigEntry<'_>]) -> Result<(), WireError> {
-    writer.list("configs", entries, |writer, entry| {
-        writer.string("config key", entry.key)?;
-        writer.string("config value", entry.value)?;
-        writer.u8(entry.source.to_wire());
-        writer.string("config default", entry.default)
-    })
-}
-
-impl<'a> PartitionInfo<'a> {
-    fn read(reader: &mut Reader<'a>) -> Result<PartitionInfo<'a>, WireError> {
-        Ok(PartitionInfo {
-            index: reader.u32("partition index")?,
-            handle: Handle(reader.u32("handle")?),
-            shard: ShardId(reader.u16("shard")?),
-            start: reader.i64("log start")?,
-            high_watermark: reader.i64("high watermark")?,
-            staged: reader.i64("staged")?,
-            written: reader.i64("written")?,
-            durable: reader.i64("durable")?,
-            leader_epoch: reader.i32("leader epoch")?,
-            bytes: reader.u64("bytes")?,
-            segments: reader.u32("segments")?,
-            state: reader.string("state")?,
-        })
-    }
-
-    fn write(&self, writer: &mut Writer<'_>) -> Result<(), WireError> {
-        writer.u32(self.index);
-        writer.u32(self.handle.0);
-        writer.u16(self.shard.0);
-        for mark in [self.start, self.high_watermark, self.staged, self.written, self.durable] {
-            writer.i64(mark);
-        }
-        writer.i32(self.leader_epoch);
-        writer.u64(self.bytes);
-        writer.u32(self.segments);
-        writer.string("state", self.state)
-    }
-}
-
 impl<'a> Message<'a> for DescribeResponse<'a> {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let response = DescribeResponse {
-            name: reader.string("topic name")?,
-            id: reader.id("topic id")?,
-            configs: read_entries(&mut reader)?,
-            partitions: reader.list("partitions", INFO_MIN, PartitionInfo::read)?,
-            notices: read_notices(&mut reader)?,
-        };
-        reader.end("describe response")?;
-        Ok(response)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        let mut writer = Writer::new(out);
-        writer.string("topic name", self.name)?;
-        writer.raw(&self.id);
-        write_entries(&mut writer, &self.configs)?;
-        writer.list("partitions", &self.partitions, |writer, partition| partition.write(writer))?;
-        write_notices(&mut writer, &self.notices)
-    }
+    message!("describe response" {
+        name: "topic name",
+        id: "topic id",
+        configs: "configs",
+        partitions: "partitions",
+        notices: "notices",
+    });
 }
 
 impl<'a> Message<'a> for AlterRequest<'a> {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let request = AlterRequest {
-            name: reader.string("topic name")?,
-            changes: reader.list("changes", CHANGE_MIN, |reader| {
-                Ok((reader.string("config key")?, reader.option_string("config value")?))
-            })?,
-        };
-        reader.end("alter request")?;
-        Ok(request)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        let mut writer = Writer::new(out);
-        writer.string("topic name", self.name)?;
-        writer.list("changes", &self.changes, |writer, (key, value)| {
-            writer.string("config key", key)?;
-            writer.option_string("config value", *value)
-        })
-    }
+    message!("alter request" { name: "topic name", changes: "changes" });
 }
 
 impl<'a> Request<'a> for AlterRequest<'a> {
@@ -358,19 +227,5 @@ impl<'a> Request<'a> for AlterRequest<'a> {
 }
 
 impl<'a> Message<'a> for AlterResponse<'a> {
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        let mut reader = Reader::new(body);
-        let response = AlterResponse {
-            configs: read_entries(&mut reader)?,
-            notices: read_notices(&mut reader)?,
-        };
-        reader.end("alter response")?;
-        Ok(response)
-    }
-
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        let mut writer = Writer::new(out);
-        write_entries(&mut writer, &self.configs)?;
-        write_notices(&mut writer, &self.notices)
-    }
+    message!("alter response" { configs: "configs", notices: "notices" });
 }
