@@ -1,4 +1,4 @@
-//! [`Error`]: what went wrong, what became of the records, and whether another try may help.
+//! [`Error`]: what failed, whether the records were stored, and whether a retry may help.
 
 use std::fmt;
 use std::sync::Arc;
@@ -7,52 +7,51 @@ use crate::core::error::{Error as Cause, ServerError};
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::error::Detail;
 
-/// The kinds of errors that a program may want to handle in different ways.
+/// The kinds of errors that a program may want to handle differently.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ErrorKind {
     /// No server accepted the connection.
     Connect,
-    /// The connection was lost, and connecting again did not help.
+    /// The connection was lost, and reconnecting failed.
     Disconnected,
     /// The server did not answer in time.
     TimedOut,
     /// There is no such topic, or it has no such partition.
     NoSuchTopic,
     TopicExists,
-    /// The topic was deleted and created again since the producer or consumer was opened.
+    /// The topic was deleted and recreated since the producer or consumer was opened.
     TopicReplaced,
-    /// The record, or the batch with it, is larger than the topic or the server allows.
+    /// The record or its batch exceeds the topic's or the server's size limit.
     TooLarge,
-    /// The server refused the request for another reason. See [`Error::server_code`].
+    /// The server rejected the request for another reason. See [`Error::server_code`].
     Refused,
-    /// The consumer's position is not in the log, for example because old records were deleted. The
-    /// log holds the offsets from `start` up to `end`, not including it.
+    /// The consumer's position is outside the log's `start..end`, for example because of retention.
     OutOfRange {
         start: i64,
         end: i64,
     },
-    /// A crash took records that this consumer had read. What it has read up to the offset `end` is
-    /// still there; to go on, open a consumer at that offset and epoch.
+    /// A crash truncated the log below the consumer's position. The records below `end` are intact;
+    /// to continue, open a consumer at that offset and epoch.
     Cut {
         end: i64,
         epoch: i32,
     },
-    /// Records are damaged on the server's disk. `next` is the first offset after them, if known.
+    /// Records are corrupt on the server's disk. `next` is the first offset after them, if known.
     Damaged {
         next: Option<i64>,
     },
-    /// A connection has reached another server than the client's first one, or the wrong shard.
-    /// No records were sent over it. The usual cause is a forwarded port.
+    /// A connection reached another server than the client's first one, or the wrong shard, usually
+    /// because of a forwarded port. No records were sent over it.
     WrongServer,
 }
 
-/// The fate of the records that an error is about.
+/// Whether the records of a failed send may be in the log.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Fate {
-    /// They are not in the log and never will be, so they can be sent again.
+    /// The records are not in the log and never will be, so resending them is safe.
     NotAppended,
-    /// They may be in the log. Records that are sent again may then be there twice.
+    /// The records may be in the log, so resending them may create duplicates.
     Unknown,
 }
 
@@ -69,7 +68,7 @@ struct Parts {
     may_pass: bool,
     partition: Option<u32>,
     text: String,
-    /// `None` if this library has found the error by itself.
+    /// `None` for an error that the library detected locally.
     cause: Option<Arc<Cause>>,
 }
 
@@ -92,8 +91,7 @@ impl About<'_> {
 }
 
 impl Error {
-    /// An error that this library has found by itself, before anything was sent. `partition` is the
-    /// one that it is about, if it is a single one.
+    /// An error detected locally, before anything was sent.
     pub(crate) fn new(kind: ErrorKind, partition: Option<u32>, text: String) -> Error {
         let (fate, may_pass, cause) = (Fate::NotAppended, false, None);
         Error(Arc::new(Parts { kind, fate, may_pass, partition, text, cause }))
@@ -121,7 +119,7 @@ impl Error {
         Error(Arc::new(Parts { kind, fate, may_pass, partition, text, cause: Some(cause) }))
     }
 
-    /// An error of the first connection. Whatever has broken it, the server was not reached.
+    /// A failure of the first connection. Any disconnect counts as [`ErrorKind::Connect`].
     pub(crate) fn not_connected(cause: Cause) -> Error {
         let (kind, fate, partition) = (ErrorKind::Connect, Fate::NotAppended, None);
         if !cause.is_disconnect() || kind_of(&cause) == kind {
@@ -132,8 +130,8 @@ impl Error {
         Error(Arc::new(Parts { kind, fate, may_pass: true, partition, text, cause }))
     }
 
-    /// A batch that the server refused. `was_repeated` says that it was also sent over an earlier
-    /// connection, so that it may have been stored then.
+    /// A batch that the server rejected. If it `was_repeated`, an earlier attempt may have stored
+    /// it.
     pub(crate) fn refused(error: ServerError, was_repeated: bool, about: About<'_>) -> Error {
         let fate = match !was_repeated && is_refused_unread(&error) {
             true => Fate::NotAppended,
@@ -146,17 +144,17 @@ impl Error {
         self.0.kind
     }
 
-    /// The fate of the records. For errors that are not about sending records it has no meaning.
+    /// Whether the records may be in the log. Meaningful only for a producer's errors.
     pub fn fate(&self) -> Fate {
         self.0.fate
     }
 
-    /// True if the same call may succeed later.
+    /// True if the error is retriable: the same call may succeed later.
     pub fn may_pass(&self) -> bool {
         self.0.may_pass
     }
 
-    /// The server's error, if it sent one.
+    /// The server's error code, if it sent one.
     pub fn server_code(&self) -> Option<ErrorCode> {
         self.cause()?.server_code()
     }
@@ -166,8 +164,8 @@ impl Error {
         self.0.partition
     }
 
-    /// The same error with its details, for programs that write messages of their own. `None` if
-    /// this library has found it before it sent anything.
+    /// The underlying [`raw::Error`](crate::raw::Error), for programs that write their own
+    /// messages. `None` if the error was detected before anything was sent.
     pub fn cause(&self) -> Option<&Cause> {
         self.0.cause.as_deref()
     }
@@ -179,7 +177,7 @@ impl fmt::Display for Error {
     }
 }
 
-/// Shows the text as it is, because `main` prints the errors that it returns in this form.
+/// Shows the text unescaped, because `main` prints a returned error with `Debug`.
 impl fmt::Debug for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} ({:?})", self.0.text, self.0.kind)
@@ -226,8 +224,7 @@ fn advice(kind: ErrorKind) -> &'static str {
     }
 }
 
-/// True if the server gives this answer only before it has appended anything. Errors of its storage
-/// may come after the write.
+/// True if the server returns this error only before appending. Storage errors may follow a write.
 fn is_refused_unread(error: &ServerError) -> bool {
     matches!(
         error.code(),

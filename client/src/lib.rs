@@ -1,5 +1,4 @@
-//! Client of ringlog, an append-log server: programs send records to topics, and read them back in
-//! order.
+//! The client library of ringlog, an append-log server: produce, consume and manage topics.
 //!
 //! Start a server with `ringlog serve --data-dir ./data`. This program then sends a record and
 //! reads it back:
@@ -32,7 +31,7 @@
 //!     client.ensure_topic("readings", 3, &[]).await?;
 //!     let producer = client.producer("readings").open().await?; // clone it into other tasks
 //!     for degrees in 0..100_000 {
-//!         // It waits only while the buffer is full. `flush` tells the errors.
+//!         // This waits only while the buffer is full. `flush` reports any errors.
 //!         drop(producer.queue(("cellar", degrees.to_string())).await?);
 //!     }
 //!     producer.flush().await?; // everything is stored, or this is the first error
@@ -45,31 +44,30 @@
 //! }
 //! ```
 //!
-//! # Sending
+//! # Producing
 //!
-//! - **`send` waits for the ack** of its record. To send many records, use `queue`: they go in
-//!   batches, and each returns a delivery that tells later where the record is. Keep the deliveries
-//!   or drop them; `flush` waits for all, and returns the first error that nobody was told.
-//! - **Each record is stored once.** If a connection is lost or the server restarts, the producer
-//!   connects again and sends what has no ack. The server recognises what it has already.
-//! - **Records with the same key stay in order**: they go to the same partition, which is the one
-//!   that Kafka's Java client chooses. Records without a key go to any partition.
-//! - **Added partitions are used within seconds.** As in Kafka, most keys then go to another
-//!   partition than before. A blocking producer learns of them only while it is called.
-//! - **What an ack means** is the topic's choice, unless [`acks`](ProducerBuilder::acks) asks for
-//!   more or less. [`Appended::level`] says what was reached.
-//! - **An [`Error`] says what became of the records.** Only those with [`Fate::NotAppended`] can be
-//!   sent again without the risk that they are there twice.
+//! - **`send` waits for the ack** of its record. For throughput use `queue`, which batches and
+//!   pipelines records and returns a delivery for each. Await the deliveries or drop them: `flush`
+//!   waits for all, and returns the first error that no delivery has reported.
+//! - **The producer is idempotent.** After a lost connection or a server restart it reconnects and
+//!   resends unacked batches, and the server drops duplicates.
+//! - **Records with the same key stay in order**, in the partition that Kafka's Java client would
+//!   choose. Records without a key go to any partition.
+//! - **Added partitions are used within seconds.** As in Kafka, that remaps most keys. A blocking
+//!   producer refreshes its metadata only during calls.
+//! - **An ack's durability** follows the topic's flush policy, unless
+//!   [`acks`](ProducerBuilder::acks) overrides it. [`Appended::level`] is the level reached.
+//! - **An [`Error`] says whether the records may be stored.** Only those with
+//!   [`Fate::NotAppended`] can be resent without the risk of duplicates.
 //!
-//! # Reading
+//! # Consuming
 //!
-//! A consumer reads all partitions of a topic, those of each in order. The server does not remember
-//! how far it has read: store [`positions`](blocking::Consumer::positions) beside your results, and
-//! go on from there with [`Start::Positions`]. If a crash has taken records that were already read,
-//! or the topic was replaced, that is an error and never goes unnoticed.
+//! A consumer reads all partitions of a topic, each in offset order. It commits no offsets: store
+//! its [`positions`](blocking::Consumer::positions) with your results, and resume with
+//! [`Start::Positions`]. Log truncation after a crash and a recreated topic are reported as errors.
 //!
-//! The folder `examples/` of this crate has programs to copy from: a producer, a consumer that
-//! remembers its place, and one that follows a log file and counts its lines.
+//! The crate's `examples/` has a producer, a consumer that stores its positions, and a program that
+//! tails a log file.
 //!
 //! # Features
 //!

@@ -1,4 +1,4 @@
-//! Requests about topics and the server.
+//! The admin requests that all client APIs share.
 
 use std::time::{Duration, SystemTime};
 
@@ -20,21 +20,20 @@ use ringlog_wire::protocol::topics::{
 };
 use ringlog_wire::types::Offset;
 
-/// Time that is added to the request's time-out for each partition of a new topic. The server
-/// creates a directory and files for each, and flushes them.
+/// Extra timeout per partition of a new topic, whose files the server creates and syncs.
 const CREATE_PARTITION_MAX: Duration = Duration::from_millis(50);
 
-/// The place to look for an offset.
+/// An offset that the server has to look up.
 #[derive(Copy, Clone, Debug)]
 pub enum Find {
     Earliest,
     Latest,
-    /// The first record with this time or a later one. If there is none, the log's end.
+    /// The first record at or after this time, or else the log's end.
     Time(SystemTime),
 }
 
 impl Find {
-    /// The question for the server, or the offset if `start` names it.
+    /// Returns the offset if `start` names one, and otherwise the lookup to make.
     pub fn of(start: &Start, partition: u32) -> Result<i64, Find> {
         match start {
             Start::Earliest => Err(Find::Earliest),
@@ -68,7 +67,7 @@ impl<N: Net> Session<N> {
         Ok((created.id, owned_notices(&created.notices)))
     }
 
-    /// Creates a topic if there is none with this name.
+    /// Creates a topic unless it exists.
     pub async fn ensure_topic(
         &mut self,
         name: &str,
@@ -79,7 +78,7 @@ impl<N: Net> Session<N> {
             return Ok(());
         }
         match self.create_topic(name, partitions, configs).await {
-            // Somebody else was faster.
+            // Another client created the topic in the meantime.
             Err(error) if error.server_code() == Some(ErrorCode::TopicAlreadyExists) => Ok(()),
             created => created.map(drop),
         }
@@ -103,7 +102,7 @@ impl<N: Net> Session<N> {
         Ok(TopicDescription::read(&self.query(&DescribeRequest { name }).await?.response()?))
     }
 
-    /// The names of all topics, in order, with the number of their partitions.
+    /// The names and partition counts of all topics, in name order.
     pub async fn topic_names(&mut self) -> Result<Vec<(String, u32)>, Error> {
         let topics = self.refresh(None).await?.topics();
         Ok(topics.map(|(name, topic)| (name.to_owned(), topic.partitions.len() as u32)).collect())
@@ -119,7 +118,7 @@ impl<N: Net> Session<N> {
         self.find_for(Isolation::ReadUncommitted, topic, partition, find).await
     }
 
-    /// Like [`Self::find`], as far as a reader with this isolation may read.
+    /// Like [`Self::find`], with an isolation level.
     pub async fn find_for(
         &mut self,
         isolation: Isolation,
@@ -130,7 +129,7 @@ impl<N: Net> Session<N> {
         let timestamp = match find {
             Find::Earliest => special::EARLIEST,
             Find::Latest => special::LATEST,
-            // Negative numbers have special meanings, and no record is older than 1970.
+            // Negative timestamps are sentinels, and no record is older than 1970.
             Find::Time(time) => to_ms(time).max(0),
         };
         self.offset_or_end(topic, partition, timestamp, isolation).await

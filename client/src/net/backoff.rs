@@ -1,9 +1,9 @@
-//! Computes how long to wait before the next attempt. The wait doubles each time up to a limit, and
-//! is partly random, so that many clients do not return at the same moment.
+//! Capped exponential backoff with jitter.
 
 use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
 
+/// A retry delay that doubles from `first` up to `cap`, with jitter.
 #[derive(Clone, Debug)]
 pub struct Backoff {
     pub first: Duration,
@@ -13,20 +13,19 @@ pub struct Backoff {
 }
 
 impl Default for Backoff {
-    /// Ten attempts, spread over 5 to 9 seconds: time for a server to restart.
+    /// Ten attempts over 5 to 9 seconds, enough for a server restart.
     fn default() -> Backoff {
         Backoff { first: Duration::from_millis(50), cap: Duration::from_secs(2), attempts_max: 10 }
     }
 }
 
 impl Backoff {
-    /// The wait before an attempt, counted from 0. `None` means: give up.
+    /// The delay before an attempt, counted from 0. `None` if no attempt is left.
     pub fn delay(&self, attempt: u32) -> Option<Duration> {
         self.delay_with(attempt, random())
     }
 
-    /// Like [`Self::delay`], with a given random number. From 0 to `u32::MAX` the result goes from
-    /// half of the full wait to all of it.
+    /// Like [`Self::delay`], with a given jitter: 0 gives half the delay, `u32::MAX` all of it.
     pub fn delay_with(&self, attempt: u32, random: u32) -> Option<Duration> {
         if attempt >= self.attempts_max {
             return None;
@@ -38,7 +37,7 @@ impl Backoff {
     }
 }
 
-/// A random number without a crate for it: each `RandomState` hashes with keys of its own.
+/// Each `RandomState` has its own keys, which saves a dependency on a random number crate.
 fn random() -> u32 {
     (RandomState::new().hash_one(0u8) >> 32) as u32
 }

@@ -12,14 +12,14 @@ pub struct Config {
     pub default: String,
 }
 
-/// A topic's settings after a change. `notices` are hints for the user about them.
+/// A topic's config after a change, and the server's notices about it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Altered {
     pub configs: Vec<Config>,
     pub notices: Vec<String>,
 }
 
-/// The state of a partition. Offsets that are not known are -1.
+/// The state of a partition. Unknown offsets are -1.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PartitionDescription {
     pub index: u32,
@@ -42,7 +42,7 @@ pub struct TopicDescription {
     pub id: [u8; 16],
     pub configs: Vec<Config>,
     pub partitions: Vec<PartitionDescription>,
-    /// Hints for the user about the settings.
+    /// The server's notices about the config.
     pub notices: Vec<String>,
 }
 

@@ -1,5 +1,5 @@
-//! One connection to one shard of a server. It does not reconnect: a [`Session`](super::session)
-//! does.
+//! One pipelined connection to one shard: a protocol state machine and its socket. A
+//! [`Session`](super::session) routes and reconnects.
 
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
@@ -13,7 +13,7 @@ use ringlog_wire::protocol::hello::HelloRequest;
 use ringlog_wire::protocol::{Api, Message, Request};
 use ringlog_wire::types::{AckLevel, Handle, ShardId};
 
-/// If hello is unanswered for this long, the caller is told. A working server answers at once.
+/// The caller is warned if hello is unanswered for this long.
 const HELLO_WARN_AFTER: Duration = Duration::from_secs(3);
 
 pub struct Link<S> {
@@ -22,16 +22,16 @@ pub struct Link<S> {
     request_timeout: Duration,
     pub(super) machine: Machine,
     pub(super) stream: S,
-    /// Length of the batch that follows the machine's output, and how much of it was sent.
+    /// Length of the batch that follows the machine's output.
     batch_len: usize,
     batch_sent: usize,
-    /// True if an answer has come since the last call of [`Self::is_silent`].
+    /// True if a response has arrived since the last call of [`Self::is_silent`].
     was_heard: bool,
 }
 
 impl<S: Stream> Link<S> {
-    /// Connects, exchanges hello, and applies the server's limits. `tell` gets a message for the
-    /// user if hello is not answered soon.
+    /// Connects, performs the hello handshake, and applies the server's limits. `tell` gets a
+    /// warning if the handshake is slow.
     pub async fn open<N: Net<Stream = S>>(
         net: &N,
         address: &str,
@@ -89,12 +89,11 @@ impl<S: Stream> Link<S> {
         &self.machine
     }
 
-    /// True if no request is unanswered.
     pub fn is_idle(&self) -> bool {
         self.machine.in_flight() == 0
     }
 
-    /// True if everything that was begun is sent, and the server takes another request.
+    /// True if the queued request is fully written, and the in-flight limit allows another.
     pub fn can_begin(&self) -> bool {
         self.is_sent() && !self.is_full()
     }
@@ -107,7 +106,7 @@ impl<S: Stream> Link<S> {
         self.machine.in_flight() >= self.machine.in_flight_max()
     }
 
-    /// Begins to send a request. [`Self::poll_send`] must have sent everything before it.
+    /// Queues a request. [`Self::poll_send`] must have written the previous one.
     pub fn begin<'a, R: Request<'a>>(&mut self, request: &R) -> Result<(), Error> {
         self.queue(request).map(drop)
     }
@@ -123,8 +122,8 @@ impl<S: Stream> Link<S> {
         Ok(ticket)
     }
 
-    /// Like [`Self::begin`], for a batch of this length. The caller keeps the batch, and passes it
-    /// to [`Self::poll_send`].
+    /// Queues the head of a produce request. The caller keeps the batch of `len` bytes, and passes
+    /// it to [`Self::poll_send`].
     pub fn queue_batch(
         &mut self,
         handle: Handle,
@@ -142,7 +141,7 @@ impl<S: Stream> Link<S> {
         self.machine.abandon(ticket);
     }
 
-    /// Sends what was begun. The batch goes to the socket from where it is.
+    /// Writes the queued request. `batch` is not copied.
     pub fn poll_send(&mut self, cx: &mut Context<'_>, batch: &[u8]) -> Poll<Result<(), Error>> {
         while !self.is_sent() {
             let rest = batch.get(self.batch_sent..self.batch_len).unwrap_or_default();
@@ -152,7 +151,7 @@ impl<S: Stream> Link<S> {
         Poll::Ready(Ok(()))
     }
 
-    /// Receives the next answer, in the order of the requests.
+    /// Receives the next response, in request order.
     pub fn poll_answer(&mut self, cx: &mut Context<'_>) -> Poll<Result<Answer, Error>> {
         loop {
             if let Some(answer) = self.buffered()? {
@@ -172,14 +171,14 @@ impl<S: Stream> Link<S> {
         Ok(answer)
     }
 
-    /// True if a request is unanswered, and no answer has come since the last call. The server is
-    /// then stuck, if enough time lies between the calls.
+    /// True if a request is in flight and no response has arrived since the last call. Called once
+    /// per request timeout, this detects a stalled server.
     pub fn is_silent(&mut self) -> bool {
         self.machine.in_flight() > 0 && !std::mem::take(&mut self.was_heard)
     }
 
-    /// Sends a request and waits for its answer, which [`Self::response`] reads. If the wait is
-    /// given up, the connection can't be used any more.
+    /// Sends a request and waits for the response, which [`Self::response`] then decodes.
+    /// Cancelling the future leaves the link unusable.
     pub async fn call<'a, N: Net<Stream = S>, R: Request<'a>>(
         &mut self,
         net: &N,
@@ -199,7 +198,7 @@ impl<S: Stream> Link<S> {
         self.check(answer)?.map_or(Ok(()), |error| Err(Error::Server(error)))
     }
 
-    /// The error that the last answer holds, if it is one.
+    /// Decodes the error of the last response, if it has one.
     pub fn check(&self, answer: &Answer) -> Result<Option<ServerError>, Error> {
         if answer.error == 0 {
             return Ok(None);
@@ -208,7 +207,7 @@ impl<S: Stream> Link<S> {
         error.map(Some).map_err(|error| self.protocol_error(error))
     }
 
-    /// The last answer, decoded as a message of type `M`.
+    /// Decodes the last response.
     pub fn response<'s, M: Message<'s>>(&'s self) -> Result<M, Error> {
         M::parse(self.machine.body()).map_err(|error| self.protocol_error(error))
     }

@@ -1,4 +1,4 @@
-//! The client's cache of topics: for each partition its handle and the shard that owns it.
+//! The client's metadata cache: each partition's handle and owning shard.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use ringlog_wire::protocol::metadata::{MetadataResponse, PartitionMeta};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Topic {
     pub id: [u8; 16],
-    /// The error number that the server gave for this topic; 0 means none.
+    /// The topic's error code, or 0.
     pub error: i16,
     /// The partitions, in index order.
     pub partitions: Vec<PartitionMeta>,
@@ -21,7 +21,7 @@ pub struct Metadata {
 }
 
 impl Metadata {
-    /// Updates the topics that a response names. Those that the server does not know are removed.
+    /// Updates the topics in a response, and removes those that the server does not know.
     pub fn update(&mut self, response: &MetadataResponse<'_>) {
         self.cluster_id.clear();
         self.cluster_id.push_str(response.cluster_id);
@@ -38,7 +38,7 @@ impl Metadata {
         }
     }
 
-    /// Replaces everything by a response that names all topics.
+    /// Replaces the cache by a response that lists all topics.
     pub fn replace(&mut self, response: &MetadataResponse<'_>) {
         self.topics.clear();
         self.update(response);

@@ -35,14 +35,14 @@ use crate::core::error::Error;
 use crate::core::machine::{Answer, Machine};
 use link::Link;
 
-/// A wait that ends by itself.
+/// A timer.
 pub type Pause = Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// A way to connect and to wait.
+/// A source of sockets and timers.
 pub trait Net: Clone + Send + Sync + 'static {
     type Stream: Stream;
 
-    /// Connects to the first address of a name that accepts. Each gets this much time.
+    /// Tries each address that the name resolves to, with the timeout `within` for each.
     fn dial(
         &self,
         address: &str,
@@ -69,12 +69,12 @@ pub trait Net: Clone + Send + Sync + 'static {
     }
 }
 
-/// A connected socket. If it is not ready, it wakes the task later, and nothing is lost.
+/// A connected socket. `Pending` loses no bytes.
 pub trait Stream: Send + Sync + 'static {
-    /// Receives some bytes; 0 means that the server has closed the connection.
+    /// Returns the byte count; 0 means EOF.
     fn poll_read(&mut self, cx: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>>;
 
-    /// Sends some of the bytes, in their order.
+    /// A vectored write, which may be partial.
     fn poll_write(
         &mut self,
         cx: &mut Context<'_>,

@@ -8,14 +8,14 @@ use super::transport::Transport;
 /// Settings for all connections of a client.
 #[derive(Clone)]
 pub struct Options {
-    /// Sent to the server, which shows it in its log.
+    /// The name that the server logs for this client.
     pub client_name: String,
     pub token: Option<String>,
     #[doc(hidden)]
     pub transport: Transport,
     pub connect_timeout: Duration,
     pub request_timeout: Duration,
-    /// The most unanswered requests on one connection. The server may set a lower limit.
+    /// The most in-flight requests per connection. The server may set a lower limit.
     pub in_flight_max: usize,
 }
 

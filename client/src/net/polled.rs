@@ -1,9 +1,5 @@
-//! Sockets and waits for the blocking API: they work on the calling thread, and only while it
-//! calls.
-//!
-//! A [`Waiter`] runs a future to its end. When the future can't go on, the thread sleeps until one
-//! of its sockets is ready or its next pause is over. This needs no runtime, so it also works
-//! inside async programs.
+//! A minimal executor on `mio` for the blocking API. It runs on the calling thread, only during
+//! calls, and needs no runtime, so it also works inside async programs.
 
 use std::cell::Cell;
 use std::future::Future;
@@ -20,30 +16,30 @@ use mio::{Events, Interest, Registry, Token};
 use super::transport::dial;
 use super::{Net, Pause, Stream};
 
-/// Number of ready sockets that one wait learns of. Others are found by the next.
+/// The most events per `epoll_wait`. The next call returns the rest.
 const EVENTS_MAX: usize = 64;
 
 thread_local! {
-    /// The end of the shortest pause that the running future waits for.
+    /// The earliest deadline among the timers that the running future has polled.
     static NEXT_END: Cell<Option<Instant>> = const { Cell::new(None) };
 }
 
-/// Registers its sockets with a [`Waiter`].
+/// Creates sockets that are registered with a [`Waiter`].
 #[derive(Clone)]
 pub struct Polled(Arc<Shared>);
 
-/// The part of a [`Waiter`] that its sockets know.
+/// The state that a [`Waiter`] shares with its sockets.
 struct Shared {
     registry: Registry,
-    /// Number of times that the thread has slept.
+    /// Number of `epoll_wait` calls so far.
     sleeps: AtomicU64,
 }
 
-/// A socket that saves calls which would find nothing.
+/// A non-blocking socket that skips reads which would return `EAGAIN`.
 pub struct Socket {
     stream: TcpStream,
     shared: Arc<Shared>,
-    /// The last read has emptied the socket. This is [`Shared::sleeps`] at that time.
+    /// The value of [`Shared::sleeps`] at the last read, if that read drained the socket.
     emptied: Option<u64>,
 }
 
@@ -55,7 +51,7 @@ impl Net for Polled {
         stream.set_nodelay(true)?;
         stream.set_nonblocking(true)?;
         let mut stream = TcpStream::from_std(stream);
-        // Nobody asks which socket is ready: the future tries all that it waits for.
+        // One token is enough, because the future polls all its sockets after each wake-up.
         let interests = Interest::READABLE | Interest::WRITABLE;
         self.0.registry.register(&mut stream, Token(0), interests)?;
         Ok(Socket { stream, shared: Arc::clone(&self.0), emptied: None })
@@ -66,7 +62,7 @@ impl Net for Polled {
     }
 }
 
-/// Ends at a time, or never.
+/// A timer. `None` never expires.
 struct Until(Option<Instant>);
 
 impl Future for Until {
@@ -84,9 +80,8 @@ impl Future for Until {
 }
 
 impl Stream for Socket {
-    /// Whoever reads goes on until nothing is left. So right after a read that did not fill its
-    /// buffer, the next one is left out. This must not happen after a sleep: that may have ended
-    /// because of new bytes, of which the kernel tells only once.
+    /// Callers read until `Pending`, so the read after a short read is skipped. That is safe only
+    /// before the next `epoll_wait`, which may consume the edge-triggered event for new bytes.
     fn poll_read(&mut self, _: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>> {
         let sleeps = self.shared.sleeps.load(Ordering::Relaxed);
         if self.emptied.take() == Some(sleeps) {
@@ -107,7 +102,7 @@ impl Stream for Socket {
     }
 }
 
-/// Calls a socket that doesn't block. If it isn't ready, the [`Waiter`] will see when it is.
+/// Maps `EAGAIN` to `Pending`, and retries on `EINTR`.
 fn polled(mut call: impl FnMut() -> io::Result<usize>) -> Poll<io::Result<usize>> {
     loop {
         match call() {
@@ -118,7 +113,7 @@ fn polled(mut call: impl FnMut() -> io::Result<usize>) -> Poll<io::Result<usize>
     }
 }
 
-/// Remembers that the future has to be polled again.
+/// A waker that records that the future must be polled again.
 struct Flag(AtomicBool);
 
 impl Wake for Flag {
@@ -127,7 +122,7 @@ impl Wake for Flag {
     }
 }
 
-/// Lets the calling thread wait for the sockets of one client, producer or consumer.
+/// The executor of one client, producer or consumer.
 pub struct Waiter {
     poll: mio::Poll,
     events: Events,
@@ -137,7 +132,7 @@ pub struct Waiter {
 }
 
 impl Waiter {
-    /// Fails if the process may not open another file.
+    /// Fails if the process is out of file descriptors.
     pub fn new() -> io::Result<Waiter> {
         let flag = Arc::new(Flag(AtomicBool::new(false)));
         let waker = Waker::from(Arc::clone(&flag));
@@ -156,12 +151,12 @@ impl Waiter {
         Polled(Arc::clone(&self.shared))
     }
 
-    /// True if a future that was polled here has to be polled again.
+    /// True if a future that was polled here has been woken.
     pub fn is_called(&self) -> bool {
         self.flag.0.load(Ordering::Acquire)
     }
 
-    /// Polls a future until it can't go on without waiting.
+    /// Polls a future until it completes or would block.
     pub fn turn<T>(&mut self, mut future: Pin<&mut (impl Future<Output = T> + ?Sized)>) -> Poll<T> {
         loop {
             self.flag.0.store(false, Ordering::Release);
@@ -173,7 +168,7 @@ impl Waiter {
         }
     }
 
-    /// Runs a future to its end.
+    /// Runs a future to completion.
     pub fn wait<T>(&mut self, future: impl Future<Output = T>) -> T {
         let mut future = pin!(future);
         loop {
@@ -184,7 +179,7 @@ impl Waiter {
             let left = NEXT_END.get().map(|end| end.saturating_duration_since(Instant::now()));
             match self.poll.poll(&mut self.events, left) {
                 Err(error) if error.kind() != io::ErrorKind::Interrupted => {
-                    // The kernel can't tell what is ready, so everything is tried again soon.
+                    // `epoll_wait` failed, so fall back to polling the sockets periodically.
                     std::thread::sleep(Duration::from_millis(1));
                 }
                 _ => {}

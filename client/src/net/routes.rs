@@ -1,9 +1,8 @@
-//! The address of each shard of one server, and the check that a new connection has reached it.
+//! The addresses of a server's shards, and the check that a new connection has reached that server.
 //!
-//! A server names its shards' addresses as it sees them. Behind a forwarded port (`ssh -L`, a
-//! container) they may lead to another ringlog server, where the same handle stands for another
-//! partition. So a client learns the server's identity from its first connection, and uses a later
-//! one only if it agrees.
+//! Behind a forwarded port (`ssh -L`, a container), an advertised address may lead to another
+//! ringlog server, where the same handle means another partition. So the first connection pins the
+//! server's identity, and all later ones must match it.
 
 use std::fmt;
 use std::io;
@@ -17,8 +16,8 @@ use ringlog_wire::protocol::hello::features::RUN_ID;
 use ringlog_wire::protocol::metadata::{MetadataRequest, MetadataResponse};
 use ringlog_wire::types::ShardId;
 
-/// The most times that a client reads the shards' addresses for one connection. It reads them again
-/// only if they have changed.
+/// The most bootstrap lookups per connection attempt. A lookup is repeated only if the addresses
+/// have changed.
 pub(crate) const LOOKUPS_MAX: usize = 3;
 
 const FORWARDING_ADVICE: &str = "If ports are forwarded (ssh -L, a container), forward one for \
@@ -33,7 +32,7 @@ pub(crate) struct ServerId {
 }
 
 impl ServerId {
-    /// The request that every version of the server answers with its identity.
+    /// A request whose response has the identity, in every server version.
     pub(crate) fn request() -> MetadataRequest<'static> {
         MetadataRequest::Names(Vec::new())
     }
@@ -51,15 +50,13 @@ impl fmt::Display for ServerId {
 
 #[derive(Clone, Debug)]
 pub(crate) struct Routes {
-    /// The address that the user gave.
     bootstrap: String,
     id: ServerId,
-    /// The latest answer to hello at the bootstrap address.
+    /// The latest hello response from the bootstrap address.
     info: ServerInfo,
 }
 
 impl Routes {
-    /// Takes the results of a client's first connection.
     pub(crate) fn new(bootstrap: &str, info: &ServerInfo, id: ServerId) -> Routes {
         Routes { bootstrap: bootstrap.to_owned(), id, info: info.clone() }
     }
@@ -72,8 +69,8 @@ impl Routes {
         &self.info
     }
 
-    /// Takes the results of a later connection to the bootstrap address. Returns true if the server
-    /// has restarted or names other addresses, so that a failed connection is worth another try.
+    /// Records a later connection to the bootstrap address. Returns true if the server has
+    /// restarted or advertises other addresses, so that a failed connection is worth retrying.
     pub(crate) fn update(&mut self, info: &ServerInfo, id: &ServerId) -> Result<bool, Error> {
         if *id != self.id {
             let text = format!(
@@ -88,7 +85,7 @@ impl Routes {
         Ok(has_changed)
     }
 
-    /// The address of a shard. It is NOT_OWNER if the server has restarted with fewer shards.
+    /// A shard's address. Fails with NOT_OWNER if the server has restarted with fewer shards.
     pub(crate) fn address_of(&self, shard: ShardId) -> Result<&str, Error> {
         let address = self.info.shards.get(usize::from(shard.0));
         address.map(String::as_str).ok_or_else(|| {
@@ -101,7 +98,7 @@ impl Routes {
         })
     }
 
-    /// Checks the results of a connection to the address of `shard`.
+    /// Verifies that a connection to the address of `shard` has reached that shard of this server.
     pub(crate) fn check(
         &self,
         shard: ShardId,

@@ -4,7 +4,7 @@ use ringlog_wire::protocol::api::CONTROL_BYTES_MAX;
 use ringlog_wire::protocol::hello::{HelloResponse, Limits, ShardAddress};
 use ringlog_wire::types::{AckLevel, ShardId};
 
-/// The server's description of itself, from its answer to hello.
+/// The server's description of itself, from its hello response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServerInfo {
     pub server: String,
@@ -13,11 +13,11 @@ pub struct ServerInfo {
     pub engine: String,
     pub flush_policy: String,
     pub policy_level: AckLevel,
-    /// Says in words what a power cut can take under the server's default flush policy.
+    /// Describes which records a power loss can take under the default flush policy.
     pub promise: String,
     pub shard: ShardId,
-    /// The address of each shard, in shard order. That of the shard which answered is the one that
-    /// was dialled, whatever the server says: the connection may pass through a forwarded port.
+    /// The address of each shard, in shard order. For the shard that responded, this is the dialled
+    /// address and not the advertised one, because the port may be forwarded.
     pub shards: Vec<String>,
 }
 
@@ -61,8 +61,7 @@ impl ServerInfo {
     }
 }
 
-/// The address at which to reach a shard. A server that listens on all interfaces names no usable
-/// host, so the host that the client connected to is used.
+/// A shard's address. A wildcard host is replaced by the dialled one.
 fn address_of(shard: &ShardAddress<'_>, dialled: &str) -> String {
     let host = match shard.host {
         "" | "0.0.0.0" | "::" | "[::]" => {

@@ -1,5 +1,5 @@
-//! A session keeps the addresses of a server's shards and the owner of each partition. It sends
-//! single requests, and opens the connections of producers and consumers.
+//! A client's view of one server: shard addresses, the metadata cache and a connection pool. It
+//! routes and retries single requests, and opens the connections of producers and consumers.
 
 use std::time::Duration;
 
@@ -15,13 +15,12 @@ use ringlog_wire::protocol::Request;
 use ringlog_wire::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta};
 use ringlog_wire::types::ShardId;
 
-/// The settings with which a client connects.
 #[derive(Clone, Debug)]
 pub struct Settings {
     pub options: Options,
-    /// Time for which a lost connection is tried again.
+    /// How long producers and consumers keep trying to reconnect.
     pub reconnect: Duration,
-    /// Gets a message for the user if a server says nothing.
+    /// Receives warnings for the user, such as a slow handshake.
     pub tell: fn(&str),
 }
 
@@ -100,7 +99,7 @@ impl<N: Net> Session<N> {
         &self.settings
     }
 
-    /// The address that the user gave.
+    /// The bootstrap address.
     pub fn address(&self) -> &str {
         self.routes.bootstrap()
     }
@@ -109,7 +108,7 @@ impl<N: Net> Session<N> {
         self.routes.info()
     }
 
-    /// Closes the connections for single requests. They are opened again when they are needed.
+    /// Closes the pooled connections. They are reopened on demand.
     pub fn hang_up(&mut self) {
         self.links.clear();
     }
@@ -130,8 +129,7 @@ impl<N: Net> Session<N> {
         self.links.pop()
     }
 
-    /// Opens a connection that only the caller uses. It is checked to have reached this shard of
-    /// the server that the client connected to first.
+    /// Opens a dedicated connection, verified to have reached this shard of this server.
     pub async fn open(&mut self, shard: ShardId) -> Result<Link<N::Stream>, Error> {
         let mut attempts = 0;
         loop {
@@ -152,7 +150,8 @@ impl<N: Net> Session<N> {
                     Err(error) => failure = Some(error),
                 }
             }
-            // The server may have restarted with other ports. The bootstrap address tells them.
+            // The server may have restarted with other ports, which the bootstrap address
+            // advertises.
             let (link, id) = self.dial(self.address()).await?;
             let has_changed = self.routes.update(link.info(), &id)?;
             if link.shard() == shard {
@@ -346,7 +345,7 @@ impl<N: Net> Session<N> {
     }
 }
 
-/// Opens a connection, and asks which server it has reached.
+/// Opens a connection and reads the server's identity.
 async fn dial<N: Net>(
     net: &N,
     address: &str,

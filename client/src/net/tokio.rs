@@ -1,4 +1,4 @@
-//! Sockets and waits of tokio, for the async API.
+//! Tokio's sockets and timers, for the async API.
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;

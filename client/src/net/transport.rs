@@ -18,7 +18,7 @@ pub enum Transport {
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Received {
     Bytes(usize),
-    /// No bytes came before the time-out.
+    /// The timeout expired.
     Nothing,
     Closed,
 }
@@ -38,9 +38,8 @@ pub(crate) fn dial(address: &str, timeout: Duration) -> io::Result<TcpStream> {
     Err(last)
 }
 
-/// Selects the `reno` congestion control for a connection within this machine. BBR, the default on
-/// many cloud images, sends by a timer even over the loopback, which makes it much slower. If the
-/// kernel refuses, the connection keeps its default.
+/// Selects `reno` congestion control for a local connection, if the kernel allows it. BBR, the
+/// default on many cloud images, paces even loopback traffic, which makes it much slower.
 pub(crate) fn unpace(socket: &SockRef<'_>) {
     let ip = |address: io::Result<SockAddr>| Some(address.ok()?.as_socket()?.ip());
     let (own, peer) = (ip(socket.local_addr()), ip(socket.peer_addr()));

@@ -1,4 +1,4 @@
-//! Decides how long to wait before a client connects again, and when to give up.
+//! The backoff and the deadline for the reconnects of producers and consumers.
 
 use std::time::{Duration, Instant};
 
@@ -7,10 +7,10 @@ use super::backoff::Backoff;
 use super::session::Session;
 use crate::core::error::Error;
 
-/// The longest wait between two attempts.
+/// The longest delay between two attempts.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
-/// Lost connections since the server last did what it was asked for.
+/// The reconnect attempts since the last successful request.
 #[derive(Default)]
 pub struct Trouble {
     since: Option<Instant>,
@@ -19,13 +19,13 @@ pub struct Trouble {
 }
 
 impl Trouble {
-    /// Notes why a connection was lost, or could not be made.
+    /// Records why a connection was lost or could not be opened.
     pub fn note(&mut self, cause: Error) {
         self.last = Some(cause);
     }
 
-    /// Waits before the next attempt to connect. Returns the last error if there is no time left
-    /// for another attempt.
+    /// Waits before the next attempt. Returns the last error once the reconnect deadline has
+    /// passed.
     pub async fn pause<N: Net>(&mut self, session: &Session<N>) -> Result<(), Error> {
         let since = *self.since.get_or_insert_with(Instant::now);
         if since.elapsed() >= session.settings().reconnect

@@ -1,4 +1,4 @@
-//! The administration calls of [`Client`]: topics and their settings, offsets, flushes, statistics.
+//! The admin requests of [`Client`]: topics, configs, offsets, flushes and metrics.
 
 use super::cluster::Client;
 use super::connection::Connection;
@@ -16,8 +16,8 @@ use ringlog_wire::protocol::offsets::{
 use ringlog_wire::protocol::stats::{self, StatsRequest, StatsResponse};
 use ringlog_wire::types::{Offset, ShardId, WallMs};
 
-/// The bytes in and out of a partition since the server started, and its offsets: records from
-/// `durable` to `staged` are not yet safe on the disk.
+/// A partition's traffic since the server started, and its end offsets. Records from `durable` to
+/// `staged` are not yet flushed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BusyPartition {
     pub topic: String,
@@ -32,14 +32,14 @@ pub struct BusyPartition {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BusiestPartitions {
-    /// Number of all partitions that the server has.
+    /// The server's total number of partitions.
     pub of: u32,
-    /// The busiest partition of the last seconds comes first.
+    /// The partitions, in descending order of recent traffic.
     pub partitions: Vec<BusyPartition>,
 }
 
 impl Client {
-    /// Creates a topic. Returns its id, and hints for the user about the settings.
+    /// Creates a topic. Returns its id and the server's notices about its config.
     pub fn create_topic(
         &mut self,
         name: &str,
@@ -63,7 +63,7 @@ impl Client {
         block_on(self.session().describe_topic(name))
     }
 
-    /// Changes settings of a topic; `None` resets one to the server's default.
+    /// Changes a topic's config. `None` resets a key to the server's default.
     pub fn alter_topic(
         &mut self,
         name: &str,
@@ -72,9 +72,9 @@ impl Client {
         block_on(self.session().alter_topic(name, changes))
     }
 
-    /// Finds the first record with this timestamp or a later one. `timestamp` is in milliseconds
-    /// since 1970, or one of [`special`](ringlog_wire::protocol::offsets::special), for example the
-    /// log's end. Returns the record's offset and timestamp; either is -1 if there is none.
+    /// Returns the offset and timestamp of the first record at or after `timestamp`, or -1 for each
+    /// if there is none. `timestamp` is in ms since 1970, or one of
+    /// [`special`](ringlog_wire::protocol::offsets::special).
     pub fn list_offsets(
         &mut self,
         topic: &str,
@@ -85,8 +85,7 @@ impl Client {
         Ok((found.offset, found.timestamp))
     }
 
-    /// Like [`Self::list_offsets`], for a consumer of the given isolation level. The result also
-    /// has the leader epoch.
+    /// Like [`Self::list_offsets`], with an isolation level. The result also has the leader epoch.
     pub fn find_offset(
         &mut self,
         topic: &str,
@@ -97,9 +96,8 @@ impl Client {
         block_on(self.session().list_offsets(topic, partition, timestamp, isolation))
     }
 
-    /// Finds where the records of a leader epoch end. Returns the greatest known epoch that is not
-    /// above `epoch`, and the offset after its last record. `None` if `epoch` is newer than all in
-    /// the log.
+    /// Returns the greatest leader epoch in the log that is at most `epoch`, and its end offset.
+    /// `None` if `epoch` is newer than any in the log.
     pub fn end_offset_for_epoch(
         &mut self,
         topic: &str,
@@ -114,15 +112,15 @@ impl Client {
         Ok((found.end >= 0).then_some((found.epoch, found.end)))
     }
 
-    /// Makes all written records of a partition durable. Returns the offset after the last of them.
+    /// Makes all written records of a partition durable. Returns the durable end offset.
     pub fn flush(&mut self, topic: &str, partition: u32) -> Result<Offset, Error> {
         let connection =
             self.call_owner(topic, partition, true, |owner| FlushRequest { handle: owner.handle })?;
         Ok(connection.response::<FlushResponse>()?.durable)
     }
 
-    /// Deletes all records before the offset `before`; with -1, all that consumers can read.
-    /// Returns the offset at which the log starts now.
+    /// Deletes the records below the offset `before`; -1 means the high watermark. Returns the new
+    /// log start offset.
     pub fn delete_records(
         &mut self,
         topic: &str,
@@ -132,16 +130,15 @@ impl Client {
         block_on(self.session().delete_records(topic, partition, before))
     }
 
-    /// Begins a new segment, unless the active one is empty. Returns the base offset of the segment
-    /// that is active now.
+    /// Rolls the active segment, unless it is empty. Returns the active segment's base offset.
     pub fn roll(&mut self, topic: &str, partition: u32) -> Result<Offset, Error> {
         let connection =
             self.call_owner(topic, partition, true, |owner| RollRequest { handle: owner.handle })?;
         Ok(connection.response::<RollResponse>()?.base)
     }
 
-    /// The server's counters, histograms, or both, merged over all shards. `flags` choose: see
-    /// [`ringlog_wire::protocol::stats::flags`].
+    /// The server's counters and histograms, merged over all shards, as selected by
+    /// [`flags`](ringlog_wire::protocol::stats::flags).
     pub fn stats(&mut self, flags: u32) -> Result<Stats, Error> {
         Ok(Stats::read(&self.query(&StatsRequest { flags, partitions_max: None })?))
     }
@@ -151,14 +148,14 @@ impl Client {
         let flags = flags | stats::flags::THIS_SHARD;
         let request = StatsRequest { flags, partitions_max: None };
         match self.call(shard, &request).map(owned_stats) {
-            // The connection may have died since it was last used. The next call opens a new one.
+            // The pooled connection may have been dead. The retry opens a new one.
             Err(error) if error.is_disconnect() => owned_stats(self.call(shard, &request)?),
             told => told?,
         }
     }
 
-    /// The busiest partitions of all shards, at most `partitions_max`. The server never sends more
-    /// than [`PARTITIONS_MAX`](stats::PARTITIONS_MAX).
+    /// Up to `partitions_max` of the busiest partitions, capped by the server at
+    /// [`PARTITIONS_MAX`](stats::PARTITIONS_MAX).
     pub fn busiest(&mut self, partitions_max: u16) -> Result<BusiestPartitions, Error> {
         let request = StatsRequest { flags: 0, partitions_max: Some(partitions_max) };
         let stats: StatsResponse<'_> = self.query(&request)?;

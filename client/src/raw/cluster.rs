@@ -1,5 +1,4 @@
-//! [`Client`]: all connections to one server. It sends each request to the shard that owns the
-//! partition, and reconnects when a connection is lost.
+//! [`Client`], a synchronous facade over `net::session`.
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -17,10 +16,11 @@ use ringlog_wire::types::ShardId;
 /// After this time of failed attempts, [`Client::connect_telling`] reports the last error.
 const CONNECT_WARN_AFTER: Duration = Duration::from_secs(3);
 
-/// A client of one server.
+/// A client of one server. It routes each request to the shard that owns the partition, and
+/// reconnects when a connection is lost.
 ///
-/// It stays with the server that its first connection has reached. If a later one reaches another
-/// server, or the wrong shard, that is an [`Error::Io`] which is not [`Error::is_disconnect`].
+/// Every connection must reach the same server as the first. Reaching another server or the wrong
+/// shard is an [`Error::Io`] that is not [`Error::is_disconnect`].
 pub struct Client {
     session: Session<BlockingNet>,
     /// The pooled connection with the last call's response, while the caller reads that.
@@ -30,14 +30,13 @@ pub struct Client {
 }
 
 impl Client {
-    /// Connects to a server; the address may be that of any shard. Failed attempts are repeated as
-    /// `backoff` says.
+    /// Connects to any shard of a server. `backoff` governs the retries of this call and of later
+    /// ones.
     pub fn connect(server: &str, options: Options, backoff: Backoff) -> Result<Client, Error> {
         Client::connect_telling(server, options, backoff, &mut |_| {})
     }
 
-    /// Like [`Self::connect`], and calls `tell` with the reason if it takes longer than three
-    /// seconds.
+    /// Like [`Self::connect`], and calls `tell` with the reason if connecting takes over 3 s.
     pub fn connect_telling(
         server: &str,
         options: Options,
@@ -81,7 +80,7 @@ impl Client {
         self.session.info()
     }
 
-    /// The address that was given to [`Self::connect`].
+    /// The bootstrap address, as given to [`Self::connect`].
     pub fn dialled(&self) -> &str {
         self.session.address()
     }
@@ -95,13 +94,12 @@ impl Client {
         self.session.metadata()
     }
 
-    /// Opens a connection that only the caller uses, for pipelined requests. It is checked to have
-    /// reached this shard of this client's server.
+    /// Opens a dedicated connection to a shard, for pipelined requests.
     pub fn open(&mut self, shard: ShardId) -> Result<Connection, Error> {
         block_on(self.session().open(shard)).map(Connection::new)
     }
 
-    /// Sends a request to a shard and waits. Read the answer from the connection that is returned.
+    /// Sends a request to a shard and waits. Returns the connection that holds the response.
     pub fn call<'a, R: Request<'a>>(
         &mut self,
         shard: ShardId,
@@ -111,12 +109,11 @@ impl Client {
         Ok(self.last_connection())
     }
 
-    /// Sends a request to the shard that owns a partition. `request` builds it, once per attempt.
+    /// Sends a request to the shard that owns a partition. `request` builds it for each attempt.
     ///
-    /// After NOT_OWNER or STALE_HANDLE, which mean that nothing was done, the metadata is refreshed
-    /// and the request is sent again. After a lost connection, or an answer that the server is
-    /// stopping or overloaded, only a `repeatable` request is sent again. The client's back-off
-    /// sets the waits and the number of attempts.
+    /// NOT_OWNER and STALE_HANDLE mean that the request had no effect, so it is retried with fresh
+    /// metadata. After a lost connection, SHUTTING_DOWN or OVERLOADED, only a `repeatable` request
+    /// is retried.
     pub fn call_owner<'a, R: Request<'a>>(
         &mut self,
         topic: &str,
@@ -128,12 +125,12 @@ impl Client {
         Ok(self.last_connection())
     }
 
-    /// The handle and the shard of a partition, from the cache or else from the server.
+    /// A partition's handle and shard, from the metadata cache or else from the server.
     pub fn partition(&mut self, topic: &str, partition: u32) -> Result<PartitionMeta, Error> {
         block_on(self.session().partition(topic, partition))
     }
 
-    /// Asks the server for the metadata of some topics, or of all (`None`).
+    /// Refreshes the metadata of these topics, or of all if `None`.
     pub fn refresh(&mut self, topics: Option<&[&str]>) -> Result<&Metadata, Error> {
         block_on(self.session().refresh(topics))
     }

@@ -1,5 +1,4 @@
-//! One connection to one shard of a server. It does not reconnect and knows no topics: a
-//! [`Client`](super::Client) does.
+//! [`Connection`], a synchronous facade over `net::link`.
 
 use std::time::Duration;
 
@@ -12,7 +11,8 @@ pub use crate::net::server_info::ServerInfo;
 use ringlog_wire::protocol::{Message, Request};
 use ringlog_wire::types::{AckLevel, Handle};
 
-/// A pipelined connection to one shard, over a blocking socket.
+/// A pipelined connection to one shard, over a blocking socket. Unlike a [`Client`](super::Client),
+/// it neither routes nor reconnects.
 pub struct Connection {
     pub(super) link: Link<Blocking>,
     broken: bool,
@@ -23,13 +23,12 @@ impl Connection {
         Connection { link, broken: false }
     }
 
-    /// Connects, exchanges hello, and applies the server's limits.
+    /// Connects, performs the hello handshake, and applies the server's limits.
     pub fn open(address: &str, options: &Options) -> Result<Connection, Error> {
         Connection::open_telling(address, options, &mut |_| {})
     }
 
-    /// Like [`Self::open`], and calls `tell` with a message if the connection was accepted but
-    /// hello is unanswered after three seconds. It then waits on: a busy server may still answer.
+    /// Like [`Self::open`], and calls `tell` with a warning if hello is unanswered after 3 s.
     pub fn open_telling(
         address: &str,
         options: &Options,
@@ -68,7 +67,7 @@ impl Connection {
         self.link.machine().batches_bytes_max()
     }
 
-    /// Sends a request and does not wait for the answer.
+    /// Sends a request without waiting for the response.
     pub fn send<'a, R: Request<'a>>(&mut self, request: &R) -> Result<Ticket, Error> {
         self.guarded(|link| {
             let ticket = link.queue(request)?;
@@ -76,8 +75,7 @@ impl Connection {
         })
     }
 
-    /// Sends batches and does not wait for the ack. Blocking sockets send them from `batches`
-    /// without a copy.
+    /// Sends a produce request without waiting for the ack. `batches` is written without a copy.
     pub fn send_batches(
         &mut self,
         handle: Handle,
@@ -90,20 +88,20 @@ impl Connection {
         })
     }
 
-    /// The next answer, in request order. Waits at most `timeout`; zero means not at all.
+    /// Waits up to `timeout` for the next response, in request order. With zero it does not block.
     pub fn poll(&mut self, timeout: Duration) -> Result<Option<Answer>, Error> {
         self.guarded(|link| link.receive(timeout))
     }
 
-    /// The next answer among the bytes already received. It does not read from the socket.
+    /// Takes the next response from the input buffer, without reading from the socket.
     pub fn buffered(&mut self) -> Result<Option<Answer>, Error> {
         self.link.buffered().inspect_err(|_| self.broken = true)
     }
 
-    /// Sends a request and waits for its answer. Read the answer with [`Self::response`].
+    /// Sends a request and waits for the response, which [`Self::response`] then decodes.
     ///
-    /// Answers come in request order, so this fails with [`Error::Full`] while earlier requests
-    /// wait for theirs. Use a separate connection for pipelined requests.
+    /// Fails with [`Error::Full`] while pipelined requests are in flight, because their responses
+    /// would arrive first.
     pub fn call<'a, R: Request<'a>>(&mut self, request: &R) -> Result<(), Error> {
         self.call_within(request, self.request_timeout())
     }
@@ -120,22 +118,22 @@ impl Connection {
         self.guarded(|link| block_on(link.call(&BlockingNet, request, timeout)))
     }
 
-    /// Gives up on a request. Its answer will be skipped when it comes.
+    /// Abandons a request: its response will be skipped.
     pub fn abandon(&mut self, ticket: Ticket) {
         self.link.abandon(ticket);
     }
 
-    /// Returns an error if the answer is an error response.
+    /// Turns an error response into [`Error::Server`].
     pub fn check(&self, answer: &Answer) -> Result<(), Error> {
         self.link.require_ok(answer)
     }
 
-    /// The body of the last answer, as received.
+    /// The undecoded body of the last response.
     pub fn body(&self) -> &[u8] {
         self.link.machine().body()
     }
 
-    /// The last answer, decoded as a message of type `M`.
+    /// Decodes the last response.
     pub fn response<'s, M: Message<'s>>(&'s self) -> Result<M, Error> {
         self.link.response()
     }

@@ -1,5 +1,4 @@
-//! Reads one partition from an offset on, and waits for new records at the log's end. The position
-//! is kept in memory only: there are no consumer groups, so the caller stores it.
+//! [`Consumer`], which drives `core::reading` over one blocking connection.
 
 use std::time::Duration;
 
@@ -20,17 +19,17 @@ use ringlog_wire::protocol::fetch::{
 use ringlog_wire::protocol::offsets::special;
 use ringlog_wire::types::Handle;
 
+/// The initial position of a [`Consumer`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Start {
     Offset(i64),
     Earliest,
     Latest,
-    /// The first record with this timestamp or a later one, in milliseconds since 1970. If there is
-    /// none, the log's end.
+    /// The first record at or after this time, in ms since 1970, or else the log's end.
     Time(i64),
 }
 
-/// The reaction to a position that is not in the log, for example because retention deleted it.
+/// The policy for a position outside the log, like Kafka's `auto.offset.reset`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum OutOfRange {
     Fail,
@@ -40,26 +39,24 @@ pub enum OutOfRange {
 
 #[derive(Clone, Debug)]
 pub struct ConsumerOptions {
-    /// The most bytes that a fetch asks for. The first batch always comes whole, even if it is
-    /// larger: otherwise a large batch could never be read.
+    /// The most bytes per fetch. The first batch is returned whole even if it is larger.
     pub max_bytes: u32,
-    /// The server answers when it has this many bytes, or after `max_wait`.
+    /// The server responds once it has this many bytes, or after `max_wait`.
     pub min_bytes: u32,
-    /// Time that the server may wait for `min_bytes`.
+    /// The long-poll timeout.
     pub max_wait: Duration,
-    /// Whether to read records of transactions that are open or were aborted. A Kafka broker may
-    /// have left such records in the log. With [`Isolation::ReadCommitted`], the consumer stops
-    /// where the oldest open transaction begins, which may lie before [`Polled::high_watermark`].
+    /// Whether to read open and aborted transactions, which a Kafka broker may have left in the
+    /// log. [`Isolation::ReadCommitted`] stops at the last stable offset, which may be below
+    /// [`Polled::high_watermark`].
     pub isolation: Isolation,
     pub out_of_range: OutOfRange,
-    /// If true, the next fetch is sent before the records of the last one are handed out.
+    /// If true, the next fetch is sent before the last one's records are delivered.
     pub prefetch: bool,
-    /// If true, the checksum of each batch is checked.
+    /// If true, each batch's CRC is verified.
     pub check_crc: bool,
-    /// If true, batches that are damaged on the server's disk are skipped. [`Polled::skipped`]
-    /// names the lost offsets.
+    /// If true, corrupt batches are skipped, and [`Polled::skipped`] names the lost offsets.
     pub skip_damage: bool,
-    /// The most bytes that a compressed batch may expand to.
+    /// The maximum decompressed size of a batch.
     pub batch_bytes_max: u64,
 }
 
@@ -79,6 +76,8 @@ impl Default for ConsumerOptions {
     }
 }
 
+/// Reads one partition, and long-polls at its end. It commits no offsets: the caller stores
+/// [`Self::position`].
 pub struct Consumer {
     connection: Connection,
     id: [u8; 16],
@@ -86,7 +85,7 @@ pub struct Consumer {
     options: ConsumerOptions,
     place: Place,
     decoder: Decoder,
-    /// The fetch in flight, and the offset it asks for.
+    /// The fetch in flight, and its offset.
     asked: Option<(Ticket, i64)>,
 }
 
@@ -130,9 +129,8 @@ impl Consumer {
         })
     }
 
-    /// Ends reading and gives the connection back, for the next consumer of the same shard. This
-    /// saves connections when partitions are read one after the other. Use it with a `max_wait` of
-    /// zero: a fetch that still waits at the log's end would delay the next consumer.
+    /// Returns the connection to the client, for the next consumer of the same shard. Use this with
+    /// a `max_wait` of zero, because a pending long poll would delay that consumer.
     pub fn end(mut self, client: &mut Client) {
         self.drop_fetch();
         if !self.connection.is_broken() {
@@ -140,7 +138,7 @@ impl Consumer {
         }
     }
 
-    /// The offset at which the next poll goes on.
+    /// The offset of the next record to deliver.
     pub fn position(&self) -> i64 {
         self.place.position()
     }
@@ -150,14 +148,13 @@ impl Consumer {
         self.place.epoch()
     }
 
-    /// Makes the next poll go on at `offset`.
+    /// Sets the position.
     pub fn seek(&mut self, offset: i64) {
         self.seek_in_epoch(offset, -1);
     }
 
-    /// Makes the next poll go on at `offset`. `epoch` is the leader epoch of the batch before it,
-    /// as [`Self::epoch()`] gave it. If that batch is no longer in the log, the next poll fails
-    /// with [`Error::Cut`].
+    /// Sets the position and the leader epoch of the batch before it, from [`Self::epoch()`]. If
+    /// that batch was truncated away, the next poll fails with [`Error::Cut`].
     pub fn seek_in_epoch(&mut self, offset: i64, epoch: i32) {
         if self.epoch() != epoch || self.asked.is_some_and(|(_, at)| at != offset) {
             self.drop_fetch();
@@ -165,7 +162,6 @@ impl Consumer {
         self.place.seek(offset, epoch);
     }
 
-    /// Gives up on the fetch in flight, if there is one.
     fn drop_fetch(&mut self) {
         if let Some((ticket, _)) = self.asked.take() {
             self.connection.abandon(ticket);
@@ -173,10 +169,10 @@ impl Consumer {
     }
 
     /// Fetches records and calls `visit` for each, in offset order. At the log's end it waits up to
-    /// `max_wait`; the result is empty if nothing came in that time.
+    /// `max_wait`, and may return no records.
     ///
-    /// After an error the position is right after the last record handed out. If the connection was
-    /// lost, call [`Self::reopen`] first.
+    /// After an error the position follows the last record delivered. If the connection was lost,
+    /// call [`Self::reopen`] before the next poll.
     pub fn poll(&mut self, mut visit: impl FnMut(&Record<'_>)) -> Result<Polled, Error> {
         self.poll_once(&mut |record, _| visit(record))
     }
@@ -209,7 +205,7 @@ impl Consumer {
         }
         let mut part = only_part(&self.connection, &self.place)?;
         let polled = self.place.hand_out(&mut self.decoder, &mut part, visit);
-        // After a fault the prefetch asks for the wrong records.
+        // After a corrupt batch, the prefetch has the wrong offset.
         let is_skipped = polled.as_ref().is_ok_and(|polled| polled.skipped.is_some());
         if is_skipped || self.asked.is_some_and(|(_, at)| at != self.position()) {
             self.drop_fetch();
@@ -217,7 +213,7 @@ impl Consumer {
         polled
     }
 
-    /// Asks the server for aborted transactions until enough is known.
+    /// Pages through the aborted transactions until they cover the fetched records.
     fn learn_aborted(&mut self) -> Result<(), Error> {
         while let Some(from) = self.place.missing_from() {
             self.connection.call(&AbortedRequest { handle: self.handle, from })?;
@@ -242,7 +238,7 @@ impl Consumer {
         Ok(asked)
     }
 
-    /// Goes on at one end of the log if the position is outside it, and the options say so.
+    /// Applies the [`OutOfRange`] policy.
     fn out_of_range(&mut self, error: Error, nothing: Polled) -> Result<Polled, Error> {
         match (&error, self.options.out_of_range) {
             (Error::OutOfRange { start, .. }, OutOfRange::Earliest) => self.seek(*start),
@@ -252,9 +248,8 @@ impl Consumer {
         Ok(Polled { position: self.position(), ..nothing })
     }
 
-    /// Like [`Self::poll`], but goes on over a new connection when the connection is lost, the
-    /// server stops, or the partition has moved. The client's back-off sets the waits and the
-    /// number of attempts.
+    /// Like [`Self::poll`], but reconnects with the client's backoff when the connection is lost,
+    /// the server stops, or the partition has moved.
     pub fn poll_through(
         &mut self,
         client: &mut Client,
@@ -285,8 +280,8 @@ impl Consumer {
         }
     }
 
-    /// Connects again to the shard that owns the partition now. Fails with [`Error::TopicReplaced`]
-    /// if the topic was deleted and created again.
+    /// Reconnects to the partition's current owner. Fails with [`Error::TopicReplaced`] if the
+    /// topic was deleted and recreated.
     pub fn reopen(&mut self, client: &mut Client) -> Result<(), Error> {
         let topic = self.place.topic();
         block_on(client.session().same_topic(topic, self.id))?;

@@ -10,27 +10,26 @@ use ringlog_wire::types::AckLevel;
 /// Options of a [`Producer`](super::Producer) or a [`Pipeline`](super::Pipeline).
 #[derive(Clone, Debug)]
 pub struct ProducerOptions {
-    /// Largest size of a batch before compression, in bytes. A larger record gets a batch of its
-    /// own. A pipeline ignores this and `linger`: its batches come finished.
+    /// The largest batch before compression, in bytes. A larger record gets a batch of its own. A
+    /// pipeline ignores this and `linger`.
     pub batch_bytes: usize,
-    /// A batch of this age is sent, full or not. The age is checked only when the producer is
-    /// called.
+    /// A batch is sent at this age even if it is not full. The age is checked only during calls.
     pub linger: Duration,
     pub codec: Codec,
     /// Compression level, on the codec's own scale; `None` means its default.
     pub level: Option<i32>,
-    /// The ack level to ask for.
+    /// The ack level to request.
     pub ack: AckLevel,
-    /// The most unacked batches a partition. Idempotent producers have at most
-    /// [`IDEMPOTENT_IN_FLIGHT_MAX`](super::IDEMPOTENT_IN_FLIGHT_MAX), and each connection has a
-    /// limit for all its partitions together.
+    /// The most unacked batches per partition, capped at
+    /// [`IDEMPOTENT_IN_FLIGHT_MAX`](super::IDEMPOTENT_IN_FLIGHT_MAX) with idempotence. Each
+    /// connection also has a limit across its partitions.
     pub in_flight_max: usize,
-    /// Time to wait for an ack before giving up with an error.
+    /// The timeout for an ack.
     pub ack_timeout: Duration,
-    /// If true, unacked batches are sent again after a lost connection or a restart of the server.
-    /// They carry an id and sequence numbers, so that each is stored once and in order.
+    /// If true, batches carry a producer id and sequence numbers, and unacked ones are resent after
+    /// a reconnect. Each is stored exactly once, in order.
     pub idempotent: bool,
-    /// Waits and attempts when an idempotent producer reconnects. An ack starts the count anew.
+    /// The backoff for an idempotent producer's reconnects. An ack resets the attempt count.
     pub reconnect: Backoff,
 }
 

@@ -1,4 +1,4 @@
-//! Asks the server for its data directories: their disk space, and the partitions in each.
+//! Describes the server's data directories: their disk space and their partitions.
 
 use super::cluster::Client;
 use super::error::Error;
@@ -26,8 +26,7 @@ pub struct HeldPartition {
 }
 
 impl Client {
-    /// Describes all data directories. Only partitions of `topics` are listed; if it is empty,
-    /// those of all topics.
+    /// Describes all data directories, with the partitions of `topics`, or of all topics if empty.
     pub fn describe_log_dirs(&mut self, topics: &[&str]) -> Result<Vec<LogDirDescription>, Error> {
         let request = LogDirsRequest { topics: topics.to_vec() };
         let described: LogDirsResponse<'_> = self.query(&request)?;

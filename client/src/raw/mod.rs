@@ -1,9 +1,8 @@
-//! The parts of a client, for load generators, other transports, and programs that decide about
-//! batches and partitions by themselves. Others should use [`blocking`](crate::blocking) or the
-//! async API.
+//! A low-level synchronous API, for load generators and programs that control batching and
+//! partitioning themselves. Others should use [`blocking`](crate::blocking) or the async API.
 //!
-//! Start with [`Client`], then [`Producer`] and [`Consumer`]. The protocol itself is in
-//! [`machine`], which does no I/O.
+//! Start with [`Client`], then [`Producer`] and [`Consumer`]. To bring your own sockets, use
+//! [`machine`], the sans-IO protocol state machine.
 //!
 //! ```no_run
 //! use std::time::Duration;

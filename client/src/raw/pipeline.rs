@@ -1,12 +1,4 @@
-//! Sends batches to any partitions of a topic, many at a time, over one connection a shard. To send
-//! single records to one partition, use [`super::producer`].
-//!
-//! After a lost connection an idempotent pipeline sends its unacked batches again. One without
-//! idempotence must not, since batches could be stored twice: it fails, and [`Pipeline::unacked`]
-//! names the batches whose fate is unknown ([`super::resume`] helps to find out).
-//!
-//! Partitions share only the connections: a refused batch holds up no other partition. What is sent
-//! when is decided in `core/sending.rs`; this file has the connections, and waits.
+//! [`Pipeline`], which drives `core::sending` over blocking connections.
 
 use std::time::{Duration, Instant};
 
@@ -24,13 +16,17 @@ use ringlog_wire::format::builder::BatchBuilder;
 use ringlog_wire::protocol::hello::features;
 use ringlog_wire::protocol::{Api, WireError};
 
-/// Room for this many unacked batches a connection is allocated at the start. It grows if needed.
+/// Each connection's queue of unacked batches starts with at most this capacity.
 const ROOM_MAX: usize = 1024;
-/// Time to wait for one connection before looking at the others.
+/// With several busy connections, `poll` blocks on each for at most this long.
 const WAIT_SLICE: Duration = Duration::from_millis(5);
 
-/// Sends finished batches to any partitions of a topic, many at a time, over one connection a
-/// shard. [`Producer`](super::Producer) is simpler where there is one partition.
+/// Pipelines finished batches to a topic's partitions, over one connection per shard. For a single
+/// partition, [`Producer`](super::Producer) is simpler.
+///
+/// With idempotence, unacked batches are resent after a reconnect. Without it, a lost connection is
+/// an error, and [`Self::unacked`] lists the batches that may or may not be stored (see
+/// [`resume_point`](super::resume_point)). A rejected batch does not block other partitions.
 ///
 /// ```no_run
 /// # use ringlog_client::raw::{Client, Error, Pipeline, ProducerOptions};
@@ -108,12 +104,12 @@ impl Pipeline {
         at.expect("each partition's shard has a connection")
     }
 
-    /// Finishes a batch (compresses it, if the options say so) and sends it. Waits while too many
-    /// batches are unacked. With idempotence, a partition's second batch waits for the first ack,
-    /// also after a reconnect and after a pause of several seconds.
+    /// Finishes, compresses and sends a batch. Blocks while too many batches are unacked. With
+    /// idempotence, a partition has one batch in flight until its first ack, and again after a
+    /// reconnect or several idle seconds.
     ///
-    /// Call [`Self::drain_acks`] regularly: acks stay in memory until then. Reset the builder
-    /// before you fill it again: it keeps its records.
+    /// Call [`Self::drain_acks`] regularly, because acks accumulate. The builder keeps its records:
+    /// reset it before reuse.
     pub fn send(&mut self, partition: u32, batch: &mut BatchBuilder) -> Result<(), Error> {
         if batch.is_empty() {
             return Ok(());
@@ -129,7 +125,8 @@ impl Pipeline {
         }
     }
 
-    /// Sends a batch without idempotence. After an I/O error it counts as sent: a part may be out.
+    /// Sends a batch without idempotence. After an I/O error it counts as sent, as it may have
+    /// been.
     fn send_once(&mut self, part: usize, batch: &[u8], records: u32) -> Result<(), Error> {
         let at = self.connection_of(part);
         let handle = self.sending.handle_of(part);
@@ -140,7 +137,7 @@ impl Pipeline {
         ticket.map(drop)
     }
 
-    /// Sends a copy of a batch with its sequence numbers, and keeps the copy until the ack.
+    /// Sends a copy of the batch with sequence numbers, and keeps the copy until the ack.
     fn send_kept(&mut self, part: usize, batch: &[u8], records: u32) -> Result<(), Error> {
         let at = self.connection_of(part);
         let (len, max) = (batch.len(), self.connections[at].batches_bytes_max());
@@ -154,7 +151,7 @@ impl Pipeline {
         self.send_on(at).or_else(|error| self.reconnect(at, error))
     }
 
-    /// Sends what waits for a connection, as far as that has room.
+    /// Sends a connection's queued requests, up to its in-flight limit.
     fn send_on(&mut self, at: usize) -> Result<(), Error> {
         let connection = &mut self.connections[at];
         let shard = connection.link.shard();
@@ -173,7 +170,7 @@ impl Pipeline {
         Ok(())
     }
 
-    /// Waits until another batch of this partition may be sent.
+    /// Applies backpressure: blocks until the partition may have another batch in flight.
     fn wait_for_room(&mut self, part: usize) -> Result<(), Error> {
         let mut max = self.options.in_flight_max.max(1);
         if self.options.idempotent {
@@ -201,8 +198,8 @@ impl Pipeline {
         self.sending.is_idle(self.connections[at].link.shard())
     }
 
-    /// Collects acks; waits at most `timeout` for the first one. Returns how many acks
-    /// [`Self::drain_acks`] will give.
+    /// Collects acks, waiting up to `timeout` for the first. Returns how many [`Self::drain_acks`]
+    /// will yield.
     pub fn poll(&mut self, timeout: Duration) -> Result<usize, Error> {
         let deadline = Instant::now().checked_add(timeout);
         let mut left = timeout;
@@ -210,7 +207,7 @@ impl Pipeline {
             let busy = (0..self.connections.len()).filter(|at| !self.is_idle(*at)).count();
             let mut wait = if busy > 1 { left.min(WAIT_SLICE) } else { left };
             for at in 0..self.connections.len() {
-                // When a connection is lost, their number may shrink.
+                // A reconnect may have reduced the number of connections.
                 if at < self.connections.len() && !self.is_idle(at) && self.collect(at, wait)? {
                     wait = Duration::ZERO;
                 }
@@ -230,8 +227,8 @@ impl Pipeline {
         Ok(())
     }
 
-    /// Takes the answers that have come over a connection; waits at most `timeout` for the first
-    /// one. Returns whether any came, or the connection was replaced by a new one.
+    /// Processes a connection's responses, waiting up to `timeout` for the first. Returns true
+    /// after a response or a reconnect.
     fn collect(&mut self, at: usize, timeout: Duration) -> Result<bool, Error> {
         match self.take_answers(at, timeout) {
             Err(error) => self.reconnect(at, error).map(|()| true),
@@ -266,9 +263,9 @@ impl Pipeline {
         taken.map_err(Error::Server)
     }
 
-    /// Replaces the `lost` connection by a new one and sends its unacked batches again. Repeats
-    /// this until it succeeds or no attempt is left, and then returns the last error. Without
-    /// idempotence, or if a new connection can't help, it returns `error` at once.
+    /// Replaces the `lost` connection and resends its unacked batches, with backoff. Returns the
+    /// last error when no attempt is left, or at once without idempotence or if it is not
+    /// retriable.
     fn reconnect(&mut self, mut lost: usize, mut error: Error) -> Result<(), Error> {
         while self.options.idempotent && error.asks_to_reconnect() && self.pause(lost) {
             self.sending.lost(self.connections[lost].link.shard());
@@ -287,7 +284,7 @@ impl Pipeline {
         (0..self.connections.len()).try_for_each(|at| self.send_on(at).map_err(|error| (at, error)))
     }
 
-    /// Waits before the next attempt to reconnect. Returns false when no attempt is left.
+    /// Sleeps before the next reconnect attempt. Returns false if none is left.
     fn pause(&mut self, lost: usize) -> bool {
         let backoff = &self.options.reconnect;
         let tried = self.sending.count_attempt(self.connections[lost].link.shard());
@@ -299,8 +296,8 @@ impl Pipeline {
         true
     }
 
-    /// Tries once to move the partitions of a lost connection, with their unacked batches, to
-    /// connections to the shards that own them now.
+    /// Makes one attempt to move a lost connection's partitions, with their unacked batches, to
+    /// connections to their current owners.
     fn relocate(&mut self, lost: usize) -> Result<(), Error> {
         let mut session = self.session.fork(BlockingNet);
         block_on(session.same_topic(&self.topic, self.topic_id))?;
@@ -321,13 +318,13 @@ impl Pipeline {
         Ok(())
     }
 
-    /// Takes the acks collected so far. Those of one partition come in the order of sending.
+    /// Takes the acks collected so far. Each partition's acks are in send order.
     pub fn drain_acks(&mut self) -> impl Iterator<Item = Ack> + '_ {
         self.sending.take_done().map(|done| Ack { sent: done.sent, result: done.result })
     }
 
-    /// Batches that were sent and have no ack, in the order of sending within each partition. If an
-    /// error ended the pipeline, they may or may not be in the log.
+    /// The unacked batches, in send order per partition. After an error they may or may not be in
+    /// the log.
     pub fn unacked(&self) -> impl Iterator<Item = &Sent> {
         self.sending.unacked()
     }

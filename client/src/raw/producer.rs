@@ -1,5 +1,4 @@
-//! Collects records for one partition into batches. [`super::pipeline`] sends them, and says what
-//! happens when the connection is lost.
+//! [`Producer`], which batches records in front of a [`Pipeline`].
 
 use std::time::{Duration, Instant};
 
@@ -9,17 +8,18 @@ use super::error::Error;
 use super::pipeline::Pipeline;
 use ringlog_wire::format::builder::{BatchBuilder, NewHeader};
 
-/// Sends records to one partition, batch after batch.
+/// Batches records and sends them to one partition. [`Pipeline`] describes what happens when the
+/// connection is lost.
 pub struct Producer {
     pipeline: Pipeline,
     partition: u32,
     builder: BatchBuilder,
-    /// When the first record was added to the batch that is being filled.
+    /// When the open batch got its first record.
     opened: Option<Instant>,
 }
 
 impl Producer {
-    /// Opens a connection for this producer to the shard that owns the partition.
+    /// Opens a dedicated connection to the shard that owns the partition.
     pub fn new(
         client: &mut Client,
         topic: &str,
@@ -30,10 +30,10 @@ impl Producer {
         Ok(Producer { pipeline, partition, builder: BatchBuilder::new(), opened: None })
     }
 
-    /// Adds a record to the batch that is being filled. If that batch is full or old enough, it is
-    /// sent first, which may wait for earlier acks. `timestamp` is in milliseconds since 1970.
+    /// Adds a record to the open batch; `timestamp` is in ms since 1970. A batch that is full or
+    /// past its linger time is sent first, which may block on earlier acks.
     ///
-    /// Call [`Self::drain_acks`] regularly: acks stay in memory until then.
+    /// Call [`Self::drain_acks`] regularly, because acks accumulate.
     pub fn send(
         &mut self,
         key: Option<&[u8]>,
@@ -56,7 +56,7 @@ impl Producer {
         self.opened.is_some_and(|opened| opened.elapsed() >= linger)
     }
 
-    /// Sends the batch that is being filled, whatever its size.
+    /// Sends the open batch, whatever its size.
     pub fn send_open(&mut self) -> Result<(), Error> {
         let before = self.records_sent();
         let sent = self.pipeline.send(self.partition, &mut self.builder);
@@ -67,8 +67,8 @@ impl Producer {
         sent
     }
 
-    /// Sends the batch that is being filled if it is old enough, then collects acks; waits at most
-    /// `timeout` for the first one. Returns how many acks [`Self::drain_acks`] will give.
+    /// Sends the open batch if its linger time is over, then collects acks, waiting up to `timeout`
+    /// for the first. Returns how many [`Self::drain_acks`] will yield.
     pub fn poll(&mut self, timeout: Duration) -> Result<usize, Error> {
         if self.lingered() {
             self.send_open()?;
@@ -76,24 +76,23 @@ impl Producer {
         self.pipeline.poll(timeout)
     }
 
-    /// Sends the last batch and waits until every batch is acked.
+    /// Sends the open batch and waits until every batch is acked.
     pub fn finish(&mut self) -> Result<(), Error> {
         self.send_open()?;
         self.pipeline.finish()
     }
 
-    /// Takes the acks collected so far, in the order of sending.
+    /// Takes the acks collected so far, in send order.
     pub fn drain_acks(&mut self) -> impl Iterator<Item = Ack> + '_ {
         self.pipeline.drain_acks()
     }
 
-    /// Batches that were sent and have no ack, in the order of sending. If an error ended the
-    /// producer, they may or may not be in the log.
+    /// The unacked batches, in send order. After an error they may or may not be in the log.
     pub fn unacked(&self) -> impl Iterator<Item = &Sent> {
         self.pipeline.unacked()
     }
 
-    /// Number of records in the batch that is being filled. They have not been sent.
+    /// Number of records in the open batch, which is not sent yet.
     pub fn open_records(&self) -> u32 {
         self.builder.records_count().cast_unsigned()
     }

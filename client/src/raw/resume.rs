@@ -1,10 +1,4 @@
-//! Finds out which records a producer without idempotence has to send again after a lost
-//! connection.
-//!
-//! This works only if nobody else writes to the partition: the log's end then tells how many of the
-//! unacked records were stored. The server may still be appending batches from the old connection,
-//! so the end counts only after it has not moved for a time (`settle`). That is no guarantee; use
-//! idempotence where you need one.
+//! Finds the records that a non-idempotent producer must resend after a lost connection.
 
 use std::thread;
 use std::time::Duration;
@@ -17,21 +11,23 @@ use ringlog_wire::types::Offset;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Resume {
-    /// Go on with this record, counted from 0 since the producer began. All before it are in the
-    /// log.
+    /// Resume with this record, counted from the producer's first. All earlier ones are in the log.
     From { record: u64, end: i64 },
-    /// The log ends before the last acked record. Either a crash took acked records that were not
-    /// durable, or this is a different log.
+    /// The log ends before the last acked record: a crash lost acked records that were not durable,
+    /// or this is a different log.
     AckedLost { expected: i64, end: i64 },
-    /// The log does not end where one of the unacked batches ends, so somebody else writes to it
-    /// too.
+    /// The log does not end at the boundary of an unacked batch, so it has another writer.
     NotAlone { expected: i64, end: i64 },
 }
 
-/// Compares the log's end with what was sent, and returns where to go on.
+/// Infers from the log end offset how many unacked batches were stored. This requires that the
+/// partition has no other writer.
 ///
-/// `expected` is the offset after the last acked batch (without acks: the log's end before the
-/// first batch was sent). `next_record` is the number of records that the producer has sent so far.
+/// The server may still be appending from the old connection, so the end offset must stay constant
+/// for `settle`. That is a heuristic; idempotence gives a guarantee.
+///
+/// `expected` is the offset after the last acked batch or, without acks, the log's end before the
+/// first batch. `next_record` is the number of records sent so far.
 pub fn resume_point(
     client: &mut Client,
     topic: &str,
@@ -51,8 +47,7 @@ pub fn resume_point(
     Ok(judge(expected.get(), next_record, unacked, end))
 }
 
-/// The offset after the last record that was written. The flush raises the high watermark to it,
-/// since readers are not shown more than that.
+/// The written end offset. The flush first raises the high watermark to it.
 fn written_end(client: &mut Client, topic: &str, partition: u32) -> Result<i64, Error> {
     client.flush(topic, partition)?;
     Ok(client.list_offsets(topic, partition, special::LATEST)?.0)
