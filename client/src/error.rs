@@ -101,10 +101,11 @@ impl Error {
     pub(crate) fn because(cause: impl Into<Arc<Cause>>, fate: Fate, about: About<'_>) -> Error {
         let cause = cause.into();
         let kind = kind_of(&cause);
-        let (told, place) = (cause.to_string(), about.text());
-        let mut text = match place.is_empty() || told.contains(&place) {
-            true => told,
-            false => format!("{place}: {told}"),
+        let (message, place) = (cause.to_string(), about.text());
+        let mut text = if place.is_empty() || message.contains(&place) {
+            message
+        } else {
+            format!("{place}: {message}")
         };
         let advice = advice(kind);
         if !advice.is_empty() {
@@ -133,9 +134,10 @@ impl Error {
     /// A batch that the server rejected. If it `was_repeated`, an earlier attempt may have stored
     /// it.
     pub(crate) fn refused(error: ServerError, was_repeated: bool, about: About<'_>) -> Error {
-        let fate = match !was_repeated && is_refused_unread(&error) {
-            true => Fate::NotAppended,
-            false => Fate::Unknown,
+        let fate = if !was_repeated && is_rejected_before_append(&error) {
+            Fate::NotAppended
+        } else {
+            Fate::Unknown
         };
         Error::because(Cause::Server(error), fate, about)
     }
@@ -225,7 +227,7 @@ fn advice(kind: ErrorKind) -> &'static str {
 }
 
 /// True if the server returns this error only before appending. Storage errors may follow a write.
-fn is_refused_unread(error: &ServerError) -> bool {
+fn is_rejected_before_append(error: &ServerError) -> bool {
     matches!(
         error.code(),
         Some(

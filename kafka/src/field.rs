@@ -147,7 +147,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a length or count without checking it against the remaining bytes. `None` is null.
-    pub fn announced(
+    pub fn unchecked_length(
         &mut self,
         name: &'static str,
         width: Width,
@@ -162,7 +162,7 @@ impl<'a> Reader<'a> {
 
     /// Reads a length or count, and checks it against the remaining bytes.
     fn length(&mut self, width: Width) -> Result<Option<usize>, Malformed> {
-        match self.announced(self.field, width)? {
+        match self.unchecked_length(self.field, width)? {
             Some(length) if length > self.rest.len() => {
                 Err(self.fault("announces more than the frame has"))
             }
@@ -259,13 +259,13 @@ fixed! {
 }
 
 /// A length-prefixed field. It is nullable where the table says `Option`.
-pub trait Counted: Sized {
+pub trait LengthPrefixed: Sized {
     const WIDTH: Width;
-    fn read_behind(length: usize, from: &mut Reader<'_>) -> Result<Self, Malformed>;
+    fn read_after_length(length: usize, from: &mut Reader<'_>) -> Result<Self, Malformed>;
     fn write_with_length(&self, to: &mut Writer);
 }
 
-impl<T: Counted> Field for T {
+impl<T: LengthPrefixed> Field for T {
     fn read(from: &mut Reader<'_>) -> Result<T, Malformed> {
         Option::<T>::read(from)?.ok_or(from.fault("must not be null"))
     }
@@ -275,9 +275,9 @@ impl<T: Counted> Field for T {
     }
 }
 
-impl<T: Counted> Field for Option<T> {
+impl<T: LengthPrefixed> Field for Option<T> {
     fn read(from: &mut Reader<'_>) -> Result<Self, Malformed> {
-        from.length(T::WIDTH)?.map(|length| T::read_behind(length, from)).transpose()
+        from.length(T::WIDTH)?.map(|length| T::read_after_length(length, from)).transpose()
     }
 
     fn write(&self, to: &mut Writer) {
@@ -288,11 +288,11 @@ impl<T: Counted> Field for Option<T> {
     }
 }
 
-impl Counted for String {
+impl LengthPrefixed for String {
     const WIDTH: Width = Width::Short;
 
     /// Invalid UTF-8 is replaced, as in a Kafka broker.
-    fn read_behind(length: usize, from: &mut Reader<'_>) -> Result<String, Malformed> {
+    fn read_after_length(length: usize, from: &mut Reader<'_>) -> Result<String, Malformed> {
         let text = String::from_utf8_lossy(from.take(length.min(STRING_BYTES_MAX + 1))?);
         match text.len() {
             0..=STRING_BYTES_MAX => Ok(text.into_owned()),
@@ -308,10 +308,10 @@ impl Counted for String {
     }
 }
 
-impl Counted for Vec<u8> {
+impl LengthPrefixed for Vec<u8> {
     const WIDTH: Width = Width::Long;
 
-    fn read_behind(length: usize, from: &mut Reader<'_>) -> Result<Self, Malformed> {
+    fn read_after_length(length: usize, from: &mut Reader<'_>) -> Result<Self, Malformed> {
         from.take(length).map(<[u8]>::to_vec)
     }
 
@@ -321,10 +321,10 @@ impl Counted for Vec<u8> {
     }
 }
 
-impl<T: Field> Counted for Vec<T> {
+impl<T: Field> LengthPrefixed for Vec<T> {
     const WIDTH: Width = Width::Long;
 
-    fn read_behind(count: usize, from: &mut Reader<'_>) -> Result<Self, Malformed> {
+    fn read_after_length(count: usize, from: &mut Reader<'_>) -> Result<Self, Malformed> {
         let left = from.items_left.checked_sub(count);
         from.items_left = left.ok_or(from.fault("has more items than one request may have"))?;
         // Most arrays have one element, and a growing `Vec` would start with a capacity of four.

@@ -4,7 +4,7 @@ use crate::api::{ApiKey, Request, Response};
 use crate::field::{Encoded, Field, ITEMS_MAX, Malformed, Reader, Writer};
 
 /// The initial capacity of a frame's buffer. Most responses fit.
-const FIRST_ROOM: usize = 128;
+const INITIAL_CAPACITY: usize = 128;
 
 /// The part of a request's header that its response depends on.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -109,7 +109,7 @@ impl Head {
     }
 
     fn frame(self, header: &[&dyn Field], has_tags: bool, body: &dyn Field) -> Encoded {
-        let mut to = Writer::with_capacity(FIRST_ROOM);
+        let mut to = Writer::with_capacity(INITIAL_CAPACITY);
         0_i32.write(&mut to);
         header.iter().for_each(|field| field.write(&mut to));
         to.set_version(self.version, self.is_flexible());
@@ -119,8 +119,8 @@ impl Head {
         body.write(&mut to);
         let mut frame = to.finish();
         let records: usize = frame.gaps.iter().map(|(_, records)| records.len).sum();
-        if let Some((length, behind)) = frame.bytes.split_first_chunk_mut() {
-            *length = ((behind.len() + records) as u32).to_be_bytes();
+        if let Some((length, rest)) = frame.bytes.split_first_chunk_mut() {
+            *length = ((rest.len() + records) as u32).to_be_bytes();
         }
         frame
     }

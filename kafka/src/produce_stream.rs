@@ -96,10 +96,10 @@ impl ProduceStream {
         self.header = Some((head, acks));
         let topic = self.partition(from)?;
         let fields_len = from.pos();
-        let behind = self.bytes_left.saturating_sub(fields_len);
+        let rest = self.bytes_left.saturating_sub(fields_len);
         let partition = topic.as_ref().and_then(|topic| topic.partition_data.first());
-        let payload_len = partition.map_or(behind, |one| one.records.len);
-        let left = behind.checked_sub(payload_len);
+        let payload_len = partition.map_or(rest, |one| one.records.len);
+        let left = rest.checked_sub(payload_len);
         self.bytes_left = left.ok_or(from.fault("announces more than the frame has"))?;
         let topic_data = topic.into_iter().collect();
         let request = ProduceRequest { acks, topic_data, ..Default::default() };
@@ -125,14 +125,15 @@ impl ProduceStream {
         }
         self.partitions_left -= 1;
         let index = from.field("index")?;
-        let len = from.announced("records", Width::Long)?.unwrap_or(0);
+        let len = from.unchecked_length("records", Width::Long)?.unwrap_or(0);
         let partition_data = vec![PartitionProduceData { index, records: Records { at: 0, len } }];
         let (name, topic_id) = self.topic.clone().unwrap_or_default();
         Ok(Some(TopicProduceData { name, topic_id, partition_data }))
     }
 
     fn count(&mut self, from: &mut Reader<'_>, list: &'static str) -> Result<usize, Malformed> {
-        let count = from.announced(list, Width::Long)?.ok_or(from.fault("must not be null"))?;
+        let count =
+            from.unchecked_length(list, Width::Long)?.ok_or(from.fault("must not be null"))?;
         let left = self.items_left.checked_sub(count);
         self.items_left = left.ok_or(from.fault("has more items than one request may have"))?;
         Ok(count)

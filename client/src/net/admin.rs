@@ -21,7 +21,7 @@ use ringlog_wire::protocol::topics::{
 use ringlog_wire::types::Offset;
 
 /// Extra timeout per partition of a new topic, whose files the server creates and syncs.
-const CREATE_PARTITION_MAX: Duration = Duration::from_millis(50);
+const CREATE_TIMEOUT_PER_PARTITION: Duration = Duration::from_millis(50);
 
 /// An offset that the server has to look up.
 #[derive(Copy, Clone, Debug)]
@@ -62,7 +62,7 @@ impl<N: Net> Session<N> {
     ) -> Result<([u8; 16], Vec<String>), Error> {
         self.forget(name);
         let request = CreateRequest { name, partitions, configs: configs.to_vec() };
-        let timeout = self.timeout() + CREATE_PARTITION_MAX * partitions;
+        let timeout = self.timeout() + CREATE_TIMEOUT_PER_PARTITION * partitions;
         let created: CreateResponse<'_> = self.command(&request, timeout).await?.response()?;
         Ok((created.id, owned_notices(&created.notices)))
     }

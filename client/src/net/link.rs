@@ -26,7 +26,7 @@ pub struct Link<S> {
     batch_len: usize,
     batch_sent: usize,
     /// True if a response has arrived since the last call of [`Self::is_silent`].
-    was_heard: bool,
+    has_progressed: bool,
 }
 
 impl<S: Stream> Link<S> {
@@ -41,13 +41,13 @@ impl<S: Stream> Link<S> {
         let dialled = net.dial(address, options.connect_timeout).await;
         let mut link = Link {
             address: address.to_owned(),
-            info: ServerInfo::unasked(),
+            info: ServerInfo::placeholder(),
             request_timeout: options.request_timeout,
             machine: Machine::new(options.in_flight_max),
             stream: dialled.map_err(|error| Error::io(address, "connecting", error))?,
             batch_len: 0,
             batch_sent: 0,
-            was_heard: false,
+            has_progressed: false,
         };
         let hello = HelloRequest { client: &options.client_name, token: options.token.as_deref() };
         link.begin(&hello)?;
@@ -116,8 +116,8 @@ impl<S: Stream> Link<S> {
     }
 
     pub fn queue<'a, R: Request<'a>>(&mut self, request: &R) -> Result<Ticket, Error> {
-        self.was_heard |= self.is_idle();
-        let ticket = self.machine.request(request).map_err(refused)?;
+        self.has_progressed |= self.is_idle();
+        let ticket = self.machine.request(request).map_err(send_error)?;
         (self.batch_len, self.batch_sent) = (0, 0);
         Ok(ticket)
     }
@@ -130,8 +130,8 @@ impl<S: Stream> Link<S> {
         ack: AckLevel,
         len: usize,
     ) -> Result<Ticket, Error> {
-        self.was_heard |= self.is_idle();
-        let ticket = self.machine.produce(handle, ack, len).map_err(refused)?;
+        self.has_progressed |= self.is_idle();
+        let ticket = self.machine.produce(handle, ack, len).map_err(send_error)?;
         (self.batch_len, self.batch_sent) = (len, 0);
         Ok(ticket)
     }
@@ -167,14 +167,14 @@ impl<S: Stream> Link<S> {
     /// Takes the next response from the input buffer, without reading from the socket.
     pub fn buffered(&mut self) -> Result<Option<Answer>, Error> {
         let answer = self.machine.next_answer().map_err(|error| self.protocol_error(error))?;
-        self.was_heard |= answer.is_some();
+        self.has_progressed |= answer.is_some();
         Ok(answer)
     }
 
     /// True if a request is in flight and no response has arrived since the last call. Called once
     /// per request timeout, this detects a stalled server.
     pub fn is_silent(&mut self) -> bool {
-        self.machine.in_flight() > 0 && !std::mem::take(&mut self.was_heard)
+        self.machine.in_flight() > 0 && !std::mem::take(&mut self.has_progressed)
     }
 
     /// Sends a request and waits for the response, which [`Self::response`] then decodes.
@@ -225,7 +225,7 @@ impl<S: Stream> Link<S> {
     }
 }
 
-fn refused(error: SendError) -> Error {
+fn send_error(error: SendError) -> Error {
     match error {
         SendError::Full { in_flight, max } => Error::Full { in_flight, max },
         SendError::Wire(error) => Error::Unsendable(error),

@@ -21,7 +21,7 @@ const EVENTS_MAX: usize = 64;
 
 thread_local! {
     /// The earliest deadline among the timers that the running future has polled.
-    static NEXT_END: Cell<Option<Instant>> = const { Cell::new(None) };
+    static NEXT_DEADLINE: Cell<Option<Instant>> = const { Cell::new(None) };
 }
 
 /// Creates sockets that are registered with a [`Waiter`].
@@ -36,17 +36,17 @@ struct Shared {
 }
 
 /// A non-blocking socket that skips reads which would return `EAGAIN`.
-pub struct Socket {
+pub struct EpollSocket {
     stream: TcpStream,
     shared: Arc<Shared>,
     /// The value of [`Shared::sleeps`] at the last read, if that read drained the socket.
-    emptied: Option<u64>,
+    drained_at: Option<u64>,
 }
 
 impl Net for Polled {
-    type Stream = Socket;
+    type Stream = EpollSocket;
 
-    async fn dial(&self, address: &str, within: Duration) -> io::Result<Socket> {
+    async fn dial(&self, address: &str, within: Duration) -> io::Result<EpollSocket> {
         let stream = dial(address, within)?;
         stream.set_nodelay(true)?;
         stream.set_nonblocking(true)?;
@@ -54,18 +54,18 @@ impl Net for Polled {
         // One token is enough, because the future polls all its sockets after each wake-up.
         let interests = Interest::READABLE | Interest::WRITABLE;
         self.0.registry.register(&mut stream, Token(0), interests)?;
-        Ok(Socket { stream, shared: Arc::clone(&self.0), emptied: None })
+        Ok(EpollSocket { stream, shared: Arc::clone(&self.0), drained_at: None })
     }
 
     fn pause(&self, time: Duration) -> Pause {
-        Box::pin(Until(Instant::now().checked_add(time)))
+        Box::pin(Timer(Instant::now().checked_add(time)))
     }
 }
 
 /// A timer. `None` never expires.
-struct Until(Option<Instant>);
+struct Timer(Option<Instant>);
 
-impl Future for Until {
+impl Future for Timer {
     type Output = ();
 
     fn poll(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<()> {
@@ -73,23 +73,23 @@ impl Future for Until {
         if Instant::now() >= end {
             return Poll::Ready(());
         }
-        let next = NEXT_END.get().map_or(end, |next| next.min(end));
-        NEXT_END.set(Some(next));
+        let next = NEXT_DEADLINE.get().map_or(end, |next| next.min(end));
+        NEXT_DEADLINE.set(Some(next));
         Poll::Pending
     }
 }
 
-impl Stream for Socket {
+impl Stream for EpollSocket {
     /// Callers read until `Pending`, so the read after a short read is skipped. That is safe only
     /// before the next `epoll_wait`, which may consume the edge-triggered event for new bytes.
     fn poll_read(&mut self, _: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>> {
         let sleeps = self.shared.sleeps.load(Ordering::Relaxed);
-        if self.emptied.take() == Some(sleeps) {
+        if self.drained_at.take() == Some(sleeps) {
             return Poll::Pending;
         }
         let read = polled(|| self.stream.read(into));
-        let is_emptied = matches!(read, Poll::Ready(Ok(len)) if 0 < len && len < into.len());
-        self.emptied = is_emptied.then_some(sleeps);
+        let is_drained = matches!(read, Poll::Ready(Ok(len)) if 0 < len && len < into.len());
+        self.drained_at = is_drained.then_some(sleeps);
         read
     }
 
@@ -114,9 +114,9 @@ fn polled(mut call: impl FnMut() -> io::Result<usize>) -> Poll<io::Result<usize>
 }
 
 /// A waker that records that the future must be polled again.
-struct Flag(AtomicBool);
+struct WakeFlag(AtomicBool);
 
-impl Wake for Flag {
+impl Wake for WakeFlag {
     fn wake(self: Arc<Self>) {
         self.0.store(true, Ordering::Release);
     }
@@ -127,14 +127,14 @@ pub struct Waiter {
     poll: mio::Poll,
     events: Events,
     shared: Arc<Shared>,
-    flag: Arc<Flag>,
+    flag: Arc<WakeFlag>,
     waker: Waker,
 }
 
 impl Waiter {
     /// Fails if the process is out of file descriptors.
     pub fn new() -> io::Result<Waiter> {
-        let flag = Arc::new(Flag(AtomicBool::new(false)));
+        let flag = Arc::new(WakeFlag(AtomicBool::new(false)));
         let waker = Waker::from(Arc::clone(&flag));
         let poll = mio::Poll::new()?;
         let shared = Shared { registry: poll.registry().try_clone()?, sleeps: AtomicU64::new(0) };
@@ -160,7 +160,7 @@ impl Waiter {
     pub fn turn<T>(&mut self, mut future: Pin<&mut (impl Future<Output = T> + ?Sized)>) -> Poll<T> {
         loop {
             self.flag.0.store(false, Ordering::Release);
-            NEXT_END.set(None);
+            NEXT_DEADLINE.set(None);
             match future.as_mut().poll(&mut Context::from_waker(&self.waker)) {
                 Poll::Pending if self.is_called() => {}
                 polled => return polled,
@@ -176,7 +176,7 @@ impl Waiter {
                 return done;
             }
             self.shared.sleeps.fetch_add(1, Ordering::Relaxed);
-            let left = NEXT_END.get().map(|end| end.saturating_duration_since(Instant::now()));
+            let left = NEXT_DEADLINE.get().map(|end| end.saturating_duration_since(Instant::now()));
             match self.poll.poll(&mut self.events, left) {
                 Err(error) if error.kind() != io::ErrorKind::Interrupted => {
                     // `epoll_wait` failed, so fall back to polling the sockets periodically.

@@ -23,7 +23,7 @@ pub struct ServerInfo {
 
 impl ServerInfo {
     /// A placeholder until hello is answered.
-    pub(crate) fn unasked() -> ServerInfo {
+    pub(crate) fn placeholder() -> ServerInfo {
         let limits = Limits {
             frame_bytes_max: CONTROL_BYTES_MAX,
             in_flight_max: 1,

@@ -10,7 +10,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::{sleep, timeout};
 
-use super::transport::unpace;
+use super::transport::disable_local_pacing;
 use super::{Net, Pause, Stream};
 
 #[derive(Clone)]
@@ -25,7 +25,7 @@ impl Net for Tokio {
             match timeout(within, TcpStream::connect(resolved)).await {
                 Ok(Ok(stream)) => {
                     stream.set_nodelay(true)?;
-                    unpace(&SockRef::from(&stream));
+                    disable_local_pacing(&SockRef::from(&stream));
                     return Ok(stream);
                 }
                 Ok(Err(error)) => last = error,

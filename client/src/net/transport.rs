@@ -29,7 +29,7 @@ pub(crate) fn dial(address: &str, timeout: Duration) -> io::Result<TcpStream> {
     for resolved in address.to_socket_addrs()? {
         match TcpStream::connect_timeout(&resolved, timeout) {
             Ok(stream) => {
-                unpace(&SockRef::from(&stream));
+                disable_local_pacing(&SockRef::from(&stream));
                 return Ok(stream);
             }
             Err(error) => last = error,
@@ -40,7 +40,7 @@ pub(crate) fn dial(address: &str, timeout: Duration) -> io::Result<TcpStream> {
 
 /// Selects `reno` congestion control for a local connection, if the kernel allows it. BBR, the
 /// default on many cloud images, paces even loopback traffic, which makes it much slower.
-pub(crate) fn unpace(socket: &SockRef<'_>) {
+pub(crate) fn disable_local_pacing(socket: &SockRef<'_>) {
     let ip = |address: io::Result<SockAddr>| Some(address.ok()?.as_socket()?.ip());
     let (own, peer) = (ip(socket.local_addr()), ip(socket.peer_addr()));
     if peer.is_some_and(|peer| own == Some(peer) || peer.to_canonical().is_loopback()) {
@@ -58,7 +58,7 @@ mod tests {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let stream = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
         let _ = SockRef::from(&stream).set_tcp_congestion(b"cubic"); // not every kernel has it
-        unpace(&SockRef::from(&stream));
+        disable_local_pacing(&SockRef::from(&stream));
         let told = SockRef::from(&stream).tcp_congestion().unwrap();
         assert_eq!(told.split(|byte| *byte == 0).next(), Some(&b"reno"[..]));
     }

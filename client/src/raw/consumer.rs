@@ -86,7 +86,7 @@ pub struct Consumer {
     place: Place,
     decoder: Decoder,
     /// The fetch in flight, and its offset.
-    asked: Option<(Ticket, i64)>,
+    in_flight: Option<(Ticket, i64)>,
 }
 
 impl Consumer {
@@ -125,14 +125,14 @@ impl Consumer {
             decoder: Decoder::new(options.check_crc, options.batch_bytes_max),
             options,
             place: Place::new(topic, partition, position, rules),
-            asked: None,
+            in_flight: None,
         })
     }
 
     /// Returns the connection to the client, for the next consumer of the same shard. Use this with
     /// a `max_wait` of zero, because a pending long poll would delay that consumer.
     pub fn end(mut self, client: &mut Client) {
-        self.drop_fetch();
+        self.abandon_fetch();
         if !self.connection.is_broken() {
             client.idle.push(self.connection);
         }
@@ -156,14 +156,14 @@ impl Consumer {
     /// Sets the position and the leader epoch of the batch before it, from [`Self::epoch()`]. If
     /// that batch was truncated away, the next poll fails with [`Error::Cut`].
     pub fn seek_in_epoch(&mut self, offset: i64, epoch: i32) {
-        if self.epoch() != epoch || self.asked.is_some_and(|(_, at)| at != offset) {
-            self.drop_fetch();
+        if self.epoch() != epoch || self.in_flight.is_some_and(|(_, at)| at != offset) {
+            self.abandon_fetch();
         }
         self.place.seek(offset, epoch);
     }
 
-    fn drop_fetch(&mut self) {
-        if let Some((ticket, _)) = self.asked.take() {
+    fn abandon_fetch(&mut self) {
+        if let Some((ticket, _)) = self.in_flight.take() {
             self.connection.abandon(ticket);
         }
     }
@@ -178,15 +178,15 @@ impl Consumer {
     }
 
     fn poll_once(&mut self, visit: &mut impl FnMut(&Record<'_>, i32)) -> Result<Polled, Error> {
-        let (ticket, _) = match self.asked {
-            Some(asked) => asked,
-            None => self.ask(self.position(), self.epoch())?,
+        let (ticket, _) = match self.in_flight {
+            Some(in_flight) => in_flight,
+            None => self.send_fetch(self.position(), self.epoch())?,
         };
-        let patience = self.options.max_wait + self.connection.request_timeout();
-        let answer = self.connection.poll(patience)?;
-        let answer = answer.ok_or_else(|| self.connection.link.timed_out(Api::Fetch, patience))?;
+        let timeout = self.options.max_wait + self.connection.request_timeout();
+        let answer = self.connection.poll(timeout)?;
+        let answer = answer.ok_or_else(|| self.connection.link.timed_out(Api::Fetch, timeout))?;
         debug_assert_eq!(answer.ticket, ticket, "one fetch is in flight");
-        self.asked = None;
+        self.in_flight = None;
         self.connection.check(&answer)?;
         let part = only_part(&self.connection, &self.place)?;
         if part.head.error != 0 {
@@ -197,24 +197,24 @@ impl Consumer {
         let walked = self.place.look_ahead(&part)?;
         let info = self.connection.info();
         if !self.place.is_settled(&part, (&info.server, info.features))? {
-            self.learn_aborted()?;
+            self.load_aborted()?;
             return self.poll_once(visit);
         }
         if self.options.prefetch && walked.next > self.position() {
-            self.ask(walked.next, walked.epoch)?;
+            self.send_fetch(walked.next, walked.epoch)?;
         }
         let mut part = only_part(&self.connection, &self.place)?;
         let polled = self.place.hand_out(&mut self.decoder, &mut part, visit);
         // After a corrupt batch, the prefetch has the wrong offset.
         let is_skipped = polled.as_ref().is_ok_and(|polled| polled.skipped.is_some());
-        if is_skipped || self.asked.is_some_and(|(_, at)| at != self.position()) {
-            self.drop_fetch();
+        if is_skipped || self.in_flight.is_some_and(|(_, at)| at != self.position()) {
+            self.abandon_fetch();
         }
         polled
     }
 
     /// Pages through the aborted transactions until they cover the fetched records.
-    fn learn_aborted(&mut self) -> Result<(), Error> {
+    fn load_aborted(&mut self) -> Result<(), Error> {
         while let Some(from) = self.place.missing_from() {
             self.connection.call(&AbortedRequest { handle: self.handle, from })?;
             self.place.learn(&self.connection.response()?)?;
@@ -222,7 +222,7 @@ impl Consumer {
         Ok(())
     }
 
-    fn ask(&mut self, offset: i64, last_epoch: i32) -> Result<(Ticket, i64), Error> {
+    fn send_fetch(&mut self, offset: i64, last_epoch: i32) -> Result<(Ticket, i64), Error> {
         let (handle, max_bytes) = (self.handle, self.options.max_bytes);
         let part = FetchPart { handle, offset, last_epoch, max_bytes };
         let max_wait_ms = u32::try_from(self.options.max_wait.as_millis()).unwrap_or(u32::MAX);
@@ -233,9 +233,9 @@ impl Consumer {
             isolation: self.options.isolation,
             parts: Parts::List(&[part]),
         };
-        let asked = (self.connection.send(&request)?, offset);
-        self.asked = Some(asked);
-        Ok(asked)
+        let in_flight = (self.connection.send(&request)?, offset);
+        self.in_flight = Some(in_flight);
+        Ok(in_flight)
     }
 
     /// Applies the [`OutOfRange`] policy.
@@ -286,7 +286,7 @@ impl Consumer {
         let topic = self.place.topic();
         block_on(client.session().same_topic(topic, self.id))?;
         let owner = client.partition(topic, self.place.partition())?;
-        self.asked = None;
+        self.in_flight = None;
         self.handle = owner.handle;
         self.connection = client.open(owner.shard)?;
         Ok(())

@@ -30,7 +30,7 @@ impl Client {
     pub fn describe_log_dirs(&mut self, topics: &[&str]) -> Result<Vec<LogDirDescription>, Error> {
         let request = LogDirsRequest { topics: topics.to_vec() };
         let described: LogDirsResponse<'_> = self.query(&request)?;
-        let known = |figure: i64| u64::try_from(figure).ok();
+        let known = |value: i64| u64::try_from(value).ok();
         let dirs = described.dirs.iter().map(|dir| LogDirDescription {
             path: dir.path.to_owned(),
             id: dir.id,

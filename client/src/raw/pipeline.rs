@@ -17,7 +17,7 @@ use ringlog_wire::protocol::hello::features;
 use ringlog_wire::protocol::{Api, WireError};
 
 /// Each connection's queue of unacked batches starts with at most this capacity.
-const ROOM_MAX: usize = 1024;
+const QUEUE_CAPACITY_MAX: usize = 1024;
 /// With several busy connections, `poll` blocks on each for at most this long.
 const WAIT_SLICE: Duration = Duration::from_millis(5);
 
@@ -80,9 +80,9 @@ impl Pipeline {
                 connections.push(client.open(owner.shard)?);
             }
         }
-        let room = connections.iter().map(Connection::in_flight_max).max();
-        let room = room.unwrap_or(0).min(ROOM_MAX);
-        let sending = Sending::new(&owners, identity, AfterRefusal::Report, room);
+        let capacity = connections.iter().map(Connection::in_flight_max).max();
+        let capacity = capacity.unwrap_or(0).min(QUEUE_CAPACITY_MAX);
+        let sending = Sending::new(&owners, identity, AfterRefusal::Report, capacity);
         let session = client.session().fork(BlockingNet);
         let (topic_id, topic) = (client.topic_id(topic), topic.to_owned());
         Ok(Pipeline { session, topic, topic_id, options, sending, connections, reconnects: 0 })
@@ -115,13 +115,14 @@ impl Pipeline {
             return Ok(());
         }
         let part = self.part(partition)?;
-        self.wait_for_room(part)?;
+        self.wait_for_capacity(part)?;
         let records = batch.records_count().cast_unsigned();
         let (codec, level) = (self.options.codec, self.options.level);
         let bytes = batch.finish(codec, level).map_err(Error::Codec)?;
-        match self.options.idempotent {
-            true => self.send_kept(part, bytes, records),
-            false => self.send_once(part, bytes, records),
+        if self.options.idempotent {
+            self.send_idempotent(part, bytes, records)
+        } else {
+            self.send_once(part, bytes, records)
         }
     }
 
@@ -138,7 +139,7 @@ impl Pipeline {
     }
 
     /// Sends a copy of the batch with sequence numbers, and keeps the copy until the ack.
-    fn send_kept(&mut self, part: usize, batch: &[u8], records: u32) -> Result<(), Error> {
+    fn send_idempotent(&mut self, part: usize, batch: &[u8], records: u32) -> Result<(), Error> {
         let at = self.connection_of(part);
         let (len, max) = (batch.len(), self.connections[at].batches_bytes_max());
         if len > max {
@@ -148,11 +149,11 @@ impl Pipeline {
         bytes.extend_from_slice(batch);
         self.sending.stamp(part, &mut bytes);
         self.sending.push(part, bytes, records);
-        self.send_on(at).or_else(|error| self.reconnect(at, error))
+        self.send_queued(at).or_else(|error| self.reconnect(at, error))
     }
 
     /// Sends a connection's queued requests, up to its in-flight limit.
-    fn send_on(&mut self, at: usize) -> Result<(), Error> {
+    fn send_queued(&mut self, at: usize) -> Result<(), Error> {
         let connection = &mut self.connections[at];
         let shard = connection.link.shard();
         while connection.in_flight() < connection.in_flight_max()
@@ -171,7 +172,7 @@ impl Pipeline {
     }
 
     /// Applies backpressure: blocks until the partition may have another batch in flight.
-    fn wait_for_room(&mut self, part: usize) -> Result<(), Error> {
+    fn wait_for_capacity(&mut self, part: usize) -> Result<(), Error> {
         let mut max = self.options.in_flight_max.max(1);
         if self.options.idempotent {
             max = max.min(IDEMPOTENT_IN_FLIGHT_MAX);
@@ -183,11 +184,11 @@ impl Pipeline {
             if !is_full && self.sending.has_room(part, max, Instant::now()) {
                 return Ok(());
             }
-            self.await_any(at)?;
+            self.await_response(at)?;
         }
     }
 
-    fn await_any(&mut self, at: usize) -> Result<(), Error> {
+    fn await_response(&mut self, at: usize) -> Result<(), Error> {
         if self.collect(at, self.options.ack_timeout)? {
             return Ok(());
         }
@@ -222,7 +223,7 @@ impl Pipeline {
     /// Waits until every batch is acked.
     pub fn finish(&mut self) -> Result<(), Error> {
         while let Some(at) = (0..self.connections.len()).find(|at| !self.is_idle(*at)) {
-            self.await_any(at)?;
+            self.await_response(at)?;
         }
         Ok(())
     }
@@ -230,25 +231,25 @@ impl Pipeline {
     /// Processes a connection's responses, waiting up to `timeout` for the first. Returns true
     /// after a response or a reconnect.
     fn collect(&mut self, at: usize, timeout: Duration) -> Result<bool, Error> {
-        match self.take_answers(at, timeout) {
+        match self.process_responses(at, timeout) {
             Err(error) => self.reconnect(at, error).map(|()| true),
             taken => taken,
         }
     }
 
-    fn take_answers(&mut self, at: usize, timeout: Duration) -> Result<bool, Error> {
-        self.send_on(at)?;
+    fn process_responses(&mut self, at: usize, timeout: Duration) -> Result<bool, Error> {
+        self.send_queued(at)?;
         let mut next = self.connections[at].poll(timeout)?;
         let any = next.is_some();
         while let Some(answer) = next {
-            self.take_answer(at, &answer)?;
+            self.process_response(at, &answer)?;
             next = self.connections[at].buffered()?;
         }
-        self.send_on(at)?;
+        self.send_queued(at)?;
         Ok(any)
     }
 
-    fn take_answer(&mut self, at: usize, answer: &Answer) -> Result<(), Error> {
+    fn process_response(&mut self, at: usize, answer: &Answer) -> Result<(), Error> {
         let link = &self.connections[at].link;
         let shard = link.shard();
         let taken = match (answer.api, link.check(answer)?) {
@@ -267,11 +268,11 @@ impl Pipeline {
     /// last error when no attempt is left, or at once without idempotence or if it is not
     /// retriable.
     fn reconnect(&mut self, mut lost: usize, mut error: Error) -> Result<(), Error> {
-        while self.options.idempotent && error.asks_to_reconnect() && self.pause(lost) {
+        while self.options.idempotent && error.asks_to_reconnect() && self.back_off(lost) {
             self.sending.lost(self.connections[lost].link.shard());
             match self.relocate(lost) {
                 Err(again) => error = again,
-                Ok(()) => match self.send_on_all() {
+                Ok(()) => match self.send_all_queued() {
                     Ok(()) => return Ok(()),
                     Err(next) => (lost, error) = next,
                 },
@@ -280,12 +281,13 @@ impl Pipeline {
         Err(error)
     }
 
-    fn send_on_all(&mut self) -> Result<(), (usize, Error)> {
-        (0..self.connections.len()).try_for_each(|at| self.send_on(at).map_err(|error| (at, error)))
+    fn send_all_queued(&mut self) -> Result<(), (usize, Error)> {
+        (0..self.connections.len())
+            .try_for_each(|at| self.send_queued(at).map_err(|error| (at, error)))
     }
 
     /// Sleeps before the next reconnect attempt. Returns false if none is left.
-    fn pause(&mut self, lost: usize) -> bool {
+    fn back_off(&mut self, lost: usize) -> bool {
         let backoff = &self.options.reconnect;
         let tried = self.sending.count_attempt(self.connections[lost].link.shard());
         let Some(attempt) = tried.filter(|attempt| *attempt <= backoff.attempts_max) else {

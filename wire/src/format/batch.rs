@@ -434,9 +434,9 @@ pub fn counts_possible(header: &BatchHeader) -> bool {
     }
     let count = i64::from(header.records_count);
     let offsets = i64::from(header.last_offset_delta) + 1;
-    let room = header.total_len() - HEADER_LEN;
+    let space = header.total_len() - HEADER_LEN;
     let fits = match header.codec() {
-        Some(Codec::None) => count <= (room / RECORD_LEN_MIN) as i64,
+        Some(Codec::None) => count <= (space / RECORD_LEN_MIN) as i64,
         _ => true,
     };
     header.last_offset_delta >= 0

@@ -74,10 +74,10 @@ pub(super) fn plausible(bytes: &[u8], header: &BatchHeader) -> bool {
         _ => (BODY_V1, ATTRIBUTES_V1),
     };
     let key = bytes.get(body..).and_then(|rest| rest.first_chunk::<4>());
-    let room = -1..=header.total_len() as i64 - body as i64 - 8;
+    let space = -1..=header.total_len() as i64 - body as i64 - 8;
     bytes.get(MAGIC + 1).is_some_and(|bits| bits & !mask == 0)
         && header.attributes.codec() != Some(Codec::Zstd)
-        && key.is_none_or(|key| room.contains(&i64::from(i32::from_be_bytes(*key))))
+        && key.is_none_or(|key| space.contains(&i64::from(i32::from_be_bytes(*key))))
 }
 
 /// Computes the CRC-32 of one complete message.

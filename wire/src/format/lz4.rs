@@ -151,12 +151,12 @@ impl<'a> Lz4Reader<'a> {
     }
 
     fn inflate(&mut self, bytes: &[u8]) -> Result<Ready<'a>, CodecError> {
-        let room = self.block_len_max.min(bytes.len().saturating_mul(EXPANSION_MAX));
-        if self.block.len() < room {
-            self.block.resize(room, 0);
+        let space = self.block_len_max.min(bytes.len().saturating_mul(EXPANSION_MAX));
+        if self.block.len() < space {
+            self.block.resize(space, 0);
         }
-        let room = self.block.get_mut(..room).unwrap_or_default();
-        let end = lz4_flex::block::decompress_into(bytes, room).map_err(|_| BROKEN)?;
+        let space = self.block.get_mut(..space).unwrap_or_default();
+        let end = lz4_flex::block::decompress_into(bytes, space).map_err(|_| BROKEN)?;
         Ok(Ready::Inflated { begin: 0, end })
     }
 }
@@ -166,8 +166,8 @@ pub(super) fn compress(bytes: &[u8], out: &mut Vec<u8>) -> io::Result<()> {
     for block in bytes.chunks(BLOCK_LEN) {
         let at = out.len();
         out.resize(at + 4 + lz4_flex::block::get_maximum_output_size(block.len()), 0);
-        let room = out.get_mut(at + 4..).unwrap_or_default();
-        let len = lz4_flex::block::compress_into(block, room).map_err(io::Error::other)?;
+        let space = out.get_mut(at + 4..).unwrap_or_default();
+        let len = lz4_flex::block::compress_into(block, space).map_err(io::Error::other)?;
         let size = if len < block.len() {
             out.truncate(at + 4 + len);
             len as u32

@@ -191,7 +191,7 @@ fn walk_record<S: Source>(source: &mut S, index: i32) -> Result<Seen, S::Error> 
     Ok(Seen { timestamp_delta, key_is_null: key_len < 0 })
 }
 
-/// Checks a record's headers. Each takes at least one of the record's `remaining` bytes, so a
+/// Checks a record's headers. Each takes at least one of the record's remaining bytes, so a
 /// greater `count` is rejected up front.
 fn walk_headers<S: Source>(source: &mut S, count: i32, room: u64) -> Result<(), S::Error> {
     if count < 0 || count as u64 > room {

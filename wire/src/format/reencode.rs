@@ -56,7 +56,7 @@ impl Reencoder {
             return Ok(checked);
         }
         let done = self.rebuild(&checked, target, &limits, scratch, out);
-        self.give_back();
+        self.shrink_buffers();
         done
     }
 
@@ -102,7 +102,7 @@ impl Reencoder {
         Ok(Checked { header, rewritten: true, ..*checked })
     }
 
-    fn give_back(&mut self) {
+    fn shrink_buffers(&mut self) {
         if self.plain.capacity() > KEPT_BYTES_MAX {
             self.plain = Vec::new();
         }

@@ -90,9 +90,9 @@ impl<'a> SnappyReader<'a> {
         if self.block.len() < declared {
             self.block.resize(declared, 0);
         }
-        let room = self.block.get_mut(..declared).unwrap_or_default();
+        let space = self.block.get_mut(..declared).unwrap_or_default();
         self.begin = 0;
-        self.end = snap::raw::Decoder::new().decompress(compressed, room).map_err(|_| BROKEN)?;
+        self.end = snap::raw::Decoder::new().decompress(compressed, space).map_err(|_| BROKEN)?;
         Ok(())
     }
 }
@@ -105,8 +105,8 @@ pub(super) fn compress(bytes: &[u8], out: &mut Vec<u8>) -> io::Result<()> {
     for block in bytes.chunks(BLOCK_LEN) {
         let at = out.len();
         out.resize(at + 4 + snap::raw::max_compress_len(block.len()), 0);
-        let room = out.get_mut(at + 4..).unwrap_or_default();
-        let len = encoder.compress(block, room).map_err(io::Error::other)?;
+        let space = out.get_mut(at + 4..).unwrap_or_default();
+        let len = encoder.compress(block, space).map_err(io::Error::other)?;
         out.truncate(at + 4 + len);
         if let Some(prefix) = out.get_mut(at..).and_then(|tail| tail.first_chunk_mut()) {
             *prefix = (len as u32).to_be_bytes();

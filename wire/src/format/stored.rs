@@ -35,9 +35,10 @@ fn parse_message(bytes: &[u8]) -> Result<BatchHeader, BatchError> {
 /// Computes the checksum of one complete batch or message.
 #[inline]
 pub(super) fn checksum_of(bytes: &[u8], header: &BatchHeader) -> u32 {
-    match header.is_legacy() {
-        true => legacy::checksum(bytes),
-        false => crc32c(bytes.get(ATTRIBUTES..).unwrap_or_default()),
+    if header.is_legacy() {
+        legacy::checksum(bytes)
+    } else {
+        crc32c(bytes.get(ATTRIBUTES..).unwrap_or_default())
     }
 }
 
@@ -51,9 +52,10 @@ pub enum Checksum {
 impl Checksum {
     #[inline]
     pub fn new(header: &BatchHeader) -> Checksum {
-        match header.is_legacy() {
-            true => Checksum::Message(Box::default()),
-            false => Checksum::Batch(Box::default()),
+        if header.is_legacy() {
+            Checksum::Message(Box::default())
+        } else {
+            Checksum::Batch(Box::default())
         }
     }
 
@@ -101,9 +103,10 @@ pub fn scan(bytes: &[u8]) -> batch::Scan<'_> {
 /// position, and computes a checksum only if this passes.
 #[inline]
 pub fn plausible(bytes: &[u8], header: &BatchHeader) -> bool {
-    let bits_known = match header.is_legacy() {
-        true => legacy::plausible(bytes, header),
-        false => header.attributes.0 & !batch::KNOWN_BITS == 0,
+    let bits_known = if header.is_legacy() {
+        legacy::plausible(bytes, header)
+    } else {
+        header.attributes.0 & !batch::KNOWN_BITS == 0
     };
     bits_known && header.codec().is_some() && batch::counts_possible(header)
 }

@@ -114,9 +114,10 @@ impl Unpacker {
             _ => 0,
         };
         let bytes = self.bytes(codec, payload, header.magic)?;
-        Ok(match header.is_legacy() {
-            true => Layout::Messages { bytes, relative_to },
-            false => Layout::Batch(bytes),
+        Ok(if header.is_legacy() {
+            Layout::Messages { bytes, relative_to }
+        } else {
+            Layout::Batch(bytes)
         })
     }
 
@@ -215,10 +216,10 @@ fn next_record<'w>(
         return Err(RecordFault::Count { count }.into());
     }
     if index == count {
-        let left_over = !bytes.ahead(1)?.is_empty();
+        let left_over = !bytes.peek(1)?.is_empty();
         return if left_over { Err(RecordFault::LeftOver.into()) } else { Ok(None) };
     }
-    let (length, prefix) = varint::decode_i32(bytes.ahead(varint::VARINT_LEN_MAX)?)?;
+    let (length, prefix) = varint::decode_i32(bytes.peek(varint::VARINT_LEN_MAX)?)?;
     let len = usize::try_from(length).map_err(|_| RecordFault::Length { length })?;
     let body = bytes.take(prefix, len)?.ok_or(RecordFault::Truncated)?;
     Ok(Some(Unpacked { record: record::decode_record(body, header)?, own_crc: None }))
@@ -287,7 +288,7 @@ enum Bytes<'a> {
 
 impl Bytes<'_> {
     /// Peeks at the next `want` bytes or more, or at all that remain.
-    fn ahead(&mut self, want: usize) -> Result<&[u8], CodecError> {
+    fn peek(&mut self, want: usize) -> Result<&[u8], CodecError> {
         match self {
             Bytes::Plain(rest) => Ok(rest),
             Bytes::Stream { decoder, window, begin, end } => {
@@ -317,7 +318,7 @@ impl Bytes<'_> {
     /// Skips `prefix` bytes and returns the next `len`. None if there are fewer.
     fn take(&mut self, prefix: usize, len: usize) -> Result<Option<&[u8]>, CodecError> {
         let end = prefix.saturating_add(len);
-        if self.ahead(end)?.len() < end {
+        if self.peek(end)?.len() < end {
             return Ok(None);
         }
         Ok(match self {
@@ -335,7 +336,7 @@ impl Bytes<'_> {
 
     /// Peeks at the offset and size of the next message in a set. None at the end of the set.
     fn entry_head(&mut self) -> Result<Option<(i64, usize)>, UnpackFault> {
-        let Some(head) = self.ahead(ENTRY_HEAD)?.first_chunk::<ENTRY_HEAD>() else {
+        let Some(head) = self.peek(ENTRY_HEAD)?.first_chunk::<ENTRY_HEAD>() else {
             return Ok(None);
         };
         let [o0, o1, o2, o3, o4, o5, o6, o7, sizes @ ..] = *head;
@@ -352,7 +353,7 @@ impl Bytes<'_> {
     fn skip(&mut self, len: usize) -> Result<bool, CodecError> {
         let mut left = len;
         while left > 0 {
-            let step = self.ahead(1)?.len().min(left);
+            let step = self.peek(1)?.len().min(left);
             if step == 0 {
                 return Ok(false);
             }

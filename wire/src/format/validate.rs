@@ -161,7 +161,7 @@ pub fn check_produce(
         (Codec::None, _) => record::walk(payload, header.records_count, header.base_timestamp)
             .map_err(Refused::Record)?,
         (_, Depth::Deep) => walk_compressed(codec, payload, &header, limits, scratch)?,
-        (_, Depth::Records) => believed(&header),
+        (_, Depth::Records) => summary_from_header(&header),
     };
     // The order matters: if a timestamp is wrong and a key is missing, Kafka reports the timestamp.
     if !limits.log_append_time {
@@ -172,9 +172,9 @@ pub fn check_produce(
     }
     if limits.log_append_time {
         let walked = Walked { max_timestamp: limits.now_ms, ..walked };
-        return settle(bytes, header, TimestampType::LogAppendTime, &walked);
+        return fix_max_timestamp(bytes, header, TimestampType::LogAppendTime, &walked);
     }
-    settle(bytes, header, TimestampType::CreateTime, &walked)
+    fix_max_timestamp(bytes, header, TimestampType::CreateTime, &walked)
 }
 
 /// Checks that the bytes are exactly one batch, within the size limit, with a matching CRC.
@@ -219,7 +219,7 @@ fn check_header(header: &BatchHeader) -> Result<(), Refused> {
 }
 
 /// Takes the timestamps from the header, for a batch whose records are not read.
-fn believed(header: &BatchHeader) -> Walked {
+fn summary_from_header(header: &BatchHeader) -> Walked {
     let times = [header.base_timestamp, header.max_timestamp];
     let stamped = times.into_iter().filter(|timestamp| *timestamp != NO_TIMESTAMP);
     Walked {
@@ -244,7 +244,7 @@ fn check_times(walked: &Walked, limits: &Limits) -> Result<(), Refused> {
 
 /// Corrects the header's maximum timestamp and its type, on which the time index and retention
 /// rely.
-fn settle(
+fn fix_max_timestamp(
     bytes: &mut [u8],
     header: BatchHeader,
     timestamp_type: TimestampType,
@@ -310,7 +310,7 @@ struct StreamSource<'a> {
 
 impl StreamSource<'_> {
     /// Peeks at the next `want` bytes or more, or at all that remain.
-    fn ahead(&mut self, want: usize) -> Result<&[u8], CodecError> {
+    fn peek(&mut self, want: usize) -> Result<&[u8], CodecError> {
         while self.end - self.begin < want {
             if self.fill()? == 0 {
                 break;
@@ -340,15 +340,15 @@ impl Source for StreamSource<'_> {
     type Error = StreamFault;
 
     fn varint(&mut self) -> Result<i32, StreamFault> {
-        let ahead = self.ahead(varint::VARINT_LEN_MAX)?;
-        let (value, len) = varint::decode_i32(ahead).map_err(RecordFault::from)?;
+        let bytes = self.peek(varint::VARINT_LEN_MAX)?;
+        let (value, len) = varint::decode_i32(bytes).map_err(RecordFault::from)?;
         self.advance(len);
         Ok(value)
     }
 
     fn varlong(&mut self) -> Result<i64, StreamFault> {
-        let ahead = self.ahead(varint::VARLONG_LEN_MAX)?;
-        let (value, len) = varint::decode_i64(ahead).map_err(RecordFault::from)?;
+        let bytes = self.peek(varint::VARLONG_LEN_MAX)?;
+        let (value, len) = varint::decode_i64(bytes).map_err(RecordFault::from)?;
         self.advance(len);
         Ok(value)
     }
@@ -356,11 +356,11 @@ impl Source for StreamSource<'_> {
     fn skip(&mut self, len: u64) -> Result<(), StreamFault> {
         let mut left = len;
         while left > 0 {
-            let ahead = self.ahead(1)?.len();
-            if ahead == 0 {
+            let available = self.peek(1)?.len();
+            if available == 0 {
                 return Err(RecordFault::Truncated.into());
             }
-            let step = left.min(ahead as u64) as usize;
+            let step = left.min(available as u64) as usize;
             self.advance(step);
             left -= step as u64;
         }
@@ -372,7 +372,7 @@ impl Source for StreamSource<'_> {
     }
 
     fn at_end(&mut self) -> Result<bool, StreamFault> {
-        Ok(self.ahead(1)?.is_empty())
+        Ok(self.peek(1)?.is_empty())
     }
 }
 

@@ -147,10 +147,7 @@ impl<'a> Reader<'a> {
     /// Reads a bool, and then a string if it is 1.
     #[inline]
     pub fn option_string(&mut self, field: &'static str) -> Result<Option<&'a str>, WireError> {
-        match self.bool(field)? {
-            true => self.string(field).map(Some),
-            false => Ok(None),
-        }
+        if self.bool(field)? { self.string(field).map(Some) } else { Ok(None) }
     }
 
     #[inline]
@@ -185,9 +182,9 @@ impl<'a> Reader<'a> {
         count: u32,
         bytes_min: usize,
     ) -> Result<usize, WireError> {
-        let room = self.left() / bytes_min.max(1);
+        let space = self.left() / bytes_min.max(1);
         match usize::try_from(count) {
-            Ok(len) if len <= room => Ok(len),
+            Ok(len) if len <= space => Ok(len),
             _ => Err(WireError::Count { field, count, left: self.left() }),
         }
     }
@@ -320,8 +317,8 @@ impl<const N: usize> Head<N> {
     #[inline(always)]
     pub fn put<const M: usize>(mut self, field: [u8; M]) -> Head<N> {
         assert!(self.len + M <= N, "a head of {N} bytes takes {M} more behind {}", self.len);
-        if let Some(room) = self.bytes.get_mut(self.len..self.len + M) {
-            room.copy_from_slice(&field);
+        if let Some(space) = self.bytes.get_mut(self.len..self.len + M) {
+            space.copy_from_slice(&field);
         }
         self.len += M;
         self

@@ -84,13 +84,13 @@ pub fn scan_response(received: &[u8], bytes_max: u32) -> Result<Scan<'_>, FrameE
 }
 
 fn scan(received: &[u8], bytes_max: u32) -> Result<Scan<'_>, FrameError> {
-    let Some((&prefix, behind)) = received.split_first_chunk::<PREFIX>() else {
+    let Some((&prefix, rest)) = received.split_first_chunk::<PREFIX>() else {
         return Ok(Scan::NeedMore(PREFIX - received.len()));
     };
     let len = judge(prefix, bytes_max)?;
-    Ok(match behind.get(..len) {
+    Ok(match rest.get(..len) {
         Some(content) => Scan::Frame(Frame { content }),
-        None => Scan::NeedMore(len - behind.len()),
+        None => Scan::NeedMore(len - rest.len()),
     })
 }
 
