@@ -99,7 +99,9 @@ pub use error::{Error, ErrorKind, Fate, Result};
 #[cfg(feature = "tokio")]
 pub use produce::delivery::Delivery;
 pub use produce::spread::Partitioner;
+#[doc(inline)]
 pub use raw::ServerInfo;
+#[doc(inline)]
 pub use raw::admin::{Altered, Config, PartitionDescription, Stats, TopicDescription};
 pub use record::{Appended, AsRecord, ConsumerRecord, Position, Record, Start};
 pub use ringlog_wire as wire;

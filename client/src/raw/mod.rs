@@ -43,23 +43,31 @@
 //! # }
 //! ```
 
-pub use crate::core::{batches, error, machine, partitioner};
-#[doc(hidden)]
-pub use crate::net::blocking;
-pub use crate::net::{backoff, metadata};
-
 pub mod admin;
-pub mod cluster;
-pub mod connection;
-pub mod consumer;
-pub mod delivery;
 pub mod log_dirs;
-pub mod pipeline;
-pub mod producer;
-pub mod resume;
+pub use crate::core::{batches, error, machine, partitioner};
+pub use crate::net::metadata;
 
+// The documented paths of these modules' items are the re-exports below.
+#[doc(hidden)]
+pub mod cluster;
+#[doc(hidden)]
+pub mod connection;
+#[doc(hidden)]
+pub mod consumer;
+#[doc(hidden)]
+pub mod delivery;
+#[doc(hidden)]
+pub mod pipeline;
+#[doc(hidden)]
+pub mod producer;
+#[doc(hidden)]
+pub mod resume;
 #[doc(hidden)]
 pub use crate::compat::{transport, uring};
+#[doc(hidden)]
+pub use crate::net::{backoff, blocking};
+
 pub use crate::core::growth::METADATA_MAX_AGE;
 pub use crate::core::identity::IDEMPOTENT_IN_FLIGHT_MAX;
 pub use backoff::Backoff;
