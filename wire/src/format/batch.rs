@@ -6,7 +6,6 @@
 
 use super::checksum::crc32c;
 use super::sequence::sequence_add;
-use super::stored;
 
 // The position of each field, in bytes from the start of the batch. All numbers are big-endian.
 pub const BASE_OFFSET: usize = 0; // i64: the offset of the first record; the server sets it
@@ -502,10 +501,6 @@ pub struct Found<'a> {
 }
 
 impl<'a> Found<'a> {
-    pub fn crc_ok(&self) -> bool {
-        stored::checksum_of(self.bytes, &self.header) == self.header.crc
-    }
-
     /// The records, or the compressed stream of them. Valid for magic 2 only.
     pub fn payload(&self) -> &'a [u8] {
         self.bytes.get(RECORDS..).unwrap_or_default()

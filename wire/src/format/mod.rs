@@ -10,17 +10,13 @@ pub mod batch;
 pub mod builder;
 pub mod checksum;
 pub mod codec;
-mod gzip;
 mod legacy;
-mod lz4;
 pub mod record;
 #[doc(hidden)]
 pub mod reencode;
 pub mod sequence;
-mod snappy;
 pub mod stored;
 pub mod unpack;
 #[doc(hidden)]
 pub mod validate;
 pub mod varint;
-mod zstd;

@@ -34,11 +34,17 @@ fn parse_message(bytes: &[u8]) -> Result<BatchHeader, BatchError> {
 
 /// Computes the checksum of one complete batch or message.
 #[inline]
-pub(super) fn checksum_of(bytes: &[u8], header: &BatchHeader) -> u32 {
+fn checksum_of(bytes: &[u8], header: &BatchHeader) -> u32 {
     if header.is_legacy() {
         legacy::checksum(bytes)
     } else {
         crc32c(bytes.get(ATTRIBUTES..).unwrap_or_default())
+    }
+}
+
+impl batch::Found<'_> {
+    pub fn crc_ok(&self) -> bool {
+        checksum_of(self.bytes, &self.header) == self.header.crc
     }
 }
 

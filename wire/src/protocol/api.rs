@@ -7,7 +7,7 @@
 
 use super::cursor::{Head, Reader, WireError, Writer};
 use super::error::{Detail, encode_error};
-use super::frame::{Frame, HEADER, PREFIX};
+use super::frame::{Frame, HEADER, PREFIX, framed};
 use crate::errors::ErrorCode;
 
 /// Position of the body in a frame, in bytes: it follows the length prefix and the header.
@@ -287,27 +287,4 @@ pub fn encode_response<'a, M: Message<'a>>(
         writer.u32(correlation);
         response.encode(out)
     })
-}
-
-/// Appends a frame to `out`, and backfills its length prefix after `content` has run.
-pub(super) fn framed(
-    out: &mut Vec<u8>,
-    content: impl FnOnce(&mut Vec<u8>) -> Result<(), WireError>,
-) -> Result<(), WireError> {
-    let start = out.len();
-    out.extend_from_slice(&[0; PREFIX]);
-    let done = content(out).and_then(|()| {
-        let len = out.len() - start - PREFIX;
-        let max = u32::MAX as usize;
-        let length =
-            u32::try_from(len).map_err(|_| WireError::TooLong { field: "frame", len, max })?;
-        if let Some(prefix) = out.get_mut(start..start + PREFIX) {
-            prefix.copy_from_slice(&length.to_be_bytes());
-        }
-        Ok(())
-    });
-    if done.is_err() {
-        out.truncate(start);
-    }
-    done
 }

@@ -12,8 +12,8 @@
 //! UNSUPPORTED_VERSION  u8 lowest | u8 highest version served (lowest > highest: none)
 //! ```
 
-use super::api::{ResponseHeader, framed};
 use super::cursor::{Reader, WireError, Writer};
+use super::frame::framed;
 use crate::errors::ErrorCode;
 use crate::types::ShardId;
 
@@ -142,12 +142,11 @@ pub fn encode_error(
     detail: Detail,
     out: &mut Vec<u8>,
 ) {
-    let header = ResponseHeader { api, version, error: code.code(), correlation };
     let framed = framed(out, |out| {
         let mut writer = Writer::new(out);
-        writer.raw(&[header.api, header.version]);
-        writer.i16(header.error);
-        writer.u32(header.correlation);
+        writer.raw(&[api, version]);
+        writer.i16(code.code());
+        writer.u32(correlation);
         ErrorBody { message, detail }.encode(out);
         Ok(())
     });

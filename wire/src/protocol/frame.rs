@@ -5,6 +5,8 @@
 
 use std::fmt;
 
+use super::cursor::WireError;
+
 /// Length of the prefix, in bytes.
 pub const PREFIX: usize = 4;
 /// Length of the header after the prefix, in bytes. No valid frame is shorter.
@@ -66,6 +68,29 @@ pub enum FrameError {
     TooShort { length: u32 },
     #[error("the peer speaks {0}")]
     Foreign(Foreign),
+}
+
+/// Appends a frame to `out`, and backfills its length prefix after `content` has run.
+pub(super) fn framed(
+    out: &mut Vec<u8>,
+    content: impl FnOnce(&mut Vec<u8>) -> Result<(), WireError>,
+) -> Result<(), WireError> {
+    let start = out.len();
+    out.extend_from_slice(&[0; PREFIX]);
+    let done = content(out).and_then(|()| {
+        let len = out.len() - start - PREFIX;
+        let max = u32::MAX as usize;
+        let length =
+            u32::try_from(len).map_err(|_| WireError::TooLong { field: "frame", len, max })?;
+        if let Some(prefix) = out.get_mut(start..start + PREFIX) {
+            prefix.copy_from_slice(&length.to_be_bytes());
+        }
+        Ok(())
+    });
+    if done.is_err() {
+        out.truncate(start);
+    }
+    done
 }
 
 /// Scans `received` for the next request, whose length prefix may be at most `bytes_max`.

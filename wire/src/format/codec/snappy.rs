@@ -3,8 +3,8 @@
 
 use std::io::{self, Read};
 
-use super::batch::Codec;
-use super::codec::CodecError;
+use super::CodecError;
+use crate::format::batch::Codec;
 
 const MAGIC: [u8; 8] = *b"\x82SNAPPY\0";
 const VERSION: i32 = 1;

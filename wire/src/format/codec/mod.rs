@@ -4,18 +4,22 @@
 //! bounded by the codec's maximum expansion, zstd's window by [`ZSTD_WINDOW_LOG_MAX`], and the
 //! output by the caller's `bytes_max`.
 
+mod gzip;
+mod lz4;
+mod snappy;
+mod zstd;
+
 use std::io::{self, Read, Write};
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
 
-use super::batch::{Codec, MAGIC_V0, MAGIC_V2};
-use super::gzip::GzipReader;
-use super::lz4::{self, Lz4Reader};
-use super::snappy::{self, SnappyReader};
-use super::zstd;
+use crate::format::batch::{Codec, MAGIC_V0, MAGIC_V2};
+use gzip::GzipReader;
+use lz4::Lz4Reader;
+use snappy::SnappyReader;
 
-pub use super::zstd::ZSTD_WINDOW_LOG_MAX;
+pub use self::zstd::ZSTD_WINDOW_LOG_MAX;
 
 /// A block buffer that has grown beyond this many bytes is freed before the next batch.
 const BLOCK_KEPT_MAX: usize = 1 << 20;

@@ -8,8 +8,8 @@ use std::io::{self, Read};
 
 use twox_hash::XxHash32;
 
-use super::batch::Codec;
-use super::codec::CodecError;
+use super::CodecError;
+use crate::format::batch::Codec;
 
 const MAGIC: [u8; 4] = [0x04, 0x22, 0x4d, 0x18];
 /// The header of the frames written here: version 1, independent blocks of 64 KiB, no checksums.

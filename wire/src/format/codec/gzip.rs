@@ -5,8 +5,8 @@ use std::io::Read;
 
 use flate2::bufread::GzDecoder;
 
-use super::batch::Codec;
-use super::codec::CodecError;
+use super::CodecError;
+use crate::format::batch::Codec;
 
 /// The first bytes of each member: the magic number, and 8 for the deflate method.
 const MAGIC: [u8; 3] = [0x1f, 0x8b, 8];
