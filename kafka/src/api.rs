@@ -12,7 +12,7 @@ use crate::messages::*;
 pub const NEVER: i16 = i16::MAX;
 
 /// A request, with its API and the type of its response.
-pub trait Ask: Into<Request> {
+pub trait ApiRequest: Into<Request> {
     const API: ApiKey;
     type Response: TryFrom<Response>;
 }
@@ -57,7 +57,7 @@ macro_rules! apis {
         bodies!(Request: $($api $ask)+);
         bodies!(Response: $($api $answer)+);
 
-        $(impl Ask for $ask {
+        $(impl ApiRequest for $ask {
             const API: ApiKey = ApiKey::$api;
             type Response = $answer;
         })+

@@ -18,12 +18,12 @@ pub type TopicId = [u8; 16];
 /// The location of record batches, which are never copied here: a reader reports their range in the
 /// frame, and a writer leaves a gap.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub struct Records {
+pub struct RecordsRange {
     pub at: usize,
     pub len: usize,
 }
 
-impl Records {
+impl RecordsRange {
     pub fn range(self) -> Range<usize> {
         self.at..self.at + self.len
     }
@@ -31,13 +31,13 @@ impl Records {
 
 /// A frame without its record batches.
 #[derive(Clone, Debug, Default)]
-pub struct Encoded {
+pub struct EncodedFrame {
     pub bytes: Vec<u8>,
     /// The positions in `bytes` at which batches belong, in order. Empty ones are not listed.
-    pub gaps: Vec<(usize, Records)>,
+    pub gaps: Vec<(usize, RecordsRange)>,
 }
 
-impl Encoded {
+impl EncodedFrame {
     /// The whole frame, with the batches copied from their places in `source`.
     pub fn filled_from(mut self, source: &[u8]) -> Vec<u8> {
         for (pos, records) in self.gaps.into_iter().rev() {
@@ -173,14 +173,14 @@ impl<'a> Reader<'a> {
 
 #[derive(Default)]
 pub struct Writer {
-    out: Encoded,
+    out: EncodedFrame,
     version: i16,
     is_flexible: bool,
 }
 
 impl Writer {
     pub fn with_capacity(bytes: usize) -> Writer {
-        let out = Encoded { bytes: Vec::with_capacity(bytes), gaps: Vec::new() };
+        let out = EncodedFrame { bytes: Vec::with_capacity(bytes), gaps: Vec::new() };
         Writer { out, ..Writer::default() }
     }
 
@@ -199,7 +199,7 @@ impl Writer {
         }
         self.varint(fields.iter().flatten().count());
         for (tag, field) in fields.iter().flatten() {
-            let mut within = Writer { out: Encoded::default(), ..*self };
+            let mut within = Writer { out: EncodedFrame::default(), ..*self };
             field.write(&mut within);
             self.varint(*tag);
             self.varint(within.out.bytes.len());
@@ -207,7 +207,7 @@ impl Writer {
         }
     }
 
-    pub fn finish(self) -> Encoded {
+    pub fn finish(self) -> EncodedFrame {
         self.out
     }
 
@@ -341,12 +341,12 @@ impl<T: Field> LengthPrefixed for Vec<T> {
     }
 }
 
-impl Field for Records {
+impl Field for RecordsRange {
     /// Null is read as empty.
-    fn read(from: &mut Reader<'_>) -> Result<Records, Malformed> {
+    fn read(from: &mut Reader<'_>) -> Result<RecordsRange, Malformed> {
         let len = from.length(Width::Long)?.unwrap_or(0);
         let at = from.pos;
-        from.take(len).map(|_| Records { at, len })
+        from.take(len).map(|_| RecordsRange { at, len })
     }
 
     fn write(&self, to: &mut Writer) {

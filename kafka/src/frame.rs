@@ -1,29 +1,29 @@
 //! Whole frames: length prefix, header, and request or response body.
 
 use crate::api::{ApiKey, Request, Response};
-use crate::field::{Encoded, Field, ITEMS_MAX, Malformed, Reader, Writer};
+use crate::field::{EncodedFrame, Field, ITEMS_MAX, Malformed, Reader, Writer};
 
 /// The initial capacity of a frame's buffer. Most responses fit.
 const INITIAL_CAPACITY: usize = 128;
 
 /// The part of a request's header that its response depends on.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Head {
+pub struct RequestHead {
     pub api: ApiKey,
     pub version: i16,
     pub correlation: i32,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Received {
-    pub head: Head,
+pub struct ParsedRequest {
+    pub head: RequestHead,
     pub client_id: String,
     pub request: Request,
 }
 
 /// Why a request frame cannot be served.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Unserved {
+pub enum RequestError {
     #[error("this is not a Kafka request: {0}")]
     Header(#[from] Malformed),
     #[error("client {client_id:?} asks for Kafka API {key}, which ringlog does not have")]
@@ -32,54 +32,54 @@ pub enum Unserved {
         "client {client_id:?} asks for version {} of {:?}; ringlog has {:?}, as Kafka 4 has",
         head.version, head.api, head.api.versions()
     )]
-    Version { head: Head, client_id: String },
+    Version { head: RequestHead, client_id: String },
     #[error("{:?} version {}: {fault}", head.api, head.version)]
-    Body { head: Head, fault: Malformed },
+    Body { head: RequestHead, fault: Malformed },
 }
 
-impl Received {
+impl ParsedRequest {
     /// Parses a request frame, including its length prefix. Trailing bytes are ignored as in a
     /// broker, because librdkafka sends some.
-    pub fn read(frame: &[u8]) -> Result<Received, Unserved> {
-        Received::read_bounded(frame, ITEMS_MAX)
+    pub fn read(frame: &[u8]) -> Result<ParsedRequest, RequestError> {
+        ParsedRequest::read_bounded(frame, ITEMS_MAX)
     }
 
-    /// Like [`Received::read`], with another bound than [`ITEMS_MAX`].
-    pub fn read_bounded(frame: &[u8], items_max: usize) -> Result<Received, Unserved> {
+    /// Like [`ParsedRequest::read`], with another bound than [`ITEMS_MAX`].
+    pub fn read_bounded(frame: &[u8], items_max: usize) -> Result<ParsedRequest, RequestError> {
         let mut from = Reader::new(frame, items_max);
         let (head, client_id) = read_header(&mut from)?;
         match Request::read(head.api, &mut from) {
-            Ok(request) => Ok(Received { head, client_id, request }),
-            Err(fault) => Err(Unserved::Body { head, fault }),
+            Ok(request) => Ok(ParsedRequest { head, client_id, request }),
+            Err(fault) => Err(RequestError::Body { head, fault }),
         }
     }
 }
 
 /// Reads a request's length prefix and header. Returns the head and the client id.
-pub(crate) fn read_header(from: &mut Reader<'_>) -> Result<(Head, String), Unserved> {
+pub(crate) fn read_header(from: &mut Reader<'_>) -> Result<(RequestHead, String), RequestError> {
     from.field::<i32>("the length")?;
     let (key, version) = (from.field("the API key")?, from.field("the version")?);
     let correlation = from.field("the correlation id")?;
     // The client id has a two-byte length even in flexible versions.
     let client_id = from.field::<Option<String>>("the client id")?.unwrap_or_default();
     let Some(api) = ApiKey::from_wire(key) else {
-        return Err(Unserved::Api { key, client_id });
+        return Err(RequestError::Api { key, client_id });
     };
-    let head = Head { api, version, correlation };
+    let head = RequestHead { api, version, correlation };
     if !api.versions().contains(&version) {
-        return Err(Unserved::Version { head, client_id });
+        return Err(RequestError::Version { head, client_id });
     }
     from.set_version(version, head.is_flexible());
     from.tagged(&mut |_, _| Ok(()))?;
     Ok((head, client_id))
 }
 
-impl Head {
-    pub fn respond(self, response: &Response) -> Encoded {
+impl RequestHead {
+    pub fn respond(self, response: &Response) -> EncodedFrame {
         self.frame(&[&self.correlation], self.response_has_tags(), response.body())
     }
 
-    pub fn request(self, client_id: &str, request: &Request) -> Encoded {
+    pub fn request(self, client_id: &str, request: &Request) -> EncodedFrame {
         let (key, client_id) = (self.api as i16, client_id.to_owned());
         self.frame(&[&key, &self.version, &self.correlation, &client_id], true, request.body())
     }
@@ -108,7 +108,7 @@ impl Head {
         self.api != ApiKey::ApiVersions
     }
 
-    fn frame(self, header: &[&dyn Field], has_tags: bool, body: &dyn Field) -> Encoded {
+    fn frame(self, header: &[&dyn Field], has_tags: bool, body: &dyn Field) -> EncodedFrame {
         let mut to = Writer::with_capacity(INITIAL_CAPACITY);
         0_i32.write(&mut to);
         header.iter().for_each(|field| field.write(&mut to));

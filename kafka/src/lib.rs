@@ -1,8 +1,8 @@
 //! A codec for the Kafka protocol, without I/O. This crate is internal to the ringlog server; its
 //! API may change with any version.
 //!
-//! [`messages`] declares each field once, for both directions. A server calls [`Received::read`]
-//! and [`Head::respond`], a client [`Head::request`] and [`Head::read_response`].
+//! [`messages`] declares each field once, for both directions. A server calls [`ParsedRequest::read`]
+//! and [`RequestHead::respond`], a client [`RequestHead::request`] and [`RequestHead::read_response`].
 //!
 //! Input is untrusted. It never causes a panic, or an allocation by a declared count.
 #![deny(clippy::indexing_slicing, clippy::unwrap_used, clippy::expect_used, clippy::panic)]
@@ -12,6 +12,7 @@ mod table;
 
 mod api;
 mod code;
+mod compat;
 mod field;
 mod frame;
 mod produce_stream;
@@ -20,8 +21,10 @@ pub mod consumer;
 pub mod messages;
 pub mod stored;
 
-pub use api::{ApiKey, Ask, Request, Response};
+pub use api::{ApiKey, ApiRequest, Request, Response};
 pub use code::Code;
-pub use field::{Encoded, ITEMS_MAX, Malformed, Records, TopicId};
-pub use frame::{Head, Received, Unserved};
+#[doc(hidden)]
+pub use compat::root::*;
+pub use field::{EncodedFrame, ITEMS_MAX, Malformed, RecordsRange, TopicId};
+pub use frame::{ParsedRequest, RequestError, RequestHead};
 pub use produce_stream::{ProduceStep, ProduceStream};

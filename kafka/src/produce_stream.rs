@@ -2,8 +2,8 @@
 //! buffer the whole request.
 
 use crate::api::ApiKey;
-use crate::field::{Malformed, Reader, Records, TopicId, Width};
-use crate::frame::{Head, Unserved, read_header};
+use crate::field::{Malformed, Reader, RecordsRange, TopicId, Width};
+use crate::frame::{RequestError, RequestHead, read_header};
 use crate::messages::{PartitionProduceData, ProduceRequest, TopicProduceData};
 
 /// The most bytes between two partitions' records. A header with maximal strings fits.
@@ -16,7 +16,7 @@ pub struct ProduceStream {
     bytes_left: usize,
     items_left: usize,
     /// The request's head and its `acks`, from the first step on.
-    header: Option<(Head, i16)>,
+    header: Option<(RequestHead, i16)>,
     topics_left: usize,
     topic: Option<(String, TopicId)>,
     partitions_left: usize,
@@ -25,7 +25,7 @@ pub struct ProduceStream {
 /// The next piece of a request: `fields_len` bytes of fields, then `payload_len` bytes.
 #[derive(Clone, Debug)]
 pub struct ProduceStep {
-    pub head: Head,
+    pub head: RequestHead,
     /// A single-partition request whose records are the payload. In the last step it has no topic,
     /// and the payload is the frame's trailing bytes.
     pub request: ProduceRequest,
@@ -54,7 +54,7 @@ impl ProduceStream {
 
     /// Parses the next step from `received`, which starts after the previous step's payload. `None`
     /// means that more bytes are needed; the state is then unchanged.
-    pub fn next(&mut self, received: &[u8]) -> Result<Option<ProduceStep>, Unserved> {
+    pub fn next(&mut self, received: &[u8]) -> Result<Option<ProduceStep>, RequestError> {
         let needed = self.bytes_left.min(FIELDS_BYTES_MAX);
         let mut after = self.clone();
         match after.step(received.get(..needed).unwrap_or(received)) {
@@ -63,22 +63,24 @@ impl ProduceStream {
                 Ok(Some(step))
             }
             // A malformed field is indistinguishable from one that has not arrived yet.
-            Err(Unserved::Header(_) | Unserved::Body { .. }) if received.len() < needed => Ok(None),
+            Err(RequestError::Header(_) | RequestError::Body { .. }) if received.len() < needed => {
+                Ok(None)
+            }
             Err(unserved) => Err(unserved),
         }
     }
 
-    fn step(&mut self, bytes: &[u8]) -> Result<ProduceStep, Unserved> {
+    fn step(&mut self, bytes: &[u8]) -> Result<ProduceStep, RequestError> {
         let mut from = Reader::new(bytes, 0);
         let head = match self.header {
             Some((head, _)) => head,
             None => read_header(&mut from)?.0,
         };
         from.set_version(head.version, head.version >= ApiKey::Produce.flexible_from());
-        self.body(head, &mut from).map_err(|fault| Unserved::Body { head, fault })
+        self.body(head, &mut from).map_err(|fault| RequestError::Body { head, fault })
     }
 
-    fn body(&mut self, head: Head, from: &mut Reader<'_>) -> Result<ProduceStep, Malformed> {
+    fn body(&mut self, head: RequestHead, from: &mut Reader<'_>) -> Result<ProduceStep, Malformed> {
         let acks = match self.header {
             Some((_, acks)) => {
                 // These tagged fields end the previous step's partition.
@@ -126,7 +128,8 @@ impl ProduceStream {
         self.partitions_left -= 1;
         let index = from.field("index")?;
         let len = from.unchecked_length("records", Width::Long)?.unwrap_or(0);
-        let partition_data = vec![PartitionProduceData { index, records: Records { at: 0, len } }];
+        let partition_data =
+            vec![PartitionProduceData { index, records: RecordsRange { at: 0, len } }];
         let (name, topic_id) = self.topic.clone().unwrap_or_default();
         Ok(Some(TopicProduceData { name, topic_id, partition_data }))
     }
@@ -147,8 +150,10 @@ mod tests {
 
     fn request() -> ProduceRequest {
         let topic = |name: &str, lens: &[usize]| {
-            let partition =
-                |(index, &len)| PartitionProduceData { index, records: Records { at: 0, len } };
+            let partition = |(index, &len)| PartitionProduceData {
+                index,
+                records: RecordsRange { at: 0, len },
+            };
             let partition_data = (0..).zip(lens).map(partition).collect();
             TopicProduceData { name: name.into(), topic_id: [1; 16], partition_data }
         };
@@ -157,7 +162,7 @@ mod tests {
     }
 
     /// The batches of a frame that arrives one byte at a time.
-    fn batches(frame: &[u8]) -> Result<Vec<&[u8]>, Unserved> {
+    fn batches(frame: &[u8]) -> Result<Vec<&[u8]>, RequestError> {
         let (mut stream, mut batches) = (ProduceStream::new(frame.len(), 100), Vec::new());
         let (mut begin, mut end) = (0, 0);
         loop {
@@ -178,7 +183,7 @@ mod tests {
     #[test]
     fn a_frame_is_read_alike_wherever_it_is_cut_and_damage_never_reaches_beyond_it() {
         for version in ApiKey::Produce.versions() {
-            let head = Head { api: ApiKey::Produce, version, correlation: 1 };
+            let head = RequestHead { api: ApiKey::Produce, version, correlation: 1 };
             let frame = head.request("test", &request().into()).filled_from(&[9; 200]);
             assert_eq!(batches(&frame).unwrap(), [3, 0, 200, 7].map(|len| &[9; 200][..len]));
             for at in 6..frame.len() {
@@ -186,7 +191,10 @@ mod tests {
                 for byte in [0, 0x7f, 0xff] {
                     let mut damaged = frame.clone();
                     damaged[at] = byte;
-                    assert_eq!(batches(&damaged).is_ok(), crate::Received::read(&damaged).is_ok());
+                    assert_eq!(
+                        batches(&damaged).is_ok(),
+                        crate::ParsedRequest::read(&damaged).is_ok()
+                    );
                 }
             }
         }

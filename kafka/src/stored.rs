@@ -5,6 +5,9 @@ use crate::api::NEVER;
 use crate::field::{Field, Reader, read_versioned, versioned};
 use crate::{ITEMS_MAX, Malformed, TopicId};
 
+#[doc(hidden)]
+pub use crate::compat::stored::*;
+
 /// The compacted topic that holds these records.
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
@@ -52,27 +55,27 @@ table! {
 
 /// One record. `None` is a tombstone: the offset or the group was deleted.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Stored {
+pub enum GroupRecord {
     Offset(OffsetKey, Option<StoredOffset>),
     Group(String, Option<StoredGroup>),
 }
 
-impl Stored {
+impl GroupRecord {
     /// Returns `None` for records of group types that ringlog does not support.
-    pub fn parse(key: &[u8], value: Option<&[u8]>) -> Result<Option<Stored>, Malformed> {
-        Stored::parse_within(key, value, ITEMS_MAX)
+    pub fn parse(key: &[u8], value: Option<&[u8]>) -> Result<Option<GroupRecord>, Malformed> {
+        GroupRecord::parse_within(key, value, ITEMS_MAX)
     }
 
-    /// Like [`Stored::parse`], but a group with more than `members_max` members is an error.
+    /// Like [`GroupRecord::parse`], but a group with more than `members_max` members is an error.
     pub fn parse_within(
         key: &[u8],
         value: Option<&[u8]>,
         members_max: usize,
-    ) -> Result<Option<Stored>, Malformed> {
+    ) -> Result<Option<GroupRecord>, Malformed> {
         Ok(match key {
             [0, 0 | OFFSET_KEY, ..] => {
                 let value = value.map(|value| read_versioned(value, VALUE_VERSION));
-                Some(Stored::Offset(read_versioned(key, NEVER)?, value.transpose()?))
+                Some(GroupRecord::Offset(read_versioned(key, NEVER)?, value.transpose()?))
             }
             [0, GROUP_KEY, ..] => {
                 let value = value.map(|value| {
@@ -81,7 +84,7 @@ impl Stored {
                     from.set_version(version, version >= VALUE_VERSION);
                     StoredGroup::read(&mut from)
                 });
-                Some(Stored::Group(read_versioned(key, NEVER)?, value.transpose()?))
+                Some(GroupRecord::Group(read_versioned(key, NEVER)?, value.transpose()?))
             }
             _ => None,
         })
@@ -89,24 +92,24 @@ impl Stored {
 
     pub fn key(&self) -> Vec<u8> {
         match self {
-            Stored::Offset(key, _) => versioned(OFFSET_KEY.into(), false, key),
-            Stored::Group(group, _) => versioned(GROUP_KEY.into(), false, group),
+            GroupRecord::Offset(key, _) => versioned(OFFSET_KEY.into(), false, key),
+            GroupRecord::Group(group, _) => versioned(GROUP_KEY.into(), false, group),
         }
     }
 
     pub fn value(&self) -> Option<Vec<u8>> {
         match self {
-            Stored::Offset(_, Some(value)) if value.expire_timestamp != -1 => {
+            GroupRecord::Offset(_, Some(value)) if value.expire_timestamp != -1 => {
                 Some(versioned(EXPIRING_OFFSET_VERSION, false, value))
             }
-            Stored::Offset(_, value) => Some(versioned(VALUE_VERSION, true, value.as_ref()?)),
-            Stored::Group(_, value) => Some(versioned(VALUE_VERSION, true, value.as_ref()?)),
+            GroupRecord::Offset(_, value) => Some(versioned(VALUE_VERSION, true, value.as_ref()?)),
+            GroupRecord::Group(_, value) => Some(versioned(VALUE_VERSION, true, value.as_ref()?)),
         }
     }
 
     /// The partition of the topic that holds this record.
     pub fn partition(&self, partitions: usize) -> usize {
-        let (Stored::Offset(OffsetKey { group, .. }, _) | Stored::Group(group, _)) = self;
+        let (GroupRecord::Offset(OffsetKey { group, .. }, _) | GroupRecord::Group(group, _)) = self;
         partition_of(group, partitions)
     }
 }

@@ -1,13 +1,13 @@
 //! Checks the codec against `frames.txt`, which Kafka's own Java classes wrote.
 
 use ringlog_kafka::messages::DeleteGroupsRequest;
-use ringlog_kafka::{ApiKey, Head, ITEMS_MAX, Received};
+use ringlog_kafka::{ApiKey, ITEMS_MAX, ParsedRequest, RequestHead};
 
 mod frames;
 
 #[test]
 fn the_versions_are_those_of_kafka() {
-    let read = |(request, _): (Vec<u8>, _)| Received::read(&request).unwrap().head;
+    let read = |(request, _): (Vec<u8>, _)| ParsedRequest::read(&request).unwrap().head;
     let kafkas: Vec<_> = frames::all().map(read).map(|head| (head.api, head.version)).collect();
     let ours = ApiKey::ALL.iter().flat_map(|api| api.versions().map(|version| (*api, version)));
     assert_eq!(ours.collect::<Vec<_>>(), kafkas);
@@ -17,7 +17,7 @@ fn the_versions_are_those_of_kafka() {
 fn every_frame_is_read_into_the_right_fields_and_written_as_kafka_writes_it() {
     let mut checked = 0;
     for (asked, answered) in frames::all() {
-        let Received { head, client_id, request } = Received::read(&asked).unwrap();
+        let ParsedRequest { head, client_id, request } = ParsedRequest::read(&asked).unwrap();
         assert_eq!(head.request(&client_id, &request).filled_from(&asked), asked, "{head:?}");
         let response = head.read_response(&answered).unwrap();
         assert_eq!(head.respond(&response).filled_from(&answered), answered, "{head:?}");
@@ -51,18 +51,21 @@ fn check_fields(text: &str) -> usize {
 #[test]
 fn a_frame_that_is_cut_anywhere_is_refused() {
     for (asked, answered) in frames::all() {
-        let head = Received::read(&asked).unwrap().head;
-        assert!((0..asked.len()).all(|len| Received::read(&asked[..len]).is_err()), "{head:?}");
+        let head = ParsedRequest::read(&asked).unwrap().head;
+        assert!(
+            (0..asked.len()).all(|len| ParsedRequest::read(&asked[..len]).is_err()),
+            "{head:?}"
+        );
         assert!((0..answered.len()).all(|len| head.read_response(&answered[..len]).is_err()));
     }
 }
 
 #[test]
 fn the_items_of_a_request_are_bounded() {
-    let head = Head { api: ApiKey::DeleteGroups, version: 2, correlation: 0 };
+    let head = RequestHead { api: ApiKey::DeleteGroups, version: 2, correlation: 0 };
     let read = |count| {
         let request = DeleteGroupsRequest { groups_names: vec![String::new(); count] };
-        Received::read(&head.request("", &request.into()).bytes)
+        ParsedRequest::read(&head.request("", &request.into()).bytes)
     };
     assert!(read(ITEMS_MAX).is_ok());
     assert_eq!(

@@ -4,6 +4,8 @@
 //! This crate is for programs that implement the protocol themselves; others use `ringlog-client`.
 //! The modules are listed in dependency order.
 
+mod compat;
+
 pub mod errors;
 pub mod types;
 

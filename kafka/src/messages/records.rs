@@ -1,6 +1,6 @@
 //! The messages that write and read records.
 
-use crate::{Code, Records, TopicId};
+use crate::{Code, RecordsRange, TopicId};
 
 table! {
     ProduceRequest {
@@ -16,7 +16,7 @@ table! {
     }
     PartitionProduceData {
         index: i32,
-        records: Records,
+        records: RecordsRange,
     }
     ProduceResponse {
         responses: Vec<TopicProduceResponse>,
@@ -116,7 +116,7 @@ table! {
         snapshot_id: SnapshotId [12.., tag 2],
         aborted_transactions: Option<Vec<AbortedTransaction>>,
         preferred_read_replica: i32 [11..] = -1,
-        records: Records,
+        records: RecordsRange,
     }
     DivergingEpoch {
         epoch: i32 = -1,

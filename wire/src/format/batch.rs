@@ -7,6 +7,9 @@
 use super::checksum::crc32c;
 use super::sequence::sequence_add;
 
+#[doc(hidden)]
+pub use crate::compat::batch::*;
+
 // The position of each field, in bytes from the start of the batch. All numbers are big-endian.
 pub const BASE_OFFSET: usize = 0; // i64: the offset of the first record; the server sets it
 pub const BATCH_LENGTH: usize = BASE_OFFSET + 8; // i32: number of bytes after this field
@@ -492,7 +495,7 @@ pub fn set_producer(
 
 /// A complete batch that `scan` found. Its CRC is not checked yet.
 #[derive(Clone, Copy, Debug)]
-pub struct Found<'a> {
+pub struct BatchRef<'a> {
     /// Position of the batch in the scanned slice, in bytes.
     pub pos: usize,
     pub header: BatchHeader,
@@ -500,7 +503,7 @@ pub struct Found<'a> {
     pub bytes: &'a [u8],
 }
 
-impl<'a> Found<'a> {
+impl<'a> BatchRef<'a> {
     /// The records, or the compressed stream of them. Valid for magic 2 only.
     pub fn payload(&self) -> &'a [u8] {
         self.bytes.get(RECORDS..).unwrap_or_default()
@@ -509,7 +512,7 @@ impl<'a> Found<'a> {
 
 /// Why and where a scan ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Stop {
+pub enum ScanEnd {
     /// The slice ends exactly where a batch ends.
     End { pos: usize },
     /// The slice has only `have` of the `need` bytes of the batch at `pos`. `need` is 61 if the
@@ -519,40 +522,42 @@ pub enum Stop {
     Bad { pos: usize, error: BatchError },
 }
 
-impl Stop {
+impl ScanEnd {
     /// The end of the last whole batch.
     pub const fn pos(&self) -> usize {
         match *self {
-            Stop::End { pos } | Stop::Incomplete { pos, .. } | Stop::Bad { pos, .. } => pos,
+            ScanEnd::End { pos } | ScanEnd::Incomplete { pos, .. } | ScanEnd::Bad { pos, .. } => {
+                pos
+            }
         }
     }
 }
 
 /// Iterates over the batches in a slice. `stop` then says why the scan ended.
 #[derive(Clone, Debug)]
-pub struct Scan<'a> {
+pub struct BatchScan<'a> {
     bytes: &'a [u8],
     pos: usize,
-    stop: Option<Stop>,
+    stop: Option<ScanEnd>,
     parse: fn(&[u8]) -> Result<BatchHeader, BatchError>,
 }
 
 /// Scans `bytes`, which must start at a batch boundary. The scan ends at the first message that is
 /// not magic 2; `stored::scan` also reads the legacy formats.
-pub fn scan(bytes: &[u8]) -> Scan<'_> {
+pub fn scan(bytes: &[u8]) -> BatchScan<'_> {
     scan_with(bytes, parse_header)
 }
 
 pub(super) fn scan_with(
     bytes: &[u8],
     parse: fn(&[u8]) -> Result<BatchHeader, BatchError>,
-) -> Scan<'_> {
-    Scan { bytes, pos: 0, stop: None, parse }
+) -> BatchScan<'_> {
+    BatchScan { bytes, pos: 0, stop: None, parse }
 }
 
-impl Scan<'_> {
+impl BatchScan<'_> {
     /// Why the scan ended, or None if it has not.
-    pub fn stop(&self) -> Option<Stop> {
+    pub fn stop(&self) -> Option<ScanEnd> {
         self.stop
     }
 
@@ -562,31 +567,31 @@ impl Scan<'_> {
     }
 }
 
-impl<'a> Iterator for Scan<'a> {
-    type Item = Found<'a>;
+impl<'a> Iterator for BatchScan<'a> {
+    type Item = BatchRef<'a>;
 
-    fn next(&mut self) -> Option<Found<'a>> {
+    fn next(&mut self) -> Option<BatchRef<'a>> {
         if self.stop.is_some() {
             return None;
         }
         let pos = self.pos;
         let rest = self.bytes.get(pos..).unwrap_or_default();
         if rest.is_empty() {
-            self.stop = Some(Stop::End { pos });
+            self.stop = Some(ScanEnd::End { pos });
             return None;
         }
         let found = (self.parse)(rest).and_then(|header| Ok((header, whole(rest, &header)?)));
         match found {
             Ok((header, bytes)) => {
                 self.pos += bytes.len();
-                Some(Found { pos, header, bytes })
+                Some(BatchRef { pos, header, bytes })
             }
             Err(BatchError::NeedMore { have, need }) => {
-                self.stop = Some(Stop::Incomplete { pos, have, need });
+                self.stop = Some(ScanEnd::Incomplete { pos, have, need });
                 None
             }
             Err(error) => {
-                self.stop = Some(Stop::Bad { pos, error });
+                self.stop = Some(ScanEnd::Bad { pos, error });
                 None
             }
         }

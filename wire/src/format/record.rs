@@ -4,6 +4,9 @@
 use super::batch::{BatchHeader, NO_TIMESTAMP, TimestampType};
 use super::varint::{self, VarintError};
 
+#[doc(hidden)]
+pub use crate::compat::record::*;
+
 /// A defect in a record, or in the record count.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum RecordFault {
@@ -46,7 +49,7 @@ pub struct RecordError<F: std::error::Error = RecordFault> {
 
 /// The timestamps and null keys that `walk` found in a batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Walked {
+pub struct RecordSummary {
     /// The greatest timestamp of a record in ms since 1970, or -1 if none has a timestamp.
     pub max_timestamp: i64,
     /// The smallest timestamp of a record, or i64::MAX if none has a timestamp.
@@ -119,7 +122,7 @@ impl Source for SliceSource<'_> {
 /// Checks the `count` records of an uncompressed batch: exact lengths, consecutive offset deltas
 /// from 0, and no trailing bytes. Does not allocate.
 #[inline]
-pub fn walk(records: &[u8], count: i32, base_timestamp: i64) -> Result<Walked, RecordError> {
+pub fn walk(records: &[u8], count: i32, base_timestamp: i64) -> Result<RecordSummary, RecordError> {
     walk_source(&mut SliceSource { rest: records, len: records.len() }, count, base_timestamp)
 }
 
@@ -127,8 +130,8 @@ pub(super) fn walk_source<S: Source>(
     source: &mut S,
     count: i32,
     base_timestamp: i64,
-) -> Result<Walked, RecordError<S::Error>> {
-    let mut walked = Walked {
+) -> Result<RecordSummary, RecordError<S::Error>> {
+    let mut walked = RecordSummary {
         max_timestamp: NO_TIMESTAMP,
         min_timestamp: i64::MAX,
         offset_delta_of_max: 0,

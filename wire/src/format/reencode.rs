@@ -7,7 +7,7 @@ use super::batch::{self, Attributes, Codec, RECORDS, TimestampType};
 use super::builder::{BatchBuilder, NewHeader};
 use super::codec;
 use super::record::{self, RecordError, RecordFault};
-use super::validate::{Checked, Depth, Limits, Refused, Scratch, check_produce};
+use super::validate::{BatchLimits, Checked, Depth, InvalidBatch, Scratch, check_produce};
 
 /// A buffer that has grown beyond this many bytes is freed after the batch.
 const KEPT_BYTES_MAX: usize = 1 << 20;
@@ -42,14 +42,14 @@ impl Reencoder {
         &mut self,
         sent: &[u8],
         target: Target,
-        limits: &Limits,
+        limits: &BatchLimits,
         scratch: &mut Scratch,
         out: &mut Vec<u8>,
-    ) -> Result<Checked, Refused> {
+    ) -> Result<Checked, InvalidBatch> {
         self.sent.clear();
         self.sent.extend_from_slice(sent);
         // Recompression reads every record anyway, so the check is always deep.
-        let limits = Limits { depth: Depth::Deep, ..*limits };
+        let limits = BatchLimits { depth: Depth::Deep, ..*limits };
         let checked = check_produce(&mut self.sent, &limits, scratch)?;
         if checked.header.codec() == Some(target.codec) {
             out.extend_from_slice(&self.sent);
@@ -64,17 +64,17 @@ impl Reencoder {
         &mut self,
         checked: &Checked,
         target: Target,
-        limits: &Limits,
+        limits: &BatchLimits,
         scratch: &mut Scratch,
         out: &mut Vec<u8>,
-    ) -> Result<Checked, Refused> {
+    ) -> Result<Checked, InvalidBatch> {
         let header = &checked.header;
         let codec = header.codec().unwrap_or(Codec::None);
         let payload = self.sent.get(RECORDS..).unwrap_or_default();
         self.plain.clear();
         let bytes_max = limits.decompressed_bytes_max;
         codec::decompress(codec, payload, bytes_max, &mut scratch.workspace, &mut self.plain)
-            .map_err(Refused::Codec)?;
+            .map_err(InvalidBatch::Codec)?;
         self.builder.reset();
         self.builder.producer(header.producer_id, header.producer_epoch, header.base_sequence);
         // As in Kafka, unassigned attribute bits are not copied.
@@ -86,19 +86,19 @@ impl Reencoder {
         let as_sent = batch::BatchHeader { attributes, ..*header };
         copy_records(&self.plain, &as_sent, &mut self.builder)?;
         let built = self.builder.finish(target.codec, target.level);
-        let built = built.map_err(|_| Refused::Compress { codec: target.codec })?;
+        let built = built.map_err(|_| InvalidBatch::Compress { codec: target.codec })?;
         let (len, max) = (built.len(), limits.message_bytes_max);
         if len > max {
-            return Err(Refused::StoredTooLarge { codec: target.codec, len, max });
+            return Err(InvalidBatch::StoredTooLarge { codec: target.codec, len, max });
         }
         let at = out.len();
         out.extend_from_slice(built);
         let stored = out.get_mut(at..).unwrap_or_default();
         if header.timestamp_type() == TimestampType::LogAppendTime {
             batch::set_max_timestamp(stored, TimestampType::LogAppendTime, header.max_timestamp)
-                .map_err(Refused::Corrupt)?;
+                .map_err(InvalidBatch::Corrupt)?;
         }
-        let header = batch::parse_header(stored).map_err(Refused::Corrupt)?;
+        let header = batch::parse_header(stored).map_err(InvalidBatch::Corrupt)?;
         Ok(Checked { header, rewritten: true, ..*checked })
     }
 
@@ -119,10 +119,10 @@ fn copy_records(
     plain: &[u8],
     header: &batch::BatchHeader,
     builder: &mut BatchBuilder,
-) -> Result<(), Refused> {
+) -> Result<(), InvalidBatch> {
     let mut headers: Vec<NewHeader<'_>> = Vec::new();
     for record in record::records(plain, header) {
-        let record = record.map_err(Refused::Record)?;
+        let record = record.map_err(InvalidBatch::Record)?;
         headers.clear();
         headers.extend(record.headers.map(|header| (header.key, header.value)));
         builder.append(record.key, record.value, &headers, record.timestamp);
@@ -130,7 +130,7 @@ fn copy_records(
     let (want, got) = (header.records_count, builder.records_count());
     if want != got {
         let fault = RecordFault::Count { count: want };
-        return Err(Refused::Record(RecordError { index: got, fault }));
+        return Err(InvalidBatch::Record(RecordError { index: got, fault }));
     }
     Ok(())
 }

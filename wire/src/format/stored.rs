@@ -42,7 +42,7 @@ fn checksum_of(bytes: &[u8], header: &BatchHeader) -> u32 {
     }
 }
 
-impl batch::Found<'_> {
+impl batch::BatchRef<'_> {
     pub fn crc_ok(&self) -> bool {
         checksum_of(self.bytes, &self.header) == self.header.crc
     }
@@ -101,7 +101,7 @@ pub fn verify(bytes: &[u8]) -> Result<BatchHeader, BatchError> {
 
 /// Scans batches and messages of any magic.
 #[inline]
-pub fn scan(bytes: &[u8]) -> batch::Scan<'_> {
+pub fn scan(bytes: &[u8]) -> batch::BatchScan<'_> {
     batch::scan_with(bytes, parse_header)
 }
 

@@ -2,13 +2,16 @@
 //! bytes, large enough for the current record, is kept in memory.
 
 use super::batch::{
-    BatchError, BatchHeader, Codec, Found, MAGIC_V0, MAGIC_V1, RECORDS, TimestampType,
+    BatchError, BatchHeader, BatchRef, Codec, MAGIC_V0, MAGIC_V1, RECORDS, TimestampType,
 };
 use super::codec::{CodecError, Decoder, Workspace};
 use super::legacy;
 use super::record::{self, Headers, Record, RecordError, RecordFault};
 use super::stored;
 use super::varint;
+
+#[doc(hidden)]
+pub use crate::compat::unpack::*;
 
 /// Number of bytes that are decompressed at a time.
 const STEP_BYTES: usize = 64 << 10;
@@ -77,7 +80,7 @@ impl Unpacker {
     }
 
     /// Opens a batch or message that a scan found. Its checksum is not checked here.
-    pub fn open<'a>(&'a mut self, found: &Found<'a>) -> Result<Records<'a>, UnpackError> {
+    pub fn open<'a>(&'a mut self, found: &BatchRef<'a>) -> Result<RecordStream<'a>, UnpackError> {
         self.open_bytes(found.bytes, &found.header)
     }
 
@@ -86,12 +89,12 @@ impl Unpacker {
         &'a mut self,
         bytes: &'a [u8],
         header: &BatchHeader,
-    ) -> Result<Records<'a>, UnpackError> {
+    ) -> Result<RecordStream<'a>, UnpackError> {
         if self.window.capacity() > WINDOW_KEPT_MAX {
             self.window = Vec::new();
         }
         let layout = self.layout(bytes, header).map_err(at(0))?;
-        Ok(Records { header: *header, layout, index: 0, done: false })
+        Ok(RecordStream { header: *header, layout, index: 0, done: false })
     }
 
     fn layout<'a>(
@@ -177,14 +180,14 @@ enum Layout<'a> {
 }
 
 /// Reads the records of one batch in order. It ends after the first error.
-pub struct Records<'a> {
+pub struct RecordStream<'a> {
     header: BatchHeader,
     layout: Layout<'a>,
     index: i32,
     done: bool,
 }
 
-impl Records<'_> {
+impl RecordStream<'_> {
     /// Returns the next record. It is valid until the next call.
     #[expect(clippy::should_implement_trait, reason = "what it lends does not outlive the call")]
     pub fn next(&mut self) -> Option<Result<Unpacked<'_>, UnpackError>> {

@@ -7,9 +7,12 @@ use super::batch::{
     self, ATTRIBUTES, BatchError, BatchHeader, Codec, NO_TIMESTAMP, RECORDS, TimestampType,
 };
 use super::codec::{CodecError, Decoder, Workspace};
-use super::record::{self, RecordError, RecordFault, Source, Walked};
+use super::record::{self, RecordError, RecordFault, RecordSummary, Source};
 use super::varint;
 use crate::errors::ErrorCode;
+
+#[doc(hidden)]
+pub use crate::compat::validate::*;
 
 /// Whether compressed batches are decompressed to check their records.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -22,7 +25,7 @@ pub enum Depth {
 
 /// The topic's and the server's limits for a batch, and the current time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Limits {
+pub struct BatchLimits {
     /// The setting `max.message.bytes`: length of the whole stored batch, with its header.
     pub message_bytes_max: usize,
     pub depth: Depth,
@@ -77,7 +80,7 @@ pub struct Checked {
 
 /// Why a batch was rejected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum Refused {
+pub enum InvalidBatch {
     #[error("not a valid record batch: {0}")]
     NoBatch(BatchError),
     #[error("more bytes follow the batch")]
@@ -120,27 +123,33 @@ pub enum Refused {
     Timestamp { timestamp: i64, now_ms: i64 },
 }
 
-impl Refused {
+impl InvalidBatch {
     pub fn code(&self) -> ErrorCode {
         match self {
-            Refused::Corrupt(_) => ErrorCode::CorruptMessage,
-            Refused::TooLarge { .. } | Refused::StoredTooLarge { .. } => ErrorCode::MessageTooLarge,
-            Refused::Compress { .. } => ErrorCode::UnknownServerError,
-            Refused::AppendTimeBit | Refused::Timestamp { .. } => ErrorCode::InvalidTimestamp,
+            InvalidBatch::Corrupt(_) => ErrorCode::CorruptMessage,
+            InvalidBatch::TooLarge { .. } | InvalidBatch::StoredTooLarge { .. } => {
+                ErrorCode::MessageTooLarge
+            }
+            InvalidBatch::Compress { .. } => ErrorCode::UnknownServerError,
+            InvalidBatch::AppendTimeBit | InvalidBatch::Timestamp { .. } => {
+                ErrorCode::InvalidTimestamp
+            }
             // Kafka has no such limit. This code makes a producer split the batch and retry.
-            Refused::Codec(CodecError::TooLarge { .. }) => ErrorCode::MessageTooLarge,
+            InvalidBatch::Codec(CodecError::TooLarge { .. }) => ErrorCode::MessageTooLarge,
             // Kafka returns UNKNOWN_SERVER_ERROR for these two, although the batch is at fault.
             // Producers retry neither code.
-            Refused::Codec(CodecError::Unknown { .. }) => ErrorCode::UnsupportedCompressionType,
-            Refused::Codec(CodecError::Broken { .. }) => ErrorCode::InvalidRecord,
-            Refused::NoBatch(_)
-            | Refused::SeveralBatches
-            | Refused::BaseOffset(_)
-            | Refused::Count { .. }
-            | Refused::Control
-            | Refused::NoSequence { .. }
-            | Refused::Record(_)
-            | Refused::NoKey { .. } => ErrorCode::InvalidRecord,
+            InvalidBatch::Codec(CodecError::Unknown { .. }) => {
+                ErrorCode::UnsupportedCompressionType
+            }
+            InvalidBatch::Codec(CodecError::Broken { .. }) => ErrorCode::InvalidRecord,
+            InvalidBatch::NoBatch(_)
+            | InvalidBatch::SeveralBatches
+            | InvalidBatch::BaseOffset(_)
+            | InvalidBatch::Count { .. }
+            | InvalidBatch::Control
+            | InvalidBatch::NoSequence { .. }
+            | InvalidBatch::Record(_)
+            | InvalidBatch::NoKey { .. } => ErrorCode::InvalidRecord,
         }
     }
 }
@@ -149,17 +158,17 @@ impl Refused {
 /// nothing for an uncompressed batch.
 pub fn check_produce(
     bytes: &mut [u8],
-    limits: &Limits,
+    limits: &BatchLimits,
     scratch: &mut Scratch,
-) -> Result<Checked, Refused> {
+) -> Result<Checked, InvalidBatch> {
     let header = check_envelope(bytes, limits)?;
     check_header(&header)?;
     let codec = header.codec().ok_or(CodecError::Unknown { id: header.attributes.codec_id() });
-    let codec = codec.map_err(Refused::Codec)?;
+    let codec = codec.map_err(InvalidBatch::Codec)?;
     let payload = bytes.get(RECORDS..).unwrap_or_default();
     let walked = match (codec, limits.depth) {
         (Codec::None, _) => record::walk(payload, header.records_count, header.base_timestamp)
-            .map_err(Refused::Record)?,
+            .map_err(InvalidBatch::Record)?,
         (_, Depth::Deep) => walk_compressed(codec, payload, &header, limits, scratch)?,
         (_, Depth::Records) => summary_from_header(&header),
     };
@@ -168,61 +177,61 @@ pub fn check_produce(
         check_times(&walked, limits)?;
     }
     if let (Some(index), true) = (walked.first_null_key, limits.key_required) {
-        return Err(Refused::NoKey { index });
+        return Err(InvalidBatch::NoKey { index });
     }
     if limits.log_append_time {
-        let walked = Walked { max_timestamp: limits.now_ms, ..walked };
+        let walked = RecordSummary { max_timestamp: limits.now_ms, ..walked };
         return fix_max_timestamp(bytes, header, TimestampType::LogAppendTime, &walked);
     }
     fix_max_timestamp(bytes, header, TimestampType::CreateTime, &walked)
 }
 
 /// Checks that the bytes are exactly one batch, within the size limit, with a matching CRC.
-fn check_envelope(bytes: &[u8], limits: &Limits) -> Result<BatchHeader, Refused> {
+fn check_envelope(bytes: &[u8], limits: &BatchLimits) -> Result<BatchHeader, InvalidBatch> {
     let header = batch::parse_header(bytes).map_err(|error| match error {
-        BatchError::NeedMore { .. } | BatchError::Legacy { .. } => Refused::NoBatch(error),
-        _ => Refused::Corrupt(error),
+        BatchError::NeedMore { .. } | BatchError::Legacy { .. } => InvalidBatch::NoBatch(error),
+        _ => InvalidBatch::Corrupt(error),
     })?;
     let (have, need) = (bytes.len(), header.total_len());
     if have < need {
-        return Err(Refused::NoBatch(BatchError::NeedMore { have, need }));
+        return Err(InvalidBatch::NoBatch(BatchError::NeedMore { have, need }));
     }
     if have > need {
-        return Err(Refused::SeveralBatches);
+        return Err(InvalidBatch::SeveralBatches);
     }
     if header.base_offset != 0 {
-        return Err(Refused::BaseOffset(header.base_offset));
+        return Err(InvalidBatch::BaseOffset(header.base_offset));
     }
     if need > limits.message_bytes_max {
-        return Err(Refused::TooLarge { len: need, max: limits.message_bytes_max });
+        return Err(InvalidBatch::TooLarge { len: need, max: limits.message_bytes_max });
     }
-    batch::check_crc(bytes, &header).map_err(Refused::Corrupt)?;
+    batch::check_crc(bytes, &header).map_err(InvalidBatch::Corrupt)?;
     Ok(header)
 }
 
-fn check_header(header: &BatchHeader) -> Result<(), Refused> {
+fn check_header(header: &BatchHeader) -> Result<(), InvalidBatch> {
     let (records_count, last_offset_delta) = (header.records_count, header.last_offset_delta);
     if records_count <= 0 || i64::from(last_offset_delta) + 1 != i64::from(records_count) {
-        return Err(Refused::Count { records_count, last_offset_delta });
+        return Err(InvalidBatch::Count { records_count, last_offset_delta });
     }
     if header.is_control() {
-        return Err(Refused::Control);
+        return Err(InvalidBatch::Control);
     }
     if header.has_producer() && header.base_sequence < 0 {
-        return Err(Refused::NoSequence { producer_id: header.producer_id });
+        return Err(InvalidBatch::NoSequence { producer_id: header.producer_id });
     }
     // Only the server may set LogAppendTime. (Kafka accepts the bit on CreateTime topics.)
     match header.timestamp_type() {
-        TimestampType::LogAppendTime => Err(Refused::AppendTimeBit),
+        TimestampType::LogAppendTime => Err(InvalidBatch::AppendTimeBit),
         TimestampType::CreateTime | TimestampType::NoTimestamp => Ok(()),
     }
 }
 
 /// Takes the timestamps from the header, for a batch whose records are not read.
-fn summary_from_header(header: &BatchHeader) -> Walked {
+fn summary_from_header(header: &BatchHeader) -> RecordSummary {
     let times = [header.base_timestamp, header.max_timestamp];
     let stamped = times.into_iter().filter(|timestamp| *timestamp != NO_TIMESTAMP);
-    Walked {
+    RecordSummary {
         max_timestamp: header.max_timestamp,
         min_timestamp: stamped.min().unwrap_or(i64::MAX),
         offset_delta_of_max: header.last_offset_delta,
@@ -230,14 +239,14 @@ fn summary_from_header(header: &BatchHeader) -> Walked {
     }
 }
 
-fn check_times(walked: &Walked, limits: &Limits) -> Result<(), Refused> {
+fn check_times(walked: &RecordSummary, limits: &BatchLimits) -> Result<(), InvalidBatch> {
     let now_ms = limits.now_ms;
     let (min, max) = (walked.min_timestamp, walked.max_timestamp);
     if min != i64::MAX && now_ms.saturating_sub(min) > limits.timestamp_before_max_ms {
-        return Err(Refused::Timestamp { timestamp: min, now_ms });
+        return Err(InvalidBatch::Timestamp { timestamp: min, now_ms });
     }
     if max != NO_TIMESTAMP && max.saturating_sub(now_ms) > limits.timestamp_after_max_ms {
-        return Err(Refused::Timestamp { timestamp: max, now_ms });
+        return Err(InvalidBatch::Timestamp { timestamp: max, now_ms });
     }
     Ok(())
 }
@@ -248,8 +257,8 @@ fn fix_max_timestamp(
     bytes: &mut [u8],
     header: BatchHeader,
     timestamp_type: TimestampType,
-    walked: &Walked,
-) -> Result<Checked, Refused> {
+    walked: &RecordSummary,
+) -> Result<Checked, InvalidBatch> {
     let max_timestamp = walked.max_timestamp;
     let rewritten =
         header.timestamp_type() != timestamp_type || header.max_timestamp != max_timestamp;
@@ -260,8 +269,9 @@ fn fix_max_timestamp(
     if !rewritten {
         return Ok(Checked { header, offset_delta_of_max, rewritten });
     }
-    batch::set_max_timestamp(bytes, timestamp_type, max_timestamp).map_err(Refused::Corrupt)?;
-    let header = batch::parse_header(bytes).map_err(Refused::Corrupt)?;
+    batch::set_max_timestamp(bytes, timestamp_type, max_timestamp)
+        .map_err(InvalidBatch::Corrupt)?;
+    let header = batch::parse_header(bytes).map_err(InvalidBatch::Corrupt)?;
     Ok(Checked { header, offset_delta_of_max, rewritten })
 }
 
@@ -269,13 +279,13 @@ fn walk_compressed(
     codec: Codec,
     payload: &[u8],
     header: &BatchHeader,
-    limits: &Limits,
+    limits: &BatchLimits,
     scratch: &mut Scratch,
-) -> Result<Walked, Refused> {
+) -> Result<RecordSummary, InvalidBatch> {
     let bytes_max = limits.decompressed_bytes_max;
     let decoder = Decoder::new(codec, payload, bytes_max, &mut scratch.workspace);
     let mut source = StreamSource {
-        decoder: decoder.map_err(Refused::Codec)?,
+        decoder: decoder.map_err(InvalidBatch::Codec)?,
         window: &mut scratch.window,
         begin: 0,
         end: 0,
@@ -283,8 +293,8 @@ fn walk_compressed(
     };
     let walked = record::walk_source(&mut source, header.records_count, header.base_timestamp);
     walked.map_err(|RecordError { index, fault }| match fault {
-        StreamFault::Record(fault) => Refused::Record(RecordError { index, fault }),
-        StreamFault::Codec(error) => Refused::Codec(error),
+        StreamFault::Record(fault) => InvalidBatch::Record(RecordError { index, fault }),
+        StreamFault::Codec(error) => InvalidBatch::Codec(error),
     })
 }
 

@@ -5,7 +5,7 @@
 //! response  u32 length | u8 api | u8 version | i16 error | u32 correlation | body
 //! ```
 
-use super::cursor::{Head, Reader, WireError, Writer};
+use super::cursor::{FixedWriter, Reader, WireError, Writer};
 use super::error::{Detail, encode_error};
 use super::frame::{Frame, HEADER, PREFIX, framed};
 use crate::errors::ErrorCode;
@@ -236,7 +236,7 @@ impl ResponseHeader {
     pub fn head(&self, body_len: usize) -> [u8; BODY_AT] {
         let length = u32::try_from(HEADER + body_len).unwrap_or(u32::MAX);
         assert!(length < u32::MAX, "a body of {body_len} bytes does not fit a frame");
-        Head::new()
+        FixedWriter::new()
             .put(length.to_be_bytes())
             .put([self.api, self.version])
             .put(self.error.to_be_bytes())

@@ -5,6 +5,9 @@
 
 use crate::types::{AckLevel, Offset};
 
+#[doc(hidden)]
+pub use crate::compat::cursor::*;
+
 /// A malformed body, with the name of the offending field.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum WireError {
@@ -301,21 +304,21 @@ impl<'a> Writer<'a> {
 }
 
 /// Builds exactly `N` bytes of a message on the stack.
-pub struct Head<const N: usize> {
+pub struct FixedWriter<const N: usize> {
     bytes: [u8; N],
     len: usize,
 }
 
 // Inlining turns each `put` into a direct store.
-impl<const N: usize> Head<N> {
+impl<const N: usize> FixedWriter<N> {
     #[inline(always)]
-    pub fn new() -> Head<N> {
-        Head { bytes: [0; N], len: 0 }
+    pub fn new() -> FixedWriter<N> {
+        FixedWriter { bytes: [0; N], len: 0 }
     }
 
     #[must_use]
     #[inline(always)]
-    pub fn put<const M: usize>(mut self, field: [u8; M]) -> Head<N> {
+    pub fn put<const M: usize>(mut self, field: [u8; M]) -> FixedWriter<N> {
         assert!(self.len + M <= N, "a head of {N} bytes takes {M} more behind {}", self.len);
         if let Some(space) = self.bytes.get_mut(self.len..self.len + M) {
             space.copy_from_slice(&field);
@@ -335,8 +338,8 @@ impl<const N: usize> Head<N> {
     }
 }
 
-impl<const N: usize> Default for Head<N> {
+impl<const N: usize> Default for FixedWriter<N> {
     fn default() -> Self {
-        Head::new()
+        FixedWriter::new()
     }
 }

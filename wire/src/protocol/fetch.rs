@@ -11,7 +11,7 @@
 //! ```
 
 use super::api::{Api, BODY_AT, CONTROL_BYTES_MAX, Message, Request, ResponseHeader, VERSION};
-use super::cursor::{Head, Reader, WireError, Writer};
+use super::cursor::{FixedWriter, Reader, WireError, Writer};
 use super::field::Field;
 use crate::types::Handle;
 
@@ -116,11 +116,11 @@ pub struct FetchResponse<'a> {
 pub fn frame_head(correlation: u32, count: u16, parts_len: usize) -> [u8; FRAME_HEAD] {
     let header =
         ResponseHeader { api: Api::Fetch.to_wire(), version: VERSION, error: 0, correlation };
-    Head::new().put(header.head(2 + parts_len)).put(count.to_be_bytes()).done()
+    FixedWriter::new().put(header.head(2 + parts_len)).put(count.to_be_bytes()).done()
 }
 
 pub fn part_head(part: &PartHead) -> [u8; PART_HEAD] {
-    Head::new()
+    FixedWriter::new()
         .put(part.handle.0.to_be_bytes())
         .put(part.error.to_be_bytes())
         .put(part.start.to_be_bytes())
@@ -141,7 +141,7 @@ impl FetchPart {
     }
 
     fn bytes(&self) -> [u8; PART] {
-        Head::new()
+        FixedWriter::new()
             .put(self.handle.0.to_be_bytes())
             .put(self.offset.to_be_bytes())
             .put(self.last_epoch.to_be_bytes())

@@ -6,7 +6,7 @@
 //! ```
 
 use super::api::{Api, BODY_AT, Message, Request, ResponseHeader, VERSION};
-use super::cursor::{Head, Reader, WireError, Writer};
+use super::cursor::{FixedWriter, Reader, WireError, Writer};
 use super::frame::PREFIX;
 use crate::types::{AckLevel, Handle, Offset, WallMs};
 
@@ -52,7 +52,7 @@ pub fn request_head(
 ) -> [u8; BATCHES_AT] {
     let length = u32::try_from(BATCHES_AT - PREFIX + batches_len).unwrap_or(u32::MAX);
     assert!(length < u32::MAX, "batches of {batches_len} bytes do not fit a frame");
-    Head::new()
+    FixedWriter::new()
         .put(length.to_be_bytes())
         .put([Api::Produce.to_wire(), VERSION, 0, 0])
         .put(correlation.to_be_bytes())
@@ -65,14 +65,14 @@ pub fn request_head(
 pub fn response_frame(correlation: u32, response: &ProduceResponse) -> [u8; RESPONSE_FRAME] {
     let header =
         ResponseHeader { api: Api::Produce.to_wire(), version: VERSION, error: 0, correlation };
-    Head::new().put(header.head(RESPONSE)).put(response.body()).done()
+    FixedWriter::new().put(header.head(RESPONSE)).put(response.body()).done()
 }
 
 impl ProduceResponse {
     #[inline]
     fn body(&self) -> [u8; RESPONSE] {
         assert!(self.level_met != AckLevel::Policy, "policy is asked for, never met");
-        Head::new()
+        FixedWriter::new()
             .put(self.base.get().to_be_bytes())
             .put(self.append_time.to_be_bytes())
             .put([self.level_met.to_wire()])
