@@ -11,22 +11,26 @@ use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
 use crate::builder::{ClientBuilder, ConsumerBuilder, ProducerBuilder};
-use crate::consume::{self, Reader};
+use crate::consume::{self, RecordQueue};
 use crate::core::error::Error as Cause;
 use crate::error::{About, Error, ErrorKind, Fate, Result};
 use crate::net::Net;
 use crate::net::admin::Find;
 use crate::net::polled::{Polled, Waiter};
 use crate::net::session::Session;
-use crate::produce::buffer::Buffer;
+use crate::produce::buffer::{Accumulator, Pushed};
 use crate::produce::delivery::Delivery as Pending;
-use crate::produce::{self, Sender};
+use crate::produce::{self, SendFuture};
 use crate::raw::ServerInfo;
 use crate::raw::admin::{Altered, Stats, TopicDescription};
 use crate::record::{Appended, AsRecord, ConsumerRecord, Position, Start};
+use ringlog_wire::format::record::Record as RecordView;
+
+#[doc(hidden)]
+pub use crate::produce::bulk::{BatchSummary, BulkLoad, LoadEvent};
 
 /// Acks take longer than this, so polling more often would only cost system calls.
-const LOOK_EVERY: Duration = Duration::from_micros(20);
+const POLL_INTERVAL: Duration = Duration::from_micros(20);
 
 /// A client of one server. Clones share their connections.
 #[derive(Clone)]
@@ -170,26 +174,46 @@ impl ClientBuilder<Client> {
 }
 
 impl ProducerBuilder<Client> {
+    #[doc(hidden)]
+    pub fn bulk_load(mut self, load: BulkLoad) -> Self {
+        self.config.bulk = Some(load);
+        self
+    }
+
     /// Looks up the topic and opens the producer.
     pub fn open(self) -> Result<Producer> {
         let (own, net) = waiter()?;
         let mut calls = self.client.calls.lock().unwrap_or_else(PoisonError::into_inner);
         let Calls { session, waiter } = &mut *calls;
-        let patience = session.settings().options.request_timeout;
-        let opened = produce::open::open(session, net.clone(), &self.topic, &self.choices);
+        let drop_timeout = session.settings().options.request_timeout;
+        let opened = produce::open(session, net.clone(), &self.topic, self.config);
         let (buffer, task) = waiter.wait(opened)?;
-        let looked = Instant::now();
-        Ok(Producer { buffer, task, waiter: own, net, looked, patience })
+        let polled_at = Instant::now();
+        Ok(Producer { buffer, task, waiter: own, net, polled_at, drop_timeout })
     }
 }
 
 impl ConsumerBuilder<Client> {
+    /// Overrides the start position of one partition.
+    #[doc(hidden)]
+    pub fn partition_from(mut self, partition: u32, start: Start) -> Self {
+        self.config.starts.insert(partition, start);
+        self
+    }
+
+    /// Reads the partitions one after the other, in large fetches, up to their current ends.
+    #[doc(hidden)]
+    pub fn scan(mut self) -> Self {
+        (self.config.is_scan, self.config.stop_at_end) = (true, true);
+        self
+    }
+
     /// Looks up the topic and the start offsets.
     pub fn open(self) -> Result<Consumer> {
         let (own, net) = waiter()?;
         let mut calls = self.client.calls.lock().unwrap_or_else(PoisonError::into_inner);
         let Calls { session, waiter } = &mut *calls;
-        let opened = consume::open::open(session, net.clone(), &self.topic, &self.choices);
+        let opened = consume::open::open(session, net.clone(), &self.topic, &self.config);
         let reader = waiter.wait(opened)?;
         Ok(Consumer { reader, waiter: own, net, is_over: false })
     }
@@ -203,13 +227,13 @@ impl ConsumerBuilder<Client> {
 /// Dropping it sends the queued records, for at most one request timeout. Call [`Self::flush`]
 /// first to see errors.
 pub struct Producer {
-    buffer: Arc<Buffer>,
-    task: Sender,
+    buffer: Arc<Accumulator>,
+    task: SendFuture,
     waiter: Waiter,
     net: Polled,
     /// The time at which [`Self::queue`] last polled for acks.
-    looked: Instant,
-    patience: Duration,
+    polled_at: Instant,
+    drop_timeout: Duration,
 }
 
 /// The pending result of a queued record: pass it to [`Producer::wait`]. If it is dropped, the
@@ -236,9 +260,9 @@ impl Producer {
             }
         };
         let is_called = self.waiter.is_called();
-        if is_called || added.is_time_to_look && self.looked.elapsed() >= LOOK_EVERY {
+        if is_called || added.should_poll && self.polled_at.elapsed() >= POLL_INTERVAL {
             let _ = self.waiter.turn(self.task.as_mut()); // it ends only after the producer
-            self.looked = Instant::now();
+            self.polled_at = Instant::now();
         }
         Ok(Delivery(added.delivery))
     }
@@ -270,14 +294,49 @@ impl Producer {
     }
 }
 
+/// The interface for `ringlog produce`. It may change in any release.
+#[doc(hidden)]
+impl Producer {
+    /// Queues records without deliveries, taking the lock once per batch instead of once per
+    /// record. Each full batch is sent before the next record is queued.
+    pub fn queue_all(&mut self, records: impl IntoIterator<Item = impl AsRecord>) -> Result<()> {
+        let mut records = records.into_iter();
+        loop {
+            match self.buffer.add_all(&mut records)? {
+                Pushed::All => return Ok(()),
+                Pushed::BatchClosed => self.send_ready()?,
+                Pushed::Blocked(record) => drop(self.queue(record)?),
+            }
+        }
+    }
+
+    /// Handles received acks, and blocks until all full and expired batches are written to their
+    /// sockets. Fails once a bulk load has stopped.
+    pub fn send_ready(&mut self) -> Result<()> {
+        let buffer = Arc::clone(&self.buffer);
+        buffer.set_drained(false);
+        self.run_until(|_| buffer.poll_drained())
+    }
+
+    /// The time at which the oldest open batch expires and [`Self::send_ready`] is due.
+    pub fn linger_deadline(&self) -> Option<Instant> {
+        self.buffer.linger_deadline()
+    }
+
+    /// The largest batch that both the topic and the server accept.
+    pub fn batch_bytes_max(&self) -> usize {
+        self.buffer.batch_bytes_max()
+    }
+}
+
 impl Drop for Producer {
     fn drop(&mut self) {
         self.buffer.leave();
-        let mut patience = self.net.pause(self.patience);
+        let mut drop_timeout = self.net.pause(self.drop_timeout);
         let task = &mut self.task;
         self.waiter.wait(poll_fn(|cx| match task.as_mut().poll(cx) {
             Poll::Ready(()) => Poll::Ready(()),
-            Poll::Pending => patience.as_mut().poll(cx),
+            Poll::Pending => drop_timeout.as_mut().poll(cx),
         }));
     }
 }
@@ -287,7 +346,7 @@ impl Drop for Producer {
 /// It reconnects automatically. Truncation of records that it has read, and replacement of the
 /// topic, are always reported as errors.
 pub struct Consumer {
-    reader: Reader,
+    reader: RecordQueue<Polled>,
     waiter: Waiter,
     net: Polled,
     is_over: bool,
@@ -326,6 +385,25 @@ impl Consumer {
     /// since the last call.
     pub fn skipped(&mut self) -> Vec<(u32, Range<i64>)> {
         self.reader.take_skipped()
+    }
+
+    /// A zero-copy alternative to `recv` for `ringlog consume`; the two must not be mixed. It may
+    /// change in any release.
+    ///
+    /// Waits up to `time` for a fetch response, and passes each partition and record in it to
+    /// `visit`, which returns false to leave the record unread. Returns the new positions of the
+    /// fetched partitions, or `None` at the end.
+    #[doc(hidden)]
+    pub fn visit_within(
+        &mut self,
+        time: Duration,
+        mut visit: impl FnMut(u32, &RecordView<'_>) -> bool,
+    ) -> Result<Option<Vec<Position>>> {
+        let (reader, mut pause) = (&mut self.reader, self.net.pause(time));
+        self.waiter.wait(poll_fn(|cx| match reader.poll_visit(cx, &mut visit) {
+            Poll::Pending => pause.as_mut().poll(cx).map(|()| Ok(Some(Vec::new()))),
+            visited => visited,
+        }))
     }
 }
 

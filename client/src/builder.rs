@@ -5,11 +5,11 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::consume;
+use crate::consume::open::ConsumerConfig;
 use crate::error::{Error, Result};
 use crate::net::Net;
 use crate::net::session::{Session, Settings};
-use crate::produce;
+use crate::produce::config::ProducerConfig;
 use crate::produce::spread::Partitioner;
 use crate::raw::Options;
 use crate::record::Start;
@@ -97,42 +97,63 @@ impl<C> ClientBuilder<C> {
 pub struct ProducerBuilder<C> {
     pub(crate) client: C,
     pub(crate) topic: String,
-    pub(crate) choices: produce::open::Choices,
+    pub(crate) config: ProducerConfig,
 }
 
 impl<C> ProducerBuilder<C> {
     pub(crate) fn new(client: C, topic: &str) -> ProducerBuilder<C> {
-        ProducerBuilder { client, topic: topic.to_owned(), choices: Default::default() }
+        ProducerBuilder { client, topic: topic.to_owned(), config: Default::default() }
     }
 
     /// The level that each ack waits for. The default is [`AckLevel::Policy`]: the topic's flush
     /// policy.
     pub fn acks(mut self, level: AckLevel) -> Self {
-        self.choices.rules.ack = level;
+        self.config.ack = level;
         self
     }
 
     /// The compression codec; none by default.
     pub fn compression(mut self, codec: Codec) -> Self {
-        self.choices.rules.codec = codec;
+        self.config.codec = codec;
         self
     }
 
     /// The partitioner for keyed records. The default matches Kafka's Java client.
     pub fn partitioner(mut self, partitioner: impl Partitioner + 'static) -> Self {
-        self.choices.partitioner = Some(Arc::new(partitioner));
+        self.config.partitioner = Some(Arc::new(partitioner));
         self
     }
 
     /// Maximum batch size before compression; 64 KiB by default.
     pub fn batch_bytes(mut self, bytes: usize) -> Self {
-        self.choices.limits.batch_bytes = bytes;
+        self.config.batch_bytes = bytes;
         self
     }
 
     /// Maximum bytes of unacked records; 32 MiB by default. `queue` waits while the buffer is full.
     pub fn buffer_bytes(mut self, bytes: usize) -> Self {
-        self.choices.limits.buffer_bytes = bytes;
+        self.config.buffer_bytes = bytes;
+        self
+    }
+
+    /// Makes each batch wait up to this long for more records, like Kafka's `linger.ms`. `flush`
+    /// ends the wait. By default a batch waits only while its partition has another in flight.
+    pub fn linger(mut self, time: Duration) -> Self {
+        self.config.linger = Some(time);
+        self
+    }
+
+    /// Maximum unacked batches per partition, from 1 to 64; 64 by default.
+    pub fn in_flight(mut self, batches: usize) -> Self {
+        self.config.in_flight_max = batches;
+        self
+    }
+
+    /// Turns producer ids and sequence numbers on or off; on by default. Without them nothing is
+    /// resent: a lost connection fails the records in flight with
+    /// [`Fate::Unknown`](crate::Fate::Unknown).
+    pub fn idempotence(mut self, is_on: bool) -> Self {
+        self.config.is_idempotent = is_on;
         self
     }
 }
@@ -142,30 +163,30 @@ impl<C> ProducerBuilder<C> {
 pub struct ConsumerBuilder<C> {
     pub(crate) client: C,
     pub(crate) topic: String,
-    pub(crate) choices: consume::open::Choices,
+    pub(crate) config: ConsumerConfig,
 }
 
 impl<C> ConsumerBuilder<C> {
     pub(crate) fn new(client: C, topic: &str) -> ConsumerBuilder<C> {
-        ConsumerBuilder { client, topic: topic.to_owned(), choices: Default::default() }
+        ConsumerBuilder { client, topic: topic.to_owned(), config: Default::default() }
     }
 
     /// The start position. The default is [`Start::Earliest`].
     pub fn from(mut self, start: Start) -> Self {
-        self.choices.start = start;
+        self.config.start = start;
         self
     }
 
     /// Reads only these partitions. By default the consumer reads all. While it waits for new
     /// records, it also discovers added partitions within seconds and reads them from their start.
     pub fn partitions(mut self, partitions: &[u32]) -> Self {
-        self.choices.partitions = Some(partitions.to_vec());
+        self.config.partitions = Some(partitions.to_vec());
         self
     }
 
     /// Stops at the current end of the log instead of waiting for new records.
     pub fn stop_at_end(mut self) -> Self {
-        self.choices.stop_at_end = true;
+        self.config.stop_at_end = true;
         self
     }
 
@@ -175,14 +196,14 @@ impl<C> ConsumerBuilder<C> {
     /// By default all records are read. With [`Isolation::ReadCommitted`], the consumer omits
     /// aborted records and stops at the first open transaction.
     pub fn isolation(mut self, level: Isolation) -> Self {
-        self.choices.isolation = level;
+        self.config.isolation = level;
         self
     }
 
     /// Skips records that are corrupt on the server's disk instead of failing.
     /// [`skipped`](crate::blocking::Consumer::skipped) lists them.
     pub fn skip_damage(mut self) -> Self {
-        self.choices.skip_damage = true;
+        self.config.skip_damage = true;
         self
     }
 }

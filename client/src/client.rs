@@ -8,14 +8,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::{Mutex, MutexGuard};
 
 use crate::builder::{ClientBuilder, ConsumerBuilder, ProducerBuilder};
-use crate::consume::{self, Reader};
+use crate::consume::{self, RecordQueue};
 use crate::core::error::Error as Cause;
 use crate::error::{About, Error, Fate, Result};
 use crate::net::admin::Find;
 use crate::net::session::Session;
 use crate::net::tokio::Tokio;
 use crate::produce;
-use crate::produce::buffer::Buffer;
+use crate::produce::buffer::Accumulator;
 use crate::produce::delivery::Delivery;
 use crate::raw::ServerInfo;
 use crate::raw::admin::{Altered, Stats, TopicDescription};
@@ -149,8 +149,7 @@ impl ProducerBuilder<Client> {
     /// Looks up the topic and spawns the producer's task on the current runtime.
     pub async fn open(self) -> Result<Producer> {
         let mut session = self.client.session().await;
-        let (buffer, task) =
-            produce::open::open(&mut session, Tokio, &self.topic, &self.choices).await?;
+        let (buffer, task) = produce::open(&mut session, Tokio, &self.topic, self.config).await?;
         tokio::spawn(task);
         Ok(Producer::of(buffer))
     }
@@ -160,7 +159,7 @@ impl ConsumerBuilder<Client> {
     /// Looks up the topic and the start offsets.
     pub async fn open(self) -> Result<Consumer> {
         let mut session = self.client.session().await;
-        let reader = consume::open::open(&mut session, Tokio, &self.topic, &self.choices).await?;
+        let reader = consume::open::open(&mut session, Tokio, &self.topic, &self.config).await?;
         Ok(Consumer { reader })
     }
 }
@@ -173,13 +172,13 @@ impl ConsumerBuilder<Client> {
 /// Queued records are sent even if the producer is dropped, but not after the runtime has shut
 /// down: call [`Self::flush`] first.
 pub struct Producer {
-    buffer: Arc<Buffer>,
+    buffer: Arc<Accumulator>,
     /// The last call of [`Self::queue`] gave the task something to send.
     has_woken_task: AtomicBool,
 }
 
 impl Producer {
-    fn of(buffer: Arc<Buffer>) -> Producer {
+    fn of(buffer: Arc<Accumulator>) -> Producer {
         Producer { buffer, has_woken_task: AtomicBool::new(false) }
     }
 
@@ -230,7 +229,7 @@ impl Drop for Producer {
 /// It reconnects automatically. Truncation of records that it has read, and replacement of the
 /// topic, are always reported as errors.
 pub struct Consumer {
-    reader: Reader,
+    reader: RecordQueue<Tokio>,
 }
 
 impl Consumer {

@@ -36,6 +36,7 @@ impl<'a> Record<'a> {
     }
 
     /// Records with the same key go to the same partition, so they stay in order.
+    #[inline]
     pub fn key(mut self, key: &'a (impl AsRef<[u8]> + ?Sized)) -> Record<'a> {
         self.key = Some(key.as_ref());
         self
@@ -54,6 +55,7 @@ impl<'a> Record<'a> {
     }
 
     /// Sends the record to this partition, regardless of its key.
+    #[inline]
     pub fn partition(mut self, partition: u32) -> Record<'a> {
         self.partition = Some(partition);
         self
@@ -71,6 +73,7 @@ pub trait AsRecord {
 }
 
 impl AsRecord for Record<'_> {
+    #[inline]
     fn as_record(&self) -> Record<'_> {
         Record { headers: Cow::Borrowed(&self.headers), ..*self }
     }

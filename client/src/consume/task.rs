@@ -1,16 +1,19 @@
-//! The task of a consumer: it has one fetch under way at each shard that owns partitions of the
-//! topic, and connects again when a connection is lost. Fetched batches stay compressed until the
-//! reader needs their records.
+//! A consumer's task: it keeps one fetch in flight per shard and reconnects after a lost
+//! connection.
+//!
+//! Records take one of two paths. By default a response is copied, and stays compressed until the
+//! caller needs its records. With a visitor it is decoded in the receive buffer while the next
+//! fetch is already in flight.
 
 use std::collections::VecDeque;
-use std::future::poll_fn;
-use std::sync::Arc;
+use std::ops::Range;
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
-use super::Fetcher;
-use super::inbox::Inbox;
-use super::partition::{Decoded, Fetched, Reading};
+use bytes::Bytes;
+
+use super::decoded::{Decoded, OwnedRecord};
+use super::partition::{Fetched, Reading};
 use crate::core::batches::Decoder;
 use crate::core::error::{Error as Cause, ServerError};
 use crate::core::growth::{METADATA_MAX_AGE, PartitionCount};
@@ -22,30 +25,33 @@ use crate::net::session::Session;
 use crate::net::trouble::{Trouble, may_pass};
 use crate::net::{Net, Pause};
 use crate::record::Position;
+use ringlog_wire::format::record::Record;
 use ringlog_wire::protocol::Api;
 use ringlog_wire::protocol::aborted::AbortedRequest;
-use ringlog_wire::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Parts};
+use ringlog_wire::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, PartData, Parts};
 use ringlog_wire::protocol::metadata::MetadataRequest;
 use ringlog_wire::types::ShardId;
 
-/// The most bytes that a fetch asks for. A first batch comes whole, even if it is larger.
+/// Byte limit of a fetch. The first batch is returned whole even if it is larger.
 const FETCH_BYTES: u32 = 1 << 20;
-/// The most partitions in a fetch. If there are more, they take turns.
+const SCAN_FETCH_BYTES: u32 = 4 << 20;
+/// Maximum partitions per fetch. Any more are fetched round-robin.
 const FETCH_PARTS_MAX: usize = 1024;
-/// Time that the server waits for new records before it answers.
+/// The long-poll time of a fetch.
 const FETCH_WAIT: Duration = Duration::from_millis(500);
-/// No further batch is expanded while the records for the reader take this many bytes.
+/// Decompression pauses once the decoded records take this many bytes.
 const DECODED_BYTES_MAX: usize = 4 << 20;
-/// The most bytes that a compressed batch may expand to.
+/// Maximum decompressed size of a batch.
 const BATCH_BYTES_MAX: u64 = 1 << 30;
 
-/// The topic that a consumer reads, and how.
 pub(super) struct Subscription {
     pub(super) topic: String,
     pub(super) topic_id: [u8; 16],
     pub(super) rules: ReadingRules,
     /// Present if the consumer also reads partitions that are added later.
     pub(super) growth: Option<PartitionCount>,
+    /// Fetch only the first unfinished partition.
+    pub(super) is_scan: bool,
 }
 
 impl Subscription {
@@ -54,29 +60,28 @@ impl Subscription {
     }
 }
 
-/// A connection to a shard. It has one request under way at a time.
+/// A connection to a shard, with at most one request in flight.
 struct Source<S> {
     link: Link<S>,
-    /// The partitions that the request is about, as indexes into `Task::readings`.
-    asked: Vec<usize>,
+    /// The partitions in that request: the index into `readings`, and the offset and leader epoch.
+    asked: Vec<(usize, Option<(i64, i32)>)>,
 }
 
-/// The reason why the task can't continue by sending and receiving.
-enum Interruption {
-    Lost(ShardId, Cause),
-    /// A partition has no connection.
-    Unconnected,
-}
-
-/// Batches that wait to be decoded.
 struct Undecoded {
     shard: ShardId,
-    /// Index into `Task::readings`.
+    /// Index into `readings`.
     reading: usize,
     fetched: Fetched,
 }
 
-pub(super) struct Task<N: Net> {
+pub(super) struct FetchOutput {
+    /// Empty with a visitor.
+    pub(super) records: VecDeque<OwnedRecord>,
+    /// The positions after these records. With a visitor, only those of the fetched partitions.
+    pub(super) positions: Vec<Position>,
+}
+
+pub(super) struct FetchTask<N: Net> {
     session: Session<N>,
     subscription: Subscription,
     readings: Vec<Reading>,
@@ -85,27 +90,27 @@ pub(super) struct Task<N: Net> {
     metadata_at: Instant,
     /// The highest [`Reading::rank`] so far.
     last_rank: u64,
-    /// This holds at most one response of each shard.
+    /// At most one response per shard.
     undecoded: VecDeque<Undecoded>,
-    /// All partitions share the decoder, because its buffers take megabytes.
+    /// The new positions of the partitions that the visitor has seen.
+    visited: Vec<Position>,
+    /// Shared by all partitions, because its buffers take megabytes.
     decoder: Decoder,
-    /// The first error in the responses. The reader gets it after their records.
+    /// The first error in the responses. It is returned after their records.
     failure: Option<Error>,
-    inbox: Arc<Inbox>,
     trouble: Trouble,
-    /// Ends when it is time to look for connections that say nothing.
-    patience: Pause,
+    /// Fires once per request timeout, to find unresponsive connections.
+    timeout_timer: Pause,
 }
 
-impl<N: Net> Task<N> {
-    pub(super) fn start(
+impl<N: Net> FetchTask<N> {
+    pub(super) fn new(
         session: Session<N>,
         subscription: Subscription,
         readings: Vec<Reading>,
-        inbox: Arc<Inbox>,
-    ) -> Fetcher {
-        let patience = session.net().pause(session.settings().options.request_timeout);
-        let task = Task {
+    ) -> FetchTask<N> {
+        FetchTask {
+            timeout_timer: session.net().pause(session.settings().options.request_timeout),
             session,
             subscription,
             readings,
@@ -113,82 +118,85 @@ impl<N: Net> Task<N> {
             metadata_at: Instant::now(),
             last_rank: 0,
             undecoded: VecDeque::new(),
+            visited: Vec::new(),
             decoder: Decoder::new(true, BATCH_BYTES_MAX),
             failure: None,
-            inbox,
             trouble: Trouble::default(),
-            patience,
-        };
-        Box::pin(task.run())
-    }
-
-    async fn run(mut self) {
-        loop {
-            match poll_fn(|cx| self.poll_turn(cx)).await {
-                Interruption::Lost(shard, cause) => {
-                    self.sources.retain(|source| source.link.shard() != shard);
-                    self.trouble.note(cause);
-                    for reading in &mut self.readings {
-                        reading.owner.take_if(|(owner, _)| *owner == shard);
-                    }
-                }
-                Interruption::Unconnected => {
-                    if let Err(cause) = self.connect().await {
-                        let about = About::Topic(&self.subscription.topic);
-                        self.inbox.fail(Error::because(cause, Fate::NotAppended, about));
-                        self.trouble = Trouble::default();
-                    }
-                }
-            }
         }
     }
 
-    fn needs_owner(&self) -> bool {
-        self.readings.iter().any(|reading| reading.owner.is_none() && !reading.is_over())
+    pub(super) fn is_over(&self) -> bool {
+        self.readings.iter().all(Reading::is_over)
     }
 
-    fn positions(&self) -> Vec<Position> {
+    pub(super) fn positions(&self) -> Vec<Position> {
         self.readings.iter().map(Reading::position).collect()
     }
 
-    /// Sends and receives until there is something for the reader. The reader polls the task again
-    /// when it has taken that.
-    fn poll_turn(&mut self, cx: &mut Context<'_>) -> Poll<Interruption> {
+    pub(super) fn take_skipped(&mut self) -> Vec<(u32, Range<i64>)> {
+        let mut skipped = Vec::new();
+        for Reading { place, skipped: ranges, .. } in &mut self.readings {
+            skipped.extend(ranges.drain(..).map(|(first, next)| (place.partition(), first..next)));
+        }
+        skipped
+    }
+
+    /// Sends and receives until there is output. Later responses wait in the sockets meanwhile.
+    /// `None` means that the task is over or needs [`Self::connect`].
+    pub(super) fn poll(
+        &mut self,
+        cx: &mut Context<'_>,
+        mut visit: Option<&mut impl FnMut(u32, &Record<'_>) -> bool>,
+    ) -> Poll<Result<Option<FetchOutput>, Error>> {
         loop {
-            if self.inbox.is_empty() {
-                self.decode();
+            let records = self.decode();
+            self.for_each_source(|task, at| task.request(cx, at));
+            if !records.is_empty() {
+                return Poll::Ready(Ok(Some(FetchOutput { records, positions: self.positions() })));
             }
-            for at in 0..self.sources.len() {
-                if let Err(cause) = self.ask(cx, at) {
-                    return Poll::Ready(Interruption::Lost(self.sources[at].link.shard(), cause));
-                }
+            if !self.visited.is_empty() {
+                let positions = std::mem::take(&mut self.visited);
+                return Poll::Ready(Ok(Some(FetchOutput { records, positions })));
             }
-            if self.inbox.is_empty() && self.readings.iter().all(Reading::is_over) {
-                self.inbox.end(self.positions());
+            if let Some(error) = self.failure.take() {
+                return Poll::Ready(Err(error));
             }
-            // Later answers wait in the sockets until the reader has taken all of these.
-            if !self.inbox.is_empty() {
+            let needs_owner = |reading: &Reading| reading.owner.is_none() && !reading.is_over();
+            if self.is_over() || self.readings.iter().any(needs_owner) {
+                return Poll::Ready(Ok(None));
+            }
+            let mut has_progress = false;
+            self.for_each_source(|task, at| {
+                let Poll::Ready(answer) = task.sources[at].link.poll_answer(cx) else {
+                    return Ok(());
+                };
+                has_progress = true;
+                task.take_answer(cx, at, &answer?, visit.as_deref_mut())
+            });
+            if !has_progress && !self.check_timeouts(cx) {
                 return Poll::Pending;
-            }
-            if self.needs_owner() {
-                return Poll::Ready(Interruption::Unconnected);
-            }
-            let mut has_moved = false;
-            for at in 0..self.sources.len() {
-                let Poll::Ready(answer) = self.sources[at].link.poll_answer(cx) else { continue };
-                has_moved = true;
-                if let Err(cause) = answer.and_then(|answer| self.take_answer(at, &answer)) {
-                    return Poll::Ready(Interruption::Lost(self.sources[at].link.shard(), cause));
-                }
-            }
-            if !has_moved {
-                return self.find_silent(cx);
             }
         }
     }
 
-    /// Puts the next records into the inbox. If that stays empty, no batch is left.
-    fn decode(&mut self) {
+    /// Runs `step` for each connection, and drops those for which it fails.
+    fn for_each_source(&mut self, mut step: impl FnMut(&mut Self, usize) -> Result<(), Cause>) {
+        let mut at = 0;
+        while at < self.sources.len() {
+            let Err(cause) = step(self, at) else {
+                at += 1;
+                continue;
+            };
+            let shard = self.sources.remove(at).link.shard();
+            self.trouble.note(cause);
+            for reading in &mut self.readings {
+                reading.owner.take_if(|(owner, _)| *owner == shard);
+            }
+        }
+    }
+
+    /// Decodes the next records. The result is empty only if no batch is left.
+    fn decode(&mut self) -> VecDeque<OwnedRecord> {
         let mut decoded = Decoded::default();
         while decoded.bytes < DECODED_BYTES_MAX
             && let Some(next) = self.undecoded.pop_front()
@@ -196,30 +204,19 @@ impl<N: Net> Task<N> {
             let reading = &mut self.readings[next.reading];
             let partition = reading.place.partition();
             match reading.decode(&mut self.decoder, &next.fetched, &mut decoded) {
-                Ok(step) => {
-                    if let Some((first, after)) = step.skipped {
-                        self.inbox.skip(partition, first..after);
-                    }
-                    if let Some(fetched) = step.rest {
-                        self.undecoded.push_front(Undecoded { fetched, ..next });
-                    }
-                }
+                Ok(Some(fetched)) => self.undecoded.push_front(Undecoded { fetched, ..next }),
+                Ok(None) => {}
                 Err(cause) => {
                     self.failure.get_or_insert(self.subscription.error(partition, cause));
                 }
             }
         }
-        if !decoded.records.is_empty() {
-            self.inbox.put(decoded.records, self.positions());
-        }
-        if let Some(error) = self.failure.take_if(|_| self.undecoded.is_empty()) {
-            self.inbox.fail(error);
-        }
+        decoded.records
     }
 
-    /// Sends the next request to a shard, unless one is under way or its last response is not
-    /// decoded yet: only that tells where the next fetch begins.
-    fn ask(&mut self, cx: &mut Context<'_>, at: usize) -> Result<(), Cause> {
+    /// Sends the next request to a shard, unless one is in flight or its last response is still
+    /// undecoded: only decoding tells where the next fetch starts.
+    fn request(&mut self, cx: &mut Context<'_>, at: usize) -> Result<(), Cause> {
         let shard = self.sources[at].link.shard();
         if !self.undecoded.iter().any(|waiting| waiting.shard == shard) {
             for begin in [Self::begin_metadata, Self::begin_aborted, Self::begin_fetch] {
@@ -228,13 +225,11 @@ impl<N: Net> Task<N> {
                 }
             }
         }
-        match self.sources[at].link.poll_send(cx, &[]) {
-            Poll::Ready(sent) => sent,
-            Poll::Pending => Ok(()),
-        }
+        let _ = self.sources[at].link.poll_send(cx, &[])?; // the next poll sends the rest
+        Ok(())
     }
 
-    /// Begins to ask for the topic's partitions, if that is due.
+    /// Queues a metadata request if one is due.
     fn begin_metadata(&mut self, at: usize) -> Result<(), Cause> {
         let Subscription { topic, growth, .. } = &self.subscription;
         if growth.is_some() && self.metadata_at.elapsed() >= METADATA_MAX_AGE {
@@ -246,28 +241,29 @@ impl<N: Net> Task<N> {
 
     fn begin_fetch(&mut self, at: usize) -> Result<(), Cause> {
         let Source { link, asked } = &mut self.sources[at];
-        let (readings, shard) = (&self.readings, link.shard());
-        let handle_of = |index: usize| {
-            let reading: &Reading = &readings[index];
-            let owner = reading.owner.filter(|(owner, _)| *owner == shard && !reading.is_over());
-            owner.map(|(_, handle)| (index, handle))
+        let (readings, is_scan) = (&self.readings, self.subscription.is_scan);
+        let max_bytes = if is_scan { SCAN_FETCH_BYTES } else { FETCH_BYTES };
+        let part_of = |(index, reading): (usize, &Reading)| {
+            let (_, handle) = reading.owner.filter(|(owner, _)| *owner == link.shard())?;
+            let (offset, last_epoch) = reading.next_fetch()?;
+            Some((index, FetchPart { handle, offset, last_epoch, max_bytes }))
         };
-        let mut wanted: Vec<_> = (0..readings.len()).filter_map(handle_of).collect();
+        let unfinished = readings.iter().enumerate().filter(|(_, reading)| !reading.is_over());
+        let limit = if is_scan { 1 } else { usize::MAX };
+        let mut wanted: Vec<_> = unfinished.take(limit).filter_map(part_of).collect();
         wanted.sort_by_key(|(index, _)| readings[*index].rank);
         let Some(first) = wanted.first().map(|(index, _)| &readings[*index]) else { return Ok(()) };
-        // Records before a known end are there already. Partitions that take turns share the wait.
+        // Records before a known end need no wait. Round-robin fetches share the wait.
         let wait = if first.end.is_some() { Duration::ZERO } else { FETCH_WAIT };
         let max_wait_ms =
             (wait.as_millis() as usize).div_ceil(wanted.len().div_ceil(FETCH_PARTS_MAX));
         let mut parts = Vec::new();
-        for (index, handle) in wanted.into_iter().take(FETCH_PARTS_MAX) {
-            let place = &readings[index].place;
-            let (offset, last_epoch) = (place.position(), place.epoch());
-            parts.push(FetchPart { handle, offset, last_epoch, max_bytes: FETCH_BYTES });
-            asked.push(index);
+        for (index, part) in wanted.into_iter().take(FETCH_PARTS_MAX) {
+            asked.push((index, Some((part.offset, part.last_epoch))));
+            parts.push(part);
         }
         link.begin(&FetchRequest {
-            max_bytes: FETCH_BYTES,
+            max_bytes,
             min_bytes: 1,
             max_wait_ms: max_wait_ms as u32,
             isolation: self.subscription.rules.isolation,
@@ -275,8 +271,7 @@ impl<N: Net> Task<N> {
         })
     }
 
-    /// If a partition of this shard has records that may have been aborted, begins to ask for its
-    /// aborted transactions.
+    /// Queues a request for aborted transactions if a partition of this shard needs them.
     fn begin_aborted(&mut self, at: usize) -> Result<(), Cause> {
         let Source { link, asked } = &mut self.sources[at];
         let shard = link.shard();
@@ -286,22 +281,28 @@ impl<N: Net> Task<N> {
         });
         if let Some((index, request)) = missing.filter(|_| can_list(link.info().features)) {
             link.begin(&request)?;
-            asked.push(index);
+            asked.push((index, None));
         }
         Ok(())
     }
 
-    fn take_answer(&mut self, at: usize, answer: &Answer) -> Result<(), Cause> {
-        match (answer.api, self.sources[at].link.check(answer)?) {
-            (Api::Aborted, error) => self.take_aborted(at, error),
-            (_, Some(error)) => Err(Cause::Server(error)),
-            (Api::Metadata, None) => self.take_metadata(at),
-            (_, None) => self.take_fetch(at),
+    fn take_answer(
+        &mut self,
+        cx: &mut Context<'_>,
+        at: usize,
+        answer: &Answer,
+        visit: Option<&mut impl FnMut(u32, &Record<'_>) -> bool>,
+    ) -> Result<(), Cause> {
+        match (answer.api, self.sources[at].link.check(answer)?, visit) {
+            (Api::Aborted, error, _) => self.take_aborted(at, error),
+            (_, Some(error), _) => Err(Cause::Server(error)),
+            (Api::Metadata, None, _) => self.take_metadata(at),
+            (_, None, Some(visit)) => self.visit_fetch(cx, at, visit),
+            (_, None, None) => self.copy_fetch(at),
         }
     }
 
-    /// Begins to read the partitions that were added. All their records are newer than the
-    /// consumer, so it reads them from their start.
+    /// Starts reading added partitions from their start: all their records are new.
     fn take_metadata(&mut self, at: usize) -> Result<(), Cause> {
         let Subscription { topic, rules, growth: Some(growth), .. } = &mut self.subscription else {
             return Ok(());
@@ -313,11 +314,10 @@ impl<N: Net> Task<N> {
         Ok(())
     }
 
-    /// Takes a list of aborted transactions. An error in its place is the reader's, unless a new
-    /// connection may help.
+    /// Handles a list of aborted transactions. An error goes to the caller unless it is retriable.
     fn take_aborted(&mut self, at: usize, error: Option<ServerError>) -> Result<(), Cause> {
         let Source { link, asked } = &mut self.sources[at];
-        let Some(index) = asked.pop() else { return Ok(()) };
+        let Some((index, _)) = asked.pop() else { return Ok(()) };
         let place = &mut self.readings[index].place;
         let learnt = match error {
             Some(error) => Err(Cause::Server(error)),
@@ -332,30 +332,34 @@ impl<N: Net> Task<N> {
         }
     }
 
-    fn take_fetch(&mut self, at: usize) -> Result<(), Cause> {
+    /// Validates a fetch response, and passes each decodable part to `take` with its index in the
+    /// response and in `readings`.
+    fn accept_fetch(
+        &mut self,
+        at: usize,
+        mut take: impl FnMut(usize, usize, &PartData<'_>),
+    ) -> Result<(), Cause> {
         let Source { link, asked } = &mut self.sources[at];
-        let (server, shard) = ((link.info().server.as_str(), link.info().features), link.shard());
+        let server = (link.info().server.as_str(), link.info().features);
         let response: FetchResponse<'_> = link.response()?;
         let mut moved = None;
-        for (number, (index, part)) in asked.drain(..).zip(&response.parts).enumerate() {
+        for (number, ((index, from), part)) in asked.drain(..).zip(&response.parts).enumerate() {
             let reading = &mut self.readings[index];
-            // A partition that got no room comes before the others in the next fetch (KIP-74).
+            if from != reading.next_fetch() {
+                continue; // a prefetch, and decoding stopped at another position
+            }
+            // A partition that got no bytes goes first in the next fetch (KIP-74).
             if number == 0 || !reading.is_starved(part) {
                 self.last_rank += 1;
                 reading.rank = self.last_rank;
             }
-            let partition = reading.place.partition();
-            match reading.take(part, number == 0, server) {
-                Ok(step) => {
-                    if let Some((first, after)) = step.skipped {
-                        self.inbox.skip(partition, first..after);
-                    }
-                    let undecoded = |fetched| Undecoded { shard, reading: index, fetched };
-                    self.undecoded.extend(step.rest.map(undecoded));
-                }
+            match reading.accept(part, number == 0, server) {
+                Ok(true) => take(number, index, part),
+                Ok(false) => {}
                 Err(cause) if cause.asks_to_reconnect() => moved = Some(cause),
                 Err(cause) => {
-                    self.failure.get_or_insert(self.subscription.error(partition, cause));
+                    let error = self.subscription.error(reading.place.partition(), cause);
+                    self.failure.get_or_insert(error);
                 }
             }
         }
@@ -365,41 +369,83 @@ impl<N: Net> Task<N> {
         moved.map_or(Ok(()), Err)
     }
 
-    /// Finds a connection whose server owes an answer, but has said nothing for a whole time-out.
-    fn find_silent(&mut self, cx: &mut Context<'_>) -> Poll<Interruption> {
-        let after = self.session.settings().options.request_timeout;
-        while self.patience.as_mut().poll(cx).is_ready() {
-            self.patience = self.session.net().pause(after + FETCH_WAIT);
-            let mut silent = None;
-            for source in &mut self.sources {
-                if source.link.is_silent() {
-                    silent = Some((source.link.shard(), source.link.address().to_owned()));
-                }
-            }
-            if let Some((shard, address)) = silent {
-                let cause = Cause::TimedOut { address, api: Api::Fetch, after };
-                return Poll::Ready(Interruption::Lost(shard, cause));
-            }
-        }
-        Poll::Pending
+    fn copy_fetch(&mut self, at: usize) -> Result<(), Cause> {
+        let shard = self.sources[at].link.shard();
+        let mut undecoded = std::mem::take(&mut self.undecoded);
+        let accepted = self.accept_fetch(at, |_, reading, part| {
+            let fetched = Fetched { head: part.head, bytes: Bytes::copy_from_slice(part.bytes) };
+            undecoded.push_back(Undecoded { shard, reading, fetched });
+        });
+        self.undecoded = undecoded;
+        accepted
     }
 
-    /// Finds the owners of the partitions, and connects to them.
-    async fn connect(&mut self) -> Result<(), Cause> {
-        loop {
-            self.trouble.pause(&self.session).await?;
-            match self.attach().await {
-                Err(cause) if may_pass(&cause) => self.trouble.note(cause),
-                done => return done,
+    /// Sends the next fetch, then visits the records of this one while the server works.
+    fn visit_fetch(
+        &mut self,
+        cx: &mut Context<'_>,
+        at: usize,
+        visit: &mut impl FnMut(u32, &Record<'_>) -> bool,
+    ) -> Result<(), Cause> {
+        let mut parts = Vec::new();
+        self.accept_fetch(at, |number, index, part| {
+            let walked = Decoder::walk(part.bytes, part.head.high_watermark).ok();
+            let ahead = walked.filter(|walked| walked.batches > 0).map(|it| (it.next, it.epoch));
+            parts.push((number, index, ahead));
+        })?;
+        parts.iter().for_each(|&(_, index, ahead)| self.readings[index].ahead = ahead);
+        let prefetched = self.request(cx, at);
+        parts.iter().for_each(|&(_, index, _)| self.readings[index].ahead = None);
+        let response: FetchResponse<'_> = self.sources[at].link.response()?;
+        for (number, index, _) in parts {
+            let reading = &mut self.readings[index];
+            if let Err(cause) = reading.visit(&mut self.decoder, response.parts[number], visit) {
+                let error = self.subscription.error(reading.place.partition(), cause);
+                self.failure.get_or_insert(error);
             }
+            self.visited.push(reading.position());
         }
+        prefetched
+    }
+
+    /// Drops the connections that have had a request but no response for a whole timeout. Returns
+    /// true if the timer fired.
+    fn check_timeouts(&mut self, cx: &mut Context<'_>) -> bool {
+        let after = self.session.settings().options.request_timeout;
+        if self.timeout_timer.as_mut().poll(cx).is_pending() {
+            return false;
+        }
+        self.timeout_timer = self.session.net().pause(after + FETCH_WAIT);
+        self.for_each_source(|task, at| {
+            let link = &mut task.sources[at].link;
+            if link.is_silent() { Err(link.timed_out(Api::Fetch, after)) } else { Ok(()) }
+        });
+        true
+    }
+
+    /// Connects to the owners of the partitions, with backoff. The next poll returns any error.
+    pub(super) async fn connect(mut self: Box<Self>) -> Box<Self> {
+        let cause = loop {
+            if let Err(cause) = self.trouble.pause(&self.session).await {
+                break cause;
+            }
+            match self.attach().await {
+                Ok(()) => return self,
+                Err(cause) if may_pass(&cause) => self.trouble.note(cause),
+                Err(cause) => break cause,
+            }
+        };
+        let about = About::Topic(&self.subscription.topic);
+        self.failure = Some(Error::because(cause, Fate::NotAppended, about));
+        self.trouble = Trouble::default();
+        self
     }
 
     async fn attach(&mut self) -> Result<(), Cause> {
         let Subscription { topic, topic_id, .. } = &self.subscription;
         let owners = self.session.owners(topic, *topic_id).await?;
-        // A partition with a new owner means a restart. The old connection may still hold a
-        // response, which must not be taken beside that of the new owner.
+        // A new owner means a restart. The old connection may still hold a response, which must
+        // not be delivered in addition to the new owner's.
         for reading in &self.readings {
             let at = owners.binary_search_by_key(&reading.place.partition(), |owner| owner.index);
             let now = at.ok().map(|at| (owners[at].shard, owners[at].handle));

@@ -46,6 +46,8 @@ pub struct Done {
     pub result: Result<Met, ServerError>,
     /// The batch was also sent on an earlier connection, so it may be in the log despite an error.
     pub was_repeated: bool,
+    /// The encoded batch, if it was rejected.
+    pub bytes: Vec<u8>,
 }
 
 pub struct Sending {
@@ -393,12 +395,12 @@ impl Sending {
     }
 
     fn finish(&mut self, batch: Unacked, result: Result<Met, ServerError>) {
-        self.done.push_back(Done { sent: batch.sent, result, was_repeated: batch.was_repeated });
-        let mut bytes = batch.bytes;
-        if bytes.capacity() > 0 {
+        let Unacked { sent, was_repeated, mut bytes, .. } = batch;
+        if result.is_ok() && bytes.capacity() > 0 {
             bytes.clear();
-            self.spare.push(bytes);
+            self.spare.push(std::mem::take(&mut bytes));
         }
+        self.done.push_back(Done { sent, result, was_repeated, bytes });
     }
 
     /// Number of batches that [`Self::take_done`] will return.

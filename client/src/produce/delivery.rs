@@ -58,7 +58,7 @@ impl Outcome {
 
     /// Notes that a delivery was dropped. This races with `finish`: each side stores, fences, then
     /// loads the other's flag, so at least one of them reports the error.
-    fn ignore(&self) {
+    pub(crate) fn ignore(&self) {
         if !self.is_ignored.load(Ordering::Relaxed) {
             self.is_ignored.store(true, Ordering::Relaxed);
             fence(Ordering::SeqCst);

@@ -1,46 +1,48 @@
-//! Chooses the partitions of records.
+//! Chooses the partition of each record.
 
+use std::collections::VecDeque;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 
 use crate::core::partitioner::partition_for_key;
 
-/// A rule that chooses the partition of a record by its key.
+/// Maps a record's key to a partition.
 pub trait Partitioner: Send + Sync {
-    /// The partition, counted from 0. `partitions` is the number of all the topic's partitions.
+    /// Returns a partition below `partitions`, the topic's partition count.
     fn partition(&self, key: &[u8], partitions: u32) -> u32;
 }
 
-/// Spreads records over the partitions of a topic. Those without a key stay with one partition
-/// until it has got a whole batch, and then go to another one at random.
-pub(crate) struct Spread {
-    /// `None` stands for the rule of Kafka's Java client.
+/// Hashes keys to partitions. Keyless records stick to one partition for a batch, then move on
+/// round-robin.
+pub(crate) struct StickyPartitioner {
+    /// `None` selects Kafka's default.
     partitioner: Option<Arc<dyn Partitioner>>,
     partitions: u32,
-    /// The partitions that can be served. Records without a key go only to these.
-    served: Vec<u32>,
-    present: u32,
-    /// Bytes that `present` has got since it was chosen.
+    /// The partitions that take keyless records, the current one first.
+    rotation: VecDeque<u32>,
+    /// Partitions taken out of the rotation after a storage error.
+    excluded: Vec<u32>,
+    /// Bytes sent to the current partition since it was chosen.
     bytes: usize,
-    dice: u64,
 }
 
-impl Spread {
+impl StickyPartitioner {
     pub(crate) fn new(
         partitioner: Option<Arc<dyn Partitioner>>,
         partitions: u32,
-        served: Vec<u32>,
-    ) -> Spread {
-        let dice = RandomState::new().hash_one(0u8) | 1;
-        let mut spread = Spread { partitioner, partitions, served, present: 0, bytes: 0, dice };
-        spread.go_on();
-        spread
+        online: Vec<u32>,
+    ) -> StickyPartitioner {
+        // A random start spreads short-lived producers evenly.
+        let start = RandomState::new().hash_one(0u8) as usize % online.len().max(1);
+        let mut rotation = VecDeque::from(online);
+        rotation.rotate_left(start);
+        StickyPartitioner { partitioner, partitions, rotation, excluded: Vec::new(), bytes: 0 }
     }
 
-    /// Counts one more partition. As in Kafka, this changes the partition of most keys.
-    pub(crate) fn add_partition(&mut self, is_served: bool) {
-        if is_served {
-            self.served.push(self.partitions);
+    /// As in Kafka, a new partition count remaps most keys.
+    pub(crate) fn add_partition(&mut self, is_online: bool) {
+        if is_online {
+            self.rotation.push_back(self.partitions);
         }
         self.partitions += 1;
     }
@@ -52,28 +54,39 @@ impl Spread {
         }
     }
 
-    /// The partition for a record without a key.
-    pub(crate) fn present(&self) -> u32 {
-        self.present
+    /// The partition for a keyless record.
+    pub(crate) fn current(&self) -> u32 {
+        self.rotation.front().copied().unwrap_or(0)
     }
 
-    /// Counts a record that went to [`Self::present`].
+    /// Counts a record that went to [`Self::current`].
     pub(crate) fn count(&mut self, bytes: usize, batch_bytes: usize) {
         self.bytes += bytes;
         if self.bytes >= batch_bytes {
-            self.go_on();
+            self.rotate();
         }
     }
 
-    fn go_on(&mut self) {
+    pub(crate) fn rotate(&mut self) {
         self.bytes = 0;
-        // xorshift: the numbers need not be good ones.
-        self.dice ^= self.dice << 13;
-        self.dice ^= self.dice >> 7;
-        self.dice ^= self.dice << 17;
-        let others: u64 = self.served.len() as u64;
-        let chosen = self.dice.checked_rem(others).and_then(|at| self.served.get(at as usize));
-        self.present = chosen.copied().unwrap_or(0);
+        self.rotation.rotate_left(self.rotation.len().min(1));
+    }
+
+    /// Takes a partition out of the rotation, unless it is the last. Returns true if it did.
+    pub(crate) fn exclude(&mut self, partition: u32) -> bool {
+        let at = self.rotation.iter().position(|known| *known == partition);
+        let removed =
+            at.filter(|_| self.rotation.len() > 1).and_then(|at| self.rotation.remove(at));
+        self.excluded.extend(removed);
+        removed.is_some()
+    }
+
+    pub(crate) fn is_excluded(&self, partition: u32) -> bool {
+        self.excluded.contains(&partition)
+    }
+
+    pub(crate) fn readmit_all(&mut self) {
+        self.rotation.extend(self.excluded.drain(..));
     }
 }
 
@@ -83,12 +96,12 @@ mod tests {
 
     #[test]
     fn records_without_a_key_change_the_partition_only_after_a_batch() {
-        let mut spread = Spread::new(None, 9, vec![2, 5, 7]);
+        let mut spread = StickyPartitioner::new(None, 9, vec![2, 5, 7]);
         let mut seen = [0; 9];
         for _ in 0..300 {
-            let chosen = spread.present();
+            let chosen = spread.current();
             for _ in 0..9 {
-                assert_eq!(spread.present(), chosen);
+                assert_eq!(spread.current(), chosen);
                 spread.count(10, 100);
             }
             spread.count(10, 100);

@@ -1,5 +1,5 @@
-//! The task of a producer: it sends the batches of its [`Buffer`], and connects again when a
-//! connection is lost. What is sent when is decided in `core/sending.rs`.
+//! A producer's task: it sends the batches of the [`Accumulator`] and reconnects after a lost
+//! connection. [`Sending`] decides what to send when.
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
@@ -7,154 +7,140 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Instant;
 
-use super::Sender;
-use super::buffer::{Batch, Buffer};
-use super::delivery::{Outcome, Stored};
+use super::buffer::{Accumulator, QueuedBatch, Receipt};
+use super::bulk::{LoadEvent, Loader, stable_log_end};
+use super::config::ProducerConfig;
+use super::delivery::Stored;
 use crate::core::error::Error as Cause;
 use crate::core::growth::{METADATA_MAX_AGE, PartitionCount};
 use crate::core::identity::{IDEMPOTENT_IN_FLIGHT_MAX, Identity};
 use crate::core::machine::Answer;
 use crate::core::sending::{AfterRefusal, Next, Sending};
-use crate::error::{About, Error, ErrorKind, Fate, Result};
+use crate::error::{About, Error, ErrorKind, Fate};
 use crate::net::link::Link;
+use crate::net::metadata::Topic;
 use crate::net::session::Session;
 use crate::net::trouble::{Trouble, may_pass};
 use crate::net::{Net, Pause, Stream};
-use ringlog_wire::format::batch::Codec;
+use crate::record::Appended;
+use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::frame;
 use ringlog_wire::protocol::metadata::{MetadataRequest, PartitionMeta};
+use ringlog_wire::protocol::produce::ProduceResponse;
 use ringlog_wire::protocol::{Api, produce};
-use ringlog_wire::types::{AckLevel, ShardId};
+use ringlog_wire::types::{AckLevel, Offset, ShardId};
 
-/// The choices of the user.
-#[derive(Copy, Clone, Debug)]
-pub struct Rules {
-    pub ack: AckLevel,
-    pub codec: Codec,
-    /// Compression level, on the codec's own scale.
-    pub level: Option<i32>,
-}
-
-/// A batch whose ack is awaited.
-struct Leaving {
-    /// Its number in [`Sending`].
-    sent: u64,
-    /// Its number in [`Buffer`].
-    number: u64,
-    charge: usize,
-    outcome: Arc<Outcome>,
-}
-
-/// The next step of the task, when it can't go on by sending and receiving.
-enum Turn {
+/// A step that needs more than sending and receiving on the current connections.
+enum Action {
     Connect(ShardId),
     /// A metadata request is due, and there is no connection for it.
     Refresh,
     End,
 }
 
-/// A connection that can't be used any more.
+/// A broken connection.
 struct Lost(ShardId, Cause);
 
-pub struct Task<N: Net> {
+pub(super) struct SendTask<N: Net> {
     session: Session<N>,
     topic: String,
     topic_id: [u8; 16],
-    rules: Rules,
-    buffer: Arc<Buffer>,
+    config: ProducerConfig,
+    buffer: Arc<Accumulator>,
     sending: Sending,
     links: Vec<Link<N::Stream>>,
-    /// The batches on the way, by partition.
-    leaving: Vec<VecDeque<Leaving>>,
+    /// The unacked batches of each partition, with their numbers in [`Sending`].
+    unacked: Vec<VecDeque<(u64, Receipt)>>,
     growth: PartitionCount,
-    /// Wakes the task for the next metadata request.
     metadata_timer: Pause,
-    /// The shard that owes the answer to a metadata request.
+    /// The shard with an outstanding metadata request.
     metadata_from: Option<ShardId>,
+    /// Fires no later than the oldest open batch expires.
+    linger_timer: Option<Pause>,
+    /// Fires once per request timeout, to find unresponsive connections.
+    timeout_timer: Pause,
     trouble: Trouble,
-    /// Ends when it is time to look for connections that say nothing.
-    patience: Pause,
+    loader: Option<Loader>,
 }
 
-impl<N: Net> Task<N> {
-    pub fn start(
+impl<N: Net> SendTask<N> {
+    pub(super) fn new(
         session: Session<N>,
-        topic: (String, [u8; 16]),
-        owners: &[PartitionMeta],
-        identity: Identity,
-        rules: Rules,
-        buffer: Arc<Buffer>,
-    ) -> Sender {
-        let patience = session.net().pause(session.settings().options.request_timeout);
-        let task = Task {
-            growth: PartitionCount::new(topic.1, owners.len()),
+        name: &str,
+        topic: &Topic,
+        identity: Option<Identity>,
+        mut config: ProducerConfig,
+        buffer: Arc<Accumulator>,
+    ) -> SendTask<N> {
+        let loader = config.bulk.take().map(Loader::new);
+        let policy = if loader.is_some() { AfterRefusal::Report } else { AfterRefusal::SendAgain };
+        SendTask {
+            topic: name.to_owned(),
+            topic_id: topic.id,
+            config,
+            buffer,
+            sending: Sending::new(&topic.partitions, identity, policy, 0),
+            links: Vec::new(),
+            unacked: topic.partitions.iter().map(|_| VecDeque::new()).collect(),
+            growth: PartitionCount::new(topic.id, topic.partitions.len()),
             metadata_timer: session.net().pause(METADATA_MAX_AGE),
             metadata_from: None,
-            session,
-            topic: topic.0,
-            topic_id: topic.1,
-            rules,
-            buffer,
-            sending: Sending::new(owners, Some(identity), AfterRefusal::SendAgain, 0),
-            links: Vec::new(),
-            leaving: owners.iter().map(|_| VecDeque::new()).collect(),
+            linger_timer: None,
+            timeout_timer: session.net().pause(session.settings().options.request_timeout),
             trouble: Trouble::default(),
-            patience,
-        };
-        Box::pin(task.run())
+            loader,
+            session,
+        }
     }
 
-    async fn run(mut self) {
+    pub(super) async fn run(mut self) {
+        if let Err(cause) = self.preconnect().await {
+            self.give_up(cause, true);
+        }
         loop {
-            match poll_fn(|cx| self.poll_turn(cx)).await {
-                Ok(Turn::End) => return,
-                Ok(Turn::Connect(shard)) => self.connect(shard).await,
-                Ok(Turn::Refresh) => self.refresh().await,
-                Err(Lost(shard, cause)) => {
-                    self.links.retain(|link| link.shard() != shard);
-                    self.metadata_from.take_if(|from| *from == shard);
-                    self.sending.lost(shard);
-                    self.trouble.note(cause);
-                }
+            match poll_fn(|cx| self.poll_io(cx)).await {
+                Ok(Action::End) => return,
+                Ok(Action::Connect(shard)) => self.connect(shard).await,
+                Ok(Action::Refresh) => self.refresh().await,
+                Err(Lost(shard, cause)) => self.disconnect(shard, cause),
             }
         }
     }
 
-    /// Sends and receives what is possible without waiting.
-    fn poll_turn(&mut self, cx: &mut Context<'_>) -> Poll<std::result::Result<Turn, Lost>> {
-        if let Some(turn) = self.send(cx)? {
-            return Poll::Ready(Ok(turn));
+    /// Sends and receives as much as possible without blocking.
+    fn poll_io(&mut self, cx: &mut Context<'_>) -> Poll<Result<Action, Lost>> {
+        if let Some(action) = self.send(cx)? {
+            return Poll::Ready(Ok(action));
         }
         if self.receive(cx)? {
-            self.tell_results();
-            // The answers have made room for more.
-            if let Some(turn) = self.send(cx)? {
-                return Poll::Ready(Ok(turn));
+            self.complete_batches();
+            if let Some(action) = self.send(cx)? {
+                return Poll::Ready(Ok(action));
             }
         }
         if self.buffer.is_over() {
-            return Poll::Ready(Ok(Turn::End));
+            return Poll::Ready(Ok(Action::End));
         }
-        if let Some(turn) = self.ask_for_metadata(cx)? {
-            return Poll::Ready(Ok(turn));
+        self.check_timeouts(cx)?;
+        if self.loader.is_some() {
+            self.buffer.set_drained(self.links.iter().all(Link::can_begin));
+        } else if let Some(action) = self.ask_for_metadata(cx)? {
+            return Poll::Ready(Ok(action));
         }
-        self.find_silent(cx).map(Err)
+        Poll::Pending
     }
 
     /// Sends a metadata request between two batches, if one is due.
-    fn ask_for_metadata(
-        &mut self,
-        cx: &mut Context<'_>,
-    ) -> std::result::Result<Option<Turn>, Lost> {
+    fn ask_for_metadata(&mut self, cx: &mut Context<'_>) -> Result<Option<Action>, Lost> {
         let is_due =
             self.metadata_timer.as_mut().poll(cx).is_ready() || self.buffer.wants_metadata();
         if !is_due || self.metadata_from.is_some() {
             return Ok(None);
         }
         if self.links.is_empty() {
-            return Ok(Some(Turn::Refresh));
+            return Ok(Some(Action::Refresh));
         }
-        // If all connections are busy, their answers wake the task.
+        // If all connections are busy, their responses wake the task.
         let Some(link) = self.links.iter_mut().find(|link| link.can_begin()) else {
             return Ok(None);
         };
@@ -162,12 +148,12 @@ impl<N: Net> Task<N> {
         link.begin(&MetadataRequest::Names(vec![&self.topic]))
             .map_err(|cause| Lost(shard, cause))?;
         self.metadata_from = Some(shard);
-        cx.waker().wake_by_ref(); // the next turn sends it
+        cx.waker().wake_by_ref(); // the next poll sends it
         Ok(None)
     }
 
-    /// Tries once to connect, which also brings the metadata. No record is on its way, so a failure
-    /// is nobody's error.
+    /// Tries once to connect, which also refreshes the metadata. No record is in flight, so a
+    /// failure is not reported.
     async fn refresh(&mut self) {
         let first = self.sending.shard_of(0);
         self.sending.lost(first);
@@ -176,33 +162,34 @@ impl<N: Net> Task<N> {
         }
     }
 
-    /// Takes the result of a metadata request: the partitions that were added, in index order.
+    /// `added` holds the new partitions from a metadata response, in index order.
     fn add_partitions(&mut self, added: &[PartitionMeta]) {
         for owner in added {
             self.sending.add_partition(owner);
-            self.leaving.push(VecDeque::new());
+            self.unacked.push(VecDeque::new());
         }
         self.buffer.add_partitions(added);
         self.metadata_timer = self.session.net().pause(METADATA_MAX_AGE);
     }
 
-    /// Sends all batches that may leave, as far as the connections take them.
-    fn send(&mut self, cx: &mut Context<'_>) -> std::result::Result<Option<Turn>, Lost> {
+    /// Sends the ready batches, as far as the connections accept them.
+    fn send(&mut self, cx: &mut Context<'_>) -> Result<Option<Action>, Lost> {
         let now = Instant::now();
+        self.poll_linger(cx);
         self.take_batches(cx, now);
         if let Some(shard) = self.unconnected() {
-            return Ok(Some(Turn::Connect(shard)));
+            return Ok(Some(Action::Connect(shard)));
         }
         for link in &mut self.links {
             let shard = link.shard();
-            send_over(link, &mut self.sending, self.rules.ack, now, cx)
+            send_over(link, &mut self.sending, self.config.ack, now, cx)
                 .map_err(|cause| Lost(shard, cause))?;
         }
         Ok(None)
     }
 
-    /// Takes all answers that have come. Returns whether there were any.
-    fn receive(&mut self, cx: &mut Context<'_>) -> std::result::Result<bool, Lost> {
+    /// Handles all received responses. Returns true if there were any.
+    fn receive(&mut self, cx: &mut Context<'_>) -> Result<bool, Lost> {
         let mut any = false;
         for at in 0..self.links.len() {
             while let Poll::Ready(answer) = self.links[at].poll_answer(cx) {
@@ -214,70 +201,81 @@ impl<N: Net> Task<N> {
         Ok(any)
     }
 
-    /// A shard that something has to be sent to, and that has no connection.
+    /// A shard with queued requests but no connection.
     fn unconnected(&self) -> Option<ShardId> {
         let is_connected = |shard| self.links.iter().any(|link| link.shard() == shard);
         let mut shards = self.sending.shards();
         shards.find(|shard| !self.sending.is_idle(*shard) && !is_connected(*shard))
     }
 
-    /// Gives the batches that may leave to [`Sending`].
+    /// Closes the batches whose linger time has expired, and sets the timer for the next one.
+    fn poll_linger(&mut self, cx: &mut Context<'_>) {
+        while self.config.linger.is_some()
+            && let Some(left) = self.buffer.close_expired(cx)
+        {
+            let timer = self.linger_timer.get_or_insert_with(|| self.session.net().pause(left));
+            if timer.as_mut().poll(cx).is_pending() {
+                return;
+            }
+            self.linger_timer = None;
+        }
+    }
+
+    /// Moves the ready batches to [`Sending`], within the in-flight limits.
     fn take_batches(&mut self, cx: &Context<'_>, now: Instant) {
+        let unacked_max = self.config.in_flight_max.clamp(1, IDEMPOTENT_IN_FLIGHT_MAX);
         loop {
-            let has_room = |partition: u32| {
+            let can_send = |partition: u32| {
                 let Some(part) = self.sending.position(partition) else { return false };
                 let load = self.sending.load(self.sending.shard_of(part));
                 load < self.session.settings().options.in_flight_max
-                    && self.sending.has_room(part, IDEMPOTENT_IN_FLIGHT_MAX, now)
+                    && self.sending.has_room(part, unacked_max, now)
             };
-            match self.buffer.next(cx, has_room) {
+            match self.buffer.next(cx, can_send) {
                 Some(batch) => self.seal(batch),
                 None => return,
             }
         }
     }
 
-    /// Finishes a batch: its checksum is computed once, and its bytes are not copied any more.
-    fn seal(&mut self, mut batch: Batch) {
-        let Some(part) = self.sending.position(batch.partition) else { return };
-        self.sending.mark(part, &mut batch.builder);
-        let records = batch.builder.records_count().cast_unsigned();
-        let memory = self.sending.spare();
-        let sealed = batch.builder.finish_into(self.rules.codec, self.rules.level, memory);
-        let max = self.batches_bytes_max();
-        let refused = match sealed {
+    /// Compresses and checksums a batch. Its bytes are not copied again.
+    fn seal(&mut self, batch: QueuedBatch) {
+        let QueuedBatch { mut builder, encoded, receipt, .. } = batch;
+        let partition = receipt.partition;
+        let Some(part) = self.sending.position(partition) else { return };
+        let sealed = if let Some(mut bytes) = encoded {
+            self.sending.stamp(part, &mut bytes);
+            Ok(bytes)
+        } else {
+            self.sending.mark(part, &mut builder);
+            builder.finish_into(self.config.codec, None, self.sending.spare())
+        };
+        let max = request_bytes_max(&self.session);
+        let error = match sealed {
             Ok(bytes) if bytes.len() <= max => {
-                let sent = self.sending.push(part, bytes, records).number;
-                let Batch { number, charge, outcome, .. } = batch;
-                self.leaving[part].push_back(Leaving { sent, number, charge, outcome });
-                return self.buffer.recycle(batch.builder);
+                let number = self.sending.push(part, bytes, receipt.summary.records).number;
+                self.unacked[part].push_back((number, receipt));
+                return self.buffer.recycle(builder);
             }
             Ok(bytes) => {
-                let (place, len) = (self.about(batch.partition).text(), bytes.len());
+                let (place, len) = (self.about(partition).text(), bytes.len());
                 let text = format!(
                     "{place}: a batch of {len} bytes is too large: this server takes at most {max}"
                 );
-                Error::new(ErrorKind::TooLarge, Some(batch.partition), text)
+                Error::new(ErrorKind::TooLarge, Some(partition), text)
             }
             Err(error) => {
-                let about = self.about(batch.partition);
-                Error::because(Cause::Codec(error), Fate::NotAppended, about)
+                Error::because(Cause::Codec(error), Fate::NotAppended, self.about(partition))
             }
         };
-        batch.outcome.finish(Err(refused));
-        self.buffer.finish(batch.partition, batch.number, batch.charge);
-    }
-
-    fn batches_bytes_max(&self) -> usize {
-        let max = self.session.info().limits.frame_bytes_max as usize;
-        max.saturating_sub(produce::BATCHES_AT - frame::PREFIX)
+        self.reject(receipt, error);
     }
 
     fn about(&self, partition: u32) -> About<'_> {
         About::Partition(&self.topic, partition)
     }
 
-    fn take_answer(&mut self, at: usize, answer: &Answer) -> std::result::Result<(), Cause> {
+    fn take_answer(&mut self, at: usize, answer: &Answer) -> Result<(), Cause> {
         let link = &self.links[at];
         let shard = link.shard();
         let taken = match (answer.api, link.check(answer)?) {
@@ -299,68 +297,189 @@ impl<N: Net> Task<N> {
         taken.map_err(Cause::Server)
     }
 
-    /// Tells the deliveries what became of their batches.
-    fn tell_results(&mut self) {
+    /// Completes the deliveries of all acked and rejected batches.
+    fn complete_batches(&mut self) {
         while let Some(done) = self.sending.next_done() {
             let partition = done.sent.partition;
-            let result = match done.result {
+            let Some(receipt) = self.take_receipt(partition, done.sent.number) else { continue };
+            match done.result {
                 Ok(met) => {
                     self.trouble = Trouble::default();
-                    Ok(Stored { base: met.base.map(|base| base.get()), level: met.level_met })
+                    let (offset, level) = (met.base.map(Offset::get), met.level_met);
+                    let pending =
+                        self.buffer.complete(&receipt, Ok(Stored { base: offset, level }));
+                    if let Some(loader) = &mut self.loader {
+                        loader.acked(
+                            receipt.summary,
+                            Appended { partition, offset, level },
+                            pending,
+                        );
+                    }
                 }
-                Err(error) => Err(Error::refused(error, done.was_repeated, self.about(partition))),
-            };
-            self.tell(partition, done.sent.number, result);
+                Err(error) => {
+                    let error = Error::refused(error, done.was_repeated, self.about(partition));
+                    if self.fails_over(&receipt, &error) {
+                        self.buffer.requeue(receipt, done.bytes);
+                    } else {
+                        self.reject(receipt, error);
+                    }
+                }
+            }
         }
     }
 
-    fn tell(&mut self, partition: u32, sent: u64, result: Result<Stored>) {
-        let Some(part) = self.sending.position(partition) else { return };
-        let leaving = &mut self.leaving[part];
-        let at = leaving.iter().position(|leaving| leaving.sent == sent);
-        if let Some(leaving) = at.and_then(|at| leaving.remove(at)) {
-            leaving.outcome.finish(result);
-            self.buffer.finish(partition, leaving.number, leaving.charge);
+    fn take_receipt(&mut self, partition: u32, number: u64) -> Option<Receipt> {
+        let unacked = &mut self.unacked[self.sending.position(partition)?];
+        let at = unacked.iter().position(|(known, _)| *known == number)?;
+        unacked.remove(at).map(|(_, receipt)| receipt)
+    }
+
+    /// True if a rejected batch goes to another partition: after a storage error, and for the
+    /// batches behind that one.
+    fn fails_over(&self, receipt: &Receipt, error: &Error) -> bool {
+        if self.loader.as_ref().is_none_or(|loader| !loader.load.failover)
+            || self.buffer.has_failed()
+        {
+            return false;
+        }
+        let is_storage_error = error.server_code() == Some(ErrorCode::KafkaStorageError);
+        if is_storage_error && self.buffer.partitioner(|it| it.exclude(receipt.partition)) {
+            self.emit(LoadEvent::FailedOver { batch: receipt.summary, error });
+        }
+        self.buffer.partitioner(|it| it.is_excluded(receipt.partition))
+    }
+
+    fn reject(&self, receipt: Receipt, error: Error) {
+        if self.loader.is_some() {
+            self.emit(LoadEvent::Rejected { batch: receipt.summary, error: &error });
+            self.buffer.fail_from(receipt.summary.first, &error, true);
+        }
+        self.buffer.complete(&receipt, Err(error));
+    }
+
+    fn emit(&self, event: LoadEvent<'_>) {
+        if let Some(loader) = &self.loader {
+            (loader.load.listener)(event);
         }
     }
 
-    /// Finds a connection whose server owes answers, but has said nothing for a whole time-out.
-    fn find_silent(&mut self, cx: &mut Context<'_>) -> Poll<Lost> {
+    /// Fails a connection that has had outstanding requests but no response for a whole timeout.
+    fn check_timeouts(&mut self, cx: &mut Context<'_>) -> Result<(), Lost> {
         let after = self.session.settings().options.request_timeout;
-        while self.patience.as_mut().poll(cx).is_ready() {
-            self.patience = self.session.net().pause(after);
-            let mut silent = None;
-            for link in &mut self.links {
-                if link.is_silent() {
-                    silent = Some((link.shard(), link.address().to_owned()));
-                }
-            }
-            if let Some((shard, address)) = silent {
-                let cause = Cause::TimedOut { address, api: Api::Produce, after };
-                return Poll::Ready(Lost(shard, cause));
+        while self.timeout_timer.as_mut().poll(cx).is_ready() {
+            self.timeout_timer = self.session.net().pause(after);
+            let silent = self.links.iter_mut().filter_map(|link| link.is_silent().then_some(link));
+            if let Some(link) = silent.last() {
+                return Err(Lost(link.shard(), link.timed_out(Api::Produce, after)));
             }
         }
-        Poll::Pending
+        Ok(())
     }
 
-    /// Connects to the shards that own the partitions of `shard` now. Gives up if this takes too
-    /// long, or can't help.
-    async fn connect(&mut self, shard: ShardId) {
-        self.sending.lost(shard); // nothing is on the way without a connection
-        loop {
-            if let Err(cause) = self.trouble.pause(&self.session).await {
-                let for_good = !may_pass(&cause);
-                return self.give_up(cause, for_good);
+    fn disconnect(&mut self, shard: ShardId, cause: Cause) {
+        self.complete_batches(); // acks may have arrived just before the error
+        self.links.retain(|link| link.shard() != shard);
+        self.metadata_from.take_if(|from| *from == shard);
+        self.sending.lost(shard);
+        if self.config.is_idempotent || self.loader.is_some() || self.sending.is_idle(shard) {
+            self.note_failure(cause);
+        } else {
+            self.give_up(cause, false); // resending could store duplicates
+        }
+    }
+
+    fn note_failure(&mut self, cause: Cause) {
+        match &mut self.loader {
+            Some(loader) => loader.last_error = Some(cause),
+            None => self.trouble.note(cause),
+        }
+    }
+
+    /// Connects to the partitions of a bulk load, so that it fails before it reads any input.
+    async fn preconnect(&mut self) -> Result<(), Cause> {
+        let partitions = self.loader.as_ref().map(|loader| loader.load.partitions.clone());
+        for partition in partitions.unwrap_or_default() {
+            let Some(part) = self.sending.position(partition) else { continue };
+            let shard = self.sending.shard_of(part);
+            if !self.links.iter().any(|link| link.shard() == shard) {
+                self.attach(shard).await?;
             }
-            match self.attach(shard).await {
+        }
+        Ok(())
+    }
+
+    /// Connects to the current owners of the partitions of `shard`, with backoff. Gives up when
+    /// the retries run out or cannot help.
+    async fn connect(&mut self, shard: ShardId) {
+        self.sending.lost(shard); // nothing is in flight without a connection
+        loop {
+            if let Err(cause) = self.back_off().await {
+                let is_fatal = self.loader.is_some() || !may_pass(&cause);
+                return self.give_up(cause, is_fatal);
+            }
+            match self.reattach(shard).await {
                 Ok(()) => return,
-                Err(cause) if may_pass(&cause) => self.trouble.note(cause),
+                Err(cause) if may_pass(&cause) => self.note_failure(cause),
                 Err(cause) => return self.give_up(cause, true),
             }
         }
     }
 
-    async fn attach(&mut self, shard: ShardId) -> std::result::Result<(), Cause> {
+    async fn back_off(&mut self) -> Result<(), Cause> {
+        let Some(loader) = &mut self.loader else { return self.trouble.pause(&self.session).await };
+        let delay = loader.next_attempt(self.config.is_idempotent)?;
+        self.session.net().pause(delay).await;
+        Ok(())
+    }
+
+    async fn reattach(&mut self, shard: ShardId) -> Result<(), Cause> {
+        let Some(Loader { load, .. }) = &self.loader else { return self.attach(shard).await };
+        let mut log_end = None;
+        if let (false, Some(expected), &[partition]) =
+            (self.config.is_idempotent, load.log_end, load.partitions.as_slice())
+        {
+            let end = stable_log_end(&mut self.session, &self.topic, partition).await?;
+            self.attach(shard).await?;
+            self.ack_stored(partition, expected, end)?;
+            log_end = Some(end);
+        } else {
+            self.attach(shard).await?;
+        }
+        self.buffer.partitioner(|it| it.readmit_all()); // a restart may have brought a disk back
+        self.emit(LoadEvent::Reconnected { log_end });
+        Ok(())
+    }
+
+    /// Acks the unacked batches that a sole writer finds between the offsets `expected` and `end`.
+    fn ack_stored(&mut self, partition: u32, expected: i64, end: i64) -> Result<(), Cause> {
+        let mut bases = vec![expected];
+        for sent in self.sending.unacked() {
+            bases.push(bases[bases.len() - 1] + i64::from(sent.records));
+        }
+        let stored = bases.iter().position(|base| *base == end);
+        let Some((stored, part)) = stored.zip(self.sending.position(partition)) else {
+            self.emit(LoadEvent::LogEndMismatch { expected, end });
+            let what = format!("the log ends at {end}, which fits none of the batches sent");
+            return Err(Cause::Records {
+                topic: self.topic.clone(),
+                partition,
+                offset: expected,
+                what,
+            });
+        };
+        let shard = self.sending.shard_of(part);
+        for base in &bases[..stored] {
+            let base = Offset::new(*base).unwrap_or_default();
+            let (level_met, log_start) = (AckLevel::Durable, Offset::ZERO);
+            let ack = ProduceResponse { base, append_time: -1, level_met, log_start };
+            self.sending.sent(shard, Instant::now());
+            self.sending.batch_answered(shard, Ok(ack)).map_err(Cause::Server)?;
+        }
+        self.complete_batches();
+        Ok(())
+    }
+
+    async fn attach(&mut self, shard: ShardId) -> Result<(), Cause> {
         let owners = self.session.owners(&self.topic, self.topic_id).await?;
         let added = self.growth.added_among(&owners);
         self.add_partitions(&added);
@@ -382,25 +501,27 @@ impl<N: Net> Task<N> {
         Ok(())
     }
 
-    /// Fails all records that are queued or on the way. Later ones begin anew, unless it is
-    /// `for_good`.
-    fn give_up(&mut self, cause: Cause, for_good: bool) {
+    /// Fails all queued and in-flight records, and if `is_fatal`, all later ones too.
+    fn give_up(&mut self, cause: Cause, is_fatal: bool) {
         let cause = Arc::new(cause);
         self.links.clear();
         self.metadata_from = None;
         for (sent, may_be_in_log) in self.sending.give_up() {
             let fate = if may_be_in_log { Fate::Unknown } else { Fate::NotAppended };
             let error = Error::because(Arc::clone(&cause), fate, self.about(sent.partition));
-            self.tell(sent.partition, sent.number, Err(error));
+            if let Some(receipt) = self.take_receipt(sent.partition, sent.number) {
+                self.buffer.complete(&receipt, Err(error));
+            }
         }
         let error = Error::because(cause, Fate::NotAppended, About::Topic(&self.topic));
-        self.buffer.fail(&error, for_good);
+        self.emit(LoadEvent::GaveUp(&error));
+        self.buffer.fail_from(0, &error, is_fatal);
         self.trouble = Trouble::default();
     }
 }
 
-/// A task that ends too early, for example with its runtime, must leave nobody waiting.
-impl<N: Net> Drop for Task<N> {
+/// A task that is dropped early, for example with its runtime, must fail all pending deliveries.
+impl<N: Net> Drop for SendTask<N> {
     fn drop(&mut self) {
         if !self.buffer.is_over() {
             let (address, unanswered) = (self.session.address().to_owned(), 0);
@@ -409,13 +530,19 @@ impl<N: Net> Drop for Task<N> {
     }
 }
 
+/// Maximum bytes of batches in one produce request.
+pub(super) fn request_bytes_max<N: Net>(session: &Session<N>) -> usize {
+    let max = session.info().limits.frame_bytes_max as usize;
+    max.saturating_sub(produce::BATCHES_AT - frame::PREFIX)
+}
+
 fn send_over<S: Stream>(
     link: &mut Link<S>,
     sending: &mut Sending,
     ack: AckLevel,
     now: Instant,
     cx: &mut Context<'_>,
-) -> std::result::Result<(), Cause> {
+) -> Result<(), Cause> {
     let shard = link.shard();
     while let Poll::Ready(sent) = link.poll_send(cx, sending.last_sent(shard)) {
         sent?;

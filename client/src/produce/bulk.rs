@@ -1,0 +1,123 @@
+//! The producer's mode for `ringlog produce`, which loads ordered input and must know where to
+//! resume. It differs from the default in how it handles errors:
+//!
+//! - The first failed batch stops the producer. Only batches with earlier records are still sent.
+//! - Keyless batches may fail over to another partition after a storage error.
+//! - Without idempotence, a sole writer recovers from a lost connection by the log end offset.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::core::error::Error as Cause;
+use crate::error::Error;
+use crate::net::Net;
+use crate::net::admin::Find;
+use crate::net::backoff::Backoff;
+use crate::net::session::Session;
+use crate::record::Appended;
+
+/// The server may still be appending batches from a lost connection, so its log end offset counts
+/// only after standing still for this long.
+const LOG_END_STABLE_FOR: Duration = Duration::from_millis(100);
+
+#[derive(Clone)]
+pub struct BulkLoad {
+    /// The partitions to write to. The producer connects to their shards at once.
+    pub partitions: Vec<u32>,
+    /// True if any batch may go to any of `partitions`.
+    pub failover: bool,
+    /// Reconnect attempts before giving up. An ack resets the count.
+    pub retries: u32,
+    /// The log end offset of the only partition, for as long as no other writer shows up.
+    pub log_end: Option<i64>,
+    pub listener: Arc<dyn Fn(LoadEvent<'_>) + Send + Sync>,
+}
+
+/// The contents of a batch. Records are numbered from 0 in the order in which they were queued.
+#[derive(Copy, Clone, Debug)]
+pub struct BatchSummary {
+    pub first: u64,
+    /// Records between `first` and `last` may be in batches of other partitions.
+    pub last: u64,
+    pub records: u32,
+    /// Bytes of keys and values.
+    pub payload_bytes: u64,
+}
+
+pub enum LoadEvent<'a> {
+    /// `at` locates the batch's first record. No record before `first_pending` awaits a response.
+    Acked {
+        batch: BatchSummary,
+        at: Appended,
+        first_pending: u64,
+    },
+    Rejected {
+        batch: BatchSummary,
+        error: &'a Error,
+    },
+    /// The partition of `error` gets no more batches until the next reconnect.
+    FailedOver {
+        batch: BatchSummary,
+        error: &'a Error,
+    },
+    /// `log_end` is the offset that a producer without idempotence has resumed from.
+    Reconnected {
+        log_end: Option<i64>,
+    },
+    /// The log end offset fits none of the batches sent since `expected`. `GaveUp` follows.
+    LogEndMismatch {
+        expected: i64,
+        end: i64,
+    },
+    GaveUp(&'a Error),
+}
+
+/// The task's state in a bulk load.
+pub(super) struct Loader {
+    pub(super) load: BulkLoad,
+    attempts: u32,
+    /// The error that ended the last connection or attempt.
+    pub(super) last_error: Option<Cause>,
+}
+
+impl Loader {
+    pub(super) fn new(load: BulkLoad) -> Loader {
+        Loader { load, attempts: 0, last_error: None }
+    }
+
+    pub(super) fn acked(&mut self, batch: BatchSummary, at: Appended, first_pending: u64) {
+        let log_end = self.load.log_end.filter(|end| at.offset == Some(*end));
+        self.load.log_end = log_end.map(|end| end + i64::from(batch.records));
+        self.attempts = 0;
+        (self.load.listener)(LoadEvent::Acked { batch, at, first_pending });
+    }
+
+    /// The delay before the next reconnect attempt, or the last error if there must be none.
+    pub(super) fn next_attempt(&mut self, is_idempotent: bool) -> Result<Duration, Cause> {
+        let Some(cause) = self.last_error.take() else { return Ok(Duration::ZERO) };
+        let can_resume = is_idempotent || self.load.log_end.is_some();
+        let attempts_max = self.load.retries.saturating_add(1);
+        self.attempts += 1;
+        let delay = Backoff { attempts_max, ..Backoff::default() }.delay(self.attempts);
+        delay.filter(|_| can_resume && cause.asks_to_reconnect()).ok_or(cause)
+    }
+}
+
+/// Waits until a partition's log stops growing, and returns its end. All records are then durable.
+pub(super) async fn stable_log_end<N: Net>(
+    session: &mut Session<N>,
+    topic: &str,
+    partition: u32,
+) -> Result<i64, Cause> {
+    session.forget(topic);
+    let mut last = None;
+    loop {
+        // The flush raises the high watermark to the last written record.
+        session.flush(topic, partition).await?;
+        let end = session.find(topic, partition, Find::Latest).await?;
+        if last.replace(end) == Some(end) {
+            return Ok(end);
+        }
+        session.net().pause(LOG_END_STABLE_FOR).await;
+    }
+}
