@@ -29,8 +29,8 @@ pub fn defer_signals(final_message: impl Fn() -> String + Send + Sync + 'static)
     watch(final_message, GRACE);
 }
 
-/// Makes the first signal print the message from `final_message` and terminate the command. For work
-/// that is safe to abort at any point.
+/// Makes the first signal print the message from `final_message` and terminate the command. For
+/// work that is safe to abort at any point.
 pub fn abort_with(final_message: impl Fn() -> String + Send + Sync + 'static) {
     watch(final_message, Duration::ZERO);
 }

@@ -67,12 +67,6 @@ impl OffsetQuery {
     }
 }
 
-/// The current time in milliseconds since 1970.
-pub fn now_ms() -> i64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
-}
-
 /// Parses a time relative to the local clock and time zone.
 pub fn parse(text: &str) -> Result<TimeArg, String> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();

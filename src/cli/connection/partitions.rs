@@ -16,6 +16,7 @@ pub struct SelectedPartitions {
     pub served: Vec<u32>,
     /// The topic's partition count.
     pub count: u32,
+    pub topic_id: [u8; 16],
     pub offline: OfflinePartitions,
 }
 
@@ -41,7 +42,7 @@ pub fn selected(
     if known.error != 0 {
         return Err(Failure(format!("topic {topic}: {}", name_of(known.error))));
     }
-    let count = known.partitions.len();
+    let (count, topic_id) = (known.partitions.len(), known.id);
     let wanted = known.partitions.iter().filter(|one| partition.is_none_or(|p| p == one.index));
     let (served, away): (Vec<_>, Vec<_>) = wanted.copied().partition(|one| one.error == 0);
     if served.is_empty() && away.is_empty() {
@@ -64,7 +65,12 @@ pub fn selected(
     if partition.is_some() && !offline.is_empty() {
         return Err(Failure::told());
     }
-    Ok(SelectedPartitions { served, count: u32::try_from(count).unwrap_or(u32::MAX), offline })
+    Ok(SelectedPartitions {
+        served,
+        count: u32::try_from(count).unwrap_or(u32::MAX),
+        topic_id,
+        offline,
+    })
 }
 
 /// The state of each partition as the server describes it. Empty if the request fails.
@@ -74,7 +80,7 @@ pub fn states(client: &mut Client, topic: &str) -> BTreeMap<u32, String> {
 }
 
 /// True for a storage error, which affects only one partition.
-pub fn is_storage_error(error: &Error) -> bool {
+fn is_storage_error(error: &Error) -> bool {
     error.server_code() == Some(ErrorCode::KafkaStorageError)
 }
 

@@ -13,7 +13,7 @@ use ringlog_kafka::Code;
 use ringlog_kafka::consumer::{Assignment, PROTOCOL_TYPE, Subscription};
 use ringlog_kafka::messages::*;
 
-use super::Progress;
+use super::progress::{Positions, ReadProgress};
 use crate::cli::Failure;
 use crate::cli::connection::ServerArgs;
 use crate::cli::connection::coordinator::CoordinatorClient;
@@ -28,7 +28,7 @@ const REBALANCE_MS: i32 = 60_000;
 const ASSIGNOR: &str = "range";
 
 #[derive(Clone)]
-pub struct GroupMember {
+pub(super) struct GroupMember {
     requests: SyncSender<Request>,
     must_rejoin: Arc<AtomicBool>,
 }
@@ -44,22 +44,22 @@ struct Membership {
     coordinator: CoordinatorClient,
     group: String,
     topic: String,
-    progress: Progress,
+    progress: ReadProgress,
     /// The member id; empty until the coordinator assigns one.
     id: String,
     generation: i32,
     /// The topic's partition count at the start of this generation.
     partitions: usize,
     /// The committed positions of the assigned partitions.
-    committed: BTreeMap<u32, (i64, i32)>,
+    committed: Positions,
 }
 
 impl GroupMember {
-    pub fn start(
+    pub(super) fn start(
         server: &ServerArgs,
         group: &str,
         topic: &str,
-        progress: Progress,
+        progress: ReadProgress,
     ) -> Result<GroupMember, Failure> {
         let (requests, received) = sync_channel(0);
         let member = GroupMember { requests, must_rejoin: Arc::default() };
@@ -88,18 +88,18 @@ impl GroupMember {
         has_failed.recv().map_or(Ok(member), Err)
     }
 
-    pub fn must_rejoin(&self) -> bool {
+    pub(super) fn must_rejoin(&self) -> bool {
         self.must_rejoin.load(Ordering::Relaxed)
     }
 
     /// Joins the next generation and returns the assigned partitions. Resets the progress to their
     /// committed offsets.
-    pub fn join(&self) -> Result<Vec<u32>, Failure> {
+    pub(super) fn join(&self) -> Result<Vec<u32>, Failure> {
         self.request(Request::Join)
     }
 
     /// Commits and leaves the group, which triggers a rebalance.
-    pub fn leave(&self) -> Result<(), Failure> {
+    pub(super) fn leave(&self) -> Result<(), Failure> {
         self.request(Request::Leave)
     }
 
@@ -249,14 +249,15 @@ impl Membership {
                     start - 1
                 ));
             }
-            self.progress.begins(index, if offset < start { (start, -1) } else { (offset, epoch) });
+            self.progress
+                .start_at(index, if offset < start { (start, -1) } else { (offset, epoch) });
             self.committed.insert(index, (offset, epoch));
         }
         Ok(())
     }
 
     fn commit(&mut self) -> Result<(), Failure> {
-        let mut new = self.progress.written_out();
+        let mut new = self.progress.confirmed();
         new.retain(|partition, place| self.committed.get(partition) != Some(place));
         if new.is_empty() {
             return Ok(());

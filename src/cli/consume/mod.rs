@@ -1,27 +1,29 @@
-//! `ringlog consume`: prints records on standard output.
+//! `ringlog consume`: prints records to standard output.
 //!
-//! This file has the flags, and makes the command with which a later run can go on.
-//! [`super::reading`] reads the partitions, and [`super::following`] waits for new records.
+//! This file has the flags and the exit messages; [`reader`] has the main loop.
 
-mod following;
 mod member;
-mod reading;
+mod progress;
+mod reader;
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::collections::BTreeMap;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use clap::Args;
+use ringlog_client::{Isolation, Start};
 
-use self::following::Follower;
 use self::member::GroupMember;
-use self::reading::{Printer, Reader, Run};
-use super::args;
-use super::args::time::{self, TimeArg, now_ms};
-use super::connection::{ServerArgs, failed, partitions};
-use super::output::{StdoutWriter, exit_on_hangup, resume_hint};
-use super::{Failure, interrupt};
-use crate::client::{Backoff, Client, Error, Start};
-use crate::protocol::fetch::Isolation;
+use self::progress::ReadProgress;
+use self::reader::{ReadError, TopicReader};
+use super::args::time::{self, TimeArg};
+use super::connection::partitions::{self, SelectedPartitions};
+use super::connection::{RESTART_TIMEOUT, ServerArgs, failed};
+use super::output::{StdoutWriter, exit_on_hangup};
+use super::{Failure, args, interrupt};
+use crate::client::Backoff;
+
+/// How long the command tries to reconnect without `--follow`.
+const RECONNECT_BRIEFLY: Duration = Duration::from_millis(150);
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -63,7 +65,7 @@ pub struct ConsumeArgs {
     /// Start here: earliest, latest or an offset. 0:500,3:latest applies to partitions 0 and 3
     /// only.
     #[arg(long, default_value = "earliest", value_name = "WHERE", value_parser = begin)]
-    offset: Begin,
+    offset: StartOffsets,
     /// Start at the first record with this timestamp or later: 2026-01-31T12:00+01:00, 2026-01-31,
     /// -1h, or seconds or milliseconds since 1970.
     #[arg(long, value_name = "T", value_parser = time::parse, allow_hyphen_values = true,
@@ -95,38 +97,36 @@ pub struct ConsumeArgs {
     server: ServerArgs,
 }
 
-/// The place in each partition at which reading begins.
+/// The start position in each partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Begin {
+struct StartOffsets {
     by_partition: BTreeMap<u32, Start>,
     others: Start,
-    /// The number of the topic's partitions when the command began.
+    /// The topic's partition count when the command started.
     partitions: u32,
+    started: SystemTime,
 }
 
-impl Begin {
+impl StartOffsets {
     /// All records of a partition that was added later are new, so it is read from its start.
-    pub fn of(&self, partition: u32) -> Start {
-        let others = if partition < self.partitions { self.others } else { Start::Earliest };
-        self.by_partition.get(&partition).copied().unwrap_or(others)
+    fn of(&self, partition: u32) -> Start {
+        let others = if partition < self.partitions { &self.others } else { &Start::Earliest };
+        self.by_partition.get(&partition).unwrap_or(others).clone()
     }
 
-    /// True if reading begins at a time, so that the server has to find the offsets.
-    pub fn is_by_time(&self) -> bool {
-        matches!(self.others, Start::Time(_))
-    }
-
-    /// Replaces `latest` by the time `started`. A partition that was away at the start, and comes
-    /// back later, is then also read from that time on.
-    pub fn count_from(&mut self, started: i64) {
-        let starts = self.by_partition.values_mut().chain([&mut self.others]);
-        starts.filter(|start| **start == Start::Latest).for_each(|s| *s = Start::Time(started));
+    /// Like [`Self::of`], for a partition that was offline: `latest` means the command's start.
+    fn after_outage(&self, partition: u32) -> Start {
+        match self.of(partition) {
+            Start::Latest => Start::Time(self.started),
+            start => start,
+        }
     }
 }
 
-fn begin(text: &str) -> Result<Begin, String> {
+fn begin(text: &str) -> Result<StartOffsets, String> {
+    let (by_partition, started) = (BTreeMap::new(), SystemTime::now());
     let mut begin =
-        Begin { by_partition: BTreeMap::new(), others: Start::Earliest, partitions: u32::MAX };
+        StartOffsets { by_partition, others: Start::Earliest, partitions: u32::MAX, started };
     for one in text.split(',') {
         match one.split_once(':') {
             None => begin.others = offset(one)?,
@@ -161,240 +161,109 @@ fn isolation(text: &str) -> Result<Isolation, String> {
     }
 }
 
-/// Why reading ended early.
-pub struct Ended {
-    pub why: String,
-    /// The server is gone or does not answer, so that another run can go on later.
-    pub may_pass: bool,
-}
-
-impl From<Error> for Ended {
-    fn from(error: Error) -> Ended {
-        let may_pass = error.may_pass() || matches!(error, Error::TimedOut { .. });
-        Ended { why: error.to_string(), may_pass }
-    }
-}
-
-impl From<ringlog_client::Error> for Ended {
-    fn from(error: ringlog_client::Error) -> Ended {
-        let may_pass = error.may_pass();
-        Ended { why: failed(error).0, may_pass }
-    }
-}
-
 pub fn run(args: &ConsumeArgs) -> Result<(), Failure> {
-    let started = now_ms();
-    let mut client = args.connect()?;
-    let selected = partitions::selected(&mut client, &args.topic, args.partition)?;
-    let progress = Progress::default();
-    let mut run = Run {
-        topic: args.topic.clone(),
-        begin: args.begin(selected.count)?,
-        skip_damage: args.skip_damage,
-        isolation: args.isolation,
-        printer: Printer {
-            out: StdoutWriter::stdout()?,
-            json: args.json,
-            left: args.count.unwrap_or(u64::MAX),
-        },
+    let selected = args.select_partitions()?;
+    let reconnect = if args.follow { RESTART_TIMEOUT } else { RECONNECT_BRIEFLY };
+    let client = args.server.builder().reconnect(reconnect).connect(&args.server.address);
+    let progress = ReadProgress::default();
+    let mut reader = TopicReader {
+        args,
+        client: client.map_err(failed)?,
+        topic_id: selected.topic_id,
+        start: args.start_offsets(selected.count)?,
+        out: StdoutWriter::stdout()?,
+        left: args.count.unwrap_or(u64::MAX),
         offline: selected.offline,
         progress: progress.clone(),
         member: None,
-        // A group finds added partitions by itself, and shares them among its members.
+        // A group picks up added partitions by rebalancing.
         next_partition: (args.partition.is_none() && args.group.is_none())
             .then_some(selected.count),
+        returns: BTreeMap::new(),
     };
     if let Some(group) = &args.group {
-        return args.read_in_group(group, run, started);
+        return args.read_in_group(group, reader);
     }
-    let is_lone = args.partition.is_some() || selected.count == 1;
+    let is_single = args.partition.is_some() || selected.count == 1;
     let (has_count, has_epoch) = (args.count.is_some(), args.epoch.is_some());
-    let go_on = move || progress.go_on(is_lone, has_count, has_epoch);
+    let hint = move || progress.resume_hint(is_single, has_count, has_epoch);
     interrupt::defer_signals({
-        let go_on = go_on.clone();
-        move || format!("ended.{}", go_on())
+        let hint = hint.clone();
+        move || format!("ended.{}", hint())
     });
     if args.follow {
         exit_on_hangup(|| ())?;
     }
-    let read = args.read(&mut run, client, &selected.served, started);
-    run.printer.out.finish()?;
+    let read = reader.read(&selected.served);
+    reader.out.finish()?;
     match read {
-        // If the server is gone, the command can go on later, so the message says how. Other errors
-        // have their own advice.
-        Err(Ended { why, may_pass: true }) => Err(Failure(format!("{why}.{}", go_on()))),
-        Err(Ended { why, .. }) => Err(Failure(why)),
-        Ok(()) if interrupt::is_requested() => Err(Failure(format!("stopped.{}", go_on()))),
-        Ok(()) => run.offline.end(),
+        Err(error) if error.is_retriable => Err(Failure(format!("{}.{}", error.message, hint()))),
+        Err(error) => Err(Failure(error.message)),
+        Ok(()) if interrupt::is_requested() => Err(Failure(format!("stopped.{}", hint()))),
+        Ok(()) => reader.offline.end(),
     }
 }
 
 impl ConsumeArgs {
-    fn connect(&self) -> Result<Client, Failure> {
-        self.server.connect_with(match self.follow {
-            true => Backoff::default(),
-            false => Backoff { attempts_max: 3, ..Backoff::default() },
-        })
+    fn select_partitions(&self) -> Result<SelectedPartitions, Failure> {
+        let attempts_max = if self.follow { Backoff::default().attempts_max } else { 3 };
+        let mut client =
+            self.server.connect_with(Backoff { attempts_max, ..Backoff::default() })?;
+        partitions::selected(&mut client, &self.topic, self.partition)
     }
 
-    /// Prints the records that these partitions have, and with `--follow` those that come.
-    fn read(
-        &self,
-        run: &mut Run,
-        client: Client,
-        served: &[u32],
-        started: i64,
-    ) -> Result<(), Ended> {
-        let mut reader = Reader { run, client, epoch: self.epoch, follows: self.follow };
-        reader.up_to_ends(served)?;
-        let Reader { run, client, .. } = reader;
-        if !self.follow || run.ends() {
-            return Ok(());
-        }
-        let topic_id = client.metadata().topic(&self.topic).map_or([0; 16], |topic| topic.id);
-        drop(client); // the follower has connections of its own
-        run.begin.count_from(started);
-        Follower::connect(&self.server, run, topic_id)?.follow()
-    }
-
-    fn read_in_group(&self, group: &str, mut run: Run, started: i64) -> Result<(), Failure> {
-        const GO_ON: &str = "The same command goes on where the group is.";
-        interrupt::defer_signals(|| format!("ended. {GO_ON}"));
-        let member = GroupMember::start(&self.server, group, &self.topic, run.progress.clone())?;
-        run.member = Some(member.clone());
+    fn read_in_group(&self, group: &str, mut reader: TopicReader<'_>) -> Result<(), Failure> {
+        const HINT: &str = "The same command resumes from the group's offsets.";
+        interrupt::defer_signals(|| format!("ended. {HINT}"));
+        let member = GroupMember::start(&self.server, group, &self.topic, reader.progress.clone())?;
+        reader.member = Some(member.clone());
         if self.follow {
             let member = member.clone();
             exit_on_hangup(move || drop(member.leave()))?;
         }
         let read = loop {
             let assigned = member.join()?;
-            let mut client = self.connect()?;
-            let mut selected = partitions::selected(&mut client, &self.topic, None)?;
+            let mut selected = self.select_partitions()?;
             selected.narrow(&assigned);
-            run.offline = selected.offline;
-            let read = self.read(&mut run, client, &selected.served, started);
-            if read.is_err() || run.is_over() || !member.must_rejoin() {
+            (reader.topic_id, reader.offline) = (selected.topic_id, selected.offline);
+            let read = reader.read(&selected.served);
+            if read.is_err() || reader.is_done() || !member.must_rejoin() {
                 break read;
             }
         };
-        if let Err(Ended { why, may_pass: true }) = read {
-            return Err(Failure(format!("{why}. {GO_ON}")));
+        if let Err(ReadError { message, is_retriable: true, .. }) = read {
+            return Err(Failure(format!("{message}. {HINT}")));
         }
         let left = member.leave();
-        run.printer.out.finish()?;
-        if let Err(Ended { why, .. }) = read {
-            // If the topic is gone, this says so. The group's offsets have gone with it.
-            partitions::selected(&mut self.connect()?, &self.topic, None)?;
+        reader.out.finish()?;
+        if let Err(ReadError { message, .. }) = read {
+            self.select_partitions()?; // a deleted topic takes the group's offsets with it
             return Err(Failure(format!(
-                "{why}\nGroup {group:?} stays where it is. To move it, note its offsets (`ringlog \
-                 groups GROUP`), delete it (--delete), and consume with --offset."
+                "{message}\nGroup {group:?} keeps its offsets. To move them, note them (`ringlog \
+                 groups GROUP`), delete the group (--delete), and consume with --offset."
             )));
         }
         left?;
         if interrupt::is_requested() {
-            Err(Failure(format!("stopped. {GO_ON}")))
-        } else {
-            run.offline.end()
+            return Err(Failure(format!("stopped. {HINT}")));
         }
+        reader.offline.end()
     }
 
-    /// The place at which to begin in a topic with this many partitions.
-    fn begin(&self, partitions: u32) -> Result<Begin, Failure> {
-        let mut begin = Begin { partitions, ..self.offset.clone() };
-        if let Some(unknown) = begin.by_partition.keys().find(|one| **one >= partitions) {
+    fn start_offsets(&self, partitions: u32) -> Result<StartOffsets, Failure> {
+        let mut start = StartOffsets { partitions, ..self.offset.clone() };
+        if let Some(unknown) = start.by_partition.keys().find(|one| **one >= partitions) {
             return Err(Failure(format!(
                 "--offset: topic {} has no partition {unknown}: it has {partitions}, counted from \
                  0",
                 self.topic
             )));
         }
-        begin.others =
-            self.time.as_ref().map_or(begin.others, |time| Start::Time(time.resolve_ms()));
-        Ok(begin)
-    }
-}
-
-/// The offsets up to which each partition has been printed. They are shared with the signal
-/// handler, which has to report them if reading is stuck.
-#[derive(Clone, Debug, Default)]
-pub struct Progress(Arc<Mutex<Reached>>);
-
-#[derive(Clone, Debug, Default)]
-struct Reached {
-    /// The next offset, and the leader epoch of the record before it.
-    places: BTreeMap<u32, (i64, i32)>,
-    /// Records that may still be printed.
-    left: u64,
-    /// The partitions for which a fetch was answered.
-    fetched: BTreeSet<u32>,
-}
-
-impl Progress {
-    fn update(&self, change: impl FnOnce(&mut Reached)) {
-        change(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner));
-    }
-
-    /// Notes the place at which reading a partition begins.
-    pub fn begins(&self, partition: u32, place: (i64, i32)) {
-        self.update(|reached| reached.places.extend([(partition, place)]));
-    }
-
-    /// The next offset of each partition that was begun, and the leader epoch of the record before
-    /// it.
-    pub fn places(&self) -> BTreeMap<u32, (i64, i32)> {
-        let mut places = BTreeMap::new();
-        self.update(|reached| places.clone_from(&reached.places));
-        places
-    }
-
-    /// Those of [`Self::places`] that reading has reached, and not only begun at.
-    pub fn written_out(&self) -> BTreeMap<u32, (i64, i32)> {
-        let mut places = BTreeMap::new();
-        self.update(|now| places.extend(now.fetched.iter().map(|one| (*one, now.places[one]))));
-        places
-    }
-
-    pub fn clear(&self) {
-        self.update(|reached| *reached = Reached::default());
-    }
-
-    /// Notes that everything before these places has been written out.
-    pub fn printed(&self, places: impl IntoIterator<Item = (u32, (i64, i32))>, left: u64) {
-        self.update(|reached| {
-            for (partition, place) in places {
-                reached.places.insert(partition, place);
-                reached.fetched.insert(partition);
-            }
-            reached.left = left;
-        });
-    }
-
-    /// Formats the command with which another run can go on. Empty if nothing was read.
-    fn go_on(&self, is_lone: bool, has_count: bool, has_epoch: bool) -> String {
-        let mut now = Reached::default();
-        self.update(|reached| now = reached.clone());
-        if now.fetched.is_empty() {
-            return String::new();
+        if let Some(time) = &self.time {
+            let since = Duration::from_millis(time.resolve_ms().unsigned_abs());
+            start.others = Start::Time(UNIX_EPOCH + since);
         }
-        let mut with = Vec::new();
-        match now.places.first_key_value() {
-            Some((_, (position, epoch))) if is_lone && now.places.len() == 1 => {
-                with.push(("--offset", position.to_string()));
-                if has_epoch && *epoch >= 0 {
-                    with.push(("--epoch", epoch.to_string()));
-                }
-            }
-            _ => {
-                let places =
-                    now.places.iter().map(|(one, (position, _))| format!("{one}:{position}"));
-                with.push(("--offset", places.collect::<Vec<_>>().join(",")));
-            }
-        }
-        if has_count {
-            with.push(("--count", now.left.to_string()));
-        }
-        let without = ["--offset", "--time", "--epoch", "--count"];
-        format!(" To go on: `{}`", resume_hint::command(&without, &with))
+        Ok(start)
     }
 }
 

@@ -1,233 +1,279 @@
-//! Reads a topic's partitions for `ringlog consume`, one after the other, up to their present ends.
-//! [`super::consume`] has the flags, and [`super::following`] waits for new records.
+//! The main loop of `ringlog consume`. It first scans the partitions up to their current ends, one
+//! after the other; with `--follow` it then long-polls all of them together.
 //!
-//! Large logs are read here, so records are printed from where the answers lie. The client's
-//! [`Consumer`] shows them there, without a copy of each.
+//! Both phases use the client library's consumer and print records straight from its receive
+//! buffer. The consumer is reopened when a partition goes offline, comes back or is added.
 
-use std::ops::Range;
-use std::time::Duration;
+use std::collections::BTreeMap;
+use std::thread;
+use std::time::{Duration, Instant};
 
-use ringlog_client::ConsumerRecord;
-use serde::Serialize;
+use ringlog_client::blocking::{Client, Consumer};
+use ringlog_client::{Error, ErrorKind, Position, Start};
 
 use super::member::GroupMember;
-use super::{Begin, Progress};
-use crate::cli::connection::partitions::{OfflinePartitions, is_storage_error};
+use super::progress::ReadProgress;
+use super::{ConsumeArgs, StartOffsets};
+use crate::cli::connection::partitions::OfflinePartitions;
+use crate::cli::connection::{RESTART_TIMEOUT, failed};
 use crate::cli::interrupt;
 use crate::cli::output::{StdoutWriter, eprint_line, json};
-use crate::client::{Client, Consumer, ConsumerOptions, Error, OutOfRange, Polled, Start};
-use crate::format::record::Record;
-use crate::protocol::fetch::Isolation;
-use crate::protocol::offsets::special;
+use crate::client::{self, METADATA_MAX_AGE};
+use crate::errors::ErrorCode;
 
-/// Bytes a fetch asks for.
-const FETCH_BYTES: u32 = 4 << 20;
+/// Polling interval for signals and rebalances.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// Polling interval for offline partitions.
+const PROBE_INTERVAL: Duration = Duration::from_secs(1);
+/// A partition that fails at the same offset this soon after coming back has a permanent error.
+const FLAP_WINDOW: Duration = Duration::from_secs(30);
 
-/// The work of one command: what to read, and what became of it so far.
-pub struct Run {
-    pub topic: String,
-    pub begin: Begin,
-    pub skip_damage: bool,
-    pub isolation: Isolation,
-    pub printer: Printer,
-    pub offline: OfflinePartitions,
-    pub progress: Progress,
-    /// Present with `--group`.
-    pub member: Option<GroupMember>,
-    /// The number that the next added partition will have; `None` if such partitions are not read.
-    pub next_partition: Option<u32>,
+pub(super) struct ReadError {
+    pub(super) message: String,
+    /// The server is unreachable, so a later run can resume.
+    pub(super) is_retriable: bool,
+    /// The partition whose storage has failed, if that is the cause.
+    offline: Option<u32>,
 }
 
-impl Run {
-    /// True if enough records are printed, the user interrupts, or nobody reads the output any
-    /// more.
-    pub fn is_over(&self) -> bool {
-        self.printer.is_done() || interrupt::is_requested()
+impl From<Error> for ReadError {
+    fn from(error: Error) -> ReadError {
+        let offline = error.partition().filter(|_| is_storage_error(&error));
+        ReadError { is_retriable: error.may_pass(), offline, message: failed(error).0 }
+    }
+}
+
+fn fatal(error: client::Error) -> ReadError {
+    ReadError { message: error.to_string(), is_retriable: false, offline: None }
+}
+
+fn is_storage_error(error: &Error) -> bool {
+    error.server_code() == Some(ErrorCode::KafkaStorageError)
+}
+
+pub(super) struct TopicReader<'a> {
+    pub(super) args: &'a ConsumeArgs,
+    pub(super) client: Client,
+    /// Detects a topic that was recreated under the same name.
+    pub(super) topic_id: [u8; 16],
+    pub(super) start: StartOffsets,
+    pub(super) out: StdoutWriter,
+    /// Number of records that may still be printed.
+    pub(super) left: u64,
+    pub(super) offline: OfflinePartitions,
+    pub(super) progress: ReadProgress,
+    pub(super) member: Option<GroupMember>,
+    /// The number that the next added partition will have; `None` if those are not read.
+    pub(super) next_partition: Option<u32>,
+    /// The time and offset at which each partition last came back online.
+    pub(super) returns: BTreeMap<u32, (Instant, i64)>,
+}
+
+impl TopicReader<'_> {
+    /// True after `--count` records, a signal, or a failed write.
+    pub(super) fn is_done(&self) -> bool {
+        self.left == 0 || self.out.is_closed() || interrupt::is_requested()
     }
 
-    /// True if reading has to stop: for good, or because the group shares its partitions anew.
-    pub fn ends(&self) -> bool {
-        self.is_over() || self.member.as_ref().is_some_and(GroupMember::must_rejoin)
+    fn must_stop(&self) -> bool {
+        self.is_done() || self.member.as_ref().is_some_and(GroupMember::must_rejoin)
     }
 
-    /// Writes out what was printed. Only then do these places count as reached: the next offset of
-    /// each partition, and the leader epoch of the record before it.
-    pub fn write_out(&mut self, places: impl IntoIterator<Item = (u32, (i64, i32))>) {
-        self.printer.out.flush();
-        if !self.printer.out.is_closed() {
-            self.progress.printed(places, self.printer.left);
+    pub(super) fn read(&mut self, partitions: &[u32]) -> Result<(), ReadError> {
+        while !self.must_stop()
+            && let Err(error) = self.scan(partitions)
+        {
+            self.take_offline(error)?;
         }
+        while self.args.follow && !self.must_stop() {
+            self.follow().or_else(|error| self.take_offline(error))?;
+        }
+        Ok(())
     }
 
-    /// Names damaged records that were skipped.
-    pub fn tell_skipped(&self, partition: u32, offsets: &Range<i64>) {
-        let (topic, first, last) = (&self.topic, offsets.start, offsets.end - 1);
-        eprint_line(&format!(
-            "{topic}-{partition}: offsets {first} to {last} are damaged: skipped"
-        ));
+    fn scan(&mut self, partitions: &[u32]) -> Result<(), ReadError> {
+        let Some(mut consumer) = self.open(partitions.to_vec(), true)? else { return Ok(()) };
+        while !self.must_stop() && self.print(&mut consumer)? {}
+        Ok(())
     }
-}
 
-pub struct Reader<'a> {
-    pub run: &'a mut Run,
-    pub client: Client,
-    /// Leader epoch of the record before the first one to be read, if the user gave it.
-    pub epoch: Option<i32>,
-    /// The command goes on with new records, so those that came meanwhile are printed, too.
-    pub follows: bool,
-}
-
-impl Reader<'_> {
-    /// Reads each partition up to its present end.
-    pub fn up_to_ends(&mut self, partitions: &[u32]) -> Result<(), Error> {
-        // A group has brought its offsets.
-        let mut places = self.run.progress.places();
-        if self.run.begin.is_by_time() {
-            // Finds the first offset of every partition before anything is printed. If the command
-            // is interrupted, it can then name the offsets for another run.
-            for &partition in partitions {
-                match self.open(partition, places.get(&partition).copied()) {
-                    Err(error) if is_storage_error(&error) => {} // reading it fails below, and says so
-                    Err(error) => return Err(error),
-                    Ok(consumer) => {
-                        places.insert(partition, (consumer.position(), consumer.epoch()));
-                        consumer.end(&mut self.client);
-                    }
+    /// Prints new records until the set of online partitions grows.
+    fn follow(&mut self) -> Result<(), ReadError> {
+        let began = Instant::now();
+        let mut consumer = loop {
+            match self.open(self.progress.positions().into_keys().collect(), false) {
+                Err(error)
+                    if error.is_retriable
+                        && began.elapsed() < RESTART_TIMEOUT
+                        && !self.must_stop() =>
+                {
+                    thread::sleep(POLL_INTERVAL);
                 }
+                opened => break opened?,
             }
-        }
-        for &partition in partitions {
-            if self.run.ends() {
-                return Ok(());
-            }
-            match self.up_to_end(partition, places.get(&partition).copied()) {
-                Err(error) if is_storage_error(&error) => self.run.offline.add(partition, &error),
-                done => done?,
-            }
-        }
-        Ok(())
-    }
-
-    fn up_to_end(&mut self, partition: u32, place: Option<(i64, i32)>) -> Result<(), Error> {
-        // The end is asked for last. With `latest`, records that come in between would otherwise
-        // make the beginning seem to be behind the end.
-        let mut consumer = self.open(partition, place)?;
-        let end = self.end_of(partition)?;
-        let offset = consumer.position();
-        if offset > end && self.epoch.is_none() {
-            let what = format!("this is after the end of the log, which is {end}");
-            let topic = self.run.topic.clone();
-            return Err(Error::Records { topic, partition, offset, what });
-        }
-        // With an epoch at least one fetch is sent, even if there is nothing to read: the answer
-        // tells if records before this offset were cut. A group commits only what was fetched.
-        let asks = self.epoch.is_some() || self.run.member.is_some();
-        let stop = if self.follows { i64::MAX } else { end };
-        self.read(partition, &mut consumer, (end, stop), asks)?;
-        consumer.end(&mut self.client);
-        Ok(())
-    }
-
-    /// The end of what can be read now: an open transaction may lie before the log's end.
-    fn end_of(&mut self, partition: u32) -> Result<i64, Error> {
-        let (topic, isolation) = (&self.run.topic, self.run.isolation);
-        let end = self.client.find_offset(topic, partition, special::LATEST, isolation)?;
-        Ok(end.offset)
-    }
-
-    /// Opens a consumer at `place`, or if that is `None`, where the user wants to begin.
-    fn open(&mut self, partition: u32, place: Option<(i64, i32)>) -> Result<Consumer, Error> {
-        let options = ConsumerOptions {
-            max_bytes: FETCH_BYTES,
-            max_wait: Duration::ZERO, // the records before the end are there already
-            out_of_range: OutOfRange::Fail,
-            skip_damage: self.run.skip_damage,
-            isolation: self.run.isolation,
-            ..ConsumerOptions::default()
         };
-        let start = match place {
-            Some((position, _)) => Start::Offset(position),
-            None => self.run.begin.of(partition),
-        };
-        let mut consumer =
-            Consumer::new(&mut self.client, &self.run.topic, partition, start, options)?;
-        if let Some(epoch) = place.map(|(_, epoch)| epoch).or(self.epoch) {
-            consumer.seek_in_epoch(consumer.position(), epoch);
-        }
-        self.run.progress.begins(partition, (consumer.position(), consumer.epoch()));
-        Ok(consumer)
-    }
-
-    /// Reads up to `end` and prints the records before `stop`. If `asks` is true, it sends at least
-    /// one fetch.
-    fn read(
-        &mut self,
-        partition: u32,
-        consumer: &mut Consumer,
-        (end, stop): (i64, i64),
-        mut asks: bool,
-    ) -> Result<(), Error> {
-        while (asks || consumer.position() < end) && !self.run.ends() {
-            asks = false;
-            self.poll(partition, consumer, stop)?;
+        let (mut probed_at, mut counted_at) = (Instant::now(), Instant::now());
+        while !self.must_stop() {
+            match &mut consumer {
+                Some(consumer) => drop(self.print(consumer)?),
+                None => thread::sleep(POLL_INTERVAL),
+            }
+            if self.find_returned(&mut probed_at)? | self.find_added(&mut counted_at)? {
+                break;
+            }
         }
         Ok(())
     }
 
-    /// Prints the records of one fetch.
-    fn poll(&mut self, partition: u32, consumer: &mut Consumer, stop: i64) -> Result<(), Error> {
-        let printer = &mut self.run.printer;
-        let (mut printed, mut is_cut_short) = ((consumer.position(), consumer.epoch()), false);
-        let polled = consumer.poll_with_epochs(&mut self.client, |record, epoch| {
-            if record.offset < stop && !printer.is_done() {
-                printer.fetched(partition, record);
-                printed = (record.offset + 1, epoch);
+    /// Opens a consumer of those `partitions` that are online; `None` if there are none.
+    fn open(&self, mut partitions: Vec<u32>, is_scan: bool) -> Result<Option<Consumer>, ReadError> {
+        let ConsumeArgs { topic, isolation, skip_damage, epoch, .. } = self.args;
+        if self.client.describe_topic(topic)?.id != self.topic_id {
+            return Err(fatal(client::Error::TopicReplaced { topic: topic.clone() }));
+        }
+        partitions.retain(|partition| self.offline.why(*partition).is_none());
+        if partitions.is_empty() {
+            return Ok(None);
+        }
+        let mut known = self.progress.positions();
+        let mut builder = self.client.consumer(topic).partitions(&partitions).isolation(*isolation);
+        for &partition in &partitions {
+            let mut start = self.start.of(partition);
+            if !known.contains_key(&partition)
+                && (epoch.is_some() || matches!(start, Start::Offset(_)))
+            {
+                let offset = self.client.offset_at(topic, partition, &start)?;
+                known.insert(partition, (offset, epoch.unwrap_or(-1)));
+            }
+            if let Some(&(offset, epoch)) = known.get(&partition) {
+                start = Start::Positions(vec![Position { partition, offset, epoch }]);
+            }
+            builder = builder.partition_from(partition, start);
+        }
+        builder = if *skip_damage { builder.skip_damage() } else { builder };
+        let consumer = if is_scan { builder.scan() } else { builder }.open()?;
+        // A scan clamps its positions to the log's end.
+        for Position { partition, offset: end, .. } in consumer.positions() {
+            let (offset, last_epoch) = known.get(&partition).copied().unwrap_or((end, -1));
+            // With --epoch, the first fetch gives the better error: where the log was truncated.
+            if offset > end && epoch.is_none() {
+                let what = format!("this is after the end of the log, which is {end}");
+                let topic = topic.clone();
+                return Err(fatal(client::Error::Records { topic, partition, offset, what }));
+            }
+            self.progress.start_at(partition, (offset, last_epoch));
+        }
+        Ok(Some(consumer))
+    }
+
+    /// Prints the records of one fetch. Returns false at the end of a scan.
+    fn print(&mut self, consumer: &mut Consumer) -> Result<bool, Error> {
+        let (out, left, is_json) = (&mut self.out, &mut self.left, self.args.json);
+        let moved = consumer.visit_within(POLL_INTERVAL, |partition, record| {
+            if *left == 0 || out.is_closed() {
+                return false;
+            }
+            *left -= 1;
+            if is_json {
+                out.json(&json::consumed(partition, record));
             } else {
-                is_cut_short = true;
+                out.bytes(record.value.unwrap_or_default());
             }
+            out.bytes(b"\n");
+            true
         });
-        // The consumer is behind the fetch's last record, which may not have been printed.
-        let place = if is_cut_short { printed } else { (consumer.position(), consumer.epoch()) };
-        self.run.write_out([(partition, place)]);
-        if let Polled { skipped: Some((first, next)), .. } = polled? {
-            self.run.tell_skipped(partition, &(first..next));
+        self.out.flush();
+        for (partition, offsets) in consumer.skipped() {
+            let (topic, first, last) = (&self.args.topic, offsets.start, offsets.end - 1);
+            eprint_line(&format!(
+                "{topic}-{partition}: offsets {first} to {last} are damaged: skipped"
+            ));
         }
+        let moved = moved?;
+        let has_more = moved.is_some();
+        // Only records that reached standard output count as read.
+        if !self.out.is_closed() {
+            self.progress.printed(&moved.unwrap_or_else(|| consumer.positions()), self.left);
+        }
+        Ok(has_more)
+    }
+
+    /// Takes a partition offline after a storage error. Returns any other error.
+    fn take_offline(&mut self, error: ReadError) -> Result<(), ReadError> {
+        let is_flapping = |partition: &u32| {
+            let offset = self.progress.positions().get(partition).map(|(offset, _)| *offset);
+            let returned = self.returns.get(partition);
+            returned.is_some_and(|(at, from)| at.elapsed() < FLAP_WINDOW && Some(*from) == offset)
+        };
+        let Some(partition) = error.offline.filter(|partition| !is_flapping(partition)) else {
+            return Err(error);
+        };
+        self.offline.add(partition, &error.message);
         Ok(())
     }
-}
 
-pub struct Printer {
-    pub out: StdoutWriter,
-    pub json: bool,
-    /// Records that may still be printed.
-    pub left: u64,
-}
-
-impl Printer {
-    fn is_done(&self) -> bool {
-        self.left == 0 || self.out.is_closed()
-    }
-
-    /// Prints a record from where its answer lies.
-    fn fetched(&mut self, partition: u32, record: &Record<'_>) {
-        self.print(record.value, || json::seen(partition, record));
-    }
-
-    /// Prints a record that a consumer has returned.
-    pub fn received(&mut self, record: &ConsumerRecord) {
-        self.print(record.value.as_deref(), || json::received(record));
-    }
-
-    fn print<J: Serialize>(&mut self, value: Option<&[u8]>, json: impl FnOnce() -> J) {
-        if self.is_done() {
-            return;
+    /// Probes the offline partitions if that is due. Returns true if some are back.
+    fn find_returned(&mut self, probed_at: &mut Instant) -> Result<bool, Error> {
+        if self.offline.is_empty() || probed_at.elapsed() < PROBE_INTERVAL {
+            return Ok(false);
         }
-        self.left -= 1;
-        if self.json {
-            self.out.json(&json());
-        } else {
-            self.out.bytes(value.unwrap_or_default());
+        let mut any = false;
+        for partition in self.offline.partitions().collect::<Vec<_>>() {
+            match self.resume_position(partition) {
+                Ok((offset, epoch)) => {
+                    self.progress.start_at(partition, (offset, epoch));
+                    self.offline.remove(partition);
+                    self.returns.insert(partition, (Instant::now(), offset));
+                    let topic = &self.args.topic;
+                    eprint_line(&format!(
+                        "{topic}: partition {partition} is back, read from {offset} on"
+                    ));
+                    any = true;
+                }
+                Err(error) if is_storage_error(&error) => {}
+                // The server may be restarting.
+                Err(error) if error.may_pass() && probed_at.elapsed() < RESTART_TIMEOUT => {
+                    return Ok(any);
+                }
+                Err(error) => return Err(error),
+            }
         }
-        self.out.bytes(b"\n");
+        *probed_at = Instant::now();
+        Ok(any)
+    }
+
+    /// The offset and leader epoch at which to resume a partition. Fails while it is offline.
+    fn resume_position(&self, partition: u32) -> Result<(i64, i32), Error> {
+        let find = |start| self.client.offset_at(&self.args.topic, partition, &start);
+        find(Start::Earliest)?;
+        match self.progress.positions().remove(&partition) {
+            Some(position) => Ok(position),
+            None => Ok((find(self.start.after_outage(partition))?, -1)),
+        }
+    }
+
+    /// Looks for added partitions if that is due. Returns true if there are some.
+    fn find_added(&mut self, counted_at: &mut Instant) -> Result<bool, Error> {
+        if counted_at.elapsed() < METADATA_MAX_AGE {
+            return Ok(false);
+        }
+        let (topic, first) = (&self.args.topic, self.next_partition);
+        while let Some(partition) = self.next_partition {
+            match self.client.offset_at(topic, partition, &Start::Earliest) {
+                Ok(start) => {
+                    self.progress.start_at(partition, (start, -1));
+                    eprint_line(&format!("{topic}: partition {partition} was added"));
+                }
+                Err(error) if is_storage_error(&error) => {
+                    self.offline.add(partition, &failed(error).0)
+                }
+                // The consumer reports a topic or server that is gone.
+                Err(error) if error.kind() == ErrorKind::NoSuchTopic || error.may_pass() => break,
+                Err(error) => return Err(error),
+            }
+            self.next_partition = partition.checked_add(1);
+        }
+        *counted_at = Instant::now();
+        Ok(self.next_partition != first)
     }
 }

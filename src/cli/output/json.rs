@@ -3,11 +3,8 @@
 //! Valid UTF-8 becomes a string, other bytes `{"base64": ".."}`. Null is distinct from the empty
 //! string. Headers are an ordered list, because names may repeat.
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
-
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use ringlog_client::ConsumerRecord;
 use serde::ser::{Serialize, SerializeMap, SerializeSeq, SerializeStruct, Serializer};
 
 use crate::format::dump::control_text;
@@ -24,8 +21,7 @@ struct ConsumedRecord<'a, H: Serialize> {
     headers: H,
 }
 
-/// Formats a record as a consumer sees it.
-pub fn seen(partition: u32, record: &Record<'_>) -> impl Serialize {
+pub fn consumed(partition: u32, record: &Record<'_>) -> impl Serialize {
     ConsumedRecord {
         partition,
         offset: record.offset,
@@ -34,25 +30,6 @@ pub fn seen(partition: u32, record: &Record<'_>) -> impl Serialize {
         value: Bytes(record.value),
         headers: HeadersJson(record.headers),
     }
-}
-
-/// The same as [`seen`], for a record that the client library's consumer has returned.
-pub fn received(record: &ConsumerRecord) -> impl Serialize {
-    let headers = record.headers.iter();
-    ConsumedRecord {
-        partition: record.partition,
-        offset: record.offset,
-        timestamp: to_ms(record.time),
-        key: Bytes(record.key.as_deref()),
-        value: Bytes(record.value.as_deref()),
-        headers: HeadersJson(headers.map(|(key, value)| Header { key, value: value.as_deref() })),
-    }
-}
-
-/// Milliseconds since 1970, as records have them. Earlier times are negative.
-fn to_ms(time: SystemTime) -> i64 {
-    let ms = |distance: Duration| i64::try_from(distance.as_millis()).unwrap_or(i64::MAX);
-    time.duration_since(UNIX_EPOCH).map_or_else(|before| -ms(before.duration()), ms)
 }
 
 /// A record as it is stored.
@@ -183,7 +160,7 @@ mod tests {
             let header = batch::verify(&made).expect("sound");
             let record = record::records(&made[batch::HEADER_LEN..], &header)
                 .next().expect("one").expect("sound");
-            let text = serde_json::to_string(&seen(3, &record));
+            let text = serde_json::to_string(&consumed(3, &record));
             let text = text.expect("a string takes all");
             prop_assert!(!text.contains('\n'), "one line a record");
             let json: Value = serde_json::from_str(&text).expect("JSON");
@@ -197,17 +174,6 @@ mod tests {
                 .map(|one| (bytes(&one["key"]).expect("never null"), bytes(&one["value"])))
                 .collect();
             prop_assert_eq!(back, &headers[..]);
-
-            let distance = Duration::from_millis(timestamp.unsigned_abs().into());
-            let record = ConsumerRecord {
-                partition: 3,
-                offset: record.offset,
-                time: if timestamp < 0 { UNIX_EPOCH - distance } else { UNIX_EPOCH + distance },
-                key: key.map(Into::into),
-                value: value.map(Into::into),
-                headers: headers.into_iter().map(|(k, v)| (k.into(), v.map(Into::into))).collect(),
-            };
-            prop_assert_eq!(serde_json::to_string(&received(&record)).expect("JSON"), text);
         }
     }
 }

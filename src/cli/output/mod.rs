@@ -16,8 +16,8 @@ use crate::io::hangup;
 /// Large, because the output may be gigabytes.
 const BUFFER_BYTES: usize = 256 << 10;
 
-/// Buffered standard output. The first error is deferred to [`StdoutWriter::finish`], so loops need not
-/// check for it.
+/// Buffered standard output. The first error is deferred to [`StdoutWriter::finish`], so loops
+/// need not check for it.
 pub struct StdoutWriter {
     to: BufWriter<File>,
     error: Option<io::Error>,

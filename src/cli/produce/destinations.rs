@@ -1,100 +1,103 @@
-//! Chooses the partitions that `ringlog produce` sends to: at its start, and again when the topic
-//! has got more of them.
+//! Chooses the partitions that `ringlog produce` writes to, at startup and when the topic grows.
 
 use std::time::Instant;
 
 use crate::cli::Failure;
 use crate::cli::connection::partitions::{self, OfflinePartitions};
 use crate::cli::output::{eprint_line, render};
-use crate::client::{Client, METADATA_MAX_AGE};
+use crate::client::{Client, Error, METADATA_MAX_AGE};
+use crate::protocol::offsets::special;
 
-/// The rule that chooses the partition of a line.
-pub enum Spread {
-    /// Whole batches go to the partitions in turn.
-    Batches,
-    /// The key chooses among all partitions of the topic. Some of them may be missing.
-    Keys { partitions: u32, offline: OfflinePartitions },
+pub(super) struct Destinations {
+    pub(super) partitions: Vec<u32>,
+    /// Present if keys choose the partition: the topic's partition count, and the offline ones.
+    pub(super) by_key: Option<(u32, OfflinePartitions)>,
 }
 
-/// The partitions that records go to, and the rule that chooses among them.
-pub struct Destinations {
-    pub partitions: Vec<u32>,
-    pub spread: Spread,
-}
-
-/// The topic that the user named, and what is known of it.
-pub struct Target {
+/// Polls the metadata of the topic.
+pub(super) struct TopicWatch {
+    client: Client,
     topic: String,
-    /// The only partition to send to, if the user named one.
+    /// The value of `--partition`.
     partition: Option<u32>,
     has_keys: bool,
-    /// The topic's id and the number of its partitions at the last choice.
+    /// The topic's id and partition count at the last choice.
     known: Option<([u8; 16], u32)>,
-    asked_at: Instant,
+    polled_at: Instant,
 }
 
-impl Target {
-    pub fn new(topic: &str, partition: Option<u32>, has_keys: bool) -> Target {
-        let (topic, asked_at) = (topic.to_owned(), Instant::now());
-        Target { topic, partition, has_keys, known: None, asked_at }
+impl TopicWatch {
+    pub(super) fn new(client: Client, topic: &str, partition: Option<u32>, has_keys: bool) -> Self {
+        let (topic, polled_at) = (topic.to_owned(), Instant::now());
+        TopicWatch { client, topic, partition, has_keys, known: None, polled_at }
     }
 
-    pub fn choose(&mut self, client: &mut Client) -> Result<Destinations, Failure> {
-        let selected = partitions::selected(client, &self.topic, self.partition)?;
-        let (served, count) = (selected.served, selected.count);
-        self.known = client.metadata().topic(&self.topic).map(|topic| (topic.id, count));
-        if served.is_empty() {
+    pub(super) fn choose(&mut self) -> Result<Destinations, Failure> {
+        let selected = partitions::selected(&mut self.client, &self.topic, self.partition)?;
+        let (mut partitions, count) = (selected.served, selected.count);
+        if self.known.is_some_and(|(id, _)| id != selected.topic_id) {
+            return Err(Error::TopicReplaced { topic: self.topic.clone() }.into());
+        }
+        self.known = Some((selected.topic_id, count));
+        if partitions.is_empty() {
             return Err(Failure::told());
         }
-        if self.partition.is_some() || count == 1 {
-            return Ok(Destinations { partitions: served, spread: Spread::Batches });
+        if self.partition.is_none() && count > 1 {
+            if self.has_keys {
+                eprint_line(&format!("{count} partitions: the key chooses among them"));
+                return Ok(Destinations { partitions, by_key: Some((count, selected.offline)) });
+            }
+            partitions = writable(&mut self.client, &self.topic, partitions);
+            if partitions.len() > 1 {
+                eprint_line(&format!(
+                    "{} partitions: batches go to them in turn",
+                    partitions.len()
+                ));
+            }
         }
-        if self.has_keys {
-            eprint_line(&format!("{count} partitions: the key chooses among them"));
-            let spread = Spread::Keys { partitions: count, offline: selected.offline };
-            return Ok(Destinations { partitions: served, spread });
-        }
-        let taking = taking(client, &self.topic, served);
-        if taking.len() > 1 {
-            eprint_line(&format!("{} partitions: batches go to them in turn", taking.len()));
-        }
-        Ok(Destinations { partitions: taking, spread: Spread::Batches })
+        Ok(Destinations { partitions, by_key: None })
     }
 
-    /// Asks the server for the topic, if it is time to. Returns true if there are more partitions
-    /// than at the last choice. Errors are left to the connections that carry the records.
-    pub fn has_grown(&mut self, client: &mut Client) -> bool {
-        if self.partition.is_some() || self.asked_at.elapsed() < METADATA_MAX_AGE {
+    /// The log end offset of the only destination; `None` if there are several.
+    pub(super) fn log_end(&mut self, destinations: &Destinations) -> Result<Option<i64>, Error> {
+        let [only] = *destinations.partitions else { return Ok(None) };
+        Ok(Some(self.client.list_offsets(&self.topic, only, special::LATEST)?.0))
+    }
+
+    /// Polls the metadata if that is due. Returns true if partitions were added since the last
+    /// choice. Errors are left for the producer to report.
+    pub(super) fn has_grown(&mut self) -> bool {
+        if self.partition.is_some() || self.polled_at.elapsed() < METADATA_MAX_AGE {
             return false;
         }
-        let metadata = client.refresh(Some(&[&self.topic]));
-        self.asked_at = Instant::now();
+        let metadata = self.client.refresh(Some(&[&self.topic]));
+        self.polled_at = Instant::now();
         let topic = metadata.ok().and_then(|metadata| metadata.topic(&self.topic));
         let both = topic.zip(self.known);
         both.is_some_and(|(now, (id, count))| now.id == id && now.partitions.len() > count as usize)
     }
 
     /// Makes [`Self::has_grown`] true again, because the last choice could not be used.
-    pub fn forget_choice(&mut self) {
+    pub(super) fn forget_choice(&mut self) {
         self.known = self.known.map(|(id, _)| (id, 0));
     }
 }
 
-/// Returns the partitions that accept records now. If none does, it returns all of them, so that
-/// the server's refusal says why.
-fn taking(client: &mut Client, topic: &str, served: Vec<u32>) -> Vec<u32> {
+/// Returns the partitions that accept appends. If none does, it returns all of them, so that the
+/// server's error says why.
+fn writable(client: &mut Client, topic: &str, served: Vec<u32>) -> Vec<u32> {
     let states = partitions::states(client, topic);
     let refuses = |partition: &u32| {
         let state = states.get(partition).map_or("", String::as_str);
         ["read-only", "no space", "poisoned"].iter().any(|wrong| state.starts_with(wrong))
     };
-    let (refusing, taking): (Vec<u32>, Vec<u32>) = served.iter().copied().partition(refuses);
-    if taking.is_empty() {
+    let (refusing, writable): (Vec<u32>, Vec<u32>) = served.iter().copied().partition(refuses);
+    if writable.is_empty() {
         return served;
     }
     if let Some(state) = refusing.first().and_then(|first| states.get(first)) {
         let named = render::ranges(&refusing);
         eprint_line(&format!("{topic}: nothing goes to partition {named}: {state}"));
     }
-    taking
+    writable
 }

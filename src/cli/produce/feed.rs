@@ -1,537 +1,260 @@
-//! The main loop of `ringlog produce`: it puts lines into batches and sends them to partitions.
-//!
-//! It also decides how often to reconnect, and tells the user how to go on after a run that ended
-//! early. [`super::lines`] reads the input, and [`super::lane`] keeps each batch until its ack.
+//! The main loop of `ringlog produce`: it turns lines into records for the client library's
+//! producer, which batches, sends and retries them.
 
-use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::thread;
 use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
-use memchr::memmem;
+use memchr::memmem::Finder;
+use ringlog_client::Record;
+use ringlog_client::blocking::{BulkLoad, Client, Producer};
 
-use super::destinations::{Spread, Target};
-use super::filling::Filling;
-use super::lane::{Batch, Lanes, Refused, Returned};
+use super::ProduceArgs;
+use super::destinations::{Destinations, TopicWatch};
 use super::lines::{LineError, LineReader, NextLine};
-use crate::cli::args::time::now_ms;
-use crate::cli::output::{eprint_line, resume_hint};
+use super::tally::SharedTally;
+use crate::cli::connection::failed;
+use crate::cli::output::eprint_line;
 use crate::cli::{Failure, interrupt};
-use crate::client::{Backoff, Client, Error, Resume, partition_for_key};
+use crate::client::partition_for_key;
+use crate::format::batch::HEADER_LEN;
 use crate::format::builder::BatchBuilder;
 
-/// Time between two looks for acks and signals while no input comes.
-const IDLE: Duration = Duration::from_millis(100);
+/// Polling interval for acks, signals and added partitions.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The most memory for batches that are being filled, in bytes. With keys there is one for each
-/// partition, and they share this.
-const FILLING_BYTES_MAX: usize = 32 << 20;
+/// Memory limit for open batches. Keyed input has one per partition.
+const OPEN_BYTES_MAX: usize = 32 << 20;
 
-#[derive(Clone, Debug)]
-pub struct Settings {
-    pub separator: Option<Vec<u8>>,
-    /// Largest size of a batch, in bytes. Only a single record may be larger.
-    pub batch_bytes: usize,
-    pub linger: Duration,
-    /// Number of the first line to send, counted from 1.
-    pub from_line: u64,
-    /// Attempts to reconnect before giving up. An ack starts the count anew.
-    pub retries: u32,
-    /// The input is standard input, so a command to go on with can't name it.
-    pub is_piped: bool,
-}
-
-/// The way of the lines to the topic.
-pub struct Route {
-    pub client: Client,
-    pub target: Target,
-    pub spread: Spread,
-    pub lanes: Lanes,
-}
-
-/// The reason why no more lines are sent.
+/// The reason why the loop stopped before the end of the input.
 enum Stop {
-    /// A line can't be read or sent. The lines before it can still be sent, and another run can go
-    /// on with the line `next`. If it has to wait for something, `when` says for what.
-    Input { what: String, next: u64, when: &'static str },
-    /// The user wants the command to end. The lines that were read can still be sent.
-    Asked,
-    /// The server can't be reached, or refuses what is sent.
-    Gone(Failure),
+    /// A line can't be read or sent. Another run can resume at line `next`, once `when` holds.
+    Input {
+        message: String,
+        next: u64,
+        when: &'static str,
+    },
+    Interrupted,
+    Producer(ringlog_client::Error),
 }
 
-/// The number of the first line that may not be in the log. It is shared with the signal handler,
-/// which has to report it if the command is stuck.
-#[derive(Clone, Debug, Default)]
-pub struct Reached(Arc<AtomicU64>);
-
-pub struct Feed {
-    settings: Settings,
-    target: Target,
-    spread: Spread,
-    finder: Option<memmem::Finder<'static>>,
-    lanes: Lanes,
-    /// The lane that lines without a key go to, until their batch is sent.
-    turn: usize,
-    filling: Filling,
-    /// The time of the next look for acks and signals, if no input comes before.
-    looks: Instant,
-    reached: Reached,
-    /// The number of the last line taken from the input, from 1.
-    line: u64,
-    /// The client for single requests. The lanes have connections of their own.
+pub(super) struct Feed<'a> {
+    args: &'a ProduceArgs,
     client: Client,
+    producer: Producer,
+    topic: TopicWatch,
+    destinations: Destinations,
+    separator: Option<Finder<'a>>,
+    tally: SharedTally,
     bar: ProgressBar,
-    /// Bytes of the input before the first line that is sent.
-    bytes_skipped: u64,
-    bytes_taken: u64,
-    /// Attempts to reconnect since the number of acked records was `acked_then`.
-    attempts: u32,
-    acked_then: u64,
-    /// Number of reconnects that the user has been told about.
-    reconnects: u64,
+    /// Number of the last queued line, counted from 1.
+    line: u64,
+    bytes_queued: u64,
 }
 
-impl Feed {
-    /// # Panics
-    /// If there are no lanes, or `from_line` is 0.
-    pub fn new(settings: Settings, route: Route, bar: ProgressBar) -> Feed {
-        let Route { client, target, spread, lanes } = route;
-        assert!(lanes.count() > 0, "lines have to go somewhere");
-        let separator = settings.separator.as_deref();
-        // The first partition is chosen at random, so that many short runs use all of them equally.
-        let turn = RandomState::new().hash_one(0u8) % lanes.count() as u64;
-        let reached = Reached::default();
-        reached.0.store(settings.from_line, Ordering::Relaxed);
-        let mut feed = Feed {
-            finder: separator.map(|separator| memmem::Finder::new(separator).into_owned()),
-            line: settings.from_line - 1,
-            filling: Filling::new(lanes.count(), settings.linger),
-            looks: Instant::now(),
-            settings,
-            target,
-            spread,
-            lanes,
-            turn: turn as usize,
-            reached,
+impl<'a> Feed<'a> {
+    pub(super) fn open(
+        args: &'a ProduceArgs,
+        tally: &SharedTally,
+        bar: &ProgressBar,
+    ) -> Result<Feed<'a>, Failure> {
+        let admin = args.server.connect_raw()?;
+        let has_keys = args.key_separator.is_some();
+        let mut topic = TopicWatch::new(admin, &args.topic, args.partition, has_keys);
+        let destinations = topic.choose()?;
+        let log_end = topic.log_end(&destinations)?;
+        let client = args.server.connect()?;
+        let producer =
+            open_producer(args, &client, &destinations, log_end, tally).map_err(failed)?;
+        tally.lock().start_producer(args.from_line, &destinations.partitions, log_end);
+        Ok(Feed {
+            args,
             client,
-            bar,
-            bytes_skipped: 0,
-            bytes_taken: 0,
-            attempts: 0,
-            acked_then: 0,
-            reconnects: 0,
-        };
-        feed.fit_to_lanes();
-        feed
-    }
-
-    /// Applies what depends on the number of lanes.
-    fn fit_to_lanes(&mut self) {
-        let filled_at_once = match self.spread {
-            Spread::Keys { .. } => self.lanes.count(),
-            Spread::Batches => 1,
-        };
-        let share = (FILLING_BYTES_MAX / filled_at_once).max(1);
-        self.settings.batch_bytes = self.settings.batch_bytes.min(share);
-        if matches!(self.spread, Spread::Batches) {
-            self.lanes.give_back();
-        }
-    }
-
-    pub fn lanes(&self) -> &Lanes {
-        &self.lanes
-    }
-
-    /// Returns a function that makes the message for a run that has to end while it is stuck.
-    pub fn final_message(&self) -> impl Fn() -> String + Send + Sync + 'static {
-        let (reached, is_piped) = (self.reached.clone(), self.settings.is_piped);
-        move || {
-            let line = reached.0.load(Ordering::Relaxed);
-            format!(
-                "ended before all acks came. Every line before {line} is in the log, and perhaps \
-                 some later ones, which the next run will store again. To go on: {}",
-                command_from(&line.to_string(), is_piped)
-            )
-        }
-    }
-
-    /// Sends all lines and waits for their acks. If a line is wrong, those before it are still
-    /// sent.
-    pub fn run(&mut self, mut lines: LineReader) -> Result<(), Failure> {
-        let stop = match self.pump(&mut lines) {
-            Ok(()) => return self.settle().map_err(|stop| self.explain(stop)),
-            Err(stop) => stop,
-        };
-        if matches!(stop, Stop::Gone(_)) {
-            return Err(self.explain(stop));
-        }
-        match self.settle() {
-            Ok(()) => Err(self.explain(stop)),
-            // Some of the lines before it are not in the log either, so the later failure says
-            // where to go on.
-            Err(worse) => {
-                let then = self.explain(worse);
-                match stop {
-                    Stop::Input { what, .. } => Err(Failure(format!("{what}\n{}", then.0))),
-                    _ => Err(then),
-                }
-            }
-        }
-    }
-
-    fn explain(&self, stop: Stop) -> Failure {
-        match stop {
-            Stop::Input { what, next, when } => Failure(format!(
-                "{what}\n{} records before it are in the log. To go on{when}: {}",
-                self.lanes.acked().records,
-                self.command_from(next)
-            )),
-            Stop::Asked if self.line < self.settings.from_line => {
-                Failure("stopped before the first line".to_owned())
-            }
-            Stop::Asked => Failure(format!(
-                "stopped when all lines up to {} were in the log. To go on: {}",
-                self.line,
-                self.command_from(self.line + 1)
-            )),
-            Stop::Gone(failure) => failure,
-        }
-    }
-
-    fn command_from(&self, line: u64) -> String {
-        command_from(&line.to_string(), self.settings.is_piped)
-    }
-
-    fn pump(&mut self, lines: &mut LineReader) -> Result<(), Stop> {
-        loop {
-            if interrupt::is_requested() {
-                return Err(Stop::Asked);
-            }
-            self.bytes_skipped = lines.bytes_skipped();
-            let leaves = self.filling.next_leaves();
-            let deadline = leaves.map_or(self.looks, |leaves| leaves.min(self.looks));
-            match lines.next(Some(deadline)) {
-                Ok(NextLine::Line(line)) => self.take(line)?,
-                Ok(NextLine::Waiting) => self.idle()?,
-                Ok(NextLine::End) => return Ok(()),
-                Err(error) => {
-                    let next = match &error {
-                        LineError::TooLong { number, .. } => number + 1,
-                        LineError::Read { number, .. } => number + 1,
-                    };
-                    return Err(Stop::Input { what: error.to_string(), next, when: "" });
-                }
-            }
-        }
-    }
-
-    /// Sends the batches that have waited long enough, and takes the acks that have come.
-    fn idle(&mut self) -> Result<(), Stop> {
-        let now = Instant::now();
-        self.looks = now + IDLE;
-        while self.filling.next_leaves().is_some_and(|at| at <= now) {
-            let Some((_, lane)) = self.filling.oldest() else { break };
-            self.ship(lane)?;
-        }
-        let polled = self.lanes.poll();
-        self.check(polled)?;
-        if self.target.has_grown(&mut self.client) { self.grow() } else { Ok(()) }
-    }
-
-    /// Begins to use added partitions. All earlier lines are acked first, so that a key's records
-    /// in its new partition are stored after those in its old one.
-    fn grow(&mut self) -> Result<(), Stop> {
-        self.settle()?;
-        let selected = self.bar.suspend(|| self.target.choose(&mut self.client));
-        let Ok(selected) = selected else {
-            self.target.forget_choice();
-            return Ok(());
-        };
-        match self.lanes.extend(&mut self.client, &selected.partitions) {
-            Ok(()) => {
-                self.spread = selected.spread;
-                self.filling = Filling::new(self.lanes.count(), self.settings.linger);
-                self.reconnects = 0;
-                self.fit_to_lanes();
-            }
-            Err(error) if error.may_pass() => {
-                self.bar.suspend(|| {
-                    eprint_line(&format!("added partitions are not used yet: {error}"))
-                });
-                self.target.forget_choice();
-            }
-            Err(error) => return Err(self.gone(&error)),
-        }
-        Ok(())
-    }
-
-    /// Adds a line to the batch of its partition.
-    fn take(&mut self, line: &[u8]) -> Result<(), Stop> {
-        let number = self.line + 1;
-        self.bytes_taken += line.len() as u64 + 1;
-        let (key, value) = self.split(line)?;
-        let mut lane = self.lane_for(key)?;
-        let more = BatchBuilder::record_len_max(key, Some(value), &[]);
-        let batch_bytes = self.settings.batch_bytes;
-        let open = self.filling.batch(lane);
-        if open.is_some_and(|open| open.builder.plain_len() + more > batch_bytes) {
-            self.ship(lane)?;
-            lane = self.lane_for(key)?;
-        }
-        let batch = match self.filling.batch(lane) {
-            Some(batch) => batch,
-            None => {
-                let mut batch = self.lanes.empty_batch();
-                (batch.first_line, batch.timestamp) = (number, now_ms());
-                self.filling.begin(lane, batch)
-            }
-        };
-        batch.last_line = number;
-        batch.bytes += (key.map_or(0, <[u8]>::len) + value.len()) as u64;
-        batch.builder.append(key, Some(value), &[], batch.timestamp);
-        self.line = number;
-        Ok(())
-    }
-
-    fn split<'l>(&self, line: &'l [u8]) -> Result<(Option<&'l [u8]>, &'l [u8]), Stop> {
-        let Some(finder) = &self.finder else { return Ok((None, line)) };
-        match finder.find(line) {
-            Some(at) => Ok((line.get(..at), line.get(at + finder.needle().len()..).unwrap_or(&[]))),
-            None => Err(Stop::Input {
-                what: format!(
-                    "line {} has no key: the separator {:?} is not in it",
-                    self.line + 1,
-                    String::from_utf8_lossy(finder.needle())
-                ),
-                next: self.line + 2,
-                when: "",
-            }),
-        }
-    }
-
-    /// The lane that a line with this key goes to.
-    fn lane_for(&self, key: Option<&[u8]>) -> Result<usize, Stop> {
-        let (Spread::Keys { partitions, offline }, Some(key)) = (&self.spread, key) else {
-            return Ok(self.turn);
-        };
-        let partition = partition_for_key(key, *partitions);
-        self.lanes.position(partition).ok_or_else(|| Stop::Input {
-            what: format!(
-                "line {} was not sent: its key belongs to partition {partition}, which is left \
-                 out: {}",
-                self.line + 1,
-                offline.why(partition).unwrap_or("the server does not say why")
-            ),
-            next: self.line + 1,
-            when: " when the partition is back",
+            producer,
+            topic,
+            destinations,
+            separator: args.key_separator.as_ref().map(|separator| Finder::new(&separator.0)),
+            tally: tally.clone(),
+            bar: bar.clone(),
+            line: args.from_line - 1,
+            bytes_queued: 0,
         })
     }
 
-    /// Sends the batch that is being filled for a lane.
-    fn ship(&mut self, lane: usize) -> Result<(), Stop> {
-        self.bar.set_position(self.bytes_skipped + self.bytes_taken);
-        let Some(batch) = self.filling.take(lane) else { return Ok(()) };
-        let sent = match self.spread {
-            Spread::Keys { .. } => self.lanes.send(lane, batch),
-            Spread::Batches => self.send_in_turn(batch),
-        };
-        self.check(sent)
+    /// The length of the longest line that fits into a batch.
+    pub(super) fn line_bytes_max(&self) -> Result<usize, Failure> {
+        let (limit, topic) = (self.producer.batch_bytes_max(), &self.args.topic);
+        let overhead = HEADER_LEN + BatchBuilder::record_len_max(Some(&[]), Some(&[]), &[]);
+        limit.checked_sub(overhead).filter(|max| *max > 0).ok_or_else(|| {
+            Failure(format!("topic {topic}: max.message.bytes {limit} is too small for any record"))
+        })
     }
 
-    /// Sends a batch to the partition whose turn it is, or to the next one that takes it.
-    fn send_in_turn(&mut self, batch: Batch) -> Result<(), Error> {
-        let lane = self.lanes.taking(self.turn).unwrap_or(self.turn);
-        self.turn = (lane + 1) % self.lanes.count();
-        self.lanes.send(lane, batch)
-    }
-
-    /// Takes a batch that one partition could not store, and sends it to another.
-    fn send_elsewhere(&mut self, returned: Returned) -> Result<(), Error> {
-        if self.lanes.taking(self.turn).is_none() {
-            self.lanes.refuse(returned);
-            return Ok(());
-        }
-        let Returned { batch, partition, error, is_first } = returned;
-        if is_first {
-            self.bar.suspend(|| {
-                eprint_line(&format!(
-                    "partition {partition} takes no more records: {error}\nOther partitions get \
-                     its lines, from line {} on. If its disk has stored some of them anyway, they \
-                     are there twice once it is back.",
-                    batch.first_line
-                ));
-            });
-        }
-        self.send_in_turn(batch)
-    }
-
-    /// Sends the batches that are being filled, and waits for every ack.
-    fn settle(&mut self) -> Result<(), Stop> {
-        while let Some((_, lane)) = self.filling.oldest() {
-            self.ship(lane)?;
-        }
-        while self.lanes.has_pending() {
-            let finished = self.lanes.finish();
-            self.check(finished)?;
-        }
-        Ok(())
-    }
-
-    /// Handles the result of a step. A lost connection is replaced if possible. A refused batch
-    /// ends the run, after all later batches have their answers.
-    fn check(&mut self, mut step: Result<(), Error>) -> Result<(), Stop> {
-        loop {
-            self.reached.0.store(self.first_uncertain_line(), Ordering::Relaxed);
-            match step {
-                Err(error) if error.is_disconnect() => self.recover(error)?,
-                Err(error) => return Err(self.gone(&error)),
-                Ok(()) => {}
-            }
-            if self.lanes.reconnects() > self.reconnects {
-                self.reconnects = self.lanes.reconnects();
-                self.lanes.forgive();
-                self.bar.suspend(|| eprint_line("connected again: what was unacked is sent again"));
-            }
-            let Some(returned) = self.lanes.take_returned() else { break };
-            step = self.send_elsewhere(returned);
-        }
-        if self.lanes.refused().is_none() { Ok(()) } else { Err(self.refused()) }
-    }
-
-    /// Makes the message that names the refused lines. Before that it sends the lines before them
-    /// that were still waiting, and takes the answers to all later batches.
-    fn refused(&mut self) -> Stop {
-        let mut rest = self.lanes.finish();
-        while let Some(returned) = self.lanes.take_returned() {
-            self.lanes.refuse(returned); // the run ends, so it is not sent to another partition
-        }
-        while let Some(refused) = self.lanes.refused()
-            && let Some((line, lane)) = self.filling.oldest()
-            && line < refused.first_line
-            && let Some(batch) = self.filling.take(lane)
-            && rest.is_ok()
-        {
-            rest = self.lanes.send(lane, batch).and_then(|()| self.lanes.finish());
-        }
-        let Some(refused) = self.lanes.refused() else {
-            return Stop::Gone(Failure("a batch was refused".to_owned()));
-        };
-        let Refused { first_line, last_line, records, error, batches } = refused;
-        let mut text = match last_line - first_line + 1 == u64::from(*records) {
-            true => format!("lines {first_line} to {last_line} were refused: {error}"),
-            false => format!(
-                "{records} of the lines {first_line} to {last_line} were refused, those of one \
-                 partition: {error}"
+    /// Sends all lines and waits for their acks. The lines before an invalid one are still sent.
+    pub(super) fn run(mut self, mut lines: LineReader) -> Result<(), Failure> {
+        let stop = self.pump(&mut lines).err();
+        let _ = self.producer.flush(); // the tally has seen every error
+        let tally = self.tally.lock();
+        Err(Failure(match (stop, tally.failure()) {
+            (None, None) => return Ok(()),
+            // Earlier lines are missing too, so the later failure says where to resume.
+            (Some(Stop::Input { message, .. }), Some(failure)) => format!("{message}\n{failure}"),
+            (_, Some(failure)) => failure,
+            (Some(Stop::Input { message, next, when }), None) => format!(
+                "{message}\n{} records before it are in the log. To go on{when}: {}",
+                tally.summary().records_acked,
+                tally.resume_command(next)
             ),
-        };
-        if *batches > 1 {
-            text.push_str(&format!("; so were {} later batches", batches - 1));
-        }
-        if let Err(error) = rest {
-            text.push_str(&format!("; then {error}"));
-        }
-        // Each line is one record, and all lines before the first refused one are acked.
-        let before = first_line - self.settings.from_line;
-        match self.lanes.acked().records.saturating_sub(before) {
-            0 => text.push_str("\nEvery line before them is in the log. "),
-            behind => text.push_str(&format!(
-                "\nEvery line before them is in the log, and so are {behind} later ones, which \
-                 the next run will store again. "
-            )),
-        }
-        text.push_str(&format!("To go on: {}", self.command_from(*first_line)));
-        Stop::Gone(Failure(text))
-    }
-
-    /// Reconnects and goes on where the log ends, or says why that is not possible.
-    fn recover(&mut self, mut error: Error) -> Result<(), Stop> {
-        // An idempotent producer has already tried to reconnect by itself.
-        if self.lanes.is_idempotent() || self.lanes.begin_if_alone().is_none() {
-            return Err(self.gone(&error));
-        }
-        let acked = self.lanes.acked().records;
-        if acked > self.acked_then {
-            (self.attempts, self.acked_then) = (0, acked);
-        }
-        let backoff = Backoff { attempts_max: u32::MAX, ..Backoff::default() };
-        while self.attempts < self.settings.retries {
-            self.attempts += 1;
-            thread::sleep(backoff.delay(self.attempts).unwrap_or(backoff.cap));
-            match self.lanes.resume(&mut self.client) {
-                Ok(Resume::From { end, .. }) => {
-                    let line = self.lanes.first_pending_line().unwrap_or(self.line + 1);
-                    self.bar.suspend(|| {
-                        eprint_line(&format!(
-                            "connected again: the log ends at {end}; going on with line {line}"
-                        ));
-                    });
-                    return Ok(());
-                }
-                Ok(other) => return Err(self.cannot_resume(&other)),
-                Err(again) if again.is_disconnect() => error = again,
-                Err(fatal) => return Err(self.gone(&fatal)),
+            (Some(Stop::Interrupted), None) if self.line < self.args.from_line => {
+                "stopped before the first line".to_owned()
             }
-        }
-        Err(self.gone(&error))
-    }
-
-    fn cannot_resume(&self, found: &Resume) -> Stop {
-        let line = self.first_uncertain_line();
-        Stop::Gone(Failure(match found {
-            Resume::AckedLost { expected, end } => format!(
-                "the partition ends at offset {end}, but all records before {expected} were acked. \
-                 Either a crash took records that were not durable yet, or this is a different \
-                 log. The first line that is missing is {}",
-                line.saturating_sub(expected.abs_diff(*end))
+            (Some(Stop::Interrupted), None) => format!(
+                "stopped when all lines up to {} were in the log. To go on: {}",
+                self.line,
+                tally.resume_command(self.line + 1)
             ),
-            Resume::NotAlone { expected, end } => format!(
-                "the partition ends at offset {end}, which does not fit the batches that were sent \
-                 from {expected} on: somebody else writes there, too. Every line before {line} is \
-                 in the log. Find out which of the others are, and go on with --from-line"
-            ),
-            Resume::From { .. } => unreachable!("that is no failure"),
+            (Some(Stop::Producer(error)), None) => tally.with_resume_hint(&failed(error).0),
         }))
     }
 
-    /// The number of the first line that may not be in the log. All lines before it are.
-    fn first_uncertain_line(&self) -> u64 {
-        let unsent = self.filling.oldest().map(|(line, _)| line);
-        let unacked = self.lanes.first_pending_line();
-        unsent.into_iter().chain(unacked).min().unwrap_or(self.line + 1)
-    }
-
-    fn gone(&self, error: &Error) -> Stop {
-        let line = self.first_uncertain_line();
-        let mut text = format!("{error}\nEvery line before {line} is in the log, ");
-        if let Some(begin) = self.lanes.begin_if_alone() {
-            text.push_str(&format!(
-                "and perhaps some later ones. To go on, if nobody else writes there: {}, where N \
-                 is the log's end (`ringlog offsets`) {}",
-                command_from("N", self.settings.is_piped),
-                plus(self.settings.from_line, begin)
-            ));
-        } else {
-            text.push_str(&format!(
-                "and perhaps some later ones, which the next run will store again. To go on: {}",
-                self.command_from(line)
-            ));
+    fn pump(&mut self, lines: &mut LineReader) -> Result<(), Stop> {
+        let mut poll_at = Instant::now();
+        while !interrupt::is_requested() {
+            let deadline = self.producer.linger_deadline().map_or(poll_at, |at| at.min(poll_at));
+            match lines.next(Some(deadline)) {
+                Ok(NextLine::Line(line)) => {
+                    self.queue(std::iter::once(line))?;
+                    self.queue(lines.buffered())?;
+                    self.bar.set_position(lines.bytes_skipped() + self.bytes_queued);
+                }
+                Ok(NextLine::Waiting) => {
+                    self.producer.send_ready().map_err(Stop::Producer)?;
+                    if self.topic.has_grown() {
+                        self.grow().map_err(Stop::Producer)?;
+                    }
+                    poll_at = Instant::now() + POLL_INTERVAL;
+                }
+                Ok(NextLine::End) => return Ok(()),
+                Err(error) => {
+                    let (LineError::TooLong { number, .. } | LineError::Read { number, .. }) =
+                        error;
+                    let message = error.to_string();
+                    return Err(Stop::Input { message, next: number + 1, when: "" });
+                }
+            }
         }
-        Stop::Gone(Failure(text))
+        Err(Stop::Interrupted)
+    }
+
+    fn queue<'l>(&mut self, lines: impl Iterator<Item = &'l [u8]>) -> Result<(), Stop> {
+        let mut stop = None;
+        let records = lines.map_while(|line| {
+            match to_record(line, self.line + 1, self.separator.as_ref(), &self.destinations) {
+                Ok(record) => {
+                    self.line += 1;
+                    self.bytes_queued += line.len() as u64 + 1;
+                    Some(record)
+                }
+                Err(reason) => {
+                    stop = Some(reason);
+                    None
+                }
+            }
+        });
+        self.producer.queue_all(records).map_err(Stop::Producer)?;
+        stop.map_or(Ok(()), Err)
+    }
+
+    /// Switches to a producer that uses the added partitions. All earlier lines are acked first, so
+    /// that a key's records in its new partition are stored after those in its old one.
+    fn grow(&mut self) -> Result<(), ringlog_client::Error> {
+        self.producer.flush()?;
+        let Ok(destinations) = self.bar.suspend(|| self.topic.choose()) else {
+            self.topic.forget_choice();
+            return Ok(());
+        };
+        match open_producer(self.args, &self.client, &destinations, None, &self.tally) {
+            Ok(producer) => {
+                self.tally.lock().start_producer(self.line + 1, &destinations.partitions, None);
+                (self.producer, self.destinations) = (producer, destinations);
+            }
+            Err(error) if error.may_pass() => {
+                let message = format!("added partitions are not used yet: {}", failed(error).0);
+                self.bar.suspend(|| eprint_line(&message));
+                self.tally.lock().clear_fatal();
+                self.topic.forget_choice();
+            }
+            Err(error) => return Err(error),
+        }
+        Ok(())
     }
 }
 
-/// This command, changed to begin with another line of the input.
-fn command_from(line: &str, is_piped: bool) -> String {
-    let command = resume_hint::command(&["--from-line"], &[("--from-line", line.to_owned())]);
-    let input = if is_piped { " with the same input" } else { "" };
-    format!("`{command}`{input}")
+/// Opens a producer and waits until it is connected.
+fn open_producer(
+    args: &ProduceArgs,
+    client: &Client,
+    destinations: &Destinations,
+    log_end: Option<i64>,
+    tally: &SharedTally,
+) -> Result<Producer, ringlog_client::Error> {
+    let (partitions, is_keyed) = (destinations.partitions.clone(), destinations.by_key.is_some());
+    let open_batches = if is_keyed { partitions.len() } else { 1 };
+    let tally = tally.clone();
+    let load = BulkLoad {
+        failover: !is_keyed && partitions.len() > 1,
+        partitions,
+        retries: args.retries,
+        log_end,
+        listener: Arc::new(move |event| tally.lock().record(event)),
+    };
+    let mut producer = client
+        .producer(&args.topic)
+        .acks(args.acks)
+        .compression(args.compression)
+        .batch_bytes(args.batch_bytes.min(OPEN_BYTES_MAX / open_batches))
+        .buffer_bytes(usize::MAX) // `queue_all` blocks on the in-flight limits instead
+        .linger(args.linger)
+        .in_flight(args.in_flight.into())
+        .idempotence(!args.no_idempotence)
+        .bulk_load(load)
+        .open()?;
+    producer.send_ready()?;
+    Ok(producer)
 }
 
-/// Formats `from_line - begin` as a number to add: `+ 3` or `- 3`.
-fn plus(from_line: u64, begin: i64) -> String {
-    let difference = i128::from(from_line) - i128::from(begin);
-    if difference < 0 { format!("- {}", -difference) } else { format!("+ {difference}") }
+/// Splits a line into key and value, and chooses its partition unless any will do.
+#[inline(always)]
+fn to_record<'l>(
+    line: &'l [u8],
+    number: u64,
+    separator: Option<&Finder<'_>>,
+    destinations: &Destinations,
+) -> Result<Record<'l>, Stop> {
+    if interrupt::is_requested() {
+        return Err(Stop::Interrupted);
+    }
+    let Some(separator) = separator else {
+        return Ok(match *destinations.partitions {
+            [only] => Record::new(line).partition(only),
+            _ => Record::new(line),
+        });
+    };
+    let Some(at) = separator.find(line) else {
+        let separator = String::from_utf8_lossy(separator.needle());
+        let message = format!("line {number} has no key: the separator {separator:?} is not in it");
+        return Err(Stop::Input { message, next: number + 1, when: "" });
+    };
+    let key = &line[..at];
+    let record = Record::new(&line[at + separator.needle().len()..]).key(key);
+    let Some((count, offline)) = &destinations.by_key else {
+        return Ok(record.partition(destinations.partitions[0]));
+    };
+    let partition = partition_for_key(key, *count);
+    let Some(why) = offline.why(partition) else { return Ok(record.partition(partition)) };
+    let message = format!(
+        "line {number} was not sent: its key belongs to partition {partition}, which is left out: \
+         {why}"
+    );
+    Err(Stop::Input { message, next: number, when: " when the partition is back" })
 }

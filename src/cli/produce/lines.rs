@@ -114,6 +114,20 @@ impl LineReader {
         }
     }
 
+    /// Returns the following lines that are complete in the current chunk. Call this only after
+    /// [`Self::next`] has returned a line.
+    pub fn buffered(&mut self) -> impl Iterator<Item = &[u8]> {
+        let LineReader { chunk, at, number, line_bytes_max, .. } = self;
+        let chunk = chunk.as_slice();
+        std::iter::from_fn(move || {
+            let rest = &chunk[*at..];
+            let len = memchr::memchr(b'\n', rest).filter(|len| len <= line_bytes_max)?;
+            *at += len + 1;
+            *number += 1;
+            Some(&rest[..len])
+        })
+    }
+
     /// Skips the part of the chunk that precedes line `first`.
     fn skip_lines(&mut self) {
         while self.number + 1 < self.first && self.at < self.chunk.len() {
@@ -230,7 +244,10 @@ mod tests {
         let mut all = Vec::new();
         loop {
             match lines.next(None)? {
-                NextLine::Line(line) => all.push(line.to_vec()),
+                NextLine::Line(line) => {
+                    all.push(line.to_vec());
+                    all.extend(lines.buffered().map(<[u8]>::to_vec));
+                }
                 NextLine::Waiting => panic!("without a deadline"),
                 NextLine::End => break,
             }

@@ -1,13 +1,14 @@
 //! `ringlog produce`: sends the lines of a file or of standard input as records.
 //!
-//! This file has the flags, the progress bar and the summary. [`super::feed`] does the work.
+//! Input passes through [`encoding`], [`lines`] and [`feed`] to the client library's producer. Its
+//! acks go to the [`tally`]. This file has the flags.
 
 mod destinations;
 mod encoding;
 mod feed;
-mod filling;
-mod lane;
 mod lines;
+mod summary;
+mod tally;
 
 use std::fs::File;
 use std::io::{self, IsTerminal};
@@ -17,24 +18,18 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use serde::Serialize;
 
-use self::destinations::Target;
 use self::encoding::{Encoding, Transcoder};
-use self::feed::{Feed, Route, Settings};
-use self::lane::{Lane, Lanes};
+use self::feed::Feed;
 use self::lines::LineReader;
+use self::summary::LoadSummary;
+use self::tally::SharedTally;
 use super::connection::ServerArgs;
-use super::output::{eprint_line, print_line, render};
+use super::output::{eprint_line, print_line};
 use super::{Failure, interrupt};
-use crate::client::{Backoff, Client, ProducerOptions};
-use crate::format::batch::{Codec, HEADER_LEN};
-use crate::format::builder::BatchBuilder;
+use crate::format::batch::Codec;
 use crate::policy::units::{parse_size, parse_time};
 use crate::types::AckLevel;
-
-/// Above this many partitions, the text summary prints a count instead of the last offsets.
-const LAST_OFFSETS_MAX: usize = 64;
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -76,8 +71,8 @@ pub struct ProduceArgs {
           help = "none, gzip, snappy, lz4 or zstd")]
     compression: Codec,
     #[arg(long, default_value = "policy", value_name = "LEVEL", value_parser = ack_level,
-          help = "What each ack waits for: none, written, durable, or policy (the flush policy of \
-                  the topic)")]
+          help = "The level that each ack waits for: none, written, durable, or policy (the \
+                  topic's flush policy)")]
     acks: AckLevel,
     /// Maximum batch size before compression.
     #[arg(long, default_value = "256KiB", value_name = "SIZE", value_parser = size)]
@@ -161,23 +156,21 @@ fn time(text: &str) -> Result<Duration, String> {
 
 pub fn run(args: &ProduceArgs) -> Result<(), Failure> {
     let input = Input::open(args)?;
-    let mut client = args.server.connect_raw()?;
-    let mut target = Target::new(&args.topic, args.partition, args.key_separator.is_some());
-    let selected = target.choose(&mut client)?;
-    let lanes = open_lanes(args, &mut client, &selected.partitions)?;
-    let limit = batch_limit(args, &mut client, &lanes)?;
     let bar = progress(input.len);
-    let route = Route { client, target, spread: selected.spread, lanes };
-    let mut feed = Feed::new(settings(args, limit), route, bar.clone());
-    interrupt::defer_signals(feed.final_message());
-    let lines = LineReader::new(input.from, limit - lone_record_overhead(), args.from_line);
+    let tally = SharedTally::new(args.from_line, args.file.is_none(), &bar);
+    let feed = Feed::open(args, &tally, &bar)?;
+    let line_bytes_max = feed.line_bytes_max()?;
+    interrupt::defer_signals({
+        let tally = tally.clone();
+        move || tally.lock().final_message()
+    });
     let started = Instant::now();
-    let fed = feed.run(lines);
+    let fed = feed.run(LineReader::new(input.from, line_bytes_max, args.from_line));
     bar.finish_and_clear();
-    let summary = Summary::of(&args.topic, feed.lanes(), started.elapsed());
-    let told =
-        print_line(&if args.json { serde_json::to_string(&summary)? } else { summary.text() });
-    fed.and(told)
+    let (topic, seconds) = (args.topic.clone(), started.elapsed().as_secs_f64());
+    let summary = LoadSummary { topic, seconds, ..tally.lock().summary() };
+    let line = if args.json { serde_json::to_string(&summary)? } else { summary.text() };
+    fed.and(print_line(&line))
 }
 
 struct Input {
@@ -198,62 +191,12 @@ impl Input {
         let file = File::open(path).map_err(say)?;
         let about = file.metadata().map_err(say)?;
         let mut first = [0; 2];
-        let has_lines_of_its_length = about.is_file()
+        let is_size_known = about.is_file()
             && file
                 .read_at(&mut first, 0)
                 .is_ok_and(|len| args.encoding.keeps_length(&first[..len]));
-        let len = has_lines_of_its_length.then_some(about.len());
+        let len = is_size_known.then_some(about.len());
         Ok(Input { from: Box::new(Transcoder::new(file, args.encoding, eprint_line)), len })
-    }
-}
-
-fn open_lanes(
-    args: &ProduceArgs,
-    client: &mut Client,
-    partitions: &[u32],
-) -> Result<Lanes, Failure> {
-    let options = ProducerOptions {
-        codec: args.compression,
-        ack: args.acks,
-        in_flight_max: usize::from(args.in_flight),
-        idempotent: !args.no_idempotence,
-        reconnect: Backoff { attempts_max: args.retries, ..Backoff::default() },
-        ..ProducerOptions::default()
-    };
-    Ok(Lanes::open(client, &args.topic, partitions, options)?)
-}
-
-/// The size of the largest batch that both the connection and the topic accept, in bytes.
-fn batch_limit(args: &ProduceArgs, client: &mut Client, lanes: &Lanes) -> Result<usize, Failure> {
-    let topic = client.describe_topic(&args.topic)?;
-    let configured = topic
-        .configs
-        .iter()
-        .find(|config| config.key == "max.message.bytes")
-        .and_then(|config| config.value.parse::<usize>().ok());
-    let limit = lanes.batch_bytes_max().min(configured.unwrap_or(usize::MAX));
-    if limit <= lone_record_overhead() {
-        return Err(Failure(format!(
-            "topic {}: max.message.bytes {limit} is too small for any record",
-            args.topic
-        )));
-    }
-    Ok(limit)
-}
-
-/// The maximum size of a one-record batch, excluding the key and value.
-fn lone_record_overhead() -> usize {
-    HEADER_LEN + BatchBuilder::record_len_max(Some(&[]), Some(&[]), &[])
-}
-
-fn settings(args: &ProduceArgs, limit: usize) -> Settings {
-    Settings {
-        separator: args.key_separator.clone().map(|separator| separator.0),
-        batch_bytes: args.batch_bytes.min(limit),
-        linger: args.linger,
-        from_line: args.from_line,
-        retries: args.retries,
-        is_piped: args.file.is_none(),
     }
 }
 
@@ -269,65 +212,6 @@ fn progress(len: Option<u64>) -> ProgressBar {
     match ProgressStyle::with_template(template) {
         Ok(style) => bar.with_style(style),
         Err(_) => bar,
-    }
-}
-
-#[derive(Serialize)]
-struct Summary<'a> {
-    topic: &'a str,
-    records_acked: u64,
-    bytes: u64,
-    seconds: f64,
-    /// The weakest ack level reached; `None` without acks.
-    level_met: Option<&'static str>,
-    last_offsets: Vec<LastOffset>,
-}
-
-#[derive(Serialize)]
-struct LastOffset {
-    partition: u32,
-    offset: Option<i64>,
-}
-
-impl<'a> Summary<'a> {
-    fn of(topic: &'a str, lanes: &Lanes, took: Duration) -> Summary<'a> {
-        let acked = lanes.acked();
-        let last = |lane: &Lane| LastOffset { partition: lane.partition, offset: lane.last_offset };
-        Summary {
-            topic,
-            records_acked: acked.records,
-            bytes: acked.bytes,
-            seconds: took.as_secs_f64(),
-            level_met: acked.level.map(AckLevel::name),
-            last_offsets: lanes.iter().map(last).collect(),
-        }
-    }
-
-    fn text(&self) -> String {
-        let rate = (self.bytes as f64 / self.seconds.max(1e-9)) as u64;
-        let mut line = format!(
-            "records acked: {}, bytes: {} ({}/s)",
-            self.records_acked,
-            self.bytes,
-            render::bytes(rate)
-        );
-        let shown = |offset: Option<i64>| offset.map_or("none".to_owned(), |o| o.to_string());
-        match self.last_offsets.as_slice() {
-            [one] => line.push_str(&format!(", last offset: {}", shown(one.offset))),
-            many if many.len() > LAST_OFFSETS_MAX => {
-                let written = many.iter().filter(|last| last.offset.is_some()).count();
-                line.push_str(&format!(", partitions written: {written} of {}", many.len()));
-            }
-            many => {
-                let each: Vec<String> =
-                    many.iter().map(|l| format!("{}:{}", l.partition, shown(l.offset))).collect();
-                line.push_str(&format!(", last offsets: {}", each.join(" ")));
-            }
-        }
-        if let Some(level) = self.level_met {
-            line.push_str(&format!(", level met: {level}"));
-        }
-        line
     }
 }
 
