@@ -302,6 +302,47 @@ fn the_fate_of_failed_records_is_never_wrong() {
     });
 }
 
+#[test]
+fn a_lingering_batch_leaves_when_its_time_is_up_or_on_a_flush() {
+    run(async {
+        let (client, topic) = begin(1, &[]).await;
+        let linger = Duration::from_millis(200);
+        let mut producer = produce(client.producer(&topic).linger(linger)).await.unwrap();
+        for value in ["a", "b"] {
+            let began = Instant::now();
+            send(&mut producer, value).await.unwrap();
+            assert!(began.elapsed() >= linger);
+        }
+        let patient = client.producer(&topic).linger(Duration::from_secs(3600)).in_flight(1);
+        let mut producer = produce(patient).await.unwrap();
+        drop(queue(&mut producer, "c").await.unwrap());
+        assert_eq!(read_all(&client, &topic).await.len(), 2);
+        flush(&mut producer).await.unwrap();
+        assert_eq!(read_all(&client, &topic).await.len(), 3);
+    });
+}
+
+#[test]
+fn without_idempotence_a_record_is_never_sent_twice() {
+    run(async {
+        let (client, topic) = begin(1, &[]).await;
+        let proxy = Proxy::start(server(), None);
+        let builder = Client::builder().request_timeout(Duration::from_secs(1));
+        let through = connect(builder, &proxy.address()).await.unwrap();
+        let mut producer = produce(through.producer(&topic).idempotence(false)).await.unwrap();
+        send(&mut producer, "stored").await.unwrap();
+        proxy.mute.store(true, Ordering::SeqCst);
+        let began = Instant::now();
+        assert_eq!(send(&mut producer, "once").await.unwrap_err().fate(), Fate::Unknown);
+        assert!(began.elapsed() < Duration::from_secs(20), "it does not try to reconnect");
+        proxy.mute.store(false, Ordering::SeqCst);
+        send(&mut producer, "later").await.unwrap();
+        let values: Vec<_> =
+            read_all(&client, &topic).await.iter().map(|r| r.text().into_owned()).collect();
+        assert_eq!(values, ["stored", "once", "later"]);
+    });
+}
+
 /// A consumer must not continue in a re-created topic as if it were the old one.
 #[test]
 fn a_replaced_topic_is_an_error() {
