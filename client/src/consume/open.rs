@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::RecordQueue;
-use super::partition::Reading;
+use super::partition::PartitionReader;
 use super::task::{FetchTask, Subscription};
 use crate::core::batches::Expansion;
 use crate::core::error::Error as Cause;
@@ -69,7 +69,7 @@ pub async fn open<N: Net>(
     }
     let ConsumerConfig { isolation, skip_damage, is_scan, .. } = *config;
     let rules = ReadingRules { isolation, skip_damage, expansion: Expansion::OneBatch };
-    let mut readings = Vec::with_capacity(partitions.len());
+    let mut readers = Vec::with_capacity(partitions.len());
     for partition in partitions {
         let about = About::Partition(topic, partition);
         let failed = |cause: Cause| Error::because(cause, Fate::NotAppended, about);
@@ -88,11 +88,11 @@ pub async fn open<N: Net>(
         }
         let mut place = Place::new(topic, partition, offset, rules);
         place.seek(offset, epoch);
-        readings.push(Reading::new(place, end));
+        readers.push(PartitionReader::new(place, end));
     }
     let follows_all = config.partitions.is_none() && !config.stop_at_end;
     let growth = follows_all.then(|| PartitionCount::new(id, count));
     let subscription =
         Subscription { topic: topic.to_owned(), topic_id: id, rules, growth, is_scan };
-    Ok(RecordQueue::new(FetchTask::new(session.fork(net), subscription, readings)))
+    Ok(RecordQueue::new(FetchTask::new(session.fork(net), subscription, readers)))
 }

@@ -18,7 +18,7 @@ pub(super) struct Fetched {
     pub(super) bytes: Bytes,
 }
 
-pub(super) struct Reading {
+pub(super) struct PartitionReader {
     pub(super) place: Place,
     /// The offset at which to stop: the log's end when the consumer was opened.
     pub(super) end: Option<i64>,
@@ -37,12 +37,12 @@ pub(super) struct Reading {
     pub(super) skipped: Vec<(i64, i64)>,
 }
 
-impl Reading {
-    pub(super) fn new(place: Place, end: Option<i64>) -> Reading {
+impl PartitionReader {
+    pub(super) fn new(place: Place, end: Option<i64>) -> PartitionReader {
         let epoch = place.epoch();
         let is_confirmed = epoch < 0 && end.is_none_or(|end| place.position() <= end);
         let (owner, rank, ahead, skipped) = Default::default();
-        Reading { place, end, epoch, is_confirmed, owner, rank, ahead, skipped }
+        PartitionReader { place, end, epoch, is_confirmed, owner, rank, ahead, skipped }
     }
 
     /// The offset and leader epoch for the next fetch; `None` if the partition is finished.

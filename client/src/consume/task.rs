@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 
 use super::decoded::{Decoded, OwnedRecord};
-use super::partition::{Fetched, Reading};
+use super::partition::{Fetched, PartitionReader};
 use crate::core::batches::Decoder;
 use crate::core::error::{Error as Cause, ServerError};
 use crate::core::growth::{METADATA_MAX_AGE, PartitionCount};
@@ -63,14 +63,14 @@ impl Subscription {
 /// A connection to a shard, with at most one request in flight.
 struct Source<S> {
     link: Link<S>,
-    /// The partitions in that request: the index into `readings`, and the offset and leader epoch.
+    /// The partitions in that request: the index into `readers`, and the offset and leader epoch.
     asked: Vec<(usize, Option<(i64, i32)>)>,
 }
 
 struct Undecoded {
     shard: ShardId,
-    /// Index into `readings`.
-    reading: usize,
+    /// Index into `readers`.
+    reader: usize,
     fetched: Fetched,
 }
 
@@ -84,11 +84,11 @@ pub(super) struct FetchOutput {
 pub(super) struct FetchTask<N: Net> {
     session: Session<N>,
     subscription: Subscription,
-    readings: Vec<Reading>,
+    readers: Vec<PartitionReader>,
     sources: Vec<Source<N::Stream>>,
     /// The time of the last metadata request.
     metadata_at: Instant,
-    /// The highest [`Reading::rank`] so far.
+    /// The highest [`PartitionReader::rank`] so far.
     last_rank: u64,
     /// At most one response per shard.
     undecoded: VecDeque<Undecoded>,
@@ -107,13 +107,13 @@ impl<N: Net> FetchTask<N> {
     pub(super) fn new(
         session: Session<N>,
         subscription: Subscription,
-        readings: Vec<Reading>,
+        readers: Vec<PartitionReader>,
     ) -> FetchTask<N> {
         FetchTask {
             timeout_timer: session.net().pause(session.settings().options.request_timeout),
             session,
             subscription,
-            readings,
+            readers,
             sources: Vec::new(),
             metadata_at: Instant::now(),
             last_rank: 0,
@@ -126,16 +126,16 @@ impl<N: Net> FetchTask<N> {
     }
 
     pub(super) fn is_over(&self) -> bool {
-        self.readings.iter().all(Reading::is_over)
+        self.readers.iter().all(PartitionReader::is_over)
     }
 
     pub(super) fn positions(&self) -> Vec<Position> {
-        self.readings.iter().map(Reading::position).collect()
+        self.readers.iter().map(PartitionReader::position).collect()
     }
 
     pub(super) fn take_skipped(&mut self) -> Vec<(u32, Range<i64>)> {
         let mut skipped = Vec::new();
-        for Reading { place, skipped: ranges, .. } in &mut self.readings {
+        for PartitionReader { place, skipped: ranges, .. } in &mut self.readers {
             skipped.extend(ranges.drain(..).map(|(first, next)| (place.partition(), first..next)));
         }
         skipped
@@ -161,8 +161,9 @@ impl<N: Net> FetchTask<N> {
             if let Some(error) = self.failure.take() {
                 return Poll::Ready(Err(error));
             }
-            let needs_owner = |reading: &Reading| reading.owner.is_none() && !reading.is_over();
-            if self.is_over() || self.readings.iter().any(needs_owner) {
+            let needs_owner =
+                |reader: &PartitionReader| reader.owner.is_none() && !reader.is_over();
+            if self.is_over() || self.readers.iter().any(needs_owner) {
                 return Poll::Ready(Ok(None));
             }
             let mut has_progress = false;
@@ -189,8 +190,8 @@ impl<N: Net> FetchTask<N> {
             };
             let shard = self.sources.remove(at).link.shard();
             self.trouble.note(cause);
-            for reading in &mut self.readings {
-                reading.owner.take_if(|(owner, _)| *owner == shard);
+            for reader in &mut self.readers {
+                reader.owner.take_if(|(owner, _)| *owner == shard);
             }
         }
     }
@@ -201,9 +202,9 @@ impl<N: Net> FetchTask<N> {
         while decoded.bytes < DECODED_BYTES_MAX
             && let Some(next) = self.undecoded.pop_front()
         {
-            let reading = &mut self.readings[next.reading];
-            let partition = reading.place.partition();
-            match reading.decode(&mut self.decoder, &next.fetched, &mut decoded) {
+            let reader = &mut self.readers[next.reader];
+            let partition = reader.place.partition();
+            match reader.decode(&mut self.decoder, &next.fetched, &mut decoded) {
                 Ok(Some(fetched)) => self.undecoded.push_front(Undecoded { fetched, ..next }),
                 Ok(None) => {}
                 Err(cause) => {
@@ -241,18 +242,18 @@ impl<N: Net> FetchTask<N> {
 
     fn begin_fetch(&mut self, at: usize) -> Result<(), Cause> {
         let Source { link, asked } = &mut self.sources[at];
-        let (readings, is_scan) = (&self.readings, self.subscription.is_scan);
+        let (readers, is_scan) = (&self.readers, self.subscription.is_scan);
         let max_bytes = if is_scan { SCAN_FETCH_BYTES } else { FETCH_BYTES };
-        let part_of = |(index, reading): (usize, &Reading)| {
-            let (_, handle) = reading.owner.filter(|(owner, _)| *owner == link.shard())?;
-            let (offset, last_epoch) = reading.next_fetch()?;
+        let part_of = |(index, reader): (usize, &PartitionReader)| {
+            let (_, handle) = reader.owner.filter(|(owner, _)| *owner == link.shard())?;
+            let (offset, last_epoch) = reader.next_fetch()?;
             Some((index, FetchPart { handle, offset, last_epoch, max_bytes }))
         };
-        let unfinished = readings.iter().enumerate().filter(|(_, reading)| !reading.is_over());
+        let unfinished = readers.iter().enumerate().filter(|(_, reader)| !reader.is_over());
         let limit = if is_scan { 1 } else { usize::MAX };
         let mut wanted: Vec<_> = unfinished.take(limit).filter_map(part_of).collect();
-        wanted.sort_by_key(|(index, _)| readings[*index].rank);
-        let Some(first) = wanted.first().map(|(index, _)| &readings[*index]) else { return Ok(()) };
+        wanted.sort_by_key(|(index, _)| readers[*index].rank);
+        let Some(first) = wanted.first().map(|(index, _)| &readers[*index]) else { return Ok(()) };
         // Records before a known end need no wait. Round-robin fetches share the wait.
         let wait = if first.end.is_some() { Duration::ZERO } else { FETCH_WAIT };
         let max_wait_ms =
@@ -275,9 +276,9 @@ impl<N: Net> FetchTask<N> {
     fn begin_aborted(&mut self, at: usize) -> Result<(), Cause> {
         let Source { link, asked } = &mut self.sources[at];
         let shard = link.shard();
-        let missing = self.readings.iter().enumerate().find_map(|(index, reading)| {
-            let (_, handle) = reading.owner.filter(|(owner, _)| *owner == shard)?;
-            Some((index, AbortedRequest { handle, from: reading.place.missing_from()? }))
+        let missing = self.readers.iter().enumerate().find_map(|(index, reader)| {
+            let (_, handle) = reader.owner.filter(|(owner, _)| *owner == shard)?;
+            Some((index, AbortedRequest { handle, from: reader.place.missing_from()? }))
         });
         if let Some((index, request)) = missing.filter(|_| can_list(link.info().features)) {
             link.begin(&request)?;
@@ -309,7 +310,7 @@ impl<N: Net> FetchTask<N> {
         };
         for added in growth.added_in(&self.sources[at].link.response()?) {
             let place = Place::new(topic, added.index, added.start.max(0), *rules);
-            self.readings.push(Reading::new(place, None));
+            self.readers.push(PartitionReader::new(place, None));
         }
         Ok(())
     }
@@ -318,7 +319,7 @@ impl<N: Net> FetchTask<N> {
     fn take_aborted(&mut self, at: usize, error: Option<ServerError>) -> Result<(), Cause> {
         let Source { link, asked } = &mut self.sources[at];
         let Some((index, _)) = asked.pop() else { return Ok(()) };
-        let place = &mut self.readings[index].place;
+        let place = &mut self.readers[index].place;
         let learnt = match error {
             Some(error) => Err(Cause::Server(error)),
             None => link.response().and_then(|answer| place.learn(&answer)),
@@ -333,7 +334,7 @@ impl<N: Net> FetchTask<N> {
     }
 
     /// Validates a fetch response, and passes each decodable part to `take` with its index in the
-    /// response and in `readings`.
+    /// response and in `readers`.
     fn accept_fetch(
         &mut self,
         at: usize,
@@ -344,21 +345,21 @@ impl<N: Net> FetchTask<N> {
         let response: FetchResponse<'_> = link.response()?;
         let mut moved = None;
         for (number, ((index, from), part)) in asked.drain(..).zip(&response.parts).enumerate() {
-            let reading = &mut self.readings[index];
-            if from != reading.next_fetch() {
+            let reader = &mut self.readers[index];
+            if from != reader.next_fetch() {
                 continue; // a prefetch, and decoding stopped at another position
             }
             // A partition that got no bytes goes first in the next fetch (KIP-74).
-            if number == 0 || !reading.is_starved(part) {
+            if number == 0 || !reader.is_starved(part) {
                 self.last_rank += 1;
-                reading.rank = self.last_rank;
+                reader.rank = self.last_rank;
             }
-            match reading.accept(part, number == 0, server) {
+            match reader.accept(part, number == 0, server) {
                 Ok(true) => take(number, index, part),
                 Ok(false) => {}
                 Err(cause) if cause.asks_to_reconnect() => moved = Some(cause),
                 Err(cause) => {
-                    let error = self.subscription.error(reading.place.partition(), cause);
+                    let error = self.subscription.error(reader.place.partition(), cause);
                     self.failure.get_or_insert(error);
                 }
             }
@@ -372,9 +373,9 @@ impl<N: Net> FetchTask<N> {
     fn copy_fetch(&mut self, at: usize) -> Result<(), Cause> {
         let shard = self.sources[at].link.shard();
         let mut undecoded = std::mem::take(&mut self.undecoded);
-        let accepted = self.accept_fetch(at, |_, reading, part| {
+        let accepted = self.accept_fetch(at, |_, reader, part| {
             let fetched = Fetched { head: part.head, bytes: Bytes::copy_from_slice(part.bytes) };
-            undecoded.push_back(Undecoded { shard, reading, fetched });
+            undecoded.push_back(Undecoded { shard, reader, fetched });
         });
         self.undecoded = undecoded;
         accepted
@@ -393,17 +394,17 @@ impl<N: Net> FetchTask<N> {
             let ahead = walked.filter(|walked| walked.batches > 0).map(|it| (it.next, it.epoch));
             parts.push((number, index, ahead));
         })?;
-        parts.iter().for_each(|&(_, index, ahead)| self.readings[index].ahead = ahead);
+        parts.iter().for_each(|&(_, index, ahead)| self.readers[index].ahead = ahead);
         let prefetched = self.request(cx, at);
-        parts.iter().for_each(|&(_, index, _)| self.readings[index].ahead = None);
+        parts.iter().for_each(|&(_, index, _)| self.readers[index].ahead = None);
         let response: FetchResponse<'_> = self.sources[at].link.response()?;
         for (number, index, _) in parts {
-            let reading = &mut self.readings[index];
-            if let Err(cause) = reading.visit(&mut self.decoder, response.parts[number], visit) {
-                let error = self.subscription.error(reading.place.partition(), cause);
+            let reader = &mut self.readers[index];
+            if let Err(cause) = reader.visit(&mut self.decoder, response.parts[number], visit) {
+                let error = self.subscription.error(reader.place.partition(), cause);
                 self.failure.get_or_insert(error);
             }
-            self.visited.push(reading.position());
+            self.visited.push(reader.position());
         }
         prefetched
     }
@@ -446,18 +447,18 @@ impl<N: Net> FetchTask<N> {
         let owners = self.session.owners(topic, *topic_id).await?;
         // A new owner means a restart. The old connection may still hold a response, which must
         // not be delivered in addition to the new owner's.
-        for reading in &self.readings {
-            let at = owners.binary_search_by_key(&reading.place.partition(), |owner| owner.index);
+        for reader in &self.readers {
+            let at = owners.binary_search_by_key(&reader.place.partition(), |owner| owner.index);
             let now = at.ok().map(|at| (owners[at].shard, owners[at].handle));
-            if let Some((shard, _)) = reading.owner.filter(|old| Some(*old) != now) {
+            if let Some((shard, _)) = reader.owner.filter(|old| Some(*old) != now) {
                 self.sources.retain(|source| source.link.shard() != shard);
             }
         }
-        for reading in &mut self.readings {
-            reading.owner = None;
+        for reader in &mut self.readers {
+            reader.owner = None;
         }
-        for reading in &mut self.readings {
-            let partition = reading.place.partition();
+        for reader in &mut self.readers {
+            let partition = reader.place.partition();
             let missing = || Cause::NoPartition { topic: topic.clone(), partition };
             let at = owners.binary_search_by_key(&partition, |owner| owner.index);
             let owner = &owners[at.map_err(|_| missing())?];
@@ -465,7 +466,7 @@ impl<N: Net> FetchTask<N> {
                 let link = self.session.open(owner.shard).await?;
                 self.sources.push(Source { link, asked: Vec::new() });
             }
-            reading.owner = Some((owner.shard, owner.handle));
+            reader.owner = Some((owner.shard, owner.handle));
         }
         self.session.hang_up();
         Ok(())

@@ -9,7 +9,7 @@ use super::identity::{Identity, Sequences};
 use ringlog_wire::protocol::metadata::PartitionMeta;
 use ringlog_wire::types::{Handle, ShardId};
 
-pub(super) struct Unacked {
+pub(super) struct UnackedBatch {
     /// Index of its partition in `Sending::parts`.
     pub(super) part: usize,
     pub(super) sent: Sent,
@@ -23,56 +23,56 @@ pub(super) struct Unacked {
 
 /// A flush or epoch bump for the partition with this index.
 #[derive(Copy, Clone)]
-pub(super) enum Errand {
+pub(super) enum ControlRequest {
     Flush(usize),
     Renew(usize),
 }
 
 /// The queued and unanswered requests for one shard.
-pub(super) struct Lane {
+pub(super) struct ShardQueue {
     pub(super) shard: ShardId,
-    pub(super) batches: VecDeque<Unacked>,
+    pub(super) batches: VecDeque<UnackedBatch>,
     /// This many `batches`, from the front, were sent on the current connection.
     pub(super) batches_sent: usize,
-    pub(super) errands: VecDeque<Errand>,
-    pub(super) errands_sent: usize,
+    pub(super) controls: VecDeque<ControlRequest>,
+    pub(super) controls_sent: usize,
 }
 
-impl Lane {
-    pub(super) fn new(shard: ShardId, room: usize) -> Lane {
-        let (batches, errands) = (VecDeque::with_capacity(room), VecDeque::new());
-        Lane { shard, batches, batches_sent: 0, errands, errands_sent: 0 }
+impl ShardQueue {
+    pub(super) fn new(shard: ShardId, room: usize) -> ShardQueue {
+        let (batches, controls) = (VecDeque::with_capacity(room), VecDeque::new());
+        ShardQueue { shard, batches, batches_sent: 0, controls, controls_sent: 0 }
     }
 }
 
-pub(super) struct Part {
+pub(super) struct PartitionState {
     pub(super) index: u32,
     pub(super) handle: Handle,
     pub(super) shard: ShardId,
     /// `None` without idempotence.
     pub(super) identity: Option<Identity>,
-    /// Number of this partition's batches in `Lane::batches`.
+    /// Number of this partition's batches in `ShardQueue::batches`.
     pub(super) unacked: usize,
     /// Number of those batches that were sent on the current connection.
     pub(super) in_flight: usize,
     /// Duplicates that are in the log at an unknown ack level, which the partition's next ack
     /// reveals. Rejected batches behind them wait here too, to keep acks in order.
-    pub(super) held: Vec<(Unacked, Option<ServerError>)>,
+    pub(super) held: Vec<(UnackedBatch, Option<ServerError>)>,
     /// Batches rejected only because of an earlier gap. They wait for a new epoch.
-    pub(super) again: VecDeque<Unacked>,
+    pub(super) retries: VecDeque<UnackedBatch>,
     /// A batch was rejected, so the next one needs a new epoch.
-    pub(super) is_broken_off: bool,
+    pub(super) needs_new_epoch: bool,
     /// A flush or epoch bump is outstanding.
-    pub(super) on_errand: bool,
+    pub(super) awaits_control: bool,
     /// Reconnect attempts since the last ack.
     pub(super) attempts: u32,
     pub(super) batches: u64,
     pub(super) records: u64,
 }
 
-impl Part {
-    pub(super) fn new(owner: &PartitionMeta, identity: Option<Identity>) -> Part {
-        Part {
+impl PartitionState {
+    pub(super) fn new(owner: &PartitionMeta, identity: Option<Identity>) -> PartitionState {
+        PartitionState {
             index: owner.index,
             handle: owner.handle,
             shard: owner.shard,
@@ -80,9 +80,9 @@ impl Part {
             unacked: 0,
             in_flight: 0,
             held: Vec::new(),
-            again: VecDeque::new(),
-            is_broken_off: false,
-            on_errand: false,
+            retries: VecDeque::new(),
+            needs_new_epoch: false,
+            awaits_control: false,
             attempts: 0,
             batches: 0,
             records: 0,
@@ -91,7 +91,7 @@ impl Part {
 
     /// True if the partition awaits any response, so that a lost connection affects it.
     pub(super) fn waits(&self) -> bool {
-        self.unacked > 0 || self.on_errand || !self.held.is_empty() || !self.again.is_empty()
+        self.unacked > 0 || self.awaits_control || !self.held.is_empty() || !self.retries.is_empty()
     }
 
     /// True if more than one batch may be in flight.
@@ -100,7 +100,7 @@ impl Part {
     }
 
     /// Notes that the server has stored this batch and therefore knows the producer.
-    pub(super) fn confirm(&mut self, batch: &Unacked) {
+    pub(super) fn confirm(&mut self, batch: &UnackedBatch) {
         if let Some(identity) = &mut self.identity {
             identity.set_confirmed_at(batch.sent_at);
         }

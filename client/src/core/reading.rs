@@ -3,7 +3,7 @@
 
 use super::batches::{Decoder, Expansion, Walked};
 use super::error::{Error, ServerError};
-use super::transactions::{Transactions, Unlisted};
+use super::transactions::{TransactionFilter, Unlisted};
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::format::batch::BatchHeader;
 use ringlog_wire::format::record::Record;
@@ -15,7 +15,7 @@ use ringlog_wire::protocol::hello::features::ABORTED_TRANSACTIONS;
 use ringlog_wire::types::Offset;
 
 /// Maximum consecutive empty responses while the log has more records.
-const NOTHING_MAX: u32 = 10;
+const EMPTY_RESPONSES_MAX: u32 = 10;
 
 /// The result of a poll.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -55,9 +55,9 @@ pub(crate) struct Place {
     epoch: i32,
     rules: ReadingRules,
     /// Used only with `ReadCommitted`.
-    transactions: Transactions,
+    transactions: TransactionFilter,
     /// Consecutive empty responses while the log has more records.
-    nothing_in_turn: u32,
+    empty_responses: u32,
 }
 
 impl Place {
@@ -68,8 +68,8 @@ impl Place {
             position,
             epoch: -1,
             rules,
-            transactions: Transactions::from(position),
-            nothing_in_turn: 0,
+            transactions: TransactionFilter::from(position),
+            empty_responses: 0,
         }
     }
 
@@ -92,7 +92,7 @@ impl Place {
     /// `epoch` is the leader epoch of the batch before `offset`, or -1.
     pub(crate) fn seek(&mut self, offset: i64, epoch: i32) {
         (self.position, self.epoch) = (offset, epoch);
-        self.transactions = Transactions::from(offset);
+        self.transactions = TransactionFilter::from(offset);
     }
 
     /// Scans the batch headers to find where the next fetch starts.
@@ -106,12 +106,12 @@ impl Place {
             return Err(self.bad("the server sent only batches before this offset"));
         }
         let all = self.rules.isolation == Isolation::ReadUncommitted;
-        self.nothing_in_turn = match walked.batches == 0 && all && self.position < end {
-            true => self.nothing_in_turn + 1,
+        self.empty_responses = match walked.batches == 0 && all && self.position < end {
+            true => self.empty_responses + 1,
             false => 0,
         };
-        if self.nothing_in_turn > NOTHING_MAX {
-            self.nothing_in_turn = 0;
+        if self.empty_responses > EMPTY_RESPONSES_MAX {
+            self.empty_responses = 0;
             return Err(self.bad(&format!("the server sends nothing, but the log ends at {end}")));
         }
         Ok(walked)
@@ -132,7 +132,7 @@ impl Place {
             return if can_list(server.1) { Ok(false) } else { Err(cannot_tell(server.0)) };
         }
         match self.transactions.follow(part.bytes, self.position) {
-            Some(late) if !self.rules.skip_damage => Err(self.bad(&told_late(&late))),
+            Some(late) if !self.rules.skip_damage => Err(self.bad(&late_abort_message(&late))),
             _ => Ok(true),
         }
     }
@@ -252,7 +252,7 @@ fn cannot_tell(server: &str) -> Error {
     Error::Server(ServerError { api: Api::Aborted, number, message, detail: Detail::None })
 }
 
-fn told_late(late: &Unlisted) -> String {
+fn late_abort_message(late: &Unlisted) -> String {
     let Unlisted { producer_id, first, last } = late;
     format!(
         "records of producer {producer_id} from offset {first} on were delivered, but the marker \

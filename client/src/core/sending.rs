@@ -15,7 +15,7 @@ use std::time::Instant;
 use super::ack::{Met, Sent};
 use super::error::ServerError;
 use super::identity::Identity;
-use super::queues::{Errand, Lane, Part, Unacked};
+use super::queues::{ControlRequest, PartitionState, ShardQueue, UnackedBatch};
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::format::builder::BatchBuilder;
 use ringlog_wire::protocol::metadata::PartitionMeta;
@@ -55,8 +55,8 @@ pub struct Sending {
     /// The initial producer state of each partition.
     first_identity: Option<Identity>,
     /// The partitions, in index order.
-    parts: Vec<Part>,
-    lanes: Vec<Lane>,
+    parts: Vec<PartitionState>,
+    queues: Vec<ShardQueue>,
     done: VecDeque<Done>,
     /// Recycled buffers of acked batches.
     spare: Vec<Vec<u8>>,
@@ -71,28 +71,28 @@ impl Sending {
         after_refusal: AfterRefusal,
         room: usize,
     ) -> Sending {
-        let mut lanes: Vec<Lane> = Vec::new();
+        let mut queues: Vec<ShardQueue> = Vec::new();
         for owner in owners {
-            if !lanes.iter().any(|lane| lane.shard == owner.shard) {
-                lanes.push(Lane::new(owner.shard, room));
+            if !queues.iter().any(|queue| queue.shard == owner.shard) {
+                queues.push(ShardQueue::new(owner.shard, room));
             }
         }
         // A call that sends two batches may collect an ack for each before it collects those in
         // flight, hence two extra slots.
-        let done = VecDeque::with_capacity(room * lanes.len() + 2);
-        let parts = owners.iter().map(|owner| Part::new(owner, identity)).collect();
-        Sending { after_refusal, first_identity: identity, parts, lanes, done, spare: Vec::new() }
+        let done = VecDeque::with_capacity(room * queues.len() + 2);
+        let parts = owners.iter().map(|owner| PartitionState::new(owner, identity)).collect();
+        Sending { after_refusal, first_identity: identity, parts, queues, done, spare: Vec::new() }
     }
 
     /// Adds a partition whose number is above all others.
     pub fn add_partition(&mut self, owner: &PartitionMeta) {
-        self.parts.push(Part::new(owner, self.first_identity));
-        self.add_lane(owner.shard);
+        self.parts.push(PartitionState::new(owner, self.first_identity));
+        self.add_queue(owner.shard);
     }
 
-    fn add_lane(&mut self, shard: ShardId) {
-        if !self.lanes.iter().any(|lane| lane.shard == shard) {
-            self.lanes.push(Lane::new(shard, 0));
+    fn add_queue(&mut self, shard: ShardId) {
+        if !self.queues.iter().any(|queue| queue.shard == shard) {
+            self.queues.push(ShardQueue::new(shard, 0));
         }
     }
 
@@ -111,7 +111,7 @@ impl Sending {
 
     /// The shards that need a connection.
     pub fn shards(&self) -> impl Iterator<Item = ShardId> + '_ {
-        self.lanes.iter().map(|lane| lane.shard)
+        self.queues.iter().map(|queue| queue.shard)
     }
 
     /// The numbers of the partitions that a shard owns.
@@ -120,38 +120,38 @@ impl Sending {
         owned.map(|part| part.index).collect()
     }
 
-    fn lane(&self, shard: ShardId) -> &Lane {
-        let lane = self.lanes.iter().find(|lane| lane.shard == shard);
-        lane.expect("each partition's shard has a lane")
+    fn queue(&self, shard: ShardId) -> &ShardQueue {
+        let queue = self.queues.iter().find(|queue| queue.shard == shard);
+        queue.expect("each partition's shard has a lane")
     }
 
-    fn lane_mut(&mut self, shard: ShardId) -> &mut Lane {
-        let lane = self.lanes.iter_mut().find(|lane| lane.shard == shard);
-        lane.expect("each partition's shard has a lane")
+    fn queue_mut(&mut self, shard: ShardId) -> &mut ShardQueue {
+        let queue = self.queues.iter_mut().find(|queue| queue.shard == shard);
+        queue.expect("each partition's shard has a lane")
     }
 
     /// True if a shard has no queued or unanswered requests.
     pub fn is_idle(&self, shard: ShardId) -> bool {
-        let lane = self.lane(shard);
-        lane.batches.is_empty() && lane.errands.is_empty()
+        let queue = self.queue(shard);
+        queue.batches.is_empty() && queue.controls.is_empty()
     }
 
     /// Number of queued and unanswered requests for a shard.
     pub fn load(&self, shard: ShardId) -> usize {
-        let lane = self.lane(shard);
-        lane.batches.len() + lane.errands.len()
+        let queue = self.queue(shard);
+        queue.batches.len() + queue.controls.len()
     }
 
     /// True if the partition may take another batch under the limit `unacked_max`. After a
     /// rejection, this requests a new producer epoch and returns false until it arrives.
     pub fn has_room(&mut self, part: usize, unacked_max: usize, now: Instant) -> bool {
         let known = &self.parts[part];
-        if known.is_broken_off && !known.waits() {
-            self.run(Errand::Renew(part));
+        if known.needs_new_epoch && !known.waits() {
+            self.run(ControlRequest::Renew(part));
         }
         let known = &self.parts[part];
         let unacked_max = if known.may_pipeline(now) { unacked_max } else { 1 };
-        !known.is_broken_off && known.unacked < unacked_max
+        !known.needs_new_epoch && known.unacked < unacked_max
     }
 
     /// A buffer for a batch, recycled if possible.
@@ -183,9 +183,9 @@ impl Sending {
     pub fn push_sent(&mut self, part: usize, len: usize, records: u32) {
         self.add(part, Vec::new(), len, records);
         self.parts[part].in_flight += 1;
-        let lane = self.lane_mut(self.parts[part].shard);
-        lane.batches_sent += 1;
-        assert_eq!(lane.batches_sent, lane.batches.len(), "nothing was left to send before it");
+        let queue = self.queue_mut(self.parts[part].shard);
+        queue.batches_sent += 1;
+        assert_eq!(queue.batches_sent, queue.batches.len(), "nothing was left to send before it");
     }
 
     fn add(&mut self, part: usize, bytes: Vec<u8>, len: usize, records: u32) -> Sent {
@@ -193,24 +193,25 @@ impl Sending {
         let sequences = known.identity.as_mut().map(|identity| identity.take(records));
         let sent = known.count(records, len);
         let shard = known.shard;
-        let batch = Unacked { part, sent, bytes, sequences, was_repeated: false, sent_at: None };
-        self.lane_mut(shard).batches.push_back(batch);
+        let batch =
+            UnackedBatch { part, sent, bytes, sequences, was_repeated: false, sent_at: None };
+        self.queue_mut(shard).batches.push_back(batch);
         sent
     }
 
     /// The next request for a shard. Call [`Self::sent`] once it is submitted.
     pub fn next(&self, shard: ShardId, now: Instant) -> Option<Next<'_>> {
-        let lane = self.lane(shard);
-        match lane.errands.get(lane.errands_sent) {
-            Some(Errand::Flush(part)) => {
+        let queue = self.queue(shard);
+        match queue.controls.get(queue.controls_sent) {
+            Some(ControlRequest::Flush(part)) => {
                 Some(Next::Flush(FlushRequest { handle: self.parts[*part].handle }))
             }
-            Some(Errand::Renew(part)) => {
+            Some(ControlRequest::Renew(part)) => {
                 let identity = self.parts[*part].identity.as_ref();
                 identity.map(|identity| Next::Renew(identity.renewal()))
             }
             None => {
-                let batch = lane.batches.get(lane.batches_sent)?;
+                let batch = queue.batches.get(queue.batches_sent)?;
                 let part = &self.parts[batch.part];
                 let may_leave = part.in_flight == 0 || part.may_pipeline(now);
                 may_leave.then_some(Next::Batch { handle: part.handle, bytes: &batch.bytes })
@@ -220,22 +221,22 @@ impl Sending {
 
     /// Marks the request from [`Self::next`] as in flight.
     pub fn sent(&mut self, shard: ShardId, now: Instant) {
-        let lane = self.lane_mut(shard);
-        if lane.errands_sent < lane.errands.len() {
-            lane.errands_sent += 1;
+        let queue = self.queue_mut(shard);
+        if queue.controls_sent < queue.controls.len() {
+            queue.controls_sent += 1;
             return;
         }
-        let batch = &mut lane.batches[lane.batches_sent];
+        let batch = &mut queue.batches[queue.batches_sent];
         batch.sent_at = Some(now);
         let part = batch.part;
-        lane.batches_sent += 1;
+        queue.batches_sent += 1;
         self.parts[part].in_flight += 1;
     }
 
     /// The bytes of the batch that was sent last to a shard.
     pub fn last_sent(&self, shard: ShardId) -> &[u8] {
-        let lane = self.lane(shard);
-        let last = lane.batches_sent.checked_sub(1).and_then(|at| lane.batches.get(at));
+        let queue = self.queue(shard);
+        let last = queue.batches_sent.checked_sub(1).and_then(|at| queue.batches.get(at));
         last.map_or(&[], |batch| &batch.bytes)
     }
 
@@ -246,8 +247,8 @@ impl Sending {
         shard: ShardId,
         answer: Result<ProduceResponse, ServerError>,
     ) -> Result<(), ServerError> {
-        let lane = self.lane_mut(shard);
-        let is_kept = lane.batches.front().is_some_and(|batch| batch.sequences.is_some());
+        let queue = self.queue_mut(shard);
+        let is_kept = queue.batches.front().is_some_and(|batch| batch.sequences.is_some());
         if let Err(error) = &answer
             && is_kept
             && error.asks_to_reconnect()
@@ -255,8 +256,8 @@ impl Sending {
             return Err(error.clone());
         }
         // Responses arrive in request order.
-        let Some(batch) = lane.batches.pop_front() else { return Ok(()) };
-        lane.batches_sent -= 1;
+        let Some(batch) = queue.batches.pop_front() else { return Ok(()) };
+        queue.batches_sent -= 1;
         let at = batch.part;
         self.parts[at].unacked -= 1;
         self.parts[at].in_flight -= 1;
@@ -272,11 +273,11 @@ impl Sending {
                 self.withdraw_behind_gap(at);
             }
         }
-        self.settle(at);
+        self.request_followup(at);
         Ok(())
     }
 
-    fn refused(&mut self, batch: Unacked, error: ServerError) {
+    fn refused(&mut self, batch: UnackedBatch, error: ServerError) {
         let part = &mut self.parts[batch.part];
         let (Some(identity), Some(sequences)) = (part.identity, batch.sequences) else {
             return self.finish(batch, Err(error));
@@ -285,13 +286,13 @@ impl Sending {
             part.confirm(&batch);
             return part.held.push((batch, None));
         }
-        part.is_broken_off = true;
+        part.needs_new_epoch = true;
         // The first batch of an epoch has no predecessor, so its rejection is not caused by a gap.
         let is_gap = error.code() == Some(ErrorCode::OutOfOrderSequenceNumber)
             && sequences.first != 0
-            || !part.again.is_empty();
+            || !part.retries.is_empty();
         if is_gap && self.after_refusal == AfterRefusal::SendAgain {
-            part.again.push_back(batch);
+            part.retries.push_back(batch);
         } else if part.held.is_empty() {
             self.finish(batch, Err(error));
         } else {
@@ -303,14 +304,14 @@ impl Sending {
     /// epoch, a server that does not know the producer could store them out of order.
     fn withdraw_behind_gap(&mut self, at: usize) {
         let part = &self.parts[at];
-        if part.again.is_empty() || part.in_flight > 0 {
+        if part.retries.is_empty() || part.in_flight > 0 {
             return;
         }
-        let lane = self.lane_mut(part.shard);
+        let queue = self.queue_mut(part.shard);
         let (behind, others): (VecDeque<_>, _) =
-            lane.batches.drain(..).partition(|batch| batch.part == at);
-        lane.batches = others;
-        self.parts[at].again.extend(behind);
+            queue.batches.drain(..).partition(|batch| batch.part == at);
+        queue.batches = others;
+        self.parts[at].retries.extend(behind);
         self.parts[at].unacked = 0;
     }
 
@@ -318,23 +319,23 @@ impl Sending {
     ///
     /// Duplicates have an unknown ack level. A later batch's ack would reveal it; without one, a
     /// flush makes them durable.
-    fn settle(&mut self, part: usize) {
+    fn request_followup(&mut self, part: usize) {
         let known = &self.parts[part];
-        if known.unacked > 0 || known.on_errand {
+        if known.unacked > 0 || known.awaits_control {
             return;
         }
         if !known.held.is_empty() {
-            self.run(Errand::Flush(part));
-        } else if !known.again.is_empty() {
-            self.run(Errand::Renew(part));
+            self.run(ControlRequest::Flush(part));
+        } else if !known.retries.is_empty() {
+            self.run(ControlRequest::Renew(part));
         }
     }
 
-    fn run(&mut self, errand: Errand) {
-        let (Errand::Flush(part) | Errand::Renew(part)) = errand;
-        self.parts[part].on_errand = true;
+    fn run(&mut self, request: ControlRequest) {
+        let (ControlRequest::Flush(part) | ControlRequest::Renew(part)) = request;
+        self.parts[part].awaits_control = true;
         let shard = self.parts[part].shard;
-        self.lane_mut(shard).errands.push_back(errand);
+        self.queue_mut(shard).controls.push_back(request);
     }
 
     /// Handles the response to a shard's oldest control request: a new epoch, or `None` for a
@@ -344,13 +345,15 @@ impl Sending {
         shard: ShardId,
         answer: Result<Option<InitProducerResponse>, ServerError>,
     ) -> Result<(), ServerError> {
-        let lane = self.lane_mut(shard);
-        let Some(Errand::Flush(at) | Errand::Renew(at)) = lane.errands.pop_front() else {
+        let queue = self.queue_mut(shard);
+        let Some(ControlRequest::Flush(at) | ControlRequest::Renew(at)) =
+            queue.controls.pop_front()
+        else {
             return Ok(());
         };
-        lane.errands_sent -= 1;
+        queue.controls_sent -= 1;
         // After a retriable error the request is still outstanding.
-        self.parts[at].on_errand = answer.as_ref().is_err_and(ServerError::asks_to_reconnect);
+        self.parts[at].awaits_control = answer.as_ref().is_err_and(ServerError::asks_to_reconnect);
         match answer? {
             Some(epoch) => self.renewed(at, epoch),
             None => {
@@ -363,7 +366,7 @@ impl Sending {
                 self.release(at, &durable);
             }
         }
-        self.settle(at);
+        self.request_followup(at);
         Ok(())
     }
 
@@ -371,17 +374,17 @@ impl Sending {
     fn renewed(&mut self, at: usize, epoch: InitProducerResponse) {
         let part = &mut self.parts[at];
         let mut identity = Identity::new(epoch);
-        part.is_broken_off = false;
-        let mut again = std::mem::take(&mut part.again);
-        for batch in &mut again {
+        part.needs_new_epoch = false;
+        let mut retries = std::mem::take(&mut part.retries);
+        for batch in &mut retries {
             identity.stamp(&mut batch.bytes);
             batch.sequences = Some(identity.take(batch.sent.records));
             batch.was_repeated = false; // it was refused, so it is not in the log
         }
         part.identity = Some(identity);
-        part.unacked += again.len();
+        part.unacked += retries.len();
         let shard = part.shard;
-        self.lane_mut(shard).batches.append(&mut again);
+        self.queue_mut(shard).batches.append(&mut retries);
     }
 
     /// Acks a partition's held batches at the level of a later batch. They precede it in the log,
@@ -394,8 +397,8 @@ impl Sending {
         self.parts[part].held = held; // keeps its memory
     }
 
-    fn finish(&mut self, batch: Unacked, result: Result<Met, ServerError>) {
-        let Unacked { sent, was_repeated, mut bytes, .. } = batch;
+    fn finish(&mut self, batch: UnackedBatch, result: Result<Met, ServerError>) {
+        let UnackedBatch { sent, was_repeated, mut bytes, .. } = batch;
         if result.is_ok() && bytes.capacity() > 0 {
             bytes.clear();
             self.spare.push(std::mem::take(&mut bytes));
@@ -430,10 +433,14 @@ impl Sending {
 
     /// Handles a lost connection: all unanswered requests must be resent.
     pub fn lost(&mut self, shard: ShardId) {
-        let lane = self.lane_mut(shard);
-        lane.batches.iter_mut().take(lane.batches_sent).for_each(|batch| batch.was_repeated = true);
-        (lane.batches_sent, lane.errands_sent) = (0, 0);
-        lane.errands.clear();
+        let queue = self.queue_mut(shard);
+        queue
+            .batches
+            .iter_mut()
+            .take(queue.batches_sent)
+            .for_each(|batch| batch.was_repeated = true);
+        (queue.batches_sent, queue.controls_sent) = (0, 0);
+        queue.controls.clear();
         for at in 0..self.parts.len() {
             let part = &mut self.parts[at];
             if part.shard != shard {
@@ -448,7 +455,7 @@ impl Sending {
             self.parts[at].unacked += held.len();
             for (mut batch, _) in held.into_iter().rev() {
                 batch.was_repeated = true;
-                self.lane_mut(shard).batches.push_front(batch);
+                self.queue_mut(shard).batches.push_front(batch);
             }
         }
     }
@@ -456,22 +463,22 @@ impl Sending {
     /// Moves a shard's partitions and their batches to their current owners. Always call this after
     /// [`Self::lost`]: handles may change even if owners do not.
     pub fn moved(&mut self, shard: ShardId, owners: &[PartitionMeta]) {
-        let batches = std::mem::take(&mut self.lane_mut(shard).batches);
+        let batches = std::mem::take(&mut self.queue_mut(shard).batches);
         let mut moved = Vec::with_capacity(owners.len());
         for owner in owners {
             let Some(at) = self.position(owner.index) else { continue };
             let part = &mut self.parts[at];
-            (part.handle, part.shard, part.on_errand) = (owner.handle, owner.shard, false);
-            self.add_lane(owner.shard);
+            (part.handle, part.shard, part.awaits_control) = (owner.handle, owner.shard, false);
+            self.add_queue(owner.shard);
             moved.push(at);
         }
         for batch in batches {
             let shard = self.parts[batch.part].shard;
-            self.lane_mut(shard).batches.push_back(batch);
+            self.queue_mut(shard).batches.push_back(batch);
         }
         let parts = &self.parts;
-        self.lanes.retain(|lane| parts.iter().any(|part| part.shard == lane.shard));
-        moved.into_iter().for_each(|at| self.settle(at));
+        self.queues.retain(|queue| parts.iter().any(|part| part.shard == queue.shard));
+        moved.into_iter().for_each(|at| self.request_followup(at));
     }
 
     /// Abandons all batches. Returns them in send order within each partition, with a flag for
@@ -481,13 +488,13 @@ impl Sending {
         let shards: Vec<ShardId> = self.shards().collect();
         shards.into_iter().for_each(|shard| self.lost(shard));
         let mut given_up = Vec::new();
-        for lane in &mut self.lanes {
-            given_up.extend(lane.batches.drain(..).map(|batch| (batch.sent, batch.was_repeated)));
+        for queue in &mut self.queues {
+            given_up.extend(queue.batches.drain(..).map(|batch| (batch.sent, batch.was_repeated)));
         }
         for part in &mut self.parts {
-            given_up.extend(part.again.drain(..).map(|batch| (batch.sent, false)));
-            (part.unacked, part.attempts, part.on_errand) = (0, 0, false);
-            part.is_broken_off = part.identity.is_some();
+            given_up.extend(part.retries.drain(..).map(|batch| (batch.sent, false)));
+            (part.unacked, part.attempts, part.awaits_control) = (0, 0, false);
+            part.needs_new_epoch = part.identity.is_some();
         }
         given_up
     }
@@ -495,9 +502,9 @@ impl Sending {
     /// The unacked batches, in send order within each partition.
     pub fn unacked(&self) -> impl Iterator<Item = &Sent> {
         let held = self.parts.iter().flat_map(|part| &part.held).map(|(batch, _)| batch);
-        let sent = self.lanes.iter().flat_map(|lane| &lane.batches);
-        let again = self.parts.iter().flat_map(|part| &part.again);
-        held.chain(again).chain(sent).map(|batch| &batch.sent)
+        let sent = self.queues.iter().flat_map(|queue| &queue.batches);
+        let retries = self.parts.iter().flat_map(|part| &part.retries);
+        held.chain(retries).chain(sent).map(|batch| &batch.sent)
     }
 
     /// Number of records pushed, acked or not.

@@ -111,7 +111,7 @@ enum Asked {
 
 enum Answer {
     Batch(Result<ProduceResponse, ServerError>),
-    Errand(Option<InitProducerResponse>),
+    ControlRequest(Option<InitProducerResponse>),
 }
 
 struct World {
@@ -181,10 +181,11 @@ impl World {
             Some(Asked::Batch(handle, bytes)) => {
                 Answer::Batch(self.logs[handle.0 as usize & 255].append(&bytes))
             }
-            Some(Asked::Flush) => Answer::Errand(None),
-            Some(Asked::Renew(epoch)) => {
-                Answer::Errand(Some(InitProducerResponse { producer_id: 7, epoch: epoch + 1 }))
-            }
+            Some(Asked::Flush) => Answer::ControlRequest(None),
+            Some(Asked::Renew(epoch)) => Answer::ControlRequest(Some(InitProducerResponse {
+                producer_id: 7,
+                epoch: epoch + 1,
+            })),
         };
         self.answers.push_back(answer);
     }
@@ -193,7 +194,7 @@ impl World {
         let taken = match self.answers.pop_front() {
             None => return,
             Some(Answer::Batch(answer)) => self.sending.batch_answered(SHARD, answer),
-            Some(Answer::Errand(answer)) => self.sending.errand_answered(SHARD, Ok(answer)),
+            Some(Answer::ControlRequest(answer)) => self.sending.errand_answered(SHARD, Ok(answer)),
         };
         if taken.is_err() {
             self.reconnect();

@@ -13,7 +13,7 @@ use ringlog_wire::types::Offset;
 
 /// The transactions of a partition that a consumer knows about.
 #[derive(Debug, Default)]
-pub(crate) struct Transactions {
+pub(crate) struct TransactionFilter {
     /// The first offset of each aborted transaction, keyed by producer id and marker offset.
     aborted: BTreeMap<(i64, i64), i64>,
     /// `aborted` is complete for records below this offset.
@@ -35,9 +35,9 @@ pub(crate) struct Unlisted {
     pub(crate) last: i64,
 }
 
-impl Transactions {
-    pub(crate) fn from(position: i64) -> Transactions {
-        Transactions { next: position.max(0), ..Transactions::default() }
+impl TransactionFilter {
+    pub(crate) fn from(position: i64) -> TransactionFilter {
+        TransactionFilter { next: position.max(0), ..TransactionFilter::default() }
     }
 
     /// True if the list of aborted transactions covers those of these batches that precede `end`.
@@ -162,7 +162,7 @@ mod tests {
     }
 
     /// The base offsets of the filtered batches.
-    fn left_out(transactions: &Transactions, bytes: &[u8]) -> Vec<i64> {
+    fn left_out(transactions: &TransactionFilter, bytes: &[u8]) -> Vec<i64> {
         let data = scan(bytes).map(|found| found.header).filter(|header| !header.is_control());
         let left_out = data.filter(|header| transactions.is_aborted(header));
         left_out.map(|header| header.base_offset).collect()
@@ -172,7 +172,7 @@ mod tests {
     #[test]
     fn the_server_is_asked_until_its_list_covers_the_batches() {
         let bytes = [batch(1, 10, None), batch(2, 12, None), batch(1, 14, Some(false))].concat();
-        let mut transactions = Transactions::from(10);
+        let mut transactions = TransactionFilter::from(10);
         assert!(!transactions.covers(&bytes, 15));
         assert_eq!(transactions.missing_from(), Offset::new(10));
         assert!(transactions.learn(&answer(15, 10, &[(1, 10, 14)]), 10));
@@ -192,12 +192,12 @@ mod tests {
     #[test]
     fn a_hole_in_the_list_is_noticed() {
         let all = [batch(1, 0, None), batch(1, 2, None), batch(1, 4, Some(false))];
-        let mut transactions = Transactions::from(0);
+        let mut transactions = TransactionFilter::from(0);
         transactions.learn(&answer(5, 5, &[]), 0);
         assert_eq!(transactions.follow(&all.concat(), 0), None);
         assert_eq!(left_out(&transactions, &all.concat()), [0, 2], "its own marker tells");
 
-        let mut transactions = Transactions::from(0);
+        let mut transactions = TransactionFilter::from(0);
         transactions.learn(&answer(5, 5, &[]), 0);
         assert_eq!(transactions.follow(&all[0], 0), None);
         let late = Unlisted { producer_id: 1, first: 0, last: 4 };

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use super::bulk::BatchSummary;
 use super::config::ProducerConfig;
-use super::delivery::{Delivery, Outcome, Stored, Untold};
+use super::delivery::{BatchAck, BatchResult, Delivery, UnreportedError};
 use super::spread::StickyPartitioner;
 use crate::error::{Error, ErrorKind, Result};
 use crate::net::admin::to_ms;
@@ -38,7 +38,7 @@ pub(super) struct Receipt {
     pub(super) summary: BatchSummary,
     /// Bytes counted against the buffer's limit.
     charge: usize,
-    outcome: Arc<Outcome>,
+    outcome: Arc<BatchResult>,
 }
 
 #[derive(Default)]
@@ -100,7 +100,7 @@ struct State {
     closed: usize,
     /// The task has written every closed batch to a socket.
     is_drained: bool,
-    untold: Untold,
+    unreported: UnreportedError,
     spare: Vec<BatchBuilder>,
     producers: usize,
     /// Number of flushes in progress. During a flush no batch waits for more records.
@@ -143,7 +143,7 @@ impl Accumulator {
             lingering: BTreeMap::new(),
             closed: 0,
             is_drained: false,
-            untold: Untold::default(),
+            unreported: UnreportedError::default(),
             spare: Vec::new(),
             producers: 1,
             flushes: 0,
@@ -277,7 +277,7 @@ impl Accumulator {
     }
 
     /// Completes a batch from [`Self::next`]. Returns the number of the first incomplete record.
-    pub(super) fn complete(&self, receipt: &Receipt, result: Result<Stored>) -> u64 {
+    pub(super) fn complete(&self, receipt: &Receipt, result: Result<BatchAck>) -> u64 {
         receipt.outcome.finish(result);
         let mut state = self.lock();
         let part = receipt.partition as usize;
@@ -365,8 +365,8 @@ impl PendingFlush<'_> {
             listen(&mut state.waiting, cx.waker());
             return Poll::Pending;
         }
-        let untold = state.untold.lock().unwrap_or_else(PoisonError::into_inner).take();
-        Poll::Ready(untold.map_or(Ok(()), Err))
+        let unreported = state.unreported.lock().unwrap_or_else(PoisonError::into_inner).take();
+        Poll::Ready(unreported.map_or(Ok(()), Err))
     }
 }
 
@@ -493,7 +493,7 @@ impl State {
             }
             let summary =
                 BatchSummary { first: number, last: number, records: 0, payload_bytes: 0 };
-            let outcome = Outcome::new(&self.untold);
+            let outcome = BatchResult::new(&self.unreported);
             let receipt = Receipt { partition: part as u32, summary, charge: 0, outcome };
             let builder = self.spare.pop().unwrap_or_default();
             QueuedBatch { builder, encoded: None, receipt, timestamp: 0 }

@@ -1,4 +1,4 @@
-//! Delivery results. All records of a batch share one [`Outcome`], and a [`Delivery`] adds the
+//! Delivery results. All records of a batch share one [`BatchResult`], and a [`Delivery`] adds the
 //! record's index, so a record costs no allocation.
 
 use std::future::Future;
@@ -13,36 +13,36 @@ use ringlog_wire::types::AckLevel;
 
 /// The ack of a batch.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct Stored {
+pub(crate) struct BatchAck {
     /// The base offset, if known.
     pub(crate) base: Option<i64>,
     pub(crate) level: AckLevel,
 }
 
 /// The first error that no caller has seen yet.
-pub(crate) type Untold = Arc<Mutex<Option<Error>>>;
+pub(crate) type UnreportedError = Arc<Mutex<Option<Error>>>;
 
 /// The result of a batch. Reading it takes no lock, because that happens once per record.
-pub(crate) struct Outcome {
-    result: OnceLock<Result<Stored>>,
+pub(crate) struct BatchResult {
+    result: OnceLock<Result<BatchAck>>,
     waiting: Mutex<Vec<Waker>>,
-    /// A delivery was dropped before it returned its result, so an error must go to `untold`.
+    /// A delivery was dropped before it returned its result, so an error must go to `unreported`.
     is_ignored: AtomicBool,
-    untold: Untold,
+    unreported: UnreportedError,
 }
 
-impl Outcome {
-    pub(crate) fn new(untold: &Untold) -> Arc<Outcome> {
-        Arc::new(Outcome {
+impl BatchResult {
+    pub(crate) fn new(unreported: &UnreportedError) -> Arc<BatchResult> {
+        Arc::new(BatchResult {
             result: OnceLock::new(),
             waiting: Mutex::default(),
             is_ignored: AtomicBool::new(false),
-            untold: Arc::clone(untold),
+            unreported: Arc::clone(unreported),
         })
     }
 
     /// Sets the result and wakes the deliveries.
-    pub(crate) fn finish(&self, result: Result<Stored>) {
+    pub(crate) fn finish(&self, result: Result<BatchAck>) {
         let _ = self.result.set(result); // a batch has one result, and the first one stands
         let waiting = std::mem::take(&mut *self.waiting());
         fence(Ordering::SeqCst);
@@ -69,12 +69,12 @@ impl Outcome {
     /// Saves the error, if there is one yet, for the next flush.
     fn report(&self) {
         if let Some(Err(error)) = self.result.get() {
-            let mut untold = self.untold.lock().unwrap_or_else(PoisonError::into_inner);
-            untold.get_or_insert_with(|| error.clone());
+            let mut unreported = self.unreported.lock().unwrap_or_else(PoisonError::into_inner);
+            unreported.get_or_insert_with(|| error.clone());
         }
     }
 
-    fn poll(&self, cx: &mut Context<'_>) -> Poll<Result<Stored>> {
+    fn poll(&self, cx: &mut Context<'_>) -> Poll<Result<BatchAck>> {
         if let Some(result) = self.result.get() {
             return Poll::Ready(result.clone());
         }
@@ -94,16 +94,16 @@ impl Outcome {
 /// [`Producer::flush`](crate::Producer::flush) returns any error.
 #[must_use = "await it to know whether the record is stored; or drop it, and call `flush` later"]
 pub struct Delivery {
-    outcome: Arc<Outcome>,
+    outcome: Arc<BatchResult>,
     partition: u32,
     /// Index of the record in its batch.
     index: u32,
-    is_told: bool,
+    is_reported: bool,
 }
 
 impl Delivery {
-    pub(crate) fn new(outcome: &Arc<Outcome>, partition: u32, index: u32) -> Delivery {
-        Delivery { outcome: Arc::clone(outcome), partition, index, is_told: false }
+    pub(crate) fn new(outcome: &Arc<BatchResult>, partition: u32, index: u32) -> Delivery {
+        Delivery { outcome: Arc::clone(outcome), partition, index, is_reported: false }
     }
 }
 
@@ -112,7 +112,7 @@ impl Future for Delivery {
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Result<Appended>> {
         let polled = self.outcome.poll(cx);
-        self.is_told |= polled.is_ready();
+        self.is_reported |= polled.is_ready();
         let (partition, index) = (self.partition, i64::from(self.index));
         polled.map_ok(|stored| Appended {
             partition,
@@ -124,7 +124,7 @@ impl Future for Delivery {
 
 impl Drop for Delivery {
     fn drop(&mut self) {
-        if !self.is_told {
+        if !self.is_reported {
             self.outcome.ignore();
         }
     }

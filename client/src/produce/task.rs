@@ -10,7 +10,7 @@ use std::time::Instant;
 use super::buffer::{Accumulator, QueuedBatch, Receipt};
 use super::bulk::{LoadEvent, Loader, stable_log_end};
 use super::config::ProducerConfig;
-use super::delivery::Stored;
+use super::delivery::BatchAck;
 use crate::core::error::Error as Cause;
 use crate::core::growth::{METADATA_MAX_AGE, PartitionCount};
 use crate::core::identity::{IDEMPOTENT_IN_FLIGHT_MAX, Identity};
@@ -307,7 +307,7 @@ impl<N: Net> SendTask<N> {
                     self.trouble = Trouble::default();
                     let (offset, level) = (met.base.map(Offset::get), met.level_met);
                     let pending =
-                        self.buffer.complete(&receipt, Ok(Stored { base: offset, level }));
+                        self.buffer.complete(&receipt, Ok(BatchAck { base: offset, level }));
                     if let Some(loader) = &mut self.loader {
                         loader.acked(
                             receipt.summary,
