@@ -131,8 +131,8 @@ const UNSAFE_ELSEWHERE: &[&str] = &[
 /// Structs whose fields are private, by the file that defines them: only that file and the modules
 /// below it can change a field, all others have to ask.
 const CLOSED_STRUCTS: &[(&str, &str)] = &[
-    ("client/src/core/sending.rs", "Sending"),
-    ("client/src/core/reading.rs", "Place"),
+    ("client/src/core/sending.rs", "SendQueues"),
+    ("client/src/core/reading.rs", "LogCursor"),
     ("src/log/partition/mod.rs", "Partition"),
     ("src/log/segments/mod.rs", "Segments"),
     ("src/log/segments/segment.rs", "Segment"),

@@ -27,7 +27,7 @@ use crate::record::{Appended, AsRecord, ConsumerRecord, Position, Start};
 use ringlog_wire::format::record::Record as RecordView;
 
 #[doc(hidden)]
-pub use crate::produce::bulk::{BatchSummary, BulkLoad, LoadEvent};
+pub use crate::produce::bulk::{BulkLoad, LoadEvent, LoadedBatch};
 
 /// Acks take longer than this, so polling more often would only cost system calls.
 const POLL_INTERVAL: Duration = Duration::from_micros(20);

@@ -10,7 +10,7 @@ use crate::error::{Error, Result};
 use crate::net::Net;
 use crate::net::session::{Session, Settings};
 use crate::produce::config::ProducerConfig;
-use crate::produce::spread::Partitioner;
+use crate::produce::partitioner::Partitioner;
 use crate::raw::Options;
 use crate::record::Start;
 use ringlog_wire::format::batch::Codec;

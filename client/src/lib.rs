@@ -98,7 +98,7 @@ pub use client::{Client, Consumer, Producer};
 pub use error::{Error, ErrorKind, Fate, Result};
 #[cfg(feature = "tokio")]
 pub use produce::delivery::Delivery;
-pub use produce::spread::Partitioner;
+pub use produce::partitioner::Partitioner;
 #[doc(inline)]
 pub use raw::ServerInfo;
 #[doc(inline)]

@@ -8,7 +8,7 @@ use super::task::{FetchTask, Subscription};
 use crate::core::batches::Expansion;
 use crate::core::error::Error as Cause;
 use crate::core::growth::PartitionCount;
-use crate::core::reading::{Place, ReadingRules};
+use crate::core::reading::{CursorOptions, LogCursor};
 use crate::error::{About, Error, ErrorKind, Fate, Result};
 use crate::net::Net;
 use crate::net::admin::Find;
@@ -68,7 +68,7 @@ pub async fn open<N: Net>(
         return Err(Error::new(ErrorKind::NoSuchTopic, Some(*unknown), text));
     }
     let ConsumerConfig { isolation, skip_damage, is_scan, .. } = *config;
-    let rules = ReadingRules { isolation, skip_damage, expansion: Expansion::OneBatch };
+    let rules = CursorOptions { isolation, skip_damage, expansion: Expansion::OneBatch };
     let mut readers = Vec::with_capacity(partitions.len());
     for partition in partitions {
         let about = About::Partition(topic, partition);
@@ -86,9 +86,9 @@ pub async fn open<N: Net>(
             let found = session.find_for(isolation, topic, partition, Find::Latest).await;
             end = Some(found.map_err(failed)?);
         }
-        let mut place = Place::new(topic, partition, offset, rules);
-        place.seek(offset, epoch);
-        readers.push(PartitionReader::new(place, end));
+        let mut cursor = LogCursor::new(topic, partition, offset, rules);
+        cursor.seek(offset, epoch);
+        readers.push(PartitionReader::new(cursor, end));
     }
     let follows_all = config.partitions.is_none() && !config.stop_at_end;
     let growth = follows_all.then(|| PartitionCount::new(id, count));

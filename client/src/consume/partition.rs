@@ -5,7 +5,7 @@ use bytes::Bytes;
 use super::decoded::{Decoded, owned};
 use crate::core::batches::Decoder;
 use crate::core::error::Error as Cause;
-use crate::core::reading::Place;
+use crate::core::reading::LogCursor;
 use crate::record::Position;
 use ringlog_wire::format::record::Record;
 use ringlog_wire::format::stored;
@@ -19,7 +19,7 @@ pub(super) struct Fetched {
 }
 
 pub(super) struct PartitionReader {
-    pub(super) place: Place,
+    pub(super) cursor: LogCursor,
     /// The offset at which to stop: the log's end when the consumer was opened.
     pub(super) end: Option<i64>,
     /// Leader epoch of the last record before `end`; -1 if there was none.
@@ -38,37 +38,37 @@ pub(super) struct PartitionReader {
 }
 
 impl PartitionReader {
-    pub(super) fn new(place: Place, end: Option<i64>) -> PartitionReader {
-        let epoch = place.epoch();
-        let is_confirmed = epoch < 0 && end.is_none_or(|end| place.position() <= end);
+    pub(super) fn new(cursor: LogCursor, end: Option<i64>) -> PartitionReader {
+        let epoch = cursor.epoch();
+        let is_confirmed = epoch < 0 && end.is_none_or(|end| cursor.position() <= end);
         let (owner, rank, ahead, skipped) = Default::default();
-        PartitionReader { place, end, epoch, is_confirmed, owner, rank, ahead, skipped }
+        PartitionReader { cursor, end, epoch, is_confirmed, owner, rank, ahead, skipped }
     }
 
     /// The offset and leader epoch for the next fetch; `None` if the partition is finished.
     pub(super) fn next_fetch(&self) -> Option<(i64, i32)> {
-        let (offset, epoch) = self.ahead.unwrap_or((self.place.position(), self.place.epoch()));
+        let (offset, epoch) = self.ahead.unwrap_or((self.cursor.position(), self.cursor.epoch()));
         let is_over = self.is_confirmed && self.end.is_some_and(|end| offset >= end);
         (!is_over).then_some((offset, epoch))
     }
 
     pub(super) fn is_over(&self) -> bool {
-        self.is_confirmed && self.end.is_some_and(|end| self.place.position() >= end)
+        self.is_confirmed && self.end.is_some_and(|end| self.cursor.position() >= end)
     }
 
     pub(super) fn position(&self) -> Position {
-        let (partition, offset) = (self.place.partition(), self.place.position());
+        let (partition, offset) = (self.cursor.partition(), self.cursor.position());
         match self.end {
             // Records past the end may have been decoded, but were not delivered.
             Some(end) if offset > end => Position { partition, offset: end, epoch: self.epoch },
-            _ => Position { partition, offset, epoch: self.place.epoch() },
+            _ => Position { partition, offset, epoch: self.cursor.epoch() },
         }
     }
 
     /// True if the log has records to read, but the response filled up before a whole batch.
     pub(super) fn is_starved(&self, part: &PartData<'_>) -> bool {
         part.head.error == 0
-            && self.place.position() < part.head.high_watermark
+            && self.cursor.position() < part.head.high_watermark
             && stored::scan(part.bytes).next().is_none()
     }
 
@@ -82,14 +82,14 @@ impl PartitionReader {
         server: (&str, u64),
     ) -> Result<bool, Cause> {
         if part.head.error != 0 {
-            self.skipped.extend(self.place.refused(part)?.skipped);
+            self.skipped.extend(self.cursor.refused(part)?.skipped);
             return Ok(false);
         }
         self.is_confirmed = true;
         if is_first {
-            self.place.look_ahead(part)?;
+            self.cursor.look_ahead(part)?;
         }
-        self.place.is_settled(part, server)
+        self.cursor.can_deliver(part, server)
     }
 
     /// Decodes batches up to and including the first compressed one. Returns the rest.
@@ -100,7 +100,7 @@ impl PartitionReader {
         into: &mut Decoded,
     ) -> Result<Option<Fetched>, Cause> {
         let mut part = PartData { head: fetched.head, bytes: &fetched.bytes };
-        let partition = self.place.partition();
+        let partition = self.cursor.partition();
         let has_more = self.step(decoder, &mut part, |record, epoch| {
             into.push(owned(record, partition, &fetched.bytes), epoch);
         })?;
@@ -115,8 +115,8 @@ impl PartitionReader {
         mut part: PartData<'_>,
         visit: &mut impl FnMut(u32, &Record<'_>) -> bool,
     ) -> Result<(), Cause> {
-        let partition = self.place.partition();
-        let (mut consumed, mut is_stopped) = ((self.place.position(), self.place.epoch()), false);
+        let partition = self.cursor.partition();
+        let (mut consumed, mut is_stopped) = ((self.cursor.position(), self.cursor.epoch()), false);
         loop {
             let has_more = self.step(decoder, &mut part, |record, epoch| {
                 is_stopped = is_stopped || !visit(partition, record);
@@ -125,7 +125,7 @@ impl PartitionReader {
                 }
             });
             if is_stopped {
-                self.place.seek(consumed.0, consumed.1);
+                self.cursor.seek(consumed.0, consumed.1);
                 return Ok(());
             }
             if !has_more? {
@@ -143,7 +143,7 @@ impl PartitionReader {
         mut visit: impl FnMut(&Record<'_>, i32),
     ) -> Result<bool, Cause> {
         let (end, last_epoch) = (self.end.unwrap_or(i64::MAX), &mut self.epoch);
-        let polled = self.place.hand_out(decoder, part, &mut |record, epoch| {
+        let polled = self.cursor.hand_out(decoder, part, &mut |record, epoch| {
             if record.offset < end {
                 *last_epoch = epoch;
                 visit(record, epoch);

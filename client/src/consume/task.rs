@@ -18,7 +18,7 @@ use crate::core::batches::Decoder;
 use crate::core::error::{Error as Cause, ServerError};
 use crate::core::growth::{METADATA_MAX_AGE, PartitionCount};
 use crate::core::machine::Answer;
-use crate::core::reading::{Place, ReadingRules, can_list};
+use crate::core::reading::{CursorOptions, LogCursor, can_list};
 use crate::error::{About, Error, Fate};
 use crate::net::link::Link;
 use crate::net::session::Session;
@@ -47,7 +47,7 @@ const BATCH_BYTES_MAX: u64 = 1 << 30;
 pub(super) struct Subscription {
     pub(super) topic: String,
     pub(super) topic_id: [u8; 16],
-    pub(super) rules: ReadingRules,
+    pub(super) rules: CursorOptions,
     /// Present if the consumer also reads partitions that are added later.
     pub(super) growth: Option<PartitionCount>,
     /// Fetch only the first unfinished partition.
@@ -135,8 +135,8 @@ impl<N: Net> FetchTask<N> {
 
     pub(super) fn take_skipped(&mut self) -> Vec<(u32, Range<i64>)> {
         let mut skipped = Vec::new();
-        for PartitionReader { place, skipped: ranges, .. } in &mut self.readers {
-            skipped.extend(ranges.drain(..).map(|(first, next)| (place.partition(), first..next)));
+        for PartitionReader { cursor, skipped: ranges, .. } in &mut self.readers {
+            skipped.extend(ranges.drain(..).map(|(first, next)| (cursor.partition(), first..next)));
         }
         skipped
     }
@@ -203,7 +203,7 @@ impl<N: Net> FetchTask<N> {
             && let Some(next) = self.undecoded.pop_front()
         {
             let reader = &mut self.readers[next.reader];
-            let partition = reader.place.partition();
+            let partition = reader.cursor.partition();
             match reader.decode(&mut self.decoder, &next.fetched, &mut decoded) {
                 Ok(Some(fetched)) => self.undecoded.push_front(Undecoded { fetched, ..next }),
                 Ok(None) => {}
@@ -278,7 +278,7 @@ impl<N: Net> FetchTask<N> {
         let shard = link.shard();
         let missing = self.readers.iter().enumerate().find_map(|(index, reader)| {
             let (_, handle) = reader.owner.filter(|(owner, _)| *owner == shard)?;
-            Some((index, AbortedRequest { handle, from: reader.place.missing_from()? }))
+            Some((index, AbortedRequest { handle, from: reader.cursor.missing_from()? }))
         });
         if let Some((index, request)) = missing.filter(|_| can_list(link.info().features)) {
             link.begin(&request)?;
@@ -309,8 +309,8 @@ impl<N: Net> FetchTask<N> {
             return Ok(());
         };
         for added in growth.added_in(&self.sources[at].link.response()?) {
-            let place = Place::new(topic, added.index, added.start.max(0), *rules);
-            self.readers.push(PartitionReader::new(place, None));
+            let cursor = LogCursor::new(topic, added.index, added.start.max(0), *rules);
+            self.readers.push(PartitionReader::new(cursor, None));
         }
         Ok(())
     }
@@ -319,14 +319,14 @@ impl<N: Net> FetchTask<N> {
     fn take_aborted(&mut self, at: usize, error: Option<ServerError>) -> Result<(), Cause> {
         let Source { link, asked } = &mut self.sources[at];
         let Some((index, _)) = asked.pop() else { return Ok(()) };
-        let place = &mut self.readers[index].place;
+        let cursor = &mut self.readers[index].cursor;
         let learnt = match error {
             Some(error) => Err(Cause::Server(error)),
-            None => link.response().and_then(|answer| place.learn(&answer)),
+            None => link.response().and_then(|answer| cursor.add_aborted(&answer)),
         };
         match learnt {
             Err(cause) if !cause.asks_to_reconnect() => {
-                self.failure.get_or_insert(self.subscription.error(place.partition(), cause));
+                self.failure.get_or_insert(self.subscription.error(cursor.partition(), cause));
                 Ok(())
             }
             learnt => learnt,
@@ -359,7 +359,7 @@ impl<N: Net> FetchTask<N> {
                 Ok(false) => {}
                 Err(cause) if cause.asks_to_reconnect() => moved = Some(cause),
                 Err(cause) => {
-                    let error = self.subscription.error(reader.place.partition(), cause);
+                    let error = self.subscription.error(reader.cursor.partition(), cause);
                     self.failure.get_or_insert(error);
                 }
             }
@@ -401,7 +401,7 @@ impl<N: Net> FetchTask<N> {
         for (number, index, _) in parts {
             let reader = &mut self.readers[index];
             if let Err(cause) = reader.visit(&mut self.decoder, response.parts[number], visit) {
-                let error = self.subscription.error(reader.place.partition(), cause);
+                let error = self.subscription.error(reader.cursor.partition(), cause);
                 self.failure.get_or_insert(error);
             }
             self.visited.push(reader.position());
@@ -448,7 +448,7 @@ impl<N: Net> FetchTask<N> {
         // A new owner means a restart. The old connection may still hold a response, which must
         // not be delivered in addition to the new owner's.
         for reader in &self.readers {
-            let at = owners.binary_search_by_key(&reader.place.partition(), |owner| owner.index);
+            let at = owners.binary_search_by_key(&reader.cursor.partition(), |owner| owner.index);
             let now = at.ok().map(|at| (owners[at].shard, owners[at].handle));
             if let Some((shard, _)) = reader.owner.filter(|old| Some(*old) != now) {
                 self.sources.retain(|source| source.link.shard() != shard);
@@ -458,7 +458,7 @@ impl<N: Net> FetchTask<N> {
             reader.owner = None;
         }
         for reader in &mut self.readers {
-            let partition = reader.place.partition();
+            let partition = reader.cursor.partition();
             let missing = || Cause::NoPartition { topic: topic.clone(), partition };
             let at = owners.binary_search_by_key(&partition, |owner| owner.index);
             let owner = &owners[at.map_err(|_| missing())?];

@@ -10,7 +10,7 @@ use ringlog_wire::protocol::metadata::PartitionMeta;
 use ringlog_wire::types::{Handle, ShardId};
 
 pub(super) struct UnackedBatch {
-    /// Index of its partition in `Sending::parts`.
+    /// Index of its partition in `SendQueues::parts`.
     pub(super) part: usize,
     pub(super) sent: Sent,
     /// The encoded batch, kept for resending. Empty if the driver sent it directly.
@@ -39,8 +39,8 @@ pub(super) struct ShardQueue {
 }
 
 impl ShardQueue {
-    pub(super) fn new(shard: ShardId, room: usize) -> ShardQueue {
-        let (batches, controls) = (VecDeque::with_capacity(room), VecDeque::new());
+    pub(super) fn new(shard: ShardId, capacity: usize) -> ShardQueue {
+        let (batches, controls) = (VecDeque::with_capacity(capacity), VecDeque::new());
         ShardQueue { shard, batches, batches_sent: 0, controls, controls_sent: 0 }
     }
 }

@@ -1,4 +1,4 @@
-//! A consumer's position in a partition. [`Place`] decodes fetch responses and advances past their
+//! A consumer's position in a partition. [`LogCursor`] decodes fetch responses and advances past their
 //! records. It detects log truncation, corrupt batches and inconsistent responses.
 
 use super::batches::{Decoder, Expansion, Walked};
@@ -40,29 +40,34 @@ impl Polled {
 }
 
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct ReadingRules {
+pub(crate) struct CursorOptions {
     pub(crate) isolation: Isolation,
     pub(crate) skip_damage: bool,
     pub(crate) expansion: Expansion,
 }
 
-pub(crate) struct Place {
+pub(crate) struct LogCursor {
     topic: String,
     partition: u32,
     position: i64,
     /// Leader epoch of the last batch read; -1 if unknown. Each fetch carries it, so that the
     /// server can detect truncation.
     epoch: i32,
-    rules: ReadingRules,
+    rules: CursorOptions,
     /// Used only with `ReadCommitted`.
     transactions: TransactionFilter,
     /// Consecutive empty responses while the log has more records.
     empty_responses: u32,
 }
 
-impl Place {
-    pub(crate) fn new(topic: &str, partition: u32, position: i64, rules: ReadingRules) -> Place {
-        Place {
+impl LogCursor {
+    pub(crate) fn new(
+        topic: &str,
+        partition: u32,
+        position: i64,
+        rules: CursorOptions,
+    ) -> LogCursor {
+        LogCursor {
             topic: topic.to_owned(),
             partition,
             position,
@@ -98,12 +103,12 @@ impl Place {
     /// Scans the batch headers to find where the next fetch starts.
     pub(crate) fn look_ahead(&mut self, part: &PartData<'_>) -> Result<Walked, Error> {
         let end = part.head.high_watermark;
-        let walked = Decoder::walk(part.bytes, end).map_err(|what| self.bad(&what))?;
+        let walked = Decoder::walk(part.bytes, end).map_err(|what| self.error_here(&what))?;
         if walked.batches == 0 && walked.cut {
-            return Err(self.bad("the server sent only a part of the first batch"));
+            return Err(self.error_here("the server sent only a part of the first batch"));
         }
         if walked.batches > 0 && walked.next <= self.position {
-            return Err(self.bad("the server sent only batches before this offset"));
+            return Err(self.error_here("the server sent only batches before this offset"));
         }
         let all = self.rules.isolation == Isolation::ReadUncommitted;
         self.empty_responses = match walked.batches == 0 && all && self.position < end {
@@ -112,7 +117,9 @@ impl Place {
         };
         if self.empty_responses > EMPTY_RESPONSES_MAX {
             self.empty_responses = 0;
-            return Err(self.bad(&format!("the server sends nothing, but the log ends at {end}")));
+            return Err(
+                self.error_here(&format!("the server sends nothing, but the log ends at {end}"))
+            );
         }
         Ok(walked)
     }
@@ -120,7 +127,7 @@ impl Place {
     /// True if the fetched records can be delivered. Otherwise the aborted transactions must be
     /// listed (see [`Self::missing_from`]) and the records refetched. `server` is the name and
     /// feature set from Hello.
-    pub(crate) fn is_settled(
+    pub(crate) fn can_deliver(
         &mut self,
         part: &PartData<'_>,
         server: (&str, u64),
@@ -132,7 +139,9 @@ impl Place {
             return if can_list(server.1) { Ok(false) } else { Err(cannot_tell(server.0)) };
         }
         match self.transactions.follow(part.bytes, self.position) {
-            Some(late) if !self.rules.skip_damage => Err(self.bad(&late_abort_message(&late))),
+            Some(late) if !self.rules.skip_damage => {
+                Err(self.error_here(&late_abort_message(&late)))
+            }
             _ => Ok(true),
         }
     }
@@ -143,12 +152,13 @@ impl Place {
     }
 
     /// Adds the server's list of aborted transactions.
-    pub(crate) fn learn(&mut self, answer: &AbortedResponse) -> Result<(), Error> {
-        if self.transactions.learn(answer, self.position) {
+    pub(crate) fn add_aborted(&mut self, answer: &AbortedResponse) -> Result<(), Error> {
+        if self.transactions.add_aborted(answer, self.position) {
             return Ok(());
         }
         let end = self.transactions.known_to();
-        Err(self.bad(&format!("the server's list of aborted transactions ends at offset {end}")))
+        Err(self
+            .error_here(&format!("the server's list of aborted transactions ends at offset {end}")))
     }
 
     /// Calls `visit` with each record and its leader epoch, and advances the position. Batches that
@@ -178,7 +188,7 @@ impl Place {
             // Deliver the records before the fault first. The next fetch starts at the fault, and
             // the server's error then names the file, the bytes and the next valid offset.
             None if fault.next.is_none() && self.position > asked => Ok(polled),
-            None => Err(self.bad(&fault.what)),
+            None => Err(self.error_here(&fault.what)),
         }
     }
 
@@ -227,7 +237,7 @@ impl Place {
     }
 
     /// An error about the records at this position.
-    pub(crate) fn bad(&self, what: &str) -> Error {
+    pub(crate) fn error_here(&self, what: &str) -> Error {
         Error::Records {
             topic: self.topic.clone(),
             partition: self.partition,

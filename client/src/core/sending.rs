@@ -1,10 +1,10 @@
-//! The producer's state machine. [`Sending`] takes sealed batches and responses, and decides what
+//! The producer's state machine. [`SendQueues`] takes sealed batches and responses, and decides what
 //! each connection sends next, including after a lost connection, a rejected batch, or a
 //! partition's move to another shard.
 //!
-//! A driver owns one connection per shard. It calls [`Sending::push`], sends what [`Sending::next`]
-//! returns, and passes responses to [`Sending::batch_answered`] and [`Sending::errand_answered`].
-//! When a connection is lost, it calls [`Sending::lost`], reconnects, and calls [`Sending::moved`].
+//! A driver owns one connection per shard. It calls [`SendQueues::push`], sends what [`SendQueues::next`]
+//! returns, and passes responses to [`SendQueues::batch_answered`] and [`SendQueues::control_answered`].
+//! When a connection is lost, it calls [`SendQueues::lost`], reconnects, and calls [`SendQueues::moved`].
 //!
 //! An idempotent producer keeps only one batch per partition in flight until the server has
 //! confirmed its producer id there: see [`Identity::is_confirmed`].
@@ -26,7 +26,7 @@ use ringlog_wire::types::{AckLevel, Handle, Offset, ShardId};
 /// Policy for the batches in flight behind a rejected one, which the server rejects as out of
 /// order.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum AfterRefusal {
+pub enum GapPolicy {
     /// Report them as rejected too.
     Report,
     /// Resend them under a new producer epoch.
@@ -34,14 +34,14 @@ pub enum AfterRefusal {
 }
 
 /// A request to send.
-pub enum Next<'a> {
+pub enum NextRequest<'a> {
     Batch { handle: Handle, bytes: &'a [u8] },
     Flush(FlushRequest),
     Renew(InitProducerRequest<'static>),
 }
 
 /// A batch that was acked or rejected.
-pub struct Done {
+pub struct CompletedBatch {
     pub sent: Sent,
     pub result: Result<Met, ServerError>,
     /// The batch was also sent on an earlier connection, so it may be in the log despite an error.
@@ -50,38 +50,38 @@ pub struct Done {
     pub bytes: Vec<u8>,
 }
 
-pub struct Sending {
-    after_refusal: AfterRefusal,
+pub struct SendQueues {
+    gap_policy: GapPolicy,
     /// The initial producer state of each partition.
     first_identity: Option<Identity>,
     /// The partitions, in index order.
     parts: Vec<PartitionState>,
     queues: Vec<ShardQueue>,
-    done: VecDeque<Done>,
+    done: VecDeque<CompletedBatch>,
     /// Recycled buffers of acked batches.
     spare: Vec<Vec<u8>>,
 }
 
-impl Sending {
-    /// `owners` must be in index order. Without an `identity`, batches must not be resent. `room`
+impl SendQueues {
+    /// `owners` must be in index order. Without an `identity`, batches must not be resent. `capacity`
     /// is the expected number of unacked batches per connection.
     pub fn new(
         owners: &[PartitionMeta],
         identity: Option<Identity>,
-        after_refusal: AfterRefusal,
-        room: usize,
-    ) -> Sending {
+        gap_policy: GapPolicy,
+        capacity: usize,
+    ) -> SendQueues {
         let mut queues: Vec<ShardQueue> = Vec::new();
         for owner in owners {
             if !queues.iter().any(|queue| queue.shard == owner.shard) {
-                queues.push(ShardQueue::new(owner.shard, room));
+                queues.push(ShardQueue::new(owner.shard, capacity));
             }
         }
         // A call that sends two batches may collect an ack for each before it collects those in
         // flight, hence two extra slots.
-        let done = VecDeque::with_capacity(room * queues.len() + 2);
+        let done = VecDeque::with_capacity(capacity * queues.len() + 2);
         let parts = owners.iter().map(|owner| PartitionState::new(owner, identity)).collect();
-        Sending { after_refusal, first_identity: identity, parts, queues, done, spare: Vec::new() }
+        SendQueues { gap_policy, first_identity: identity, parts, queues, done, spare: Vec::new() }
     }
 
     /// Adds a partition whose number is above all others.
@@ -144,7 +144,7 @@ impl Sending {
 
     /// True if the partition may take another batch under the limit `unacked_max`. After a
     /// rejection, this requests a new producer epoch and returns false until it arrives.
-    pub fn has_room(&mut self, part: usize, unacked_max: usize, now: Instant) -> bool {
+    pub fn can_push(&mut self, part: usize, unacked_max: usize, now: Instant) -> bool {
         let known = &self.parts[part];
         if known.needs_new_epoch && !known.waits() {
             self.run(ControlRequest::Renew(part));
@@ -200,21 +200,21 @@ impl Sending {
     }
 
     /// The next request for a shard. Call [`Self::sent`] once it is submitted.
-    pub fn next(&self, shard: ShardId, now: Instant) -> Option<Next<'_>> {
+    pub fn next(&self, shard: ShardId, now: Instant) -> Option<NextRequest<'_>> {
         let queue = self.queue(shard);
         match queue.controls.get(queue.controls_sent) {
             Some(ControlRequest::Flush(part)) => {
-                Some(Next::Flush(FlushRequest { handle: self.parts[*part].handle }))
+                Some(NextRequest::Flush(FlushRequest { handle: self.parts[*part].handle }))
             }
             Some(ControlRequest::Renew(part)) => {
                 let identity = self.parts[*part].identity.as_ref();
-                identity.map(|identity| Next::Renew(identity.renewal()))
+                identity.map(|identity| NextRequest::Renew(identity.renewal()))
             }
             None => {
                 let batch = queue.batches.get(queue.batches_sent)?;
                 let part = &self.parts[batch.part];
                 let may_leave = part.in_flight == 0 || part.may_pipeline(now);
-                may_leave.then_some(Next::Batch { handle: part.handle, bytes: &batch.bytes })
+                may_leave.then_some(NextRequest::Batch { handle: part.handle, bytes: &batch.bytes })
             }
         }
     }
@@ -291,7 +291,7 @@ impl Sending {
         let is_gap = error.code() == Some(ErrorCode::OutOfOrderSequenceNumber)
             && sequences.first != 0
             || !part.retries.is_empty();
-        if is_gap && self.after_refusal == AfterRefusal::SendAgain {
+        if is_gap && self.gap_policy == GapPolicy::SendAgain {
             part.retries.push_back(batch);
         } else if part.held.is_empty() {
             self.finish(batch, Err(error));
@@ -340,7 +340,7 @@ impl Sending {
 
     /// Handles the response to a shard's oldest control request: a new epoch, or `None` for a
     /// flush. Passes an error through.
-    pub fn errand_answered(
+    pub fn control_answered(
         &mut self,
         shard: ShardId,
         answer: Result<Option<InitProducerResponse>, ServerError>,
@@ -403,7 +403,7 @@ impl Sending {
             bytes.clear();
             self.spare.push(std::mem::take(&mut bytes));
         }
-        self.done.push_back(Done { sent, result, was_repeated, bytes });
+        self.done.push_back(CompletedBatch { sent, result, was_repeated, bytes });
     }
 
     /// Number of batches that [`Self::take_done`] will return.
@@ -412,12 +412,12 @@ impl Sending {
     }
 
     /// Drains the completed batches, in send order within each partition.
-    pub fn take_done(&mut self) -> impl Iterator<Item = Done> + '_ {
+    pub fn take_done(&mut self) -> impl Iterator<Item = CompletedBatch> + '_ {
         self.done.drain(..)
     }
 
     /// Takes the next completed batch.
-    pub fn next_done(&mut self) -> Option<Done> {
+    pub fn next_done(&mut self) -> Option<CompletedBatch> {
         self.done.pop_front()
     }
 

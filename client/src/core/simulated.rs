@@ -1,4 +1,4 @@
-//! Tests [`Sending`] against a simulated server that rejects batches, expires producers, drops
+//! Tests [`SendQueues`] against a simulated server that rejects batches, expires producers, drops
 //! connections and restarts. Every reported result must be true, in any interleaving.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use super::error::ServerError;
 use super::identity::Identity;
-use super::sending::{AfterRefusal, Next, Sending};
+use super::sending::{GapPolicy, NextRequest, SendQueues};
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::format::batch::{Codec, parse_header};
 use ringlog_wire::format::builder::BatchBuilder;
@@ -115,7 +115,7 @@ enum Answer {
 }
 
 struct World {
-    sending: Sending,
+    sending: SendQueues,
     logs: Vec<Log>,
     asked: VecDeque<Asked>,
     answers: VecDeque<Answer>,
@@ -125,7 +125,7 @@ struct World {
     now: Instant,
     /// The reported result of each batch: its offset if known, or whether it may be in the log.
     told: BTreeMap<u64, Result<Option<i64>, bool>>,
-    /// The numbers of the pushed batches of each partition, by their number in [`Sending`].
+    /// The numbers of the pushed batches of each partition, by their number in [`SendQueues`].
     pushed: Vec<Vec<u64>>,
 }
 
@@ -133,7 +133,7 @@ impl World {
     fn new(takes_only_zero: bool) -> World {
         let identity = Identity::new(InitProducerResponse { producer_id: 7, epoch: 0 });
         let owners = owners(0);
-        let sending = Sending::new(&owners, Some(identity), AfterRefusal::SendAgain, 0);
+        let sending = SendQueues::new(&owners, Some(identity), GapPolicy::SendAgain, 0);
         World {
             sending,
             logs: owners.iter().map(|_| Log { takes_only_zero, ..Log::default() }).collect(),
@@ -148,7 +148,7 @@ impl World {
     }
 
     fn push(&mut self, part: usize) {
-        if !self.sending.has_room(part, IN_FLIGHT_MAX, self.now) {
+        if !self.sending.can_push(part, IN_FLIGHT_MAX, self.now) {
             return;
         }
         let mut builder = BatchBuilder::new();
@@ -163,9 +163,9 @@ impl World {
     fn send(&mut self) {
         let asked = match self.sending.next(SHARD, self.now) {
             None => return,
-            Some(Next::Batch { handle, bytes }) => Asked::Batch(handle, bytes.to_vec()),
-            Some(Next::Flush(_)) => Asked::Flush,
-            Some(Next::Renew(request)) => Asked::Renew(request.epoch),
+            Some(NextRequest::Batch { handle, bytes }) => Asked::Batch(handle, bytes.to_vec()),
+            Some(NextRequest::Flush(_)) => Asked::Flush,
+            Some(NextRequest::Renew(request)) => Asked::Renew(request.epoch),
         };
         self.sending.sent(SHARD, self.now);
         self.asked.push_back(asked);
@@ -194,7 +194,9 @@ impl World {
         let taken = match self.answers.pop_front() {
             None => return,
             Some(Answer::Batch(answer)) => self.sending.batch_answered(SHARD, answer),
-            Some(Answer::ControlRequest(answer)) => self.sending.errand_answered(SHARD, Ok(answer)),
+            Some(Answer::ControlRequest(answer)) => {
+                self.sending.control_answered(SHARD, Ok(answer))
+            }
         };
         if taken.is_err() {
             self.reconnect();

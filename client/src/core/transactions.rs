@@ -58,7 +58,7 @@ impl TransactionFilter {
 
     /// Adds a response. Returns false if it has nothing new. Repeating the request would not help
     /// then, but the log may have changed, so the next request is a fetch.
-    pub(crate) fn learn(&mut self, answer: &AbortedResponse, position: i64) -> bool {
+    pub(crate) fn add_aborted(&mut self, answer: &AbortedResponse, position: i64) -> bool {
         let (next, known_to) = (answer.next.get(), answer.known_to.get());
         let is_new = next > self.next || known_to > self.known_to;
         self.aborted.retain(|(_, last), _| *last >= position);
@@ -175,15 +175,15 @@ mod tests {
         let mut transactions = TransactionFilter::from(10);
         assert!(!transactions.covers(&bytes, 15));
         assert_eq!(transactions.missing_from(), Offset::new(10));
-        assert!(transactions.learn(&answer(15, 10, &[(1, 10, 14)]), 10));
+        assert!(transactions.add_aborted(&answer(15, 10, &[(1, 10, 14)]), 10));
         assert_eq!(transactions.missing_from(), Offset::new(15));
-        assert!(transactions.learn(&answer(40, 40, &[(2, 30, 32)]), 10));
+        assert!(transactions.add_aborted(&answer(40, 40, &[(2, 30, 32)]), 10));
         assert_eq!(transactions.missing_from(), None);
         assert!(transactions.covers(&bytes, 15));
         assert_eq!(transactions.follow(&bytes, 10), None);
         assert_eq!(left_out(&transactions, &bytes), [10]);
         assert!(!transactions.covers(&batch(1, 50, None), 52));
-        assert!(!transactions.learn(&answer(40, 40, &[]), 10), "nothing new");
+        assert!(!transactions.add_aborted(&answer(40, 40, &[]), 10), "nothing new");
         assert_eq!(transactions.missing_from(), None, "it is not asked again and again");
     }
 
@@ -193,12 +193,12 @@ mod tests {
     fn a_hole_in_the_list_is_noticed() {
         let all = [batch(1, 0, None), batch(1, 2, None), batch(1, 4, Some(false))];
         let mut transactions = TransactionFilter::from(0);
-        transactions.learn(&answer(5, 5, &[]), 0);
+        transactions.add_aborted(&answer(5, 5, &[]), 0);
         assert_eq!(transactions.follow(&all.concat(), 0), None);
         assert_eq!(left_out(&transactions, &all.concat()), [0, 2], "its own marker tells");
 
         let mut transactions = TransactionFilter::from(0);
-        transactions.learn(&answer(5, 5, &[]), 0);
+        transactions.add_aborted(&answer(5, 5, &[]), 0);
         assert_eq!(transactions.follow(&all[0], 0), None);
         let late = Unlisted { producer_id: 1, first: 0, last: 4 };
         assert_eq!(transactions.follow(&all[1..].concat(), 2), Some(late));

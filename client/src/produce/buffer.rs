@@ -10,10 +10,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant, SystemTime};
 
-use super::bulk::BatchSummary;
+use super::bulk::LoadedBatch;
 use super::config::ProducerConfig;
 use super::delivery::{BatchAck, BatchResult, Delivery, UnreportedError};
-use super::spread::StickyPartitioner;
+use super::partitioner::StickyPartitioner;
 use crate::error::{Error, ErrorKind, Result};
 use crate::net::admin::to_ms;
 use crate::record::{AsRecord, Record};
@@ -35,7 +35,7 @@ pub(super) struct QueuedBatch {
 /// The state that completes a batch once its response arrives.
 pub(super) struct Receipt {
     pub(super) partition: u32,
-    pub(super) summary: BatchSummary,
+    pub(super) summary: LoadedBatch,
     /// Bytes counted against the buffer's limit.
     charge: usize,
     outcome: Arc<BatchResult>,
@@ -491,8 +491,7 @@ impl State {
                 self.has_work |= self.lingering.is_empty(); // the task must set its timer
                 self.lingering.insert(number, (part, deadline));
             }
-            let summary =
-                BatchSummary { first: number, last: number, records: 0, payload_bytes: 0 };
+            let summary = LoadedBatch { first: number, last: number, records: 0, payload_bytes: 0 };
             let outcome = BatchResult::new(&self.unreported);
             let receipt = Receipt { partition: part as u32, summary, charge: 0, outcome };
             let builder = self.spare.pop().unwrap_or_default();

@@ -35,7 +35,7 @@ pub struct BulkLoad {
 
 /// The contents of a batch. Records are numbered from 0 in the order in which they were queued.
 #[derive(Copy, Clone, Debug)]
-pub struct BatchSummary {
+pub struct LoadedBatch {
     pub first: u64,
     /// Records between `first` and `last` may be in batches of other partitions.
     pub last: u64,
@@ -47,17 +47,17 @@ pub struct BatchSummary {
 pub enum LoadEvent<'a> {
     /// `at` locates the batch's first record. No record before `first_pending` awaits a response.
     Acked {
-        batch: BatchSummary,
+        batch: LoadedBatch,
         at: Appended,
         first_pending: u64,
     },
     Rejected {
-        batch: BatchSummary,
+        batch: LoadedBatch,
         error: &'a Error,
     },
     /// The partition of `error` gets no more batches until the next reconnect.
     FailedOver {
-        batch: BatchSummary,
+        batch: LoadedBatch,
         error: &'a Error,
     },
     /// `log_end` is the offset that a producer without idempotence has resumed from.
@@ -85,7 +85,7 @@ impl Loader {
         Loader { load, attempts: 0, last_error: None }
     }
 
-    pub(super) fn acked(&mut self, batch: BatchSummary, at: Appended, first_pending: u64) {
+    pub(super) fn acked(&mut self, batch: LoadedBatch, at: Appended, first_pending: u64) {
         let log_end = self.load.log_end.filter(|end| at.offset == Some(*end));
         self.load.log_end = log_end.map(|end| end + i64::from(batch.records));
         self.attempts = 0;

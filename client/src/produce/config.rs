@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::bulk::BulkLoad;
-use super::spread::Partitioner;
+use super::partitioner::Partitioner;
 use crate::core::identity::IDEMPOTENT_IN_FLIGHT_MAX;
 use ringlog_wire::format::batch::Codec;
 use ringlog_wire::types::AckLevel;

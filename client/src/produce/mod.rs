@@ -8,7 +8,7 @@ pub mod buffer;
 pub mod bulk;
 pub mod config;
 pub mod delivery;
-pub mod spread;
+pub mod partitioner;
 mod task;
 
 use std::future::Future;

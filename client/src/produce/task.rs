@@ -1,5 +1,5 @@
 //! A producer's task: it sends the batches of the [`Accumulator`] and reconnects after a lost
-//! connection. [`Sending`] decides what to send when.
+//! connection. [`SendQueues`] decides what to send when.
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
@@ -15,7 +15,7 @@ use crate::core::error::Error as Cause;
 use crate::core::growth::{METADATA_MAX_AGE, PartitionCount};
 use crate::core::identity::{IDEMPOTENT_IN_FLIGHT_MAX, Identity};
 use crate::core::machine::Answer;
-use crate::core::sending::{AfterRefusal, Next, Sending};
+use crate::core::sending::{GapPolicy, NextRequest, SendQueues};
 use crate::error::{About, Error, ErrorKind, Fate};
 use crate::net::link::Link;
 use crate::net::metadata::Topic;
@@ -47,9 +47,9 @@ pub(super) struct SendTask<N: Net> {
     topic_id: [u8; 16],
     config: ProducerConfig,
     buffer: Arc<Accumulator>,
-    sending: Sending,
+    sending: SendQueues,
     links: Vec<Link<N::Stream>>,
-    /// The unacked batches of each partition, with their numbers in [`Sending`].
+    /// The unacked batches of each partition, with their numbers in [`SendQueues`].
     unacked: Vec<VecDeque<(u64, Receipt)>>,
     growth: PartitionCount,
     metadata_timer: Pause,
@@ -73,13 +73,13 @@ impl<N: Net> SendTask<N> {
         buffer: Arc<Accumulator>,
     ) -> SendTask<N> {
         let loader = config.bulk.take().map(Loader::new);
-        let policy = if loader.is_some() { AfterRefusal::Report } else { AfterRefusal::SendAgain };
+        let policy = if loader.is_some() { GapPolicy::Report } else { GapPolicy::SendAgain };
         SendTask {
             topic: name.to_owned(),
             topic_id: topic.id,
             config,
             buffer,
-            sending: Sending::new(&topic.partitions, identity, policy, 0),
+            sending: SendQueues::new(&topic.partitions, identity, policy, 0),
             links: Vec::new(),
             unacked: topic.partitions.iter().map(|_| VecDeque::new()).collect(),
             growth: PartitionCount::new(topic.id, topic.partitions.len()),
@@ -221,7 +221,7 @@ impl<N: Net> SendTask<N> {
         }
     }
 
-    /// Moves the ready batches to [`Sending`], within the in-flight limits.
+    /// Moves the ready batches to [`SendQueues`], within the in-flight limits.
     fn take_batches(&mut self, cx: &Context<'_>, now: Instant) {
         let unacked_max = self.config.in_flight_max.clamp(1, IDEMPOTENT_IN_FLIGHT_MAX);
         loop {
@@ -229,7 +229,7 @@ impl<N: Net> SendTask<N> {
                 let Some(part) = self.sending.position(partition) else { return false };
                 let load = self.sending.load(self.sending.shard_of(part));
                 load < self.session.settings().options.in_flight_max
-                    && self.sending.has_room(part, unacked_max, now)
+                    && self.sending.can_push(part, unacked_max, now)
             };
             match self.buffer.next(cx, can_send) {
                 Some(batch) => self.seal(batch),
@@ -288,11 +288,11 @@ impl<N: Net> SendTask<N> {
                 self.add_partitions(&added);
                 Ok(())
             }
-            (_, Some(error)) => self.sending.errand_answered(shard, Err(error)),
+            (_, Some(error)) => self.sending.control_answered(shard, Err(error)),
             (Api::InitProducer, None) => {
-                self.sending.errand_answered(shard, Ok(Some(link.response()?)))
+                self.sending.control_answered(shard, Ok(Some(link.response()?)))
             }
-            _ => self.sending.errand_answered(shard, Ok(None)),
+            _ => self.sending.control_answered(shard, Ok(None)),
         };
         taken.map_err(Cause::Server)
     }
@@ -538,7 +538,7 @@ pub(super) fn request_bytes_max<N: Net>(session: &Session<N>) -> usize {
 
 fn send_over<S: Stream>(
     link: &mut Link<S>,
-    sending: &mut Sending,
+    sending: &mut SendQueues,
     ack: AckLevel,
     now: Instant,
     cx: &mut Context<'_>,
@@ -548,9 +548,11 @@ fn send_over<S: Stream>(
         sent?;
         let next = if link.is_full() { None } else { sending.next(shard, now) };
         match next {
-            Some(Next::Batch { handle, bytes }) => link.begin_batch(handle, ack, bytes.len())?,
-            Some(Next::Flush(request)) => link.begin(&request)?,
-            Some(Next::Renew(request)) => link.begin(&request)?,
+            Some(NextRequest::Batch { handle, bytes }) => {
+                link.begin_batch(handle, ack, bytes.len())?
+            }
+            Some(NextRequest::Flush(request)) => link.begin(&request)?,
+            Some(NextRequest::Renew(request)) => link.begin(&request)?,
             None => break,
         }
         sending.sent(shard, now);

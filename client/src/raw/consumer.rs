@@ -8,7 +8,7 @@ use super::error::Error;
 use super::machine::Ticket;
 use crate::core::batches::{Decoder, Expansion};
 pub use crate::core::reading::Polled;
-use crate::core::reading::{Place, ReadingRules};
+use crate::core::reading::{CursorOptions, LogCursor};
 use crate::net::blocking::block_on;
 use ringlog_wire::format::record::Record;
 use ringlog_wire::protocol::Api;
@@ -83,7 +83,7 @@ pub struct Consumer {
     id: [u8; 16],
     handle: Handle,
     options: ConsumerOptions,
-    place: Place,
+    cursor: LogCursor,
     decoder: Decoder,
     /// The fetch in flight, and its offset.
     in_flight: Option<(Ticket, i64)>,
@@ -113,7 +113,7 @@ impl Consumer {
             Some(at) => client.idle.swap_remove(at),
             None => client.open(owner.shard)?,
         };
-        let rules = ReadingRules {
+        let rules = CursorOptions {
             isolation: options.isolation,
             skip_damage: options.skip_damage,
             expansion: Expansion::AllBatches,
@@ -124,7 +124,7 @@ impl Consumer {
             handle: owner.handle,
             decoder: Decoder::new(options.check_crc, options.batch_bytes_max),
             options,
-            place: Place::new(topic, partition, position, rules),
+            cursor: LogCursor::new(topic, partition, position, rules),
             in_flight: None,
         })
     }
@@ -140,12 +140,12 @@ impl Consumer {
 
     /// The offset of the next record to deliver.
     pub fn position(&self) -> i64 {
-        self.place.position()
+        self.cursor.position()
     }
 
     /// Leader epoch of the batch before the position; -1 if unknown.
     pub fn epoch(&self) -> i32 {
-        self.place.epoch()
+        self.cursor.epoch()
     }
 
     /// Sets the position.
@@ -159,7 +159,7 @@ impl Consumer {
         if self.epoch() != epoch || self.in_flight.is_some_and(|(_, at)| at != offset) {
             self.abandon_fetch();
         }
-        self.place.seek(offset, epoch);
+        self.cursor.seek(offset, epoch);
     }
 
     fn abandon_fetch(&mut self) {
@@ -188,23 +188,23 @@ impl Consumer {
         debug_assert_eq!(answer.ticket, ticket, "one fetch is in flight");
         self.in_flight = None;
         self.connection.check(&answer)?;
-        let part = only_part(&self.connection, &self.place)?;
+        let part = only_part(&self.connection, &self.cursor)?;
         if part.head.error != 0 {
-            let refused = self.place.refused(&part);
-            let nothing = self.place.nothing(&part.head);
+            let refused = self.cursor.refused(&part);
+            let nothing = self.cursor.nothing(&part.head);
             return refused.or_else(|error| self.out_of_range(error, nothing));
         }
-        let walked = self.place.look_ahead(&part)?;
+        let walked = self.cursor.look_ahead(&part)?;
         let info = self.connection.info();
-        if !self.place.is_settled(&part, (&info.server, info.features))? {
+        if !self.cursor.can_deliver(&part, (&info.server, info.features))? {
             self.load_aborted()?;
             return self.poll_once(visit);
         }
         if self.options.prefetch && walked.next > self.position() {
             self.send_fetch(walked.next, walked.epoch)?;
         }
-        let mut part = only_part(&self.connection, &self.place)?;
-        let polled = self.place.hand_out(&mut self.decoder, &mut part, visit);
+        let mut part = only_part(&self.connection, &self.cursor)?;
+        let polled = self.cursor.hand_out(&mut self.decoder, &mut part, visit);
         // After a corrupt batch, the prefetch has the wrong offset.
         let is_skipped = polled.as_ref().is_ok_and(|polled| polled.skipped.is_some());
         if is_skipped || self.in_flight.is_some_and(|(_, at)| at != self.position()) {
@@ -215,9 +215,9 @@ impl Consumer {
 
     /// Pages through the aborted transactions until they cover the fetched records.
     fn load_aborted(&mut self) -> Result<(), Error> {
-        while let Some(from) = self.place.missing_from() {
+        while let Some(from) = self.cursor.missing_from() {
             self.connection.call(&AbortedRequest { handle: self.handle, from })?;
-            self.place.learn(&self.connection.response()?)?;
+            self.cursor.add_aborted(&self.connection.response()?)?;
         }
         Ok(())
     }
@@ -283,9 +283,9 @@ impl Consumer {
     /// Reconnects to the partition's current owner. Fails with [`Error::TopicReplaced`] if the
     /// topic was deleted and recreated.
     pub fn reopen(&mut self, client: &mut Client) -> Result<(), Error> {
-        let topic = self.place.topic();
+        let topic = self.cursor.topic();
         block_on(client.session().same_topic(topic, self.id))?;
-        let owner = client.partition(topic, self.place.partition())?;
+        let owner = client.partition(topic, self.cursor.partition())?;
         self.in_flight = None;
         self.handle = owner.handle;
         self.connection = client.open(owner.shard)?;
@@ -294,8 +294,8 @@ impl Consumer {
 }
 
 /// The only part of the last fetch response.
-fn only_part<'a>(connection: &'a Connection, place: &Place) -> Result<PartData<'a>, Error> {
+fn only_part<'a>(connection: &'a Connection, cursor: &LogCursor) -> Result<PartData<'a>, Error> {
     let response: FetchResponse<'_> = connection.response()?;
     let part = response.parts.first().copied();
-    part.ok_or_else(|| place.bad("the response has no partition"))
+    part.ok_or_else(|| cursor.error_here("the response has no partition"))
 }

@@ -9,7 +9,7 @@ use super::delivery::{Ack, ProducerOptions, Sent};
 use super::error::Error;
 use super::machine::Answer;
 use crate::core::identity::{IDEMPOTENT_IN_FLIGHT_MAX, Identity, new_id};
-use crate::core::sending::{AfterRefusal, Next, Sending};
+use crate::core::sending::{GapPolicy, NextRequest, SendQueues};
 use crate::net::blocking::{BlockingNet, block_on};
 use crate::net::session::Session;
 use ringlog_wire::format::builder::BatchBuilder;
@@ -53,7 +53,7 @@ pub struct Pipeline {
     topic: String,
     topic_id: [u8; 16],
     options: ProducerOptions,
-    sending: Sending,
+    sending: SendQueues,
     /// One connection for each shard that owns some of the partitions.
     connections: Vec<Connection>,
     reconnects: u64,
@@ -82,7 +82,7 @@ impl Pipeline {
         }
         let capacity = connections.iter().map(Connection::in_flight_max).max();
         let capacity = capacity.unwrap_or(0).min(QUEUE_CAPACITY_MAX);
-        let sending = Sending::new(&owners, identity, AfterRefusal::Report, capacity);
+        let sending = SendQueues::new(&owners, identity, GapPolicy::Report, capacity);
         let session = client.session().fork(BlockingNet);
         let (topic_id, topic) = (client.topic_id(topic), topic.to_owned());
         Ok(Pipeline { session, topic, topic_id, options, sending, connections, reconnects: 0 })
@@ -160,11 +160,11 @@ impl Pipeline {
             && let Some(next) = self.sending.next(shard, Instant::now())
         {
             match next {
-                Next::Batch { handle, bytes } => {
+                NextRequest::Batch { handle, bytes } => {
                     connection.send_batches(handle, self.options.ack, bytes)?
                 }
-                Next::Flush(request) => connection.send(&request)?,
-                Next::Renew(request) => connection.send(&request)?,
+                NextRequest::Flush(request) => connection.send(&request)?,
+                NextRequest::Renew(request) => connection.send(&request)?,
             };
             self.sending.sent(shard, Instant::now());
         }
@@ -181,7 +181,7 @@ impl Pipeline {
             let at = self.connection_of(part);
             let connection = &self.connections[at];
             let is_full = self.sending.load(connection.link.shard()) >= connection.in_flight_max();
-            if !is_full && self.sending.has_room(part, max, Instant::now()) {
+            if !is_full && self.sending.can_push(part, max, Instant::now()) {
                 return Ok(());
             }
             self.await_response(at)?;
@@ -255,11 +255,11 @@ impl Pipeline {
         let taken = match (answer.api, link.check(answer)?) {
             (Api::Produce, Some(error)) => self.sending.batch_answered(shard, Err(error)),
             (Api::Produce, None) => self.sending.batch_answered(shard, Ok(link.response()?)),
-            (_, Some(error)) => self.sending.errand_answered(shard, Err(error)),
+            (_, Some(error)) => self.sending.control_answered(shard, Err(error)),
             (Api::InitProducer, None) => {
-                self.sending.errand_answered(shard, Ok(Some(link.response()?)))
+                self.sending.control_answered(shard, Ok(Some(link.response()?)))
             }
-            _ => self.sending.errand_answered(shard, Ok(None)),
+            _ => self.sending.control_answered(shard, Ok(None)),
         };
         taken.map_err(Error::Server)
     }

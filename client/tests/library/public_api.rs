@@ -14,7 +14,7 @@ const CLIENT: &[(&str, &str)] = &[
     ("error.rs", ""),
     ("record.rs", ""),
     ("produce/delivery.rs", ""),
-    ("produce/spread.rs", ""),
+    ("produce/partitioner.rs", ""),
     ("blocking.rs", "blocking"),
     ("compat.rs", "raw::transport"),
     ("net/backoff.rs", "raw::backoff"),

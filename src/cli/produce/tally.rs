@@ -6,7 +6,7 @@ use std::fmt::Display;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use indicatif::ProgressBar;
-use ringlog_client::blocking::{BatchSummary, LoadEvent};
+use ringlog_client::blocking::{LoadEvent, LoadedBatch};
 
 use super::summary::{LastOffset, LoadSummary};
 use crate::cli::connection::failed;
@@ -35,7 +35,7 @@ pub(super) struct Tally {
     /// The initial log end offset, while this command is the sole writer of a single partition.
     initial_end: Option<i64>,
     /// The earliest rejected batch, and its error.
-    rejected: Option<(BatchSummary, String)>,
+    rejected: Option<(LoadedBatch, String)>,
     rejected_batches: u64,
     /// The error for which the producer gave up.
     fatal: Option<String>,

@@ -17,7 +17,7 @@ pub struct IntervalMetrics {
     pub server: String,
     pub uptime_ms: u64,
     pub interval_ms: u64,
-    pub total: Rates,
+    pub total: IntervalRates,
     pub latencies: Vec<LatencySummary>,
     pub shards: Vec<ShardMetrics>,
     /// The server's total partition count.
@@ -28,7 +28,7 @@ pub struct IntervalMetrics {
 
 /// The rates of an interval, and the backlog at its end.
 #[derive(Clone, Debug, Default, Serialize)]
-pub struct Rates {
+pub struct IntervalRates {
     pub records_in_per_second: f64,
     pub bytes_in_per_second: f64,
     pub produce_requests_per_second: f64,
@@ -53,7 +53,7 @@ pub struct Rates {
 pub struct ShardMetrics {
     pub shard: usize,
     #[serde(flatten)]
-    pub flow: Rates,
+    pub flow: IntervalRates,
     pub latencies: Vec<LatencySummary>,
 }
 
@@ -72,13 +72,13 @@ pub struct PartitionMetrics {
 
 impl IntervalMetrics {
     pub fn between(before: &Sample, now: &Sample, partitions_max: u16) -> IntervalMetrics {
-        let mut total = Rates::default();
+        let mut total = IntervalRates::default();
         let mut merged: Vec<(&str, &str, Histogram<u64>)> = Vec::new();
         let mut shards = Vec::new();
         for (at, shard) in now.shards.iter().enumerate() {
             // Counters restart from 0 with the server.
             let known = before.shards.get(at).filter(|known| known.uptime_ms <= shard.uptime_ms);
-            let flow = Rates::between(known, shard);
+            let flow = IntervalRates::between(known, shard);
             total.add(&flow);
             let stages: Vec<_> = timed_between(known, shard).collect();
             let latencies = stages.iter().map(latency).collect();
@@ -114,14 +114,14 @@ fn interval_ms(before: Option<&ShardSample>, now: &ShardSample) -> u64 {
     (now.uptime_ms - since.map_or(0, |before| before.uptime_ms)).max(1)
 }
 
-impl Rates {
-    fn between(before: Option<&ShardSample>, now: &ShardSample) -> Rates {
+impl IntervalRates {
+    fn between(before: Option<&ShardSample>, now: &ShardSample) -> IntervalRates {
         let seconds = interval_ms(before, now) as f64 / 1000.0;
         let rate = |name| {
             let was = before.map_or(0, |before| before.counter(name));
             now.counter(name).saturating_sub(was) as f64 / seconds
         };
-        let mut flow = Rates {
+        let mut flow = IntervalRates {
             records_in_per_second: rate("records"),
             bytes_in_per_second: rate("bytes_in"),
             produce_requests_per_second: rate("produce_requests"),
@@ -141,7 +141,7 @@ impl Rates {
         flow
     }
 
-    fn add(&mut self, more: &Rates) {
+    fn add(&mut self, more: &IntervalRates) {
         self.records_in_per_second += more.records_in_per_second;
         self.bytes_in_per_second += more.bytes_in_per_second;
         self.produce_requests_per_second += more.produce_requests_per_second;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::metrics::{IntervalMetrics, PartitionMetrics, Rates, ShardMetrics};
+use super::metrics::{IntervalMetrics, IntervalRates, PartitionMetrics, ShardMetrics};
 use crate::cli::output::latency::LatencySummary;
 use crate::cli::output::render;
 
@@ -82,7 +82,7 @@ fn bytes(value: f64) -> String {
     render::bytes(value as u64)
 }
 
-fn flow(total: &Rates) -> Vec<String> {
+fn flow(total: &IntervalRates) -> Vec<String> {
     let waiters = total.waiters_per_flush.map_or("-".to_owned(), |many| format!("{many:.2}"));
     let compacted = match total.compacted_bytes_per_second {
         0.0 => String::new(),
