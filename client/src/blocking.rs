@@ -294,7 +294,7 @@ impl Producer {
     }
 }
 
-/// The interface for `ringlog produce`. It may change in any release.
+/// The interface for `ringlog produce`. Other programs should not use it.
 #[doc(hidden)]
 impl Producer {
     /// Queues records without deliveries, taking the lock once per batch instead of once per
@@ -387,8 +387,7 @@ impl Consumer {
         self.reader.take_skipped()
     }
 
-    /// A zero-copy alternative to `recv` for `ringlog consume`; the two must not be mixed. It may
-    /// change in any release.
+    /// A zero-copy alternative to `recv` for `ringlog consume`; the two must not be mixed.
     ///
     /// Waits up to `time` for a fetch response, and passes each partition and record in it to
     /// `visit`, which returns false to leave the record unread. Returns the new positions of the

@@ -1,5 +1,5 @@
-//! A consumer's position in a partition. [`LogCursor`] decodes fetch responses and advances past their
-//! records. It detects log truncation, corrupt batches and inconsistent responses.
+//! A consumer's position in a partition. [`LogCursor`] decodes fetch responses and advances past
+//! their records. It detects log truncation, corrupt batches and inconsistent responses.
 
 use super::batches::{Decoder, Expansion, Walked};
 use super::error::{Error, ServerError};

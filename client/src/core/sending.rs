@@ -1,10 +1,11 @@
-//! The producer's state machine. [`SendQueues`] takes sealed batches and responses, and decides what
-//! each connection sends next, including after a lost connection, a rejected batch, or a
+//! The producer's state machine. [`SendQueues`] takes sealed batches and responses, and decides
+//! what each connection sends next, including after a lost connection, a rejected batch, or a
 //! partition's move to another shard.
 //!
-//! A driver owns one connection per shard. It calls [`SendQueues::push`], sends what [`SendQueues::next`]
-//! returns, and passes responses to [`SendQueues::batch_answered`] and [`SendQueues::control_answered`].
-//! When a connection is lost, it calls [`SendQueues::lost`], reconnects, and calls [`SendQueues::moved`].
+//! A driver owns one connection per shard. It calls [`SendQueues::push`], sends what
+//! [`SendQueues::next`] returns, and passes responses to [`SendQueues::batch_answered`] and
+//! [`SendQueues::control_answered`]. When a connection is lost, it calls [`SendQueues::lost`],
+//! reconnects, and calls [`SendQueues::moved`].
 //!
 //! An idempotent producer keeps only one batch per partition in flight until the server has
 //! confirmed its producer id there: see [`Identity::is_confirmed`].
@@ -63,8 +64,8 @@ pub struct SendQueues {
 }
 
 impl SendQueues {
-    /// `owners` must be in index order. Without an `identity`, batches must not be resent. `capacity`
-    /// is the expected number of unacked batches per connection.
+    /// `owners` must be in index order. Without an `identity`, batches must not be resent.
+    /// `capacity` is the expected number of unacked batches per connection.
     pub fn new(
         owners: &[PartitionMeta],
         identity: Option<Identity>,

@@ -130,7 +130,8 @@ impl Tally {
         } else {
             let records = batch.records;
             format!(
-                "{records} of the lines {first} to {last} were refused, those of one partition: {error}"
+                "{records} of the lines {first} to {last} were refused, those of one \
+                 partition: {error}"
             )
         };
         if self.rejected_batches > 1 {

@@ -318,7 +318,7 @@ fn garbage_from_the_server_breaks_the_connection() {
         ("header of", b"\0\0\0\x03abc".to_vec()),
         ("is due", flush_answer(1000, 10)),
         ("of api 12 to a request of api 10", flush_answer(2, 12)),
-        ("nobody asked", [flush_answer(2, 10), flush_answer(3, 10)].concat()),
+        ("matches no request", [flush_answer(2, 10), flush_answer(3, 10)].concat()),
     ];
     for transport in transports() {
         for (named, bytes) in garbage.clone() {
