@@ -286,7 +286,7 @@ fn kafka_frames() -> Seeds {
     use fuzz::kafka_frames::{fetch, frame, produce};
     let mut seeds = Seeds("kafka", BTreeSet::new());
     for (request, _) in golden_frames::all() {
-        let head = ringlog_kafka::Received::read(&request).expect("a golden frame").head;
+        let head = ringlog_kafka::ParsedRequest::read(&request).expect("a golden frame").head;
         let (oldest, newest) = head.api.versions().into_inner();
         if [oldest, newest].contains(&head.version) {
             seeds.add(&[&request[4..]]);

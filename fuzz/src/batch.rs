@@ -4,15 +4,15 @@ use ringlog::format::batch::{self, HEADER_LEN, LENGTH_PREFIX, scan};
 use ringlog::format::codec::{Workspace, decompress};
 use ringlog::format::dump;
 use ringlog::format::record::records;
-use ringlog::format::validate::{Depth, Limits, Scratch, check_produce};
+use ringlog::format::validate::{BatchLimits, Depth, Scratch, check_produce};
 use ringlog::tools::records::RecordReader;
 use ringlog::tools::walk::{Item, Walk};
 
 const NOW_MS: i64 = 1_800_000_000_000;
 const PLAIN_BYTES_MAX: u64 = 1 << 20;
 
-fn limits(bits: u8) -> Limits {
-    Limits {
+fn limits(bits: u8) -> BatchLimits {
+    BatchLimits {
         message_bytes_max: 1 << 20,
         depth: if bits & 1 == 0 { Depth::Deep } else { Depth::Records },
         decompressed_bytes_max: PLAIN_BYTES_MAX,
@@ -90,7 +90,7 @@ fn dumped(bytes: &[u8]) {
 
 /// Checks the bytes as a produce request does. If they are accepted, they must be exactly one batch
 /// that a log may hold.
-fn produced(bytes: &[u8], limits: &Limits) {
+fn produced(bytes: &[u8], limits: &BatchLimits) {
     let mut scratch = Scratch::new();
     let mut taken = bytes.to_vec();
     let Ok(checked) = check_produce(&mut taken, limits, &mut scratch) else { return };

@@ -2,17 +2,19 @@
 //! read, it must write so that it reads the same again. A shard on the simulated machine then gets
 //! the frame, and whatever it answers must be a response to that request.
 
-use ringlog_kafka::{ApiKey, Received};
+use ringlog_kafka::{ApiKey, ParsedRequest};
 
 use super::kafka_frames::produce;
 use super::shard::{Setup, SimShard, batch};
 
 pub fn run(bytes: &[u8]) {
     let frame = [&(bytes.len() as u32).to_be_bytes(), bytes].concat();
-    let _ = ringlog_kafka::stored::Stored::parse(bytes, Some(&bytes[bytes.len() / 2..]));
-    let Ok(Received { head, client_id, request }) = Received::read(&frame) else { return };
+    let _ = ringlog_kafka::stored::GroupRecord::parse(bytes, Some(&bytes[bytes.len() / 2..]));
+    let Ok(ParsedRequest { head, client_id, request }) = ParsedRequest::read(&frame) else {
+        return;
+    };
     let written = head.request(&client_id, &request).filled_from(&frame);
-    let again = Received::read(&written).expect("what was written can be read").request;
+    let again = ParsedRequest::read(&written).expect("what was written can be read").request;
     assert_eq!(head.request(&client_id, &again).filled_from(&written), written);
     // Batches may lie elsewhere in the second frame.
     assert!(again == request || head.api == ApiKey::Produce);

@@ -1,6 +1,6 @@
 //! The validated record batches of one append, with a summary of each header.
 
-use crate::format::batch::{self, BatchError, BatchHeader, Stop};
+use crate::format::batch::{self, BatchError, BatchHeader, ScanEnd};
 use crate::io::buffers::Slice;
 use crate::types::WallMs;
 
@@ -109,8 +109,10 @@ impl AppendBatches {
             checked.push(summary);
         }
         match scan.stop() {
-            Some(Stop::Bad { error, .. }) => Err(error),
-            Some(Stop::Incomplete { have, need, .. }) => Err(BatchError::NeedMore { have, need }),
+            Some(ScanEnd::Bad { error, .. }) => Err(error),
+            Some(ScanEnd::Incomplete { have, need, .. }) => {
+                Err(BatchError::NeedMore { have, need })
+            }
             _ if checked.is_empty() => {
                 Err(BatchError::NeedMore { have: 0, need: batch::HEADER_LEN })
             }

@@ -11,14 +11,14 @@ use ringlog::format::batch::{self, Codec, HEADER_LEN, LAST_OFFSET_DELTA, RECORDS
 use ringlog::format::builder::BatchBuilder;
 use ringlog::format::codec::{self, Workspace};
 use ringlog::format::record;
-use ringlog::format::validate::{Limits, Scratch, check_produce};
+use ringlog::format::validate::{BatchLimits, Scratch, check_produce};
 use ringlog::log::{LogConfig, TimeQuery};
 use ringlog::tools::records::RecordReader;
 use ringlog::tools::walk::{Item, Walk};
 
 const MIB: isize = 1 << 20;
-const LIMITS: Limits =
-    Limits { message_bytes_max: 2 << 20, timestamp_after_max_ms: i64::MAX, ..USUAL };
+const LIMITS: BatchLimits =
+    BatchLimits { message_bytes_max: 2 << 20, timestamp_after_max_ms: i64::MAX, ..USUAL };
 
 /// A batch of one record, with this payload.
 fn batch_around(codec: Codec, payload: &[u8]) -> Vec<u8> {
@@ -138,7 +138,7 @@ fn bomb(codec: Codec) -> Vec<u8> {
 
 #[test]
 fn batches_that_expand_too_much_are_refused_in_bounded_memory() {
-    let limits = Limits { decompressed_bytes_max: 16 << 20, ..LIMITS };
+    let limits = BatchLimits { decompressed_bytes_max: 16 << 20, ..LIMITS };
     let mut scratch = Scratch::new();
     for codec in [Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd] {
         let payload = bomb(codec);
@@ -191,7 +191,7 @@ fn stored_batches_that_expand_too_much_cost_bounded_memory() {
 
 #[test]
 fn declared_sizes_are_not_allocated() {
-    let lax = Limits { decompressed_bytes_max: u64::MAX, ..LIMITS };
+    let lax = BatchLimits { decompressed_bytes_max: u64::MAX, ..LIMITS };
     let zstd =
         [&[0x28, 0xb5, 0x2f, 0xfd, 0xe0][..], &(1u64 << 40).to_le_bytes(), &[1, 0, 0]].concat();
     let zstd_window = [0x28, 0xb5, 0x2f, 0xfd, 0x00, 0xa8, 1, 0, 0];

@@ -460,7 +460,7 @@ fn rebuilt(line: &Value) -> Vec<u8> {
 }
 
 /// The uncompressed batch, from the log file.
-fn unpacked(found: &batch::Found<'_>) -> Vec<u8> {
+fn unpacked(found: &batch::BatchRef<'_>) -> Vec<u8> {
     let codec = found.header.codec().expect("known");
     let mut bytes = found.bytes[..HEADER_LEN].to_vec();
     decompress(codec, found.payload(), 1 << 24, &mut Workspace::new(), &mut bytes).expect("sound");

@@ -5,8 +5,8 @@ use crate::support::limits::{LIMITS, NOW};
 use ringlog::errors::ErrorCode;
 use ringlog::format::batch::{
     self, ATTRIBUTES, Attributes, BASE_OFFSET, BASE_SEQUENCE, BatchError, BatchHeader, CRC, Codec,
-    HEADER_LEN, LAST_OFFSET_DELTA, LEADER_EPOCH, MAX_TIMESTAMP, PRODUCER_ID, RECORDS_COUNT, Stop,
-    TimestampType,
+    HEADER_LEN, LAST_OFFSET_DELTA, LEADER_EPOCH, MAX_TIMESTAMP, PRODUCER_ID, RECORDS_COUNT,
+    ScanEnd, TimestampType,
 };
 use ringlog::format::builder::{BatchBuilder, NewHeader};
 use ringlog::format::codec::{self, CodecError, Workspace};
@@ -16,19 +16,21 @@ use ringlog::format::index::{
 use ringlog::format::name::{TopicError, check_topic};
 use ringlog::format::record::{self, RecordFault};
 use ringlog::format::sequence;
-use ringlog::format::validate::{Checked, Depth, Limits, Refused, Scratch, check_produce};
+use ringlog::format::validate::{
+    BatchLimits, Checked, Depth, InvalidBatch, Scratch, check_produce,
+};
 
 const TEN_YEARS_MS: i64 = 10 * 365 * 86_400_000;
 
-fn limits() -> Limits {
-    Limits { message_bytes_max: 1_048_588, ..LIMITS }
+fn limits() -> BatchLimits {
+    BatchLimits { message_bytes_max: 1_048_588, ..LIMITS }
 }
 
-fn check(batch: &mut [u8]) -> Result<Checked, Refused> {
+fn check(batch: &mut [u8]) -> Result<Checked, InvalidBatch> {
     check_produce(batch, &limits(), &mut Scratch::new())
 }
 
-fn code(batch: &[u8], limits: &Limits) -> ErrorCode {
+fn code(batch: &[u8], limits: &BatchLimits) -> ErrorCode {
     let mut bytes = batch.to_vec();
     let refused = check_produce(&mut bytes, limits, &mut Scratch::new()).expect_err("refused");
     assert_eq!(bytes, batch, "a refused batch is not touched");
@@ -291,7 +293,7 @@ fn an_append_changes_only_offset_and_epoch_of_a_batch() {
     assert_eq!((header.base_offset, header.last_offset(), header.leader_epoch), (41, 42, 3));
 
     let mut stored = sent.clone();
-    let append_time = Limits { log_append_time: true, ..limits() };
+    let append_time = BatchLimits { log_append_time: true, ..limits() };
     let checked = check_produce(&mut stored, &append_time, &mut Scratch::new()).expect("accepted");
     assert!(checked.rewritten);
     let header = batch::verify(&stored).expect("the CRC was redone");
@@ -394,7 +396,7 @@ fn the_maximum_time_in_a_header_is_not_trusted() {
     // within the limits.
     let wrong =
         patch(&batch_of(Codec::Gzip, &[NOW]), MAX_TIMESTAMP, (NOW + TEN_YEARS_MS).to_be_bytes());
-    let shallow = Limits { depth: Depth::Records, ..limits() };
+    let shallow = BatchLimits { depth: Depth::Records, ..limits() };
     assert_eq!(code(&wrong, &shallow), ErrorCode::InvalidTimestamp);
 }
 
@@ -408,19 +410,19 @@ fn timestamps_out_of_range() {
         assert_eq!(code(&late, &limits()), ErrorCode::InvalidTimestamp);
         let old = batch_of(codec, &[NOW, NOW - hour - 1]);
         assert!(check(&mut old.clone()).is_ok());
-        let strict = Limits { timestamp_before_max_ms: hour, ..limits() };
+        let strict = BatchLimits { timestamp_before_max_ms: hour, ..limits() };
         assert_eq!(code(&old, &strict), ErrorCode::InvalidTimestamp);
         let unstamped = batch_of(codec, &[-1, NOW]);
         assert!(check_produce(&mut unstamped.clone(), &strict, &mut Scratch::new()).is_ok());
         // The records' own times do not matter if the server replaces them.
-        let append_time = Limits { log_append_time: true, ..strict };
+        let append_time = BatchLimits { log_append_time: true, ..strict };
         assert!(check_produce(&mut old.clone(), &append_time, &mut Scratch::new()).is_ok());
     }
 }
 
 #[test]
 fn a_batch_of_exactly_the_size_limit_is_accepted() {
-    let max = Limits { message_bytes_max: 100_000, ..limits() };
+    let max = BatchLimits { message_bytes_max: 100_000, ..limits() };
     let of_len = |len: usize| {
         let mut builder = BatchBuilder::new();
         builder.append(None, Some(&[]), &[], NOW);
@@ -450,7 +452,7 @@ fn a_batch_of_exactly_the_size_limit_is_accepted() {
 fn header_bits_that_clients_may_not_set_are_refused() {
     let good = batch_of(Codec::None, &[NOW]);
     let bits = |attributes: Attributes| patch(&good, ATTRIBUTES, attributes.0.to_be_bytes());
-    let append_time_topic = Limits { log_append_time: true, ..limits() };
+    let append_time_topic = BatchLimits { log_append_time: true, ..limits() };
 
     let control = bits(Attributes(0).with_control(true));
     assert_eq!(code(&control, &limits()), ErrorCode::InvalidRecord);
@@ -465,9 +467,9 @@ fn header_bits_that_clients_may_not_set_are_refused() {
     for codec in Codec::ALL {
         let one = batch_of(codec, &[NOW]);
         let mut two = [one.as_slice(), &one].concat();
-        assert_eq!(check(&mut two), Err(Refused::SeveralBatches));
+        assert_eq!(check(&mut two), Err(InvalidBatch::SeveralBatches));
     }
-    assert_eq!(Refused::SeveralBatches.code(), ErrorCode::InvalidRecord);
+    assert_eq!(InvalidBatch::SeveralBatches.code(), ErrorCode::InvalidRecord);
     let codec_5 = bits(Attributes(5));
     assert_eq!(code(&codec_5, &limits()), ErrorCode::UnsupportedCompressionType);
 }
@@ -491,7 +493,7 @@ fn bytes_that_are_no_sound_batch() {
     }
     assert_eq!(code(&[0; 100], &limits()), ErrorCode::CorruptMessage);
     let keyless = batch_around(Codec::None, &record_with(0, &[0]), 1);
-    let compacted = Limits { key_required: true, ..limits() };
+    let compacted = BatchLimits { key_required: true, ..limits() };
     assert_eq!(code(&keyless, &compacted), ErrorCode::InvalidRecord);
     assert!(check(&mut keyless.clone()).is_ok());
 }
@@ -513,20 +515,20 @@ fn a_scan_says_how_it_stopped() {
         let stop = scan.stop().expect("ended");
         assert_eq!(stop.pos(), begin);
         match stop {
-            Stop::End { .. } => assert_eq!(cut, begin),
-            Stop::Incomplete { have, need, .. } => {
+            ScanEnd::End { .. } => assert_eq!(cut, begin),
+            ScanEnd::Incomplete { have, need, .. } => {
                 assert_eq!(have, cut - begin);
                 let len = if begin == 0 { one.len() } else { two.len() };
                 assert_eq!(need, if have < HEADER_LEN { HEADER_LEN } else { len });
             }
-            Stop::Bad { .. } => panic!("nothing is bad at {cut}"),
+            ScanEnd::Bad { .. } => panic!("nothing is bad at {cut}"),
         }
     }
     let zeros = [log.as_slice(), &[0; 40]].concat();
     let mut scan = batch::scan(&zeros);
-    assert_eq!(scan.by_ref().filter(batch::Found::crc_ok).count(), 2);
+    assert_eq!(scan.by_ref().filter(batch::BatchRef::crc_ok).count(), 2);
     let error = BatchError::Length { batch_length: 0 };
-    assert_eq!(scan.stop(), Some(Stop::Bad { pos: log.len(), error }));
+    assert_eq!(scan.stop(), Some(ScanEnd::Bad { pos: log.len(), error }));
 }
 
 #[test]
@@ -562,7 +564,7 @@ fn only_legal_topic_names_are_accepted() {
 #[test]
 fn decompression_stops_at_its_limit() {
     let zeros = vec![0; 8 << 20];
-    let capped = Limits { decompressed_bytes_max: 1 << 20, ..limits() };
+    let capped = BatchLimits { decompressed_bytes_max: 1 << 20, ..limits() };
     for codec in [Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd] {
         let mut builder = BatchBuilder::new();
         builder.append(None, Some(&zeros), &[], NOW);
@@ -595,7 +597,7 @@ fn decompression_stops_at_its_limit() {
         code(&batch_around(Codec::Snappy, &block, 1), &limits()),
         ErrorCode::MessageTooLarge
     );
-    let lax = Limits { decompressed_bytes_max: u64::MAX, ..limits() };
+    let lax = BatchLimits { decompressed_bytes_max: u64::MAX, ..limits() };
     assert_eq!(code(&batch_around(Codec::Snappy, &block, 1), &lax), ErrorCode::InvalidRecord);
 }
 
@@ -603,7 +605,7 @@ fn decompression_stops_at_its_limit() {
 #[test]
 fn a_refused_batch_leaves_nothing_behind_in_the_scratch() {
     let mut scratch = Scratch::new();
-    let capped = Limits { decompressed_bytes_max: 1 << 20, ..limits() };
+    let capped = BatchLimits { decompressed_bytes_max: 1 << 20, ..limits() };
     for bad in Codec::ALL {
         for good in Codec::ALL {
             let mut builder = BatchBuilder::new();
@@ -627,7 +629,7 @@ fn records_across_the_edge_of_the_window() {
             let headers: [NewHeader<'_>; 2] = [(b"a", None), (b"b", Some(b"x"))];
             builder.append(Some(&[3; 70]), Some(&[0; 2]), &headers, NOW + i * 1_000_000);
         }
-        let later = Limits { now_ms: NOW + 5_000_000_000, ..limits() };
+        let later = BatchLimits { now_ms: NOW + 5_000_000_000, ..limits() };
         for codec in [Codec::Lz4, Codec::Zstd] {
             let mut batch = builder.finish(codec, None).expect("compresses").to_vec();
             let checked = check_produce(&mut batch, &later, &mut scratch).expect("accepted");

@@ -21,7 +21,7 @@ use ringlog::format::index::{
 use ringlog::format::name::{FileKind, PartitionDir, SegmentFile};
 use ringlog::format::record::{self};
 use ringlog::format::unpack::Unpacked;
-use ringlog::format::validate::{Depth, Limits, Scratch, check_produce};
+use ringlog::format::validate::{BatchLimits, Depth, Scratch, check_produce};
 use ringlog::format::{snapshot, txn_index};
 
 fn read(path: &Path) -> Vec<u8> {
@@ -50,17 +50,17 @@ fn logs(topic: &str) -> Vec<(i64, Vec<u8>)> {
 }
 
 /// All batches of a log that is valid to its last byte.
-fn batches(log: &[u8]) -> Vec<batch::Found<'_>> {
+fn batches(log: &[u8]) -> Vec<batch::BatchRef<'_>> {
     let mut scan = batch::scan(log);
     let found: Vec<_> = scan.by_ref().collect();
-    assert_eq!(scan.stop(), Some(batch::Stop::End { pos: log.len() }));
+    assert_eq!(scan.stop(), Some(batch::ScanEnd::End { pos: log.len() }));
     for batch in &found {
         assert_eq!(batch::verify_stored(batch.bytes), Ok(batch.header));
     }
     found
 }
 
-fn plain(found: &batch::Found<'_>) -> Vec<u8> {
+fn plain(found: &batch::BatchRef<'_>) -> Vec<u8> {
     let mut plain = Vec::new();
     let codec = found.header.codec().expect("a codec");
     codec::decompress(codec, found.payload(), 1 << 20, &mut Workspace::new(), &mut plain)
@@ -93,7 +93,7 @@ fn every_record_reads_as_the_java_consumer_read_it() {
 /// server sets differ from what the broker stored.
 #[test]
 fn every_clients_batch_passes_validation_untouched() {
-    let limits = Limits {
+    let limits = BatchLimits {
         message_bytes_max: 1 << 20,
         depth: Depth::Deep,
         decompressed_bytes_max: 1 << 20,

@@ -8,7 +8,7 @@ use std::io::Write;
 use crate::support::golden::{LEGACY_SETS, golden, legacy};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use ringlog::format::batch::{self, BatchError, Codec, Stop};
+use ringlog::format::batch::{self, BatchError, Codec, ScanEnd};
 use ringlog::format::builder::BatchBuilder;
 use ringlog::format::codec::{self, CodecError, Workspace};
 use ringlog::format::record::RecordFault;
@@ -50,7 +50,7 @@ fn unpack(bytes: &[u8], cap: u64) -> Result<Vec<Seen>, UnpackError> {
             });
         }
     }
-    assert_eq!(scan.stop(), Some(Stop::End { pos: bytes.len() }));
+    assert_eq!(scan.stop(), Some(ScanEnd::End { pos: bytes.len() }));
     Ok(seen)
 }
 

@@ -11,7 +11,7 @@ use ringlog::format::index::{
 };
 use ringlog::format::name::{DirState, FileKind, PartitionDir, SegmentFile};
 use ringlog::format::record;
-use ringlog::format::validate::{Depth, Limits, Scratch, check_produce};
+use ringlog::format::validate::{BatchLimits, Depth, Scratch, check_produce};
 
 type Bytes = Option<Vec<u8>>;
 
@@ -45,8 +45,8 @@ fn any_codec() -> impl Strategy<Value = Codec> {
     prop::sample::select(Codec::ALL.to_vec())
 }
 
-fn limits(depth: Depth) -> Limits {
-    Limits {
+fn limits(depth: Depth) -> BatchLimits {
+    BatchLimits {
         message_bytes_max: 1 << 20,
         depth,
         decompressed_bytes_max: 1 << 24,
@@ -141,7 +141,7 @@ proptest! {
         let owned = at < 8 || (12..16).contains(&at);
         prop_assert_eq!(batch::verify(&bytes).is_ok(), owned);
         if at >= ATTRIBUTES {
-            prop_assert_eq!(batch::scan(&bytes).filter(batch::Found::crc_ok).count(), 0);
+            prop_assert_eq!(batch::scan(&bytes).filter(batch::BatchRef::crc_ok).count(), 0);
         }
         read_everything(&bytes, &mut Scratch::new(), &mut Workspace::new());
     }

@@ -23,7 +23,7 @@ use ringlog::protocol::topics::*;
 use ringlog::protocol::{Message, Request};
 use ringlog::types::{AckLevel, Handle, Offset, ShardId};
 use ringlog_kafka::messages::{ListGroupsRequest, ListGroupsResponse};
-use ringlog_kafka::{ApiKey, Head};
+use ringlog_kafka::{ApiKey, RequestHead};
 
 const PAGE: &str = include_str!("../../docs/protocol.md");
 const ID: [u8; 16] = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15];
@@ -276,7 +276,7 @@ fn offsets(page: &mut Page) {
 }
 
 fn groups(page: &mut Page) {
-    let head = Head { api: ApiKey::ListGroups, version: 0, correlation: 0 };
+    let head = RequestHead { api: ApiKey::ListGroups, version: 0, correlation: 0 };
     let asked = head.request("", &ListGroupsRequest::default().into()).bytes;
     check_request("groups", &page.take("groups.request"), 20, &GroupsFrame(&asked));
     let listed = head.respond(&ListGroupsResponse::default().into()).bytes;

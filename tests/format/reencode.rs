@@ -15,16 +15,22 @@ use ringlog::format::builder::BatchBuilder;
 use ringlog::format::codec::{self, Workspace};
 use ringlog::format::record::{self, Record};
 use ringlog::format::reencode::{Reencoder, Target, differs};
-use ringlog::format::validate::{Checked, Depth, Limits, Refused, Scratch, check_produce};
+use ringlog::format::validate::{
+    BatchLimits, Checked, Depth, InvalidBatch, Scratch, check_produce,
+};
 
-const LIMITS: Limits = Limits { timestamp_after_max_ms: i64::MAX, ..USUAL };
+const LIMITS: BatchLimits = BatchLimits { timestamp_after_max_ms: i64::MAX, ..USUAL };
 
 fn to(codec: Codec) -> Target {
     Target { codec, level: None }
 }
 
 /// The batch as it would be stored.
-fn stored(sent: &[u8], target: Target, limits: &Limits) -> Result<(Vec<u8>, Checked), Refused> {
+fn stored(
+    sent: &[u8],
+    target: Target,
+    limits: &BatchLimits,
+) -> Result<(Vec<u8>, Checked), InvalidBatch> {
     let (mut out, mut scratch) = (b"before".to_vec(), Scratch::new());
     let done = Reencoder::default().reencode(sent, target, limits, &mut scratch, &mut out);
     match done {
@@ -103,7 +109,7 @@ fn append_time_is_written_as_the_broker_writes_it() {
         batch::reseal(&mut sent).expect("whole");
         batch::assign(&mut sent, 0, -1).expect("whole");
         let now_ms = header.max_timestamp;
-        let limits = Limits { log_append_time: true, now_ms, ..LIMITS };
+        let limits = BatchLimits { log_append_time: true, now_ms, ..LIMITS };
         let checked = check_produce(&mut sent, &limits, &mut Scratch::new()).expect("accepted");
         assert!(checked.rewritten);
         batch::assign(&mut sent, header.base_offset, header.leader_epoch).expect("whole");
@@ -162,7 +168,7 @@ proptest! {
         }
         let sent = builder.finish(from, None).expect("compresses").to_vec();
         prop_assert_eq!(differs(&sent, to(into)), from != into);
-        let limits = Limits { log_append_time, ..LIMITS };
+        let limits = BatchLimits { log_append_time, ..LIMITS };
         let (bytes, checked) = stored(&sent, to(into), &limits).expect("accepted");
         let was = batch::parse_header(&sent).expect("a header");
         let header = batch::verify_stored(&bytes).expect("sound");
@@ -216,9 +222,9 @@ fn one_value(len: usize, codec: Codec) -> Vec<u8> {
 #[test]
 fn the_size_limit_counts_the_stored_batch() {
     let code =
-        |refused: Result<(Vec<u8>, Checked), Refused>| refused.expect_err("too large").code();
+        |refused: Result<(Vec<u8>, Checked), InvalidBatch>| refused.expect_err("too large").code();
     let sent = one_value(5_000_000, Codec::Gzip);
-    let most = |message_bytes_max| Limits { message_bytes_max, ..LIMITS };
+    let most = |message_bytes_max| BatchLimits { message_bytes_max, ..LIMITS };
     assert!(sent.len() < 6_000);
     assert!(stored(&sent, to(Codec::Zstd), &most(100_000)).is_ok());
     assert_eq!(code(stored(&sent, to(Codec::None), &most(100_000))), ErrorCode::MessageTooLarge);
@@ -258,7 +264,7 @@ fn a_broken_batch_is_refused_as_without_re_encoding() {
     flipped[100.min(good.len() - 1)] ^= 1;
     let mut broken = flipped.clone();
     batch::reseal(&mut broken).expect("whole");
-    let bomb = Limits { decompressed_bytes_max: 999, ..LIMITS };
+    let bomb = BatchLimits { decompressed_bytes_max: 999, ..LIMITS };
     let cut = &good[..good.len() - 1];
     for (bytes, limits, code) in [
         (&flipped[..], &LIMITS, ErrorCode::CorruptMessage),
@@ -268,7 +274,7 @@ fn a_broken_batch_is_refused_as_without_re_encoding() {
     ] {
         // The records are checked even if they would not be without the change of codec.
         for depth in [Depth::Deep, Depth::Records] {
-            let limits = Limits { depth, ..*limits };
+            let limits = BatchLimits { depth, ..*limits };
             let refused = stored(bytes, to(Codec::Lz4), &limits).expect_err("refused");
             assert_eq!(refused.code(), code, "{refused}");
         }

@@ -1,20 +1,20 @@
 //! Encodes Kafka requests for the topic `t`, and decodes their responses.
 
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{Ask, Head, Records};
+use ringlog_kafka::{ApiRequest, RecordsRange, RequestHead};
 
 /// A request frame. `batches` has the bytes that the request's records point into.
-pub fn frame<R: Ask>(version: i16, request: R, batches: &[u8]) -> Vec<u8> {
+pub fn frame<R: ApiRequest>(version: i16, request: R, batches: &[u8]) -> Vec<u8> {
     head::<R>(version).request("test", &request.into()).filled_from(batches)
 }
 
-pub fn response<R: Ask>(version: i16, frame: &[u8]) -> R::Response {
+pub fn response<R: ApiRequest>(version: i16, frame: &[u8]) -> R::Response {
     head::<R>(version).read_response(frame).unwrap().try_into().ok().unwrap()
 }
 
 /// Each API has its own correlation id, so that reordered responses are detected.
-fn head<R: Ask>(version: i16) -> Head {
-    Head { api: R::API, version, correlation: 100 + R::API as i32 }
+fn head<R: ApiRequest>(version: i16) -> RequestHead {
+    RequestHead { api: R::API, version, correlation: 100 + R::API as i32 }
 }
 
 /// A frame that appends a batch to each of these partitions. The topic's id is that of the
@@ -22,7 +22,7 @@ fn head<R: Ask>(version: i16) -> Head {
 pub fn produce(version: i16, acks: i16, batches: &[(i32, &[u8])]) -> Vec<u8> {
     let mut bytes = Vec::new();
     let partitions = batches.iter().map(|(index, batch)| {
-        let records = Records { at: bytes.len(), len: batch.len() };
+        let records = RecordsRange { at: bytes.len(), len: batch.len() };
         bytes.extend_from_slice(batch);
         PartitionProduceData { index: *index, records }
     });

@@ -15,7 +15,7 @@ use ringlog_kafka::messages::{
     FetchPartition, FetchRequest, FetchTopic, PartitionProduceData, ProduceRequest,
     TopicProduceData,
 };
-use ringlog_kafka::{ApiKey, Ask, Encoded, Head, Records};
+use ringlog_kafka::{ApiKey, ApiRequest, EncodedFrame, RecordsRange, RequestHead};
 
 use super::batches::Batches;
 use super::lane::{Door, by_address};
@@ -33,22 +33,22 @@ const FETCH_WAIT_MS: i32 = 1000;
 
 /// The header of a request. Every broker from Kafka 2.1 on has these versions. Older versions of
 /// Produce and Fetch would refuse zstd.
-fn head(api: ApiKey, correlation: u32) -> Head {
+fn head(api: ApiKey, correlation: u32) -> RequestHead {
     let version = match api {
         ApiKey::Produce => 7,
         ApiKey::Fetch => 10,
         ApiKey::Metadata => 4,
         _ => *api.versions().start(),
     };
-    Head { api, version, correlation: correlation.cast_signed() }
+    RequestHead { api, version, correlation: correlation.cast_signed() }
 }
 
-fn encode<R: Ask>(request: R, correlation: u32) -> Encoded {
+fn encode<R: ApiRequest>(request: R, correlation: u32) -> EncodedFrame {
     head(R::API, correlation).request(CLIENT_ID, &request.into())
 }
 
 /// Reads a whole response to a request of type `R`, and returns it with its correlation id.
-fn decode<R: Ask>(frame: &[u8]) -> io::Result<(u32, R::Response)> {
+fn decode<R: ApiRequest>(frame: &[u8]) -> io::Result<(u32, R::Response)> {
     let malformed = |why: String| io::Error::other(format!("invalid {:?} response: {why}", R::API));
     let Some(&[.., a, b, c, d]) = frame.first_chunk::<8>() else {
         return Err(malformed("it has no header".into()));
@@ -80,7 +80,7 @@ pub fn doors(topic: &str, leaders: &[SocketAddr], batches: &Batches) -> io::Resu
 pub fn frames(topic: &str, partitions: &[i32], batches: &Batches) -> Frames {
     Frames::build(Dialect::Kafka, partitions.len(), batches, |number, batch| {
         let index = partitions[number as usize % partitions.len()];
-        let records = Records { at: 0, len: batch.len() };
+        let records = RecordsRange { at: 0, len: batch.len() };
         produce(topic, number, vec![PartitionProduceData { index, records }], batch)
     })
 }
@@ -107,8 +107,8 @@ fn produce(
         timeout_ms: TIMEOUT_MS,
         topic_data: vec![topic],
     };
-    // `Encoded::filled_from` would move the rest of the frame once for each of many batches.
-    let Encoded { bytes, gaps } = encode(request, correlation);
+    // `EncodedFrame::filled_from` would move the rest of the frame once for each of many batches.
+    let EncodedFrame { bytes, gaps } = encode(request, correlation);
     let (mut frame, mut copied) = (Vec::with_capacity(bytes.len() + payload.len()), 0);
     for (pos, records) in gaps {
         frame.extend_from_slice(&bytes[copied..pos]);
@@ -195,14 +195,15 @@ mod tests {
         AbortedTransaction, FetchResponse, FetchedPartition, FetchedTopic,
         PartitionProduceResponse, ProduceResponse, TopicProduceResponse,
     };
-    use ringlog_kafka::{Code, Received};
+    use ringlog_kafka::{Code, ParsedRequest};
 
     fn frame(frames: &Frames, number: u64) -> &[u8] {
         frames.stretch(frames.start(number), frames.start(number + 1) - frames.start(number))
     }
 
     fn partition_data(frame: &[u8]) -> Vec<PartitionProduceData> {
-        let request = ProduceRequest::try_from(Received::read(frame).unwrap().request).unwrap();
+        let request =
+            ProduceRequest::try_from(ParsedRequest::read(frame).unwrap().request).unwrap();
         request.topic_data[0].partition_data.clone()
     }
 
@@ -277,7 +278,7 @@ mod tests {
     fn fetched_batches_stand_behind_aborted_transactions() {
         let partitions = vec![FetchedPartition {
             aborted_transactions: Some(vec![AbortedTransaction::default()]),
-            records: Records { at: 0, len: 3 },
+            records: RecordsRange { at: 0, len: 3 },
             ..Default::default()
         }];
         let responses = vec![FetchedTopic { partitions, ..Default::default() }];

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
 
-use ringlog_kafka::stored::{OFFSETS_TOPIC, OffsetKey, Stored, StoredGroup, StoredOffset};
+use ringlog_kafka::stored::{GroupRecord, OFFSETS_TOPIC, OffsetKey, StoredGroup, StoredOffset};
 
 use super::budget::{ADVICE, Budget};
 use super::members::Members;
@@ -111,7 +111,7 @@ impl Loader<'_> {
         let Ok(parsed) = self.parse(&record) else { return counts.malformed += 1 };
         let Some(parsed) = parsed else { return };
         let name: Rc<str> = match &parsed {
-            Stored::Offset(OffsetKey { group, .. }, _) | Stored::Group(group, _) => {
+            GroupRecord::Offset(OffsetKey { group, .. }, _) | GroupRecord::Group(group, _) => {
                 group.as_str().into()
             }
         };
@@ -129,9 +129,11 @@ impl Loader<'_> {
         self.table.update(&name, partition, |group, index| {
             (group.partition, group.is_loading) = (partition, true);
             match parsed {
-                Stored::Offset(key, offset) => replay_offset(group, &key, offset, record, index),
-                Stored::Group(..) if record.is_pending => {}
-                Stored::Group(_, stored) => {
+                GroupRecord::Offset(key, offset) => {
+                    replay_offset(group, &key, offset, record, index)
+                }
+                GroupRecord::Group(..) if record.is_pending => {}
+                GroupRecord::Group(_, stored) => {
                     group.members =
                         Members::from_stored(group.members.group(), stored.unwrap_or_default());
                     if group.members.bytes() > budget.members_bytes_max() {
@@ -146,11 +148,14 @@ impl Loader<'_> {
     }
 
     /// A group whose members do not fit is loaded without them, and they must rejoin.
-    fn parse(&self, record: &LoadedRecord<'_>) -> Result<Option<Stored>, ringlog_kafka::Malformed> {
+    fn parse(
+        &self,
+        record: &LoadedRecord<'_>,
+    ) -> Result<Option<GroupRecord>, ringlog_kafka::Malformed> {
         let members_max = self.budget.members_bytes_max() / MEMBER_BYTES_MIN;
-        Stored::parse_within(record.key, record.value, members_max).or_else(|malformed| {
-            match Stored::parse(record.key, None)? {
-                Some(Stored::Group(name, _))
+        GroupRecord::parse_within(record.key, record.value, members_max).or_else(|malformed| {
+            match GroupRecord::parse(record.key, None)? {
+                Some(GroupRecord::Group(name, _))
                     if record.value.is_some_and(|v| v.len() > members_max) =>
                 {
                     let protocol_type = ringlog_kafka::consumer::PROTOCOL_TYPE.into();
@@ -160,7 +165,7 @@ impl Loader<'_> {
                         current_state_timestamp,
                         ..Default::default()
                     };
-                    Ok(Some(Stored::Group(name, Some(empty))))
+                    Ok(Some(GroupRecord::Group(name, Some(empty))))
                 }
                 _ => Err(malformed),
             }

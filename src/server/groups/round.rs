@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use ringlog_kafka::stored::{OffsetKey, Stored, StoredGroup, StoredOffset};
+use ringlog_kafka::stored::{GroupRecord, OffsetKey, StoredGroup, StoredOffset};
 use ringlog_kafka::{Response, TopicId};
 
 use super::budget::ROUND_BYTES;
@@ -92,25 +92,25 @@ impl<'a> Round<'a> {
         let epoch = epoch.as_ref().map(|epoch| (LOG_EPOCH_HEADER, Some(&epoch[..])));
         let topic_id = topic_id.as_ref().map(|id| (TOPIC_ID_HEADER, Some(&id[..])));
         let headers: Vec<NewHeader<'_>> = epoch.into_iter().chain(topic_id).collect();
-        let record = Stored::Offset(key, Some(offset));
+        let record = GroupRecord::Offset(key, Some(offset));
         self.put(&record.key(), record.value().as_deref(), &headers);
     }
 
     pub fn delete_offset(&mut self, key: OffsetKey) {
-        self.put(&Stored::Offset(key, None).key(), None, &[]);
+        self.put(&GroupRecord::Offset(key, None).key(), None, &[]);
     }
 
     /// `None` writes a tombstone. A group too large for one batch is stored without its members,
     /// which must rejoin after a restart.
     pub fn write_group(&mut self, name: &str, group: Option<StoredGroup>) {
-        let record = Stored::Group(name.to_owned(), group);
+        let record = GroupRecord::Group(name.to_owned(), group);
         let (key, mut value) = (record.key(), record.value());
         let whole = NewRecord { key: &key, value: value.as_deref(), headers: &[], timestamp: 0 };
-        if let Stored::Group(name, Some(group)) = record
+        if let GroupRecord::Group(name, Some(group)) = record
             && !self.store.fits(whole)
         {
             let group = StoredGroup { members: Vec::new(), leader: None, protocol: None, ..group };
-            value = Stored::Group(name, Some(group)).value();
+            value = GroupRecord::Group(name, Some(group)).value();
         }
         self.put(&key, value.as_deref(), &[]);
     }

@@ -11,8 +11,8 @@ use std::sync::Arc;
 
 use ringlog_kafka::consumer::Subscription;
 use ringlog_kafka::messages::*;
-use ringlog_kafka::stored::{OFFSETS_TOPIC, OffsetKey, Stored, StoredOffset};
-use ringlog_kafka::{Ask, Code, Head};
+use ringlog_kafka::stored::{GroupRecord, OFFSETS_TOPIC, OffsetKey, StoredOffset};
+use ringlog_kafka::{ApiRequest, Code, RequestHead};
 
 use super::DeletedTopic;
 use super::budget::Budget;
@@ -116,13 +116,13 @@ impl Fixture {
     }
 
     /// Returns the response, or the reason why the request failed without one.
-    fn ask<R: Ask>(&mut self, version: i16, request: R) -> Result<R::Response, String> {
-        let head = Head { api: R::API, version, correlation: 0 };
+    fn ask<R: ApiRequest>(&mut self, version: i16, request: R) -> Result<R::Response, String> {
+        let head = RequestHead { api: R::API, version, correlation: 0 };
         let frame = self.frame(head, request)?;
         Ok(head.read_response(&frame).unwrap().try_into().ok().unwrap())
     }
 
-    fn frame<R: Ask>(&mut self, head: Head, request: R) -> Result<Vec<u8>, String> {
+    fn frame<R: ApiRequest>(&mut self, head: RequestHead, request: R) -> Result<Vec<u8>, String> {
         let caller = Caller { shard: ShardId(0), waiter: Waiter(0), head };
         let (request, client_id, peer) = (request.into(), String::new(), String::new());
         let (mailbox, inbox) = GroupsMailbox::new(MIB);
@@ -218,7 +218,7 @@ fn groups_of_any_shape_fill_their_budget_and_never_exceed_it() {
         let (count, filling) = counting::measured(|| {
             let mut server = Fixture::start(&log, BUDGET);
             let count = (0..).take_while(|at| add_group(&mut server, &format!("g{at}"))).count();
-            let head = Head { api: ListGroupsRequest::API, version: 4, correlation: 0 };
+            let head = RequestHead { api: ListGroupsRequest::API, version: 4, correlation: 0 };
             assert!(server.frame(head, ListGroupsRequest::default()).is_ok());
             count
         });
@@ -320,7 +320,7 @@ fn a_brokers_pending_offset_is_not_shown_and_keeps_its_group_until_a_later_commi
     let log = MemoryLog::new();
     Fixture::start(&log, 16 * MIB).commit("g", 1, 0);
     let key = OffsetKey { group: "g".into(), topic: "t".into(), partition: 0 };
-    let record = Stored::Offset(key, Some(StoredOffset { offset: 9, ..Default::default() }));
+    let record = GroupRecord::Offset(key, Some(StoredOffset { offset: 9, ..Default::default() }));
     let mut batch = BatchBuilder::new();
     batch.attributes(Attributes(0x10));
     batch.producer(5, 0, 0);
@@ -338,7 +338,7 @@ fn a_brokers_pending_offset_is_not_shown_and_keeps_its_group_until_a_later_commi
 fn a_full_mailbox_refuses_by_bytes_and_takes_again_when_requests_are_done() {
     let (mailbox, inbox) = GroupsMailbox::new(MIB);
     let send = || {
-        let head = Head { api: DescribeGroupsRequest::API, version: 5, correlation: 0 };
+        let head = RequestHead { api: DescribeGroupsRequest::API, version: 5, correlation: 0 };
         let caller = Caller { shard: ShardId(0), waiter: Waiter(0), head };
         // This is a frame of 4 KB.
         let request =

@@ -9,7 +9,7 @@ use std::rc::Rc;
 
 use super::StoreTransport;
 use crate::errors::ErrorCode;
-use crate::format::batch::Found;
+use crate::format::batch::BatchRef;
 use crate::format::codec::CodecError;
 use crate::format::record::Headers;
 use crate::format::stored::scan;
@@ -84,7 +84,7 @@ struct Replay<'a> {
 }
 
 impl Replay<'_> {
-    fn batch(&mut self, batch: &Found<'_>) -> Result<(), InternalError> {
+    fn batch(&mut self, batch: &BatchRef<'_>) -> Result<(), InternalError> {
         let too_large =
             |why: &str| InternalError { code: ErrorCode::MessageTooLarge, why: why.into() };
         match self.records(batch).map_err(|error| error.fault) {
@@ -100,7 +100,7 @@ impl Replay<'_> {
         Ok(())
     }
 
-    fn records(&mut self, batch: &Found<'_>) -> Result<(), UnpackError> {
+    fn records(&mut self, batch: &BatchRef<'_>) -> Result<(), UnpackError> {
         let header = &batch.header;
         let mut records = self.unpacker.open(batch)?;
         while self.pending.bytes <= self.bytes_max

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ringlog_kafka::{Head, Request};
+use ringlog_kafka::{Request, RequestHead};
 
 use super::cluster::Cluster;
 use crate::log::Waiter;
@@ -27,5 +27,5 @@ pub struct Call {
 pub struct Caller {
     pub shard: ShardId,
     pub waiter: Waiter,
-    pub head: Head,
+    pub head: RequestHead,
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::OFFSETS_TOPIC;
-use ringlog_kafka::{ApiKey, Code, Received, Request, Response};
+use ringlog_kafka::{ApiKey, Code, ParsedRequest, Request, Response};
 
 use super::named::{NO_ID, Named, epoch, is_open, once_each};
 use crate::format::name::check_topic;
@@ -83,7 +83,7 @@ impl Cluster {
         &self,
         catalogue: &Catalogue,
         here: ShardId,
-        received: &Received,
+        received: &ParsedRequest,
     ) -> Option<Response> {
         let version = received.head.version;
         Some(match &received.request {

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{Code, Head, Records};
+use ringlog_kafka::{Code, RecordsRange, RequestHead};
 
 use super::Origin;
 use super::cluster::Cluster;
@@ -48,7 +48,7 @@ struct SessionPart {
 /// Everything of a response but its records.
 #[derive(Debug)]
 pub(crate) struct KafkaEnvelope {
-    head: Head,
+    head: RequestHead,
     view: View,
     cluster: Arc<Cluster>,
     /// The request, until it reaches the front of its queue: a session must see requests in order.
@@ -288,7 +288,7 @@ impl KafkaEnvelope {
         let response = self.response(|part, partition| {
             if let Some(found) = found.get(part) {
                 fill_in(partition, part, found);
-                partition.records = Records::default();
+                partition.records = RecordsRange::default();
             }
             if has_failed(part) || part >= found.len() {
                 partition.error_code = Code::KAFKA_STORAGE_ERROR;
@@ -321,7 +321,7 @@ fn fill_in(one: &mut FetchedPartition, part: usize, found: &PartResult) {
     match *found {
         PartResult::Empty { .. } => {}
         PartResult::Range { ref range, .. } => {
-            one.records = Records { at: part, len: range.len as usize }
+            one.records = RecordsRange { at: part, len: range.len as usize }
         }
         // Kafka's epoch errors refer to the leader. Log divergence is reported in other forms.
         PartResult::Error { ref error, .. } => match (error.code, error.detail) {

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::sync::mpsc::TrySendError;
 
-use ringlog_kafka::{ApiKey, Received, Response};
+use ringlog_kafka::{ApiKey, ParsedRequest, Response};
 
 use super::LIGHT_BYTES_MAX;
 use super::call::{Call, Caller};
@@ -63,7 +63,7 @@ impl Forwarder {
         frame: Slice,
     ) -> bool {
         let items_max = refs.connections.limits().kafka_items_max;
-        let why = match Received::read_bounded(&frame[BODY_AT..], items_max) {
+        let why = match ParsedRequest::read_bounded(&frame[BODY_AT..], items_max) {
             Ok(received) if received.head.api.is_about_groups() => {
                 return self.forward(refs, conn, Some(header), received, frame);
             }
@@ -82,7 +82,7 @@ impl Forwarder {
         refs: &mut ShardRefs<'_, I>,
         conn: ConnId,
         header: Option<RequestHeader>,
-        Received { head, client_id, request }: Received,
+        ParsedRequest { head, client_id, request }: ParsedRequest,
         frame: Slice,
     ) -> bool {
         let is_heavy = frame.len() > LIGHT_BYTES_MAX;

@@ -5,7 +5,7 @@
 //! at once. As those leave the queue, in order, each fills in its partition.
 
 use ringlog_kafka::messages::BatchIndexAndErrorMessage;
-use ringlog_kafka::{Code, Head, Response};
+use ringlog_kafka::{Code, RequestHead, Response};
 
 use super::named::code;
 use crate::protocol::error::MESSAGE_BYTES_MAX;
@@ -16,7 +16,7 @@ use crate::types::Micros;
 
 #[derive(Debug)]
 pub(in crate::shard) struct Gather {
-    head: Head,
+    head: RequestHead,
     response: Response,
     /// The positions that await a result: the topic's, then the partition's within it.
     open: std::vec::IntoIter<(usize, usize)>,
@@ -29,7 +29,11 @@ pub(in crate::shard) struct Gather {
 }
 
 impl Gather {
-    pub(super) fn new(head: Head, response: Response, open: Vec<(usize, usize)>) -> Box<Self> {
+    pub(super) fn new(
+        head: RequestHead,
+        response: Response,
+        open: Vec<(usize, usize)>,
+    ) -> Box<Self> {
         let (open, is_silent, is_continued) = (open.into_iter(), false, false);
         Box::new(Gather { head, response, open, is_silent, is_continued, acked_at: None })
     }

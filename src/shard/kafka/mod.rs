@@ -38,7 +38,9 @@ mod streaming;
 use std::sync::Arc;
 
 use ringlog_kafka::messages::FetchRequest;
-use ringlog_kafka::{ApiKey, Head, Received, Request, Response as KafkaResponse, Unserved};
+use ringlog_kafka::{
+    ApiKey, ParsedRequest, Request, RequestError, RequestHead, Response as KafkaResponse,
+};
 
 use super::connections::queue::RequestState;
 use super::fetch::envelope::Envelope;
@@ -66,7 +68,7 @@ const LIGHT_BYTES_MAX: usize = 4 << 10;
 #[derive(Copy, Clone)]
 struct Origin<'a> {
     conn: ConnId,
-    head: Head,
+    head: RequestHead,
     cluster: &'a Arc<Cluster>,
 }
 
@@ -88,10 +90,11 @@ pub(super) fn handle<I: Io>(
         let staging = Staging::new(refs, origin, step.request, frame, is_last);
         return staging.stage_all(refs, parts.produce, conn);
     }
-    let received = match Received::read_bounded(&frame, refs.connections.limits().kafka_items_max) {
-        Ok(received) => received,
-        Err(unserved) => return refuse(refs, conn, &unserved),
-    };
+    let received =
+        match ParsedRequest::read_bounded(&frame, refs.connections.limits().kafka_items_max) {
+            Ok(received) => received,
+            Err(unserved) => return refuse(refs, conn, &unserved),
+        };
     let origin = Origin { conn, head: received.head, cluster: &cluster };
     let is_heavy = frame.len() > LIGHT_BYTES_MAX;
     match received.request {
@@ -136,15 +139,18 @@ fn isolation(level: i8) -> Isolation {
 
 /// Closes the connection of a request that cannot be parsed, as a Kafka broker does. Only
 /// ApiVersions has a response for that, which names the versions to try.
-fn refuse<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, unserved: &Unserved) -> bool {
-    if let Unserved::Version { head: head @ Head { api: ApiKey::ApiVersions, .. }, .. } = unserved {
-        respond(refs, conn, Head { version: 0, ..*head }, cluster::unknown_version().into());
+fn refuse<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, unserved: &RequestError) -> bool {
+    if let RequestError::Version {
+        head: head @ RequestHead { api: ApiKey::ApiVersions, .. }, ..
+    } = unserved
+    {
+        respond(refs, conn, RequestHead { version: 0, ..*head }, cluster::unknown_version().into());
         return true;
     }
     refs.cx.metrics.count(|sum| sum.frames_refused += 1);
     let why = match unserved {
         // A native hello parses as version 0 of Produce.
-        Unserved::Version { client_id, .. } if client_id.starts_with("ringlog") => {
+        RequestError::Version { client_id, .. } if client_id.starts_with("ringlog") => {
             format!("client {client_id:?} speaks ringlog's protocol: use the port of --listen")
         }
         _ => unserved.to_string(),
@@ -164,6 +170,11 @@ fn push_ready<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, response: Respon
     refs.connections.respond(request, response);
 }
 
-fn respond<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, head: Head, body: KafkaResponse) {
+fn respond<I: Io>(
+    refs: &mut ShardRefs<'_, I>,
+    conn: ConnId,
+    head: RequestHead,
+    body: KafkaResponse,
+) {
     push_ready(refs, conn, Response::Bytes(head.respond(&body).bytes));
 }

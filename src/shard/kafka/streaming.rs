@@ -1,7 +1,7 @@
 //! Streams a large Kafka Produce request batch by batch as its bytes arrive. Stock clients put the
 //! batches of all partitions into one request of up to 100 MiB; only one batch is buffered.
 
-use ringlog_kafka::{ApiKey, ProduceStep, ProduceStream, Unserved};
+use ringlog_kafka::{ApiKey, ProduceStep, ProduceStream, RequestError};
 
 use crate::io::buffers::{CLASS_BYTES, Window};
 use crate::protocol::frame::PREFIX;
@@ -43,7 +43,7 @@ impl StreamedRequest {
         &mut self,
         window: &mut Window,
         limits: &ShardLimits,
-    ) -> Result<NextFrame, Unserved> {
+    ) -> Result<NextFrame, RequestError> {
         let is_kept = |step: &ProduceStep| {
             !step.is_last() && step.payload_len <= limits.kafka_buffered_bytes_max
         };

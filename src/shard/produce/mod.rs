@@ -19,7 +19,7 @@ use super::response::Response;
 use crate::errors::ErrorCode;
 use crate::format::batch::claimed_len;
 use crate::format::reencode::differs;
-use crate::format::validate::{self, Checked, Limits, Scratch, check_produce};
+use crate::format::validate::{self, BatchLimits, Checked, Scratch, check_produce};
 use crate::io::Io;
 use crate::io::buffers::Slice;
 use crate::log::{AppendBatches, BatchSummary, Summaries, Waiter};
@@ -190,8 +190,8 @@ pub(super) fn count_refused<I: Io>(cx: &mut Context<'_, I>, reason: RefusedFor) 
     });
 }
 
-fn limits_of(config: &ShardConfig, topic: &TopicSettings, now_ms: WallMs) -> Limits {
-    Limits {
+fn limits_of(config: &ShardConfig, topic: &TopicSettings, now_ms: WallMs) -> BatchLimits {
+    BatchLimits {
         message_bytes_max: topic.log.max_message_bytes,
         depth: config.depth,
         decompressed_bytes_max: config.decompressed_bytes_max,
@@ -210,9 +210,9 @@ fn batch_len(rest: &[u8]) -> usize {
 }
 
 fn summary_of(
-    checked: Result<Checked, validate::Refused>,
+    checked: Result<Checked, validate::InvalidBatch>,
     batch: &[u8],
-    limits: &Limits,
+    limits: &BatchLimits,
 ) -> Result<BatchSummary, RequestError> {
     let checked = checked.map_err(|error| refusals::invalid_batch(error, batch, limits))?;
     BatchSummary::of(&checked.header)
@@ -222,7 +222,7 @@ fn summary_of(
 /// Validates in place all batches in `bytes`.
 fn check_all(
     bytes: &mut [u8],
-    limits: &Limits,
+    limits: &BatchLimits,
     scratch: &mut Scratch,
 ) -> Result<Summaries, RequestError> {
     let mut summaries = Summaries::default();

@@ -4,7 +4,7 @@ use super::{batch_len, summary_of};
 use crate::errors::ErrorCode;
 use crate::format::batch::Codec;
 use crate::format::reencode::{Reencoder, Target};
-use crate::format::validate::{Limits, Scratch};
+use crate::format::validate::{BatchLimits, Scratch};
 use crate::io::Io;
 use crate::io::buffers::Slice;
 use crate::log::Summaries;
@@ -38,7 +38,7 @@ impl Reencoding {
         partition: &mut OpenPartition,
         batches: &[u8],
         target: Target,
-        limits: &Limits,
+        limits: &BatchLimits,
         scratch: &mut Scratch,
     ) -> Result<Option<(Slice, Summaries)>, RequestError> {
         // The pool's limit is exceeded by one frame at most: the stored bytes replace the received
@@ -49,7 +49,7 @@ impl Reencoding {
         }
         let expanded_max = pool.bytes_max() as u64 / EXPANDED_SHARE;
         let decompressed_bytes_max = limits.decompressed_bytes_max.min(expanded_max);
-        let limits = Limits { decompressed_bytes_max, ..*limits };
+        let limits = BatchLimits { decompressed_bytes_max, ..*limits };
         let is_costly = target.codec == Codec::Zstd && pool.bytes_max() < ALL_LEVELS_POOL_BYTES;
         let level = target.level.map(|level| if is_costly { level.min(3) } else { level });
         let target = Target { level, ..target };
@@ -69,7 +69,7 @@ impl Reencoding {
         &mut self,
         batches: &[u8],
         target: Target,
-        limits: &Limits,
+        limits: &BatchLimits,
         scratch: &mut Scratch,
     ) -> Result<Summaries, RequestError> {
         let mut summaries = Summaries::default();

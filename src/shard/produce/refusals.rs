@@ -3,7 +3,7 @@
 use crate::errors::ErrorCode;
 use crate::format::batch::parse_header;
 use crate::format::unpack::Unpacker;
-use crate::format::validate::{Limits, Refused};
+use crate::format::validate::{BatchLimits, InvalidBatch};
 use crate::log::{AckError, AppendError};
 use crate::protocol::error::Detail;
 use crate::shard::error::RequestError;
@@ -14,14 +14,14 @@ const KEYLESS_MAX: usize = 1000;
 
 /// The error for a batch that fails validation.
 #[cold]
-pub(super) fn invalid_batch(why: Refused, batch: &[u8], limits: &Limits) -> RequestError {
-    let lacks_key = matches!(why, Refused::NoKey { .. });
+pub(super) fn invalid_batch(why: InvalidBatch, batch: &[u8], limits: &BatchLimits) -> RequestError {
+    let lacks_key = matches!(why, InvalidBatch::NoKey { .. });
     let keyless_records = lacks_key.then(|| keyless(batch, limits).unwrap_or_default());
     RequestError { keyless_records, ..RequestError::new(why.code(), why.to_string()) }
 }
 
 /// The indexes of the records without a key in a batch, which Kafka's producers report.
-fn keyless(batch: &[u8], limits: &Limits) -> Option<Box<[i32]>> {
+fn keyless(batch: &[u8], limits: &BatchLimits) -> Option<Box<[i32]>> {
     // Records are buffered whole here, so the limit is far below that of validation.
     let mut unpacker = Unpacker::new(limits.decompressed_bytes_max / 16);
     let mut records = unpacker.open_bytes(batch, &parse_header(batch).ok()?).ok()?;

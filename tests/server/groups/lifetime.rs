@@ -5,7 +5,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use ringlog_kafka::Code;
 use ringlog_kafka::consumer::Subscription;
 use ringlog_kafka::messages::*;
-use ringlog_kafka::stored::{OffsetKey, Stored, StoredOffset};
+use ringlog_kafka::stored::{GroupRecord, OffsetKey, StoredOffset};
 
 use super::{OFFSETS, commit, commit_request, fetch, remove_own_files, restarted, run};
 use crate::kafka::{Served, eventually};
@@ -17,7 +17,7 @@ fn store_brokers_offset(served: &Served) {
     let key = OffsetKey { group: "g".into(), topic: "t".into(), partition: 0 };
     let line = |commit_timestamp| {
         let offset = StoredOffset { offset: 60, commit_timestamp, ..Default::default() };
-        let record = Stored::Offset(key.clone(), Some(offset));
+        let record = GroupRecord::Offset(key.clone(), Some(offset));
         [record.key(), b":".into(), record.value().unwrap()].concat()
     };
     let line = (now..).step_by(1001).map(line).find(|line| !line.contains(&b'\n')).unwrap();

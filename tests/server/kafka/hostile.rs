@@ -2,7 +2,7 @@
 
 use ringlog::io::sim::Prng;
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{Code, ITEMS_MAX, Received};
+use ringlog_kafka::{Code, ITEMS_MAX, ParsedRequest};
 
 use super::{Served, golden_frames};
 use crate::support::kafka::{fetch, frame, produce};
@@ -30,7 +30,7 @@ fn is_well(mut served: Served) {
 fn every_announced_version_is_answered_and_a_cut_request_closes_the_connection() {
     let served = capped();
     for (mut asked, _) in golden_frames::all() {
-        let (head, mut peer) = (Received::read(&asked).unwrap().head, served.connect(0));
+        let (head, mut peer) = (ParsedRequest::read(&asked).unwrap().head, served.connect(0));
         head.read_response(&peer.call(&asked).unwrap_or_else(|| panic!("{head:?}"))).unwrap();
         asked.pop();
         let length = asked.len() as u32 - 4;

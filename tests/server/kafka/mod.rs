@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 use crate::support::kafka as kafka_frames;
 use crate::support::process::Server;
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{Ask, Code};
+use ringlog_kafka::{ApiRequest, Code};
 
 /// A test fails if it has waited for this long.
 pub const PATIENCE: Duration = Duration::from_secs(60);
@@ -77,15 +77,15 @@ impl Peer {
         self.next()
     }
 
-    pub fn send<R: Ask>(&mut self, version: i16, request: R) {
+    pub fn send<R: ApiRequest>(&mut self, version: i16, request: R) {
         self.0.write_all(&kafka_frames::frame(version, request, &[])).unwrap();
     }
 
-    pub fn receive<R: Ask>(&mut self, version: i16) -> R::Response {
+    pub fn receive<R: ApiRequest>(&mut self, version: i16) -> R::Response {
         kafka_frames::response::<R>(version, &self.next().expect("a response"))
     }
 
-    pub fn ask<R: Ask>(&mut self, version: i16, request: R) -> R::Response {
+    pub fn ask<R: ApiRequest>(&mut self, version: i16, request: R) -> R::Response {
         self.send(version, request);
         self.receive::<R>(version)
     }

@@ -5,7 +5,7 @@ use std::io::Write;
 use ringlog::errors::ErrorCode;
 use ringlog::format::batch::Codec;
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{Code, Records};
+use ringlog_kafka::{Code, RecordsRange};
 
 use super::{MIB, append, batch, peak_bytes, small_server, small_server_on};
 use crate::kafka::Served;
@@ -59,7 +59,7 @@ fn a_large_request_gets_the_response_of_a_small_one() {
     let all = MetadataRequest { topics: None, ..Default::default() };
     let id = peer.ask(12, all).topics.remove(0).topic_id;
     let topic = |name: &str, topic_id, partitions: &[i32]| {
-        let records = Records { at: 0, len: small.len() };
+        let records = RecordsRange { at: 0, len: small.len() };
         let partition_data =
             partitions.iter().map(|&index| PartitionProduceData { index, records });
         TopicProduceData { name: name.into(), topic_id, partition_data: partition_data.collect() }

@@ -29,7 +29,7 @@ use ringlog::shard::mailbox::{
 };
 use ringlog::types::{Handle, Micros, ShardId};
 use ringlog_kafka::messages::{CreatePartitionsRequest, CreatePartitionsTopic};
-use ringlog_kafka::{ApiKey, Code, Head, Response};
+use ringlog_kafka::{ApiKey, Code, RequestHead, Response};
 
 /// The answer to a request: the response's body, or an error with its text.
 pub type Answer = Result<Vec<u8>, (ErrorCode, String)>;
@@ -187,7 +187,7 @@ impl Server {
 
     /// Asks for more partitions, as only Kafka's clients can. True if that was acked.
     pub fn grow(&mut self, name: &str, count: i32) -> bool {
-        let head = Head { api: ApiKey::CreatePartitions, version: 3, correlation: 0 };
+        let head = RequestHead { api: ApiKey::CreatePartitions, version: 3, correlation: 0 };
         let topics = vec![CreatePartitionsTopic { name: name.into(), count, assignments: None }];
         let (id, host, ports) = Default::default();
         let cluster = Cluster { id, first_node: 1, host, ports, creates_topics: false };

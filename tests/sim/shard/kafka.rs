@@ -5,7 +5,7 @@ use ringlog::format::builder::BatchBuilder;
 use ringlog::format::name::{FileKind, file_name};
 use ringlog::types::Micros;
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{ApiKey, Ask, Code};
+use ringlog_kafka::{ApiKey, ApiRequest, Code};
 
 use super::harness::{Setup, SimShard, Wire, batch, partition_dir};
 use super::{SEED, all_paths};
@@ -44,7 +44,7 @@ impl Client {
         self.next().expect("a response")
     }
 
-    fn ask<R: Ask>(&mut self, version: i16, request: R) -> R::Response {
+    fn ask<R: ApiRequest>(&mut self, version: i16, request: R) -> R::Response {
         response::<R>(version, &self.call(&frame(version, request, &[])))
     }
 

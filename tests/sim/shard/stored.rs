@@ -57,7 +57,7 @@ fn fetched(server: &mut SimShard, wire: &mut Wire, handle: Handle) -> Vec<u8> {
     parsed.parts.first().expect("a part").bytes.to_vec()
 }
 
-fn plain(found: &batch::Found<'_>) -> Vec<u8> {
+fn plain(found: &batch::BatchRef<'_>) -> Vec<u8> {
     let codec = found.header.codec().expect("a codec");
     let mut plain = Vec::new();
     codec::decompress(codec, found.payload(), 1 << 24, &mut Workspace::new(), &mut plain)

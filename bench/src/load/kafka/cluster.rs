@@ -12,7 +12,7 @@ use ringlog_kafka::messages::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic, MetadataRequest,
     MetadataRequestTopic, MetadataResponse, NodeEndpoint,
 };
-use ringlog_kafka::{Ask, Code};
+use ringlog_kafka::{ApiRequest, Code};
 
 use super::refusal::Refusal;
 use super::{TIMEOUT_MS, decode, encode, only, response_len};
@@ -201,7 +201,7 @@ fn retry<T>(mut attempt: impl FnMut() -> io::Result<T>) -> io::Result<T> {
     }
 }
 
-fn ask<R: Ask>(broker: SocketAddr, request: R) -> io::Result<R::Response> {
+fn ask<R: ApiRequest>(broker: SocketAddr, request: R) -> io::Result<R::Response> {
     let failed = |error: io::Error, advice: &str| {
         let text =
             format!("{:?} request to the Kafka broker at {broker}: {error}. {advice}", R::API);

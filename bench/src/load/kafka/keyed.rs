@@ -10,7 +10,7 @@ use std::net::SocketAddr;
 
 use ringlog::format::builder::BatchBuilder;
 use ringlog_client::raw::partition_for_key;
-use ringlog_kafka::Records;
+use ringlog_kafka::RecordsRange;
 use ringlog_kafka::messages::PartitionProduceData;
 
 use crate::load::batches::{Batches, now_ms};
@@ -54,7 +54,7 @@ impl<'a> Splitter<'a> {
             for (index, mut builder) in self.fill(leader)? {
                 plain += builder.plain_len();
                 let batch = builder.finish(records.codec(), None)?;
-                let records = Records { at: payload.len(), len: batch.len() };
+                let records = RecordsRange { at: payload.len(), len: batch.len() };
                 payload.extend_from_slice(batch);
                 data.push(PartitionProduceData { index, records });
             }

@@ -14,7 +14,7 @@ use ringlog::format::batch::{self, HEADER_LEN};
 use ringlog::format::record;
 use ringlog_client::raw::partition_for_key;
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{Code, Received, Records, Request, Response};
+use ringlog_kafka::{Code, ParsedRequest, RecordsRange, Request, Response};
 
 const CONTROLLER: i32 = 1;
 const NOT_CONTROLLER: Code = Code(41);
@@ -92,7 +92,8 @@ fn serve(mut stream: TcpStream, node: i32, state: &Mutex<State>) -> io::Result<(
         stream.read_exact(&mut length)?;
         let mut frame = length.to_vec();
         (&stream).take(u32::from_be_bytes(length).into()).read_to_end(&mut frame)?;
-        let Received { head, request, .. } = Received::read(&frame).map_err(io::Error::other)?;
+        let ParsedRequest { head, request, .. } =
+            ParsedRequest::read(&frame).map_err(io::Error::other)?;
         let mut fetched = Vec::new();
         let mut state = state.lock().unwrap();
         let response: Response = match request {
@@ -213,7 +214,7 @@ impl State {
         let partitions = vec![FetchedPartition {
             partition_index: partition,
             error_code: Code::of(read),
-            records: Records { at: 0, len: fetched.len() },
+            records: RecordsRange { at: 0, len: fetched.len() },
             ..Default::default()
         }];
         let topic = FetchedTopic { topic: asked.topic.clone(), partitions, ..Default::default() };

@@ -19,7 +19,7 @@ use ringlog::shard::catalogue::{self, Catalogue, PartitionEntry, TopicEntry};
 use ringlog::shard::mailbox::{CompactionOrder, FromShard, PartitionSpec, ToShard, TopicSettings};
 use ringlog::types::{Handle, Micros, Offset, ShardId};
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{Records, TopicId};
+use ringlog_kafka::{RecordsRange, TopicId};
 
 use crate::shard::harness::{DATA_DIR, Setup, SimShard, Wire};
 use crate::support::kafka::frame;
@@ -142,7 +142,7 @@ impl Broker {
         let mut builder = BatchBuilder::new();
         builder.append(Some(&[value_len as u8 % 2]), Some(&vec![b'v'; value_len]), &[], 1_000);
         let batch = builder.finish(Codec::None, None).unwrap();
-        let records = Records { at: 0, len: batch.len() };
+        let records = RecordsRange { at: 0, len: batch.len() };
         let partition_data = vec![PartitionProduceData { index: key.index, records }];
         let topic = TopicProduceData { topic_id: key.id, partition_data, ..Default::default() };
         let request = ProduceRequest { acks: 1, topic_data: vec![topic], ..Default::default() };
