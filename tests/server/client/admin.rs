@@ -11,7 +11,7 @@ use ringlog::protocol::offsets::{DeleteRecordsRequest, DeleteRecordsResponse};
 use ringlog::protocol::stats::{Counter, Histogram, StatsRequest, StatsResponse, flags};
 use ringlog::protocol::topics::*;
 use ringlog::types::{Handle, Offset, ShardId};
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 const ID: [u8; 16] = [9; 16];
@@ -163,4 +163,24 @@ fn a_batch_leaves_by_its_age() {
     assert_eq!(producer.poll(Duration::ZERO).unwrap(), 0);
     assert_eq!((producer.open_records(), producer.unacked().count()), (1, 0));
     drop(producer); // dropping a producer does not send its open batch
+}
+
+/// A retry of DeleteRecords with -1 would also delete what was appended after the first attempt.
+#[test]
+fn deleting_up_to_the_high_watermark_is_never_retried() {
+    let deletes = Arc::new(Mutex::new(0));
+    let (seen, log) = (Arc::clone(&deletes), Mutex::new(fake::Log::default()));
+    let address = fake::start(move |_, mut peer| {
+        while let Some((header, body)) = peer.next_after_hello() {
+            if header.api == Api::DeleteRecords.to_wire() {
+                *seen.lock().unwrap() += 1;
+                return; // closes the connection without a response
+            }
+            log.lock().unwrap().serve(&mut peer, &header, &body);
+        }
+    });
+    connect(&address).delete_records("t", 0, -1).unwrap_err();
+    let library = ringlog_client::blocking::Client::connect(&address).unwrap();
+    library.delete_records("t", 0, -1).unwrap_err();
+    assert_eq!(*deletes.lock().unwrap(), 2, "one request from each client");
 }
