@@ -10,11 +10,11 @@ mod engine {
     pub use crc_fast::crc32_iscsi as whole;
 
     #[derive(Clone, Copy, Debug)]
-    pub struct Running(Digest);
+    pub struct CrcState(Digest);
 
-    impl Running {
-        pub fn new() -> Running {
-            Running(Digest::new(CrcAlgorithm::Crc32Iscsi))
+    impl CrcState {
+        pub fn new() -> CrcState {
+            CrcState(Digest::new(CrcAlgorithm::Crc32Iscsi))
         }
 
         #[inline]
@@ -34,11 +34,11 @@ mod engine {
     pub use crc32c::crc32c as whole;
 
     #[derive(Clone, Copy, Debug)]
-    pub struct Running(u32);
+    pub struct CrcState(u32);
 
-    impl Running {
-        pub fn new() -> Running {
-            Running(0)
+    impl CrcState {
+        pub fn new() -> CrcState {
+            CrcState(0)
         }
 
         #[inline]
@@ -61,11 +61,11 @@ pub fn crc32c(bytes: &[u8]) -> u32 {
 
 /// An incremental CRC-32C.
 #[derive(Clone, Copy, Debug)]
-pub struct Crc32c(engine::Running);
+pub struct Crc32c(engine::CrcState);
 
 impl Crc32c {
     pub fn new() -> Crc32c {
-        Crc32c(engine::Running::new())
+        Crc32c(engine::CrcState::new())
     }
 
     #[inline]
