@@ -304,7 +304,8 @@ impl Producer {
         loop {
             match self.buffer.add_all(&mut records)? {
                 Pushed::All => return Ok(()),
-                Pushed::BatchClosed => self.send_ready()?,
+                // Acks wait for the in-flight limit, which saves a `recv` per shard and batch.
+                Pushed::BatchClosed => self.drain(true)?,
                 Pushed::Blocked(record) => drop(self.queue(record)?),
             }
         }
@@ -313,8 +314,12 @@ impl Producer {
     /// Handles received acks, and blocks until all full and expired batches are written to their
     /// sockets. Fails once a bulk load has stopped.
     pub fn send_ready(&mut self) -> Result<()> {
+        self.drain(false)
+    }
+
+    fn drain(&mut self, skips_acks: bool) -> Result<()> {
         let buffer = Arc::clone(&self.buffer);
-        buffer.set_drained(false);
+        buffer.begin_drain(skips_acks);
         self.run_until(|_| buffer.poll_drained())
     }
 

@@ -100,6 +100,8 @@ struct State {
     closed: usize,
     /// The task has written every closed batch to a socket.
     is_drained: bool,
+    /// The current drain need not read acks, unless it has to wait for one.
+    skips_acks: bool,
     unreported: UnreportedError,
     spare: Vec<BatchBuilder>,
     producers: usize,
@@ -143,6 +145,7 @@ impl Accumulator {
             lingering: BTreeMap::new(),
             closed: 0,
             is_drained: false,
+            skips_acks: false,
             unreported: UnreportedError::default(),
             spare: Vec::new(),
             producers: 1,
@@ -221,8 +224,22 @@ impl Accumulator {
         self.lock().lingering.first_key_value().map(|(_, (_, deadline))| *deadline)
     }
 
+    /// Starts a wait for [`Self::poll_drained`].
+    pub fn begin_drain(&self, skips_acks: bool) {
+        let mut state = self.lock();
+        (state.is_drained, state.skips_acks) = (false, skips_acks);
+    }
+
+    /// Ends a drain that skips acks if every batch is written. Returns true if it did.
+    pub(super) fn end_drain_early(&self, is_written: bool) -> bool {
+        let mut state = self.lock();
+        let skips_acks = std::mem::take(&mut state.skips_acks) && state.failed.is_none();
+        state.is_drained = skips_acks && is_written && state.closed == 0;
+        state.is_drained
+    }
+
     /// Records whether the task has written all batches that it has taken.
-    pub fn set_drained(&self, is_written: bool) {
+    pub(super) fn set_drained(&self, is_written: bool) {
         let mut state = self.lock();
         state.is_drained = is_written && state.closed == 0;
     }

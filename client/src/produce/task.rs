@@ -112,6 +112,9 @@ impl<N: Net> SendTask<N> {
         if let Some(action) = self.send(cx)? {
             return Poll::Ready(Ok(action));
         }
+        if self.loader.is_some() && self.buffer.end_drain_early(self.is_written()) {
+            return Poll::Pending; // the caller does not sleep
+        }
         if self.receive(cx)? {
             self.complete_batches();
             if let Some(action) = self.send(cx)? {
@@ -123,11 +126,15 @@ impl<N: Net> SendTask<N> {
         }
         self.check_timeouts(cx)?;
         if self.loader.is_some() {
-            self.buffer.set_drained(self.links.iter().all(Link::can_begin));
+            self.buffer.set_drained(self.is_written());
         } else if let Some(action) = self.ask_for_metadata(cx)? {
             return Poll::Ready(Ok(action));
         }
         Poll::Pending
+    }
+
+    fn is_written(&self) -> bool {
+        self.links.iter().all(Link::can_begin)
     }
 
     /// Sends a metadata request between two batches, if one is due.
