@@ -10,7 +10,7 @@ use ringlog_wire::types::AckLevel;
 
 /// A record to send. It borrows its bytes, because a producer copies them into a batch at once.
 ///
-/// Where a record has only a value, or a key and a value, pass these instead: see [`AsRecord`].
+/// A bare value or a key-value pair can be passed instead: see [`AsRecord`].
 ///
 /// ```
 /// # use ringlog_client::Record;
