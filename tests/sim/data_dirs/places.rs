@@ -129,7 +129,7 @@ fn the_directory_with_the_topics_is_named_first() {
     server.stop(&[]);
     world.kill();
     let why = refusal(&world, &["/b", "/a"]);
-    assert!(why.contains("name /a first"), "{why}");
+    assert!(why.contains("list /a first"), "{why}");
     let why = refusal(&world, &["/new", "/a", "/b"]);
     assert!(why.starts_with("/new: ") && why.contains("list new directories last"), "{why}");
     let server = Server::start(&world, &["/a", "/b", "/new"]).unwrap();
