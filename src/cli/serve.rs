@@ -12,8 +12,17 @@ use crate::server::RunError;
 use crate::server::config::{Config, ConfigError, Flags, Sources, sample};
 
 /// The common flags, in help order. The rest appear by subject, and only with `--help`.
-const FIRST: [&str; 8] =
-    ["data_dir", "listen", "kafka", "flush", "topic_default", "metrics", "config", "check"];
+const FIRST: [&str; 9] = [
+    "data_dir",
+    "listen",
+    "kafka",
+    "flush",
+    "topic_default",
+    "metrics",
+    "config",
+    "check",
+    "print_config",
+];
 
 /// The default data directory in the output of `--print-config`.
 const SAMPLE_DIR: &str = "/var/lib/ringlog";

@@ -111,7 +111,7 @@ flags! {
     /// Start even if the file system cannot lock files. A second server on the same directory would
     /// then destroy the data
     allow_unlocked: bool, "RINGLOG_ALLOW_UNLOCKED"
-        [num_args = 0..=1, default_missing_value = "true"];
+        [num_args = 0..=1, default_missing_value = "true", value_name = "BOOL"];
 
     "Listeners":
     /// Address of the native protocol. Shard i listens on PORT + i; port 0 picks free ports
@@ -140,7 +140,7 @@ flags! {
     segment_bytes: ByteSize, "RINGLOG_SEGMENT_BYTES" [value_name = "SIZE"];
     /// Create a topic when a Kafka client first uses it (auto.create.topics.enable) [default: true]
     kafka_auto_create: bool, "RINGLOG_KAFKA_AUTO_CREATE"
-        [num_args = 0..=1, default_missing_value = "true"];
+        [num_args = 0..=1, default_missing_value = "true", value_name = "BOOL"];
     /// Partitions of a topic that a Kafka client creates without a count (num.partitions) [default:
     /// 1]
     kafka_partitions: u32, "RINGLOG_KAFKA_PARTITIONS" [value_name = "N"];
@@ -199,7 +199,7 @@ flags! {
     autotune: AutotuneFlag, "RINGLOG_AUTOTUNE" [];
     /// Measure the send paths for --fetch-path auto again, ignoring cached results
     recalibrate: bool, "RINGLOG_RECALIBRATE"
-        [num_args = 0..=1, default_missing_value = "true"];
+        [num_args = 0..=1, default_missing_value = "true", value_name = "BOOL"];
 
     "Limits":
     /// Maximum request size, excluding the length prefix [default: 8MiB, less under a low memory

@@ -231,9 +231,9 @@ impl DataDirs {
             }
             let created = self.writable(at).and_then(|dir| dir.create_many(b, topic, &indexes, id));
             for index in indexes {
-                let own = self.loaded(at).map(|dir| dir.log_dir(topic, index));
-                if !matches!(&created, Err(DataDirError::Exists { path }) if Some(path) == own.as_ref())
-                {
+                let is_own =
+                    |path| self.loaded(at).is_some_and(|dir| dir.log_dir(topic, index) == path);
+                if !matches!(&created, Err(DataDirError::Exists { path }) if is_own(path.clone())) {
                     self.record_placement(topic, index, at);
                 }
             }

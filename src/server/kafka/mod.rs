@@ -15,7 +15,7 @@ use super::context::Context;
 use super::error::AdminError;
 use super::producer_ids::ProducerIds;
 use super::topic_file::absolute;
-use super::topics::Topics;
+use super::topics::{ReplyTo, Topics};
 use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::policy::place::shard_of;
@@ -67,6 +67,12 @@ struct Admin<'a, I> {
     topics: &'a mut Topics,
     caller: Caller,
     cluster: &'a Arc<Cluster>,
+}
+
+impl<I> Admin<'_, I> {
+    fn reply_to(&self, item: usize) -> ReplyTo {
+        ReplyTo::Kafka { caller: self.caller, item }
+    }
 }
 
 pub(super) fn handle<I: Io>(

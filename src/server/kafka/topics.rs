@@ -108,7 +108,7 @@ impl TopicJobs {
         let (catalogue, mut left) = (Arc::clone(admin.topics.catalogue()), 0);
         for name in admin.cluster.to_create(&catalogue, &request).take(AUTO_CREATED_MAX) {
             let plan = admin.topics.plan(admin.cx, name, admin.cx.config.kafka.partitions, &[]);
-            let reply_to = ReplyTo::Kafka { caller: admin.caller, item: 0 };
+            let reply_to = admin.reply_to(0);
             match plan.and_then(|plan| admin.topics.create(admin.cx, reply_to, plan)) {
                 Ok(()) => {
                     left += 1;
@@ -130,8 +130,7 @@ impl TopicJobs {
     pub(super) fn create<I: Io>(&mut self, admin: &mut Admin<'_, I>, request: CreateTopicsRequest) {
         let (mut response, mut left) = (CreateTopicsResponse::default(), 0);
         for (item, (asked, is_once)) in distinct(&request.topics, |one| &one.name).enumerate() {
-            let reply_to =
-                (!request.validate_only).then_some(ReplyTo::Kafka { caller: admin.caller, item });
+            let reply_to = (!request.validate_only).then_some(admin.reply_to(item));
             let created = if request.topics.len() <= CREATED_MAX {
                 is_once.and_then(|()| create_one(admin, asked, reply_to))
             } else {
@@ -152,8 +151,7 @@ impl TopicJobs {
     ) {
         let (mut response, mut left) = (CreatePartitionsResponse::default(), 0);
         for (item, (asked, is_once)) in distinct(&request.topics, |one| &one.name).enumerate() {
-            let reply_to =
-                (!request.validate_only).then_some(ReplyTo::Kafka { caller: admin.caller, item });
+            let reply_to = (!request.validate_only).then_some(admin.reply_to(item));
             let grown = is_once.and_then(|()| grow_one(admin, asked, reply_to));
             left += usize::from(grown.is_ok() && reply_to.is_some());
             let (name, (error_code, error_message)) = (asked.name.clone(), error_fields(&grown));
@@ -172,11 +170,7 @@ impl TopicJobs {
             let known = found.map_err(|code| ItemError(code, "there is no such topic".into()));
             let deleted = known.and_then(|topic| {
                 not_internal(&topic.name)?;
-                Ok(admin.topics.delete(
-                    admin.cx,
-                    ReplyTo::Kafka { caller: admin.caller, item },
-                    &topic.name,
-                )?)
+                Ok(admin.topics.delete(admin.cx, admin.reply_to(item), &topic.name)?)
             });
             left += usize::from(deleted.is_ok());
             let (error_code, error_message) = error_fields(&deleted);

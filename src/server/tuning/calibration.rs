@@ -48,8 +48,7 @@ struct Machine {
 
 #[derive(Debug, Serialize, Deserialize)]
 struct File {
-    /// Measurements with a high variance. Their results are used, and the next startup repeats
-    /// them.
+    /// Measurements with a high variance. The next startup repeats them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     again: Vec<String>,
     machine: Machine,
@@ -124,11 +123,10 @@ impl Calibration {
     }
 
     fn save(&self, is_noisy: bool) {
-        let (again, machine) =
-            (Vec::from_iter(is_noisy.then(|| FETCH.to_owned())), self.machine.clone());
-        let text = toml::to_string(&File { again, machine, figures: self.figures });
+        let again = Vec::from_iter(is_noisy.then(|| FETCH.to_owned()));
+        let file = File { again, machine: self.machine.clone(), figures: self.figures };
         let head = "# Calibration results for `--fetch-path auto`. Safe to delete.\n";
-        let text = format!("{head}{}", text.expect("plain values"));
+        let text = format!("{head}{}", toml::to_string(&file).expect("plain values"));
         let path = self.dir.join(FILE_NAME);
         let saved = SyscallIo::new(SyscallOptions::inline()).and_then(|mut io| {
             Blocking::new(&mut io, Pool::new(1 << 20)).replace_file(&path, text.as_bytes())
