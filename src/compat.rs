@@ -155,6 +155,8 @@ pub mod shard {
 // Aliases in `server`.
 
 pub mod server {
+    pub use crate::server::RunningServer as Running;
+
     pub mod homes {
         pub use crate::server::dirs::{DataDirs as Homes, Dir};
     }
@@ -167,7 +169,7 @@ pub mod server {
 
         pub fn known<I: crate::io::Io>(
             b: &mut crate::io::blocking::Blocking<'_, I>,
-            config: &crate::server::config::Config,
+            config: &crate::server::config::ServerConfig,
             engine: crate::io::engine::EngineKind,
             dir: (&std::path::Path, Option<&crate::io::probe::DirFacts>),
         ) -> (Figures, Option<Trials>) {
@@ -178,6 +180,10 @@ pub mod server {
     pub mod storage {
         pub use crate::server::config::{FlushMethodFlag, IoFlag, PreallocFlag, Storage};
     }
+}
+
+pub mod server_config {
+    pub use crate::server::config::ServerConfig as Config;
 }
 
 pub mod server_control {

@@ -9,7 +9,7 @@ use super::Failure;
 use super::output::{eprint_line, print_line};
 use crate::io::affinity;
 use crate::server::RunError;
-use crate::server::config::{Config, ConfigError, Flags, Sources, sample};
+use crate::server::config::{ConfigError, Flags, ServerConfig, Sources, sample};
 
 /// The common flags, in help order. The rest appear by subject, and only with `--help`.
 const FIRST: [&str; 9] = [
@@ -92,7 +92,10 @@ fn refuse(why: &str) -> ! {
 }
 
 /// Returns the effective settings and the defaults.
-fn resolve(sources: &Sources, is_sample: bool) -> Result<(Config, Config), ConfigError> {
+fn resolve(
+    sources: &Sources,
+    is_sample: bool,
+) -> Result<(ServerConfig, ServerConfig), ConfigError> {
     let cores = affinity::allowed_cores().unwrap_or_else(|_| vec![0]);
     let mut flags = sources.flags.clone();
     if is_sample {
@@ -101,13 +104,17 @@ fn resolve(sources: &Sources, is_sample: bool) -> Result<(Config, Config), Confi
     let plain = Flags { data_dir: flags.data_dir.clone(), ..Flags::default() };
     // The file may be used elsewhere, so it must not depend on this machine's memory.
     if is_sample {
-        return Ok((Config::resolve(flags, &cores)?, Config::resolve(plain, &cores)?));
+        return Ok((ServerConfig::resolve(flags, &cores)?, ServerConfig::resolve(plain, &cores)?));
     }
-    Ok((Config::fitted(flags, &cores)?, Config::fitted(plain, &cores)?))
+    Ok((ServerConfig::fitted(flags, &cores)?, ServerConfig::fitted(plain, &cores)?))
 }
 
 /// Prints the non-default settings and the source of each.
-fn report(sources: &Sources, config: &Config, defaults: &Config) -> Result<(), Failure> {
+fn report(
+    sources: &Sources,
+    config: &ServerConfig,
+    defaults: &ServerConfig,
+) -> Result<(), Failure> {
     for contradiction in config.contradictions() {
         eprint_line(&format!("warning: {contradiction}"));
     }

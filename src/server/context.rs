@@ -1,6 +1,6 @@
 //! Resources that the parts of the control thread share.
 
-use super::config::Config;
+use super::config::ServerConfig;
 use super::dirs::{DataDirs, Removals};
 use super::error::AdminResult;
 use crate::errors::ErrorCode;
@@ -12,7 +12,7 @@ use crate::shard::mailbox::{ShardBox, ToShard, Waiter};
 use crate::types::{Micros, ShardId};
 
 pub(super) struct Context<I> {
-    pub config: Config,
+    pub config: ServerConfig,
     pub disk: Disk<I>,
     pub dirs: DataDirs,
     pub removals: Removals,

@@ -25,4 +25,4 @@ pub(crate) mod tuning;
 #[doc(hidden)]
 pub use crate::compat::server::*;
 pub use error::RunError;
-pub use run::{Running, run, start};
+pub use run::{RunningServer, run, start};

@@ -10,7 +10,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use super::cleaner::Cleaner;
-use super::config::{Config, EngineFlag, Flags, Storage};
+use super::config::{EngineFlag, Flags, ServerConfig, Storage};
 use super::control::{Control, Phase};
 use super::dirs::DataDirs;
 use super::error::RunError;
@@ -37,7 +37,7 @@ const CHECKPOINT_RETRY: Duration = Duration::from_secs(1);
 type Listeners = (Vec<SocketAddr>, Vec<SocketAddr>);
 
 /// A running server.
-pub struct Running {
+pub struct RunningServer {
     /// The listening address of each shard, in order.
     pub addresses: Vec<SocketAddr>,
     /// The Kafka listener of each shard; empty without `--kafka`.
@@ -47,7 +47,7 @@ pub struct Running {
     thread: JoinHandle<Result<(), RunError>>,
 }
 
-impl Running {
+impl RunningServer {
     /// The address of the Prometheus endpoint, if enabled.
     pub fn metrics(&self) -> Option<SocketAddr> {
         self.metrics.as_ref().map(MetricsEndpoint::address)
@@ -93,7 +93,7 @@ pub fn run(flags: Flags) -> Result<(), RunError> {
 }
 
 /// Starts a server on background threads. Returns when it accepts connections.
-pub fn start(flags: Flags) -> Result<Running, RunError> {
+pub fn start(flags: Flags) -> Result<RunningServer, RunError> {
     launch(flags, |_| Ok(()))
 }
 
@@ -102,9 +102,9 @@ pub fn start(flags: Flags) -> Result<Running, RunError> {
 fn launch(
     flags: Flags,
     before_listening: impl FnOnce(SyncSender<FromShard>) -> Result<(), RunError> + Send + 'static,
-) -> Result<Running, RunError> {
+) -> Result<RunningServer, RunError> {
     let cores = affinity::allowed_cores().map_err(|e| RunError::Failed(e.to_string()))?;
-    let config = Config::fitted(flags, &cores)?;
+    let config = ServerConfig::fitted(flags, &cores)?;
     for contradiction in config.contradictions() {
         tracing::warn!("{contradiction}");
     }
@@ -126,7 +126,7 @@ fn launch(
         .map_err(|e| RunError::Failed(format!("starting the control thread: {e}")))?;
     match is_ready.recv() {
         Ok((addresses, kafka)) => {
-            Ok(Running { addresses, kafka, metrics, control: to_control, thread })
+            Ok(RunningServer { addresses, kafka, metrics, control: to_control, thread })
         }
         Err(_) => Err(match thread.join() {
             Ok(Err(error)) => error,
@@ -136,7 +136,7 @@ fn launch(
 }
 
 /// Raises the resource limits, and warns if one is too low for the settings.
-fn raise_limits(config: &Config) {
+fn raise_limits(config: &ServerConfig) {
     if let Err(errno) = signal::raise_nofile() {
         tracing::warn!("cannot raise the limit on open files: {errno}");
     }
@@ -153,7 +153,7 @@ fn raise_limits(config: &Config) {
 
 /// The body of the control thread.
 fn serve(
-    mut config: Config,
+    mut config: ServerConfig,
     sender: SyncSender<FromShard>,
     messages: &Receiver<FromShard>,
     ready: &SyncSender<Listeners>,
@@ -216,7 +216,7 @@ fn serve(
 }
 
 fn start_shards(
-    config: &Config,
+    config: &ServerConfig,
     chosen: &mut Chosen,
     tuning: ShardTuning,
     sender: &SyncSender<FromShard>,
@@ -234,7 +234,7 @@ fn start_shards(
 }
 
 /// All partitions on disk are opened, even beyond `--partitions-max`.
-fn log_partition_count(config: &Config, descriptors: DescriptorBudget, found: usize) {
+fn log_partition_count(config: &ServerConfig, descriptors: DescriptorBudget, found: usize) {
     tracing::debug!("{}", descriptors.line(found));
     // The partition of `__consumer_offsets` does not count.
     if found > config.partitions_max + 1 {
@@ -255,7 +255,7 @@ fn announce(threads: &ShardThreads) -> Listeners {
     (addresses.clone(), kafka.clone())
 }
 
-fn choose_engine(config: &Config) -> Result<Chosen, RunError> {
+fn choose_engine(config: &ServerConfig) -> Result<Chosen, RunError> {
     let kind = match config.engine {
         EngineFlag::Auto => EngineKind::Auto,
         EngineFlag::Uring => EngineKind::Uring,
@@ -299,7 +299,7 @@ fn listed(all: &[impl ToString]) -> String {
 }
 
 /// Logs the flush policy's guarantee, and warns about directories that cannot give it.
-fn log_guarantee(config: &Config, dirs: &[DirFacts]) {
+fn log_guarantee(config: &ServerConfig, dirs: &[DirFacts]) {
     let (policy, guarantee) = (config.flush, config.flush.promise());
     tracing::info!("flush policy {policy}: {guarantee}");
     for facts in dirs.iter().filter(|facts| !facts.durable.holds) {
@@ -310,7 +310,7 @@ fn log_guarantee(config: &Config, dirs: &[DirFacts]) {
     }
 }
 
-fn hello(config: &Config, chosen: &Chosen, data_dirs: &DataDirs, at: &[SocketAddr]) -> Hello {
+fn hello(config: &ServerConfig, chosen: &Chosen, data_dirs: &DataDirs, at: &[SocketAddr]) -> Hello {
     let advertised = |(shard, at): (u16, &SocketAddr)| match config.advertised() {
         Some(address) => (address.host.to_owned(), address.port(shard, at.port())),
         None if at.ip().is_unspecified() => (String::new(), at.port()),
@@ -332,7 +332,7 @@ fn hello(config: &Config, chosen: &Chosen, data_dirs: &DataDirs, at: &[SocketAdd
     }
 }
 
-fn descriptors(config: &Config) -> Result<DescriptorBudget, RunError> {
+fn descriptors(config: &ServerConfig) -> Result<DescriptorBudget, RunError> {
     let metrics = config.metrics.as_ref().map_or(0, |_| metrics::DESCRIPTORS_MAX);
     let limit = kernel::nofile().soft.map(|limit| limit.saturating_sub(metrics));
     let descriptors =

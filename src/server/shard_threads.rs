@@ -7,7 +7,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use super::config::{ColdReadsFlag, Config, ValidateFlag};
+use super::config::{ColdReadsFlag, ServerConfig, ValidateFlag};
 use super::error::RunError;
 use super::tuning::descriptors::DescriptorBudget;
 use crate::format::validate::Depth;
@@ -66,7 +66,7 @@ pub(super) struct ShardThreads {
 
 impl ShardThreads {
     pub fn start(
-        config: &Config,
+        config: &ServerConfig,
         chosen: &Chosen,
         tuning: ShardTuning,
         control: &SyncSender<FromShard>,
@@ -105,7 +105,7 @@ impl ShardThreads {
     }
 
     /// Sends all shards the server's addresses, which starts their event loops.
-    pub fn begin_serving(&mut self, config: &Config, hello: Hello) {
+    pub fn begin_serving(&mut self, config: &ServerConfig, hello: Hello) {
         let (host, first_port) = config.kafka.advertised().unzip();
         let port = |(shard, at): (u16, &SocketAddr)| {
             first_port.flatten().map_or(at.port(), |first| first + shard)
@@ -135,7 +135,7 @@ impl ShardThreads {
 struct ShardThread {
     id: ShardId,
     core: usize,
-    config: Config,
+    config: ServerConfig,
     kind: EngineKind,
     tuning: ShardTuning,
     control: SyncSender<FromShard>,

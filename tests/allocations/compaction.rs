@@ -18,9 +18,9 @@ use ringlog::io::sim::{Prng, World};
 use ringlog::io::syscall::{SyscallIo, SyscallOptions};
 use ringlog::log::ClosedSegments;
 use ringlog::policy::compaction::{Ends, Segment};
-use ringlog::server::config::{Config, Flags};
+use ringlog::server::config::{Flags, ServerConfig};
 use ringlog::server::control::Control;
-use ringlog::server::homes::Homes;
+use ringlog::server::dirs::DataDirs;
 use ringlog::shard::mailbox::{
     CompactionOrder, FromShard, LogToCompact, ShardBox, ToCompact, ToShard, TopicSettings,
 };
@@ -70,11 +70,11 @@ impl Log {
         fs::write(&path, &self.bytes).unwrap();
         let mut sim_io = World::new(0).engine();
         let mut b = Blocking::new(&mut sim_io, Pool::new(16 << 20));
-        let (homes, topics) = Homes::open(&mut b, &["/d".into()], &mut |_| Ok(None)).unwrap();
+        let (homes, topics) = DataDirs::open(&mut b, &["/d".into()], &mut |_| Ok(None)).unwrap();
         let flags = Flags { data_dir: Some(vec!["/d".into()]), ..Flags::default() };
         let (shard, for_shard) = ShardBox::new(sim_io.waker());
         let (to_control, for_control) = sync_channel(8);
-        let config = Config::resolve(flags, &[0]).unwrap();
+        let config = ServerConfig::resolve(flags, &[0]).unwrap();
         let control = Control::new(sim_io, config, homes, topics, vec![shard]).unwrap();
         let mut cleaner = control.simulated_cleaner(to_control, MEMORY_BYTES);
         let mut removed = None;

@@ -11,9 +11,9 @@ use ringlog::client::{
     Transport,
 };
 use ringlog::format::batch::Codec;
+use ringlog::server::config::PreallocFlag;
 use ringlog::server::config::{FetchPathFlag, Flags};
 use ringlog::server::start;
-use ringlog::server::storage::PreallocFlag;
 use ringlog::types::AckLevel;
 
 #[test]

@@ -19,8 +19,8 @@ use ringlog::protocol::frame::{Frame, Scan, scan_response};
 use ringlog::protocol::metadata::{MetadataRequest, MetadataResponse};
 use ringlog::protocol::offsets::{FlushRequest, special};
 use ringlog::protocol::stats::flags;
+use ringlog::server::config::PreallocFlag;
 use ringlog::server::config::{EngineFlag, FetchPathFlag, Flags};
-use ringlog::server::storage::PreallocFlag;
 use ringlog::server::{RunError, Running, start};
 use ringlog::types::AckLevel;
 

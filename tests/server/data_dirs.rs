@@ -4,8 +4,8 @@
 use std::path::Path;
 
 use ringlog::client::{Backoff, Client, Options, Producer, ProducerOptions, Transport};
+use ringlog::server::config::PreallocFlag;
 use ringlog::server::config::{EngineFlag, FetchPathFlag, Flags};
-use ringlog::server::storage::PreallocFlag;
 use ringlog::server::{Running, start};
 use ringlog::types::AckLevel;
 

@@ -15,7 +15,7 @@ use std::sync::mpsc::SyncSender;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use super::config::Config;
+use super::config::ServerConfig;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::shard::mailbox::{FromShard, ShardBox};
 use link::Mailboxes;
@@ -34,7 +34,7 @@ pub(super) struct Cleaner {
 impl Cleaner {
     /// If the thread cannot be spawned, the server runs without compaction.
     pub fn start(
-        config: &Config,
+        config: &ServerConfig,
         control: SyncSender<FromShard>,
         shards: Vec<ShardBox>,
     ) -> Cleaner {

@@ -14,7 +14,7 @@ use crate::format::name::{FileKind, file_name};
 use crate::io::blocking::Blocking;
 use crate::io::{Errno, Io};
 use crate::policy::compaction::{Cleanable, Segment};
-use crate::server::config::Config;
+use crate::server::config::ServerConfig;
 use crate::shard::mailbox::{CompactionOrder, LogToCompact, ToCompact};
 use crate::types::Micros;
 
@@ -33,7 +33,7 @@ pub(super) struct Resources {
 }
 
 impl Resources {
-    pub fn of(config: &Config) -> Resources {
+    pub fn of(config: &ServerConfig) -> Resources {
         Resources {
             memory_bytes: config.memory.compaction_bytes,
             key_map_bytes: config.compaction_memory_bytes,

@@ -19,7 +19,7 @@ use crate::io::blocking::Blocking;
 use crate::io::buffers::Pool;
 use crate::io::op::OpenHow;
 use crate::policy::compaction::{Cleanable, Ends, Segment, cleanable};
-use crate::server::config::Config;
+use crate::server::config::ServerConfig;
 use crate::shard::mailbox::{CompactionOrder, FromShard, LogToCompact, ShardBox, ToCompact};
 use crate::types::Handle;
 
@@ -50,7 +50,7 @@ impl Rounds {
 
     /// Creates a cleaner that never blocks, for the simulator.
     pub(crate) fn simulated(
-        config: &Config,
+        config: &ServerConfig,
         control: SyncSender<FromShard>,
         shards: Vec<ShardBox>,
         memory_bytes: usize,

@@ -1,13 +1,13 @@
 //! Derives the default number of shards from the cgroup's CPU quota and the memory limit. `memory`
 //! then divides the memory.
 
-use super::{Config, ConfigError, Flags, MemoryBudget};
+use super::{ConfigError, Flags, MemoryBudget, ServerConfig};
 use crate::io::cgroup::{Quota, machine_memory_bytes};
 use crate::io::kernel::data_limit;
 
-impl Config {
-    /// Like [`Config::resolve`], with defaults scaled to the cgroup and the machine.
-    pub(crate) fn fitted(mut flags: Flags, allowed: &[usize]) -> Result<Config, ConfigError> {
+impl ServerConfig {
+    /// Like [`ServerConfig::resolve`], with defaults scaled to the cgroup and the machine.
+    pub(crate) fn fitted(mut flags: Flags, allowed: &[usize]) -> Result<ServerConfig, ConfigError> {
         let quota = Quota::read();
         let limits = [quota.memory_bytes, data_limit().soft, machine_memory_bytes()];
         let limit_bytes =
@@ -15,7 +15,7 @@ impl Config {
         if flags.shards.is_none() && flags.cores.is_none() {
             flags.shards = Some(shards(allowed.len() as u64, quota.cores, limit_bytes));
         }
-        Config::resolve_within(flags, allowed, limit_bytes)
+        ServerConfig::resolve_within(flags, allowed, limit_bytes)
     }
 }
 
@@ -41,6 +41,6 @@ mod tests {
     #[test]
     fn a_number_of_shards_that_a_person_gave_is_kept() {
         let flags = Flags { data_dir: Some(vec!["d".into()]), shards: Some(4), ..Flags::default() };
-        assert_eq!(Config::fitted(flags, &[0]).expect("in bounds").shards, 4);
+        assert_eq!(ServerConfig::fitted(flags, &[0]).expect("in bounds").shards, 4);
     }
 }

@@ -278,7 +278,7 @@ fn dotted(name: &str, value: &DeValue<'_>) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::server::config::Config;
+    use crate::server::config::ServerConfig;
 
     /// The first error in a file.
     fn first_error(text: &str) -> LineError {
@@ -348,7 +348,7 @@ mod tests {
         std::fs::write(&path, text).expect("written");
         let told = |flags: Flags| {
             let sources = Sources::read(flags, Some(&path)).expect("it can be read");
-            let error = Config::resolve(sources.flags.clone(), &[0]);
+            let error = ServerConfig::resolve(sources.flags.clone(), &[0]);
             sources.explain(&error.expect_err("out of bounds"))
         };
         let shown = path.display();

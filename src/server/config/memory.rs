@@ -16,7 +16,9 @@
 //! page cache. A flag overrides its own share and changes no other.
 
 use super::units::ByteSize;
-use super::{Config, ConfigError, ConfigResult, FRAME_MAX, Flags, GIB, KIB, MIB, PARTITIONS_MAX};
+use super::{
+    ConfigError, ConfigResult, FRAME_MAX, Flags, GIB, KIB, MIB, PARTITIONS_MAX, ServerConfig,
+};
 use super::{size_within, within};
 use crate::shard::ShardLimits;
 
@@ -56,7 +58,7 @@ pub(crate) struct MemoryBudget {
     /// Per-shard limits that have no flag.
     pub shard: ShardLimits,
     pub decompressed_bytes_max: u64,
-    // `Config` copies these into the fields of their flags.
+    // `ServerConfig` copies these into the fields of their flags.
     pub(super) pool_bytes: usize,
     pub(super) frame_bytes_max: usize,
     pub(super) fetch_bytes_max: usize,
@@ -179,7 +181,7 @@ fn shard_peak_bytes(shard: &ShardLimits, pool_bytes: u64, decompressed_bytes: u6
     SHARD_BYTES + pool_bytes + overdraft + fetch_sessions + transient + waiting as u64 + logs
 }
 
-impl Config {
+impl ServerConfig {
     /// Returns a warning for each conflict between limits. The server still starts, because the
     /// operator set them explicitly.
     pub(crate) fn contradictions(&self) -> Vec<String> {
@@ -225,9 +227,9 @@ impl Config {
 mod tests {
     use super::*;
 
-    fn resolve(flags: Flags, limit_mib: u64) -> Config {
+    fn resolve(flags: Flags, limit_mib: u64) -> ServerConfig {
         let flags = Flags { data_dir: Some(vec!["d".into()]), ..flags };
-        Config::resolve_within(flags, &[0], limit_mib * MIB).expect("in bounds")
+        ServerConfig::resolve_within(flags, &[0], limit_mib * MIB).expect("in bounds")
     }
 
     #[test]

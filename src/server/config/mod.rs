@@ -1,5 +1,5 @@
-//! Server settings, as given ([`Flags`]) and as validated and completed ([`Config`]). Precedence:
-//! flag, environment variable, settings file, default.
+//! Server settings, as given ([`Flags`]) and as validated and completed ([`ServerConfig`]).
+//! Precedence: flag, environment variable, settings file, default.
 
 mod advertised;
 mod cgroup_defaults;
@@ -31,6 +31,8 @@ use crate::log::LogConfig;
 use crate::policy::flush::FlushPolicy;
 use units::{ByteSize, TimeSpan};
 
+#[doc(hidden)]
+pub use crate::compat::server_config::*;
 pub(crate) use advertised::AdvertisedAddress;
 pub use file::Sources;
 pub use flags::{AutotuneFlag, ColdReadsFlag, EngineFlag, Flags, TopicDefault, ValidateFlag};
@@ -45,7 +47,7 @@ pub const DEFAULT_LISTEN: &str = "127.0.0.1:7440";
 /// settings file.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Config {
+pub struct ServerConfig {
     /// Not empty, and without duplicates.
     #[serde(rename = "data-dir")]
     pub data_dirs: Vec<PathBuf>,
@@ -272,18 +274,18 @@ fn topic_defaults(flags: &Flags) -> ConfigResult<BTreeMap<String, String>> {
     Ok(defaults)
 }
 
-impl Config {
+impl ServerConfig {
     /// Validates the settings and fills in defaults. `allowed` is the process's CPU affinity.
-    pub fn resolve(flags: Flags, allowed: &[usize]) -> Result<Config, ConfigError> {
-        Config::resolve_within(flags, allowed, MemoryBudget::NO_LIMIT_BYTES)
+    pub fn resolve(flags: Flags, allowed: &[usize]) -> Result<ServerConfig, ConfigError> {
+        ServerConfig::resolve_within(flags, allowed, MemoryBudget::NO_LIMIT_BYTES)
     }
 
-    /// Like [`Config::resolve`], with defaults scaled to a memory limit.
+    /// Like [`ServerConfig::resolve`], with defaults scaled to a memory limit.
     pub(crate) fn resolve_within(
         flags: Flags,
         allowed: &[usize],
         limit_bytes: u64,
-    ) -> Result<Config, ConfigError> {
+    ) -> Result<ServerConfig, ConfigError> {
         let shards = flags.shards.map(|shards| within("shards", shards, 1..=64)).transpose()?;
         let cores = resolve_cores(flags.cores.as_deref(), shards, allowed)?;
         let memory = MemoryBudget::split(&flags, limit_bytes, cores.len() as u64)?;
@@ -299,7 +301,7 @@ impl Config {
         let in_flight_max = within("in-flight-max", flags.in_flight_max.unwrap_or(256), 1..=65536)?;
         let or_secs =
             |given: Option<TimeSpan>, secs| given.map_or(Duration::from_secs(secs), |t| t.0);
-        Ok(Config {
+        Ok(ServerConfig {
             kafka: KafkaConfig::resolve(&flags, cores.len() as u16)?,
             data_dirs: resolve_data_dirs(flags.data_dir.unwrap_or_default())?,
             listen: flags
@@ -390,7 +392,7 @@ mod tests {
     fn defaults_resolve_and_a_flag_wins_over_the_file() {
         let (file, _) = file::parse("shards = 2\nframe-max = \"1MiB\"\nflush = \"each\"")
             .expect("the file parses");
-        let config = Config::resolve(Flags { shards: Some(1), ..flags() }.or(file), &[0, 1])
+        let config = ServerConfig::resolve(Flags { shards: Some(1), ..flags() }.or(file), &[0, 1])
             .expect("in bounds");
         assert_eq!((config.shards, config.frame_bytes_max), (1, 1 << 20));
         assert_eq!(config.flush.to_string(), "each");
@@ -401,7 +403,7 @@ mod tests {
     fn data_directories_are_one_or_a_list_and_none_twice() {
         let dirs = |text: &str| {
             let (flags, _) = file::parse(text).expect("the file parses");
-            Config::resolve(flags, &[0]).map(|config| config.data_dirs)
+            ServerConfig::resolve(flags, &[0]).map(|config| config.data_dirs)
         };
         assert_eq!(dirs("data-dir = \"a\""), Ok(vec!["a".into()]));
         assert_eq!(dirs("data-dir = [\"a\", \"b\"]"), Ok(vec!["a".into(), "b".into()]));
@@ -413,13 +415,14 @@ mod tests {
     #[test]
     fn what_is_out_of_bounds_is_named_with_its_bounds() {
         let big = Flags { frame_max: Some(ByteSize(2 << 30)), ..flags() };
-        let error = Config::resolve(big, &[0]).expect_err("too big").to_string();
+        let error = ServerConfig::resolve(big, &[0]).expect_err("too big").to_string();
         assert_eq!(error, "--frame-max: 2GiB is outside 64KiB to 256MiB");
         let core = Flags { cores: Some("0,9".into()), ..flags() };
-        let error = Config::resolve(core, &[0, 1]).expect_err("no such core").to_string();
+        let error = ServerConfig::resolve(core, &[0, 1]).expect_err("no such core").to_string();
         assert!(error.contains("core 9 is not allowed"), "{error}");
         for given in ["9440", ":9440", "host:", "host:99999"] {
-            let error = Config::resolve(Flags { metrics: Some(given.into()), ..flags() }, &[0]);
+            let error =
+                ServerConfig::resolve(Flags { metrics: Some(given.into()), ..flags() }, &[0]);
             assert_eq!(error.expect_err(given), ConfigError::Metrics(given.into()));
         }
     }
@@ -430,7 +433,7 @@ mod tests {
         let (file, _) = file::parse(file).expect("the file parses");
         let given = vec!["retention.ms=1h".parse().expect("a pair")];
         let both = Flags { topic_default: Some(given), ..flags() }.or(file);
-        let config = Config::resolve(both, &[0]).expect("in bounds");
+        let config = ServerConfig::resolve(both, &[0]).expect("in bounds");
         let of = |name: &str| config.topic_defaults.get(name).map(String::as_str);
         assert_eq!((of("retention.ms"), of("segment.ms")), (Some("3600000"), Some("1000")));
         assert_eq!((of("compression.type"), of("flush.policy")), (Some("zstd"), Some("each")));
@@ -444,7 +447,7 @@ mod tests {
         ] {
             let topic_default = Some(vec![given.parse().expect("a pair")]);
             let wrong = Flags { topic_default, flush: Some(FlushPolicy::Each), ..flags() };
-            let why = Config::resolve(wrong, &[0]).expect_err(given).to_string();
+            let why = ServerConfig::resolve(wrong, &[0]).expect_err(given).to_string();
             assert!(why.contains(hint) && why.starts_with("--topic-default"), "{why}");
         }
     }
@@ -452,7 +455,7 @@ mod tests {
     /// The sample file must yield the defaults, both as printed and with every setting uncommented.
     #[test]
     fn the_sample_file_has_every_setting_with_its_default() {
-        let defaults = Config::resolve(flags(), &[0, 1]).expect("in bounds");
+        let defaults = ServerConfig::resolve(flags(), &[0, 1]).expect("in bounds");
         let text = sample(&defaults, &defaults);
         let whole: Vec<&str> = text
             .lines()
@@ -463,8 +466,8 @@ mod tests {
             .collect();
         for text in [text.clone(), whole.join("\n")] {
             let (flags, lines) = file::parse(&text).unwrap_or_else(|why| panic!("{why:?}\n{text}"));
-            let read = Config::resolve(flags, &[0, 1]).unwrap_or_else(|why| panic!("{why}"));
-            let without_topics = |config: &Config| -> Vec<_> {
+            let read = ServerConfig::resolve(flags, &[0, 1]).unwrap_or_else(|why| panic!("{why}"));
+            let without_topics = |config: &ServerConfig| -> Vec<_> {
                 let settings = config.settings().into_iter();
                 settings.filter(|(key, _)| !key.starts_with("topic-defaults")).collect()
             };
@@ -472,7 +475,7 @@ mod tests {
             assert!(lines.contains_key("data-dir"));
         }
         let changed = Flags { flush: Some(FlushPolicy::Each), ..flags() };
-        let changed = Config::resolve(changed, &[0, 1]).expect("in bounds");
+        let changed = ServerConfig::resolve(changed, &[0, 1]).expect("in bounds");
         let text = sample(&changed, &defaults);
         assert!(text.contains("\nflush = \"each\"\n") && text.contains("\n# io = "), "{text}");
     }

@@ -3,7 +3,7 @@
 use clap::builder::PossibleValue;
 use clap::{Args, Command};
 
-use super::{Config, Flags};
+use super::{Flags, ServerConfig};
 use crate::server::topic_config;
 use crate::text::wrap;
 
@@ -20,7 +20,7 @@ a topic's effective settings, including those not listed here.";
 
 /// Returns a settings file that documents every setting. The data directory and non-default values
 /// are set; the rest are commented out.
-pub fn sample(config: &Config, defaults: &Config) -> String {
+pub fn sample(config: &ServerConfig, defaults: &ServerConfig) -> String {
     let (set, defaults) = (config.settings(), defaults.settings());
     let mut text = String::new();
     comment(&mut text, HEAD);

@@ -1,7 +1,7 @@
 //! Chooses the write method from the settings and the probed file systems: buffered I/O or
 //! `O_DIRECT`, preallocation, and flush method.
 
-use super::{Config, FlushMethodFlag};
+use super::{FlushMethodFlag, ServerConfig};
 use crate::io::kernel::{self, Version};
 use crate::io::probe::DirFacts;
 use crate::io::probe::Figures;
@@ -30,7 +30,12 @@ pub struct Storage {
 
 impl Storage {
     /// The choice follows fixed rules, so the last argument has no effect.
-    pub fn choose(config: &Config, dirs: &[DirFacts], kernel: Version, _: &Figures) -> Storage {
+    pub fn choose(
+        config: &ServerConfig,
+        dirs: &[DirFacts],
+        kernel: Version,
+        _: &Figures,
+    ) -> Storage {
         let direct = direct_io::is_direct(config.io, dirs);
         let uses_journal = flush_method::uses_journal(config.flush_method, direct, dirs);
         Storage {
@@ -97,7 +102,7 @@ impl Storage {
     }
 }
 
-fn journal_config(config: &Config, dirs: &[DirFacts]) -> JournalConfig {
+fn journal_config(config: &ServerConfig, dirs: &[DirFacts]) -> JournalConfig {
     let usual = JournalConfig::default();
     // Under `RLIMIT_FSIZE`, a deferred write could fail permanently after its ack.
     let may_defer = config.shard_memory_bytes >= WRITE_BEHIND_POOL_BYTES

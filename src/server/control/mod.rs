@@ -14,7 +14,7 @@ mod tests;
 use std::sync::mpsc::SyncSender;
 
 use super::cleaner::Rounds;
-use super::config::Config;
+use super::config::ServerConfig;
 use super::context::{Context, Disk, Requester};
 use super::dirs::{DataDirs, Removals};
 use super::kafka::{self, TopicJobs};
@@ -51,7 +51,7 @@ impl<I: Io> Control<I> {
     /// `dirs` and `file` come from [`DataDirs::open`].
     pub fn new(
         io: I,
-        config: Config,
+        config: ServerConfig,
         dirs: DataDirs,
         file: TopicFile,
         shards: Vec<ShardBox>,
@@ -84,7 +84,7 @@ impl<I: Io> Control<I> {
         self.lifecycle.failure().map(str::to_owned)
     }
 
-    pub(super) fn config(&self) -> &Config {
+    pub(super) fn config(&self) -> &ServerConfig {
         &self.cx.config
     }
 

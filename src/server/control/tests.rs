@@ -32,7 +32,7 @@ fn control(world: &World) -> Option<(Control<SimIo>, Receiver<ToShard>)> {
     let (data_dirs, topics) = DataDirs::open(&mut b, &["/data".into()], &mut |_| Ok(None)).ok()?;
     let flags = Flags { data_dir: Some(vec!["/data".into()]), ..Flags::default() };
     let (shard, inbox) = ShardBox::new(io.waker());
-    let config = Config::resolve(flags, &[0]).unwrap();
+    let config = ServerConfig::resolve(flags, &[0]).unwrap();
     Some((Control::new(io, config, data_dirs, topics, vec![shard]).ok()?, inbox))
 }
 

@@ -22,7 +22,7 @@ use crate::io::lock::{DirLock, LockError, WithoutLocks};
 use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
 use crate::log::datadir::{DataDir, DataDirError};
-use crate::server::config::Config;
+use crate::server::config::ServerConfig;
 use crate::server::error::{ControlError, path_error};
 use crate::server::topic_file::{self, TopicFile, change_log, random_id};
 
@@ -49,7 +49,7 @@ impl DataDirs {
     /// Locks and opens the configured data directories.
     pub fn open_locked<I: Io>(
         b: &mut Blocking<'_, I>,
-        config: &Config,
+        config: &ServerConfig,
     ) -> Result<(DataDirs, TopicFile), ControlError> {
         let without =
             if config.allow_unlocked { WithoutLocks::Proceed } else { WithoutLocks::Refuse };

@@ -37,7 +37,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use ringlog_kafka::TopicId;
 
-use super::config::Config;
+use super::config::ServerConfig;
 use super::state_store::Mailboxes;
 use crate::shard::catalogue::Catalogue;
 use crate::shard::groups_mailbox::GroupsMailbox;
@@ -76,7 +76,7 @@ pub(crate) struct CoordinatorHandle {
 impl CoordinatorHandle {
     /// The offsets of `deleted` topics are purged before any request is served.
     pub(super) fn start(
-        config: &Config,
+        config: &ServerConfig,
         mailboxes: Mailboxes,
         catalogue: Arc<Catalogue>,
         deleted: Vec<DeletedTopic>,

@@ -22,7 +22,7 @@ use super::worker::TOPIC;
 use crate::format::batch::{self, Attributes, Codec};
 use crate::format::builder::BatchBuilder;
 use crate::format::stored::parse_header;
-use crate::server::config::{Config, Flags};
+use crate::server::config::{Flags, ServerConfig};
 use crate::server::state_store::{StateStore, StoreLimits, StoreTransport};
 use crate::shard::catalogue::{Catalogue, PartitionEntry, TopicEntry, handle};
 use crate::shard::groups_mailbox::GroupsMailbox;
@@ -106,7 +106,8 @@ struct Fixture {
 impl Fixture {
     fn start(log: &Rc<MemoryLog>, budget_bytes: usize) -> Fixture {
         let flags = Flags { data_dir: Some(vec!["/data".into()]), ..Flags::default() };
-        let (config, budget) = (Config::resolve(flags, &[0]).unwrap(), Budget::new(budget_bytes));
+        let (config, budget) =
+            (ServerConfig::resolve(flags, &[0]).unwrap(), Budget::new(budget_bytes));
         let limits = StoreLimits { append_bytes_max: MIB, load_bytes_max: budget.load_bytes_max() };
         let store = StateStore::new(Rc::clone(log) as _, TOPIC, limits, &log.catalogue);
         let mut groups = Coordinator::new(&config.kafka, budget, 1);

@@ -14,7 +14,7 @@ use super::round::{Clocks, Reply, Round, RoundResult, not_stored};
 use super::{DeletedTopic, SharedUpdates};
 use crate::errors::ErrorCode;
 use crate::protocol::produce::BATCHES_AT;
-use crate::server::config::{Config, KafkaConfig};
+use crate::server::config::{KafkaConfig, ServerConfig};
 use crate::server::state_store::{Mailboxes, StateStore, StoreLimits, StoreTransport};
 use crate::shard::catalogue::Catalogue;
 use crate::shard::groups_mailbox::{GroupsInbox, QueuedCall};
@@ -51,7 +51,7 @@ pub(super) struct Worker {
 
 impl Worker {
     pub fn new(
-        config: &Config,
+        config: &ServerConfig,
         budget: Budget,
         inbox: GroupsInbox,
         updates: SharedUpdates,

@@ -12,7 +12,7 @@ use crate::format::identity::render_uuid;
 use crate::io::Io;
 use crate::log::LogConfig;
 use crate::log::datadir::DataDirError;
-use crate::server::config::Config;
+use crate::server::config::ServerConfig;
 use crate::server::context::Context;
 use crate::server::dirs::{
     DataDirs, DirResult, FoundPartition, ReplayedJournal, SYNCFS_PARTITIONS_MIN, Unservable,
@@ -27,7 +27,7 @@ const PARTITIONS_MAX: u64 = 1 << HANDLE_INDEX_BITS;
 /// Creating a large topic takes minutes on a slow disk, so progress is logged this often.
 const PROGRESS_EVERY_PARTITIONS: u32 = 1_000;
 
-pub(super) fn topic_defaults(config: &Config) -> Result<TopicDefaults, ControlError> {
+pub(super) fn topic_defaults(config: &ServerConfig) -> Result<TopicDefaults, ControlError> {
     let log = LogConfig {
         cut_bytes_max: config.cut_bytes_max,
         producer_expiration_ms: config.producer_expiration.as_millis() as i64,

@@ -22,7 +22,7 @@ use crate::io::probe::figures::{Measured, combine};
 use crate::io::probe::{DirFacts, sending};
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::io::{Errno, Io, affinity, kernel};
-use crate::server::config::Config;
+use crate::server::config::ServerConfig;
 use crate::shard::mailbox::FromShard;
 
 pub use crate::io::probe::Figures;
@@ -62,7 +62,7 @@ const FETCH: &str = "fetch";
 /// Returns the cached results, and the calibration to run if they are missing or unreliable.
 pub(crate) fn load<I: Io>(
     b: &mut Blocking<'_, I>,
-    config: &Config,
+    config: &ServerConfig,
     engine: EngineKind,
     dir: &Path,
     facts: Option<&DirFacts>,

@@ -16,9 +16,9 @@ use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation
 use ringlog::protocol::frame::{Frame, PREFIX, Scan, scan_response};
 use ringlog::protocol::produce::{ProduceResponse, request_head};
 use ringlog::protocol::topics::{CreateRequest, DescribeRequest, DescribeResponse};
-use ringlog::server::config::{Config, Flags};
+use ringlog::server::config::{Flags, ServerConfig};
 use ringlog::server::control::{Control, Phase};
-use ringlog::server::homes::Homes;
+use ringlog::server::dirs::DataDirs;
 use ringlog::shard::mailbox::{ControlBox, FromShard, ShardBox, ToShard, Waiter};
 use ringlog::shard::{JournalConfig, Shard, ShardConfig};
 use ringlog::types::{AckLevel, Handle, Micros, ShardId};
@@ -88,7 +88,7 @@ impl Server {
         let mut io = world.engine();
         let mut b = Blocking::new(&mut io, Pool::new(16 << 20));
         let (homes, topics) =
-            Homes::open(&mut b, &[DATA_DIR.into()], &mut |_| Ok(None)).map_err(crashed)?;
+            DataDirs::open(&mut b, &[DATA_DIR.into()], &mut |_| Ok(None)).map_err(crashed)?;
         let (to_control, for_control) = sync_channel(1024);
         let start_shard = |id| {
             let mut io = world.engine();
@@ -108,7 +108,7 @@ impl Server {
         };
         let (shards, boxes) = (0..shards).map(start_shard).unzip();
         let flags = Flags { data_dir: Some(vec![DATA_DIR.into()]), ..Flags::default() };
-        let config = Config::resolve(flags, &[0]).unwrap();
+        let config = ServerConfig::resolve(flags, &[0]).unwrap();
         let control = Control::new(io, config, homes, topics, boxes).map_err(crashed)?;
         let (world, partitions, answers) = (world.clone(), Vec::new(), Vec::new());
         let mut server =

@@ -21,9 +21,9 @@ use ringlog::protocol::frame::{Frame, PREFIX, Scan, scan_response};
 use ringlog::protocol::offsets::{DeleteRecordsRequest, RollRequest};
 use ringlog::protocol::produce::{ProduceResponse, request_head};
 use ringlog::protocol::topics::{AlterRequest, CreateRequest, DescribeRequest, DescribeResponse};
-use ringlog::server::config::{Config, Flags};
+use ringlog::server::config::{Flags, ServerConfig};
 use ringlog::server::control::{Control, Phase};
-use ringlog::server::homes::Homes;
+use ringlog::server::dirs::DataDirs;
 use ringlog::shard::mailbox::{CompactionOrder, ControlBox, FromShard, ShardBox, ToShard, Waiter};
 use ringlog::shard::{FetchConfig, Hello, Shard, ShardConfig};
 use ringlog::types::{AckLevel, Handle, Micros, ShardId};
@@ -119,14 +119,15 @@ impl Process {
     pub fn start(world: &World) -> Result<Process, Crashed> {
         let (mut io, mut shard_io) = (world.engine(), world.engine());
         let mut b = Blocking::new(&mut io, Pool::new(16 << 20));
-        let (homes, topics) = Homes::open(&mut b, &[DATA_DIR.into()], &mut |_| Ok(None)).unwrap();
+        let (homes, topics) =
+            DataDirs::open(&mut b, &[DATA_DIR.into()], &mut |_| Ok(None)).unwrap();
         let flags = Flags { data_dir: Some(vec![DATA_DIR.into()]), ..Flags::default() };
         let (listener, address) = shard_io.listen("127.0.0.1:0".parse().unwrap()).unwrap();
         let waker = shard_io.waker();
         let (intercepted, for_shard) = ShardBox::new(waker.clone());
         let (to_shard, inbox) = ShardBox::new(waker.clone());
         let (to_control, for_control) = sync_channel(1024);
-        let config = Config::resolve(flags, &[0]).unwrap();
+        let config = ServerConfig::resolve(flags, &[0]).unwrap();
         let control = Control::new(io, config, homes, topics, vec![intercepted]).unwrap();
         let (pool, control_box) = (Pool::new(64 << 20), ControlBox::new(to_control.clone()));
         let mut shard = Shard::new(shard_io, pool, shard_config(), listener, inbox, control_box);

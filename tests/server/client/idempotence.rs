@@ -17,8 +17,8 @@ use ringlog::format::builder::BatchBuilder;
 use ringlog::protocol::error::Detail;
 use ringlog::protocol::offsets::{InitProducerRequest, InitProducerResponse, special};
 use ringlog::protocol::produce::ProduceResponse;
+use ringlog::server::config::PreallocFlag;
 use ringlog::server::config::{FetchPathFlag, Flags};
-use ringlog::server::storage::PreallocFlag;
 use ringlog::server::{Running, start};
 use ringlog::types::{AckLevel, Handle};
 

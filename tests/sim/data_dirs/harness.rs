@@ -16,11 +16,11 @@ use ringlog::io::sim::{SimIo, World};
 use ringlog::log::{OpenParams, Partition, open_with_visibility};
 use ringlog::protocol::Request;
 use ringlog::protocol::topics::{AlterRequest, CreateRequest, DeleteRequest};
-use ringlog::server::config::{Config, Flags};
+use ringlog::server::config::Storage;
+use ringlog::server::config::{Flags, ServerConfig};
 use ringlog::server::control::{Control, ControlError, Phase};
-use ringlog::server::homes::Homes;
+use ringlog::server::dirs::DataDirs;
 use ringlog::server::measured::Figures;
-use ringlog::server::storage::Storage;
 use ringlog::shard::catalogue::{Catalogue, STATE_NOT_OPEN, TopicEntry};
 use ringlog::shard::kafka::cluster::Cluster;
 use ringlog::shard::kafka::{Call, Caller};
@@ -60,7 +60,7 @@ pub fn with<T>(world: &World, work: impl FnOnce(&mut Blocking<'_, SimIo>) -> T) 
 }
 
 /// Settings as on an ext4 with a journal, where one syncfs(2) may flush many files.
-fn storage(config: &Config) -> Storage {
+fn storage(config: &ServerConfig) -> Storage {
     let mut facts = DirFacts::probe(&std::env::temp_dir()).expect("there is a temporary folder");
     (facts.fs, facts.durable.holds) = ("ext4".to_string(), true);
     facts.has_journal = Some(true);
@@ -74,9 +74,9 @@ impl Server {
     pub fn start(world: &World, dirs: &[&str]) -> Result<Server, ControlError> {
         let mut io = world.engine();
         let mut b = Blocking::new(&mut io, Pool::new(16 << 20));
-        let (homes, topics) = Homes::open(&mut b, &paths(dirs), &mut |_| Ok(None))?;
+        let (homes, topics) = DataDirs::open(&mut b, &paths(dirs), &mut |_| Ok(None))?;
         let flags = Flags { data_dir: Some(paths(dirs)), ..Flags::default() };
-        let mut config = Config::resolve(flags, &[0]).expect("settings within bounds");
+        let mut config = ServerConfig::resolve(flags, &[0]).expect("settings within bounds");
         config.storage = storage(&config);
         let shard = world.engine();
         let (mailbox, inbox) = ShardBox::new(shard.waker());
