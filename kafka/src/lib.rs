@@ -1,8 +1,9 @@
 //! A codec for the Kafka protocol, without I/O. This crate is internal to the ringlog server; its
 //! API may change with any version.
 //!
-//! [`messages`] declares each field once, for both directions. A server calls [`ParsedRequest::read`]
-//! and [`RequestHead::respond`], a client [`RequestHead::request`] and [`RequestHead::read_response`].
+//! [`messages`] declares each field once, for both directions. A server calls
+//! [`ParsedRequest::read`] and [`RequestHead::respond`], a client [`RequestHead::request`] and
+//! [`RequestHead::read_response`].
 //!
 //! Input is untrusted. It never causes a panic, or an allocation by a declared count.
 #![deny(clippy::indexing_slicing, clippy::unwrap_used, clippy::expect_used, clippy::panic)]

@@ -235,7 +235,7 @@ impl<N: Net> FetchTask<N> {
         let Subscription { topic, growth, .. } = &self.subscription;
         if growth.is_some() && self.metadata_at.elapsed() >= METADATA_MAX_AGE {
             self.metadata_at = Instant::now();
-            self.sources[at].link.begin(&MetadataRequest::Names(vec![topic]))?;
+            self.sources[at].link.queue(&MetadataRequest::Names(vec![topic]))?;
         }
         Ok(())
     }
@@ -263,13 +263,14 @@ impl<N: Net> FetchTask<N> {
             asked.push((index, Some((part.offset, part.last_epoch))));
             parts.push(part);
         }
-        link.begin(&FetchRequest {
+        link.queue(&FetchRequest {
             max_bytes,
             min_bytes: 1,
             max_wait_ms: max_wait_ms as u32,
             isolation: self.subscription.rules.isolation,
             parts: Parts::List(&parts),
-        })
+        })?;
+        Ok(())
     }
 
     /// Queues a request for aborted transactions if a partition of this shard needs them.
@@ -281,7 +282,7 @@ impl<N: Net> FetchTask<N> {
             Some((index, AbortedRequest { handle, from: reader.cursor.missing_from()? }))
         });
         if let Some((index, request)) = missing.filter(|_| can_list(link.info().features)) {
-            link.begin(&request)?;
+            link.queue(&request)?;
             asked.push((index, None));
         }
         Ok(())

@@ -9,6 +9,7 @@ use super::server_info::ServerInfo;
 use super::{Net, Stream};
 use crate::core::error::{Error, ServerError};
 use crate::core::machine::{Answer, Machine, MachineError, SendError, Ticket};
+use crate::core::sending::SendQueues;
 use ringlog_wire::protocol::hello::HelloRequest;
 use ringlog_wire::protocol::{Api, Message, Request};
 use ringlog_wire::types::{AckLevel, Handle, ShardId};
@@ -50,7 +51,7 @@ impl<S: Stream> Link<S> {
             has_progressed: false,
         };
         let hello = HelloRequest { client: &options.client_name, token: options.token.as_deref() };
-        link.begin(&hello)?;
+        link.queue(&hello)?;
         let timeout = options.request_timeout;
         let mut answer = net.round_trip(&mut link, timeout.min(HELLO_WARN_AFTER)).await?;
         if answer.is_none() && timeout > HELLO_WARN_AFTER {
@@ -107,14 +108,6 @@ impl<S: Stream> Link<S> {
     }
 
     /// Queues a request. [`Self::poll_send`] must have written the previous one.
-    pub fn begin<'a, R: Request<'a>>(&mut self, request: &R) -> Result<(), Error> {
-        self.queue(request).map(drop)
-    }
-
-    pub fn begin_batch(&mut self, handle: Handle, ack: AckLevel, len: usize) -> Result<(), Error> {
-        self.queue_batch(handle, ack, len).map(drop)
-    }
-
     pub fn queue<'a, R: Request<'a>>(&mut self, request: &R) -> Result<Ticket, Error> {
         self.has_progressed |= self.is_idle();
         let ticket = self.machine.request(request).map_err(send_error)?;
@@ -210,6 +203,21 @@ impl<S: Stream> Link<S> {
     /// Decodes the last response.
     pub fn response<'s, M: Message<'s>>(&'s self) -> Result<M, Error> {
         M::parse(self.machine.body()).map_err(|error| self.protocol_error(error))
+    }
+
+    /// Passes the response to one of a producer's requests to its state machine.
+    pub fn complete(&self, answer: &Answer, sending: &mut SendQueues) -> Result<(), Error> {
+        let shard = self.shard();
+        let taken = match (answer.api, self.check(answer)?) {
+            (Api::Produce, Some(error)) => sending.batch_answered(shard, Err(error)),
+            (Api::Produce, None) => sending.batch_answered(shard, Ok(self.response()?)),
+            (_, Some(error)) => sending.control_answered(shard, Err(error)),
+            (Api::InitProducer, None) => {
+                sending.control_answered(shard, Ok(Some(self.response()?)))
+            }
+            _ => sending.control_answered(shard, Ok(None)),
+        };
+        taken.map_err(Error::Server)
     }
 
     pub fn closed(&self) -> Error {

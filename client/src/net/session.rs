@@ -232,15 +232,6 @@ impl<N: Net> Session<N> {
         Ok(self.last())
     }
 
-    /// Like [`Self::query`], and decodes the response with `read`.
-    pub async fn ask_any<'a, R: Request<'a>, T>(
-        &mut self,
-        request: &R,
-        read: impl Fn(&Link<N::Stream>) -> Result<T, Error>,
-    ) -> Result<T, Error> {
-        read(self.query(request).await?)
-    }
-
     /// Sends a request that any shard can answer, and that must not be repeated.
     pub async fn command<'a, R: Request<'a>>(
         &mut self,

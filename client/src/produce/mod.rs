@@ -46,8 +46,8 @@ pub async fn open<N: Net>(
         if session.info().features & features::IDEMPOTENCE == 0 {
             return Err(failed(Cause::NoProducerIds { server: session.info().server.clone() }));
         }
-        let asked = session.ask_any(&new_id(), |link| Ok(Identity::new(link.response()?))).await;
-        identity = Some(asked.map_err(failed)?);
+        let response = session.query(&new_id()).await.and_then(|link| link.response());
+        identity = Some(Identity::new(response.map_err(failed)?));
     }
     let settings = session.describe_topic(name).await.map_err(failed)?.configs;
     let limit = settings.iter().find(|setting| setting.key == "max.message.bytes");

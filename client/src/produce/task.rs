@@ -152,7 +152,7 @@ impl<N: Net> SendTask<N> {
             return Ok(None);
         };
         let shard = link.shard();
-        link.begin(&MetadataRequest::Names(vec![&self.topic]))
+        link.queue(&MetadataRequest::Names(vec![&self.topic]))
             .map_err(|cause| Lost(shard, cause))?;
         self.metadata_from = Some(shard);
         cx.waker().wake_by_ref(); // the next poll sends it
@@ -284,24 +284,14 @@ impl<N: Net> SendTask<N> {
 
     fn take_answer(&mut self, at: usize, answer: &Answer) -> Result<(), Cause> {
         let link = &self.links[at];
-        let shard = link.shard();
-        let taken = match (answer.api, link.check(answer)?) {
-            (Api::Produce, Some(error)) => self.sending.batch_answered(shard, Err(error)),
-            (Api::Produce, None) => self.sending.batch_answered(shard, Ok(link.response()?)),
-            (Api::Metadata, Some(error)) => Err(error),
-            (Api::Metadata, None) => {
-                let added = self.growth.added_in(&link.response()?);
-                self.metadata_from = None;
-                self.add_partitions(&added);
-                Ok(())
-            }
-            (_, Some(error)) => self.sending.control_answered(shard, Err(error)),
-            (Api::InitProducer, None) => {
-                self.sending.control_answered(shard, Ok(Some(link.response()?)))
-            }
-            _ => self.sending.control_answered(shard, Ok(None)),
-        };
-        taken.map_err(Cause::Server)
+        if answer.api != Api::Metadata {
+            return link.complete(answer, &mut self.sending);
+        }
+        link.require_ok(answer)?;
+        let added = self.growth.added_in(&link.response()?);
+        self.metadata_from = None;
+        self.add_partitions(&added);
+        Ok(())
     }
 
     /// Completes the deliveries of all acked and rejected batches.
@@ -556,12 +546,12 @@ fn send_over<S: Stream>(
         let next = if link.is_full() { None } else { sending.next(shard, now) };
         match next {
             Some(NextRequest::Batch { handle, bytes }) => {
-                link.begin_batch(handle, ack, bytes.len())?
+                link.queue_batch(handle, ack, bytes.len())?
             }
-            Some(NextRequest::Flush(request)) => link.begin(&request)?,
-            Some(NextRequest::Renew(request)) => link.begin(&request)?,
+            Some(NextRequest::Flush(request)) => link.queue(&request)?,
+            Some(NextRequest::Renew(request)) => link.queue(&request)?,
             None => break,
-        }
+        };
         sending.sent(shard, now);
     }
     Ok(())

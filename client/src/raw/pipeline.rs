@@ -7,7 +7,6 @@ use super::cluster::Client;
 use super::connection::Connection;
 use super::delivery::{Ack, ProducerOptions, Sent};
 use super::error::Error;
-use super::machine::Answer;
 use crate::core::identity::{IDEMPOTENT_IN_FLIGHT_MAX, Identity, new_id};
 use crate::core::sending::{GapPolicy, NextRequest, SendQueues};
 use crate::net::blocking::{BlockingNet, block_on};
@@ -242,26 +241,11 @@ impl Pipeline {
         let mut next = self.connections[at].poll(timeout)?;
         let any = next.is_some();
         while let Some(answer) = next {
-            self.process_response(at, &answer)?;
+            self.connections[at].link.complete(&answer, &mut self.sending)?;
             next = self.connections[at].buffered()?;
         }
         self.send_queued(at)?;
         Ok(any)
-    }
-
-    fn process_response(&mut self, at: usize, answer: &Answer) -> Result<(), Error> {
-        let link = &self.connections[at].link;
-        let shard = link.shard();
-        let taken = match (answer.api, link.check(answer)?) {
-            (Api::Produce, Some(error)) => self.sending.batch_answered(shard, Err(error)),
-            (Api::Produce, None) => self.sending.batch_answered(shard, Ok(link.response()?)),
-            (_, Some(error)) => self.sending.control_answered(shard, Err(error)),
-            (Api::InitProducer, None) => {
-                self.sending.control_answered(shard, Ok(Some(link.response()?)))
-            }
-            _ => self.sending.control_answered(shard, Ok(None)),
-        };
-        taken.map_err(Error::Server)
     }
 
     /// Replaces the `lost` connection and resends its unacked batches, with backoff. Returns the
