@@ -15,8 +15,8 @@ use crate::consume::{self, RecordQueue};
 use crate::core::error::Error as Cause;
 use crate::error::{About, Error, ErrorKind, Fate, Result};
 use crate::net::Net;
-use crate::net::admin::Find;
-use crate::net::polled::{Polled, Waiter};
+use crate::net::admin::OffsetSpec;
+use crate::net::polled::{EpollNet, Executor};
 use crate::net::session::Session;
 use crate::produce::buffer::{Accumulator, Pushed};
 use crate::produce::delivery::Delivery as Pending;
@@ -40,17 +40,17 @@ pub struct Client {
 
 /// The session for single requests, and its executor.
 struct Calls {
-    session: Session<Polled>,
-    waiter: Waiter,
+    session: Session<EpollNet>,
+    executor: Executor,
 }
 
-fn waiter() -> Result<(Waiter, Polled)> {
-    let waiter = Waiter::new().map_err(|error| {
+fn executor() -> Result<(Executor, EpollNet)> {
+    let executor = Executor::new().map_err(|error| {
         let text = format!("the process can't wait for another connection: {error}");
         Error::new(ErrorKind::Connect, None, text)
     })?;
-    let net = waiter.net();
-    Ok((waiter, net))
+    let net = executor.net();
+    Ok((executor, net))
 }
 
 impl Client {
@@ -68,11 +68,11 @@ impl Client {
     fn call<T>(
         &self,
         about: About<'_>,
-        call: impl AsyncFnOnce(&mut Session<Polled>) -> std::result::Result<T, Cause>,
+        call: impl AsyncFnOnce(&mut Session<EpollNet>) -> std::result::Result<T, Cause>,
     ) -> Result<T> {
         let mut calls = self.calls.lock().unwrap_or_else(PoisonError::into_inner);
-        let Calls { session, waiter } = &mut *calls;
-        let done = waiter.wait(call(session));
+        let Calls { session, executor } = &mut *calls;
+        let done = executor.wait(call(session));
         done.map_err(|cause| Error::because(cause, Fate::Unknown, about))
     }
 
@@ -131,7 +131,7 @@ impl Client {
 
     /// Resolves a start position to an offset in this partition.
     pub fn offset_at(&self, topic: &str, partition: u32, start: &Start) -> Result<i64> {
-        match Find::of(start, partition) {
+        match OffsetSpec::of(start, partition) {
             Ok(offset) => Ok(offset),
             Err(find) => self.call(About::Partition(topic, partition), async |session| {
                 session.find(topic, partition, find).await
@@ -167,9 +167,9 @@ impl Client {
 impl ClientBuilder<Client> {
     /// Connects to a server, at the address of any shard.
     pub fn connect(&self, address: &str) -> Result<Client> {
-        let (mut waiter, net) = waiter()?;
-        let session = waiter.wait(self.session(net, address))?;
-        Ok(Client { calls: Arc::new(Mutex::new(Calls { session, waiter })) })
+        let (mut executor, net) = executor()?;
+        let session = executor.wait(self.session(net, address))?;
+        Ok(Client { calls: Arc::new(Mutex::new(Calls { session, executor })) })
     }
 }
 
@@ -182,14 +182,14 @@ impl ProducerBuilder<Client> {
 
     /// Looks up the topic and opens the producer.
     pub fn open(self) -> Result<Producer> {
-        let (own, net) = waiter()?;
+        let (own, net) = executor()?;
         let mut calls = self.client.calls.lock().unwrap_or_else(PoisonError::into_inner);
-        let Calls { session, waiter } = &mut *calls;
+        let Calls { session, executor } = &mut *calls;
         let drop_timeout = session.settings().options.request_timeout;
         let opened = produce::open(session, net.clone(), &self.topic, self.config);
-        let (buffer, task) = waiter.wait(opened)?;
+        let (buffer, task) = executor.wait(opened)?;
         let polled_at = Instant::now();
-        Ok(Producer { buffer, task, waiter: own, net, polled_at, drop_timeout })
+        Ok(Producer { buffer, task, executor: own, net, polled_at, drop_timeout })
     }
 }
 
@@ -210,12 +210,12 @@ impl ConsumerBuilder<Client> {
 
     /// Looks up the topic and the start offsets.
     pub fn open(self) -> Result<Consumer> {
-        let (own, net) = waiter()?;
+        let (own, net) = executor()?;
         let mut calls = self.client.calls.lock().unwrap_or_else(PoisonError::into_inner);
-        let Calls { session, waiter } = &mut *calls;
+        let Calls { session, executor } = &mut *calls;
         let opened = consume::open::open(session, net.clone(), &self.topic, &self.config);
-        let reader = waiter.wait(opened)?;
-        Ok(Consumer { reader, waiter: own, net, is_over: false })
+        let reader = executor.wait(opened)?;
+        Ok(Consumer { reader, executor: own, net, is_over: false })
     }
 }
 
@@ -229,8 +229,8 @@ impl ConsumerBuilder<Client> {
 pub struct Producer {
     buffer: Arc<Accumulator>,
     task: SendFuture,
-    waiter: Waiter,
-    net: Polled,
+    executor: Executor,
+    net: EpollNet,
     /// The time at which [`Self::queue`] last polled for acks.
     polled_at: Instant,
     drop_timeout: Duration,
@@ -259,9 +259,10 @@ impl Producer {
                 self.run_until(|cx| buffer.poll_add(&record.as_record(), cx))?
             }
         };
-        let is_called = self.waiter.is_called();
-        if is_called || added.should_poll && self.polled_at.elapsed() >= POLL_INTERVAL {
-            let _ = self.waiter.turn(self.task.as_mut()); // it ends only after the producer
+        let is_woken = self.executor.is_woken();
+        if is_woken || added.should_poll && self.polled_at.elapsed() >= POLL_INTERVAL {
+            // The task ends only after the producer.
+            let _ = self.executor.poll_until_pending(self.task.as_mut());
             self.polled_at = Instant::now();
         }
         Ok(Delivery(added.delivery))
@@ -284,7 +285,7 @@ impl Producer {
     /// Sends and receives until `done` is ready.
     fn run_until<T>(&mut self, mut done: impl FnMut(&mut Context<'_>) -> Poll<T>) -> T {
         let task = &mut self.task;
-        self.waiter.wait(poll_fn(|cx| {
+        self.executor.wait(poll_fn(|cx| {
             if let Poll::Ready(done) = done(cx) {
                 return Poll::Ready(done);
             }
@@ -337,9 +338,9 @@ impl Producer {
 impl Drop for Producer {
     fn drop(&mut self) {
         self.buffer.leave();
-        let mut drop_timeout = self.net.pause(self.drop_timeout);
+        let mut drop_timeout = self.net.timer(self.drop_timeout);
         let task = &mut self.task;
-        self.waiter.wait(poll_fn(|cx| match task.as_mut().poll(cx) {
+        self.executor.wait(poll_fn(|cx| match task.as_mut().poll(cx) {
             Poll::Ready(()) => Poll::Ready(()),
             Poll::Pending => drop_timeout.as_mut().poll(cx),
         }));
@@ -351,9 +352,9 @@ impl Drop for Producer {
 /// It reconnects automatically. Truncation of records that it has read, and replacement of the
 /// topic, are always reported as errors.
 pub struct Consumer {
-    reader: RecordQueue<Polled>,
-    waiter: Waiter,
-    net: Polled,
+    reader: RecordQueue<EpollNet>,
+    executor: Executor,
+    net: EpollNet,
     is_over: bool,
 }
 
@@ -365,7 +366,7 @@ impl Consumer {
             return Ok(Some(record));
         }
         let reader = &mut self.reader;
-        self.waiter.wait(poll_fn(|cx| reader.poll_next(cx)))
+        self.executor.wait(poll_fn(|cx| reader.poll_next(cx)))
     }
 
     /// Like [`Self::recv`], but also returns `None` on timeout.
@@ -373,9 +374,9 @@ impl Consumer {
         if let Some(record) = self.reader.next() {
             return Ok(Some(record));
         }
-        let (reader, mut pause) = (&mut self.reader, self.net.pause(time));
-        self.waiter.wait(poll_fn(|cx| match reader.poll_next(cx) {
-            Poll::Pending => pause.as_mut().poll(cx).map(|()| Ok(None)),
+        let (reader, mut timer) = (&mut self.reader, self.net.timer(time));
+        self.executor.wait(poll_fn(|cx| match reader.poll_next(cx) {
+            Poll::Pending => timer.as_mut().poll(cx).map(|()| Ok(None)),
             next => next,
         }))
     }
@@ -403,9 +404,9 @@ impl Consumer {
         time: Duration,
         mut visit: impl FnMut(u32, &RecordView<'_>) -> bool,
     ) -> Result<Option<Vec<Position>>> {
-        let (reader, mut pause) = (&mut self.reader, self.net.pause(time));
-        self.waiter.wait(poll_fn(|cx| match reader.poll_visit(cx, &mut visit) {
-            Poll::Pending => pause.as_mut().poll(cx).map(|()| Ok(Some(Vec::new()))),
+        let (reader, mut timer) = (&mut self.reader, self.net.timer(time));
+        self.executor.wait(poll_fn(|cx| match reader.poll_visit(cx, &mut visit) {
+            Poll::Pending => timer.as_mut().poll(cx).map(|()| Ok(Some(Vec::new()))),
             visited => visited,
         }))
     }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use crate::consume::open::ConsumerConfig;
 use crate::error::{Error, Result};
 use crate::net::Net;
-use crate::net::session::{Session, Settings};
+use crate::net::session::{Session, SessionConfig};
 use crate::produce::config::ProducerConfig;
 use crate::produce::partitioner::Partitioner;
 use crate::raw::Options;
@@ -23,14 +23,14 @@ const LOOK_AGAIN: Duration = Duration::from_millis(50);
 /// Configures a client. Created by `Client::builder`.
 #[derive(Clone, Debug)]
 pub struct ClientBuilder<C> {
-    settings: Settings,
+    settings: SessionConfig,
     wait: Duration,
     client: PhantomData<C>,
 }
 
 impl<C> ClientBuilder<C> {
     pub(crate) fn new() -> ClientBuilder<C> {
-        let settings = Settings {
+        let settings = SessionConfig {
             options: Options::default(),
             reconnect: Duration::from_secs(30),
             tell: |_| {},
@@ -83,7 +83,7 @@ impl<C> ClientBuilder<C> {
             let connected = Session::connect(net.clone(), address, self.settings.clone()).await;
             match connected {
                 Err(cause) if cause.is_disconnect() && began.elapsed() < self.wait => {
-                    net.pause(LOOK_AGAIN).await;
+                    net.timer(LOOK_AGAIN).await;
                 }
                 Err(cause) => return Err(Error::not_connected(cause)),
                 Ok(session) => return Ok(session),

@@ -11,7 +11,7 @@ use crate::builder::{ClientBuilder, ConsumerBuilder, ProducerBuilder};
 use crate::consume::{self, RecordQueue};
 use crate::core::error::Error as Cause;
 use crate::error::{About, Error, Fate, Result};
-use crate::net::admin::Find;
+use crate::net::admin::OffsetSpec;
 use crate::net::session::Session;
 use crate::net::tokio::Tokio;
 use crate::produce;
@@ -106,7 +106,7 @@ impl Client {
 
     /// Resolves a start position to an offset in this partition.
     pub async fn offset_at(&self, topic: &str, partition: u32, start: &Start) -> Result<i64> {
-        let find = match Find::of(start, partition) {
+        let find = match OffsetSpec::of(start, partition) {
             Ok(offset) => return Ok(offset),
             Err(find) => find,
         };

@@ -1,5 +1,5 @@
-//! Public names of released versions that are no longer documented. Only `raw/mod.rs` imports from
-//! here, to re-export them.
+//! Public names of released versions that are no longer documented. `raw/mod.rs` re-exports the
+//! modules.
 
 use std::io;
 use std::time::Duration;
@@ -70,5 +70,19 @@ impl Socket {
             Socket::Blocking(socket) => socket,
             Socket::Uring(socket) => socket,
         }
+    }
+}
+
+impl Error {
+    #[doc(hidden)]
+    pub fn may_pass(&self) -> bool {
+        self.is_retriable()
+    }
+}
+
+impl crate::Error {
+    #[doc(hidden)]
+    pub fn may_pass(&self) -> bool {
+        self.is_retriable()
     }
 }

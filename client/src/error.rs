@@ -65,7 +65,7 @@ pub struct Error(Arc<Parts>);
 struct Parts {
     kind: ErrorKind,
     fate: Fate,
-    may_pass: bool,
+    is_retriable: bool,
     partition: Option<u32>,
     text: String,
     /// `None` for an error that the library detected locally.
@@ -93,8 +93,8 @@ impl About<'_> {
 impl Error {
     /// An error detected locally, before anything was sent.
     pub(crate) fn new(kind: ErrorKind, partition: Option<u32>, text: String) -> Error {
-        let (fate, may_pass, cause) = (Fate::NotAppended, false, None);
-        Error(Arc::new(Parts { kind, fate, may_pass, partition, text, cause }))
+        let (fate, is_retriable, cause) = (Fate::NotAppended, false, None);
+        Error(Arc::new(Parts { kind, fate, is_retriable, partition, text, cause }))
     }
 
     /// An error of a request or a connection.
@@ -112,12 +112,12 @@ impl Error {
             text.push_str(". ");
             text.push_str(advice);
         }
-        let may_pass = cause.asks_to_reconnect() || matches!(*cause, Cause::TimedOut { .. });
+        let is_retriable = cause.asks_to_reconnect() || matches!(*cause, Cause::TimedOut { .. });
         let partition = match about {
             About::Partition(_, partition) => Some(partition),
             _ => None,
         };
-        Error(Arc::new(Parts { kind, fate, may_pass, partition, text, cause: Some(cause) }))
+        Error(Arc::new(Parts { kind, fate, is_retriable, partition, text, cause: Some(cause) }))
     }
 
     /// A failure of the first connection. Any disconnect counts as [`ErrorKind::Connect`].
@@ -128,7 +128,7 @@ impl Error {
         }
         let text = format!("{cause}. {}", advice(kind));
         let cause = Some(Arc::new(cause));
-        Error(Arc::new(Parts { kind, fate, may_pass: true, partition, text, cause }))
+        Error(Arc::new(Parts { kind, fate, is_retriable: true, partition, text, cause }))
     }
 
     /// A batch that the server rejected. If it `was_repeated`, an earlier attempt may have stored
@@ -152,8 +152,8 @@ impl Error {
     }
 
     /// True if the error is retriable: the same call may succeed later.
-    pub fn may_pass(&self) -> bool {
-        self.0.may_pass
+    pub fn is_retriable(&self) -> bool {
+        self.0.is_retriable
     }
 
     /// The server's error code, if it sent one.

@@ -11,7 +11,7 @@ use crate::core::growth::PartitionCount;
 use crate::core::reading::{CursorOptions, LogCursor};
 use crate::error::{About, Error, ErrorKind, Fate, Result};
 use crate::net::Net;
-use crate::net::admin::Find;
+use crate::net::admin::OffsetSpec;
 use crate::net::session::Session;
 use crate::produce::no_topic;
 use crate::record::Start;
@@ -74,7 +74,7 @@ pub async fn open<N: Net>(
         let about = About::Partition(topic, partition);
         let failed = |cause: Cause| Error::because(cause, Fate::NotAppended, about);
         let start = config.starts.get(&partition).unwrap_or(&config.start);
-        let (offset, epoch) = match Find::of(start, partition) {
+        let (offset, epoch) = match OffsetSpec::of(start, partition) {
             Ok(offset) => (offset, start.epoch(partition)),
             Err(find) => {
                 (session.find_for(isolation, topic, partition, find).await.map_err(failed)?, -1)
@@ -83,7 +83,7 @@ pub async fn open<N: Net>(
         // The end is looked up last, so that concurrent appends cannot put `Latest` beyond it.
         let mut end = None;
         if config.stop_at_end {
-            let found = session.find_for(isolation, topic, partition, Find::Latest).await;
+            let found = session.find_for(isolation, topic, partition, OffsetSpec::Latest).await;
             end = Some(found.map_err(failed)?);
         }
         let mut cursor = LogCursor::new(topic, partition, offset, rules);

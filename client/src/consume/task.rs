@@ -21,9 +21,9 @@ use crate::core::machine::Answer;
 use crate::core::reading::{CursorOptions, LogCursor, can_list};
 use crate::error::{About, Error, Fate};
 use crate::net::link::Link;
+use crate::net::reconnect::{ReconnectState, is_retriable};
 use crate::net::session::Session;
-use crate::net::trouble::{Trouble, may_pass};
-use crate::net::{Net, Pause};
+use crate::net::{Net, Timer};
 use crate::record::Position;
 use ringlog_wire::format::record::Record;
 use ringlog_wire::protocol::Api;
@@ -98,9 +98,9 @@ pub(super) struct FetchTask<N: Net> {
     decoder: Decoder,
     /// The first error in the responses. It is returned after their records.
     failure: Option<Error>,
-    trouble: Trouble,
+    reconnect_state: ReconnectState,
     /// Fires once per request timeout, to find unresponsive connections.
-    timeout_timer: Pause,
+    timeout_timer: Timer,
 }
 
 impl<N: Net> FetchTask<N> {
@@ -110,7 +110,7 @@ impl<N: Net> FetchTask<N> {
         readers: Vec<PartitionReader>,
     ) -> FetchTask<N> {
         FetchTask {
-            timeout_timer: session.net().pause(session.settings().options.request_timeout),
+            timeout_timer: session.net().timer(session.settings().options.request_timeout),
             session,
             subscription,
             readers,
@@ -121,7 +121,7 @@ impl<N: Net> FetchTask<N> {
             visited: Vec::new(),
             decoder: Decoder::new(true, BATCH_BYTES_MAX),
             failure: None,
-            trouble: Trouble::default(),
+            reconnect_state: ReconnectState::default(),
         }
     }
 
@@ -189,7 +189,7 @@ impl<N: Net> FetchTask<N> {
                 continue;
             };
             let shard = self.sources.remove(at).link.shard();
-            self.trouble.note(cause);
+            self.reconnect_state.record_failure(cause);
             for reader in &mut self.readers {
                 reader.owner.take_if(|(owner, _)| *owner == shard);
             }
@@ -366,7 +366,7 @@ impl<N: Net> FetchTask<N> {
             }
         }
         if moved.is_none() {
-            self.trouble = Trouble::default();
+            self.reconnect_state = ReconnectState::default();
         }
         moved.map_or(Ok(()), Err)
     }
@@ -417,10 +417,10 @@ impl<N: Net> FetchTask<N> {
         if self.timeout_timer.as_mut().poll(cx).is_pending() {
             return false;
         }
-        self.timeout_timer = self.session.net().pause(after + FETCH_WAIT);
+        self.timeout_timer = self.session.net().timer(after + FETCH_WAIT);
         self.for_each_source(|task, at| {
             let link = &mut task.sources[at].link;
-            if link.is_silent() { Err(link.timed_out(Api::Fetch, after)) } else { Ok(()) }
+            if link.is_stalled() { Err(link.timed_out(Api::Fetch, after)) } else { Ok(()) }
         });
         true
     }
@@ -428,18 +428,18 @@ impl<N: Net> FetchTask<N> {
     /// Connects to the owners of the partitions, with backoff. The next poll returns any error.
     pub(super) async fn connect(mut self: Box<Self>) -> Box<Self> {
         let cause = loop {
-            if let Err(cause) = self.trouble.pause(&self.session).await {
+            if let Err(cause) = self.reconnect_state.back_off(&self.session).await {
                 break cause;
             }
             match self.attach().await {
                 Ok(()) => return self,
-                Err(cause) if may_pass(&cause) => self.trouble.note(cause),
+                Err(cause) if is_retriable(&cause) => self.reconnect_state.record_failure(cause),
                 Err(cause) => break cause,
             }
         };
         let about = About::Topic(&self.subscription.topic);
         self.failure = Some(Error::because(cause, Fate::NotAppended, about));
-        self.trouble = Trouble::default();
+        self.reconnect_state = ReconnectState::default();
         self
     }
 
@@ -469,7 +469,7 @@ impl<N: Net> FetchTask<N> {
             }
             reader.owner = Some((owner.shard, owner.handle));
         }
-        self.session.hang_up();
+        self.session.close_pooled();
         Ok(())
     }
 }

@@ -1,7 +1,7 @@
 //! Validates and decodes the record batches of a fetch response. The byte limit of a fetch may
 //! truncate the last batch.
 
-use ringlog_wire::format::batch::{BatchHeader, Codec, Found, MAGIC_V1, Stop};
+use ringlog_wire::format::batch::{BatchHeader, BatchRef, Codec, MAGIC_V1, ScanEnd};
 use ringlog_wire::format::record::Record;
 use ringlog_wire::format::stored;
 use ringlog_wire::format::unpack::Unpacker;
@@ -75,8 +75,8 @@ impl Decoder {
             walked.epoch = found.header.leader_epoch;
         }
         match scan.stop() {
-            Some(Stop::Bad { error, .. }) if walked.batches == 0 => Err(error.to_string()),
-            Some(Stop::Incomplete { .. }) => Ok(Walked { cut: true, ..walked }),
+            Some(ScanEnd::Bad { error, .. }) if walked.batches == 0 => Err(error.to_string()),
+            Some(ScanEnd::Incomplete { .. }) => Ok(Walked { cut: true, ..walked }),
             _ => Ok(walked),
         }
     }
@@ -135,7 +135,7 @@ impl Decoder {
             }
             done.bytes += found.bytes.len() as u64;
         }
-        if let Some(Stop::Bad { error, .. }) = scan.stop() {
+        if let Some(ScanEnd::Bad { error, .. }) = scan.stop() {
             done.fault = Some(BadBatch { what: error.to_string(), next: None });
         }
         done
@@ -143,7 +143,7 @@ impl Decoder {
 
     fn one(
         &mut self,
-        found: &Found<'_>,
+        found: &BatchRef<'_>,
         has_records: bool,
         done: &mut HandedOut,
         visit: &mut impl FnMut(&Record<'_>, i32),

@@ -79,13 +79,13 @@ impl Error {
     }
 
     /// True if the error is retriable, perhaps on a new connection.
-    pub fn may_pass(&self) -> bool {
-        self.is_disconnect() || matches!(self, Error::Server(error) if error.may_pass())
+    pub fn is_retriable(&self) -> bool {
+        self.is_disconnect() || matches!(self, Error::Server(error) if error.is_retriable())
     }
 
     /// True if a new connection and fresh metadata may help.
     pub(crate) fn asks_to_reconnect(&self) -> bool {
-        self.may_pass() || self.is_moved()
+        self.is_retriable() || self.is_moved()
     }
 
     pub fn server_code(&self) -> Option<ErrorCode> {
@@ -137,13 +137,13 @@ impl ServerError {
         matches!(self.code(), Some(ErrorCode::NotOwner | ErrorCode::StaleHandle))
     }
 
-    fn may_pass(&self) -> bool {
+    fn is_retriable(&self) -> bool {
         matches!(self.code(), Some(ErrorCode::ShuttingDown | ErrorCode::Overloaded))
     }
 
     /// True if the request had no effect and may succeed on a new connection.
     pub(crate) fn asks_to_reconnect(&self) -> bool {
-        self.may_pass() || self.is_moved()
+        self.is_retriable() || self.is_moved()
     }
 }
 

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use ringlog_wire::format::batch::{BatchHeader, Found};
+use ringlog_wire::format::batch::{BatchHeader, BatchRef};
 use ringlog_wire::format::record::records;
 use ringlog_wire::format::stored;
 use ringlog_wire::protocol::aborted::AbortedResponse;
@@ -122,7 +122,7 @@ impl TransactionFilter {
 }
 
 /// True for an abort marker, whose key is a version followed by type 0.
-fn is_abort(found: &Found<'_>) -> bool {
+fn is_abort(found: &BatchRef<'_>) -> bool {
     let marker = records(found.payload(), &found.header).next();
     let key = marker.and_then(|marker| marker.ok()?.key);
     found.crc_ok() && key.and_then(|key| key.get(2..4)) == Some(&[0, 0])

@@ -25,24 +25,24 @@ const CREATE_TIMEOUT_PER_PARTITION: Duration = Duration::from_millis(50);
 
 /// An offset that the server has to look up.
 #[derive(Copy, Clone, Debug)]
-pub enum Find {
+pub enum OffsetSpec {
     Earliest,
     Latest,
     /// The first record at or after this time, or else the log's end.
     Time(SystemTime),
 }
 
-impl Find {
+impl OffsetSpec {
     /// Returns the offset if `start` names one, and otherwise the lookup to make.
-    pub fn of(start: &Start, partition: u32) -> Result<i64, Find> {
+    pub fn of(start: &Start, partition: u32) -> Result<i64, OffsetSpec> {
         match start {
-            Start::Earliest => Err(Find::Earliest),
-            Start::Latest => Err(Find::Latest),
-            Start::Time(time) => Err(Find::Time(*time)),
+            Start::Earliest => Err(OffsetSpec::Earliest),
+            Start::Latest => Err(OffsetSpec::Latest),
+            Start::Time(time) => Err(OffsetSpec::Time(*time)),
             Start::Offset(offset) => Ok(*offset),
             Start::Positions(positions) => {
                 let known = positions.iter().find(|position| position.partition == partition);
-                known.map(|position| position.offset).ok_or(Find::Earliest)
+                known.map(|position| position.offset).ok_or(OffsetSpec::Earliest)
             }
         }
     }
@@ -114,7 +114,12 @@ impl<N: Net> Session<N> {
         Ok(Stats::read(&self.query(&request).await?.response()?))
     }
 
-    pub async fn find(&mut self, topic: &str, partition: u32, find: Find) -> Result<i64, Error> {
+    pub async fn find(
+        &mut self,
+        topic: &str,
+        partition: u32,
+        find: OffsetSpec,
+    ) -> Result<i64, Error> {
         self.find_for(Isolation::ReadUncommitted, topic, partition, find).await
     }
 
@@ -124,13 +129,13 @@ impl<N: Net> Session<N> {
         isolation: Isolation,
         topic: &str,
         partition: u32,
-        find: Find,
+        find: OffsetSpec,
     ) -> Result<i64, Error> {
         let timestamp = match find {
-            Find::Earliest => special::EARLIEST,
-            Find::Latest => special::LATEST,
+            OffsetSpec::Earliest => special::EARLIEST,
+            OffsetSpec::Latest => special::LATEST,
             // Negative timestamps are sentinels, and no record is older than 1970.
-            Find::Time(time) => to_ms(time).max(0),
+            OffsetSpec::Time(time) => to_ms(time).max(0),
         };
         self.offset_or_end(topic, partition, timestamp, isolation).await
     }

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use super::link::Link;
 use super::transport::{Received, dial};
-use super::{Net, Pause, Stream};
+use super::{Net, Stream, Timer};
 use crate::core::error::Error;
 use crate::core::machine::{Answer, Machine};
 
@@ -29,7 +29,7 @@ impl Net for BlockingNet {
         Blocking::new(dial(address, within)?)
     }
 
-    fn pause(&self, time: Duration) -> Pause {
+    fn timer(&self, time: Duration) -> Timer {
         Box::pin(async move { std::thread::sleep(time) })
     }
 

@@ -26,7 +26,7 @@ pub struct Link<S> {
     /// Length of the batch that follows the machine's output.
     batch_len: usize,
     batch_sent: usize,
-    /// True if a response has arrived since the last call of [`Self::is_silent`].
+    /// True if a response has arrived since the last call of [`Self::is_stalled`].
     has_progressed: bool,
 }
 
@@ -95,7 +95,7 @@ impl<S: Stream> Link<S> {
     }
 
     /// True if the queued request is fully written, and the in-flight limit allows another.
-    pub fn can_begin(&self) -> bool {
+    pub fn can_queue(&self) -> bool {
         self.is_sent() && !self.is_full()
     }
 
@@ -166,7 +166,7 @@ impl<S: Stream> Link<S> {
 
     /// True if a request is in flight and no response has arrived since the last call. Called once
     /// per request timeout, this detects a stalled server.
-    pub fn is_silent(&mut self) -> bool {
+    pub fn is_stalled(&mut self) -> bool {
         self.machine.in_flight() > 0 && !std::mem::take(&mut self.has_progressed)
     }
 

@@ -17,13 +17,13 @@ pub mod link;
 pub mod metadata;
 pub mod options;
 pub mod polled;
+pub mod reconnect;
 pub mod routes;
 pub mod server_info;
 pub mod session;
 #[cfg(feature = "tokio")]
 pub mod tokio;
 pub mod transport;
-pub mod trouble;
 
 use std::future::{Future, poll_fn};
 use std::io::{self, IoSlice};
@@ -36,7 +36,7 @@ use crate::core::machine::{Answer, Machine};
 use link::Link;
 
 /// A timer.
-pub type Pause = Pin<Box<dyn Future<Output = ()> + Send>>;
+pub type Timer = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 /// A source of sockets and timers.
 pub trait Net: Clone + Send + Sync + 'static {
@@ -49,7 +49,7 @@ pub trait Net: Clone + Send + Sync + 'static {
         within: Duration,
     ) -> impl Future<Output = io::Result<Self::Stream>> + Send;
 
-    fn pause(&self, time: Duration) -> Pause;
+    fn timer(&self, time: Duration) -> Timer;
 
     /// Sends the link's queued request, if any, and waits for the next response. Returns `None`
     /// after `timeout`.
@@ -58,7 +58,7 @@ pub trait Net: Clone + Send + Sync + 'static {
         link: &mut Link<Self::Stream>,
         timeout: Duration,
     ) -> impl Future<Output = Result<Option<Answer>, Error>> + Send {
-        let mut timer = self.pause(timeout);
+        let mut timer = self.timer(timeout);
         poll_fn(move |cx| {
             let _ = link.poll_send(cx, &[])?;
             match link.poll_answer(cx)? {

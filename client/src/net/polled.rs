@@ -14,7 +14,7 @@ use mio::net::TcpStream;
 use mio::{Events, Interest, Registry, Token};
 
 use super::transport::dial;
-use super::{Net, Pause, Stream};
+use super::{Net, Stream, Timer};
 
 /// The most events per `epoll_wait`. The next call returns the rest.
 const EVENTS_MAX: usize = 64;
@@ -24,11 +24,11 @@ thread_local! {
     static NEXT_DEADLINE: Cell<Option<Instant>> = const { Cell::new(None) };
 }
 
-/// Creates sockets that are registered with a [`Waiter`].
+/// Creates sockets that are registered with an [`Executor`].
 #[derive(Clone)]
-pub struct Polled(Arc<Shared>);
+pub struct EpollNet(Arc<Shared>);
 
-/// The state that a [`Waiter`] shares with its sockets.
+/// The state that an [`Executor`] shares with its sockets.
 struct Shared {
     registry: Registry,
     /// Number of `epoll_wait` calls so far.
@@ -43,7 +43,7 @@ pub struct EpollSocket {
     drained_at: Option<u64>,
 }
 
-impl Net for Polled {
+impl Net for EpollNet {
     type Stream = EpollSocket;
 
     async fn dial(&self, address: &str, within: Duration) -> io::Result<EpollSocket> {
@@ -57,15 +57,15 @@ impl Net for Polled {
         Ok(EpollSocket { stream, shared: Arc::clone(&self.0), drained_at: None })
     }
 
-    fn pause(&self, time: Duration) -> Pause {
-        Box::pin(Timer(Instant::now().checked_add(time)))
+    fn timer(&self, time: Duration) -> Timer {
+        Box::pin(Deadline(Instant::now().checked_add(time)))
     }
 }
 
 /// A timer. `None` never expires.
-struct Timer(Option<Instant>);
+struct Deadline(Option<Instant>);
 
-impl Future for Timer {
+impl Future for Deadline {
     type Output = ();
 
     fn poll(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<()> {
@@ -123,7 +123,7 @@ impl Wake for WakeFlag {
 }
 
 /// The executor of one client, producer or consumer.
-pub struct Waiter {
+pub struct Executor {
     poll: mio::Poll,
     events: Events,
     shared: Arc<Shared>,
@@ -131,14 +131,14 @@ pub struct Waiter {
     waker: Waker,
 }
 
-impl Waiter {
+impl Executor {
     /// Fails if the process is out of file descriptors.
-    pub fn new() -> io::Result<Waiter> {
+    pub fn new() -> io::Result<Executor> {
         let flag = Arc::new(WakeFlag(AtomicBool::new(false)));
         let waker = Waker::from(Arc::clone(&flag));
         let poll = mio::Poll::new()?;
         let shared = Shared { registry: poll.registry().try_clone()?, sleeps: AtomicU64::new(0) };
-        Ok(Waiter {
+        Ok(Executor {
             poll,
             events: Events::with_capacity(EVENTS_MAX),
             shared: Arc::new(shared),
@@ -147,22 +147,25 @@ impl Waiter {
         })
     }
 
-    pub fn net(&self) -> Polled {
-        Polled(Arc::clone(&self.shared))
+    pub fn net(&self) -> EpollNet {
+        EpollNet(Arc::clone(&self.shared))
     }
 
     /// True if a future that was polled here has been woken.
-    pub fn is_called(&self) -> bool {
+    pub fn is_woken(&self) -> bool {
         self.flag.0.load(Ordering::Acquire)
     }
 
     /// Polls a future until it completes or would block.
-    pub fn turn<T>(&mut self, mut future: Pin<&mut (impl Future<Output = T> + ?Sized)>) -> Poll<T> {
+    pub fn poll_until_pending<T>(
+        &mut self,
+        mut future: Pin<&mut (impl Future<Output = T> + ?Sized)>,
+    ) -> Poll<T> {
         loop {
             self.flag.0.store(false, Ordering::Release);
             NEXT_DEADLINE.set(None);
             match future.as_mut().poll(&mut Context::from_waker(&self.waker)) {
-                Poll::Pending if self.is_called() => {}
+                Poll::Pending if self.is_woken() => {}
                 polled => return polled,
             }
         }
@@ -172,7 +175,7 @@ impl Waiter {
     pub fn wait<T>(&mut self, future: impl Future<Output = T>) -> T {
         let mut future = pin!(future);
         loop {
-            if let Poll::Ready(done) = self.turn(future.as_mut()) {
+            if let Poll::Ready(done) = self.poll_until_pending(future.as_mut()) {
                 return done;
             }
             self.shared.sleeps.fetch_add(1, Ordering::Relaxed);

@@ -16,7 +16,7 @@ use ringlog_wire::protocol::metadata::{MetadataRequest, MetadataResponse, Partit
 use ringlog_wire::types::ShardId;
 
 #[derive(Clone, Debug)]
-pub struct Settings {
+pub struct SessionConfig {
     pub options: Options,
     /// How long producers and consumers keep trying to reconnect.
     pub reconnect: Duration,
@@ -47,7 +47,7 @@ impl Default for RetryPolicy {
 
 pub struct Session<N: Net> {
     net: N,
-    settings: Settings,
+    settings: SessionConfig,
     retries: RetryPolicy,
     routes: Routes,
     /// Pooled connections for single requests, at most one per shard, the most recently used last.
@@ -58,16 +58,20 @@ pub struct Session<N: Net> {
 
 impl<N: Net> Session<N> {
     /// Connects to any shard of a server, in a single attempt.
-    pub async fn connect(net: N, address: &str, settings: Settings) -> Result<Session<N>, Error> {
+    pub async fn connect(
+        net: N,
+        address: &str,
+        settings: SessionConfig,
+    ) -> Result<Session<N>, Error> {
         let tell = settings.tell;
         Session::connect_telling(net, address, settings, tell).await
     }
 
-    /// Like [`Self::connect`], with `tell` in place of [`Settings::tell`] for this connection.
+    /// Like [`Self::connect`], with `tell` in place of [`SessionConfig::tell`] for this connection.
     pub async fn connect_telling(
         net: N,
         address: &str,
-        settings: Settings,
+        settings: SessionConfig,
         tell: impl FnMut(&str),
     ) -> Result<Session<N>, Error> {
         let (link, id) = dial(&net, address, &settings.options, tell).await?;
@@ -95,7 +99,7 @@ impl<N: Net> Session<N> {
         &self.net
     }
 
-    pub fn settings(&self) -> &Settings {
+    pub fn settings(&self) -> &SessionConfig {
         &self.settings
     }
 
@@ -109,7 +113,7 @@ impl<N: Net> Session<N> {
     }
 
     /// Closes the pooled connections. They are reopened on demand.
-    pub fn hang_up(&mut self) {
+    pub fn close_pooled(&mut self) {
         self.links.clear();
     }
 
@@ -135,7 +139,7 @@ impl<N: Net> Session<N> {
         loop {
             attempts += 1;
             match (self.open_once(shard).await, self.retries.connect.delay(attempts)) {
-                (Err(error), Some(delay)) if error.is_disconnect() => self.net.pause(delay).await,
+                (Err(error), Some(delay)) if error.is_disconnect() => self.net.timer(delay).await,
                 (opened, _) => return opened,
             }
         }
@@ -270,7 +274,7 @@ impl<N: Net> Session<N> {
                 Err(error) => return Err(error),
             };
             let Err(error) = result else { return Ok(self.last()) };
-            let is_retriable = error.is_moved() || (repeatable && error.may_pass());
+            let is_retriable = error.is_moved() || (repeatable && error.is_retriable());
             if !is_retriable || !self.back_off(retries).await {
                 return Err(error);
             }
@@ -284,7 +288,7 @@ impl<N: Net> Session<N> {
     /// Waits before a request's retry, counted from 0. Returns false if no retry is left.
     pub async fn back_off(&self, retry: u32) -> bool {
         let Some(delay) = self.retries.request.delay(retry) else { return false };
-        self.net.pause(delay).await;
+        self.net.timer(delay).await;
         true
     }
 

@@ -11,7 +11,7 @@ use tokio::net::{TcpStream, lookup_host};
 use tokio::time::{sleep, timeout};
 
 use super::transport::disable_local_pacing;
-use super::{Net, Pause, Stream};
+use super::{Net, Stream, Timer};
 
 #[derive(Clone)]
 pub struct Tokio;
@@ -35,7 +35,7 @@ impl Net for Tokio {
         Err(last)
     }
 
-    fn pause(&self, time: Duration) -> Pause {
+    fn timer(&self, time: Duration) -> Timer {
         Box::pin(sleep(time))
     }
 }

@@ -11,7 +11,7 @@ use std::time::Duration;
 use crate::core::error::Error as Cause;
 use crate::error::Error;
 use crate::net::Net;
-use crate::net::admin::Find;
+use crate::net::admin::OffsetSpec;
 use crate::net::backoff::Backoff;
 use crate::net::session::Session;
 use crate::record::Appended;
@@ -114,10 +114,10 @@ pub(super) async fn stable_log_end<N: Net>(
     loop {
         // The flush raises the high watermark to the last written record.
         session.flush(topic, partition).await?;
-        let end = session.find(topic, partition, Find::Latest).await?;
+        let end = session.find(topic, partition, OffsetSpec::Latest).await?;
         if last.replace(end) == Some(end) {
             return Ok(end);
         }
-        session.net().pause(LOG_END_STABLE_FOR).await;
+        session.net().timer(LOG_END_STABLE_FOR).await;
     }
 }

@@ -19,9 +19,9 @@ use crate::core::sending::{GapPolicy, NextRequest, SendQueues};
 use crate::error::{About, Error, ErrorKind, Fate};
 use crate::net::link::Link;
 use crate::net::metadata::Topic;
+use crate::net::reconnect::{ReconnectState, is_retriable};
 use crate::net::session::Session;
-use crate::net::trouble::{Trouble, may_pass};
-use crate::net::{Net, Pause, Stream};
+use crate::net::{Net, Stream, Timer};
 use crate::record::Appended;
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::frame;
@@ -52,14 +52,14 @@ pub(super) struct SendTask<N: Net> {
     /// The unacked batches of each partition, with their numbers in [`SendQueues`].
     unacked: Vec<VecDeque<(u64, Receipt)>>,
     growth: PartitionCount,
-    metadata_timer: Pause,
+    metadata_timer: Timer,
     /// The shard with an outstanding metadata request.
     metadata_from: Option<ShardId>,
     /// Fires no later than the oldest open batch expires.
-    linger_timer: Option<Pause>,
+    linger_timer: Option<Timer>,
     /// Fires once per request timeout, to find unresponsive connections.
-    timeout_timer: Pause,
-    trouble: Trouble,
+    timeout_timer: Timer,
+    reconnect_state: ReconnectState,
     loader: Option<Loader>,
 }
 
@@ -83,11 +83,11 @@ impl<N: Net> SendTask<N> {
             links: Vec::new(),
             unacked: topic.partitions.iter().map(|_| VecDeque::new()).collect(),
             growth: PartitionCount::new(topic.id, topic.partitions.len()),
-            metadata_timer: session.net().pause(METADATA_MAX_AGE),
+            metadata_timer: session.net().timer(METADATA_MAX_AGE),
             metadata_from: None,
             linger_timer: None,
-            timeout_timer: session.net().pause(session.settings().options.request_timeout),
-            trouble: Trouble::default(),
+            timeout_timer: session.net().timer(session.settings().options.request_timeout),
+            reconnect_state: ReconnectState::default(),
             loader,
             session,
         }
@@ -134,7 +134,7 @@ impl<N: Net> SendTask<N> {
     }
 
     fn is_written(&self) -> bool {
-        self.links.iter().all(Link::can_begin)
+        self.links.iter().all(Link::can_queue)
     }
 
     /// Sends a metadata request between two batches, if one is due.
@@ -148,7 +148,7 @@ impl<N: Net> SendTask<N> {
             return Ok(Some(Action::Refresh));
         }
         // If all connections are busy, their responses wake the task.
-        let Some(link) = self.links.iter_mut().find(|link| link.can_begin()) else {
+        let Some(link) = self.links.iter_mut().find(|link| link.can_queue()) else {
             return Ok(None);
         };
         let shard = link.shard();
@@ -176,7 +176,7 @@ impl<N: Net> SendTask<N> {
             self.unacked.push(VecDeque::new());
         }
         self.buffer.add_partitions(added);
-        self.metadata_timer = self.session.net().pause(METADATA_MAX_AGE);
+        self.metadata_timer = self.session.net().timer(METADATA_MAX_AGE);
     }
 
     /// Sends the ready batches, as far as the connections accept them.
@@ -220,7 +220,7 @@ impl<N: Net> SendTask<N> {
         while self.config.linger.is_some()
             && let Some(left) = self.buffer.close_expired(cx)
         {
-            let timer = self.linger_timer.get_or_insert_with(|| self.session.net().pause(left));
+            let timer = self.linger_timer.get_or_insert_with(|| self.session.net().timer(left));
             if timer.as_mut().poll(cx).is_pending() {
                 return;
             }
@@ -301,7 +301,7 @@ impl<N: Net> SendTask<N> {
             let Some(receipt) = self.take_receipt(partition, done.sent.number) else { continue };
             match done.result {
                 Ok(met) => {
-                    self.trouble = Trouble::default();
+                    self.reconnect_state = ReconnectState::default();
                     let (offset, level) = (met.base.map(Offset::get), met.level_met);
                     let pending =
                         self.buffer.complete(&receipt, Ok(BatchAck { base: offset, level }));
@@ -364,8 +364,8 @@ impl<N: Net> SendTask<N> {
     fn check_timeouts(&mut self, cx: &mut Context<'_>) -> Result<(), Lost> {
         let after = self.session.settings().options.request_timeout;
         while self.timeout_timer.as_mut().poll(cx).is_ready() {
-            self.timeout_timer = self.session.net().pause(after);
-            let silent = self.links.iter_mut().filter_map(|link| link.is_silent().then_some(link));
+            self.timeout_timer = self.session.net().timer(after);
+            let silent = self.links.iter_mut().filter_map(|link| link.is_stalled().then_some(link));
             if let Some(link) = silent.last() {
                 return Err(Lost(link.shard(), link.timed_out(Api::Produce, after)));
             }
@@ -388,7 +388,7 @@ impl<N: Net> SendTask<N> {
     fn note_failure(&mut self, cause: Cause) {
         match &mut self.loader {
             Some(loader) => loader.last_error = Some(cause),
-            None => self.trouble.note(cause),
+            None => self.reconnect_state.record_failure(cause),
         }
     }
 
@@ -411,21 +411,23 @@ impl<N: Net> SendTask<N> {
         self.sending.lost(shard); // nothing is in flight without a connection
         loop {
             if let Err(cause) = self.back_off().await {
-                let is_fatal = self.loader.is_some() || !may_pass(&cause);
+                let is_fatal = self.loader.is_some() || !is_retriable(&cause);
                 return self.give_up(cause, is_fatal);
             }
             match self.reattach(shard).await {
                 Ok(()) => return,
-                Err(cause) if may_pass(&cause) => self.note_failure(cause),
+                Err(cause) if is_retriable(&cause) => self.note_failure(cause),
                 Err(cause) => return self.give_up(cause, true),
             }
         }
     }
 
     async fn back_off(&mut self) -> Result<(), Cause> {
-        let Some(loader) = &mut self.loader else { return self.trouble.pause(&self.session).await };
+        let Some(loader) = &mut self.loader else {
+            return self.reconnect_state.back_off(&self.session).await;
+        };
         let delay = loader.next_attempt(self.config.is_idempotent)?;
-        self.session.net().pause(delay).await;
+        self.session.net().timer(delay).await;
         Ok(())
     }
 
@@ -490,7 +492,7 @@ impl<N: Net> SendTask<N> {
             }
             moved.push(*owner);
         }
-        self.session.hang_up();
+        self.session.close_pooled();
         self.sending.moved(shard, &moved);
         let shards: Vec<ShardId> = self.sending.shards().collect();
         self.links.retain(|link| shards.contains(&link.shard()));
@@ -513,7 +515,7 @@ impl<N: Net> SendTask<N> {
         let error = Error::because(cause, Fate::NotAppended, About::Topic(&self.topic));
         self.emit(LoadEvent::GaveUp(&error));
         self.buffer.fail_from(0, &error, is_fatal);
-        self.trouble = Trouble::default();
+        self.reconnect_state = ReconnectState::default();
     }
 }
 

@@ -8,7 +8,7 @@ use super::connection::{Connection, Options, ServerInfo};
 use super::error::Error;
 use super::metadata::Metadata;
 use crate::net::blocking::{BlockingNet, block_on};
-use crate::net::session::{RetryPolicy, Session, Settings};
+use crate::net::session::{RetryPolicy, Session, SessionConfig};
 use ringlog_wire::protocol::metadata::PartitionMeta;
 use ringlog_wire::protocol::{Message, Request};
 use ringlog_wire::types::ShardId;
@@ -43,7 +43,7 @@ impl Client {
         backoff: Backoff,
         tell: &mut dyn FnMut(&str),
     ) -> Result<Client, Error> {
-        let settings = Settings { options, reconnect: Duration::ZERO, tell: |_| {} };
+        let settings = SessionConfig { options, reconnect: Duration::ZERO, tell: |_| {} };
         let (mut attempts, mut began) = (0, Some(Instant::now()));
         let session = loop {
             attempts += 1;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use ringlog_kafka::messages::OffsetFetchRequest;
-use ringlog_kafka::{ApiKey, Ask, Head};
+use ringlog_kafka::{ApiKey, ApiRequest, RequestHead};
 
 use super::{RESTART_TIMEOUT, ServerArgs};
 use crate::cli::{Failure, interrupt};
@@ -51,7 +51,7 @@ impl CoordinatorClient {
         loop {
             let Err(error) = self.try_call(request, within) else { return Ok(()) };
             let is_late = self.lost_at.get_or_insert_with(Instant::now).elapsed() > RESTART_TIMEOUT;
-            if !error.may_pass() || is_late || interrupt::is_requested() {
+            if !error.is_retriable() || is_late || interrupt::is_requested() {
                 return Err(error);
             }
             std::thread::sleep(RECONNECT_EVERY);
@@ -67,7 +67,7 @@ impl CoordinatorClient {
         Ok(())
     }
 
-    pub fn ask<R: Ask>(&mut self, request: R) -> Result<R::Response, Failure> {
+    pub fn ask<R: ApiRequest>(&mut self, request: R) -> Result<R::Response, Failure> {
         // Later versions of these two identify topics by id and batch several groups.
         let version = match R::API {
             ApiKey::OffsetCommit | ApiKey::OffsetFetch => 7,
@@ -75,7 +75,7 @@ impl CoordinatorClient {
         };
         let waits = matches!(R::API, ApiKey::JoinGroup | ApiKey::SyncGroup);
         let within = if waits { JOIN_TIMEOUT } else { self.connection.request_timeout() };
-        let head = Head { api: R::API, version, correlation: 0 };
+        let head = RequestHead { api: R::API, version, correlation: 0 };
         self.call(&GroupsFrame(&head.request("ringlog", &request.into()).bytes), within)?;
         let response = head.read_response(self.connection.body())?;
         Ok(response.try_into().unwrap_or_else(|_| unreachable!("it was read as this API's")))

@@ -39,7 +39,7 @@ pub(super) struct ReadError {
 impl From<Error> for ReadError {
     fn from(error: Error) -> ReadError {
         let offline = error.partition().filter(|_| is_storage_error(&error));
-        ReadError { is_retriable: error.may_pass(), offline, message: failed(error).0 }
+        ReadError { is_retriable: error.is_retriable(), offline, message: failed(error).0 }
     }
 }
 
@@ -232,7 +232,7 @@ impl TopicReader<'_> {
                 }
                 Err(error) if is_storage_error(&error) => {}
                 // The server may be restarting.
-                Err(error) if error.may_pass() && probed_at.elapsed() < RESTART_TIMEOUT => {
+                Err(error) if error.is_retriable() && probed_at.elapsed() < RESTART_TIMEOUT => {
                     return Ok(any);
                 }
                 Err(error) => return Err(error),
@@ -268,7 +268,9 @@ impl TopicReader<'_> {
                     self.offline.add(partition, &failed(error).0)
                 }
                 // The consumer reports a topic or server that is gone.
-                Err(error) if error.kind() == ErrorKind::NoSuchTopic || error.may_pass() => break,
+                Err(error) if error.kind() == ErrorKind::NoSuchTopic || error.is_retriable() => {
+                    break;
+                }
                 Err(error) => return Err(error),
             }
             self.next_partition = partition.checked_add(1);

@@ -178,7 +178,7 @@ impl<'a> Feed<'a> {
                 self.tally.lock().start_producer(self.line + 1, &destinations.partitions, None);
                 (self.producer, self.destinations) = (producer, destinations);
             }
-            Err(error) if error.may_pass() => {
+            Err(error) if error.is_retriable() => {
                 let message = format!("added partitions are not used yet: {}", failed(error).0);
                 self.bar.suspend(|| eprint_line(&message));
                 self.tally.lock().clear_fatal();

@@ -141,7 +141,7 @@ fn a_reconnect_that_reaches_another_server_is_an_error() {
         client.delete_records("t", 0, 0).unwrap_err(),
         client.delete_topic("other").unwrap_err(),
     ] {
-        assert!(error.kind() == ErrorKind::WrongServer && !error.may_pass(), "{error:?}");
+        assert!(error.kind() == ErrorKind::WrongServer && !error.is_retriable(), "{error:?}");
     }
     raw_producer.send(None, Some(b"astray"), &[], 1).unwrap();
     let plain = ProducerOptions { idempotent: false, ..ProducerOptions::default() };
@@ -151,7 +151,7 @@ fn a_reconnect_that_reaches_another_server_is_an_error() {
         raw.roll("t", 0).unwrap_err(),
     ] {
         assert!(error.to_string().contains("another server answers here now"), "{error}");
-        assert!(!error.may_pass());
+        assert!(!error.is_retriable());
     }
     assert_eq!(records_in(&second, "other"), 0);
 }

@@ -284,7 +284,7 @@ fn the_fate_of_failed_records_is_never_wrong() {
         proxy.mute.store(true, Ordering::SeqCst);
         let error = send(&mut producer, "perhaps").await.unwrap_err();
         assert_eq!(error.fate(), Fate::Unknown, "{error}");
-        assert!(error.may_pass(), "{error}");
+        assert!(error.is_retriable(), "{error}");
         running.stop().unwrap();
         let error = send(&mut producer, "never").await.unwrap_err();
         assert_eq!(error.fate(), Fate::NotAppended, "{error}");

@@ -8,42 +8,42 @@ use super::session::Session;
 use crate::core::error::Error;
 
 /// The longest delay between two attempts.
-const PAUSE_MAX: Duration = Duration::from_secs(1);
+const DELAY_MAX: Duration = Duration::from_secs(1);
 
 /// The reconnect attempts since the last successful request.
 #[derive(Default)]
-pub struct Trouble {
+pub struct ReconnectState {
     since: Option<Instant>,
     attempts: u32,
     last: Option<Error>,
 }
 
-impl Trouble {
+impl ReconnectState {
     /// Records why a connection was lost or could not be opened.
-    pub fn note(&mut self, cause: Error) {
+    pub fn record_failure(&mut self, cause: Error) {
         self.last = Some(cause);
     }
 
     /// Waits before the next attempt. Returns the last error once the reconnect deadline has
     /// passed.
-    pub async fn pause<N: Net>(&mut self, session: &Session<N>) -> Result<(), Error> {
+    pub async fn back_off<N: Net>(&mut self, session: &Session<N>) -> Result<(), Error> {
         let since = *self.since.get_or_insert_with(Instant::now);
         if since.elapsed() >= session.settings().reconnect
             && let Some(cause) = self.last.take()
         {
             return Err(cause);
         }
-        let backoff = Backoff { cap: PAUSE_MAX, attempts_max: u32::MAX, ..Backoff::default() };
-        let delay = backoff.delay(self.attempts).unwrap_or(PAUSE_MAX);
+        let backoff = Backoff { cap: DELAY_MAX, attempts_max: u32::MAX, ..Backoff::default() };
+        let delay = backoff.delay(self.attempts).unwrap_or(DELAY_MAX);
         self.attempts += 1;
         if !delay.is_zero() {
-            session.net().pause(delay).await;
+            session.net().timer(delay).await;
         }
         Ok(())
     }
 }
 
 /// True if another attempt may succeed.
-pub fn may_pass(cause: &Error) -> bool {
+pub fn is_retriable(cause: &Error) -> bool {
     cause.asks_to_reconnect() || matches!(cause, Error::TimedOut { .. })
 }
