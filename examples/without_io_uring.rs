@@ -17,7 +17,7 @@ fn main() -> ExitCode {
         return ExitCode::from(2);
     };
     let mut command = Command::new(&program);
-    confine::without_ring(command.args(args), libc::EPERM);
+    confine::without_io_uring(command.args(args), libc::EPERM);
     eprintln!("{}: {}", program.display(), command.exec());
     ExitCode::FAILURE
 }

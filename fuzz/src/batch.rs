@@ -30,7 +30,7 @@ pub fn run(input: &[u8]) {
     let Some((&bits, bytes)) = input.split_first() else { return };
     let mut bytes = bytes.to_vec();
     if bits & 16 != 0 {
-        make_true(&mut bytes);
+        fix_checksums(&mut bytes);
     }
     stored(&bytes);
     produced(&bytes, &limits(bits));
@@ -38,7 +38,7 @@ pub fn run(input: &[u8]) {
 
 /// Corrects the length and the CRC of a single batch. Otherwise most inputs would be refused for
 /// them, and the code behind these checks would hardly be tested.
-fn make_true(bytes: &mut [u8]) {
+fn fix_checksums(bytes: &mut [u8]) {
     if bytes.len() >= HEADER_LEN {
         let length = (bytes.len() - LENGTH_PREFIX) as i32;
         bytes[8..12].copy_from_slice(&length.to_be_bytes());

@@ -80,7 +80,7 @@ fn unpack(input: &[u8]) -> Option<(Head, Files)> {
     Some((Head { bits, recovery_point, log_start }, files))
 }
 
-fn make_true(log: &mut [u8]) {
+fn fix_checksums(log: &mut [u8]) {
     let found: Vec<(usize, usize)> =
         scan(log).map(|found| (found.pos, found.bytes.len())).collect();
     for (pos, len) in found {
@@ -94,7 +94,7 @@ fn planted(head: &Head, files: &[(String, Vec<u8>)]) -> World {
     for (name, bytes) in files {
         let mut bytes = bytes.clone();
         if head.bits & 2 != 0 && name.ends_with(".log") {
-            make_true(&mut bytes);
+            fix_checksums(&mut bytes);
         }
         world.write_file_durably(log_dir().join(name), bytes);
     }

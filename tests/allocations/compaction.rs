@@ -27,7 +27,7 @@ use ringlog::shard::mailbox::{
 use ringlog::types::{Handle, ShardId};
 
 use crate::counting::measured;
-use crate::support::said::warnings;
+use crate::support::log_capture::warnings;
 
 /// The cleaner's share in a cgroup of 128 MiB.
 const MEMORY_BYTES: usize = 8 << 20;

@@ -42,15 +42,15 @@ unsafe impl GlobalAlloc for Counting {
 static ALLOCATOR: Counting = Counting;
 
 /// The allocations of a measured closure.
-pub struct Asked {
+pub struct Allocations {
     /// The most bytes held at one time, beyond what was held before the work began.
     pub peak_bytes: isize,
     pub calls: usize,
 }
 
-pub fn measured<T>(work: impl FnOnce() -> T) -> (T, Asked) {
+pub fn measured<T>(work: impl FnOnce() -> T) -> (T, Allocations) {
     let (live, calls) = (LIVE.get(), CALLS.get());
     PEAK.set(live);
     let result = work();
-    (result, Asked { peak_bytes: PEAK.get() - live, calls: CALLS.get() - calls })
+    (result, Allocations { peak_bytes: PEAK.get() - live, calls: CALLS.get() - calls })
 }

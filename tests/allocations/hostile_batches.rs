@@ -2,7 +2,7 @@
 //! and an uncompressed batch is checked without any allocation. These tests are in a file of their
 //! own because it counts the allocations of its process.
 
-use crate::counting::{Asked, measured};
+use crate::counting::{Allocations, measured};
 use crate::support;
 use crate::support::Driver;
 use crate::support::limits::{LIMITS as USUAL, NOW};
@@ -63,7 +63,7 @@ fn a_hostile_record_count_costs_no_memory() {
             hostile[LAST_OFFSET_DELTA..LAST_OFFSET_DELTA + 4]
                 .copy_from_slice(&i32::to_be_bytes(last_delta));
             batch::reseal(&mut hostile).expect("whole");
-            let ((), Asked { peak_bytes: peak, .. }) =
+            let ((), Allocations { peak_bytes: peak, .. }) =
                 measured(|| read_everywhere(&hostile, &mut scratch));
             assert!(peak < MIB, "{codec:?}, count {count}: {peak} bytes");
         }
@@ -81,7 +81,7 @@ fn a_hostile_header_count_costs_no_memory() {
             let mut payload = Vec::new();
             codec::compress(codec, None, &record, &mut payload).expect("compresses");
             let hostile = batch_around(codec, &payload);
-            let ((), Asked { peak_bytes: peak, .. }) =
+            let ((), Allocations { peak_bytes: peak, .. }) =
                 measured(|| read_everywhere(&hostile, &mut scratch));
             assert!(peak < MIB, "{codec:?}: {peak} bytes");
         }
@@ -96,18 +96,18 @@ fn an_uncompressed_batch_is_checked_without_an_allocation() {
     }
     let mut bytes = builder.finish(Codec::None, None).expect("plain").to_vec();
     let mut scratch = Scratch::new();
-    let (checked, Asked { calls, .. }) =
+    let (checked, Allocations { calls, .. }) =
         measured(|| check_produce(&mut bytes, &LIMITS, &mut scratch));
     assert!(checked.is_ok());
     assert_eq!(calls, 0);
     bytes[100] ^= 1;
-    let (refused, Asked { calls, .. }) =
+    let (refused, Allocations { calls, .. }) =
         measured(|| check_produce(&mut bytes, &LIMITS, &mut scratch));
     assert_eq!(refused.map_err(|refused| refused.code()), Err(ErrorCode::CorruptMessage));
     assert_eq!(calls, 0, "nor is a broken one refused with one");
 
     builder.reset();
-    let ((), Asked { calls, .. }) = measured(|| {
+    let ((), Allocations { calls, .. }) = measured(|| {
         for i in 0..1000 {
             builder.append(Some(b"key"), Some(&[7; 100]), &[(b"header", Some(b"x"))], NOW + i);
         }
@@ -144,13 +144,13 @@ fn batches_that_expand_too_much_are_refused_in_bounded_memory() {
         let payload = bomb(codec);
         let mut bytes = batch_around(codec, &payload);
         assert!(bytes.len() < 2 << 20, "{codec:?}: {}", bytes.len());
-        let (refused, Asked { peak_bytes: peak, .. }) =
+        let (refused, Allocations { peak_bytes: peak, .. }) =
             measured(|| check_produce(&mut bytes, &limits, &mut scratch));
         let code = refused.expect_err("refused").code();
         assert_eq!(code, ErrorCode::MessageTooLarge, "{codec:?}");
         assert!(peak < MIB, "{codec:?}: {peak} bytes");
         let mut out = Vec::new();
-        let (read, Asked { peak_bytes: peak, .. }) = measured(|| {
+        let (read, Allocations { peak_bytes: peak, .. }) = measured(|| {
             codec::decompress(codec, &payload, 4 << 20, &mut Workspace::new(), &mut out)
         });
         assert!(read.is_err());
@@ -166,7 +166,7 @@ fn batches_that_expand_too_much_are_refused_in_bounded_memory() {
 fn stored_batches_that_expand_too_much_cost_bounded_memory() {
     for codec in [Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd] {
         let bomb = batch_around(codec, &bomb(codec));
-        let ((), Asked { peak_bytes: peak, .. }) = measured(|| {
+        let ((), Allocations { peak_bytes: peak, .. }) = measured(|| {
             let mut walk = Walk::new(&bomb[..]).expect("a slice");
             let Some(Item::Batch(batch)) = walk.next_item().expect("a slice") else {
                 panic!("a batch")
@@ -182,7 +182,7 @@ fn stored_batches_that_expand_too_much_cost_bounded_memory() {
         world.write_file_durably(log, [&bomb[..], &behind].concat());
         let params = support::params(LogConfig::default());
         let mut driver = Driver::open_with(&world, world.engine(), params).expect("it opens");
-        let (found, Asked { peak_bytes: peak, .. }) =
+        let (found, Allocations { peak_bytes: peak, .. }) =
             measured(|| driver.by_time(TimeQuery::AtOrAfter(NOW)).expect("it answers"));
         assert_eq!(found, Some((support::offset(1), NOW + 5)), "{codec:?}");
         assert!(peak < 3 * 64 * MIB + 8 * MIB, "{codec:?}: {peak} bytes to look for a time");
@@ -217,7 +217,7 @@ fn declared_sizes_are_not_allocated() {
         (Codec::Lz4, lz4(5)),
     ] {
         let mut bytes = batch_around(codec, &payload);
-        let (refused, Asked { peak_bytes: peak, .. }) =
+        let (refused, Allocations { peak_bytes: peak, .. }) =
             measured(|| check_produce(&mut bytes, &lax, &mut scratch));
         assert_eq!(refused.expect_err("refused").code(), ErrorCode::InvalidRecord, "{codec:?}");
         assert!(peak < MIB, "{codec:?}: {peak} bytes");

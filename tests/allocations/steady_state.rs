@@ -17,7 +17,7 @@ use ringlog::types::{AckLevel, Micros};
 const ROUNDS: u64 = 1500;
 
 /// Buffers that every round uses, made before the count begins.
-struct Hands {
+struct Buffers {
     sink: OpSink,
     ops: Vec<(LocalTag, Op)>,
     acks: Vec<LogAck>,
@@ -25,19 +25,19 @@ struct Hands {
 }
 
 /// Writes, flushes and acks everything that is staged.
-fn round(driver: &mut Driver, hands: &mut Hands) {
+fn round(driver: &mut Driver, buffers: &mut Buffers) {
     for _ in 0..6 {
-        hands.at += 1;
-        driver.log.plan(Micros(hands.at), &mut hands.sink);
-        hands.ops.extend(hands.sink.drain());
-        for (tag, op) in hands.ops.drain(..) {
+        buffers.at += 1;
+        driver.log.plan(Micros(buffers.at), &mut buffers.sink);
+        buffers.ops.extend(buffers.sink.drain());
+        for (tag, op) in buffers.ops.drain(..) {
             let outcome = match &op {
                 Op::Write { bufs, .. } => Outcome::Bytes(bufs.len() as u32),
                 _ => Outcome::Nothing,
             };
-            driver.log.on_done(tag, op, Ok(outcome), Micros(hands.at));
+            driver.log.on_done(tag, op, Ok(outcome), Micros(buffers.at));
         }
-        driver.log.drain_acks(&mut hands.acks);
+        driver.log.drain_acks(&mut buffers.acks);
     }
 }
 
@@ -67,7 +67,8 @@ fn nothing_is_allocated(config: LogConfig) {
     let first =
         driver.append_acked(&batch(&[b"opens the file"], Codec::None, 1), AckLevel::Durable);
     first.unwrap().result.unwrap();
-    let mut hands = Hands { sink: OpSink::new(), ops: Vec::new(), acks: Vec::new(), at: 1_000_000 };
+    let mut buffers =
+        Buffers { sink: OpSink::new(), ops: Vec::new(), acks: Vec::new(), at: 1_000_000 };
     let sent = batch(&[b"a record"], Codec::None, 1);
     let (mut counted, mut peak_bytes) = (0, 0);
     for i in 0..ROUNDS {
@@ -83,9 +84,9 @@ fn nothing_is_allocated(config: LogConfig) {
         let ((), asked) = measured(|| {
             for one in batches {
                 let waiter = Waiter(i);
-                driver.log.append(one, AckLevel::Policy, waiter, Micros(hands.at), 0).unwrap();
+                driver.log.append(one, AckLevel::Policy, waiter, Micros(buffers.at), 0).unwrap();
             }
-            round(&mut driver, &mut hands);
+            round(&mut driver, &mut buffers);
             let end = driver.log.high_watermark();
             let mut lookup = OffsetLookup::new(offset(end.get() - 1), 1 << 20, true);
             let found = lookup.step(&mut driver.log, None);
@@ -95,8 +96,8 @@ fn nothing_is_allocated(config: LogConfig) {
             counted += asked.calls;
             peak_bytes = peak_bytes.max(asked.peak_bytes);
         }
-        assert_eq!(hands.acks.len(), 12, "every append is acked");
-        hands.acks.clear();
+        assert_eq!(buffers.acks.len(), 12, "every append is acked");
+        buffers.acks.clear();
     }
     assert_eq!(driver.log.durable_end(), offset(1 + ROUNDS as i64 * 12));
     assert_eq!(

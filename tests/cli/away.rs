@@ -125,7 +125,7 @@ fn a_key_whose_partition_is_away_ends_the_run_and_says_how_to_go_on() {
     assert!(error.contains(&format!("partition {}", partition(away))), "{error}");
     assert!(error.contains("5 records before it are in the log"), "{error}");
     disks.bring_back();
-    let (code, told, error) = disks.server.run_told(&error);
+    let (code, told, error) = disks.server.run_suggested(&error);
     assert_eq!(code, 0, "{error}");
     assert!(told.contains("records acked: 2, "), "{told}");
 }

@@ -16,7 +16,7 @@ use ringlog::format::name::{FileKind, FileState, SegmentFile};
 
 use serde_json::Value;
 
-use super::{golden, ringlog, told};
+use super::{golden, output_of, ringlog};
 use crate::support::golden::TOPICS;
 
 /// Names of a partition's segment files of these kinds, in order, as arguments relative to the data
@@ -70,7 +70,7 @@ fn compare(state: &str, flag: &str, args: &[&str], kinds: &[FileKind]) {
         for file in files(state, topic, kinds) {
             let mut command = ringlog();
             command.current_dir(golden(state)).args(["dump", &file]).args(args);
-            let (code, stdout, stderr) = told(&command.output().expect("runs"));
+            let (code, stdout, stderr) = output_of(&command.output().expect("runs"));
             assert_eq!(code, 0, "{file}: {stderr}");
             ours += &as_kafka(&golden(state), &stdout, &stderr);
         }
@@ -118,7 +118,7 @@ fn old_formats_print_as_kafkas_tool_prints_them() {
         let file = format!("./{set}/00000000000000000000.log");
         let mut command = ringlog();
         command.current_dir(&root).args(["dump", &file]).args(args);
-        let (code, stdout, stderr) = told(&command.output().expect("runs"));
+        let (code, stdout, stderr) = output_of(&command.output().expect("runs"));
         assert_eq!(code, 0, "{set}: {stderr}");
         let looks_empty = stderr.contains("records: 0") && !stderr.contains("compressed sets");
         assert!(!looks_empty, "records look lost: {stderr}");
@@ -151,7 +151,7 @@ fn damaged(dir: &Path, bytes: &[u8]) -> PathBuf {
 }
 
 fn dump(path: &Path, args: &[&str]) -> (i32, String, String) {
-    told(&ringlog().arg("dump").arg(path).args(args).output().expect("runs"))
+    output_of(&ringlog().arg("dump").arg(path).args(args).output().expect("runs"))
 }
 
 #[test]

@@ -6,11 +6,11 @@ use std::path::Path;
 use ringlog::format::batch;
 use serde_json::Value;
 
-use super::{golden, ringlog, told};
+use super::{golden, output_of, ringlog};
 use crate::support::golden::{TOPICS, copy_dir};
 
 fn explore(dir: &Path, args: &[&str]) -> (i32, String, String) {
-    told(&ringlog().arg("explore").arg(dir).args(args).output().expect("runs"))
+    output_of(&ringlog().arg("explore").arg(dir).args(args).output().expect("runs"))
 }
 
 fn json(dir: &Path, args: &[&str]) -> Value {

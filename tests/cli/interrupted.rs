@@ -5,7 +5,7 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, Command, Stdio};
 
 use super::server::Server;
-use crate::support::confine::hearing;
+use crate::support::confine::with_default_signal;
 
 const SIGINT: i32 = 2;
 const SIGTERM: i32 = 15;
@@ -13,7 +13,7 @@ const SIGTERM: i32 = 15;
 fn spawn(server: &Server, args: &[&str]) -> Child {
     let mut command = server.command(args);
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    hearing(&mut command, SIGINT);
+    with_default_signal(&mut command, SIGINT);
     command.spawn().expect("runs")
 }
 
@@ -97,7 +97,7 @@ fn an_interrupted_consumer_says_where_the_next_run_begins() {
         let (_, error) = ended_by(consumer, SIGINT);
         let printed = String::from_utf8(first).expect("text");
         assert!(printed.len() < all.len(), "it ended before the log did");
-        let (code, rest, error) = server.run_told(&error);
+        let (code, rest, error) = server.run_suggested(&error);
         assert_eq!(code, 0, "{error}");
         let mut lines: Vec<&str> = printed.lines().chain(rest.lines()).collect();
         lines.sort_unstable();
@@ -133,7 +133,7 @@ fn an_interrupted_check_says_how_far_it_got() {
     }
     let mut command = Command::new(env!("CARGO_BIN_EXE_ringlog"));
     command.arg("verify").arg(dir.path()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    hearing(&mut command, SIGINT);
+    with_default_signal(&mut command, SIGINT);
     let mut verify = command.spawn().expect("runs");
     let mut out = verify.stdout.take().expect("piped");
     out.read_exact(&mut [0]).expect("a finding");

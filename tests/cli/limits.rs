@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use super::{ringlog, told};
+use super::{output_of, ringlog};
 
 const LIMIT: u64 = 256;
 const TOPICS: usize = 5;
@@ -47,7 +47,9 @@ fn limited(dir: &Path) -> (Guard, Vec<String>) {
 
 fn ask(address: &str, args: &[&str], input: &Path) -> (i32, String, String) {
     let file = std::fs::File::open(input).expect("opens");
-    told(&ringlog().args(args).env("RINGLOG_SERVER", address).stdin(file).output().expect("runs"))
+    output_of(
+        &ringlog().args(args).env("RINGLOG_SERVER", address).stdin(file).output().expect("runs"),
+    )
 }
 
 /// True if the server has closed this idle connection.

@@ -3,8 +3,8 @@
 use std::io::Write;
 use std::process::{Child, Stdio};
 
+use super::output_of;
 use super::server::Server;
-use super::told;
 
 fn lines(from: u64, to: u64) -> String {
     (from..to).map(|number| format!("line {number} of a file that is sent\n")).collect()
@@ -23,7 +23,7 @@ fn put(producer: &mut Child, text: &str) {
 
 fn ended(mut producer: Child) -> (i32, String, String) {
     drop(producer.stdin.take());
-    told(&producer.wait_with_output().expect("ends"))
+    output_of(&producer.wait_with_output().expect("ends"))
 }
 
 /// The number that follows `what` in a text.

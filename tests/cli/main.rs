@@ -41,12 +41,12 @@ fn ringlog() -> Command {
 }
 
 /// The exit code, standard output and standard error of a command.
-fn told(output: &Output) -> (i32, String, String) {
+fn output_of(output: &Output) -> (i32, String, String) {
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let code = output.status.code().expect("ended by itself");
     (code, text(&output.stdout), text(&output.stderr))
 }
 
 fn run(args: &[&str]) -> (i32, String, String) {
-    told(&ringlog().args(args).output().expect("runs"))
+    output_of(&ringlog().args(args).output().expect("runs"))
 }

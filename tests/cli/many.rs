@@ -4,8 +4,8 @@
 use std::io::Write;
 use std::process::Stdio;
 
+use super::output_of;
 use super::server::Server;
-use super::told;
 
 #[test]
 fn more_partitions_than_connections_are_written_and_read() {
@@ -59,7 +59,7 @@ fn partitions_keep_their_order_where_they_move_to_another_shard() {
     server.wait_for("t", 1_000);
     server.kill();
     server.restart_with(&[]);
-    let (code, summary, error) = told(&sending.wait_with_output().expect("ends"));
+    let (code, summary, error) = output_of(&sending.wait_with_output().expect("ends"));
     assert_eq!(code, 0, "{error}");
     assert!(summary.contains("records acked: 60000, "), "{summary}");
     assert!(error.contains("connected again"), "{error}");
@@ -109,7 +109,7 @@ fn many_partitions_are_written_in_bounded_memory() {
         }
     }
     drop(input);
-    let (code, summary, error) = told(&producer.wait_with_output().expect("ends"));
+    let (code, summary, error) = output_of(&producer.wait_with_output().expect("ends"));
     assert_eq!(code, 0, "{error}");
     assert!(summary.contains("records acked: 2500, "), "{summary}");
     assert!(summary.contains("partitions written: 500 of 500"), "{summary}");

@@ -9,7 +9,7 @@ use ringlog::format::batch::{self, Codec};
 use ringlog::format::builder::BatchBuilder;
 use serde_json::Value;
 
-use super::{golden, ringlog, told};
+use super::{golden, output_of, ringlog};
 use crate::support::golden::copy_dir;
 
 /// Makes the page of a partition. Returns it with the data inside.
@@ -17,7 +17,7 @@ fn page(dir: &Path, args: &[&str]) -> (String, Value) {
     let out = tempfile::tempdir().expect("a directory");
     let file = out.path().join("page.html");
     let mut command = ringlog();
-    let (code, stdout, stderr) = told(
+    let (code, stdout, stderr) = output_of(
         &command.arg("explore").arg(dir).args(args).arg("--html").arg(&file).output().unwrap(),
     );
     assert_eq!((code, stderr.as_str()), (0, ""), "{stdout}");

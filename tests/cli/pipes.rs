@@ -3,7 +3,7 @@
 use std::process::{Command, Stdio};
 
 use super::server::Server;
-use super::{ringlog, told};
+use super::{output_of, ringlog};
 
 /// A pipe whose reader is closed.
 fn closed() -> Stdio {
@@ -15,7 +15,7 @@ fn closed() -> Stdio {
 /// The exit code and standard error of a command whose standard output nobody reads.
 fn unread(command: &mut Command) -> (i32, String) {
     let output = command.stdin(Stdio::null()).stdout(closed()).stderr(Stdio::piped()).output();
-    let (code, _, error) = told(&output.expect("runs"));
+    let (code, _, error) = output_of(&output.expect("runs"));
     (code, error)
 }
 
@@ -82,5 +82,5 @@ fn every_command_ends_quietly_when_nobody_reads_its_output() {
 fn a_failure_that_nobody_reads_is_still_an_exit_code() {
     let mut command = ringlog();
     let output = command.args(["dump", "/no/such/file"]).stdout(closed()).stderr(closed()).output();
-    assert_eq!(told(&output.expect("runs")).0, 1);
+    assert_eq!(output_of(&output.expect("runs")).0, 1);
 }

@@ -8,13 +8,13 @@ use ringlog::format::snapshot;
 use ringlog::io::lock::{DirLock, WithoutLocks};
 use tempfile::TempDir;
 
-use super::{golden, ringlog, told};
+use super::{golden, output_of, ringlog};
 use crate::support::golden::{TOPICS, copy_dir};
 
 fn rebuild(dir: &Path, args: &[&str]) -> (i32, String, String) {
     let mut command = ringlog();
     command.arg("index-rebuild").arg(dir).args(["--index-interval-bytes", "512"]);
-    told(&command.args(["--segment-index-bytes", "1200"]).args(args).output().expect("runs"))
+    output_of(&command.args(["--segment-index-bytes", "1200"]).args(args).output().expect("runs"))
 }
 
 fn copy() -> (TempDir, PathBuf) {
@@ -74,7 +74,7 @@ fn everything_rebuilt_from_nothing_equals_the_brokers_bytes() {
         }
         assert_eq!(fs::read(partition.join("partition.metadata")).expect("it"), logs);
     }
-    let verified = told(&ringlog().arg("verify").arg(&to).output().expect("runs"));
+    let verified = output_of(&ringlog().arg("verify").arg(&to).output().expect("runs"));
     assert_eq!(verified.0, 0, "{}", verified.1);
 }
 
@@ -133,7 +133,7 @@ fn the_topics_settings_are_used() {
     fs::write(to.join("ringlog-topics.toml"), text).expect("written");
     let run = |args: &[&str]| {
         let mut command = ringlog();
-        told(&command.arg("index-rebuild").arg(&partition).args(args).output().expect("runs"))
+        output_of(&command.arg("index-rebuild").arg(&partition).args(args).output().expect("runs"))
     };
     let (code, _, stderr) = run(&[]);
     assert_eq!(code, 0, "{stderr}");

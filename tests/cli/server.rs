@@ -6,7 +6,7 @@ use std::process::{Child, Command, Stdio};
 
 use ringlog::format::batch;
 
-use super::{ringlog, told};
+use super::{output_of, ringlog};
 
 pub struct Server {
     child: Child,
@@ -67,7 +67,7 @@ impl Server {
     }
 
     pub fn run(&self, args: &[&str]) -> (i32, String, String) {
-        told(&self.command(args).output().expect("runs"))
+        output_of(&self.command(args).output().expect("runs"))
     }
 
     /// Runs a command that must succeed, and returns its standard output.
@@ -82,17 +82,17 @@ impl Server {
         let path = self.path("input");
         std::fs::write(&path, input).expect("written");
         let file = std::fs::File::open(&path).expect("opens");
-        told(&self.command(args).stdin(file).output().expect("runs"))
+        output_of(&self.command(args).stdin(file).output().expect("runs"))
     }
 
     /// Runs the command that another one printed after "To go on", in a shell, as a user does who
     /// copies it.
-    pub fn run_told(&self, error: &str) -> (i32, String, String) {
+    pub fn run_suggested(&self, error: &str) -> (i32, String, String) {
         let (_, behind) = error.split_once("To go on").expect("it says how to go on");
         let command = behind.split('`').nth(1).expect("a command");
         let mut shell = Command::new("sh");
         shell.args(["-c", command]).env("RINGLOG_SERVER", &self.address);
-        told(&shell.output().expect("runs"))
+        output_of(&shell.output().expect("runs"))
     }
 
     /// All values of a topic, each followed by a newline.

@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::process::Stdio;
 
-use super::{ringlog, told};
+use super::{output_of, ringlog};
 
 /// Listens on a free port and hands every connection to `serve`.
 fn stranger(serve: impl Fn(TcpStream) + Send + 'static) -> String {
@@ -56,7 +56,7 @@ fn who_answers_in_another_protocol_is_named() {
     ] {
         for args in [&["topic", "list"][..], &["consume", "t"]] {
             let output = ringlog().args(args).args(["--server", address]).output().expect("runs");
-            let (code, _, error) = told(&output);
+            let (code, _, error) = output_of(&output);
             assert_eq!(code, 1);
             assert!(
                 error.contains(address.as_str()) && error.contains(wanted),

@@ -11,13 +11,13 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use super::server::Server;
-use super::{golden, ringlog, told};
+use super::{golden, output_of, ringlog};
 use crate::support::golden::copy_dir;
 
 const LOG: &str = "00000000000000000000.log";
 
 fn verify(dir: &Path, args: &[&str]) -> (i32, String, String) {
-    told(&ringlog().arg("verify").arg(dir).args(args).output().expect("runs"))
+    output_of(&ringlog().arg("verify").arg(dir).args(args).output().expect("runs"))
 }
 
 /// All findings that `ringlog verify --json` prints for a directory.
@@ -202,7 +202,7 @@ fn verify_finds_what_keeps_the_server_from_starting() {
         assert!(effect.contains("server does not start"), "{name}: {effect}");
         let mut serve = ringlog();
         serve.args(["serve", "--listen", "127.0.0.1:0", "--shards", "1", "--data-dir"]).arg(&to);
-        let (code, _, stderr) = told(&serve.output().expect("it ends"));
+        let (code, _, stderr) = output_of(&serve.output().expect("it ends"));
         assert_eq!(code, 1, "{name}: {stderr}");
         assert!(stderr.lines().any(|line| line.contains(name)), "{name}: {stderr}");
     }
@@ -346,7 +346,7 @@ fn torn_logs_are_found_and_dumped_to_their_end() {
             fs::copy(log.path(), partition.join(log.file_name())).expect("copied");
             if log.path().extension().is_some_and(|e| e == "log") {
                 let dump = ringlog().arg("dump").arg(log.path()).output().expect("runs");
-                let (_, stdout, stderr) = told(&dump);
+                let (_, stdout, stderr) = output_of(&dump);
                 assert!(stderr.contains("logs: 1"), "{stderr}");
                 assert!(stdout.lines().count() > 2);
             }
@@ -373,7 +373,7 @@ fn cuts_are_listed_and_removed_on_demand() {
 
     let cuts = |args: &[&str]| {
         let mut command = ringlog();
-        told(&command.current_dir(&to).arg("cuts").args(args).output().expect("runs"))
+        output_of(&command.current_dir(&to).arg("cuts").args(args).output().expect("runs"))
     };
     let (code, stdout, _) = cuts(&["list", "."]);
     assert_eq!(code, 0);
@@ -411,11 +411,11 @@ fn a_servers_own_directory_is_sound_while_it_runs_and_after_a_kill() {
     }
     assert_eq!(findings(&dir), Vec::<Value>::new(), "running");
     let (code, _, stderr) =
-        told(&ringlog().arg("index-rebuild").arg(dir.join("t-0")).output().expect("runs"));
+        output_of(&ringlog().arg("index-rebuild").arg(dir.join("t-0")).output().expect("runs"));
     assert!(code == 1 && stderr.contains("stop the server first"), "{stderr}");
     let mut explored = ringlog();
     explored.arg("explore").arg(dir.join("t-0")).args(["--lookup", "70000"]);
-    assert!(told(&explored.output().expect("runs")).1.contains("found: batch "));
+    assert!(output_of(&explored.output().expect("runs")).1.contains("found: batch "));
     server.kill();
     let after_kill = findings(&dir);
     assert!(after_kill.iter().all(|found| found["kind"] == "torn tail"), "{after_kill:?}");
@@ -474,7 +474,7 @@ fn missing_files_are_found() {
         [&found[1]["first_offset"], &found[1]["next_offset"]].map(|o| o.as_i64().unwrap());
     assert_eq!(offsets, [gone.parse::<i64>().unwrap(), next.parse::<i64>().unwrap()]);
     let rebuild = ringlog().arg("index-rebuild").arg(&dir).output().expect("runs");
-    assert_eq!(told(&rebuild).0, 0, "{rebuild:?}");
+    assert_eq!(output_of(&rebuild).0, 0, "{rebuild:?}");
     let kinds: Vec<_> = findings(&to).iter().map(|found| found["kind"].clone()).collect();
     assert_eq!(kinds, ["damage"]);
 }

@@ -75,21 +75,21 @@ fn config() -> LogConfig {
 }
 
 /// Sends until everything is acked or the simulated machine stops.
-fn live(world: &World, senders: &mut [Sender], dice: &mut Prng) -> Result<(), Stopped> {
+fn run_workload(world: &World, senders: &mut [Sender], prng: &mut Prng) -> Result<(), Stopped> {
     senders.iter_mut().for_each(|sender| sender.under_way.clear());
     let mut driver = Driver::start(world, config()).map_err(|_| Stopped)?;
-    let stop_at = dice.below(40);
+    let stop_at = prng.below(40);
     for turn in 0.. {
         for sender in senders.iter_mut() {
-            (0..dice.below(4)).for_each(|_| sender.send(&mut driver));
+            (0..prng.below(4)).for_each(|_| sender.send(&mut driver));
         }
         driver.poll()?;
-        driver.world.advance(Micros(dice.below(300)));
+        driver.world.advance(Micros(prng.below(300)));
         for ack in std::mem::take(&mut driver.acks) {
             ack.result.map_err(|_| Stopped)?;
             senders.iter_mut().for_each(|sender| sender.take(ack.waiter));
         }
-        if dice.below(8) == 0 {
+        if prng.below(8) == 0 {
             driver.checkpoint()?;
         }
         if senders.iter().all(|sender| sender.acked == BATCHES) {
@@ -104,7 +104,7 @@ fn live(world: &World, senders: &mut [Sender], dice: &mut Prng) -> Result<(), St
     Ok(())
 }
 
-fn judge(world: &World, what: &str) {
+fn recover_and_check(world: &World, what: &str) {
     let mut driver = Driver::start(world, config()).unwrap();
     let got = driver.consume(offset(0), 4000).unwrap();
     assert!(got.iter().map(|(at, _)| *at).eq(0..got.len() as i64), "{what}: offsets");
@@ -131,7 +131,7 @@ fn each_record_is_stored_once_and_in_order_wherever_the_run_stops() {
     for seed in seeds() {
         for cut in 0.. {
             let what = format!("seed {seed}, cut {cut}");
-            let (world, mut dice) = (world(seed), Prng::new(seed));
+            let (world, mut prng) = (world(seed), Prng::new(seed));
             let mut io = world.engine();
             create_topic(&world, &mut io);
             drop(io);
@@ -143,7 +143,7 @@ fn each_record_is_stored_once_and_in_order_wherever_the_run_stops() {
             });
             world.cut_after(cut);
             let mut cuts = 0;
-            while live(&world, &mut senders, &mut dice).is_err() {
+            while run_workload(&world, &mut senders, &mut prng).is_err() {
                 if world.stopped() {
                     cuts += 1;
                     match (seed + cuts) % 3 {
@@ -152,7 +152,7 @@ fn each_record_is_stored_once_and_in_order_wherever_the_run_stops() {
                     }
                     if cuts < 3 {
                         // The next stop may also come during recovery.
-                        world.cut_after(dice.below(1 + cut));
+                        world.cut_after(prng.below(1 + cut));
                     }
                 }
             }
@@ -160,7 +160,7 @@ fn each_record_is_stored_once_and_in_order_wherever_the_run_stops() {
                 world.power_cut();
             }
             world.cut_after(1 << 40);
-            judge(&world, &what);
+            recover_and_check(&world, &what);
             if cuts == 0 {
                 break;
             }

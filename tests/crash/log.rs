@@ -53,7 +53,7 @@ struct Plan {
     /// larger.
     ahead: Option<(Prealloc, bool, FlushMethod)>,
     /// True if the log keeps switching its write method.
-    changes_way: bool,
+    switches_write_method: bool,
     /// True if the topic's settings change between appends, and every start has others.
     alters: bool,
 }
@@ -67,8 +67,17 @@ impl Plan {
     fn of(policy: &str, then: Option<&str>, durable_per_mille: u32) -> Plan {
         let parse = |text: &str| text.parse().unwrap();
         let (policy, then) = (parse(policy), then.map(parse));
-        let (front, window, ahead, changes_way) = (false, false, None, false);
-        Plan { policy, then, durable_per_mille, front, window, ahead, changes_way, alters: false }
+        let (front, window, ahead, switches_write_method) = (false, false, None, false);
+        Plan {
+            policy,
+            then,
+            durable_per_mille,
+            front,
+            window,
+            ahead,
+            switches_write_method,
+            alters: false,
+        }
     }
 
     fn with_ahead(policy: &str, prealloc: Prealloc, direct: bool, method: FlushMethod) -> Plan {
@@ -152,8 +161,8 @@ impl Plan {
 
 /// Gives random values to the settings that shape segments and indexes. `settings` has the model
 /// test for those that remove records.
-fn altered(config: LogConfig, dice: &mut Prng) -> LogConfig {
-    let mut choose = |values: [u64; 3]| values[dice.below(3) as usize];
+fn altered(config: LogConfig, prng: &mut Prng) -> LogConfig {
+    let mut choose = |values: [u64; 3]| values[prng.below(3) as usize];
     LogConfig {
         segment_bytes: choose([700, 900, 5000]),
         segment_index_bytes: choose([4, 40, 4000]) as usize,
@@ -229,8 +238,13 @@ impl History {
 }
 
 /// One run from the creation of the log on. Ends early when the simulated machine stops.
-fn live(world: &World, plan: &Plan, seed: u64, history: &mut History) -> Result<(), Stopped> {
-    let mut dice = Prng::new(seed ^ 0x5eed);
+fn run_workload(
+    world: &World,
+    plan: &Plan,
+    seed: u64,
+    history: &mut History,
+) -> Result<(), Stopped> {
+    let mut prng = Prng::new(seed ^ 0x5eed);
     let mut io = world.engine();
     if !create_topic(world, &mut io) {
         return Err(Stopped);
@@ -244,13 +258,13 @@ fn live(world: &World, plan: &Plan, seed: u64, history: &mut History) -> Result<
             // Without a checkpoint, recovery knows only the log's current settings.
             driver.checkpoint()?;
         }
-        append_some(&mut driver, plan, &mut dice, history, config.flush)?;
+        append_some(&mut driver, plan, &mut prng, history, config.flush)?;
         if part == 0 {
             if let Some(policy) = plan.then {
                 alter(&mut driver, policy, history, config.flush)?;
                 config.flush = policy;
             }
-            append_some(&mut driver, plan, &mut dice, history, config.flush)?;
+            append_some(&mut driver, plan, &mut prng, history, config.flush)?;
             driver.stop()?;
         }
     }
@@ -278,30 +292,30 @@ fn alter(
 fn append_some(
     driver: &mut Driver,
     plan: &Plan,
-    dice: &mut Prng,
+    prng: &mut Prng,
     history: &mut History,
     policy: FlushPolicy,
 ) -> Result<(), Stopped> {
     let promises = policy.promises_durable();
     for round in 0..plan.rounds() {
-        for _ in 0..1 + dice.below(3) {
-            append_one(driver, plan, dice, history)?;
+        for _ in 0..1 + prng.below(3) {
+            append_one(driver, plan, prng, history)?;
         }
         if plan.front {
-            move_front(driver, plan, dice, history)?;
+            move_front(driver, plan, prng, history)?;
         }
         if plan.alters {
-            driver.log.set_config(altered(plan.config(), dice));
+            driver.log.set_config(altered(plan.config(), prng));
         }
-        if plan.changes_way {
-            let prealloc = AHEAD[dice.below(3) as usize];
-            let flush_method = [FlushMethod::Fdatasync, FlushMethod::Dsync][dice.below(2) as usize];
+        if plan.switches_write_method {
+            let prealloc = AHEAD[prng.below(3) as usize];
+            let flush_method = [FlushMethod::Fdatasync, FlushMethod::Dsync][prng.below(2) as usize];
             let config = driver.log.config().clone();
             driver.log.set_config(LogConfig { prealloc, flush_method, ..config });
         }
         driver.tick()?;
         history.note(driver, promises)?;
-        match dice.below(6) {
+        match prng.below(6) {
             0 => drop(driver.flush_counted()),
             1 => {
                 let seen = driver.consume(driver.log.log_start(), 500)?;
@@ -325,13 +339,13 @@ fn append_some(
 fn move_front(
     driver: &mut Driver,
     plan: &Plan,
-    dice: &mut Prng,
+    prng: &mut Prng,
     history: &mut History,
 ) -> Result<(), Stopped> {
-    match dice.below(4) {
+    match prng.below(4) {
         0 => drop(driver.log.roll(driver.io.wall_ms())),
         1 | 2 => {
-            let retention_bytes = [0, 700, 1500][dice.below(3) as usize];
+            let retention_bytes = [0, 700, 1500][prng.below(3) as usize];
             let flush = driver.log.config().flush;
             driver.log.set_config(LogConfig { retention_bytes, flush, ..plan.config() });
             driver.log.retain(driver.io.wall_ms());
@@ -339,7 +353,7 @@ fn move_front(
         }
         _ => {
             let (start, high) = (driver.log.log_start(), driver.log.high_watermark());
-            let before = start.get() + dice.below(1 + high.since(start) as u64) as i64;
+            let before = start.get() + prng.below(1 + high.since(start) as u64) as i64;
             let waiter = driver.waiter();
             history.start_max = history.start_max.max(before);
             driver.log.delete_records(before, waiter, driver.io.now()).unwrap();
@@ -356,23 +370,23 @@ fn move_front(
 fn append_one(
     driver: &mut Driver,
     plan: &Plan,
-    dice: &mut Prng,
+    prng: &mut Prng,
     history: &mut History,
 ) -> Result<(), Stopped> {
-    let (level, own) = match dice.per_mille(plan.durable_per_mille) {
+    let (level, own) = match prng.per_mille(plan.durable_per_mille) {
         true => (AckLevel::Durable, false),
         false => (AckLevel::Policy, true),
     };
     let mut bytes = Vec::new();
     let (mut values, mut lens) = (Vec::new(), Vec::new());
     let batches_max = if plan.window { 6 } else { 2 };
-    for _ in 0..1 + dice.below(batches_max) {
-        let count = 1 + dice.below(3);
+    for _ in 0..1 + prng.below(batches_max) {
+        let count = 1 + prng.below(3);
         let batch_values: Vec<Vec<u8>> = (0..count)
             .map(|i| {
                 let at = history.values.len() + values.len() + i as usize;
-                let mut value = format!("{at}-{:08x}-", dice.draw() as u32).into_bytes();
-                value.resize(value.len() + dice.below(plan.value_bytes_max()) as usize, b'.');
+                let mut value = format!("{at}-{:08x}-", prng.draw() as u32).into_bytes();
+                value.resize(value.len() + prng.below(plan.value_bytes_max()) as usize, b'.');
                 value
             })
             .collect();
@@ -411,7 +425,7 @@ fn append_one(
 }
 
 /// Starts a process on the files that are left, and checks its log against the history.
-fn judge(
+fn recover_and_check(
     world: &World,
     plan: &Plan,
     history: &mut History,
@@ -516,7 +530,7 @@ fn check_bound(plan: &Plan, history: &History, end: i64, what: &str) {
 }
 
 /// Checks that the log accepts appends and survives two clean restarts.
-fn go_on(mut driver: Driver, plan: &Plan, history: &mut History, what: &str) {
+fn check_still_usable(mut driver: Driver, plan: &Plan, history: &mut History, what: &str) {
     let world = driver.world.clone();
     for i in 0..3 {
         let value = format!("after {what} {i}").into_bytes();
@@ -547,51 +561,52 @@ fn sweep(plan: &Plan, seed: u64) -> usize {
     let steps = {
         let world = world(seed);
         let mut history = History::default();
-        live(&world, plan, seed, &mut history).expect("nothing stops the first run");
+        run_workload(&world, plan, seed, &mut history).expect("nothing stops the first run");
         println!("{} segments in recycled files", history.recycled);
         assert!(!plan.recycles() || history.recycled > 0, "{plan:?} seed {seed}");
         world.ops()
     };
     for n in 0..steps {
-        let mut dice = Prng::new(seed.wrapping_mul(31).wrapping_add(n));
-        let cut = CUTS[dice.below(CUTS.len() as u64) as usize];
+        let mut prng = Prng::new(seed.wrapping_mul(31).wrapping_add(n));
+        let cut = CUTS[prng.below(CUTS.len() as u64) as usize];
         let what = format!("{plan:?} seed {seed} step {n} {cut:?}");
         let world = world(seed);
         world.cut_after(n);
         let mut history = History::default();
-        let lived = live(&world, plan, seed, &mut history);
+        let lived = run_workload(&world, plan, seed, &mut history);
         assert_eq!(lived, Err(Stopped), "{what}: the same seed takes the same steps");
         let driver = match cut {
             Cut::Power => {
                 world.power_cut();
-                judge(&world, plan, &mut history, true, &what)
+                recover_and_check(&world, plan, &mut history, true, &what)
             }
             Cut::Kill => {
                 world.kill();
-                judge(&world, plan, &mut history, false, &what)
+                recover_and_check(&world, plan, &mut history, false, &what)
             }
             Cut::KillServePower => {
                 world.kill();
-                let mut driver = judge(&world, plan, &mut history, false, &what).unwrap();
+                let mut driver =
+                    recover_and_check(&world, plan, &mut history, false, &what).unwrap();
                 // Everything that a started log shows as durable must stay.
                 history.created = true;
                 history.durable = driver.log.durable_end().get();
                 driver.tick().unwrap();
                 world.power_cut();
-                judge(&world, plan, &mut history, true, &what)
+                recover_and_check(&world, plan, &mut history, true, &what)
             }
             Cut::PowerTwice => {
                 world.power_cut();
-                world.cut_after(1 + dice.below(20));
+                world.cut_after(1 + prng.below(20));
                 let started = plan.start(&world, plan.config());
                 drop(started);
                 world.power_cut();
-                judge(&world, plan, &mut history, true, &what)
+                recover_and_check(&world, plan, &mut history, true, &what)
             }
         };
         ready_bytes += driver.as_ref().map_or(0, |driver| driver.report.ready_bytes);
         if n % 3 == 0 {
-            go_on(driver.unwrap(), plan, &mut history, &what);
+            check_still_usable(driver.unwrap(), plan, &mut history, &what);
         }
     }
     let is_ahead = plan.ahead.is_some_and(|(prealloc, ..)| prealloc != Prealloc::None);
@@ -621,15 +636,15 @@ fn fail_each(plan: &Plan, seed: u64, on: On) -> u32 {
         let world = world(seed);
         world.faults(|faults| faults.plan(on, ".log", n, Effect::Fail(Errno::EIO)));
         let mut history = History::default();
-        if live(&world, plan, seed, &mut history).is_ok() {
+        if run_workload(&world, plan, seed, &mut history).is_ok() {
             return n - 2;
         }
         world.kill();
-        let driver = judge(&world, plan, &mut history, false, &what).unwrap();
+        let driver = recover_and_check(&world, plan, &mut history, false, &what).unwrap();
         history.durable = history.durable.max(driver.log.durable_end().get());
         world.power_cut();
-        let driver = judge(&world, plan, &mut history, true, &what).unwrap();
-        go_on(driver, plan, &mut history, &what);
+        let driver = recover_and_check(&world, plan, &mut history, true, &what).unwrap();
+        check_still_usable(driver, plan, &mut history, &what);
     }
     unreachable!("some run has no n-th op");
 }
@@ -718,11 +733,11 @@ fn fail_removals(plan: &Plan, seed: u64, on: On) {
         let world = world(seed);
         world.faults(|faults| faults.plan(on, "/t-0/0", n, Effect::Fail(Errno::EIO)));
         let mut history = History::default();
-        let lived = live(&world, plan, seed, &mut history);
+        let lived = run_workload(&world, plan, seed, &mut history);
         world.power_cut();
-        let driver = judge(&world, plan, &mut history, true, &what).unwrap();
+        let driver = recover_and_check(&world, plan, &mut history, true, &what).unwrap();
         if lived.is_ok() {
-            go_on(driver, plan, &mut history, &what);
+            check_still_usable(driver, plan, &mut history, &what);
         }
     }
 }
@@ -746,7 +761,7 @@ fn direct_appends_lose_nothing() {
 fn a_log_that_changes_its_way_of_writing_loses_nothing() {
     for (policy, direct) in [("group", true), ("each", true), ("group", false)] {
         let plan = Plan::with_ahead(policy, Prealloc::Zero, direct, FlushMethod::Dsync);
-        sweep_all(&[Plan { changes_way: true, ..plan }]);
+        sweep_all(&[Plan { switches_write_method: true, ..plan }]);
     }
 }
 

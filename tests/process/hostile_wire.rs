@@ -37,10 +37,10 @@ fn hostile_bytes_never_stop_the_server_or_grow_it() {
         admin.create_topic("t", 1, &[]).unwrap();
         produce(&mut admin, &values(50));
         let before = resident_kib();
-        let mut dice = Dice(engine as u64 + 1);
+        let mut prng = Random(engine as u64 + 1);
         let handle = admin.partition("t", 0).unwrap().handle;
         for round in 0..400 {
-            hostile_round(server.addresses[0], handle, &mut dice, round);
+            hostile_round(server.addresses[0], handle, &mut prng, round);
         }
         // A thousand connections send only the length of a frame and stay open.
         let held: Vec<_> = (0..1000)
@@ -60,27 +60,27 @@ fn hostile_bytes_never_stop_the_server_or_grow_it() {
     }
 }
 
-fn hostile_round(to: SocketAddr, handle: ringlog::types::Handle, dice: &mut Dice, round: u64) {
+fn hostile_round(to: SocketAddr, handle: ringlog::types::Handle, prng: &mut Random, round: u64) {
     let mut builder = ringlog::format::builder::BatchBuilder::new();
-    for _ in 0..1 + dice.below(5) {
+    for _ in 0..1 + prng.below(5) {
         builder.append(None, Some(format!("hostile {round}").as_bytes()), &[], 1);
     }
     let batch = builder.finish(Codec::None, None).unwrap().to_vec();
     let mut frame =
         ringlog::protocol::produce::request_head(handle, AckLevel::Policy, 7, batch.len()).to_vec();
     frame.extend_from_slice(&batch);
-    match dice.below(4) {
+    match prng.below(4) {
         // Some bits are flipped, possibly in the length.
-        0 => (0..1 + dice.below(8)).for_each(|_| {
-            let at = dice.below(frame.len() as u64) as usize;
-            frame[at] ^= 1 << dice.below(8);
+        0 => (0..1 + prng.below(8)).for_each(|_| {
+            let at = prng.below(frame.len() as u64) as usize;
+            frame[at] ^= 1 << prng.below(8);
         }),
-        1 => frame.truncate(dice.below(frame.len() as u64) as usize),
-        2 => frame.iter_mut().skip(4).for_each(|byte| *byte = dice.below(256) as u8),
+        1 => frame.truncate(prng.below(frame.len() as u64) as usize),
+        2 => frame.iter_mut().skip(4).for_each(|byte| *byte = prng.below(256) as u8),
         // Any request type, with random bytes as its body.
         _ => {
-            frame[4] = dice.below(16) as u8;
-            frame.iter_mut().skip(12).for_each(|byte| *byte = dice.below(256) as u8);
+            frame[4] = prng.below(16) as u8;
+            frame.iter_mut().skip(12).for_each(|byte| *byte = prng.below(256) as u8);
         }
     }
     let mut socket = TcpStream::connect(to).unwrap();
@@ -90,9 +90,9 @@ fn hostile_round(to: SocketAddr, handle: ringlog::types::Handle, dice: &mut Dice
     let _ = socket.read(&mut answer);
 }
 
-struct Dice(u64);
+struct Random(u64);
 
-impl Dice {
+impl Random {
     fn below(&mut self, bound: u64) -> u64 {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use crate::support::confine;
 use crate::support::engines;
-use crate::support::process::{Server, ringlog, told};
+use crate::support::process::{Server, output_of, ringlog};
 use ringlog::client::{Producer, ProducerOptions};
 use ringlog::types::AckLevel;
 
@@ -19,7 +19,7 @@ fn serves(server: &Server) {
     producer.finish().unwrap();
     assert!(producer.drain_acks().all(|ack| ack.result.is_ok()));
     let consumed = ringlog(&["consume", "t", "--server", &server.addresses[0]]).output().unwrap();
-    assert_eq!(String::from_utf8_lossy(&consumed.stdout), "value\n", "{}", told(&consumed));
+    assert_eq!(String::from_utf8_lossy(&consumed.stdout), "value\n", "{}", output_of(&consumed));
 }
 
 /// Topic defaults in the settings file count without a flag that repeats them. Otherwise records
@@ -68,7 +68,7 @@ fn with_little_locked_memory_the_server_works_and_warns_once() {
     let little = |command: &mut Command| confine::with_memlock(command, 64 << 10);
     let server = Server::start(&data, 8, &["--engine", "auto"], little);
     serves(&server);
-    let told = server.told();
+    let told = server.log_text();
     let warnings = server.lines("engine");
     let warnings: Vec<_> = warnings.iter().filter(|line| line.contains("WARN")).collect();
     assert!(warnings.len() <= 1, "{warnings:#?}");
@@ -89,7 +89,7 @@ fn without_io_uring_the_server_works_and_says_why() {
     for errno in [libc::EPERM, libc::ENOSYS] {
         let dir = tempfile::tempdir().unwrap();
         let data = dir.path().join("data");
-        let forbidden = |command: &mut Command| confine::without_ring(command, errno);
+        let forbidden = |command: &mut Command| confine::without_io_uring(command, errno);
         let server = Server::start(&data, 2, &["--engine", "auto"], forbidden);
         serves(&server);
         let warnings = server.lines("WARN");
@@ -105,13 +105,13 @@ fn without_io_uring_the_server_works_and_says_why() {
         forced.arg("--data-dir").arg(dir.path().join("never"));
         forbidden(&mut forced);
         let ended = forced.output().unwrap();
-        assert_eq!(ended.status.code(), Some(1), "{}", told(&ended));
-        assert!(told(&ended).contains("--engine auto"), "{}", told(&ended));
-        assert!(!told(&ended).contains("panicked"), "{}", told(&ended));
+        assert_eq!(ended.status.code(), Some(1), "{}", output_of(&ended));
+        assert!(output_of(&ended).contains("--engine auto"), "{}", output_of(&ended));
+        assert!(!output_of(&ended).contains("panicked"), "{}", output_of(&ended));
 
         let mut doctor = ringlog(&["probe", "--dir"]);
         forbidden(doctor.arg(dir.path()));
-        let said = told(&doctor.output().unwrap());
+        let said = output_of(&doctor.output().unwrap());
         assert!(said.contains("seccomp") || said.contains("io_uring_disabled"), "{said}");
     }
 }

@@ -68,7 +68,7 @@ fn logs(dir: &Path) -> Vec<PathBuf> {
 }
 
 /// Drops the logs from the page cache, as far as the file system lets go of them.
-fn chill(dir: &Path) {
+fn evict_from_page_cache(dir: &Path) {
     let mut io = SyscallIo::new(SyscallOptions::inline()).unwrap();
     let mut b = Blocking::new(&mut io, Pool::new(1 << 20));
     for log in logs(dir) {
@@ -163,10 +163,10 @@ fn every_path_gives_the_files_bytes_hot_and_cold_on_every_engine() {
             let what = format!("{engine} {path:?}");
             read_all(&mut client, handle, 1 << 20, &files, &what);
             for max in [100, 300_000, 8 << 20] {
-                chill(dir.path());
+                evict_from_page_cache(dir.path());
                 read_all(&mut client, handle, max, &files, &format!("{what}, cold, {max}"));
             }
-            chill(dir.path());
+            evict_from_page_cache(dir.path());
             for _ in 0..3 {
                 let mut left = raw_fetch(&server, handle);
                 left.read_exact(&mut [0; 1000]).unwrap();
@@ -204,7 +204,7 @@ fn cached_bytes(dir: &Path) -> usize {
 
 /// Returns true if the kernel (6.14 or later) and the file system support RWF_DONTCACHE.
 fn can_leave_nothing(dir: &Path) -> bool {
-    chill(dir);
+    evict_from_page_cache(dir);
     let mut io = SyscallIo::new(SyscallOptions::default()).unwrap();
     let pool = Pool::new(1 << 20);
     let mut b = Blocking::new(&mut io, pool.clone());
@@ -232,7 +232,7 @@ fn cold_reads_that_spare_the_cache_leave_next_to_nothing_in_it() {
             }
             for max in [100, 300_000, 1 << 20, 8 << 20] {
                 let what = format!("{engine} {path:?}, {max}");
-                chill(dir.path());
+                evict_from_page_cache(dir.path());
                 read_all(&mut client, handle, max, &files, &what);
                 let left = cached_bytes(dir.path());
                 assert!(left < files.len() / 20, "{what}: {left} of {} bytes stay", files.len());
@@ -332,7 +332,7 @@ fn what_a_killed_trial_of_the_disk_left_does_no_harm() {
     for path in [&left, &of_another] {
         std::fs::write(path, "zeros").unwrap();
     }
-    let mut watch = Heard::default();
+    let mut watch = Findings::default();
     ringlog::tools::verify::run(&dir.path().join("data"), &mut watch).unwrap();
     assert_eq!(watch.findings, Vec::<String>::new());
     assert_eq!(watch.notes.iter().filter(|note| note.contains("harmless")).count(), 2);
@@ -341,12 +341,12 @@ fn what_a_killed_trial_of_the_disk_left_does_no_harm() {
 }
 
 #[derive(Default)]
-struct Heard {
+struct Findings {
     findings: Vec<String>,
     notes: Vec<String>,
 }
 
-impl Reporter for Heard {
+impl Reporter for Findings {
     fn finding(&mut self, finding: Finding) {
         self.findings.push(format!("{finding:?}"));
     }

@@ -8,7 +8,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use crate::support::engines::engines;
-use crate::support::process::{Server, ringlog, told};
+use crate::support::process::{Server, output_of, ringlog};
 
 /// More connections than the completion queue of an ordinary ring has entries.
 const CROWD: usize = 5000;
@@ -23,7 +23,7 @@ fn crowd(server: &Server, count: usize) -> Vec<TcpStream> {
 fn answers(server: &Server, topic: &str) {
     for args in [&["topic", "create", topic][..], &["stats"], &["offsets", topic]] {
         let output = ringlog(args).args(["--server", &server.addresses[0]]).output().unwrap();
-        assert!(output.status.success(), "{args:?}: {}", told(&output));
+        assert!(output.status.success(), "{args:?}: {}", output_of(&output));
     }
 }
 
@@ -34,7 +34,7 @@ fn thousands_of_idle_connections_leave_the_server_to_others() {
         let mut server = Server::start(&dir.path().join(engine), 1, &["--engine", engine], |_| ());
         let idle = crowd(&server, CROWD);
         answers(&server, "t");
-        assert!(server.stop().success(), "{engine}: {}", server.told());
+        assert!(server.stop().success(), "{engine}: {}", server.log_text());
         drop(idle);
     }
 }
@@ -55,7 +55,7 @@ fn idle_connections_cannot_fill_the_ring_of_a_small_locked_memory_limit() {
         }
         idle.truncate(count / 20);
         answers(&server, "u");
-        assert!(server.stop().success(), "{locked}: {}", server.told());
+        assert!(server.stop().success(), "{locked}: {}", server.log_text());
     }
 }
 

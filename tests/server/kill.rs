@@ -58,11 +58,11 @@ impl Server {
         let addresses: Vec<String> =
             lines.take(2).map(|line| line.expect("text").replace("listening on ", "")).collect();
         let server = Server { child, addresses, log };
-        assert_eq!(server.addresses.len(), 2, "it did not start: {}", server.told());
+        assert_eq!(server.addresses.len(), 2, "it did not start: {}", server.log_text());
         server
     }
 
-    fn told(&self) -> String {
+    fn log_text(&self) -> String {
         std::fs::read_to_string(&self.log).unwrap_or_default()
     }
 
@@ -82,7 +82,7 @@ impl Server {
         let sent = Command::new("kill").args(["-TERM", &pid]).status().expect("kill(1) runs");
         assert!(sent.success());
         let ended = self.child.wait().expect("it ends");
-        assert!(ended.success(), "{ended}: {}", self.told());
+        assert!(ended.success(), "{ended}: {}", self.log_text());
     }
 }
 

@@ -19,17 +19,18 @@ fn produce(client: &mut Client, topic: &str, value: &[u8]) -> Result<(), String>
 fn a_closed_terminal_stops_the_server_in_order() {
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("data");
-    let hearing = |command: &mut Command| confine::hearing(command, libc::SIGHUP);
-    let mut server = Server::start(&data, 1, &[], hearing);
+    let with_default_signal =
+        |command: &mut Command| confine::with_default_signal(command, libc::SIGHUP);
+    let mut server = Server::start(&data, 1, &[], with_default_signal);
     server.signal("HUP");
-    assert!(server.child.wait().unwrap().success(), "{}", server.told());
-    assert!(data.join(".kafka_cleanshutdown").exists(), "{}", server.told());
+    assert!(server.child.wait().unwrap().success(), "{}", server.log_text());
+    assert!(data.join(".kafka_cleanshutdown").exists(), "{}", server.log_text());
 }
 
 #[test]
 fn a_server_under_nohup_outlives_its_terminal() {
     let dir = tempfile::tempdir().unwrap();
-    let mut server = Server::start(&dir.path().join("data"), 1, &[], confine::deaf_to_hang_ups);
+    let mut server = Server::start(&dir.path().join("data"), 1, &[], confine::ignoring_sighup);
     server.signal("HUP");
     server.client().create_topic("t", 1, &[]).unwrap();
     assert!(server.stop().success());
@@ -52,6 +53,6 @@ fn a_limit_on_the_size_of_files_refuses_one_append_and_harms_nothing() {
         std::thread::sleep(std::time::Duration::from_millis(100));
         produce(&mut client, "t", b"x").is_ok()
     });
-    assert!(fits, "{}", server.told());
+    assert!(fits, "{}", server.log_text());
     assert!(!server.lines("WARN").is_empty(), "the limit is told at the start");
 }

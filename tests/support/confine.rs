@@ -12,7 +12,7 @@ const CAP_IPC_LOCK: libc::c_ulong = 14;
 
 /// Makes io_uring_setup(2) fail with `errno` in the child and in all that it starts, as Docker's
 /// default profile does.
-pub fn without_ring(command: &mut Command, errno: i32) {
+pub fn without_io_uring(command: &mut Command, errno: i32) {
     let step =
         |code: u32, jt: u8, jf: u8, k: u32| libc::sock_filter { code: code as u16, jt, jf, k };
     let (load, equal, answer) = (
@@ -98,7 +98,7 @@ pub fn limit_memory(pid: u32, bytes: u64) {
 }
 
 /// Makes the child ignore SIGHUP, as nohup(1) does.
-pub fn deaf_to_hang_ups(command: &mut Command) {
+pub fn ignoring_sighup(command: &mut Command) {
     let confine = || {
         // SAFETY: ignoring a signal takes no memory and runs no code.
         unsafe { libc::signal(libc::SIGHUP, libc::SIG_IGN) };
@@ -110,7 +110,7 @@ pub fn deaf_to_hang_ups(command: &mut Command) {
 
 /// Makes the child react to `signal` even if this process ignores it. A shell starts its background
 /// commands with SIGINT ignored, and nohup(1) ignores SIGHUP.
-pub fn hearing(command: &mut Command, signal: libc::c_int) {
+pub fn with_default_signal(command: &mut Command, signal: libc::c_int) {
     let confine = move || {
         // SAFETY: setting a signal's default action takes no memory and runs no code.
         unsafe { libc::signal(signal, libc::SIG_DFL) };

@@ -10,10 +10,10 @@ pub mod fake;
 pub mod golden;
 pub mod kafka;
 pub mod limits;
+pub mod log_capture;
 pub mod one_shard;
 pub mod process;
 pub mod proxy;
-pub mod said;
 pub mod written;
 
 pub use driver::*;

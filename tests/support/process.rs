@@ -13,7 +13,7 @@ pub fn ringlog(args: &[&str]) -> Command {
 }
 
 /// Standard output and standard error of a command, in this order.
-pub fn told(output: &Output) -> String {
+pub fn output_of(output: &Output) -> String {
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     text(&output.stdout) + &text(&output.stderr)
 }
@@ -55,7 +55,7 @@ impl Server {
         let addresses =
             lines.map(|line| line.unwrap().replace("listening on ", "")).collect::<Vec<_>>();
         let server = Server { child, addresses, log };
-        assert_eq!(server.addresses.len(), shards, "{}", server.told());
+        assert_eq!(server.addresses.len(), shards, "{}", server.log_text());
         server
     }
 
@@ -65,7 +65,7 @@ impl Server {
         self.child.wait().unwrap();
     }
 
-    pub fn told(&self) -> String {
+    pub fn log_text(&self) -> String {
         std::fs::read_to_string(&self.log).unwrap()
     }
 
@@ -76,7 +76,7 @@ impl Server {
 
     /// Lines of the server's log that contain `part`.
     pub fn lines(&self, part: &str) -> Vec<String> {
-        self.told().lines().filter(|line| line.contains(part)).map(String::from).collect()
+        self.log_text().lines().filter(|line| line.contains(part)).map(String::from).collect()
     }
 
     /// Sends SIGTERM and waits until the server has ended.

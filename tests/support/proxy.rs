@@ -29,12 +29,12 @@ impl Proxy {
         let proxy = Arc::new(Proxy { server, mute, last_shard_port, bytes, port });
         let carrier = Arc::clone(&proxy);
         std::thread::spawn(move || {
-            let mut dice = Prng::new(cuts.unwrap_or(0));
+            let mut prng = Prng::new(cuts.unwrap_or(0));
             for client in listener.incoming().map_while(Result::ok) {
                 let server = *carrier.server.lock().unwrap();
                 let Ok(server) = TcpStream::connect(server) else { continue };
                 let [out, back] = match cuts {
-                    Some(_) => [dice.below(60_000), 200 + dice.below(6_000)],
+                    Some(_) => [prng.below(60_000), 200 + prng.below(6_000)],
                     None => [u64::MAX; 2],
                 };
                 let ends = (server.try_clone().unwrap(), client.try_clone().unwrap());

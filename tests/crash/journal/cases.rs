@@ -8,7 +8,7 @@ use ringlog::shard::JournalConfig;
 use ringlog::types::{AckLevel, Micros};
 
 use super::server::{JOURNAL_DIR, Server, tiny_journal};
-use crate::support::said::warnings;
+use crate::support::log_capture::warnings;
 
 const LOG: &str = "/data/t-0/00000000000000000000.log";
 const PARTITIONS: usize = 3;

@@ -20,7 +20,7 @@ use ringlog::io::sim::{Prng, World};
 use ringlog::tools::findings::{Finding, FindingKind, Reporter};
 use ringlog::types::{AckLevel, Micros};
 
-use crate::support::said::warnings;
+use crate::support::log_capture::warnings;
 use model::{Model, Record};
 use process::{Crashed, DATA_DIR, Process};
 

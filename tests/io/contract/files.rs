@@ -4,10 +4,10 @@ use ringlog::io::op::{OpenHow, Stat};
 use ringlog::io::sim::Prng;
 use ringlog::io::{Errno, FileId, Io, Op, Outcome, WriteHow};
 
-use super::bed::{Bed, CREATE, Rig, SEED, bytes_of, pattern};
+use super::fixture::{CREATE, Fixture, Rig, SEED, bytes_of, pattern};
 
-pub fn opens_by_every_rule<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn opens_by_every_rule<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let path = rig.path("f");
     let read = OpenHow::default();
     assert_eq!(rig.errno(Op::Open { path: path.clone(), how: read }), Errno::ENOENT);
@@ -24,13 +24,13 @@ pub fn opens_by_every_rule<B: Bed>(bed: B) {
     assert_eq!(rig.errno(Op::Open { path: inside, how: CREATE }), Errno::ENOTDIR);
     let nowhere = rig.path("no/g");
     assert_eq!(rig.errno(Op::Open { path: nowhere, how: CREATE }), Errno::ENOENT);
-    let dir = rig.bed.dir().to_path_buf();
+    let dir = rig.fixture.dir().to_path_buf();
     assert_eq!(rig.errno(Op::Open { path: dir, how: CREATE }), Errno(libc::EISDIR));
     rig.settled();
 }
 
-pub fn names_are_made_moved_and_removed<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn names_are_made_moved_and_removed<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let (dir, a, b) = (rig.path("dir"), rig.path("dir/a"), rig.path("dir/b"));
     assert_eq!(rig.errno(Op::CreateDir { path: a.clone() }), Errno::ENOENT);
     rig.ok(Op::CreateDir { path: dir.clone() });
@@ -65,7 +65,7 @@ pub fn names_are_made_moved_and_removed<B: Bed>(bed: B) {
     rig.settled();
 }
 
-fn names<B: Bed>(rig: &mut Rig<B>, dir: &str) -> Vec<String> {
+fn names<B: Fixture>(rig: &mut Rig<B>, dir: &str) -> Vec<String> {
     let path = rig.path(dir);
     let Outcome::Entries(entries) = rig.ok(Op::List { path }) else { panic!("no entries") };
     let mut names: Vec<String> = entries.into_iter().map(|entry| entry.name).collect();
@@ -73,13 +73,13 @@ fn names<B: Bed>(rig: &mut Rig<B>, dir: &str) -> Vec<String> {
     names
 }
 
-pub fn lists_and_stats_tell_files_from_directories<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn lists_and_stats_tell_files_from_directories<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let file = rig.create("file");
     rig.write(file, 0, &pattern(3000, 1));
     let path = rig.path("sub");
     rig.ok(Op::CreateDir { path: path.clone() });
-    let dir = rig.bed.dir().to_path_buf();
+    let dir = rig.fixture.dir().to_path_buf();
     let Outcome::Entries(mut entries) = rig.ok(Op::List { path: dir }) else { panic!("entries") };
     entries.sort_by(|one, other| one.name.cmp(&other.name));
     let found: Vec<_> = entries.iter().map(|one| (one.name.as_str(), one.is_dir)).collect();
@@ -95,8 +95,8 @@ pub fn lists_and_stats_tell_files_from_directories<B: Bed>(bed: B) {
     rig.settled();
 }
 
-pub fn reads_end_at_the_end_of_the_file<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn reads_end_at_the_end_of_the_file<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let file = rig.create("f");
     let bytes = pattern(10_000, 7);
     rig.write(file, 0, &bytes);
@@ -117,8 +117,8 @@ pub fn reads_end_at_the_end_of_the_file<B: Bed>(bed: B) {
 }
 
 /// RWF_DONTCACHE reads, and readahead requests.
-pub fn reads_that_spare_the_cache_and_those_ahead_of_it<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn reads_that_spare_the_cache_and_those_ahead_of_it<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let file = rig.create("f");
     let bytes = pattern(300_000, 7);
     rig.write(file, 0, &bytes);
@@ -142,8 +142,8 @@ pub fn reads_that_spare_the_cache_and_those_ahead_of_it<B: Bed>(bed: B) {
     rig.settled();
 }
 
-pub fn writes_in_flight_land_where_they_say<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn writes_in_flight_land_where_they_say<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let file = rig.create("f");
     let mut tags = Vec::new();
     let bytes = pattern(16 * 4096, 3);
@@ -170,8 +170,8 @@ pub fn writes_in_flight_land_where_they_say<B: Bed>(bed: B) {
 
 /// After a short write, the buffers are advanced past the written bytes. The next write then begins
 /// with the rest.
-pub fn an_advanced_group_leaves_only_its_rest<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn an_advanced_group_leaves_only_its_rest<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let file = rig.create("f");
     let mut bufs = rig.group(&[b"abc", b"defg", b"hi"]);
     bufs.advance(5);
@@ -182,8 +182,8 @@ pub fn an_advanced_group_leaves_only_its_rest<B: Bed>(bed: B) {
     rig.settled();
 }
 
-pub fn many_slices_leave_as_one_write<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn many_slices_leave_as_one_write<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let file = rig.create("f");
     // The kernel takes at most 1024 buffers in a call. A short write is allowed, a lost byte is
     // not.
@@ -205,8 +205,8 @@ pub fn many_slices_leave_as_one_write<B: Bed>(bed: B) {
     rig.settled();
 }
 
-pub fn lengths_change_and_holes_read_as_zeros<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn lengths_change_and_holes_read_as_zeros<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let file = rig.create("f");
     rig.write(file, 100, b"far");
     assert_eq!(rig.read(file, 98, 100), b"\0\0far");
@@ -228,8 +228,8 @@ pub fn lengths_change_and_holes_read_as_zeros<B: Bed>(bed: B) {
     rig.settled();
 }
 
-pub fn stale_ids_are_refused<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn stale_ids_are_refused<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let file = rig.create("f");
     rig.ok(Op::Close { file });
     let next = rig.create("g");
@@ -263,8 +263,8 @@ pub fn stale_ids_are_refused<B: Bed>(bed: B) {
     rig.settled();
 }
 
-pub fn a_closed_file_lives_until_its_ops_end<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn a_closed_file_lives_until_its_ops_end<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let file = rig.create("f");
     let bytes = pattern(100_000, 9);
     let mut tags = Vec::new();
@@ -286,9 +286,9 @@ pub fn a_closed_file_lives_until_its_ops_end<B: Bed>(bed: B) {
 
 /// A thousand random operations give the same results as on plain vectors. Operations that are in
 /// flight together work on different files.
-pub fn random_ops_agree_with_a_model<B: Bed>(bed: B) {
+pub fn random_ops_agree_with_a_model<B: Fixture>(fixture: B) {
     const FILES: usize = 4;
-    let mut rig = Rig::new(bed);
+    let mut rig = Rig::new(fixture);
     let mut prng = Prng::new(SEED);
     println!("seed {SEED:#x}");
     let name = |i: usize| format!("model-{i}");
@@ -324,7 +324,7 @@ pub fn random_ops_agree_with_a_model<B: Bed>(bed: B) {
     rig.settled();
 }
 
-impl<B: Bed> Rig<B> {
+impl<B: Fixture> Rig<B> {
     /// A random operation on this file, already applied to its model, and the bytes that it should
     /// move.
     fn random_op(&self, prng: &mut Prng, file: FileId, model: &mut Vec<u8>) -> (Op, Vec<u8>) {

@@ -6,10 +6,10 @@ use std::time::Duration;
 use ringlog::io::{Errno, Io, Op, Tag, Token, Wait, WriteHow};
 use ringlog::types::Micros;
 
-use super::bed::{Bed, CREATE, Rig, bytes_of, pattern};
+use super::fixture::{CREATE, Fixture, Rig, bytes_of, pattern};
 
-pub fn timeouts_end_in_their_order_and_not_before<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn timeouts_end_in_their_order_and_not_before<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let start = rig.io.now();
     let at = |ms| start.plus(Micros::from_ms(ms));
     let (late, _) = rig.start(Op::Timeout { at: at(30) });
@@ -23,8 +23,8 @@ pub fn timeouts_end_in_their_order_and_not_before<B: Bed>(bed: B) {
     rig.settled();
 }
 
-pub fn reap_waits_as_told<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn reap_waits_as_told<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let start = rig.io.now();
     rig.reap(Wait::No);
     let until = start.plus(Micros::from_ms(5));
@@ -41,8 +41,8 @@ pub fn reap_waits_as_told<B: Bed>(bed: B) {
     rig.settled();
 }
 
-pub fn cancelled_ops_end_once<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn cancelled_ops_end_once<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let far = rig.io.now().plus(Micros::from_ms(3_600_000));
     let (listener, _) = rig.io.listen("127.0.0.1:0".parse().unwrap()).unwrap();
     let (socket, peer) = rig.connection();
@@ -65,8 +65,8 @@ pub fn cancelled_ops_end_once<B: Bed>(bed: B) {
 
 /// Whatever state a cancel finds an operation in, that operation completes once, with its result or
 /// ECANCELED. A file that was opened all the same can be closed.
-pub fn cancels_race_with_ops_under_way<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn cancels_race_with_ops_under_way<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let file = rig.create("f");
     for round in 0..50 {
         let bytes = pattern(5_000, round);
@@ -99,9 +99,9 @@ pub fn cancels_race_with_ops_under_way<B: Bed>(bed: B) {
     rig.settled();
 }
 
-pub fn a_full_queue_gives_the_op_back<B: Bed>(bed: B) {
+pub fn a_full_queue_gives_the_op_back<B: Fixture>(fixture: B) {
     const QUEUE: usize = 8;
-    let mut rig = Rig::with_queue(bed, QUEUE);
+    let mut rig = Rig::with_queue(fixture, QUEUE);
     let at = rig.io.now().plus(Micros::from_ms(20));
     let mut accepted = 0;
     // An engine may take more operations than asked for, because the size of a ring is rounded up.
@@ -141,8 +141,8 @@ pub fn a_full_queue_gives_the_op_back<B: Bed>(bed: B) {
     rig.settled();
 }
 
-pub fn a_wake_before_the_reap_is_not_lost<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn a_wake_before_the_reap_is_not_lost<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let waker = rig.io.waker();
     waker.clone().wake();
     rig.reap(Wait::Forever);
@@ -157,8 +157,8 @@ pub fn a_wake_before_the_reap_is_not_lost<B: Bed>(bed: B) {
     rig.settled();
 }
 
-pub fn many_ops_end_once_each_and_their_buffers_come_home<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn many_ops_end_once_each_and_their_buffers_come_home<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let file = rig.create("f");
     rig.write(file, 0, &pattern(64 << 10, 0));
     let mut tags = Vec::new();

@@ -1,14 +1,14 @@
 //! The contract of the I/O engines: one set of tests, run on each. Simulator-only tests are in
 //! `tests/sim/world`, and kernel-only tests in `tests/io/kernel.rs`.
 
-mod bed;
 mod files;
+mod fixture;
 mod flow;
 mod sockets;
 
 macro_rules! run_on {
-    ($engine:ident, $bed:ident) => {
-        run_on! { @each $engine, $bed:
+    ($engine:ident, $fixture:ident) => {
+        run_on! { @each $engine, $fixture:
             files::opens_by_every_rule,
             files::names_are_made_moved_and_removed,
             files::lists_and_stats_tell_files_from_directories,
@@ -41,13 +41,13 @@ macro_rules! run_on {
             sockets::sockets_and_files_are_not_mixed_up,
         }
     };
-    (@each $engine:ident, $bed:ident: $($group:ident :: $body:ident,)*) => {
+    (@each $engine:ident, $fixture:ident: $($group:ident :: $body:ident,)*) => {
         mod $engine {
-            use crate::contract::bed::{$bed, Bed};
+            use crate::contract::fixture::{$fixture, Fixture};
             $(
                 #[test]
                 fn $body() {
-                    $bed::make().for_each(crate::contract::$group::$body);
+                    $fixture::make().for_each(crate::contract::$group::$body);
                 }
             )*
         }

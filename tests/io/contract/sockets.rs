@@ -2,17 +2,17 @@
 
 use ringlog::io::{Errno, Io, Op, Outcome};
 
-use super::bed::{Bed, Rig, bytes_of, pattern, received};
+use super::fixture::{Fixture, Rig, bytes_of, pattern, received};
 
-pub fn listens_on_a_free_port_and_accepts<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn listens_on_a_free_port_and_accepts<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let (listener, addr) = rig.io.listen("127.0.0.1:0".parse().unwrap()).unwrap();
     assert_ne!(addr.port(), 0);
     assert_eq!(rig.io.listen(addr).unwrap_err(), Errno(libc::EADDRINUSE));
     let (first, _) = rig.start(Op::Accept { listener });
     rig.turn();
     assert!(!rig.is_done(first), "nobody has called");
-    let peers = [rig.bed.connect(addr), rig.bed.connect(addr)];
+    let peers = [rig.fixture.connect(addr), rig.fixture.connect(addr)];
     let (second, _) = rig.start(Op::Accept { listener });
     let mut sockets = Vec::new();
     for tag in [first, second] {
@@ -32,8 +32,8 @@ pub fn listens_on_a_free_port_and_accepts<B: Bed>(bed: B) {
     rig.settled();
 }
 
-pub fn echoes_and_hears_the_end<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn echoes_and_hears_the_end<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let (socket, mut peer) = rig.connection();
     let into = rig.window(100);
     let (recv, _) = rig.start(Op::Recv { socket, into });
@@ -70,8 +70,8 @@ pub fn echoes_and_hears_the_end<B: Bed>(bed: B) {
     rig.settled();
 }
 
-pub fn a_full_socket_holds_the_sender_back_and_loses_nothing<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn a_full_socket_holds_the_sender_back_and_loses_nothing<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let (socket, mut peer) = rig.connection();
     let bytes = pattern(12 << 20, 3);
     let mut bufs = ringlog::io::buffers::Group::new();
@@ -103,8 +103,8 @@ pub fn a_full_socket_holds_the_sender_back_and_loses_nothing<B: Bed>(bed: B) {
     rig.settled();
 }
 
-pub fn receives_what_a_fast_peer_sends<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn receives_what_a_fast_peer_sends<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let (socket, mut peer) = rig.connection();
     let bytes = pattern(1 << 20, 11);
     peer.send(&bytes);
@@ -118,8 +118,8 @@ pub fn receives_what_a_fast_peer_sends<B: Bed>(bed: B) {
     rig.settled();
 }
 
-pub fn files_are_sent_by_range_and_stop_at_their_end<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn files_are_sent_by_range_and_stop_at_their_end<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let (socket, mut peer) = rig.connection();
     let file = rig.create("f");
     let bytes = pattern(700_000, 13);
@@ -169,8 +169,8 @@ pub fn files_are_sent_by_range_and_stop_at_their_end<B: Bed>(bed: B) {
 
 /// A zero-copy send behaves like `Send` on every engine: the same bytes arrive, and the operation
 /// returns its buffers.
-pub fn sends_by_reference_and_gets_its_memory_back<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn sends_by_reference_and_gets_its_memory_back<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let (socket, mut peer) = rig.connection();
     let bytes = pattern(6 << 20, 9);
     let mut heard = Vec::new();
@@ -201,8 +201,8 @@ pub fn sends_by_reference_and_gets_its_memory_back<B: Bed>(bed: B) {
     rig.settled();
 }
 
-pub fn a_socket_closed_behind_a_send_by_reference_delivers_it<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn a_socket_closed_behind_a_send_by_reference_delivers_it<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let (socket, mut peer) = rig.connection();
     let bytes = pattern(50_000, 5);
     let bufs = rig.group(&[&bytes]);
@@ -216,8 +216,8 @@ pub fn a_socket_closed_behind_a_send_by_reference_delivers_it<B: Bed>(bed: B) {
     rig.settled();
 }
 
-pub fn shutdown_ends_a_pending_recv<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn shutdown_ends_a_pending_recv<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let (socket, mut peer) = rig.connection();
     let into = rig.window(100);
     let (recv, _) = rig.start(Op::Recv { socket, into });
@@ -231,8 +231,8 @@ pub fn shutdown_ends_a_pending_recv<B: Bed>(bed: B) {
     rig.settled();
 }
 
-pub fn a_closed_socket_lives_until_its_ops_end<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn a_closed_socket_lives_until_its_ops_end<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let (socket, mut peer) = rig.connection();
     let into = rig.window(100);
     let (recv, token) = rig.start(Op::Recv { socket, into });
@@ -251,8 +251,8 @@ pub fn a_closed_socket_lives_until_its_ops_end<B: Bed>(bed: B) {
     rig.settled();
 }
 
-pub fn a_peer_that_left_is_an_error_to_the_sender<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn a_peer_that_left_is_an_error_to_the_sender<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let (socket, peer) = rig.connection();
     drop(peer);
     let mut result = Ok(());
@@ -266,8 +266,8 @@ pub fn a_peer_that_left_is_an_error_to_the_sender<B: Bed>(bed: B) {
     rig.settled();
 }
 
-pub fn sockets_and_files_are_not_mixed_up<B: Bed>(bed: B) {
-    let mut rig = Rig::new(bed);
+pub fn sockets_and_files_are_not_mixed_up<B: Fixture>(fixture: B) {
+    let mut rig = Rig::new(fixture);
     let file = rig.create("f");
     let into = rig.window(10);
     assert_eq!(rig.errno(Op::Recv { socket: file, into }), Errno(libc::ENOTSOCK));

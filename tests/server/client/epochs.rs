@@ -5,7 +5,7 @@ use ringlog_client::blocking::Client;
 use ringlog_kafka::messages::OffsetFetchRequest;
 
 use crate::kafka::Served;
-use crate::support::process::{ringlog, told};
+use crate::support::process::{output_of, ringlog};
 
 #[test]
 fn a_stop_in_the_middle_of_a_fetch_commits_the_epoch_of_the_last_printed_record() {
@@ -25,7 +25,7 @@ fn a_stop_in_the_middle_of_a_fetch_commits_the_epoch_of_the_last_printed_record(
 
     let mut command = ringlog(&["consume", "one", "--group", "g", "--count", "1"]);
     let output = command.args(["--server", &served.server.addresses[0]]).output().unwrap();
-    assert_eq!(told(&output), "a\n");
+    assert_eq!(output_of(&output), "a\n");
     let request = || OffsetFetchRequest { group_id: "g".into(), ..Default::default() };
     // Only the group's coordinator lists its offsets.
     let topics = (0..2).flat_map(|shard| served.connect(shard).ask(7, request()).topics);

@@ -15,7 +15,7 @@ use ringlog_client::blocking::Client;
 use ringlog_client::{ErrorKind, Fate, Record};
 
 use crate::support::fake::closed_port;
-use crate::support::process::{Server, ringlog, told};
+use crate::support::process::{Server, output_of, ringlog};
 use crate::support::proxy::Proxy;
 
 /// Starts a server with one partition of `topic` on each shard. New servers hand out the same
@@ -53,7 +53,7 @@ fn run(address: &str, words: &str, input: &str) -> (bool, String) {
     let mut child = command.spawn().unwrap();
     let _ = child.stdin.take().unwrap().write_all(input.as_bytes()); // it may have ended already
     let output = child.wait_with_output().unwrap();
-    (output.status.success(), told(&output))
+    (output.status.success(), output_of(&output))
 }
 
 #[test]

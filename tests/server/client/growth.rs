@@ -12,7 +12,7 @@ use ringlog_client::{ErrorKind, Record, Start};
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::{CreatePartitionsRequest, CreatePartitionsTopic};
 
-use crate::kafka::{PATIENCE, Served, eventually};
+use crate::kafka::{Served, TIMEOUT, eventually};
 use crate::support::process::ringlog;
 
 /// Starts a server of two shards with a topic of one partition, so that growth needs a connection
@@ -61,7 +61,7 @@ fn a_consumer_reads_added_partitions_from_their_start() {
     }
     let mut values = BTreeSet::new();
     for _ in 0..3 {
-        let record = all.recv_within(PATIENCE).unwrap().expect("a record of an added partition");
+        let record = all.recv_within(TIMEOUT).unwrap().expect("a record of an added partition");
         let position = all.positions().into_iter().find(|at| at.partition == record.partition);
         assert_eq!(position.map(|at| at.offset), Some(record.offset + 1));
         values.insert(record.text().into_owned());

@@ -13,7 +13,7 @@ use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 
 use crate::kafka::{Peer, Served};
-use crate::support::process::{ringlog, told};
+use crate::support::process::{output_of, ringlog};
 
 const OFFSETS: &str = "__consumer_offsets";
 
@@ -72,7 +72,7 @@ fn run_command(served: &Served, mut command: Command, input: &[u8]) -> (bool, St
     let mut child = command.spawn().unwrap();
     child.stdin.take().unwrap().write_all(input).unwrap();
     let output = child.wait_with_output().unwrap();
-    (output.status.success(), told(&output))
+    (output.status.success(), output_of(&output))
 }
 
 fn run(served: &Served, args: &[&str], input: &[u8]) -> String {

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::process::{Command, Stdio};
 
 use super::{Served, eventually};
-use crate::support::process::{ringlog, told};
+use crate::support::process::{output_of, ringlog};
 
 impl Served {
     fn without_listener() -> Served {
@@ -22,8 +22,8 @@ impl Served {
 
     fn run(&self, words: &str) -> String {
         let output = self.command(words).output().unwrap();
-        assert!(output.status.success(), "{words}: {}", told(&output));
-        told(&output)
+        assert!(output.status.success(), "{words}: {}", output_of(&output));
+        output_of(&output)
     }
 
     fn produce(&self, partition: u32, numbers: Range<u32>) {
@@ -112,7 +112,7 @@ fn a_member_says_why_it_ends_when_its_topic_or_its_server_is_gone() {
             false => assert!(served.server.stop().success()),
         }
         let output = member.wait_with_output().unwrap();
-        let said = told(&output);
+        let said = output_of(&output);
         assert!(!output.status.success() && said.lines().last().unwrap().contains(why), "{said}");
     }
 }

@@ -51,7 +51,7 @@ fn what_is_not_served_is_named_in_the_log() {
     ] {
         let served = Served::new(&[]);
         assert_eq!(served.connect(0).call(bytes), None);
-        assert_eq!(served.server.lines(why).len(), 1, "{}", served.server.told());
+        assert_eq!(served.server.lines(why).len(), 1, "{}", served.server.log_text());
     }
 }
 
@@ -59,7 +59,7 @@ fn what_is_not_served_is_named_in_the_log() {
 fn extreme_numbers_anywhere_in_a_request_break_nothing() {
     const EXTREMES: [&[u8]; 5] =
         [b"\x7f\xff\xff\xff", b"\xff\xff\xff\xff\x07", b"\x80\0\0\0", b"\xff\xff", b"\0"];
-    let (served, mut dice) = (capped(), Prng::new(1));
+    let (served, mut prng) = (capped(), Prng::new(1));
     // The golden requests name these topics.
     for name in ["name", "topic"] {
         served.server.client().create_topic(name, 2, &[]).unwrap();
@@ -68,10 +68,10 @@ fn extreme_numbers_anywhere_in_a_request_break_nothing() {
     for (golden, _) in golden_frames::all() {
         for _ in 0..25 {
             let (mut asked, mut peer) = (golden.clone(), served.connect(0));
-            let at = 12 + dice.below(asked.len() as u64 - 12) as usize;
+            let at = 12 + prng.below(asked.len() as u64 - 12) as usize;
             asked[at..]
                 .iter_mut()
-                .zip(EXTREMES[dice.below(5) as usize])
+                .zip(EXTREMES[prng.below(5) as usize])
                 .for_each(|(to, b)| *to = *b);
             // Joins and fetches may rightly wait for as long as their numbers say.
             match asked[5] {

@@ -18,7 +18,7 @@ use ringlog_kafka::messages::*;
 use ringlog_kafka::{ApiRequest, Code};
 
 /// A test fails if it has waited for this long.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+pub const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A server with two shards, and with the topic `t` of four partitions.
 pub struct Served {
@@ -51,7 +51,7 @@ impl Served {
 
     pub fn connect(&self, shard: usize) -> Peer {
         let stream = TcpStream::connect(self.address(shard)).unwrap();
-        stream.set_read_timeout(Some(PATIENCE)).unwrap();
+        stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         Peer(stream)
     }
 }
@@ -104,7 +104,7 @@ impl Peer {
 pub fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
     let began = Instant::now();
     while !holds() {
-        assert!(began.elapsed() < PATIENCE, "it never happened: {what}");
+        assert!(began.elapsed() < TIMEOUT, "it never happened: {what}");
         std::thread::sleep(Duration::from_millis(20));
     }
 }

@@ -83,7 +83,7 @@ fn a_large_request_gets_the_response_of_a_small_one() {
 #[test]
 fn a_batch_that_does_not_fit_is_refused_and_its_neighbours_are_stored() {
     let served = small_server(3, &["--topic-default=max.message.bytes=50000000"]);
-    assert_eq!(served.server.lines("raise --frame-max").len(), 1, "{}", served.server.told());
+    assert_eq!(served.server.lines("raise --frame-max").len(), 1, "{}", served.server.log_text());
     let (small, large) = (batch(10, Codec::None, -1), batch(20 * MIB, Codec::None, -1));
     let mut peer = served.connect(0);
     let answers = append(&mut peer, &[(0, &small), (1, &large), (2, &small)]);

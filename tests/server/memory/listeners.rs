@@ -6,7 +6,7 @@ use ringlog::client::{Connection, Options};
 use ringlog_kafka::messages::MetadataRequest;
 
 use crate::kafka::{Served, eventually};
-use crate::support::process::{ringlog, told};
+use crate::support::process::{output_of, ringlog};
 
 /// The seconds until the first keepalive probe of the server's end of a connection.
 fn keepalive_seconds(client: &TcpStream) -> Option<u64> {
@@ -46,7 +46,11 @@ fn an_address_that_nobody_can_dial_is_refused() {
             let args = ["serve", "--check", "--data-dir=d", "--shards=2", flag, wrong];
             let output = ringlog(&args).output().unwrap();
             assert_eq!(output.status.code(), Some(2), "{flag} {wrong}");
-            assert!(told(&output).contains(&format!("{flag} {wrong:?}: ")), "{}", told(&output));
+            assert!(
+                output_of(&output).contains(&format!("{flag} {wrong:?}: ")),
+                "{}",
+                output_of(&output)
+            );
         }
     }
 }

@@ -9,7 +9,7 @@ use ringlog::shard::mailbox::FromShard;
 use uuid::Uuid;
 
 use super::harness::{Server, with};
-use crate::support::said::{self, warnings};
+use crate::support::log_capture::{self, warnings};
 
 /// A broker's directory with these partitions. Its cleaner has worked on `settings-0`.
 fn brokers_directory(partitions: &[&str]) -> World {
@@ -39,7 +39,7 @@ fn a_brokers_compacted_topic_stays_compacted_and_gets_no_advice_that_deletes_its
     let world = brokers_directory(&["settings-0", "plain-0"]);
     let (server, lines) = warnings(|| Server::start(&world, &["/a"]).unwrap());
     assert!(is_compacted(&server, "settings") && !is_compacted(&server, "plain"));
-    let advice = said::with(&lines, "--delete-config retention.ms");
+    let advice = log_capture::with(&lines, "--delete-config retention.ms");
     assert!(matches!(&advice[..], [one] if one.contains("\"plain\"")), "{lines:#?}");
 }
 
@@ -55,7 +55,7 @@ fn an_adopted_topic_loses_no_record_until_its_policy_is_confirmed() {
 
     let (mut server, lines) = warnings(|| Server::start(&world, &["/a"]).unwrap());
     assert!(cleanable(&mut server).is_empty());
-    assert_eq!(said::with(&lines, "--config cleanup.policy=compact").len(), 1, "{lines:#?}");
+    assert_eq!(log_capture::with(&lines, "--config cleanup.policy=compact").len(), 1, "{lines:#?}");
     server.alter("settings", "cleanup.policy", "compact").unwrap();
     assert_eq!(cleanable(&mut server), ["settings-0"]);
     drop(server);

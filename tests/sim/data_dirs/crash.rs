@@ -100,7 +100,7 @@ impl History {
 }
 
 /// One run of a server up to its clean stop, and the start of the next one.
-fn live(world: &World, history: &mut History) -> Result<(), Stopped> {
+fn run_workload(world: &World, history: &mut History) -> Result<(), Stopped> {
     let mut server = Server::start(world, &DIRS).map_err(|_| Stopped)?;
     let orders = [
         // From eight partitions on, the logs of a new topic are flushed together.
@@ -135,7 +135,7 @@ fn live(world: &World, history: &mut History) -> Result<(), Stopped> {
 }
 
 /// Starts a server on the files that are left, and compares it with what clients know.
-fn judge(world: &World, history: &History, what: &str) -> Server {
+fn recover_and_check(world: &World, history: &History, what: &str) -> Server {
     let server = Server::start(world, &DIRS);
     let server = server.unwrap_or_else(|error| panic!("{what}: {error}"));
     assert_eq!(server.control.phase(), Phase::Serving, "{what}");
@@ -172,7 +172,7 @@ fn judge(world: &World, history: &History, what: &str) -> Server {
 }
 
 /// Deletes every topic and checks that nothing is left of it, also after the next start.
-fn go_on(mut server: Server, what: &str) {
+fn check_still_usable(mut server: Server, what: &str) {
     let world = server.world.clone();
     let names: Vec<String> = server.catalogue.topics().iter().map(|t| t.name.clone()).collect();
     for name in &names {
@@ -195,35 +195,35 @@ fn go_on(mut server: Server, what: &str) {
 fn sweep(seed: u64) -> u64 {
     let steps = {
         let world = World::new(seed);
-        live(&world, &mut History::default()).expect("nothing stops the first run");
+        run_workload(&world, &mut History::default()).expect("nothing stops the first run");
         world.ops()
     };
     for n in 0..steps {
-        let mut dice = Prng::new(seed.wrapping_mul(31).wrapping_add(n));
-        let cut = dice.below(4);
+        let mut prng = Prng::new(seed.wrapping_mul(31).wrapping_add(n));
+        let cut = prng.below(4);
         let what = format!("seed {seed} step {n} cut {cut}");
         let world = World::new(seed);
         world.cut_after(n);
         let mut history = History::default();
-        assert_eq!(live(&world, &mut history), Err(Stopped), "{what}: the same steps");
+        assert_eq!(run_workload(&world, &mut history), Err(Stopped), "{what}: the same steps");
         match cut {
             0 => world.kill(),
             1 => {
                 // The power fails again during the next start.
                 world.power_cut();
-                world.cut_after(1 + dice.below(60));
+                world.cut_after(1 + prng.below(60));
                 drop(Server::start(&world, &DIRS));
                 world.power_cut();
             }
             _ => world.power_cut(),
         }
-        let server = judge(&world, &history, &what);
+        let server = recover_and_check(&world, &history, &what);
         match n % 2 {
-            0 => go_on(server, &what),
+            0 => check_still_usable(server, &what),
             _ => {
                 drop(server);
                 world.power_cut();
-                drop(judge(&world, &history, &format!("{what}, and again")));
+                drop(recover_and_check(&world, &history, &format!("{what}, and again")));
             }
         }
     }

@@ -16,7 +16,7 @@ use ringlog::shard::mailbox::FromShard;
 use ringlog::types::Micros;
 
 use super::harness::{Server, with};
-use crate::support::said::warnings;
+use crate::support::log_capture::warnings;
 
 const AB: [&str; 2] = ["/a", "/b"];
 

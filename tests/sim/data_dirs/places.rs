@@ -14,7 +14,7 @@ use ringlog::shard::mailbox::FromShard;
 use uuid::Uuid;
 
 use super::harness::{Server, with};
-use crate::support::said::warnings;
+use crate::support::log_capture::warnings;
 
 const ABC: [&str; 3] = ["/a", "/b", "/c"];
 

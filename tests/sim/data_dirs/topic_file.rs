@@ -5,7 +5,7 @@ use ringlog::io::sim::{Effect, On, World};
 use tracing::Level;
 
 use super::harness::{self, Server};
-use crate::support::said::{said, with};
+use crate::support::log_capture::{capture, with};
 
 const TOPICS: &str = "/a/ringlog-topics.toml";
 const CHANGES: &str = "/a/ringlog-topics.changes";
@@ -46,7 +46,7 @@ fn a_start_has_nothing_to_say_about_topics_whose_creation_was_acked() {
     let world = World::new(2);
     started(&world).create("changelog", 1, &[("cleanup.policy", "compact")]).unwrap();
     world.power_cut();
-    let (server, lines) = said(Level::INFO, || started(&world));
+    let (server, lines) = capture(Level::INFO, || started(&world));
     assert_eq!(names(&server), ["changelog"]);
     assert!(
         with(&lines, "interrupted").is_empty() && with(&lines, "WARN").is_empty(),

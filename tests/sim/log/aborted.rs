@@ -34,7 +34,7 @@ fn open(world: &World) -> Driver {
 /// Plants a log in which producers begin, commit and abort transactions at random. It has more
 /// aborted ones than an answer may have. Gives the base offsets of its segments.
 fn plant(world: &World, seed: u64) -> Vec<i64> {
-    let (mut dice, mut log) = (Prng::new(seed), Written::default());
+    let (mut prng, mut log) = (Prng::new(seed), Written::default());
     let mut open = [false; PRODUCERS as usize];
     let mut bases = Vec::new();
     log.data(Some((LONG, 0)), 1);
@@ -44,9 +44,9 @@ fn plant(world: &World, seed: u64) -> Vec<i64> {
             13_500 => log.data(Some((ENDLESS, 0)), 1),
             _ => {}
         }
-        let producer = dice.below(PRODUCERS);
+        let producer = prng.below(PRODUCERS);
         let is_open = &mut open[producer as usize];
-        match dice.below(4) {
+        match prng.below(4) {
             0 if *is_open => {
                 log.marker(producer as i64, true);
                 *is_open = false;
@@ -56,7 +56,7 @@ fn plant(world: &World, seed: u64) -> Vec<i64> {
                 *is_open = false;
             }
             _ => {
-                log.data(Some((producer as i64, 0)), 1 + dice.below(3) as i64);
+                log.data(Some((producer as i64, 0)), 1 + prng.below(3) as i64);
                 *is_open = true;
             }
         }
@@ -90,8 +90,8 @@ fn every_aborted_transaction_is_listed_from_any_offset() {
     assert!(all.len() > 3 * LISTED_MAX && bases.len() > 4, "{} {}", all.len(), bases.len());
     let (stable, end) = (driver.log.last_stable(), driver.log.high_watermark().get());
     assert!(stable.get() < end, "a transaction is open");
-    let mut dice = Prng::new(6);
-    let any = (0..40).map(|_| dice.below(end as u64) as i64);
+    let mut prng = Prng::new(6);
+    let any = (0..40).map(|_| prng.below(end as u64) as i64);
     for from in any.chain([0, stable.get(), end, end + 1]).collect::<Vec<_>>() {
         let wanted: Vec<_> = all.iter().filter(|one| one.last_offset >= from).copied().collect();
         let (mut found, mut next) = (Vec::new(), offset(from));

@@ -146,13 +146,13 @@ fn seeds() -> Vec<u64> {
 }
 
 /// A batch whose times jump back and forth.
-fn some_batch(dice: &mut Prng, model: &mut Model) -> Vec<u8> {
-    let codec = Codec::ALL[dice.below(5) as usize];
+fn some_batch(prng: &mut Prng, model: &mut Model) -> Vec<u8> {
+    let codec = Codec::ALL[prng.below(5) as usize];
     let mut builder = BatchBuilder::new();
-    for _ in 0..1 + dice.below(4) {
-        let time = 1_000_000 + dice.below(1000) as i64;
+    for _ in 0..1 + prng.below(4) {
+        let time = 1_000_000 + prng.below(1000) as i64;
         let mut value = format!("{}-", model.records.len()).into_bytes();
-        value.resize(value.len() + dice.below(200) as usize, b'.');
+        value.resize(value.len() + prng.below(200) as usize, b'.');
         builder.append(None, Some(&value), &[], time);
         model.records.push((value, time));
     }
@@ -171,7 +171,7 @@ const POLICIES: [&str; 8] = [
 ];
 
 fn run_model(seed: u64) {
-    let mut dice = Prng::new(seed);
+    let mut prng = Prng::new(seed);
     let world = world(seed);
     world.faults(|faults| {
         faults.short_write_per_mille = 100;
@@ -179,25 +179,25 @@ fn run_model(seed: u64) {
         faults.eintr_per_mille = 20;
     });
     let mut config = LogConfig {
-        flush: POLICIES[dice.below(8) as usize].parse().unwrap(),
-        writes_in_flight_max: 1 + dice.below(3) as usize,
-        tail_batches_max: dice.below(5) as usize,
-        index_cache_bytes_max: dice.below(60) as usize,
+        flush: POLICIES[prng.below(8) as usize].parse().unwrap(),
+        writes_in_flight_max: 1 + prng.below(3) as usize,
+        tail_batches_max: prng.below(5) as usize,
+        index_cache_bytes_max: prng.below(60) as usize,
         ..small()
     };
     let mut model = Model::default();
     let mut driver = Driver::fresh(&world, config.clone());
     for _ in 0..120 {
-        match dice.below(12) {
+        match prng.below(12) {
             0..5 => {
                 let mut bytes = Vec::new();
                 let first = model.records.len() as i64;
-                for _ in 0..1 + dice.below(3) {
-                    bytes.extend(some_batch(&mut dice, &mut model));
+                for _ in 0..1 + prng.below(3) {
+                    bytes.extend(some_batch(&mut prng, &mut model));
                 }
                 let level =
                     [AckLevel::None, AckLevel::Written, AckLevel::Durable, AckLevel::Policy]
-                        [dice.below(4) as usize];
+                        [prng.below(4) as usize];
                 let appended = driver.append(&bytes, level);
                 if bytes.len() as u64 > config.segment_bytes {
                     assert!(
@@ -216,14 +216,14 @@ fn run_model(seed: u64) {
             8 => {
                 let flush = driver.flush();
                 driver.tick_until(|d| d.ack_of(flush).is_some()).unwrap();
-                look(&mut driver, &mut dice, &model);
+                look(&mut driver, &mut prng, &model);
             }
-            9 => match dice.coin() {
-                true => driver.log.close_sealed(dice.below(3) as usize),
+            9 => match prng.coin() {
+                true => driver.log.close_sealed(prng.below(3) as usize),
                 false => drop(driver.log.close_idle()),
             },
             10 => {
-                config.flush = POLICIES[dice.below(8) as usize].parse().unwrap();
+                config.flush = POLICIES[prng.below(8) as usize].parse().unwrap();
                 let waiter = driver.waiter();
                 let before = driver.log.high_watermark();
                 driver.log.set_policy(config.flush, waiter, driver.io.now());
@@ -234,7 +234,7 @@ fn run_model(seed: u64) {
                 driver.stop().unwrap();
                 driver = Driver::start(&world, config.clone()).unwrap();
                 assert!(driver.report.cuts.is_empty(), "seed {seed}: {:?}", driver.report);
-                look(&mut driver, &mut dice, &model);
+                look(&mut driver, &mut prng, &model);
             }
         }
         let log = &driver.log;
@@ -245,16 +245,16 @@ fn run_model(seed: u64) {
 }
 
 /// Compares lookups by offset and by time with the model.
-fn look(driver: &mut Driver, dice: &mut Prng, model: &Model) {
+fn look(driver: &mut Driver, prng: &mut Prng, model: &Model) {
     let end = model.records.len() as i64;
     assert_eq!(driver.log.high_watermark(), offset(end));
     let values: Vec<_> =
         model.records.iter().enumerate().map(|(i, (value, _))| (i as i64, value.clone())).collect();
-    let from = dice.below(end as u64 + 1) as i64;
-    let got = driver.consume(offset(from), 1 + dice.below(2000) as u32).unwrap();
+    let from = prng.below(end as u64 + 1) as i64;
+    let got = driver.consume(offset(from), 1 + prng.below(2000) as u32).unwrap();
     assert_eq!(got, values[from as usize..]);
     for _ in 0..3 {
-        let target = 1_000_000 + dice.below(1010) as i64;
+        let target = 1_000_000 + prng.below(1010) as i64;
         let found = driver.by_time(TimeQuery::AtOrAfter(target)).unwrap();
         assert_eq!(found.map(|(at, time)| (at.get(), time)), model.by_time(target), "{target}");
     }

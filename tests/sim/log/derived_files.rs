@@ -56,12 +56,12 @@ struct Written {
 
 impl Written {
     /// Appends batches of one to three records, whose times mostly rise.
-    fn fill(&mut self, driver: &mut Driver, dice: &mut Prng, batches: usize) {
+    fn fill(&mut self, driver: &mut Driver, prng: &mut Prng, batches: usize) {
         let begin = driver.io.wall_ms() - HOUR;
         for _ in 0..batches {
-            let count = 1 + dice.below(3) as usize;
+            let count = 1 + prng.below(3) as usize;
             let sequence = self.times.len() as i32;
-            let time = begin + i64::from(sequence) * 1000 + dice.below(3000) as i64;
+            let time = begin + i64::from(sequence) * 1000 + prng.below(3000) as i64;
             let values = vec![&[b'v'; 40][..]; count];
             self.last_batch = sequenced(PRODUCER, 0, sequence, &values, time);
             let acked = driver.append_acked(&self.last_batch, AckLevel::Durable).unwrap();
@@ -81,10 +81,10 @@ fn late_world(seed: u64) -> World {
 
 /// A log of several segments and two leader epochs, after a clean stop.
 fn written(seed: u64) -> (World, Written) {
-    let (world, mut dice) = (late_world(seed), Prng::new(seed));
+    let (world, mut prng) = (late_world(seed), Prng::new(seed));
     let mut written = Written::default();
     let mut driver = Driver::fresh(&world, config());
-    written.fill(&mut driver, &mut dice, 16);
+    written.fill(&mut driver, &mut prng, 16);
     driver.stop().unwrap();
     written.older = derived(&world);
     let driver = Driver::start(&world, config()).unwrap();
@@ -92,7 +92,7 @@ fn written(seed: u64) -> (World, Written) {
     world.kill();
     let mut driver = Driver::start(&world, config()).unwrap();
     written.second_epoch = driver.log.staged_end().get();
-    written.fill(&mut driver, &mut dice, 24);
+    written.fill(&mut driver, &mut prng, 24);
     written.stopped = driver.io.wall_ms();
     driver.stop().unwrap();
     (world, written)
@@ -102,19 +102,19 @@ const WAYS: [&str; 8] =
     ["zeroed", "ends in zeros", "zeros within", "cut", "flipped", "older", "emptied", "deleted"];
 
 /// The content of a file after this kind of damage, or `None` if it was deleted.
-fn damaged(way: &str, bytes: &[u8], older: Option<&Vec<u8>>, dice: &mut Prng) -> Option<Vec<u8>> {
+fn damaged(way: &str, bytes: &[u8], older: Option<&Vec<u8>>, prng: &mut Prng) -> Option<Vec<u8>> {
     let mut bytes = bytes.to_vec();
     let len = bytes.len();
-    let at = if len == 0 { 0 } else { dice.below(len as u64) as usize };
+    let at = if len == 0 { 0 } else { prng.below(len as u64) as usize };
     match way {
         "zeroed" => bytes.fill(0),
         "ends in zeros" => bytes[at..].fill(0),
         "zeros within" => bytes[at..len.min(at + 24)].fill(0),
         "cut" => bytes.truncate(at),
         "flipped" => {
-            for _ in 0..1 + dice.below(3) {
+            for _ in 0..1 + prng.below(3) {
                 if let Some(byte) = bytes.get_mut(at) {
-                    *byte ^= 1 << dice.below(8);
+                    *byte ^= 1 << prng.below(8);
                 }
             }
         }
@@ -172,11 +172,11 @@ fn a_start_believes_no_derived_file_that_cannot_be_true() {
         let (world, written) = written(seed);
         let sound = derived(&world);
         assert!(sound.len() > 12, "several segments");
-        let mut dice = Prng::new(seed);
+        let mut prng = Prng::new(seed);
         for (path, bytes) in &sound {
             for way in WAYS {
                 let what = format!("seed {seed}, {} {way}", path.display());
-                put(&world, path, damaged(way, bytes, written.older.get(path), &mut dice));
+                put(&world, path, damaged(way, bytes, written.older.get(path), &mut prng));
                 let mut driver = Driver::start(&world, config()).unwrap();
                 all_is_there(&mut driver, &written, &what);
                 if !way.starts_with("flipped") {
@@ -203,11 +203,11 @@ fn lookups_and_retention_survive_an_index_that_is_damaged_while_the_log_is_open(
         let sound = derived(&world);
         let active = sound.keys().rfind(|path| path.extension().is_some_and(|k| k == "index"));
         let active = active.expect("there are indexes").clone();
-        let mut dice = Prng::new(seed);
+        let mut prng = Prng::new(seed);
         for (path, bytes) in &sound {
             for way in WAYS {
                 let mut driver = Driver::start(&world, config()).unwrap();
-                put(&world, path, damaged(way, bytes, written.older.get(path), &mut dice));
+                put(&world, path, damaged(way, bytes, written.older.get(path), &mut prng));
                 let what = format!("seed {seed}, {} {way}", path.display());
                 all_is_there(&mut driver, &written, &what);
                 let is_index = path.extension().is_some_and(|kind| kind == "index");

@@ -451,31 +451,31 @@ fn changing_the_policy_never_hides_records_from_readers() {
 
 /// Space comes and goes at random while appends, rolls and flushes continue.
 fn run_without_space(seed: u64) {
-    let mut dice = Prng::new(seed);
+    let mut prng = Prng::new(seed);
     let world = world(seed);
     let policies = ["os", "each", "group", "group:200us", "bytes:900"];
     let config = LogConfig {
         segment_bytes: 1_500,
-        writes_in_flight_max: 1 + dice.below(3) as usize,
+        writes_in_flight_max: 1 + prng.below(3) as usize,
         index_interval_bytes: 1,
-        tail_batches_max: dice.below(3) as usize,
+        tail_batches_max: prng.below(3) as usize,
         group_bytes_max: 1_000,
-        ..with(policies[dice.below(5) as usize])
+        ..with(policies[prng.below(5) as usize])
     };
     let mut driver = Driver::fresh(&world, config.clone());
     let (mut values, mut acked) = (Vec::new(), 0);
     let mut sent = 0;
     for _ in 0..60 {
-        match dice.below(8) {
-            0 => world.faults(|faults| faults.space_bytes = Some(dice.below(3_000))),
+        match prng.below(8) {
+            0 => world.faults(|faults| faults.space_bytes = Some(prng.below(3_000))),
             1 => world.faults(|faults| faults.space_bytes = None),
             2 => world.advance(Micros(700_000)),
             3 => driver.settle().unwrap(),
             4 => driver.tick().unwrap(),
             _ => {
                 sent += 1;
-                let value = format!("{sent}-{}", "x".repeat(dice.below(400) as usize)).into_bytes();
-                let level = if dice.coin() { AckLevel::Durable } else { AckLevel::Policy };
+                let value = format!("{sent}-{}", "x".repeat(prng.below(400) as usize)).into_bytes();
+                let level = if prng.coin() { AckLevel::Durable } else { AckLevel::Policy };
                 if let Ok((_, staged)) = driver.append(&one(&value), level) {
                     let base = staged.base_offset.get();
                     assert!(base >= acked, "seed {seed}: {base} was acked before");
@@ -502,7 +502,7 @@ fn run_without_space(seed: u64) {
     assert!(last >= acked, "seed {seed}");
     let want: Vec<_> = values.into_iter().enumerate().map(|(i, v)| (i as i64, v)).collect();
     assert_eq!(driver.consume(offset(0), 1).unwrap(), want, "seed {seed}");
-    let stop = dice.coin();
+    let stop = prng.coin();
     match stop {
         true => driver.stop().unwrap(),
         false => world.power_cut(),

@@ -26,14 +26,14 @@ fn config(policy: &str) -> LogConfig {
 
 /// A batch: its producer's id and epoch, its first sequence number, and its number of records.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-struct Ask {
+struct BatchSpec {
     id: i64,
     epoch: i16,
     first: i32,
     records: i32,
 }
 
-impl Ask {
+impl BatchSpec {
     fn bytes(&self) -> Vec<u8> {
         let value = format!("{}-{}-{}", self.id, self.epoch, self.first);
         let values = vec![value.as_bytes(); self.records as usize];
@@ -49,7 +49,7 @@ impl Ask {
 /// All accepted batches of each producer's newest epoch, with their base offsets.
 #[derive(Clone, Debug, Default)]
 struct Model {
-    producers: BTreeMap<i64, Vec<(Ask, i64)>>,
+    producers: BTreeMap<i64, Vec<(BatchSpec, i64)>>,
     end: i64,
     /// Number of each producer's newest batches that the log must know. After it was opened again,
     /// it may have forgotten older ones.
@@ -57,7 +57,7 @@ struct Model {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-enum Says {
+enum Verdict {
     New,
     Repeat(i64),
     /// A batch that Kafka would no longer know. This log may still know it.
@@ -67,29 +67,29 @@ enum Says {
 }
 
 impl Model {
-    fn judge(&self, ask: &Ask) -> Says {
+    fn judge(&self, ask: &BatchSpec) -> Verdict {
         let Some(batches) = self.producers.get(&ask.id) else {
-            return if self.end == 0 && ask.first != 0 { Says::Gap } else { Says::New };
+            return if self.end == 0 && ask.first != 0 { Verdict::Gap } else { Verdict::New };
         };
         let (last, _) = batches.last().expect("a producer has a batch");
         if let Some(at) = batches.iter().rposition(|(known, _)| known == ask) {
             let age = batches.len() - at;
             let base = batches[at].1;
             return match age <= self.certain.get(&ask.id).copied().unwrap_or(PRODUCER_WINDOW_MAX) {
-                true => Says::Repeat(base),
-                false if age > PRODUCER_WINDOW_MAX => Says::Gap,
-                false => Says::RepeatOrGap(base),
+                true => Verdict::Repeat(base),
+                false if age > PRODUCER_WINDOW_MAX => Verdict::Gap,
+                false => Verdict::RepeatOrGap(base),
             };
         }
         match ask.epoch.cmp(&last.epoch) {
-            std::cmp::Ordering::Less => Says::Stale,
-            std::cmp::Ordering::Equal if ask.first == last.next() => Says::New,
-            std::cmp::Ordering::Greater if ask.first == 0 => Says::New,
-            _ => Says::Gap,
+            std::cmp::Ordering::Less => Verdict::Stale,
+            std::cmp::Ordering::Equal if ask.first == last.next() => Verdict::New,
+            std::cmp::Ordering::Greater if ask.first == 0 => Verdict::New,
+            _ => Verdict::Gap,
         }
     }
 
-    fn accept(&mut self, ask: Ask) {
+    fn accept(&mut self, ask: BatchSpec) {
         let batches = self.producers.entry(ask.id).or_default();
         batches.retain(|(known, _)| known.epoch == ask.epoch);
         if batches.is_empty() {
@@ -107,44 +107,44 @@ impl Model {
     }
 }
 
-fn draw(model: &Model, dice: &mut Prng) -> Ask {
-    let id = 5 + dice.below(3) as i64;
-    let records = 1 + dice.below(3) as i32;
+fn draw(model: &Model, prng: &mut Prng) -> BatchSpec {
+    let id = 5 + prng.below(3) as i64;
+    let records = 1 + prng.below(3) as i32;
     let Some(batches) = model.producers.get(&id) else {
         // The producer is unknown, so it may begin with any sequence number once the log has had
         // a record. This one is near the greatest.
-        let first = i32::MAX - dice.below(20) as i32;
-        let is_opening = model.end == 0 && dice.below(2) == 0;
+        let first = i32::MAX - prng.below(20) as i32;
+        let is_opening = model.end == 0 && prng.below(2) == 0;
         let (id, first) = if is_opening { (4, 0) } else { (id, first) };
-        return Ask { id, epoch: dice.below(3) as i16, first, records };
+        return BatchSpec { id, epoch: prng.below(3) as i16, first, records };
     };
     let last = batches.last().unwrap().0;
-    let following = Ask { id, epoch: last.epoch, first: last.next(), records };
-    let back = (dice.below(80) as usize).min(dice.below(batches.len() as u64) as usize);
-    match dice.below(12) {
+    let following = BatchSpec { id, epoch: last.epoch, first: last.next(), records };
+    let back = (prng.below(80) as usize).min(prng.below(batches.len() as u64) as usize);
+    match prng.below(12) {
         0..6 => following,
         6 | 7 => batches[batches.len() - 1 - back].0,
-        8 => Ask { first: last.next().wrapping_add(1) & i32::MAX, ..following },
-        9 => Ask { epoch: last.epoch - 1, ..following },
-        10 => Ask { records: last.records + 1, ..last },
-        _ if dice.below(12) == 0 => {
-            let first = if dice.below(2) == 0 { 0 } else { 3 };
-            Ask { epoch: last.epoch + 1, first, ..following }
+        8 => BatchSpec { first: last.next().wrapping_add(1) & i32::MAX, ..following },
+        9 => BatchSpec { epoch: last.epoch - 1, ..following },
+        10 => BatchSpec { records: last.records + 1, ..last },
+        _ if prng.below(12) == 0 => {
+            let first = if prng.below(2) == 0 { 0 } else { 3 };
+            BatchSpec { epoch: last.epoch + 1, first, ..following }
         }
         _ => following,
     }
 }
 
-fn agree(says: &Says, got: &Result<Staged, AppendError>, model: &Model) -> Result<(), String> {
+fn agree(says: &Verdict, got: &Result<Staged, AppendError>, model: &Model) -> Result<(), String> {
     let fits = match (says, got) {
-        (Says::New, Ok(staged)) => {
+        (Verdict::New, Ok(staged)) => {
             staged.repeats.is_none() && staged.base_offset.get() == model.end
         }
-        (Says::Repeat(base) | Says::RepeatOrGap(base), Ok(staged)) => {
+        (Verdict::Repeat(base) | Verdict::RepeatOrGap(base), Ok(staged)) => {
             staged.repeats == Some(TIME) && staged.base_offset.get() == *base
         }
-        (Says::Gap | Says::RepeatOrGap(_), Err(AppendError::OutOfOrder { .. })) => true,
-        (Says::Stale, Err(AppendError::StaleEpoch { .. })) => true,
+        (Verdict::Gap | Verdict::RepeatOrGap(_), Err(AppendError::OutOfOrder { .. })) => true,
+        (Verdict::Stale, Err(AppendError::StaleEpoch { .. })) => true,
         _ => false,
     };
     if fits { Ok(()) } else { Err(format!("{says:?}, but {got:?}")) }
@@ -162,22 +162,22 @@ fn check_acks(driver: &mut Driver, ends: &mut BTreeMap<u64, i64>) {
     }
 }
 
-fn one_life(driver: &mut Driver, model: &mut Model, dice: &mut Prng) {
+fn one_life(driver: &mut Driver, model: &mut Model, prng: &mut Prng) {
     let mut ends = BTreeMap::new();
     for _ in 0..150 {
-        let ask = draw(model, dice);
+        let ask = draw(model, prng);
         let level =
-            [AckLevel::Written, AckLevel::Durable, AckLevel::Policy][dice.below(3) as usize];
+            [AckLevel::Written, AckLevel::Durable, AckLevel::Policy][prng.below(3) as usize];
         let says = model.judge(&ask);
         let staged = driver.append(&ask.bytes(), level).map(|(waiter, staged)| {
             ends.insert(waiter.0, staged.last_offset.get() + 1);
             staged
         });
         agree(&says, &staged, model).unwrap_or_else(|why| panic!("{ask:?}: {why}"));
-        if says == Says::New {
+        if says == Verdict::New {
             model.accept(ask);
         }
-        match dice.below(4) {
+        match prng.below(4) {
             0 => driver.poll().unwrap(),
             1 => driver.rest().unwrap(),
             _ => {}
@@ -201,14 +201,14 @@ fn seeds(count: u64) -> Vec<u64> {
 #[test]
 fn every_verdict_is_that_of_a_list_of_all_batches() {
     for seed in seeds(25) {
-        let (world, mut dice, mut model) = (world(seed), Prng::new(seed), Model::default());
+        let (world, mut prng, mut model) = (world(seed), Prng::new(seed), Model::default());
         world.set_wall_ms(TIME);
         let config = config(["group", "os", "bytes:400", "each"][seed as usize % 4]);
         let mut driver = Driver::fresh(&world, config.clone());
         for life in 0..4 {
             println!("seed {seed}, life {life}");
-            one_life(&mut driver, &mut model, &mut dice);
-            match dice.below(2) {
+            one_life(&mut driver, &mut model, &mut prng);
+            match prng.below(2) {
                 0 => driver.stop().unwrap(),
                 _ => {
                     drop(driver);
@@ -222,8 +222,8 @@ fn every_verdict_is_that_of_a_list_of_all_batches() {
     }
 }
 
-fn ask(id: i64, epoch: i16, first: i32) -> Ask {
-    Ask { id, epoch, first, records: 1 }
+fn ask(id: i64, epoch: i16, first: i32) -> BatchSpec {
+    BatchSpec { id, epoch, first, records: 1 }
 }
 
 fn fresh(config: &LogConfig) -> (World, Driver) {
@@ -246,7 +246,7 @@ fn send(driver: &mut Driver, id: i64, range: std::ops::Range<i32>) {
     }
 }
 
-fn base_of_repeat(driver: &mut Driver, what: Ask) -> Option<i64> {
+fn base_of_repeat(driver: &mut Driver, what: BatchSpec) -> Option<i64> {
     let (_, staged) = driver.append(&what.bytes(), AckLevel::Written).ok()?;
     driver.rest().unwrap();
     staged.repeats.map(|_| staged.base_offset.get())
@@ -383,7 +383,7 @@ fn a_deep_pipeline_is_remembered_and_many_of_them_only_in_part() {
 #[test]
 fn several_batches_in_one_append_are_judged_in_order_and_taken_whole_or_not() {
     let (_world, mut driver) = fresh(&config("os"));
-    let join = |asks: &[Ask]| asks.iter().flat_map(Ask::bytes).collect::<Vec<u8>>();
+    let join = |asks: &[BatchSpec]| asks.iter().flat_map(BatchSpec::bytes).collect::<Vec<u8>>();
     let all = join(&[ask(7, 0, 0), ask(7, 0, 1), ask(8, 0, 0)]);
     let refused = driver.append(&join(&[ask(7, 0, 0), ask(7, 0, 2)]), AckLevel::Written);
     assert!(is_gap(&refused), "{refused:?}");
@@ -523,7 +523,7 @@ fn stopped_with_segments(world: &World, config: &LogConfig) -> Vec<i64> {
     for at in 0..20 {
         // The first batch is from a producer that sends nothing more.
         let id = if at == 0 { 8 } else { 7 };
-        let one = Ask { id, epoch: 0, first: at * 10, records: 10 };
+        let one = BatchSpec { id, epoch: 0, first: at * 10, records: 10 };
         driver.append_acked(&one.bytes(), AckLevel::Written).unwrap();
     }
     driver.rest().unwrap();
@@ -533,9 +533,9 @@ fn stopped_with_segments(world: &World, config: &LogConfig) -> Vec<i64> {
 }
 
 fn knows_all(driver: &mut Driver) {
-    let last = Ask { id: 7, epoch: 0, first: 190, records: 10 };
+    let last = BatchSpec { id: 7, epoch: 0, first: 190, records: 10 };
     assert_eq!(base_of_repeat(driver, last), Some(190));
-    let first = Ask { id: 8, epoch: 0, first: 0, records: 10 };
+    let first = BatchSpec { id: 8, epoch: 0, first: 0, records: 10 };
     assert_eq!(base_of_repeat(driver, first), Some(0));
     assert!(is_gap(&driver.append(&ask(7, 0, 999).bytes(), AckLevel::Written)));
 }

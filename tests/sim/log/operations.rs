@@ -74,25 +74,25 @@ impl Run {
         self.driver.world.advance(Micros(pause));
     }
 
-    fn append(&mut self, dice: &mut Prng) {
+    fn append(&mut self, prng: &mut Prng) {
         let value = vec![
-            b'a' + dice.below(26) as u8;
-            1 + dice.below(self.driver.log.config().segment_bytes / 4) as usize
+            b'a' + prng.below(26) as u8;
+            1 + prng.below(self.driver.log.config().segment_bytes / 4) as usize
         ];
-        let time = 1000 + dice.below(5000) as i64;
-        let mut bytes = match dice.below(4) {
+        let time = 1000 + prng.below(5000) as i64;
+        let mut bytes = match prng.below(4) {
             0 => {
                 // Now and then a repeat or a gap.
-                self.sequence += [1, 1, 1, 0, 2][dice.below(5) as usize];
+                self.sequence += [1, 1, 1, 0, 2][prng.below(5) as usize];
                 sequenced(5, 0, self.sequence, &[&value], time)
             }
             _ => batch(&[&value], Codec::None, time),
         };
-        if dice.below(4) == 0 {
+        if prng.below(4) == 0 {
             bytes.extend(batch(&[&value, b"more"], Codec::None, time));
         }
         let levels = [AckLevel::Policy, AckLevel::Written, AckLevel::Durable, AckLevel::None];
-        let level = levels[dice.below(4) as usize];
+        let level = levels[prng.below(4) as usize];
         let appended = self.driver.append(&bytes, level);
         self.digest.add(&appended);
         if let Ok((waiter, _)) = appended
@@ -102,9 +102,9 @@ impl Run {
         }
     }
 
-    fn look(&mut self, dice: &mut Prng) {
+    fn look(&mut self, prng: &mut Prng) {
         let (start, end) = (self.driver.log.log_start(), self.driver.log.staged_end());
-        let at = start.get() + dice.below(1 + end.since(start) as u64) as i64;
+        let at = start.get() + prng.below(1 + end.since(start) as u64) as i64;
         let found = self.driver.locate(offset(at), 2000).expect("the world goes on");
         self.digest.add(&found);
         // A segment that just began has no file before its first write.
@@ -113,33 +113,33 @@ impl Run {
         if is_poisoned || log.written_end() < log.staged_end() {
             return;
         }
-        let when = TimeQuery::AtOrAfter(1000 + dice.below(5000) as i64);
+        let when = TimeQuery::AtOrAfter(1000 + prng.below(5000) as i64);
         let timed = self.driver.by_time(when).expect("the world goes on");
         self.digest.add(&timed);
     }
 
     /// Retention, deleted records, rolls, another policy, files that are closed.
-    fn alter(&mut self, dice: &mut Prng, config: &LogConfig) {
+    fn alter(&mut self, prng: &mut Prng, config: &LogConfig) {
         let (now, wall) = (self.driver.io.now(), self.driver.io.wall_ms());
         let waiter = self.driver.waiter();
         let log = &mut self.driver.log;
-        match dice.below(10) {
+        match prng.below(10) {
             0 => self.digest.add(&log.roll(wall)),
             6..=9 => {
-                let retention_bytes = [0, 6000, 14_000][dice.below(3) as usize];
+                let retention_bytes = [0, 6000, 14_000][prng.below(3) as usize];
                 log.set_config(LogConfig { retention_bytes, ..config.clone() });
                 log.retain(wall);
             }
             1 => {
                 let high = log.high_watermark().since(Offset::ZERO) as u64;
-                let before = dice.below(1 + high) as i64;
+                let before = prng.below(1 + high) as i64;
                 self.digest.add(&log.delete_records(before, waiter, now));
                 if let Some(start) = log.start_to_save(now) {
-                    log.start_saved((dice.below(4) > 0).then_some(start), now);
+                    log.start_saved((prng.below(4) > 0).then_some(start), now);
                 }
             }
             2 => {
-                log.set_policy(some_policy(dice), waiter, now);
+                log.set_policy(some_policy(prng), waiter, now);
                 self.waiting.insert(waiter);
             }
             3 => {
@@ -147,17 +147,17 @@ impl Run {
                 self.waiting.insert(waiter);
             }
             4 => self.digest.add(&log.close_idle()),
-            _ => log.close_sealed(dice.below(3) as usize),
+            _ => log.close_sealed(prng.below(3) as usize),
         }
     }
 
-    fn step(&mut self, dice: &mut Prng, config: &LogConfig) {
-        match dice.below(12) {
-            0..5 => self.append(dice),
-            5 => self.look(dice),
-            6..8 => self.alter(dice, config),
+    fn step(&mut self, prng: &mut Prng, config: &LogConfig) {
+        match prng.below(12) {
+            0..5 => self.append(prng),
+            5 => self.look(prng),
+            6..8 => self.alter(prng, config),
             8 => self.turn(600_000),
-            _ => (0..1 + dice.below(4)).for_each(|_| self.turn(50)),
+            _ => (0..1 + prng.below(4)).for_each(|_| self.turn(50)),
         }
     }
 
@@ -196,14 +196,14 @@ impl Run {
     }
 }
 
-fn some_policy(dice: &mut Prng) -> ringlog::policy::FlushPolicy {
+fn some_policy(prng: &mut Prng) -> ringlog::policy::FlushPolicy {
     let policies =
         ["os", "each", "group", "group:300us", "dsync", "bytes:2000", "records:5", "interval:2ms"];
-    policies[dice.below(policies.len() as u64) as usize].parse().expect("a policy")
+    policies[prng.below(policies.len() as u64) as usize].parse().expect("a policy")
 }
 
-fn some_config(dice: &mut Prng) -> LogConfig {
-    let direct = dice.coin();
+fn some_config(prng: &mut Prng) -> LogConfig {
+    let direct = prng.coin();
     let ways = [
         Prealloc::None,
         Prealloc::Fallocate,
@@ -213,16 +213,16 @@ fn some_config(dice: &mut Prng) -> LogConfig {
         Prealloc::Auto { worth_below: 2000 },
     ];
     LogConfig {
-        segment_bytes: if direct || dice.coin() { 12_288 } else { 2500 },
-        flush: some_policy(dice),
-        flush_method: if dice.coin() { FlushMethod::Dsync } else { FlushMethod::Fdatasync },
+        segment_bytes: if direct || prng.coin() { 12_288 } else { 2500 },
+        flush: some_policy(prng),
+        flush_method: if prng.coin() { FlushMethod::Dsync } else { FlushMethod::Fdatasync },
         direct,
-        prealloc: ways[dice.below(6) as usize],
+        prealloc: ways[prng.below(6) as usize],
         index_interval_bytes: 500,
-        writes_in_flight_max: 1 + dice.below(4) as usize,
+        writes_in_flight_max: 1 + prng.below(4) as usize,
         group_bytes_max: 4000,
         tail_bytes_max: 9000,
-        tail_batches_max: dice.below(9) as usize,
+        tail_batches_max: prng.below(9) as usize,
         sealed_files_max: 2,
         index_cache_bytes_max: 100,
         file_delete_delay_ms: 0,
@@ -231,12 +231,12 @@ fn some_config(dice: &mut Prng) -> LogConfig {
 }
 
 /// Plans a fault occasionally: an operation that fails, or a disk that gets full.
-fn trouble(world: &World, dice: &mut Prng) {
-    let nth = 2 + dice.below(20) as u32;
-    let errno = [Errno::EIO, Errno::EINTR, Errno(EMFILE), Errno::ENOSPC][dice.below(4) as usize];
-    let on = [On::Write, On::Fdatasync, On::Open, On::Truncate][dice.below(4) as usize];
-    let space = dice.below(60_000);
-    match dice.below(4) {
+fn trouble(world: &World, prng: &mut Prng) {
+    let nth = 2 + prng.below(20) as u32;
+    let errno = [Errno::EIO, Errno::EINTR, Errno(EMFILE), Errno::ENOSPC][prng.below(4) as usize];
+    let on = [On::Write, On::Fdatasync, On::Open, On::Truncate][prng.below(4) as usize];
+    let space = prng.below(60_000);
+    match prng.below(4) {
         0 => world.faults(|faults| faults.plan(on, ".log", nth, Effect::Fail(errno))),
         1 => world.faults(|faults| faults.space_bytes = Some(space)),
         _ => {}
@@ -244,18 +244,18 @@ fn trouble(world: &World, dice: &mut Prng) {
 }
 
 fn digest(seed: u64) -> (u64, LogCounters) {
-    let mut dice = Prng::new(seed);
+    let mut prng = Prng::new(seed);
     let world = world(seed);
-    let config = some_config(&mut dice);
+    let config = some_config(&mut prng);
     let driver = Driver::fresh(&world, config.clone());
-    trouble(&world, &mut dice);
+    trouble(&world, &mut prng);
     let (digest, sink) = (Digest(0xcbf2_9ce4_8422_2325), OpSink::new());
     let mut run = Run { driver, digest, sink, sequence: -1, waiting: HashSet::new() };
     for step in 0..STEPS {
         if step == STEPS / 2 {
             world.faults(|faults| faults.space_bytes = None);
         }
-        run.step(&mut dice, &config);
+        run.step(&mut prng, &config);
     }
     run.rest(seed);
     run.close()

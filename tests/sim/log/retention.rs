@@ -1,6 +1,6 @@
 //! The log start offset advances: retention, deleted records, file removal, and requested rolls.
 
-use crate::support::said::warnings;
+use crate::support::log_capture::warnings;
 use crate::support::{Driver, batch, log_dir, offset, world};
 use ringlog::format::batch::Codec;
 use ringlog::io::Errno;

@@ -4,7 +4,7 @@
 use std::path::PathBuf;
 
 use crate::support;
-use crate::support::said::warnings;
+use crate::support::log_capture::warnings;
 use crate::support::{Driver, batch, log_dir, offset, params, world};
 use ringlog::format::batch::{
     Codec, LAST_OFFSET_DELTA, RECORDS_COUNT, assign, parse_header, reseal,

@@ -4,7 +4,7 @@ use ringlog::format::batch::Codec;
 use ringlog::log::LogConfig;
 use ringlog::types::AckLevel;
 
-use crate::support::said::warnings;
+use crate::support::log_capture::warnings;
 use crate::support::{Driver, batch, offset, world};
 
 /// A broker that restarts occasionally leaves such indexes, too: it counts the interval anew.

@@ -7,7 +7,7 @@ use ringlog::format::batch::{Codec, assign};
 use ringlog::io::sim::World;
 use ringlog::log::{Fault, LogConfig, OpenParams};
 
-use crate::support::said::warnings;
+use crate::support::log_capture::warnings;
 use crate::support::{Driver, batch, log_dir, offset, params, world};
 
 fn file(base: i64, kind: &str) -> PathBuf {

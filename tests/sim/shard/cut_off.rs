@@ -20,7 +20,7 @@ fn epoch_end(server: &mut SimShard, wire: &mut Wire, epoch: i32) -> (i32, i64) {
 
 /// The result of a fetch by a reader that has read up to `offset` in `last_epoch`: the epoch of the
 /// first batch it gets (-1 if there is none), or the point where its log differs from the server's.
-fn told(
+fn fetch_outcome(
     server: &mut SimShard,
     wire: &mut Wire,
     offset: i64,
@@ -53,7 +53,7 @@ fn a_reader_is_told_which_records_a_power_cut_took() {
         for _ in 0..10 {
             server.produce(&mut wire, handle, &batch(&[b"old"]));
         }
-        let old = told(&mut server, &mut wire, 0, -1).expect("there are batches");
+        let old = fetch_outcome(&mut server, &mut wire, 0, -1).expect("there are batches");
         assert_eq!(epoch_end(&mut server, &mut wire, old), (old, 10));
         assert_eq!(epoch_end(&mut server, &mut wire, -1), (-1, -1), "no epoch has no end");
         let world = server.world.clone();
@@ -75,7 +75,7 @@ fn a_reader_is_told_which_records_a_power_cut_took() {
         }
         let cut = Detail::Diverged { epoch: old, end: kept };
         for read_to in 0..=10 {
-            let answer = told(&mut server, &mut wire, read_to, old);
+            let answer = fetch_outcome(&mut server, &mut wire, read_to, old);
             match read_to > kept {
                 true => assert_eq!(answer, Err(cut), "seed {seed}, read up to {read_to}"),
                 false => assert!(answer.is_ok(), "seed {seed}: {read_to} of {kept} is untouched"),
@@ -83,11 +83,11 @@ fn a_reader_is_told_which_records_a_power_cut_took() {
         }
         cuts += i32::from(kept < 10);
         // The reader continues at the offset that it was told, and gets records of the new epoch.
-        let new = told(&mut server, &mut wire, kept, old).expect("as told");
+        let new = fetch_outcome(&mut server, &mut wire, kept, old).expect("as told");
         assert!(new > old);
         assert_eq!(epoch_end(&mut server, &mut wire, new), (new, kept + 5));
         assert_eq!(epoch_end(&mut server, &mut wire, new + 1), (-1, -1));
-        let unknown = told(&mut server, &mut wire, kept + 5, new + 7);
+        let unknown = fetch_outcome(&mut server, &mut wire, kept + 5, new + 7);
         assert_eq!(unknown, Err(Detail::Diverged { epoch: new, end: kept + 5 }));
         // After a second crash and a third start, readers of the old epoch are told the same, and
         // readers of the new one are not disturbed.
@@ -95,9 +95,9 @@ fn a_reader_is_told_which_records_a_power_cut_took() {
         drop(server);
         let mut server = SimShard::serve(world, &weak, false);
         let mut wire = server.connect();
-        assert_eq!(told(&mut server, &mut wire, kept + 1, old), Err(cut));
-        assert_eq!(told(&mut server, &mut wire, kept, old), Ok(new));
-        assert!(told(&mut server, &mut wire, kept + 5, new).is_ok());
+        assert_eq!(fetch_outcome(&mut server, &mut wire, kept + 1, old), Err(cut));
+        assert_eq!(fetch_outcome(&mut server, &mut wire, kept, old), Ok(new));
+        assert!(fetch_outcome(&mut server, &mut wire, kept + 5, new).is_ok());
     }
     assert!(cuts > 5, "the power cuts took something: {cuts}");
 }

@@ -49,17 +49,17 @@ fn deleting_a_topic_during_its_flushes_fails_nobody() {
     let setup = Setup::default().flush("group").log(|log| log.segment_bytes = 300);
     let mut server = SimShard::create(SEED, &setup);
     let mut wire = server.connect();
-    let mut dice = Prng::new(SEED);
+    let mut prng = Prng::new(SEED);
     let steady = server.handles[0];
     for round in 0..ROUNDS {
         let (handle, dir) = open_one(&mut server, &setup, round);
-        let sent = 2 + dice.below(4);
+        let sent = 2 + prng.below(4);
         for _ in 0..sent {
             wire.produce(handle, AckLevel::Durable, &batch(&[&[b'x'; 100]]));
         }
         wire.send(&FlushRequest { handle });
-        for _ in 0..dice.below(8) {
-            server.run_us(dice.below(120));
+        for _ in 0..prng.below(8) {
+            server.run_us(prng.below(120));
         }
         server.mail.send(ToShard::Drop(handle));
         for _ in 0..=sent {

@@ -13,7 +13,7 @@ mod sessions;
 mod storage;
 mod stored;
 
-use crate::support::said;
+use crate::support::log_capture;
 use harness::{Response, Setup, SimShard, Wire, batch};
 use ringlog::errors::ErrorCode;
 use ringlog::format::batch;
@@ -175,15 +175,19 @@ fn fetches_outside_the_log_are_told_the_valid_range() {
     let handle = server.handles[0];
     for offset in [99, 201, -1, i64::MAX] {
         let asked = [part(handle, offset, 100)];
-        let (response, told) =
-            said::said(tracing::Level::INFO, || server.call(&mut wire, &ask(&asked, 100, 1, 0)));
+        let (response, told) = log_capture::capture(tracing::Level::INFO, || {
+            server.call(&mut wire, &ask(&asked, 100, 1, 0))
+        });
         let parsed = FetchResponse::parse(&response.body).unwrap();
         let head = parsed.parts[0].head;
         assert_eq!(head.error, ErrorCode::OffsetOutOfRange.code());
         assert_eq!((head.start, head.high_watermark), (100, 200));
         let body = ErrorBody::parse(head.error, parsed.parts[0].bytes).unwrap();
         assert_eq!(body.detail, Detail::Range { start: 100, high_watermark: 200 });
-        assert_eq!(said::with(&told, &format!("offset {offset} is outside 100..=200")).len(), 1);
+        assert_eq!(
+            log_capture::with(&told, &format!("offset {offset} is outside 100..=200")).len(),
+            1
+        );
     }
     let began = server.world.now();
     let response = server.call(&mut wire, &ask(&[part(handle, 200, 100)], 100, 1, 70));
@@ -322,12 +326,12 @@ fn foreign_protocols_and_absurd_lengths_are_closed_at_once() {
             while wire.poll().is_some() {}
             assert!(wire.socket.at_end(), "{frame:02x?} was not closed");
         };
-        let ((), told) = said::warnings(|| (0..20).for_each(|_| send(&mut server)));
-        let lines = said::with(&told, " closed: ");
+        let ((), told) = log_capture::warnings(|| (0..20).for_each(|_| send(&mut server)));
+        let lines = log_capture::with(&told, " closed: ");
         assert_eq!(lines.len(), 1, "{told:#?}");
         assert!(lines[0].contains(word), "{word}: {}", lines[0]);
         server.world.advance(Micros(11_000_000));
-        let ((), told) = said::warnings(|| send(&mut server));
+        let ((), told) = log_capture::warnings(|| send(&mut server));
         assert!(told[0].contains("19 more connections"), "{told:#?}");
         server.world.advance(Micros(11_000_000));
     }

@@ -13,7 +13,7 @@ use ringlog::shard::mailbox::{FromShard, ToShard};
 use ringlog::types::{AckLevel, Handle, Offset};
 
 use super::harness::{ID, Setup, SimShard, Wire, batch, partition_dir};
-use super::{SEED, ask, part, said};
+use super::{SEED, ask, log_capture, part};
 
 fn log_of(index: u32) -> std::path::PathBuf {
     partition_dir(index).join("00000000000000000000.log")
@@ -202,7 +202,7 @@ fn a_full_disk_stops_appends_to_its_own_logs_only() {
         faults.script_writes("/data/", &[3_000]);
         (0..50).for_each(|_| faults.fail_write("/data/", 1, Errno::ENOSPC));
     });
-    let ((), told) = said::said(tracing::Level::INFO, || {
+    let ((), told) = log_capture::capture(tracing::Level::INFO, || {
         for round in 0..4 {
             wire.produce(full, AckLevel::Policy, &batch_of(9));
             let response = server.response(&mut wire);
@@ -218,8 +218,12 @@ fn a_full_disk_stops_appends_to_its_own_logs_only() {
         server.run_us(3_000_000);
         assert_eq!(server.produce(&mut wire, full, &batch_of(7)).base.get(), 5, "no gap");
     });
-    assert_eq!(said::with(&told, "no space: appends are refused").len(), 1, "{told:#?}");
-    assert_eq!(said::with(&told, "space is available: appends resume").len(), 1, "{told:#?}");
+    assert_eq!(log_capture::with(&told, "no space: appends are refused").len(), 1, "{told:#?}");
+    assert_eq!(
+        log_capture::with(&told, "space is available: appends resume").len(),
+        1,
+        "{told:#?}"
+    );
 }
 
 /// A fetch may name up to 65,535 parts. The work must grow with their number, not with its square,

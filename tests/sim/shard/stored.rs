@@ -2,7 +2,7 @@
 //! and what is refused.
 
 use super::harness::{Setup, SimShard, Wire, batch};
-use super::{ask, part, said};
+use super::{ask, log_capture, part};
 use ringlog::errors::ErrorCode;
 use ringlog::format::batch::{
     self, ATTRIBUTES, Attributes, BASE_SEQUENCE, BatchHeader, Codec, HEADER_LEN, MAGIC,
@@ -238,11 +238,11 @@ fn records_that_retention_will_soon_delete_are_counted() {
     server.produce(&mut wire, handle, &stamped(&[NOW, long_ago], Codec::None));
     server.produce(&mut wire, handle, &stamped(&[-1], Codec::None));
     assert_eq!(server.counters().records_past_retention, 0, "not the whole batch, or no time");
-    let ((), told) = said::warnings(|| {
+    let ((), told) = log_capture::warnings(|| {
         server.produce(&mut wire, handle, &stamped(&[long_ago; 3], Codec::Gzip));
     });
     assert_eq!(server.counters().records_past_retention, 3);
-    let [line] = said::with(&told, "took 3 records")[..] else { panic!("{told:#?}") };
+    let [line] = log_capture::with(&told, "took 3 records")[..] else { panic!("{told:#?}") };
     assert!(line.contains("retention.ms") && line.contains("t-0"), "{line}");
     for change in [
         |s: &mut TopicSettings| s.log_append_time = true,

@@ -13,7 +13,7 @@ use ringlog::log::{AppendError, Fault, Located, LogConfig, OpenParams, Partition
 use ringlog::types::AckLevel;
 
 use super::{at_point, config, damaged, file, lost, open, plant, side_files, stored, values};
-use crate::support::said::{said, warnings, with};
+use crate::support::log_capture::{capture, warnings, with};
 use crate::support::{Driver, batch, log_dir, offset, params, sequenced, world};
 
 /// A torn tail is found although the indexes are valid. One warning names the partition and the
@@ -226,7 +226,7 @@ fn nothing_before_the_segment_of_the_recovery_point_is_read() {
             faults.plan(On::Read, name, 1, Effect::Fail(Errno::EIO));
         }
     });
-    let (driver, told) = said(tracing::Level::DEBUG, || Driver::start(&world, config.clone()));
+    let (driver, told) = capture(tracing::Level::DEBUG, || Driver::start(&world, config.clone()));
     let driver = driver.unwrap();
     let last = world.read_file(log_dir().join(last)).unwrap().len() as u64;
     assert_eq!(driver.report.scanned_bytes, last);
@@ -261,7 +261,7 @@ fn a_long_scan_says_how_far_it_has_come() {
     plant(&world, 0, batches.concat());
     // Every read takes more than a second.
     world.faults(|faults| faults.other_us = 1_200_000);
-    let (driver, told) = said(tracing::Level::INFO, || open(&world, at_point(0)));
+    let (driver, told) = capture(tracing::Level::INFO, || open(&world, at_point(0)));
     assert_eq!(driver.log.staged_end(), offset(6));
     let progress = with(&told, "still reading this segment");
     assert!(!progress.is_empty(), "{told:#?}");

@@ -11,7 +11,7 @@ use ringlog::types::AckLevel;
 use super::{
     at_point, clean, config, damaged, driver_batches, file, lost, open, plant, stored, values,
 };
-use crate::support::said::{warnings, with};
+use crate::support::log_capture::{warnings, with};
 use crate::support::{Driver, batch, log_dir, offset, params, world};
 
 /// Damage is found once and remembered. Later starts report it without reading the segment again.

@@ -18,8 +18,8 @@ const TOPICS: [&str; 3] = ["a", "b", "c"];
 const POLICIES: [&str; 5] = ["group", "os", "interval:3ms", "each", "dsync"];
 const RETENTION_INTERVAL: Micros = Micros(300_000_000);
 
-fn pick<T: Copy>(dice: &mut Prng, items: &[T]) -> T {
-    items[dice.below(items.len() as u64) as usize]
+fn pick<T: Copy>(prng: &mut Prng, items: &[T]) -> T {
+    items[prng.below(items.len() as u64) as usize]
 }
 
 /// A consumer with a session, and all that it knows.
@@ -48,14 +48,14 @@ impl Reader {
     }
 
     /// Takes a response if there is one, and mostly deals with its errors.
-    fn poll(&mut self, dice: &mut Prng) {
+    fn poll(&mut self, prng: &mut Prng) {
         let Some(reply) = self.consumer.poll() else { return };
         self.learn(&reply);
         self.consumer.consume(&reply);
         reply
             .partitions
             .iter()
-            .filter(|_| dice.below(4) > 0)
+            .filter(|_| prng.below(4) > 0)
             .for_each(|one| self.handle_error(one));
     }
 
@@ -72,17 +72,17 @@ impl Reader {
         }
     }
 
-    fn fetch_at_random(&mut self, dice: &mut Prng) {
+    fn fetch_at_random(&mut self, prng: &mut Prng) {
         let template = &mut self.consumer.template;
-        template.max_bytes = pick(dice, &[0, 400, 1 << 20, 1 << 20]);
-        template.min_bytes = pick(dice, &[0, 1, 1, 1, 600, 2_000]);
-        template.max_wait_ms = pick(dice, &[0, 2, 300_000, 300_000]);
-        template.isolation_level ^= i8::from(dice.below(20) == 0);
+        template.max_bytes = pick(prng, &[0, 400, 1 << 20, 1 << 20]);
+        template.min_bytes = pick(prng, &[0, 1, 1, 1, 600, 2_000]);
+        template.max_wait_ms = pick(prng, &[0, 2, 300_000, 300_000]);
+        template.isolation_level ^= i8::from(prng.below(20) == 0);
         self.send();
     }
 
     /// Reads all records and deals with all errors, then sends a fetch that may wait.
-    fn catch_up_and_wait(&mut self, broker: &mut Broker, dice: &mut Prng) {
+    fn catch_up_and_wait(&mut self, broker: &mut Broker, prng: &mut Prng) {
         loop {
             self.send();
             let reply = self.consumer.receive(broker);
@@ -92,15 +92,15 @@ impl Reader {
             }
             reply.partitions.iter().for_each(|one| self.handle_error(one));
         }
-        self.consumer.template.min_bytes = pick(dice, &[1, 1, 600]);
+        self.consumer.template.min_bytes = pick(prng, &[1, 1, 600]);
         self.consumer.template.max_wait_ms = 300_000;
         self.send();
     }
 
     /// Continues on a new connection. A response that is under way gets lost.
-    fn reconnect(&mut self, broker: &mut Broker, dice: &mut Prng) {
+    fn reconnect(&mut self, broker: &mut Broker, prng: &mut Prng) {
         self.consumer.wire = broker.served.connect();
-        if self.in_flight.take().is_some() || dice.coin() {
+        if self.in_flight.take().is_some() || prng.coin() {
             self.consumer.template.session_epoch = 0;
         }
     }
@@ -115,8 +115,8 @@ impl Reader {
     }
 
     /// The broker must have settled. Returns true if the reader's fetch was waiting.
-    fn check(&mut self, broker: &mut Broker, dice: &mut Prng) -> bool {
-        self.poll(dice);
+    fn check(&mut self, broker: &mut Broker, prng: &mut Prng) -> bool {
+        self.poll(prng);
         if self.in_flight.is_some()
             && let Some(reply) = self.consumer.wait(broker)
         {
@@ -147,7 +147,7 @@ impl Reader {
 }
 
 struct Model {
-    dice: Prng,
+    prng: Prng,
     broker: Broker,
     readers: Vec<Reader>,
     waits_checked: u64,
@@ -170,49 +170,49 @@ impl Model {
             known: BTreeMap::new(),
             in_flight: None,
         });
-        let (dice, readers) = (Prng::new(seed), readers.into());
-        Model { dice, broker, readers, waits_checked: 0, records_compacted: 0 }
+        let (prng, readers) = (Prng::new(seed), readers.into());
+        Model { prng, broker, readers, waits_checked: 0, records_compacted: 0 }
     }
 
     fn change_broker(&mut self) {
-        let Model { dice, broker, .. } = self;
-        let key = pick(dice, &broker.keys());
-        match dice.below(100) {
-            0..2 => broker.delete_topic(pick(dice, &TOPICS)),
-            2..6 => _ = broker.add_partitions(pick(dice, &TOPICS), 1),
-            6 => _ = broker.add_partition_with(pick(dice, &TOPICS), log_with_transactions()),
+        let Model { prng, broker, .. } = self;
+        let key = pick(prng, &broker.keys());
+        match prng.below(100) {
+            0..2 => broker.delete_topic(pick(prng, &TOPICS)),
+            2..6 => _ = broker.add_partitions(pick(prng, &TOPICS), 1),
+            6 => _ = broker.add_partition_with(pick(prng, &TOPICS), log_with_transactions()),
             7 if key.topic != "steady" => broker.take_offline(key),
             8..10 => broker.step(RETENTION_INTERVAL),
             10..18 => {
                 let end = broker.partition(key).marks.now().high_watermark;
-                broker.delete_records(key, dice.below(end as u64 + 1) as i64);
+                broker.delete_records(key, prng.below(end as u64 + 1) as i64);
             }
             18..26 => {
                 let log = &mut broker.settings.log;
-                log.flush = pick(dice, &POLICIES).parse().unwrap();
-                log.retention_bytes = pick(dice, &[-1, 0, 1_000]);
+                log.flush = pick(prng, &POLICIES).parse().unwrap();
+                log.retention_bytes = pick(prng, &[-1, 0, 1_000]);
                 (log.compacted, log.deletes) =
-                    pick(dice, &[(false, true), (true, true), (true, false)]);
+                    pick(prng, &[(false, true), (true, true), (true, false)]);
                 broker.alter(key);
             }
             26..32 => self.records_compacted += broker.compact(key),
-            _ => (0..=dice.below(3)).for_each(|_| broker.send(key, dice.below(300) as usize)),
+            _ => (0..=prng.below(3)).for_each(|_| broker.send(key, prng.below(300) as usize)),
         }
     }
 
     fn run_readers(&mut self) {
-        let Model { dice, broker, readers, .. } = self;
+        let Model { prng, broker, readers, .. } = self;
         let keys = broker.keys();
         for reader in readers {
-            reader.poll(dice);
+            reader.poll(prng);
             // The first partition stays assigned, because an empty session would be closed.
-            let key = pick(dice, &keys);
-            match dice.below(60) {
-                0 => reader.reconnect(broker, dice),
+            let key = pick(prng, &keys);
+            match prng.below(60) {
+                0 => reader.reconnect(broker, prng),
                 1..3 if key != keys[0] => reader.consumer.unassign(key),
                 3..9 => _ = reader.consumer.assign(key),
-                9 => reader.consumer.assign(key).fetch_offset = dice.below(12) as i64,
-                10..40 if reader.in_flight.is_none() => reader.fetch_at_random(dice),
+                9 => reader.consumer.assign(key).fetch_offset = prng.below(12) as i64,
+                10..40 if reader.in_flight.is_none() => reader.fetch_at_random(prng),
                 _ => {}
             }
         }
@@ -221,17 +221,17 @@ impl Model {
     fn step(&mut self) {
         self.change_broker();
         self.run_readers();
-        for _ in 0..self.dice.below(4) {
-            self.broker.step(Micros(self.dice.below(1_500)));
+        for _ in 0..self.prng.below(4) {
+            self.broker.step(Micros(self.prng.below(1_500)));
         }
-        if self.dice.below(15) == 0 {
-            let at = self.dice.below(self.readers.len() as u64) as usize;
+        if self.prng.below(15) == 0 {
+            let at = self.prng.below(self.readers.len() as u64) as usize;
             self.check(at);
             // Amid all other changes a fetch hardly ever waits, and a lost wake-up would not show.
             for _ in 0..3 {
-                self.readers[at].catch_up_and_wait(&mut self.broker, &mut self.dice);
-                for _ in 0..=self.dice.below(2) {
-                    self.broker.step(Micros(self.dice.below(1_500)));
+                self.readers[at].catch_up_and_wait(&mut self.broker, &mut self.prng);
+                for _ in 0..=self.prng.below(2) {
+                    self.broker.step(Micros(self.prng.below(1_500)));
                     self.change_broker();
                 }
                 self.check(at);
@@ -241,7 +241,7 @@ impl Model {
 
     fn check(&mut self, at: usize) {
         self.broker.settle();
-        let was_waiting = self.readers[at].check(&mut self.broker, &mut self.dice);
+        let was_waiting = self.readers[at].check(&mut self.broker, &mut self.prng);
         self.waits_checked += u64::from(was_waiting);
     }
 }

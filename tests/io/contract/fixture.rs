@@ -16,7 +16,7 @@ use ringlog::io::{Done, Errno, FileId, Io, Op, Outcome, Tag, Token, Wait, WriteH
 use ringlog::types::Micros;
 
 /// A test that waits this long has found an operation that never completes.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 pub const SEED: u64 = 0x5eed;
 
@@ -34,7 +34,7 @@ pub trait Peer {
 }
 
 /// A fixture for one kind of engine.
-pub trait Bed: Sized {
+pub trait Fixture: Sized {
     type Engine: Io;
     /// True if other threads can wake the engine.
     const THREADS: bool;
@@ -50,7 +50,7 @@ pub trait Bed: Sized {
 
 pub struct Sim(World);
 
-impl Bed for Sim {
+impl Fixture for Sim {
     type Engine = SimIo;
     const THREADS: bool = false;
 
@@ -98,7 +98,7 @@ impl Peer for SimSocket {
 /// Plain system calls. Those that block run on worker threads.
 pub struct Syscall(tempfile::TempDir);
 
-impl Bed for Syscall {
+impl Fixture for Syscall {
     type Engine = SyscallIo;
     const THREADS: bool = true;
 
@@ -123,7 +123,7 @@ impl Bed for Syscall {
 /// Plain system calls, all on the calling thread.
 pub struct SyscallInline(tempfile::TempDir);
 
-impl Bed for SyscallInline {
+impl Fixture for SyscallInline {
     type Engine = SyscallIo;
     const THREADS: bool = true;
 
@@ -164,7 +164,7 @@ fn ring(ops: usize, write_path: WritePath) -> Option<UringIo> {
     }
 }
 
-impl Bed for Uring {
+impl Fixture for Uring {
     type Engine = UringIo;
     const THREADS: bool = true;
 
@@ -185,7 +185,7 @@ impl Bed for Uring {
     }
 }
 
-impl Bed for UringWrites {
+impl Fixture for UringWrites {
     type Engine = UringIo;
     const THREADS: bool = true;
 
@@ -268,8 +268,8 @@ impl Drop for TcpPeer {
 
 /// An engine under test. It gives each operation its own tag, and checks that each completes
 /// exactly once.
-pub struct Rig<B: Bed> {
-    pub bed: B,
+pub struct Rig<B: Fixture> {
+    pub fixture: B,
     pub io: B::Engine,
     pub pool: Pool,
     next_tag: u64,
@@ -277,19 +277,19 @@ pub struct Rig<B: Bed> {
     done: BTreeMap<u64, Done>,
 }
 
-impl<B: Bed> Rig<B> {
-    pub fn new(bed: B) -> Rig<B> {
-        Rig::with_queue(bed, 1024)
+impl<B: Fixture> Rig<B> {
+    pub fn new(fixture: B) -> Rig<B> {
+        Rig::with_queue(fixture, 1024)
     }
 
-    pub fn with_queue(bed: B, queue_max: usize) -> Rig<B> {
-        let io = bed.engine(queue_max);
+    pub fn with_queue(fixture: B, queue_max: usize) -> Rig<B> {
+        let io = fixture.engine(queue_max);
         let (open, done) = (BTreeSet::new(), BTreeMap::new());
-        Rig { bed, io, pool: Pool::new(64 << 20), next_tag: 0, open, done }
+        Rig { fixture, io, pool: Pool::new(64 << 20), next_tag: 0, open, done }
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
-        self.bed.dir().join(name)
+        self.fixture.dir().join(name)
     }
 
     pub fn window(&self, capacity: usize) -> Window {
@@ -339,7 +339,7 @@ impl<B: Bed> Rig<B> {
     pub fn until(&mut self, what: &str, mut so: impl FnMut(&mut Rig<B>) -> bool) {
         let begun = Instant::now();
         while !so(self) {
-            assert!(begun.elapsed() < PATIENCE, "waited in vain: {what}");
+            assert!(begun.elapsed() < TIMEOUT, "waited in vain: {what}");
             self.turn();
         }
     }
@@ -401,7 +401,7 @@ impl<B: Bed> Rig<B> {
     /// Listens, connects a peer, and returns the engine's end of that connection with the peer.
     pub fn connection(&mut self) -> (FileId, Box<dyn Peer>) {
         let (listener, addr) = self.io.listen("127.0.0.1:0".parse().unwrap()).unwrap();
-        let peer = self.bed.connect(addr);
+        let peer = self.fixture.connect(addr);
         let Outcome::Accepted { socket, .. } = self.ok(Op::Accept { listener }) else {
             panic!("accept gave something else")
         };

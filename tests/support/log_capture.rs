@@ -53,7 +53,7 @@ fn subscribe() {
 }
 
 /// Lines that `act` logs on this thread, at this level and above.
-pub fn said<T>(level: Level, act: impl FnOnce() -> T) -> (T, Vec<String>) {
+pub fn capture<T>(level: Level, act: impl FnOnce() -> T) -> (T, Vec<String>) {
     subscribe();
     let outer = CAPTURED.replace(Some((level, Vec::new())));
     let done = act();
@@ -64,7 +64,7 @@ pub fn said<T>(level: Level, act: impl FnOnce() -> T) -> (T, Vec<String>) {
 
 /// Lines that `act` logs on this thread as warnings or errors.
 pub fn warnings<T>(act: impl FnOnce() -> T) -> (T, Vec<String>) {
-    said(Level::WARN, act)
+    capture(Level::WARN, act)
 }
 
 /// The lines that contain `part`.
