@@ -3,26 +3,26 @@
 //! Invalid bytes that were never flushed are a *torn tail*, which is *cut*: saved in a side file
 //! and truncated. Invalid bytes that were once flushed are *damage*, which is reported and kept.
 //!
-//! | File           | Purpose                                                     |
-//! |----------------|-------------------------------------------------------------|
-//! | `open.rs`      | all steps in their order: start here                        |
+//! | File             | Purpose                                                     |
+//! |------------------|-------------------------------------------------------------|
+//! | `open.rs`        | all steps in their order: start here                        |
 //! | `listing.rs`     | lists the directory, and removes leftover files             |
-//! | `swap.rs`      | completes or undoes an interrupted compaction               |
-//! | `load.rs`      | loads the segments that need no scan                        |
+//! | `swap.rs`        | completes or undoes an interrupted compaction               |
+//! | `load.rs`        | loads the segments that need no scan                        |
 //! | `index_check.rs` | cross-checks their indexes against the end of their `.log`  |
-//! | `scan.rs`      | scans a segment for valid batches, a torn tail and damage   |
-//! | `cursor.rs`    | reads the batches of a file                                 |
-//! | `order.rs`     | checks a batch's offsets against its neighbours             |
-//! | `gaps.rs`      | tells offset gaps left by compaction from lost tails        |
-//! | `resync.rs`    | finds the next valid batch after an invalid one             |
-//! | `cut.rs`       | moves invalid bytes to side files                           |
-//! | `damage.rs`    | persists damaged ranges across restarts                     |
-//! | `missing.rs`   | detects segments whose `.log` file is missing               |
-//! | `epochs.rs`    | restores the leader epochs, and starts a new one if needed  |
-//! | `snapshots.rs` | restores the producer state                                 |
-//! | `aborted.rs`   | restores the aborted-transaction index                      |
-//! | `detached.rs`  | recovers a log for another thread                           |
-//! | `report.rs`    | logs the findings                                           |
+//! | `scan.rs`        | scans a segment for valid batches, a torn tail and damage   |
+//! | `cursor.rs`      | reads the batches of a file                                 |
+//! | `order.rs`       | checks a batch's offsets against its neighbours             |
+//! | `gaps.rs`        | tells offset gaps left by compaction from lost tails        |
+//! | `resync.rs`      | finds the next valid batch after an invalid one             |
+//! | `cut.rs`         | moves invalid bytes to side files                           |
+//! | `damage.rs`      | persists damaged ranges across restarts                     |
+//! | `missing.rs`     | detects segments whose `.log` file is missing               |
+//! | `epochs.rs`      | restores the leader epochs, and starts a new one if needed  |
+//! | `snapshots.rs`   | restores the producer state                                 |
+//! | `aborted.rs`     | restores the aborted-transaction index                      |
+//! | `detached.rs`    | recovers a log for another thread                           |
+//! | `report.rs`      | logs the findings                                           |
 
 mod aborted;
 mod cursor;
