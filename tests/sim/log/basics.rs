@@ -170,6 +170,9 @@ const POLICIES: [&str; 8] = [
     "records:4,interval:1ms",
 ];
 
+const LEVELS: [AckLevel; 4] =
+    [AckLevel::None, AckLevel::Written, AckLevel::Durable, AckLevel::Policy];
+
 fn run_model(seed: u64) {
     let mut prng = Prng::new(seed);
     let world = world(seed);
@@ -195,15 +198,11 @@ fn run_model(seed: u64) {
                 for _ in 0..1 + prng.below(3) {
                     bytes.extend(some_batch(&mut prng, &mut model));
                 }
-                let level =
-                    [AckLevel::None, AckLevel::Written, AckLevel::Durable, AckLevel::Policy]
-                        [prng.below(4) as usize];
+                let level = LEVELS[prng.below(4) as usize];
                 let appended = driver.append(&bytes, level);
                 if bytes.len() as u64 > config.segment_bytes {
-                    assert!(
-                        matches!(appended, Err(AppendError::PastSegment { .. })),
-                        "seed {seed}"
-                    );
+                    let is_rejected = matches!(appended, Err(AppendError::PastSegment { .. }));
+                    assert!(is_rejected, "seed {seed}");
                     model.records.truncate(first as usize);
                     continue;
                 }
