@@ -10,15 +10,15 @@ use super::Failure;
 use super::args::{directory, time};
 use super::output::print_line;
 use super::output::render::{bytes, lines, table};
-use crate::compaction::filter::{Answer, Rules};
+use crate::compaction::filter::{FilterRules, RecordDecision};
 use crate::compaction::reason::Reason;
-use crate::compaction::{self, Alone, Done, Job, OldSegment, survey};
+use crate::compaction::{self, CompactionJob, OfflineHost, OldSegment, PassResult, survey};
 use crate::format::index::IndexLimits;
 use crate::io::Io;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
-use crate::policy::compaction::{CompactionConfig, Ends, Segment, cleanable};
+use crate::policy::compaction::{CleanerOffsets, CleanerSegment, CompactionConfig, cleanable};
 
 /// Memory limit of the key map in bytes, large enough for a single pass.
 const MEMORY: usize = 4 << 30;
@@ -51,8 +51,8 @@ pub struct CompactArgs {
 
 pub fn run(args: &CompactArgs) -> Result<(), Failure> {
     let mut io = SyscallIo::new(SyscallOptions::inline())?;
-    let b = &mut Blocking::new(&mut io, Pool::new(16 << 20));
-    let (done, Ends { growing: active, end, .. }) = dry_run(b, &args.dir, args.offset)?;
+    let b = &mut BlockingFs::new(&mut io, Pool::new(16 << 20));
+    let (done, CleanerOffsets { growing: active, end, .. }) = dry_run(b, &args.dir, args.offset)?;
     let answer = args.offset.map(|offset| answer(offset, active, end, done.answer));
     if args.json {
         let reasons = Reason::ALL.iter().filter(|one| done.records.of(**one) > 0);
@@ -79,22 +79,22 @@ pub fn run(args: &CompactArgs) -> Result<(), Failure> {
 
 /// Runs a compaction pass that writes nothing.
 fn dry_run<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     asked: Option<i64>,
-) -> Result<(Done, Ends), Failure> {
+) -> Result<(PassResult, CleanerOffsets), Failure> {
     let found = survey(b, dir)?;
     let Some((active, closed)) = found.segments.split_last() else {
         let dir = dir.display();
         return Err(Failure(format!("{dir}: holds no segment; give the directory of a partition")));
     };
-    let segment = |(one, newest_ms): (&OldSegment, &i64)| Segment {
+    let segment = |(one, newest_ms): (&OldSegment, &i64)| CleanerSegment {
         base: one.base,
         bytes: one.len,
         newest_ms: *newest_ms,
     };
-    let segments: Vec<Segment> = closed.iter().zip(&found.newest_ms).map(segment).collect();
-    let ends = Ends {
+    let segments: Vec<CleanerSegment> = closed.iter().zip(&found.newest_ms).map(segment).collect();
+    let ends = CleanerOffsets {
         start: found.segments.first().map_or(0, |first| first.base),
         end: found.end,
         last_stable: found.last_stable(),
@@ -104,11 +104,11 @@ fn dry_run<I: Io>(
     let now_ms = b.io.wall_ms();
     let part = cleanable(&segments, &ends, &CompactionConfig::default(), now_ms);
     let closed = closed.iter().filter(|one| one.base < part.end).copied().collect::<Vec<_>>();
-    let job = Job {
+    let job = CompactionJob {
         dir,
         segments: &closed,
         first_dirty: part.first_dirty,
-        rules: Rules {
+        rules: FilterRules {
             now_ms,
             delete_retention_ms: CompactionConfig::default().delete_retention_ms,
             end: part.end,
@@ -120,10 +120,10 @@ fn dry_run<I: Io>(
         is_dry: true,
         asked,
     };
-    Ok((compaction::run(b, &job, &mut Alone(dir))?, ends))
+    Ok((compaction::run(b, &job, &mut OfflineHost(dir))?, ends))
 }
 
-fn summary(dir: &Path, done: &Done, active: i64) -> String {
+fn summary(dir: &Path, done: &PassResult, active: i64) -> String {
     let mut text = format!("{}\n", dir.display());
     let (before, after) = (done.bytes_before, done.bytes_after);
     let _ = writeln!(
@@ -148,8 +148,8 @@ fn summary(dir: &Path, done: &Done, active: i64) -> String {
 }
 
 /// Explains why one record is kept or removed.
-fn answer(offset: i64, active: i64, end: i64, answer: Option<Answer>) -> String {
-    let Some(Answer { reason, newest, until_ms }) = answer else {
+fn answer(offset: i64, active: i64, end: i64, answer: Option<RecordDecision>) -> String {
+    let Some(RecordDecision { reason, newest, until_ms }) = answer else {
         return match offset {
             _ if offset >= end => {
                 format!("offset {offset} is not written yet: the log ends at {end}")

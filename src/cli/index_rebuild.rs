@@ -12,7 +12,7 @@ use super::output::progress::ScanProgress;
 use super::{Failure, interrupt};
 use crate::format::index::IndexLimits;
 use crate::format::name::PartitionDir;
-use crate::io::lock::{DirLock, WithoutLocks};
+use crate::io::process::lock::{DirLock, WithoutLocks};
 use crate::server::topic_file::change_log;
 use crate::server::topics::{self, TopicFile};
 use crate::tools::findings::{Finding, Reporter};

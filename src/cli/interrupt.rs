@@ -9,7 +9,7 @@ use std::sync::mpsc::sync_channel;
 use std::time::Duration;
 
 use super::output::eprint_line;
-use crate::io::{heap, signal};
+use crate::io::process::{heap, signal};
 
 /// Time allowed for a graceful exit after the first signal.
 const GRACE: Duration = Duration::from_secs(5);

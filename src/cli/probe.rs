@@ -7,7 +7,7 @@ use clap::Args;
 
 use super::Failure;
 use super::output::print_line;
-use crate::io::probe::{Report, render};
+use crate::io::probe::{ProbeReport, render};
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -31,7 +31,7 @@ pub fn run(args: &ProbeArgs) -> Result<(), Failure> {
     if args.dir.is_empty() {
         return show(args, &probe(None)?);
     }
-    let reports: Vec<Report> =
+    let reports: Vec<ProbeReport> =
         args.dir.iter().map(|dir| probe(Some(dir))).collect::<Result<_, _>>()?;
     for (at, report) in reports.iter().enumerate() {
         if at > 0 && !args.json {
@@ -42,14 +42,14 @@ pub fn run(args: &ProbeArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-fn probe(dir: Option<&Path>) -> Result<Report, Failure> {
-    Report::probe(dir).map_err(|error| {
+fn probe(dir: Option<&Path>) -> Result<ProbeReport, Failure> {
+    ProbeReport::probe(dir).map_err(|error| {
         let dir = dir.unwrap_or_else(|| ".".as_ref());
         Failure(format!("{}: {error}; it must be a directory that you can write to", dir.display()))
     })
 }
 
-fn show(args: &ProbeArgs, report: &Report) -> Result<(), Failure> {
+fn show(args: &ProbeArgs, report: &ProbeReport) -> Result<(), Failure> {
     let text = if args.json { serde_json::to_string(report)? } else { render::render(report) };
     print_line(text.trim_end())
 }

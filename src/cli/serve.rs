@@ -7,7 +7,7 @@ use clap::{Args, Command};
 
 use super::Failure;
 use super::output::{eprint_line, print_line};
-use crate::io::affinity;
+use crate::io::process::affinity;
 use crate::server::RunError;
 use crate::server::config::{ConfigError, Flags, ServerConfig, Sources, sample};
 

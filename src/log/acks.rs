@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 
 use super::error::AckError;
 use crate::policy::FlushPolicy;
-use crate::policy::ack::{Answer, Exposure, within_bound};
+use crate::policy::ack::{AckCondition, UnflushedAcks, within_bound};
 use crate::types::{AckLevel, Micros, Offset};
 
 /// An opaque token for a request. The log returns it unchanged in [`LogAck`].
@@ -52,7 +52,7 @@ pub(super) struct PendingAck {
     pub base: Offset,
     /// The log must be written, or durable, up to this point.
     pub until: LogPoint,
-    pub answer: Answer,
+    pub answer: AckCondition,
     pub stamps: AckTimes,
 }
 
@@ -139,12 +139,12 @@ impl Acks {
             self.submitted = self.submitted.saturating_sub(1);
             waiting.stamps.written = now;
             match waiting.answer {
-                Answer::Staged | Answer::Written => {
+                AckCondition::Staged | AckCondition::Written => {
                     self.ready.push(waiting.ack(AckLevel::Written, Ok(()), now));
                     self.released += 1;
                 }
-                Answer::Bounded => drop(insert(&mut self.bounded, waiting)),
-                Answer::Durable => drop(insert(&mut self.durable, waiting)),
+                AckCondition::Bounded => drop(insert(&mut self.bounded, waiting)),
+                AckCondition::Durable => drop(insert(&mut self.durable, waiting)),
             }
         }
     }
@@ -166,7 +166,7 @@ impl Acks {
     /// Releases acks ahead of the flush, as far as the policy's limits allow.
     fn release_bounded(&mut self, policy: FlushPolicy, now: Micros) {
         while let Some(first) = self.bounded.front() {
-            let exposure = Exposure {
+            let exposure = UnflushedAcks {
                 bytes: first.until.bytes.saturating_sub(self.durable_point.bytes),
                 records: first.until.end.since(self.durable_point.end).max(0) as u64,
                 oldest_ack: self.ahead.front().map_or(now, |(_, at)| *at),
@@ -255,9 +255,9 @@ fn insert(queue: &mut VecDeque<PendingAck>, waiting: PendingAck) -> usize {
     at
 }
 
-fn level_asked(answer: Answer) -> AckLevel {
+fn level_asked(answer: AckCondition) -> AckLevel {
     match answer {
-        Answer::Durable => AckLevel::Durable,
-        Answer::Staged | Answer::Written | Answer::Bounded => AckLevel::Written,
+        AckCondition::Durable => AckLevel::Durable,
+        AckCondition::Staged | AckCondition::Written | AckCondition::Bounded => AckLevel::Written,
     }
 }

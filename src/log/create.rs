@@ -11,7 +11,7 @@ use super::recovery::epochs;
 use crate::format::checkpoint::EpochCache;
 use crate::format::identity::render_partition_metadata;
 use crate::format::name::{FileKind, file_name, is_of_system};
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Io};
 
@@ -36,7 +36,7 @@ fn io(what: &'static str, path: &Path) -> impl FnOnce(Errno) -> CreateError {
 /// Creates the partition directory `dir` with an empty log, or completes an interrupted creation.
 /// The files, the directory and its parent are synced before this returns.
 pub fn create<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     topic_id: Uuid,
     leader_epoch: i32,
@@ -51,7 +51,7 @@ pub fn create<I: Io>(
 /// Like [`create`], for many logs of one topic on one file system: two `syncfs` calls make them all
 /// durable. An unrelated file can make `syncfs` fail, so a failure falls back to [`create`].
 pub fn create_many<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dirs: &[PathBuf],
     topic_id: Uuid,
     leader_epoch: i32,
@@ -75,25 +75,25 @@ pub fn create_many<I: Io>(
 /// Creates all but the identity of the first log, which exists. The inner error is that of
 /// `syncfs`: the new files may not be durable.
 fn create_together<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dirs: &[PathBuf],
     witness: FileId,
     topic_id: Uuid,
     leader_epoch: i32,
 ) -> Result<Result<(), Errno>, CreateError> {
-    b.putting_off_flushes(|b| {
+    b.with_deferred_syncs(|b| {
         dirs.iter().skip(1).try_for_each(|dir| create_identity(b, dir, topic_id, leader_epoch))
     })?;
     if let Err(errno) = b.sync_fs(witness) {
         return Ok(Err(errno));
     }
-    b.putting_off_flushes(|b| dirs.iter().try_for_each(|dir| create_files(b, dir)))?;
+    b.with_deferred_syncs(|b| dirs.iter().try_for_each(|dir| create_files(b, dir)))?;
     Ok(b.sync_fs(witness))
 }
 
 /// Creates a partition directory with its leader epochs and `partition.metadata`, but no segment.
 fn create_identity<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     topic_id: Uuid,
     leader_epoch: i32,
@@ -112,7 +112,7 @@ fn create_identity<I: Io>(
     b.replace_file(&path, metadata.as_bytes()).map_err(io("writing", &path))
 }
 
-fn create_files<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<(), CreateError> {
+fn create_files<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<(), CreateError> {
     for kind in FILES {
         let path = dir.join(file_name(0, kind));
         let how = OpenHow { write: true, create: true, truncate: true, ..OpenHow::default() };
@@ -124,7 +124,7 @@ fn create_files<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<(), Create
 }
 
 /// Returns true if `dir` holds only files that [`create`] writes before the first segment.
-pub fn is_incomplete_dir<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<bool, Errno> {
+pub fn is_incomplete_dir<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<bool, Errno> {
     let is_begun = |name: &str| [epochs::FILE_NAME, METADATA_NAME].contains(&name);
     let entries = b.list(dir)?;
     Ok(entries.iter().all(|entry| {
@@ -134,7 +134,7 @@ pub fn is_incomplete_dir<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<b
 }
 
 /// Fails unless `dir` holds only files that an interrupted [`create`] leaves.
-fn must_be_empty<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<(), CreateError> {
+fn must_be_empty<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<(), CreateError> {
     let files = FILES.map(|kind| file_name(0, kind));
     let entries = b.list(dir).map_err(io("listing", dir))?;
     for entry in entries.into_iter().filter(|entry| !is_of_system(&entry.name)) {

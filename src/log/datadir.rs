@@ -13,7 +13,7 @@ use crate::format::journal;
 use crate::format::name::{
     DirError, DirState, PartitionDir, SegmentFile, is_of_system, marked_dir_name,
 };
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
 use crate::types::Offset;
@@ -61,7 +61,7 @@ impl DataDirError {
 
     /// Returns true if the process ran out of descriptors or memory. The directory may be fine.
     pub fn is_of_process(&self) -> bool {
-        self.errno().is_some_and(Errno::is_of_process)
+        self.errno().is_some_and(Errno::is_resource_limit)
     }
 
     pub fn errno(&self) -> Option<Errno> {
@@ -178,14 +178,17 @@ impl DataDir {
 
     /// Lists the partition directories. A log in a directory with an invalid name is an error,
     /// because its partition is unknown.
-    pub fn scan<I: Io>(&self, b: &mut Blocking<'_, I>) -> Result<Vec<PartitionPath>, DataDirError> {
+    pub fn scan<I: Io>(
+        &self,
+        b: &mut BlockingFs<'_, I>,
+    ) -> Result<Vec<PartitionPath>, DataDirError> {
         self.scan_all(b).map(|(logs, _)| logs)
     }
 
     /// Like [`DataDir::scan`], and also returns the unrecognised directories.
     pub fn scan_all<I: Io>(
         &self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
     ) -> Result<(Vec<PartitionPath>, Vec<PathBuf>), DataDirError> {
         let entries = b.list(&self.path).map_err(io("listing", &self.path))?;
         let (mut found, mut others): (Vec<PartitionPath>, Vec<PathBuf>) = (Vec::new(), Vec::new());
@@ -225,7 +228,7 @@ impl DataDir {
     /// durable after [`DataDir::sync`].
     pub fn set_aside<I: Io>(
         &self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         topic: &str,
         partition: i32,
         from: &Path,
@@ -237,18 +240,21 @@ impl DataDir {
     }
 
     /// Calls `fsync` on the directory, which makes its entries durable.
-    pub fn sync<I: Io>(&self, b: &mut Blocking<'_, I>) -> Result<(), DataDirError> {
+    pub fn sync<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> Result<(), DataDirError> {
         b.sync_dir(&self.path).map_err(io("syncing", &self.path))
     }
 
     /// Returns true if the clean-shutdown marker exists.
-    pub fn has_clean_marker<I: Io>(&self, b: &mut Blocking<'_, I>) -> bool {
+    pub fn has_clean_marker<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> bool {
         b.stat(&self.path.join(MARKER)).is_ok()
     }
 
     /// Durably removes the clean-shutdown marker, and returns whether it existed. This must precede
     /// every append, or a crash would look like a clean shutdown.
-    pub fn take_clean_marker<I: Io>(&self, b: &mut Blocking<'_, I>) -> Result<bool, DataDirError> {
+    pub fn take_clean_marker<I: Io>(
+        &self,
+        b: &mut BlockingFs<'_, I>,
+    ) -> Result<bool, DataDirError> {
         let path = self.path.join(MARKER);
         match b.unlink(&path) {
             Err(Errno::ENOENT) => return Ok(false),
@@ -260,7 +266,7 @@ impl DataDir {
 
     /// Durably writes the clean-shutdown marker. This is the last step of a shutdown, and only
     /// allowed if every log in the directory closed cleanly.
-    pub fn write_clean_marker<I: Io>(&self, b: &mut Blocking<'_, I>) -> Result<(), DataDirError> {
+    pub fn write_clean_marker<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> Result<(), DataDirError> {
         let path = self.path.join(MARKER);
         let how = OpenHow { write: true, create: true, truncate: true, ..OpenHow::default() };
         let file = b.open(&path, how).map_err(io("creating", &path))?;
@@ -276,7 +282,7 @@ impl DataDir {
     /// is replaced atomically and no crash can tear it. See also [`Checkpoint::is_derived`].
     pub fn read_checkpoint<I: Io>(
         &self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         which: Checkpoint,
     ) -> Result<CheckpointOffsets, DataDirError> {
         let path = self.path.join(which.file_name());
@@ -288,7 +294,7 @@ impl DataDir {
     }
 
     /// Creates missing checkpoints as empty files, as Kafka does at startup.
-    pub fn make_checkpoints<I: Io>(&self, b: &mut Blocking<'_, I>) -> Result<(), DataDirError> {
+    pub fn make_checkpoints<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> Result<(), DataDirError> {
         for which in Checkpoint::ALL {
             let path = self.path.join(which.file_name());
             match b.stat(&path) {
@@ -307,7 +313,7 @@ impl DataDir {
 
     pub fn replace_checkpoint<I: Io>(
         &self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         which: Checkpoint,
         offsets: &CheckpointOffsets,
     ) -> Result<(), DataDirError> {
@@ -326,7 +332,7 @@ impl DataDir {
     /// Reads `meta.properties`. Returns `None` for a new directory.
     pub fn read_meta<I: Io>(
         &self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
     ) -> Result<Option<MetaProperties>, DataDirError> {
         let path = self.path.join(META);
         let bytes = b.read_file(&path, TEXT_BYTES_MAX).map_err(io("reading", &path))?;
@@ -338,7 +344,7 @@ impl DataDir {
 
     pub fn write_meta<I: Io>(
         &self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         meta: &MetaProperties,
         comment: &str,
     ) -> Result<(), DataDirError> {
@@ -348,7 +354,7 @@ impl DataDir {
 }
 
 /// Returns true if `dir` holds a partition's files, and false also if it cannot be listed.
-pub fn holds_log<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> bool {
+pub fn holds_log<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> bool {
     let of_log = |name: &str| name == METADATA_NAME || SegmentFile::parse(name).is_some();
     b.list(dir)
         .is_ok_and(|entries| entries.iter().any(|entry| !entry.is_dir && of_log(&entry.name)))

@@ -89,7 +89,7 @@ impl Shortage {
         match errno {
             _ if errno.is_no_space() || errno == Errno::EFBIG => Some(Shortage::Space),
             _ if errno.is_no_descriptors() => Some(Shortage::Descriptors),
-            _ if errno.is_of_process() => Some(Shortage::Memory),
+            _ if errno.is_resource_limit() => Some(Shortage::Memory),
             _ => None,
         }
     }

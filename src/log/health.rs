@@ -202,7 +202,7 @@ impl Health {
         *in_flight = false;
         let is_flush = matches!(op, Op::Fdatasync { .. });
         match result {
-            Err(errno) if errno.is_of_process() && !is_flush => {
+            Err(errno) if errno.is_resource_limit() && !is_flush => {
                 steps.push_front(op);
                 *not_before = now.plus(Micros(SHORTAGE_RETRY_US));
                 RollbackStatus::Pending

@@ -12,7 +12,7 @@ use std::collections::VecDeque;
 
 use super::durable::marks::Mark;
 use super::write::{StagedAppend, Writer};
-use crate::io::buffers::Shared;
+use crate::io::buffers::SharedSlice;
 use crate::types::{Micros, Offset};
 
 /// Write-behind gathers about this many bytes or appends. Larger writes save nothing more.
@@ -185,7 +185,11 @@ impl JournalTail {
     }
 
     /// Returns a segment's bytes in `range`, which must not start before the written position.
-    pub fn read(&self, segment: u32, range: std::ops::Range<u64>) -> impl Iterator<Item = Shared> {
+    pub fn read(
+        &self,
+        segment: u32,
+        range: std::ops::Range<u64>,
+    ) -> impl Iterator<Item = SharedSlice> {
         let (start, end) = (range.start, range.end);
         let first =
             self.appends.partition_point(|one| (one.segment, one.end.pos) <= (segment, start));

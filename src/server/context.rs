@@ -5,7 +5,7 @@ use super::dirs::{DataDirs, Removals};
 use super::error::AdminResult;
 use crate::errors::ErrorCode;
 use crate::io::Io;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::protocol::api::Message;
 use crate::shard::mailbox::{ShardBox, ToShard, Waiter};
@@ -63,8 +63,8 @@ impl<I: Io> Disk<I> {
         Disk { io, pool: Pool::new(64 << 20) }
     }
 
-    pub fn blocking(&mut self) -> Blocking<'_, I> {
-        Blocking::patient(&mut self.io, self.pool.clone())
+    pub fn blocking(&mut self) -> BlockingFs<'_, I> {
+        BlockingFs::with_retries(&mut self.io, self.pool.clone())
     }
 
     pub fn now(&self) -> Micros {

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::error::{AdminResult, ControlError, invalid_request, path_error, storage_error};
 use crate::errors::ErrorCode;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
 use crate::protocol::offsets::{InitProducerRequest, InitProducerResponse};
 
@@ -44,7 +44,7 @@ impl ProducerIds {
     /// Resumes after the last reserved block. Without a file, or with one from a version that
     /// counted from 0, ids start at the current time in microseconds. That also puts them above the
     /// ids of other servers whose partitions may be moved here.
-    pub fn load<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<ProducerIds, ControlError> {
+    pub fn load<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<ProducerIds, ControlError> {
         let path = dir.join(FILE_NAME);
         let read = b.read_file(&path, FILE_BYTES_MAX).map_err(|errno| path_error(&path, errno))?;
         let next = match read {
@@ -64,7 +64,7 @@ impl ProducerIds {
     }
 
     /// Returns a new id, after reserving it durably.
-    fn take<I: Io>(&mut self, b: &mut Blocking<'_, I>) -> Result<i64, Errno> {
+    fn take<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> Result<i64, Errno> {
         if self.next >= self.reserved {
             let next = self.next.checked_add(BLOCK).ok_or(Errno(libc::EOVERFLOW))?;
             b.replace_file(&self.path, format!("next = {next}\n").as_bytes())?;
@@ -74,7 +74,7 @@ impl ProducerIds {
         Ok(self.next - 1)
     }
 
-    pub fn allocate<I: Io>(&mut self, b: &mut Blocking<'_, I>) -> AdminResult<i64> {
+    pub fn allocate<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> AdminResult<i64> {
         self.take(b).map_err(|errno| {
             let why = format!("reserving producer ids in {}: {errno}", self.path.display());
             tracing::error!("{why}");
@@ -86,7 +86,7 @@ impl ProducerIds {
     /// one with an id gets its next epoch. A retried request gets the same epoch.
     pub fn init_producer<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         request: InitProducerRequest<'_>,
     ) -> AdminResult<InitProducerResponse> {
         if request.transactional_id.is_some() {
@@ -133,7 +133,7 @@ mod tests {
     fn live(world: &World, handed_out: &mut Vec<i64>) {
         for _ in 0..3 {
             let mut io = world.engine();
-            let mut b = Blocking::new(&mut io, Pool::new(1 << 20));
+            let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
             let Ok(mut ids) = ProducerIds::load(&mut b, Path::new("/d")) else { return };
             for _ in 0..BLOCK + 2 {
                 let Ok(id) = ids.take(&mut b) else { return };
@@ -179,7 +179,7 @@ mod tests {
                 world.write_file_durably("/d/ringlog-producer-ids.toml", file);
             }
             let mut io = world.engine();
-            let mut b = Blocking::new(&mut io, Pool::new(1 << 20));
+            let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
             let mut ids = ProducerIds::load(&mut b, Path::new("/d")).unwrap();
             ids.found(5000);
             let id = ids.take(&mut b).unwrap();
@@ -195,7 +195,7 @@ mod tests {
         let world = World::new(1);
         world.make_dir_durably("/d");
         let mut io = world.engine();
-        let mut b = Blocking::new(&mut io, Pool::new(1 << 20));
+        let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
         let mut ids = ProducerIds::load(&mut b, Path::new("/d")).unwrap();
         let first = ids.take(&mut b).unwrap();
         ids.found(first + 4000);

@@ -19,13 +19,14 @@ use super::shard_threads::{ShardThreads, ShardTuning};
 use super::tuning::calibration;
 use super::tuning::descriptors::DescriptorBudget;
 use super::tuning::{busy_poll, write_path};
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
-use crate::io::engine::{self, Chosen, EngineKind};
+use crate::io::engine::{self, EngineChoice, EngineKind};
+use crate::io::host::kernel;
 use crate::io::probe::dir::remove_leftovers;
 use crate::io::probe::{DirFacts, Features};
+use crate::io::process::{affinity, heap, signal};
 use crate::io::syscall::{SyscallIo, SyscallOptions};
-use crate::io::{affinity, heap, kernel, signal};
 use crate::shard::Hello;
 use crate::shard::mailbox::{FromShard, MAILBOX_MESSAGES_MAX};
 use crate::types::AckLevel;
@@ -163,7 +164,7 @@ fn serve(
     let descriptors = descriptors(&config)?;
     let mut io = SyscallIo::new(SyscallOptions::inline())
         .map_err(|e| RunError::Engine(format!("the control thread's engine: {e}")))?;
-    let mut blocking = Blocking::new(&mut io, Pool::new(64 << 20));
+    let mut blocking = BlockingFs::new(&mut io, Pool::new(64 << 20));
     let (data_dirs, topics) = DataDirs::open_locked(&mut blocking, &config)?;
     let dirs = probe(&data_dirs);
 
@@ -217,7 +218,7 @@ fn serve(
 
 fn start_shards(
     config: &ServerConfig,
-    chosen: &mut Chosen,
+    chosen: &mut EngineChoice,
     tuning: ShardTuning,
     sender: &SyncSender<FromShard>,
 ) -> Result<ShardThreads, RunError> {
@@ -226,7 +227,7 @@ fn start_shards(
         // The probe's ring worked, but `RLIMIT_MEMLOCK` may not allow one per shard.
         Err(RunError::Engine(why)) if may_fall_back => {
             tracing::warn!("engine syscall: running on plain system calls, which is slower: {why}");
-            *chosen = Chosen { kind: EngineKind::Syscall, why, is_fallback: true };
+            *chosen = EngineChoice { kind: EngineKind::Syscall, why, is_fallback: true };
             ShardThreads::start(config, chosen, tuning, sender)
         }
         started => started,
@@ -255,7 +256,7 @@ fn announce(threads: &ShardThreads) -> Listeners {
     (addresses.clone(), kafka.clone())
 }
 
-fn choose_engine(config: &ServerConfig) -> Result<Chosen, RunError> {
+fn choose_engine(config: &ServerConfig) -> Result<EngineChoice, RunError> {
     let kind = match config.engine {
         EngineFlag::Auto => EngineKind::Auto,
         EngineFlag::Uring => EngineKind::Uring,
@@ -310,7 +311,12 @@ fn log_guarantee(config: &ServerConfig, dirs: &[DirFacts]) {
     }
 }
 
-fn hello(config: &ServerConfig, chosen: &Chosen, data_dirs: &DataDirs, at: &[SocketAddr]) -> Hello {
+fn hello(
+    config: &ServerConfig,
+    chosen: &EngineChoice,
+    data_dirs: &DataDirs,
+    at: &[SocketAddr],
+) -> Hello {
     let advertised = |(shard, at): (u16, &SocketAddr)| match config.advertised() {
         Some(address) => (address.host.to_owned(), address.port(shard, at.port())),
         None if at.ip().is_unspecified() => (String::new(), at.port()),

@@ -12,12 +12,14 @@ use super::error::RunError;
 use super::tuning::descriptors::DescriptorBudget;
 use crate::format::validate::Depth;
 use crate::io::buffers::Pool;
-use crate::io::engine::{Chosen, EngineKind};
+use crate::io::engine::{EngineChoice, EngineKind};
+use crate::io::host::kernel;
 use crate::io::op::Waker;
-use crate::io::sending::Rates;
+use crate::io::process::affinity;
+use crate::io::send_path::SendRates;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::io::uring::{UringIo, UringOptions, WritePath};
-use crate::io::{Errno, FileId, Io, affinity, kernel};
+use crate::io::{Errno, FileId, Io};
 use crate::log::datadir::META;
 use crate::shard::kafka::cluster::Cluster;
 use crate::shard::mailbox::{ControlBox, FromShard, ShardBox, ToShard};
@@ -41,7 +43,7 @@ pub(super) struct ShardTuning {
     pub write_path: WritePath,
     pub polls_busily: bool,
     pub descriptors: DescriptorBudget,
-    pub rates: Option<Rates>,
+    pub rates: Option<SendRates>,
 }
 
 /// A shard thread's report that its engine and listeners exist.
@@ -67,7 +69,7 @@ pub(super) struct ShardThreads {
 impl ShardThreads {
     pub fn start(
         config: &ServerConfig,
-        chosen: &Chosen,
+        chosen: &EngineChoice,
         tuning: ShardTuning,
         control: &SyncSender<FromShard>,
     ) -> Result<ShardThreads, RunError> {
@@ -186,7 +188,7 @@ impl ShardThread {
             Err(error) => return self.report_engine_error(&error.to_string()),
         };
         if self.tuning.polls_busily {
-            io.poll_busily();
+            io.enable_busy_poll();
         }
         if let Some(arena) = pool.arena()
             && let Err(why) = io.register_arena(&arena)

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use crate::format::validate::Depth;
-use crate::io::sending::{Rates, SendPath};
+use crate::io::send_path::{SendPath, SendRates};
 use crate::types::{AckLevel, Micros, ShardId};
 
 /// The capacity of a mailbox, in messages.
@@ -26,7 +26,7 @@ pub struct FetchConfig {
     pub forced_path: Option<SendPath>,
     pub cold_reads: ColdReads,
     /// The calibrated throughput of each send path, if it was measured.
-    pub rates: Option<Rates>,
+    pub rates: Option<SendRates>,
     /// The engine supports zero-copy sends (`IORING_OP_SEND_ZC`).
     pub has_send_zc: bool,
 }

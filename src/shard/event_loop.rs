@@ -6,9 +6,9 @@
 use std::collections::VecDeque;
 
 use super::label::Label;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::buffers::{Pool, Window};
-use crate::io::{Done, Errno, FileId, Io, Op, Tag, Wait};
+use crate::io::{Completion, Errno, FileId, Io, Op, Tag, Wait};
 use crate::types::{Micros, WallMs};
 
 pub(super) struct EventLoop<I: Io> {
@@ -16,7 +16,7 @@ pub(super) struct EventLoop<I: Io> {
     /// Operations that did not fit the submission queue, in order.
     backlog: VecDeque<(Op, Tag)>,
     /// Completions that are reaped and not yet dispatched. The allocation is reused.
-    done: Vec<Done>,
+    done: Vec<Completion>,
     now: Micros,
     wall: WallMs,
     has_work: bool,
@@ -90,11 +90,11 @@ impl<I: Io> EventLoop<I> {
     }
 
     /// Takes the reaped completions. Return the vector with [`EventLoop::reuse`].
-    pub fn take_done(&mut self) -> Vec<Done> {
+    pub fn take_done(&mut self) -> Vec<Completion> {
         std::mem::take(&mut self.done)
     }
 
-    pub fn reuse(&mut self, done: Vec<Done>) {
+    pub fn reuse(&mut self, done: Vec<Completion>) {
         assert!(done.is_empty() && self.done.is_empty(), "a completion would be lost");
         self.done = done;
     }
@@ -141,9 +141,9 @@ impl<I: Io> EventLoop<I> {
     pub fn run_blocking<R>(
         &mut self,
         pool: &Pool,
-        work: impl FnOnce(&mut Blocking<'_, I>) -> R,
+        work: impl FnOnce(&mut BlockingFs<'_, I>) -> R,
     ) -> R {
-        let mut blocking = Blocking::new(&mut self.io, pool.clone());
+        let mut blocking = BlockingFs::new(&mut self.io, pool.clone());
         let result = work(&mut blocking);
         let of_others = std::mem::take(&mut blocking.foreign);
         self.done.extend(of_others);

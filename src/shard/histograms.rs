@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use hdrhistogram::Histogram;
 use hdrhistogram::serialization::{Serializer, V2DeflateSerializer};
 
-use crate::io::sending::SendPath;
+use crate::io::send_path::SendPath;
 use crate::types::Micros;
 
 #[doc(hidden)]

@@ -12,7 +12,7 @@ use super::produce::{Append, Produce, ProduceOutcome, code_of_failure};
 use super::response::Response;
 use crate::errors::ErrorCode;
 use crate::io::buffers::{DIRECT_BLOCK, Slice, Window, blocks_around};
-use crate::io::{Done, Errno, Io, Op, Outcome};
+use crate::io::{Completion, Errno, Io, Op, Outcome};
 use crate::log::{
     FileRange, Located, LogAck, LookupStep, OffsetLookup, Partition, PartitionState, Waiter,
 };
@@ -108,7 +108,11 @@ impl InternalRequests {
     }
 
     /// Continues the first read, and starts the next one when that has finished.
-    pub fn advance_reads<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, mut done: Option<Done>) {
+    pub fn advance_reads<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        mut done: Option<Completion>,
+    ) {
         while let Some((read, _)) = self.reads.front_mut() {
             let Poll::Ready(result) = read.poll(refs, done.take()) else { return };
             let (_, reply) = self.reads.pop_front().expect("it is the first read");
@@ -156,14 +160,14 @@ impl InternalRead {
     fn poll<I: Io>(
         &mut self,
         refs: &mut ShardRefs<'_, I>,
-        done: Option<Done>,
+        done: Option<Completion>,
     ) -> Poll<InternalResult> {
         let (handle, cx) = (self.handle, &mut refs.cx);
         if self.failure.is_none() && refs.partitions.with(handle, |_| ()).is_none() {
             self.failure = Some(refs.partitions.not_open_error(cx, handle).into());
         }
         if let Some(failure) = self.failure.take() {
-            if let Some(Done { result: Ok(Outcome::File(file)), .. }) = done {
+            if let Some(Completion { result: Ok(Outcome::File(file)), .. }) = done {
                 cx.events.submit(Op::Close { file }, Label::Ignore);
             }
             return Poll::Ready(Err(failure));
@@ -192,14 +196,14 @@ impl InternalRead {
     fn look_up(
         &mut self,
         log: &mut Partition,
-        done: Option<Done>,
+        done: Option<Completion>,
     ) -> Result<LookupStep<Located>, InternalError> {
         // After a failed flush, readers may see records that were written and never acked.
         let is_poisoned = matches!(log.state(), PartitionState::Poisoned { .. });
         self.end = if is_poisoned { log.durable_end() } else { log.high_watermark() }.get();
         let offset = Offset::new(self.offset).unwrap_or(Offset::ZERO).max(log.log_start());
         let lookup = self.lookup.get_or_insert_with(|| OffsetLookup::new(offset, READ_BYTES, true));
-        let Some(Done { op, result, .. }) = done else {
+        let Some(Completion { op, result, .. }) = done else {
             let is_at_end = offset.get() >= self.end;
             return Ok(if is_at_end {
                 LookupStep::Ready(Located::AtEnd)
@@ -254,7 +258,7 @@ impl InternalRead {
     fn range_read<I: Io>(
         &mut self,
         refs: &mut ShardRefs<'_, I>,
-        done: Done,
+        done: Completion,
     ) -> Poll<InternalResult> {
         let range = self.range.as_ref().expect("a range is being read");
         let Op::Read { into, .. } = done.op else { unreachable!("a range is only read") };

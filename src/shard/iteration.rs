@@ -6,7 +6,7 @@ use super::ids::{RequestId, is_internal};
 use super::label::Label;
 use super::produce::acked;
 use super::{Lifecycle, Parts, Shard};
-use crate::io::{Done, Errno, Io, Op, Wait};
+use crate::io::{Completion, Errno, Io, Op, Wait};
 use crate::types::Micros;
 
 /// A request under backpressure is retried this soon, even without a completion.
@@ -78,7 +78,7 @@ impl<I: Io> Shard<I> {
         self.cancel_abandoned();
     }
 
-    fn dispatch_completion(&mut self, done: Done) {
+    fn dispatch_completion(&mut self, done: Completion) {
         let (refs, parts) = &mut self.split();
         let cx = &mut refs.cx;
         match Label::of(done.tag) {

@@ -11,11 +11,11 @@ use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
 use tokio::sync::oneshot;
 
 use crate::compaction::filter::LastBatch;
-use crate::compaction::{Done, NewSegment, OldSegment};
+use crate::compaction::{NewSegment, OldSegment, PassResult};
 use crate::errors::ErrorCode;
 use crate::format::reencode::Target;
 use crate::io::op::Waker;
-use crate::io::sending::Rates;
+use crate::io::send_path::SendRates;
 use crate::log::{ClosedSegments, LogConfig, OpenParams, Visibility};
 use crate::policy::compaction::CompactionConfig;
 use crate::policy::flush::FlushMethod;
@@ -167,7 +167,7 @@ pub enum CompactionOrder {
         are_named: bool,
     },
     /// Adds a finished pass to the metrics.
-    Count(Box<Done>),
+    Count(Box<PassResult>),
 }
 
 /// The closed segments of a log, and the producers that it remembers.
@@ -194,7 +194,7 @@ pub struct ToCompact {
 /// The results of a calibration that finished while the shard was already serving.
 #[derive(Clone, Debug)]
 pub struct CalibrationUpdate {
-    pub rates: Option<Rates>,
+    pub rates: Option<SendRates>,
     /// The description of the server in hello responses.
     pub server: String,
     /// This has no effect. Version 0.2.0 had it.
@@ -308,7 +308,7 @@ pub enum FromShard {
         clean_to: i64,
     },
     /// Results from the calibration thread.
-    Measured(Box<crate::io::probe::Figures>),
+    Measured(Box<crate::io::probe::ProbeResults>),
     /// The signal thread asks for a shutdown.
     StopAsked,
     /// The metrics thread asks for a snapshot.

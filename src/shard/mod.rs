@@ -53,7 +53,7 @@ mod stop;
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
 
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::op::OpenHow;
 use crate::io::{FileId, Io};
@@ -140,7 +140,7 @@ impl<I: Io> Shard<I> {
         control: ControlBox,
     ) -> Shard<I> {
         let syncfs_file = config.syncfs_by.as_ref().and_then(|path| {
-            let opened = Blocking::new(&mut io, pool.clone()).open(path, OpenHow::default());
+            let opened = BlockingFs::new(&mut io, pool.clone()).open(path, OpenHow::default());
             opened.inspect_err(|errno| tracing::warn!("{}: {errno}", path.display())).ok()
         });
         // Idle connections must exhaust neither the engine nor the memory, or the shard could not

@@ -4,7 +4,7 @@
 use super::error::RequestError;
 use super::kafka::gather::Gather;
 use crate::errors::ErrorCode;
-use crate::io::buffers::Shared;
+use crate::io::buffers::SharedSlice;
 use crate::log::SharedFile;
 use crate::protocol::api::{BODY_AT, Message};
 use crate::protocol::offsets::{DeleteRecordsResponse, ListOffsetsResponse};
@@ -77,7 +77,7 @@ pub(super) enum Encoding {
 /// A part of a frame: bytes in memory, or a file range for sendfile(2) or splice(2).
 #[derive(Debug)]
 pub(super) enum Piece {
-    Bytes(Shared),
+    Bytes(SharedSlice),
     File { file: SharedFile, pos: u64, len: u32, by_splice: bool },
 }
 

@@ -12,12 +12,12 @@ use ringlog::format::builder::BatchBuilder;
 use ringlog::format::name::{FileKind, file_name};
 use ringlog::format::txn_index::AbortedTxn;
 use ringlog::io::Io;
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
 use ringlog::io::sim::{Prng, World};
 use ringlog::io::syscall::{SyscallIo, SyscallOptions};
 use ringlog::log::ClosedSegments;
-use ringlog::policy::compaction::{Ends, Segment};
+use ringlog::policy::compaction::{CleanerOffsets, CleanerSegment};
 use ringlog::server::config::{Flags, ServerConfig};
 use ringlog::server::control::Control;
 use ringlog::server::dirs::DataDirs;
@@ -57,8 +57,8 @@ impl Log {
 
     fn state(&self) -> LogToCompact {
         let (end, bytes) = (self.end, self.bytes.len() as u64);
-        let segments = vec![Segment { base: 0, bytes, newest_ms: 1000 }];
-        let ends = Ends { start: 0, end, last_stable: end, growing: end, clean_to: None };
+        let segments = vec![CleanerSegment { base: 0, bytes, newest_ms: 1000 }];
+        let ends = CleanerOffsets { start: 0, end, last_stable: end, growing: end, clean_to: None };
         let closed = ClosedSegments { segments, ends, is_unsound: false };
         LogToCompact { closed, producers: Vec::new() }
     }
@@ -69,7 +69,7 @@ impl Log {
         let path = self.dir.path().join(file_name(0, FileKind::Log));
         fs::write(&path, &self.bytes).unwrap();
         let mut sim_io = World::new(0).engine();
-        let mut b = Blocking::new(&mut sim_io, Pool::new(16 << 20));
+        let mut b = BlockingFs::new(&mut sim_io, Pool::new(16 << 20));
         let (homes, topics) = DataDirs::open(&mut b, &["/d".into()], &mut |_| Ok(None)).unwrap();
         let flags = Flags { data_dir: Some(vec!["/d".into()]), ..Flags::default() };
         let (shard, for_shard) = ShardBox::new(sim_io.waker());

@@ -41,7 +41,7 @@ fn verify_says_when_only_the_journal_has_a_record_and_a_start_restores_it() {
         commits(&server) > 0
     };
     let Some(records) = (1..300).find(has_commit) else {
-        return assert!(ringlog::io::volume::space(&data).unwrap().usable_bytes < 2 << 30);
+        return assert!(ringlog::io::host::volume::space(&data).unwrap().usable_bytes < 2 << 30);
     };
     server.kill();
 
@@ -82,7 +82,7 @@ fn a_committed_offset_that_only_the_journal_has_is_restored() {
         (commits(&server) > before).then_some(logs)
     };
     let Some(logs) = (0..100).filter_map(journaled_commit).nth(1) else {
-        return assert!(ringlog::io::volume::space(&data).unwrap().usable_bytes < 2 << 30);
+        return assert!(ringlog::io::host::volume::space(&data).unwrap().usable_bytes < 2 << 30);
     };
     server.kill();
     assert_ne!(logs, offset_logs());

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use ringlog::format::name::{FileKind, SegmentFile};
 use ringlog::format::snapshot;
-use ringlog::io::lock::{DirLock, WithoutLocks};
+use ringlog::io::process::lock::{DirLock, WithoutLocks};
 use tempfile::TempDir;
 
 use super::{golden, output_of, ringlog};

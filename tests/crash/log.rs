@@ -14,11 +14,11 @@ use ringlog::format::name::{FileKind, FileState, SegmentFile};
 use ringlog::format::snapshot;
 use ringlog::io::Errno;
 use ringlog::io::Io;
-use ringlog::io::sim::{Effect, On, Prng, World};
+use ringlog::io::sim::{FaultEffect, On, Prng, World};
 use ringlog::log::{AppendError, LogConfig, OpenError, TimeQuery};
 use ringlog::policy::FlushPolicy;
-use ringlog::policy::ahead::Prealloc;
 use ringlog::policy::flush::FlushMethod;
+use ringlog::policy::prealloc::Prealloc;
 use ringlog::types::{AckLevel, Micros};
 
 /// The time of the record at offset 0, in milliseconds. The time of record n is n more.
@@ -634,7 +634,7 @@ fn fail_each(plan: &Plan, seed: u64, on: On) -> u32 {
     for n in 2.. {
         let what = format!("{plan:?} seed {seed} {on:?} {n} fails");
         let world = world(seed);
-        world.faults(|faults| faults.plan(on, ".log", n, Effect::Fail(Errno::EIO)));
+        world.faults(|faults| faults.plan(on, ".log", n, FaultEffect::Fail(Errno::EIO)));
         let mut history = History::default();
         if run_workload(&world, plan, seed, &mut history).is_ok() {
             return n - 2;
@@ -731,7 +731,7 @@ fn fail_removals(plan: &Plan, seed: u64, on: On) {
     for n in 1..12 {
         let what = format!("{plan:?} seed {seed} {on:?} {n} fails");
         let world = world(seed);
-        world.faults(|faults| faults.plan(on, "/t-0/0", n, Effect::Fail(Errno::EIO)));
+        world.faults(|faults| faults.plan(on, "/t-0/0", n, FaultEffect::Fail(Errno::EIO)));
         let mut history = History::default();
         let lived = run_workload(&world, plan, seed, &mut history);
         world.power_cut();

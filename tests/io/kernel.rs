@@ -4,15 +4,17 @@
 use std::io::{Read, Write as _};
 use std::net::{SocketAddr, TcpStream};
 
-use ringlog::io::blocking::Blocking;
-use ringlog::io::buffers::{Group, Pool, Window};
+use ringlog::io::blocking::BlockingFs;
+use ringlog::io::buffers::{BufList, Pool, Window};
 use ringlog::io::engine::EngineKind;
 use ringlog::io::op::{IoCounters, OpenHow, Waker};
 use ringlog::io::probe::paths::{self, Path};
 use ringlog::io::probe::{DirFacts, Features};
 use ringlog::io::syscall::{SyscallIo, SyscallOptions};
 use ringlog::io::uring::{UringIo, UringOptions, WritePath};
-use ringlog::io::{Done, Errno, FileId, Io, Op, Outcome, Refused, Tag, Token, Wait, WriteHow};
+use ringlog::io::{
+    Completion, Errno, FileId, Io, Op, Outcome, QueueFull, Tag, Token, Wait, WriteHow,
+};
 use ringlog::types::{Micros, WallMs};
 
 const CREATE: OpenHow =
@@ -22,10 +24,10 @@ const CREATE: OpenHow =
 struct Boxed(Box<dyn Io>);
 
 impl Io for Boxed {
-    fn submit(&mut self, op: Op, tag: Tag) -> Result<Token, Refused> {
+    fn submit(&mut self, op: Op, tag: Tag) -> Result<Token, QueueFull> {
         self.0.submit(op, tag)
     }
-    fn reap(&mut self, wait: Wait, done: &mut Vec<Done>) -> Result<(), Errno> {
+    fn reap(&mut self, wait: Wait, done: &mut Vec<Completion>) -> Result<(), Errno> {
         self.0.reap(wait, done)
     }
     fn in_flight(&self) -> usize {
@@ -85,7 +87,7 @@ impl Rig {
     }
 
     /// The next `count` completions, sorted by tag.
-    fn finish(&mut self, count: usize) -> Vec<Done> {
+    fn finish(&mut self, count: usize) -> Vec<Completion> {
         let mut done = Vec::new();
         while done.len() < count {
             self.io.reap(Wait::Forever, &mut done).unwrap();
@@ -94,7 +96,7 @@ impl Rig {
         done
     }
 
-    fn one(&mut self, op: Op) -> Done {
+    fn one(&mut self, op: Op) -> Completion {
         self.submit(op, 7);
         let mut done = self.finish(1);
         assert_eq!((done.len(), done[0].tag), (1, Tag(7)));
@@ -154,7 +156,7 @@ fn every_engine_leaves_the_same_bytes() {
         // All of these writes are in flight together, in reverse order and without overlap.
         for index in (0..64u64).rev() {
             let data = pattern(5000, index as u8);
-            let mut bufs = Group::of(rig.pool.copied(&data[..1]).unwrap());
+            let mut bufs = BufList::of(rig.pool.copied(&data[..1]).unwrap());
             bufs.push(rig.pool.copied(&data[1..]).unwrap());
             rig.submit(Op::Write { file, pos: index * 5000, bufs, how: WriteHow::Plain }, index);
         }
@@ -194,7 +196,7 @@ fn registered_memory_carries_the_same_bytes() {
         let path = dir.path().join(format!("direct-{direct}"));
         let data = pattern(LEN, 9);
         let before = io.fixed_transfers();
-        let mut blocking = Blocking::new(&mut io, pool.clone());
+        let mut blocking = BlockingFs::new(&mut io, pool.clone());
         let file = blocking.open(&path, OpenHow { direct, ..CREATE }).unwrap();
         blocking.write_at(file, 0, &data).unwrap();
         blocking.write_at(file, LEN as u64, &data).unwrap();
@@ -267,7 +269,7 @@ fn seen_paths(rig: &mut Rig, dir: &std::path::Path) -> Vec<(&'static str, Seen)>
     };
     let open = Op::Open { path: path.clone(), how: CREATE };
     let Outcome::File(file) = run(rig, "open, creating", open) else { panic!("no file") };
-    let bufs = Group::of(rig.pool.copied(b"some bytes").unwrap());
+    let bufs = BufList::of(rig.pool.copied(b"some bytes").unwrap());
     run(rig, "write, buffered", Op::Write { file, pos: 0, bufs, how: WriteHow::Plain });
     let into = rig.pool.window(10).unwrap();
     run(rig, "read", Op::Read { file, pos: 0, max: 10, into });
@@ -300,7 +302,7 @@ fn a_full_socket_parks_sends_and_sendfile_until_there_is_room() {
             peer.read_to_end(&mut all).unwrap();
             all
         });
-        let mut bufs = Group::new();
+        let mut bufs = BufList::new();
         for piece in data.chunks(100_000) {
             bufs.push(rig.pool.copied(piece).unwrap());
         }
@@ -369,7 +371,7 @@ fn a_direct_write_costs_no_enter_of_its_own() {
     let (socket, mut peer) = rig.pair(listener, addr);
     let file = rig.open(&dir.path().join("log"), CREATE);
     let enters = |rig: &Rig| rig.io.counters().enters;
-    let bufs = |rig: &Rig| Group::of(rig.pool.copied(b"batch").unwrap());
+    let bufs = |rig: &Rig| BufList::of(rig.pool.copied(b"batch").unwrap());
     for turn in 0..3 {
         let before = enters(&rig);
         let into = rig.pool.window(4096).unwrap();
@@ -406,7 +408,7 @@ fn an_answer_waits_neither_for_the_writes_nor_for_the_receives_of_its_turn() {
     let (socket, mut peer) = rig.pair(listener, addr);
     let path = dir.path().join("log");
     let file = rig.open(&path, CREATE);
-    let bufs = |rig: &Rig| Group::of(rig.pool.copied(b"batch").unwrap());
+    let bufs = |rig: &Rig| BufList::of(rig.pool.copied(b"batch").unwrap());
     peer.write_all(b"next").unwrap();
     rig.submit(Op::Recv { socket, into: rig.pool.window(4096).unwrap() }, 1);
     rig.submit(Op::Write { file, pos: 0, bufs: bufs(&rig), how: WriteHow::Plain }, 2);
@@ -430,7 +432,7 @@ fn a_ring_that_polls_busily_misses_nothing() {
         Ok(ring) => ring,
         Err(error) => return println!("skipped: {error}"),
     };
-    io.poll_busily();
+    io.enable_busy_poll();
     let waker = io.waker();
     let mut rig = Rig { io: Boxed(Box::new(io)), pool: Pool::new(1 << 20) };
     let (listener, addr) = rig.listen();
@@ -452,12 +454,12 @@ fn a_ring_that_polls_busily_misses_nothing() {
     for _ in 0..3000 {
         let due = rig.io.now().plus(Micros(1_000_000));
         let timer = rig.submit(Op::Timeout { at: due }, 9);
-        let bufs = Group::of(rig.pool.copied(b"x").unwrap());
+        let bufs = BufList::of(rig.pool.copied(b"x").unwrap());
         rig.submit(Op::Send { socket, bufs, more: false }, 1);
         let into = rig.pool.window(16).unwrap();
         rig.submit(Op::Recv { socket, into }, 2);
         let mut done = Vec::new();
-        while !done.iter().any(|done: &Done| done.tag == Tag(2)) {
+        while !done.iter().any(|done: &Completion| done.tag == Tag(2)) {
             let before = done.len();
             rig.io.reap(Wait::Forever, &mut done).unwrap();
             empty_turns += u32::from(done.len() == before);
@@ -482,11 +484,11 @@ fn entries_leave_although_every_turn_has_results() {
         let (socket, mut peer) = rig.pair(listener, addr);
         peer.set_read_timeout(Some(std::time::Duration::from_secs(20))).unwrap();
         let file = rig.open(&dir.path().join("log"), CREATE);
-        let bufs = Group::of(rig.pool.copied(b"sent").unwrap());
+        let bufs = BufList::of(rig.pool.copied(b"sent").unwrap());
         rig.submit(Op::Send { socket, bufs, more: false }, 1);
         let mut done = Vec::new();
         for pos in 0..20 {
-            let bufs = Group::of(rig.pool.copied(b"w").unwrap());
+            let bufs = BufList::of(rig.pool.copied(b"w").unwrap());
             rig.submit(Op::Write { file, pos, bufs, how: WriteHow::Plain }, 2);
             rig.io.reap(Wait::No, &mut done).unwrap();
         }
@@ -503,7 +505,7 @@ fn what_is_no_regular_file_is_refused_at_once() {
     assert!(std::process::Command::new("mkfifo").arg(&fifo).status().unwrap().success());
     std::fs::write(&file, b"content").unwrap();
     for mut rig in rigs() {
-        let mut blocking = Blocking::new(&mut rig.io, rig.pool.clone());
+        let mut blocking = BlockingFs::new(&mut rig.io, rig.pool.clone());
         for how in [OpenHow::default(), OpenHow { write: true, ..OpenHow::default() }, CREATE] {
             assert_eq!(blocking.open(&fifo, how), Err(Errno::ENXIO), "{how:?}");
             let opened = blocking.open(&file, how).unwrap();

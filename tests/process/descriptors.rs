@@ -11,7 +11,7 @@ use ringlog::io::op::OpenHow;
 use ringlog::io::probe::DirFacts;
 use ringlog::io::syscall::{SyscallIo, SyscallOptions};
 use ringlog::io::uring::{UringIo, UringOptions};
-use ringlog::io::{Done, Errno, FileId, Io, Op, Outcome, Tag, Wait};
+use ringlog::io::{Completion, Errno, FileId, Io, Op, Outcome, Tag, Wait};
 use ringlog::types::Micros;
 
 const ROUNDS: u64 = 100;
@@ -29,7 +29,7 @@ fn descriptors() -> usize {
     std::fs::read_dir("/proc/self/fd").unwrap().count()
 }
 
-fn finish(io: &mut impl Io, count: usize) -> Vec<Done> {
+fn finish(io: &mut impl Io, count: usize) -> Vec<Completion> {
     let mut done = Vec::new();
     while done.len() < count {
         io.reap(Wait::Forever, &mut done).unwrap();

@@ -10,9 +10,10 @@ use crate::support::engines::{engines, flag_of};
 use clap::ValueEnum;
 use ringlog::client::{Backoff, Client, Options, Producer, ProducerOptions};
 use ringlog::format::batch;
-use ringlog::io::blocking::Blocking;
+use ringlog::io::Io;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
-use ringlog::io::op::{Io, Op, OpenHow};
+use ringlog::io::op::{Op, OpenHow};
 use ringlog::io::syscall::{SyscallIo, SyscallOptions};
 use ringlog::protocol::api::{ResponseHeader, encode_request};
 use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
@@ -70,7 +71,7 @@ fn logs(dir: &Path) -> Vec<PathBuf> {
 /// Drops the logs from the page cache, as far as the file system lets go of them.
 fn evict_from_page_cache(dir: &Path) {
     let mut io = SyscallIo::new(SyscallOptions::inline()).unwrap();
-    let mut b = Blocking::new(&mut io, Pool::new(1 << 20));
+    let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
     for log in logs(dir) {
         let file = b.open(&log, OpenHow { write: true, ..OpenHow::default() }).unwrap();
         b.fdatasync(file).unwrap();
@@ -194,7 +195,7 @@ fn cached_bytes(dir: &Path) -> usize {
     let mut io = SyscallIo::new(SyscallOptions::inline()).unwrap();
     let mut cached = 0;
     for log in logs(dir) {
-        let file = Blocking::new(&mut io, Pool::new(1 << 20)).open(&log, OpenHow::default());
+        let file = BlockingFs::new(&mut io, Pool::new(1 << 20)).open(&log, OpenHow::default());
         let (file, len) = (file.unwrap(), std::fs::metadata(&log).unwrap().len());
         let pages = (0..len).step_by(PAGE);
         cached += PAGE * pages.filter(|pos| io.is_resident(file, *pos, 1)).count();
@@ -207,7 +208,7 @@ fn can_leave_nothing(dir: &Path) -> bool {
     evict_from_page_cache(dir);
     let mut io = SyscallIo::new(SyscallOptions::default()).unwrap();
     let pool = Pool::new(1 << 20);
-    let mut b = Blocking::new(&mut io, pool.clone());
+    let mut b = BlockingFs::new(&mut io, pool.clone());
     let file = b.open(&logs(dir)[0], OpenHow::default()).unwrap();
     let into = pool.window(64 << 10).unwrap();
     b.run(Op::ReadOnce { file, pos: 0, max: 64 << 10, into }).unwrap();

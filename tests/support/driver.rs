@@ -6,10 +6,10 @@ use ringlog::format::batch::{Codec, scan};
 use ringlog::format::builder::BatchBuilder;
 use ringlog::format::codec::{Workspace, decompress};
 use ringlog::format::record::records;
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::{DIRECT_BLOCK, Pool};
 use ringlog::io::sim::{SimIo, World};
-use ringlog::io::{Done, Errno, FileId, Io, Op, Outcome, Tag, Wait};
+use ringlog::io::{Completion, Errno, FileId, Io, Op, Outcome, Tag, Wait};
 use ringlog::log::datadir::{Checkpoint, DataDir};
 use ringlog::log::{
     AbortedList, AbortedLookup, AppendBatches, AppendError, FileRange, LocalTag, Located, LogAck,
@@ -60,7 +60,7 @@ pub struct Driver {
     pub report: OpenReport,
     pub acks: Vec<LogAck>,
     sink: OpSink,
-    done: Vec<Done>,
+    done: Vec<Completion>,
     next_waiter: u64,
 }
 
@@ -69,7 +69,7 @@ pub fn log_dir() -> PathBuf {
 }
 
 pub fn create_topic(world: &World, io: &mut SimIo) -> bool {
-    let mut b = Blocking::new(io, Pool::new(8 << 20));
+    let mut b = BlockingFs::new(io, Pool::new(8 << 20));
     let created = create(&mut b, &log_dir(), Uuid::from_u128(7), 0);
     assert!(created.is_ok() || world.stopped(), "{created:?}");
     created.is_ok()
@@ -106,10 +106,10 @@ impl Driver {
         let mut io = world.engine();
         let data = DataDir::new(DATA);
         let params = {
-            let mut b = Blocking::new(&mut io, Pool::new(8 << 20));
+            let mut b = BlockingFs::new(&mut io, Pool::new(8 << 20));
             let stop = |error| OpenError::Io { what: "starting", path: DATA.into(), errno: error };
             let clean = data.take_clean_marker(&mut b).map_err(|_| stop(Errno::EIO))?;
-            let read = |b: &mut Blocking<'_, SimIo>, which| {
+            let read = |b: &mut BlockingFs<'_, SimIo>, which| {
                 data.read_checkpoint(b, which).map_err(|_| stop(Errno::EIO))
             };
             let points = read(&mut b, Checkpoint::RecoveryPoint)?;
@@ -132,7 +132,7 @@ impl Driver {
         params: OpenParams,
     ) -> Result<Driver, OpenError> {
         let pool = Pool::new(64 << 20);
-        let mut b = Blocking::new(&mut io, pool.clone());
+        let mut b = BlockingFs::new(&mut io, pool.clone());
         let (log, report) = open(&mut b, &log_dir(), &params, &pool)?;
         Ok(Driver {
             world: world.clone(),
@@ -309,7 +309,7 @@ impl Driver {
         }
         assert!(self.log.closed_clean(), "{:?}", self.log);
         self.checkpoint()?;
-        let mut b = Blocking::new(&mut self.io, self.pool.clone());
+        let mut b = BlockingFs::new(&mut self.io, self.pool.clone());
         DataDir::new(DATA).write_clean_marker(&mut b).map_err(|_| Stopped)
     }
 
@@ -325,7 +325,7 @@ impl Driver {
             false => Default::default(),
         };
         let data = DataDir::new(DATA);
-        let mut b = Blocking::new(&mut self.io, self.pool.clone());
+        let mut b = BlockingFs::new(&mut self.io, self.pool.clone());
         let written = data
             .replace_checkpoint(&mut b, Checkpoint::RecoveryPoint, &points)
             .and_then(|()| data.replace_checkpoint(&mut b, Checkpoint::LogStart, &starts));
@@ -345,7 +345,7 @@ impl Driver {
         let Some(start) = start else { return Ok(()) };
         let starts = [((TOPIC.to_string(), 0), start)].into();
         let data = DataDir::new(DATA);
-        let mut b = Blocking::new(&mut self.io, self.pool.clone());
+        let mut b = BlockingFs::new(&mut self.io, self.pool.clone());
         let written = data.replace_checkpoint(&mut b, Checkpoint::LogStart, &starts);
         let foreign = std::mem::take(&mut b.foreign);
         let now = self.io.now();

@@ -11,7 +11,7 @@ use std::io::{self, BufWriter, Write};
 use std::os::fd::AsFd;
 
 use super::Failure;
-use crate::io::hangup;
+use crate::io::process::hangup;
 
 /// Large, because the output may be gigabytes.
 const BUFFER_BYTES: usize = 256 << 10;

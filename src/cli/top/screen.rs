@@ -20,7 +20,7 @@ use crossterm::{execute, queue};
 use super::metrics::IntervalMetrics;
 use super::page::{self, ScreenLine, Viewport};
 use crate::cli::Failure;
-use crate::io::signal;
+use crate::io::process::signal;
 
 /// Polling interval for new metrics and signals.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);

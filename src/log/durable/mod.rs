@@ -12,7 +12,7 @@ use super::acks::LogPoint;
 use super::segments::Segments;
 use super::write::{StagedAppend, WrittenAppends};
 use crate::policy::FlushPolicy;
-use crate::policy::company::Company;
+use crate::policy::group_commit::GroupCommitDelay;
 use crate::types::{Micros, Offset};
 use marks::{Mark, Watermarks};
 
@@ -41,7 +41,7 @@ pub(super) struct Durable {
     /// The number of flushes submitted since the log was opened.
     flushes: u64,
     /// Delays a group commit for the producers that the previous one has acked.
-    commit_delay: Company,
+    commit_delay: GroupCommitDelay,
 }
 
 impl Durable {
@@ -56,7 +56,7 @@ impl Durable {
             checkpoint_until: end.end,
             old_policy: None,
             flushes: 0,
-            commit_delay: Company::default(),
+            commit_delay: GroupCommitDelay::default(),
         }
     }
 

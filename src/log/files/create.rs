@@ -113,7 +113,7 @@ impl Files {
         match result {
             Ok(_) => file.set_name_durable(true),
             // The directory could not be opened. Nothing is lost, and durable acks keep waiting.
-            Err(errno) if errno.is_of_process() => {
+            Err(errno) if errno.is_resource_limit() => {
                 self.dir_sync_retry_at = now.plus(Micros(SHORTAGE_RETRY_US));
             }
             Err(errno) => return Err(Failure::Fatal { segment: number, pos: 0, errno }),

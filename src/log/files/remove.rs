@@ -109,7 +109,7 @@ impl Removal {
     ) {
         let step = self.in_flight.take().expect("a completion without an op");
         let failed = result.as_ref().err().filter(|errno| **errno != Errno::ENOENT);
-        if failed.is_some_and(|errno| errno.is_of_process()) {
+        if failed.is_some_and(|errno| errno.is_resource_limit()) {
             self.not_before = now.plus(Micros(SHORTAGE_RETRY_US));
             return;
         }

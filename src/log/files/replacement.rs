@@ -4,7 +4,7 @@
 use std::path::PathBuf;
 
 use crate::format::name::FileState;
-use crate::io::buffers::Group;
+use crate::io::buffers::BufList;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Op, Outcome, WriteHow};
 use crate::log::context::Context;
@@ -91,7 +91,7 @@ impl FileReplacement {
                     cx.wake.at(cx.now.plus(Micros(POOL_RETRY_US)));
                     return Status::PoolExhausted;
                 };
-                let (pos, bufs) = (self.written as u64, Group::of(slice));
+                let (pos, bufs) = (self.written as u64, BufList::of(slice));
                 Op::Write { file, pos, bufs, how: WriteHow::Plain }
             }
             Step::Sync(file) => Op::Fdatasync { file },

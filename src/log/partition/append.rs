@@ -10,7 +10,7 @@ use crate::log::error::AppendError;
 use crate::log::lookup::recent::RecentBatch;
 use crate::log::producers::check::Duplicate;
 use crate::log::write::StagedAppend;
-use crate::policy::ack::{Answer, answer};
+use crate::policy::ack::{AckCondition, answer};
 use crate::policy::admit;
 use crate::policy::roll::{COLUMN_MAX, Incoming, roll};
 use crate::types::{AckLevel, Micros, Offset, WallMs};
@@ -92,7 +92,7 @@ impl Partition {
     ) -> Staged {
         self.counters.duplicates += original.batches;
         let answer = answer(level, self.policy());
-        if answer != Answer::Staged {
+        if answer != AckCondition::Staged {
             let (base, until) = (original.base, self.point_of(original.last));
             // The original's write may already be in flight, or complete.
             let stamps = AckTimes { staged: now, submitted: now, ..AckTimes::default() };
@@ -202,7 +202,7 @@ impl Partition {
     /// Queues a waiter for everything staged so far.
     pub(super) fn wait(&mut self, level: AckLevel, waiter: Waiter, base: Offset, now: Micros) {
         let answer = answer(level, self.policy());
-        if answer == Answer::Staged {
+        if answer == AckCondition::Staged {
             return;
         }
         let until = self.staged_point();

@@ -15,14 +15,14 @@ use crate::log::durable::marks::Mark;
 use crate::log::lookup::isolation::View;
 use crate::log::segments::index::SegmentIndex;
 use crate::log::segments::segment::{Phase, Segment, SegmentInit};
-use crate::policy::compaction::{Ends, Segment as Candidate};
+use crate::policy::compaction::{CleanerOffsets, CleanerSegment as Candidate};
 use crate::types::{Offset, WallMs};
 
 /// The sealed segments of a log and its offsets, from which the cleaner chooses its work.
 #[derive(Clone, Debug)]
 pub struct ClosedSegments {
     pub segments: Vec<Candidate>,
-    pub ends: Ends,
+    pub ends: CleanerOffsets,
     /// The log is damaged or its disk has failed, so it must not be compacted.
     pub is_unsound: bool,
 }
@@ -39,7 +39,7 @@ impl Partition {
         let growing = self.segments.iter().nth(sealed().count()).map(Segment::base);
         ClosedSegments {
             segments: sealed().map(candidate).collect(),
-            ends: Ends {
+            ends: CleanerOffsets {
                 start: self.log_start().get(),
                 end: self.staged_end().get(),
                 last_stable: self.end_for(View::Committed).get(),

@@ -1,7 +1,7 @@
 //! The log's side of the shard's journal: routing of appends, commits and checkpoints.
 
 use super::Partition;
-use crate::io::buffers::Shared;
+use crate::io::buffers::SharedSlice;
 use crate::log::context::CloseState;
 use crate::log::journal_tail::{JournalMode, JournalOffer};
 use crate::log::lookup::by_offset::FileRange;
@@ -151,7 +151,7 @@ impl Partition {
     }
 
     /// Shortens `range` to the bytes that are in the file, and returns the rest from memory.
-    pub(crate) fn split_unwritten(&self, range: &mut FileRange) -> Vec<Shared> {
+    pub(crate) fn split_unwritten(&self, range: &mut FileRange) -> Vec<SharedSlice> {
         let number = self.segments.floor(range.segment);
         let segment = self.segments.get(number).filter(|one| one.base() == range.segment);
         let (Some(segment), end) = (segment, range.pos + range.len) else { return Vec::new() };

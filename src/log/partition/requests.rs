@@ -2,7 +2,7 @@
 
 use super::{Common, Partition};
 use crate::io::FileId;
-use crate::io::buffers::Shared;
+use crate::io::buffers::SharedSlice;
 use crate::log::acks::Waiter;
 use crate::log::config::LogConfig;
 use crate::log::context::CloseState;
@@ -156,7 +156,7 @@ impl Partition {
     }
 
     /// The bytes of a range, if the `O_DIRECT` writer still caches all of them.
-    pub fn in_memory(&self, range: &FileRange) -> Option<Vec<Shared>> {
+    pub fn in_memory(&self, range: &FileRange) -> Option<Vec<SharedSlice>> {
         let number = self.segments.floor(range.segment);
         self.write.read(&self.common.pool, number, range.pos, range.len)
     }

@@ -177,7 +177,7 @@ impl Preallocation {
                 segment.progress_mut().note_truncated();
                 Ok(())
             }
-            Err(errno) if errno.is_transient() || errno.is_of_process() => Ok(()),
+            Err(errno) if errno.is_transient() || errno.is_resource_limit() => Ok(()),
             Err(errno) => {
                 let pos = segment.progress().staged().pos;
                 Err(Failure::Fatal { segment: number, pos, errno })

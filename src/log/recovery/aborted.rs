@@ -9,7 +9,7 @@ use crate::format::batch::{BatchHeader, RECORDS};
 use crate::format::name::FileKind;
 use crate::format::record::records;
 use crate::format::txn_index::{self, AbortedTxn, TXN_ENTRY_LEN};
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
 use crate::types::Offset;
 
@@ -19,7 +19,7 @@ const ABORT: u16 = 0;
 /// Returns the transaction that the batch at `pos` aborts, if it has records in this log. Call this
 /// before the batch is applied to the producer state.
 pub(super) fn aborted_by<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
     header: &BatchHeader,
@@ -50,7 +50,7 @@ pub(super) fn aborted_by<I: Io>(
 /// Counts the entries of a segment's index, or returns `None` if it is invalid. A partial last
 /// entry is removed, because Kafka would append the next one after it.
 pub(super) fn count<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     base: Offset,
 ) -> Result<Option<u64>, OpenError> {
@@ -81,7 +81,7 @@ pub(super) fn count<I: Io>(
 /// Damage may hide a marker, so a damaged segment keeps its file, unless that is invalid and would
 /// force a scan at every start.
 pub(super) fn restore<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     base: Offset,
     aborted: &[AbortedTxn],
@@ -99,7 +99,7 @@ pub(super) fn restore<I: Io>(
 
 /// Makes the file match the markers that the scan has found.
 fn write<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     base: Offset,
     aborted: &[AbortedTxn],

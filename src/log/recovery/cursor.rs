@@ -3,7 +3,7 @@
 use super::Fault;
 use crate::format::batch::{BatchError, BatchHeader, HEADER_LEN, counts_possible};
 use crate::format::stored::{self, Checksum};
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::buffers::DIRECT_BLOCK;
 use crate::io::{Errno, FileId, Io};
 use crate::types::Micros;
@@ -58,7 +58,7 @@ impl FileCursor {
     }
 
     /// Returns the start of the trailing zeros that preallocation leaves, but at least `from`.
-    pub fn find_used<I: Io>(&mut self, b: &mut Blocking<'_, I>, from: u64) -> Result<u64, Errno> {
+    pub fn find_used<I: Io>(&mut self, b: &mut BlockingFs<'_, I>, from: u64) -> Result<u64, Errno> {
         while self.used > from {
             let at = self.used.saturating_sub(WINDOW_BYTES as u64).max(from);
             let want = (self.used - at) as usize;
@@ -86,7 +86,7 @@ impl FileCursor {
     /// Returns at least `want` bytes at `pos`, unless the file ends. `want` must fit the window.
     pub fn bytes<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         pos: u64,
         want: usize,
     ) -> Result<&[u8], Errno> {
@@ -116,7 +116,7 @@ impl FileCursor {
     /// Parses the header at `pos`, and checks that the batch fits the file.
     pub fn header<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         pos: u64,
     ) -> Result<Result<BatchHeader, Fault>, Errno> {
         let left = self.len.saturating_sub(pos);
@@ -137,7 +137,7 @@ impl FileCursor {
     /// Like [`FileCursor::header`], and also verifies the checksum and the counts.
     pub fn verify<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         pos: u64,
     ) -> Result<Result<BatchHeader, Fault>, Errno> {
         let header = match self.header(b, pos)? {

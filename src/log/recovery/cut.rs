@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use super::{OpenError, path_of, remove_file};
 use crate::format::cut_name::{CutFile, CutReason};
 use crate::format::name::FileKind;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Io};
 use crate::types::Offset;
@@ -27,7 +27,7 @@ pub(super) struct CutPoint {
 }
 
 /// Finds an unused name for a side file. Kafka does not take it for a segment.
-fn side_path<I: Io>(b: &mut Blocking<'_, I>, dir: &Path, at: CutPoint) -> Result<PathBuf, Errno> {
+fn side_path<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path, at: CutPoint) -> Result<PathBuf, Errno> {
     let CutPoint { base, pos, reason } = at;
     for number in 0..SIDE_FILES_MAX {
         let name = CutFile { base_offset: base.get(), pos, reason, number };
@@ -43,7 +43,7 @@ fn side_path<I: Io>(b: &mut Blocking<'_, I>, dir: &Path, at: CutPoint) -> Result
 
 /// Renames a whole `.log` to a side file, removes its indexes and syncs the directory.
 pub(super) fn cut_segment<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     base: Offset,
     reason: CutReason,
@@ -62,7 +62,7 @@ pub(super) fn cut_segment<I: Io>(
 /// Copies the bytes from `at` to `len` into a synced side file, then truncates the `.log`. The
 /// caller syncs the `.log`. If there is no space for the copy, nothing changes.
 pub(super) fn cut_tail<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     at: CutPoint,
     file: FileId,
@@ -80,7 +80,7 @@ pub(super) fn cut_tail<I: Io>(
 }
 
 fn copy<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     from: FileId,
     pos: u64,
     len: u64,

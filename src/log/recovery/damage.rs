@@ -9,7 +9,7 @@ use super::{OpenError, path_of, remove_file, with_file};
 use crate::format::batch::BatchHeader;
 use crate::format::damage::{self, DamageRow, FILE_NAME};
 use crate::format::name::FileKind;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, FileId, Io};
 use crate::log::damage::{Damage, rows};
 use crate::types::Offset;
@@ -20,7 +20,7 @@ const CANDIDATES_MAX: usize = 16;
 
 /// Reads the list. Returns `None` if it is corrupt, which forces a scan of all segments.
 pub(super) fn read<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
 ) -> Result<Option<Vec<DamageRow>>, OpenError> {
     let path = dir.join(FILE_NAME);
@@ -36,7 +36,7 @@ pub(super) fn read<I: Io>(
 
 /// Makes the file match the segments. A log without damage has no such file.
 pub(super) fn write<'s, I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     stored: Option<&[DamageRow]>,
     segments: impl Iterator<Item = (Offset, &'s [Damage])>,
@@ -66,7 +66,7 @@ pub(super) fn flushed(rows: &[DamageRow], logs: &[LogFiles]) -> Option<Offset> {
 /// fit the file, or is valid again because the file was restored. A range that a reader has found
 /// extends to the next index entry; the bytewise search here may shorten it.
 pub(super) fn recheck_damage<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     log: &LogFiles,
     rows: &[DamageRow],
@@ -90,7 +90,7 @@ pub(super) fn recheck_damage<I: Io>(
 
 /// Returns the part of a recorded range that is still damaged.
 fn recheck_range<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     file: FileId,
     len: u64,
     row: &DamageRow,
@@ -121,7 +121,7 @@ fn recheck_range<I: Io>(
 /// Returns true if batches are contiguous from `pos` to the end of the range. If not, the batch at
 /// `pos` is only the payload of some record.
 fn is_contiguous<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
 ) -> Result<bool, Errno> {

@@ -5,7 +5,7 @@ use std::path::Path;
 use super::open::{ActiveFile, recover};
 use super::{OpenError, OpenParams, OpenReport, Visibility};
 use crate::io::Io;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::log::partition::{Partition, Recovered};
 
@@ -15,7 +15,7 @@ pub(crate) struct DetachedLog(Recovered);
 impl DetachedLog {
     /// Recovers a log as [`super::open_with_visibility`] does.
     pub fn recover<I: Io>(
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         dir: &Path,
         params: &OpenParams,
         visibility: Visibility,

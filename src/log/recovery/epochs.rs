@@ -10,7 +10,7 @@ use crate::format::batch::BatchHeader;
 use crate::format::checkpoint::{EpochCache, EpochStart};
 use crate::format::name::FileKind;
 use crate::io::Io;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::log::segments::segment::SegmentInit;
 use crate::types::Offset;
 
@@ -19,7 +19,7 @@ const BYTES_MAX: usize = 16 << 20;
 
 /// Reads the checkpoint. Returns `None` if it is missing, corrupt or empty.
 pub(super) fn read<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     log_bytes: u64,
 ) -> Result<Option<EpochCache>, OpenError> {
@@ -42,7 +42,7 @@ pub(super) fn read<I: Io>(
 }
 
 pub(super) fn write<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     epochs: &EpochCache,
 ) -> Result<(), OpenError> {
@@ -52,7 +52,7 @@ pub(super) fn write<I: Io>(
 
 /// Scans the batch headers for epochs newer than `latest`, and returns their start offsets.
 pub(super) fn find_newer<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     segments: &VecDeque<SegmentInit>,
     latest: EpochStart,
@@ -74,7 +74,7 @@ pub(super) fn find_newer<I: Io>(
 /// Adds the epochs of batches before the cache's oldest entry. The checkpoint may reflect a new log
 /// start offset that a crash has undone.
 pub(super) fn restore_front<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     segments: &VecDeque<SegmentInit>,
     stored: EpochCache,
@@ -103,7 +103,7 @@ pub(super) fn restore_front<I: Io>(
 
 /// Passes the batch headers of these segments to `visit`, until it returns false.
 fn visit_headers<'s, I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     segments: impl Iterator<Item = &'s SegmentInit>,
     mut visit: impl FnMut(&BatchHeader) -> bool,

@@ -14,7 +14,7 @@ use super::cursor::FileCursor;
 use super::listing::{DirListing, LogFiles};
 use super::{OpenError, OpenParams, Visibility, path_of, with_file};
 use crate::format::name::FileKind;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
 use crate::types::Offset;
 
@@ -49,7 +49,7 @@ impl GapEvidence {
     /// Returns true if a gap before the segment at `base` is not a lost tail.
     pub fn allows_gap_before<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         dir: &Path,
         base: Offset,
     ) -> Result<bool, OpenError> {
@@ -60,7 +60,7 @@ impl GapEvidence {
     /// log start offset where lagging consumers expect it.
     pub fn allows_empty<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         dir: &Path,
         first: &LogFiles,
     ) -> Result<bool, OpenError> {
@@ -70,7 +70,7 @@ impl GapEvidence {
     /// Searches a log without indexes and snapshots for traces of compaction, once.
     fn shows_compaction<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         dir: &Path,
     ) -> Result<bool, OpenError> {
         for log in std::mem::take(&mut self.bare_logs) {
@@ -85,7 +85,7 @@ impl GapEvidence {
 /// Returns true if offsets are missing before or inside one of a segment's valid batches. Appends
 /// never skip an offset.
 fn has_inner_gap<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     path: &Path,
     log: &LogFiles,
 ) -> Result<bool, Errno> {

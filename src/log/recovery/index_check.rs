@@ -10,7 +10,7 @@ use super::listing::LogFiles;
 use crate::format::batch::BatchHeader;
 use crate::format::damage::DamageRow;
 use crate::format::index::{self, COLUMN_MAX, IndexBuilder, IndexLimits, OffsetEntry, TimeEntry};
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
 use crate::types::{Offset, WallMs};
 
@@ -106,7 +106,7 @@ impl HeaderReader<'_> {
     /// Compares the indexes with the `.log`, and reports the batches' timestamps to `builder`.
     pub fn compare<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         ends: &IndexEnds<'_>,
         builder: &mut IndexBuilder,
     ) -> Result<Result<IndexCheck, IndexMismatch>, Errno> {
@@ -131,7 +131,7 @@ impl HeaderReader<'_> {
     /// Reads the headers from `pos` to the end of the file, or to the batch that holds `until`.
     fn walk<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         pos: u64,
         until: Option<i64>,
         pending: &mut Unconfirmed,

@@ -6,7 +6,7 @@ use super::{OpenError, remove_file, swap};
 use crate::format::cut_name::CutFile;
 use crate::format::name::{FileKind, FileState, SegmentFile};
 use crate::io::Io;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::types::{Offset, WallMs};
 
 /// A `.log` file and its indexes.
@@ -41,13 +41,13 @@ pub(super) struct DirListing {
     pub was_compacting: bool,
 }
 
-fn list<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<Vec<SegmentFile>, OpenError> {
+fn list<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<Vec<SegmentFile>, OpenError> {
     let entries = b.list(dir).map_err(OpenError::io("listing", dir))?;
     let files = entries.iter().filter(|entry| !entry.is_dir);
     Ok(files.filter_map(|entry| SegmentFile::parse(&entry.name)).collect())
 }
 
-fn side_file_bytes<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<u64, OpenError> {
+fn side_file_bytes<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<u64, OpenError> {
     let mut bytes = 0;
     for entry in b.list(dir).map_err(OpenError::io("listing", dir))? {
         if CutFile::parse(&entry.name).is_some() {
@@ -59,7 +59,7 @@ fn side_file_bytes<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<u64, Op
 }
 
 /// Removes `.deleted` files, completes or undoes an interrupted compaction, and lists the rest.
-pub(super) fn find<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> Result<DirListing, OpenError> {
+pub(super) fn find<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<DirListing, OpenError> {
     let mut files = list(b, dir)?;
     for file in files.iter().filter(|file| file.state == FileState::Deleted) {
         remove_file(b, &dir.join(file.to_string()))?;

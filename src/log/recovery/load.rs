@@ -13,7 +13,7 @@ use super::{INDEX_BYTES_MAX, OpenParams, path_of, with_file};
 use crate::format::damage::DamageRow;
 use crate::format::index::{self, IndexBuilder, IndexFault, OFFSET_ENTRY_LEN, TIME_ENTRY_LEN};
 use crate::format::name::FileKind;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
 use crate::log::config::LogConfig;
 use crate::log::durable::marks::Mark;
@@ -61,7 +61,7 @@ impl Entries {
 /// Loads a sealed segment without caching its indexes. Validates their last entries after a clean
 /// shutdown and all entries otherwise, then cross-checks them against the `.log`.
 pub(super) fn sealed<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     log: &LogFiles,
     next_base: Offset,
@@ -109,7 +109,7 @@ pub(super) fn sealed<I: Io>(
     let check = match check {
         Ok(Ok(check)) => check,
         Ok(Err(mismatch)) => return Ok(Err(mismatch.into())),
-        Err(errno) if errno.is_of_process() => return Err(errno),
+        Err(errno) if errno.is_resource_limit() => return Err(errno),
         // An unreadable sector loses the records in it, but not the partition.
         Err(errno) => {
             let path = path_of(dir, log.base, FileKind::Log);
@@ -125,7 +125,7 @@ pub(super) fn sealed<I: Io>(
 
 /// Cross-checks a segment's indexes, and reports the last batches' timestamps to `index`.
 fn check_indexes<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     log: &LogFiles,
     next_base: Option<Offset>,
@@ -141,7 +141,7 @@ fn check_indexes<I: Io>(
 
 /// Reads up to `entries_max` trailing entries of an index file.
 fn entries<const N: usize, I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     path: &Path,
     entries_max: usize,
 ) -> Result<Result<Entries, IndexFault>, Errno> {
@@ -173,7 +173,7 @@ pub(super) struct ActiveSegment {
 /// Loads the active segment, verifying only the batches from its last index entry on. Fails if the
 /// indexes or that tail are not as a clean shutdown leaves them.
 pub(super) fn active<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     log: &LogFiles,
     cursor: &mut FileCursor,

@@ -10,14 +10,14 @@ use super::listing::{DirListing, LogFiles};
 use super::{INDEX_BYTES_MAX, OpenError, path_of, remove_file, with_file};
 use crate::format::index;
 use crate::format::name::FileKind;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
 use crate::log::damage::Damage;
 use crate::types::Offset;
 
 /// Removes orphaned indexes, but keeps and returns the non-empty ones between two segments.
 pub(super) fn orphaned_indexes<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     listing: &DirListing,
 ) -> Result<Vec<(Offset, FileKind)>, OpenError> {
@@ -40,7 +40,7 @@ pub(super) fn orphaned_indexes<I: Io>(
 /// Returns the offset range of a missing segment after `log`, if any. An orphaned index whose base
 /// offset is inside `log` is a leftover, and is removed.
 pub(super) fn missing_after<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     log: &LogFiles,
     damage: &[Damage],
@@ -59,7 +59,7 @@ pub(super) fn missing_after<I: Io>(
 
 /// Finds a segment's end offset by walking the headers from its last index entry, around damage.
 fn end_of<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     log: &LogFiles,
     damage: &[Damage],

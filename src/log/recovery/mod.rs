@@ -50,7 +50,7 @@ use super::damage::Damage;
 use crate::format::batch::BatchError;
 use crate::format::cut_name::CutReason;
 use crate::format::name::{FileKind, file_name};
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Io};
 use crate::types::{Micros, Offset};
@@ -219,7 +219,7 @@ fn path_of(dir: &Path, base: Offset, kind: FileKind) -> PathBuf {
 }
 
 /// Unlinks a file that may already be gone.
-fn remove_file<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<(), OpenError> {
+fn remove_file<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path) -> Result<(), OpenError> {
     match b.unlink(path) {
         Ok(()) | Err(Errno::ENOENT) => Ok(()),
         Err(errno) => Err(OpenError::io("removing", path)(errno)),
@@ -228,9 +228,9 @@ fn remove_file<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<(), OpenEr
 
 /// Opens a file for reading, runs `read` on it, and closes it whatever the result.
 fn with_file<'a, I: Io, T>(
-    b: &mut Blocking<'a, I>,
+    b: &mut BlockingFs<'a, I>,
     path: &Path,
-    read: impl FnOnce(&mut Blocking<'a, I>, FileId) -> Result<T, Errno>,
+    read: impl FnOnce(&mut BlockingFs<'a, I>, FileId) -> Result<T, Errno>,
 ) -> Result<T, Errno> {
     let file = b.open(path, OpenHow::default())?;
     let result = read(b, file);

@@ -20,7 +20,7 @@ use crate::format::checkpoint::EpochCache;
 use crate::format::damage::DamageRow;
 use crate::format::index;
 use crate::format::name::FileKind;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::op::OpenHow;
 use crate::io::{FileId, Io};
@@ -33,7 +33,7 @@ use crate::types::{Offset, WallMs};
 /// Opens the log in `dir`, and recovers it as far as `params` require. `pool` provides the buffers
 /// for the open log's writes.
 pub fn open<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     params: &OpenParams,
     pool: &Pool,
@@ -43,7 +43,7 @@ pub fn open<I: Io>(
 
 /// Like [`open`], given which records were visible to readers during the previous run.
 pub fn open_with_visibility<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     params: &OpenParams,
     visibility: Visibility,
@@ -61,7 +61,7 @@ pub(super) enum ActiveFile {
 }
 
 pub(super) fn recover<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     params: &OpenParams,
     visibility: Visibility,
@@ -100,7 +100,7 @@ pub(super) fn recover<I: Io>(
 }
 
 struct Recovery<'b, 'a, I: Io> {
-    b: &'b mut Blocking<'a, I>,
+    b: &'b mut BlockingFs<'a, I>,
     dir: &'b Path,
     params: OpenParams,
     report: OpenReport,

@@ -7,7 +7,7 @@ use super::cursor::{FileCursor, WINDOW_BYTES};
 use super::{Fault, INDEX_BYTES_MAX, resync};
 use crate::format::batch::BatchHeader;
 use crate::format::index;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
 use crate::types::Offset;
 
@@ -36,7 +36,7 @@ impl OffsetBounds {
     /// offsets is less suspicious.
     pub fn verify<I: Io>(
         &self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         cursor: &mut FileCursor,
         pos: u64,
         expected: Offset,
@@ -53,7 +53,7 @@ impl OffsetBounds {
     /// Returns the batch at `pos` if it is valid and may follow damage that starts at `next`.
     fn verify_after_damage<I: Io>(
         &self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         cursor: &mut FileCursor,
         pos: u64,
         next: Offset,
@@ -90,7 +90,7 @@ impl OffsetBounds {
     /// Returns the base offset of a later valid batch that contradicts it.
     fn find_contradiction<I: Io>(
         &self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         cursor: &mut FileCursor,
         pos: u64,
         header: &BatchHeader,
@@ -136,7 +136,7 @@ impl OffsetBounds {
 /// starts in `expected..end`. Searches the rest of the file if `all`, or else up to the next valid
 /// batch.
 fn find_lower_offset<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
     expected: Offset,
@@ -172,13 +172,13 @@ impl IndexHints {
     /// would lose all later batches with lower offsets.
     pub fn next_batch<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         cursor: &mut FileCursor,
         pos: u64,
         next: Offset,
     ) -> Result<Option<(u64, BatchHeader)>, Errno> {
         let order = self.order;
-        let check = |b: &mut Blocking<'_, I>, cursor: &mut FileCursor, pos: u64| {
+        let check = |b: &mut BlockingFs<'_, I>, cursor: &mut FileCursor, pos: u64| {
             order.verify_after_damage(b, cursor, pos, next)
         };
         if let Some(found) = resync::adjacent(b, cursor, pos, check)? {
@@ -196,7 +196,7 @@ impl IndexHints {
     /// The first indexed batch after `pos` that is valid and matches its entry.
     fn next_indexed<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         cursor: &mut FileCursor,
         pos: u64,
         next: Offset,

@@ -6,7 +6,7 @@ use super::cursor::{FileCursor, WINDOW_BYTES};
 use crate::format::batch::{BatchHeader, HEADER_LEN};
 use crate::format::stored::{self, STORED_LEN_MIN};
 use crate::format::unpack::Unpacker;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
 use crate::types::Offset;
 
@@ -29,7 +29,7 @@ pub(super) struct SearchRange {
 
 /// The first valid batch after `pos` whose base offset is at least `next`.
 pub(super) fn next_batch<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
     next: Offset,
@@ -42,7 +42,7 @@ pub(super) fn next_batch<I: Io>(
 
 /// The first valid batch from `pos` on that lies within `offsets`.
 pub(super) fn batch_between<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
     offsets: Range<i64>,
@@ -54,10 +54,10 @@ pub(super) fn batch_between<I: Io>(
 
 /// Tries the position right after the invalid batch, whose length is usually intact.
 pub(super) fn adjacent<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
-    check: impl Fn(&mut Blocking<'_, I>, &mut FileCursor, u64) -> Checked,
+    check: impl Fn(&mut BlockingFs<'_, I>, &mut FileCursor, u64) -> Checked,
 ) -> Result<Option<(u64, BatchHeader)>, Errno> {
     let Ok(header) = cursor.header(b, pos)? else { return Ok(None) };
     let after = pos + header.total_len() as u64;
@@ -66,10 +66,10 @@ pub(super) fn adjacent<I: Io>(
 
 /// Searches byte by byte for a batch that `check` accepts.
 pub(super) fn search<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     range: &SearchRange,
-    check: impl Fn(&mut Blocking<'_, I>, &mut FileCursor, u64) -> Checked,
+    check: impl Fn(&mut BlockingFs<'_, I>, &mut FileCursor, u64) -> Checked,
 ) -> Result<Option<(u64, BatchHeader)>, Errno> {
     let mut effort = cursor.len.saturating_mul(EFFORT);
     let mut at = range.bytes.start;
@@ -92,7 +92,7 @@ pub(super) fn search<I: Io>(
 
 /// Finds the first plausible header in one step of the search.
 fn candidate<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     at: u64,
     range: &SearchRange,
@@ -119,7 +119,7 @@ fn candidate<I: Io>(
 /// The first offset of a valid batch after damage. The header of a compressed legacy message set
 /// has only its last offset, so the set is decompressed.
 pub(super) fn first_offset<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
     header: &BatchHeader,
@@ -141,7 +141,7 @@ pub(super) fn first_offset<I: Io>(
 
 /// Returns the batch at `pos` if it is valid and starts at or after `next`.
 fn valid_at<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
     next: Offset,
@@ -154,7 +154,7 @@ fn valid_at<I: Io>(
 
 /// The length of the unbroken chain of valid batches at `pos`, measured until it exceeds `enough`.
 pub(super) fn chain_len<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
     next: Offset,

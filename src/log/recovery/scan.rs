@@ -12,7 +12,7 @@ use super::{Fault, OpenParams};
 use crate::format::batch::{BatchHeader, HEADER_LEN};
 use crate::format::damage::DamageRow;
 use crate::format::txn_index::AbortedTxn;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::buffers::DIRECT_BLOCK;
 use crate::io::{Errno, Io};
 use crate::log::damage::Damage;
@@ -58,7 +58,7 @@ pub(super) struct ScanResult {
 }
 
 pub(super) fn scan<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     input: &ScanInput,
     params: &OpenParams,
@@ -112,7 +112,7 @@ impl ScanResult {
     /// scan continues after them.
     fn on_invalid<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         cursor: &mut FileCursor,
         fault: Fault,
         input: &ScanInput,

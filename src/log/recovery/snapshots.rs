@@ -12,7 +12,7 @@ use super::{Fault, MARKER_BYTES_MAX, OpenError, path_of, remove_file, with_file}
 use crate::format::batch::{BatchError, BatchHeader, RECORDS};
 use crate::format::name::FileKind;
 use crate::format::snapshot;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
 use crate::log::producers::Producers;
 use crate::log::segments::segment::SegmentInit;
@@ -70,7 +70,7 @@ impl Replay {
     /// replays the rest.
     pub fn replay_to<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         dir: &Path,
         segments: &VecDeque<SegmentInit>,
         to: Offset,
@@ -103,7 +103,7 @@ impl Replay {
     /// are removed, as in Kafka.
     fn load<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         dir: &Path,
         to: Offset,
     ) -> Result<(), OpenError> {
@@ -138,7 +138,7 @@ impl Replay {
 
     fn remove<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         dir: &Path,
         at: usize,
     ) -> Result<(), OpenError> {
@@ -150,7 +150,7 @@ impl Replay {
     /// skipped.
     fn replay<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         path: &Path,
         segment: &SegmentInit,
     ) -> Result<(), Errno> {
@@ -179,7 +179,7 @@ impl Replay {
     /// Applies the valid batch at `pos`.
     pub fn take<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         cursor: &mut FileCursor,
         pos: u64,
         header: &BatchHeader,
@@ -201,7 +201,7 @@ impl Replay {
     /// newest one stays if it is in the last segment, where a clean shutdown writes one.
     pub fn drop_stray<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         dir: &Path,
         segments: &VecDeque<SegmentInit>,
         start: Offset,
@@ -224,7 +224,7 @@ impl Replay {
     /// Writes a snapshot at `at`, unless a later or an identical one exists.
     pub fn write<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         dir: &Path,
         at: Offset,
     ) -> Result<(), OpenError> {
@@ -255,7 +255,7 @@ fn written_ms(written: &[(i64, WallMs)], offset: i64) -> WallMs {
 }
 
 /// Returns true if the snapshot at `path` has the same entries as `bytes`, in any order.
-fn holds<I: Io>(b: &mut Blocking<'_, I>, path: &Path, bytes: &[u8]) -> Result<bool, OpenError> {
+fn holds<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path, bytes: &[u8]) -> Result<bool, OpenError> {
     let there = b.read_file(path, SNAPSHOT_BYTES_MAX).map_err(OpenError::io("reading", path))?;
     let sorted = |bytes: &[u8]| {
         let mut entries = snapshot::parse(bytes).ok()?;

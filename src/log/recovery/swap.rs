@@ -13,11 +13,11 @@ use super::cursor::FileCursor;
 use super::{Fault, OpenError, remove_file, with_file};
 use crate::format::name::{FileKind, FileState, SegmentFile};
 use crate::io::Io;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 
 /// Resolves the `.cleaned` and `.swap` files. Returns true if the directory has changed.
 pub(super) fn resolve<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     files: &[SegmentFile],
 ) -> Result<bool, OpenError> {
@@ -44,7 +44,7 @@ pub(super) fn resolve<I: Io>(
 /// Removes files and syncs the directory at once: a file that reappeared after a crash would change
 /// the meaning of the others.
 fn remove_all<'f, I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     files: impl Iterator<Item = &'f SegmentFile>,
 ) -> Result<(), OpenError> {
@@ -61,7 +61,7 @@ fn remove_all<'f, I: Io>(
 
 /// Verifies the new segments, removes the old ones, then renames the new ones into place.
 fn finish<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &Path,
     files: &[SegmentFile],
     swaps: &mut [SegmentFile],
@@ -93,7 +93,7 @@ fn finish<I: Io>(
 
 /// The end offset of a new segment. All its batches must be valid, because the segments that it
 /// replaces are about to be removed.
-fn end_of<I: Io>(b: &mut Blocking<'_, I>, path: &Path, base: i64) -> Result<i64, OpenError> {
+fn end_of<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path, base: i64) -> Result<i64, OpenError> {
     let read = with_file(b, path, |b, file| {
         let mut cursor = FileCursor::new(file, b.len(file)?);
         let (mut pos, mut next) = (0, base);

@@ -21,8 +21,8 @@ use crate::format::checkpoint::EpochCache;
 use crate::format::name::{FileKind, file_name};
 use crate::io::{Errno, Op, Outcome};
 use crate::policy::retention::{
-    Candidate, Doomed as SegmentsToDelete, LogState, RetentionLimits, Verdict, is_future,
-    judge as segments_to_delete,
+    ExpiredSegments as SegmentsToDelete, LogState, RetentionCandidate, RetentionDecision,
+    RetentionLimits, is_future, judge as segments_to_delete,
 };
 use crate::throttle::log_seldom;
 use crate::types::{Offset, WallMs};
@@ -111,18 +111,24 @@ impl Retention {
     ) -> Option<Decision> {
         let wall = self.pass.filter(|_| self.asked.is_none() && !cx.is_closing())?;
         match self.judge(segments, high, wall, cx) {
-            Verdict::AskAge(at) => {
+            RetentionDecision::AskAge(at) => {
                 self.request_stat(segments, at, wall, cx);
                 None
             }
-            Verdict::Doomed(delete) => {
+            RetentionDecision::Doomed(delete) => {
                 self.pass = None;
                 Some(Decision { delete, wall })
             }
         }
     }
 
-    fn judge(&self, segments: &Segments, high: Offset, wall: WallMs, cx: &Context<'_>) -> Verdict {
+    fn judge(
+        &self,
+        segments: &Segments,
+        high: Offset,
+        wall: WallMs,
+        cx: &Context<'_>,
+    ) -> RetentionDecision {
         let limits = RetentionLimits {
             deletes: cx.config.deletes,
             retention_ms: cx.config.retention_ms,
@@ -136,7 +142,7 @@ impl Retention {
             let staged = segment.progress().staged();
             let end = segments.next_base(number).unwrap_or(staged.end);
             let (newest, modified) = newest_and_modified(segment, wall);
-            Candidate { end: end.get(), size: staged.pos, newest, modified }
+            RetentionCandidate { end: end.get(), size: staged.pos, newest, modified }
         };
         segments_to_delete(segments.len(), candidate, &limits, &log)
     }

@@ -134,7 +134,7 @@ impl Sealer {
     /// still closes cleanly.
     fn fail(&mut self, errno: Errno, now: Micros, dir: &Path) {
         self.current = None;
-        let is_shortage = errno.is_of_process();
+        let is_shortage = errno.is_resource_limit();
         self.failures += u32::from(!is_shortage);
         let later = if is_shortage { SHORTAGE_RETRY_US } else { RETRY_US };
         self.retry_at = now.plus(Micros(later));

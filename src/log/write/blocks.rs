@@ -16,7 +16,7 @@
 
 use std::collections::VecDeque;
 
-use crate::io::buffers::{CLASS_BYTES, DIRECT_BLOCK, Group, Pool, Shared, Slice, Window};
+use crate::io::buffers::{BufList, CLASS_BYTES, DIRECT_BLOCK, Pool, SharedSlice, Slice, Window};
 
 const BLOCK: u64 = DIRECT_BLOCK as u64;
 /// The size of a log's first window. Each full window doubles it, up to the maximum.
@@ -31,7 +31,7 @@ const COALESCE_BYTES: u64 = 32 << 10;
 pub(in crate::log) struct BlockWrite {
     pub segment: u32,
     pub pos: u64,
-    pub bufs: Group,
+    pub bufs: BufList,
     /// The position at which the log's bytes end and the padding starts.
     pub reach: u64,
     /// The write includes the partial tail block.
@@ -56,7 +56,7 @@ pub(in crate::log) struct WriteLimits {
 struct Run {
     segment: u32,
     /// Consecutive whole blocks that end at `pos`.
-    full: VecDeque<Shared>,
+    full: VecDeque<SharedSlice>,
     full_bytes: u64,
     window: Window,
     /// The block-aligned file position of `window`.
@@ -84,7 +84,7 @@ impl Run {
 struct CachedBlocks {
     segment: u32,
     pos: u64,
-    bytes: Shared,
+    bytes: SharedSlice,
 }
 
 #[derive(Debug, Default)]
@@ -112,7 +112,7 @@ impl Blocks {
         loop {
             let run = self.runs.back_mut().expect("begun above");
             assert!(run.segment == segment, "segments end one after the other");
-            let (now, later) = rest.split_at(rest.len().min(run.window.room()));
+            let (now, later) = rest.split_at(rest.len().min(run.window.spare_len()));
             run.window.extend_from_slice(now);
             if later.is_empty() {
                 return;
@@ -170,12 +170,12 @@ impl Blocks {
             run.first = Some(piece);
             return;
         }
-        let piece = Shared::from(piece);
+        let piece = SharedSlice::from(piece);
         run.full.push_back(piece.clone());
         self.cache(segment, pos, piece);
     }
 
-    fn cache(&mut self, segment: u32, pos: u64, bytes: Shared) {
+    fn cache(&mut self, segment: u32, pos: u64, bytes: SharedSlice) {
         self.cached_bytes += bytes.len();
         self.cached.push_back(CachedBlocks { segment, pos, bytes });
         while self.cached_bytes > self.cached_bytes_max {
@@ -221,7 +221,7 @@ impl Blocks {
         &mut self,
         pool: &Pool,
         limits: &WriteLimits,
-        empty_groups: &mut Vec<Group>,
+        empty_groups: &mut Vec<BufList>,
     ) -> Option<BlockWrite> {
         let at = self.unsent()?;
         let is_last = at + 1 == self.runs.len();
@@ -250,7 +250,7 @@ impl Blocks {
         let (whole, tail) = (run.window.len() / DIRECT_BLOCK * DIRECT_BLOCK, run.window.len());
         let tail = tail % DIRECT_BLOCK;
         if whole > 0 {
-            let (piece, pos) = (Shared::from(run.window.take(whole)), run.pos);
+            let (piece, pos) = (SharedSlice::from(run.window.take(whole)), run.pos);
             run.pos += whole as u64;
             run.sent = run.sent.max(run.pos);
             write.reach = run.pos;
@@ -294,7 +294,7 @@ impl Blocks {
     }
 
     /// The bytes of a range, if all of them are cached.
-    pub fn read(&self, pool: &Pool, segment: u32, pos: u64, len: u64) -> Option<Vec<Shared>> {
+    pub fn read(&self, pool: &Pool, segment: u32, pos: u64, len: u64) -> Option<Vec<SharedSlice>> {
         let (mut at, end) = (pos, pos + len);
         let place =
             |cached: &CachedBlocks| (cached.segment, cached.pos + cached.bytes.len() as u64);

@@ -10,7 +10,7 @@ mod blocks;
 use std::collections::VecDeque;
 
 use super::error::Failure;
-use crate::io::buffers::{DIRECT_BLOCK, Group, Pool, Shared};
+use crate::io::buffers::{BufList, DIRECT_BLOCK, Pool, SharedSlice};
 use crate::io::{Errno, FileId, Op, Outcome, WriteHow};
 use crate::log::context::Context;
 use crate::log::durable::marks::Mark;
@@ -32,7 +32,7 @@ const BURST_APPENDS: usize = 4;
 /// An append with its place in the log.
 #[derive(Clone, Debug)]
 pub(super) struct StagedAppend {
-    pub bytes: Shared,
+    pub bytes: SharedSlice,
     pub segment: u32,
     pub pos: u64,
     pub end: Mark,
@@ -53,7 +53,7 @@ struct WriteRules {
 enum WriteState {
     InFlight,
     /// A short write, whose remaining bytes must be resubmitted.
-    Resume(Group),
+    Resume(BufList),
     Finished,
     /// The write is incomplete, so nothing after it counts as written.
     Failed,
@@ -117,7 +117,7 @@ pub(super) struct Writer {
     needs_flush: bool,
     next_number: u32,
     /// Empty groups, kept to reuse their allocations.
-    empty_groups: Vec<Group>,
+    empty_groups: Vec<BufList>,
     /// The block in which the next `O_DIRECT` write starts is being read.
     is_reading_block: bool,
     /// The number of writes submitted since the log was opened.
@@ -212,7 +212,7 @@ impl Writer {
             Ok(_) if blocks.fill_gap(segment, into.bytes()) => Ok(()),
             // The file is shorter than the log: another process has truncated it.
             Ok(_) => Err(Failure::Fatal { segment, pos, errno: Errno::EIO }),
-            Err(errno) if errno.is_transient() || errno.is_of_process() => Ok(()),
+            Err(errno) if errno.is_transient() || errno.is_resource_limit() => Ok(()),
             Err(errno) => Err(Failure::Fatal { segment, pos, errno }),
         }
     }
@@ -412,7 +412,7 @@ impl Writer {
     }
 
     /// The bytes of a range, if the `O_DIRECT` buffers still hold all of them.
-    pub fn read(&self, pool: &Pool, segment: u32, pos: u64, len: u64) -> Option<Vec<Shared>> {
+    pub fn read(&self, pool: &Pool, segment: u32, pos: u64, len: u64) -> Option<Vec<SharedSlice>> {
         self.blocks.as_ref()?.read(pool, segment, pos, len)
     }
 

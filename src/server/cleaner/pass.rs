@@ -7,13 +7,15 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use super::link::Link;
-use crate::compaction::filter::Rules;
-use crate::compaction::{self, Done, Error, Host, Job, NewSegment, OldSegment, PassBudget};
+use crate::compaction::filter::FilterRules;
+use crate::compaction::{
+    self, CompactionJob, Error, NewSegment, OldSegment, PassBudget, PassHost, PassResult,
+};
 use crate::format::index::IndexLimits;
 use crate::format::name::{FileKind, file_name};
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
-use crate::policy::compaction::{Cleanable, Segment};
+use crate::policy::compaction::{Cleanable, CleanerSegment};
 use crate::server::config::ServerConfig;
 use crate::shard::mailbox::{CompactionOrder, LogToCompact, ToCompact};
 use crate::types::Micros;
@@ -67,21 +69,21 @@ pub(super) fn query_if_unchanged(
 }
 
 pub(super) fn run<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     link: &mut Link<'_>,
     due: DueLog<'_>,
     resources: Resources,
-) -> Result<Done, Error> {
+) -> Result<PassResult, Error> {
     let DueLog { log, state, part } = due;
     let segments = state.closed.segments.iter().take_while(|segment| segment.base < part.end);
     let segments: Vec<OldSegment> = segments.map(|segment| old_segment(b, log, segment)).collect();
     let producers: HashMap<_, _> = state.producers.into_iter().collect();
     let settings = &log.settings;
-    let job = Job {
+    let job = CompactionJob {
         dir: &log.dir,
         segments: &segments,
         first_dirty: part.first_dirty,
-        rules: Rules {
+        rules: FilterRules {
             now_ms: b.io.wall_ms(),
             delete_retention_ms: settings.compaction.delete_retention_ms,
             end: part.end,
@@ -118,7 +120,11 @@ fn has_lost_first_segment(link: &mut Link<'_>, log: &ToCompact, segments: &[OldS
     state.is_none_or(|state| state.closed.segments.first().map(|segment| segment.base) != first)
 }
 
-fn old_segment<I: Io>(b: &mut Blocking<'_, I>, log: &ToCompact, segment: &Segment) -> OldSegment {
+fn old_segment<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    log: &ToCompact,
+    segment: &CleanerSegment,
+) -> OldSegment {
     let mut len = |kind| {
         let path = log.dir.join(file_name(segment.base, kind));
         b.stat(&path).map_or(0, |stat| stat.len)
@@ -150,8 +156,8 @@ impl ServedLog<'_, '_> {
     }
 }
 
-impl<I: Io> Host<I> for ServedLog<'_, '_> {
-    fn moved(&mut self, b: &mut Blocking<'_, I>, bytes: u64) -> Result<(), Error> {
+impl<I: Io> PassHost<I> for ServedLog<'_, '_> {
+    fn moved(&mut self, b: &mut BlockingFs<'_, I>, bytes: u64) -> Result<(), Error> {
         self.moved_bytes += bytes;
         let now = b.io.now();
         if now.since(self.checked_at) >= SETTINGS_CHECK_INTERVAL {
@@ -165,23 +171,22 @@ impl<I: Io> Host<I> for ServedLog<'_, '_> {
 
     fn exchange(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         old: &[OldSegment],
         new: &[NewSegment],
     ) -> Result<(), Error> {
         let (log, dir) = (self.log, &self.log.dir);
         let hold = |to| CompactionOrder::Hold { old: old.to_vec(), to };
         if self.check_settings(b.io.now()).is_err() || !self.link.ask(log, hold) {
-            return compaction::undo(b, dir).and(Err(Error::Changed));
+            return compaction::roll_back(b, dir).and(Err(Error::Changed));
         }
         let committed = compaction::commit(b, dir, new);
         let exchange = |to| CompactionOrder::Exchange { old: old.to_vec(), new: new.to_vec(), to };
         let taken = committed.is_ok() && self.link.ask(log, exchange);
         let done = match (committed, taken) {
-            (Ok(()), true) => {
-                compaction::settle(b, dir, old, new).map_err(|why| Error::Unnamed(Box::new(why)))
-            }
-            (committed, _) => compaction::undo(b, dir).and(committed).and(Err(Error::Changed)),
+            (Ok(()), true) => compaction::finish_swap(b, dir, old, new)
+                .map_err(|why| Error::Unnamed(Box::new(why))),
+            (committed, _) => compaction::roll_back(b, dir).and(committed).and(Err(Error::Changed)),
         };
         // If the shard refused the swap, nothing changed. A restart completes failed renames.
         let are_named = !taken || done.is_ok();

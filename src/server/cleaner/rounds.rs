@@ -10,15 +10,15 @@ use std::time::Duration;
 
 use super::link::{Link, Mailboxes};
 use super::pass::{self, DueLog, Resources};
-use crate::compaction::{Done, Error};
+use crate::compaction::{Error, PassResult};
 use crate::format::batch::HEADER_LEN;
 use crate::format::name::{FileKind, file_name};
 use crate::format::stored;
 use crate::io::Io;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::op::OpenHow;
-use crate::policy::compaction::{Cleanable, Ends, Segment, cleanable};
+use crate::policy::compaction::{Cleanable, CleanerOffsets, CleanerSegment, cleanable};
 use crate::server::config::ServerConfig;
 use crate::shard::mailbox::{CompactionOrder, FromShard, LogToCompact, ShardBox, ToCompact};
 use crate::types::Handle;
@@ -62,7 +62,7 @@ impl Rounds {
     /// Runs one round, and returns true if the next should follow at once. `sleep` waits for the
     /// given time and returns true on shutdown.
     pub fn run_one<I: Io>(&mut self, io: &mut I, sleep: &mut dyn FnMut(Duration) -> bool) -> bool {
-        let b = &mut Blocking::patient(io, Pool::new(POOL_BYTES));
+        let b = &mut BlockingFs::with_retries(io, Pool::new(POOL_BYTES));
         let link = &mut Link { mailboxes: &self.mailboxes, sleep };
         let mut has_progress = false;
         for log in due_logs(b, link, &self.failures.uncleanable) {
@@ -106,7 +106,7 @@ impl Failures {
 
 /// Returns the logs that are due, highest dirty ratio first.
 fn due_logs<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     link: &mut Link<'_>,
     uncleanable: &HashSet<Handle>,
 ) -> Vec<ToCompact> {
@@ -136,12 +136,12 @@ fn due_logs<I: Io>(
 
 /// Returns the range to compact, or `None` if the log is not due.
 fn due_part<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     log: &ToCompact,
     state: &LogToCompact,
 ) -> Option<Cleanable> {
     let closed = Some(&state.closed).filter(|closed| !closed.is_unsound)?;
-    let ends = Ends { clean_to: log.clean_to, ..closed.ends };
+    let ends = CleanerOffsets { clean_to: log.clean_to, ..closed.ends };
     let (config, now_ms) = (&log.settings.compaction, b.io.wall_ms());
     let part = cleanable(&closed.segments, &ends, config, now_ms);
     let oldest_ms = match config.lag_max_ms {
@@ -153,9 +153,9 @@ fn due_part<I: Io>(
 
 /// The maximum timestamp of the first batch in the first dirty segment.
 fn oldest_ms<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     log: &ToCompact,
-    segments: &[Segment],
+    segments: &[CleanerSegment],
     first_dirty: i64,
 ) -> Option<i64> {
     let dirty = segments.partition_point(|segment| segment.base <= first_dirty).saturating_sub(1);
@@ -169,8 +169,9 @@ fn oldest_ms<I: Io>(
 }
 
 /// Reports a finished pass to the log, the metrics and `cleaner-offset-checkpoint`.
-fn report(link: &mut Link<'_>, log: &ToCompact, done: Done) {
-    let Done { clean_to, bytes_before, bytes_after, segments_before, segments_after, .. } = done;
+fn report(link: &mut Link<'_>, log: &ToCompact, done: PassResult) {
+    let PassResult { clean_to, bytes_before, bytes_after, segments_before, segments_after, .. } =
+        done;
     tracing::info!(
         "{} compacted up to offset {clean_to}: {bytes_before} bytes in {segments_before} segments \
          are {bytes_after} bytes in {segments_after}; records removed: {}",

@@ -2,8 +2,8 @@
 //! then divides the memory.
 
 use super::{ConfigError, Flags, MemoryBudget, ServerConfig};
-use crate::io::cgroup::{Quota, machine_memory_bytes};
-use crate::io::kernel::data_limit;
+use crate::io::host::cgroup::{Quota, machine_memory_bytes};
+use crate::io::host::kernel::data_limit;
 
 impl ServerConfig {
     /// Like [`ServerConfig::resolve`], with defaults scaled to the cgroup and the machine.

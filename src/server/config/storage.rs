@@ -2,9 +2,9 @@
 //! `O_DIRECT`, preallocation, and flush method.
 
 use super::{FlushMethodFlag, ServerConfig};
-use crate::io::kernel::{self, Version};
+use crate::io::host::kernel::{self, Version};
 use crate::io::probe::DirFacts;
-use crate::io::probe::Figures;
+use crate::io::probe::ProbeResults;
 use crate::log::LogConfig;
 use crate::policy::flush::FlushMethod;
 use crate::policy::prealloc::Prealloc;
@@ -34,7 +34,7 @@ impl Storage {
         config: &ServerConfig,
         dirs: &[DirFacts],
         kernel: Version,
-        _: &Figures,
+        _: &ProbeResults,
     ) -> Storage {
         let direct = direct_io::is_direct(config.io, dirs);
         let uses_journal = flush_method::uses_journal(config.flush_method, direct, dirs);
@@ -50,7 +50,7 @@ impl Storage {
 
     /// Version 0.2.0 adjusted the choice to measurements here.
     #[doc(hidden)]
-    pub fn with(self, _: FlushMethodFlag, _: &Figures) -> Storage {
+    pub fn with(self, _: FlushMethodFlag, _: &ProbeResults) -> Storage {
         self
     }
 

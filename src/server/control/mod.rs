@@ -22,7 +22,7 @@ use super::metrics::StatsCollector;
 use super::producer_ids::ProducerIds;
 use super::topics::{FinishedChange, ReplyTo, TopicFile, Topics};
 use crate::io::Io;
-use crate::io::probe::Figures;
+use crate::io::probe::ProbeResults;
 use crate::shard::internal::InternalError;
 use crate::shard::mailbox::{CalibrationUpdate, Closed, ControlRequest, FromShard, Recovered};
 use crate::shard::mailbox::{MAILBOX_MESSAGES_MAX, ShardBox, ToShard};
@@ -181,7 +181,7 @@ impl<I: Io> Control<I> {
         }
     }
 
-    fn on_calibrated(&self, results: &Figures) {
+    fn on_calibrated(&self, results: &ProbeResults) {
         let (storage, rates) = (self.cx.config.storage, results.fetch);
         let update =
             || CalibrationUpdate { rates, server: storage.greeting(), storage: storage.for_logs() };

@@ -7,7 +7,7 @@ use super::*;
 use crate::format::batch::Codec;
 use crate::format::identity::render_uuid;
 use crate::format::reencode::Target;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::sim::{SimIo, World};
 use crate::protocol::api::{Api, Message};
@@ -28,7 +28,7 @@ fn with(flush: &str) -> TopicSettings {
 /// Starts a control thread with one shard, and returns that shard's inbox.
 fn control(world: &World) -> Option<(Control<SimIo>, Receiver<ToShard>)> {
     let mut io = world.engine();
-    let mut b = Blocking::new(&mut io, Pool::new(16 << 20));
+    let mut b = BlockingFs::new(&mut io, Pool::new(16 << 20));
     let (data_dirs, topics) = DataDirs::open(&mut b, &["/data".into()], &mut |_| Ok(None)).ok()?;
     let flags = Flags { data_dir: Some(vec!["/data".into()]), ..Flags::default() };
     let (shard, inbox) = ShardBox::new(io.waker());
@@ -39,7 +39,7 @@ fn control(world: &World) -> Option<(Control<SimIo>, Receiver<ToShard>)> {
 /// Creates a partition of topic "t" on the disk.
 fn plant(world: &World) {
     let mut io = world.engine();
-    let mut b = Blocking::new(&mut io, Pool::new(16 << 20));
+    let mut b = BlockingFs::new(&mut io, Pool::new(16 << 20));
     b.create_dir(Path::new("/data")).unwrap();
     b.sync_dir(Path::new("/")).unwrap();
     crate::log::create(&mut b, Path::new("/data/t-0"), uuid::Uuid::from_u128(7), 0).unwrap();

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use super::DataDirs;
 use crate::errors::ErrorCode;
-use crate::io::volume;
+use crate::io::host::volume;
 use crate::protocol::log_dirs::{DirPartition, DirTopic, LogDir};
 use crate::shard::catalogue::{Catalogue, STATE_NOT_OPEN};
 

@@ -17,9 +17,10 @@ use crate::format::journal::{
 use crate::format::journal::{BLOCK_BYTES, COMMIT_HEAD_BYTES, ENTRY_HEAD_BYTES, FILE_BYTES_MAX};
 use crate::format::journal::{DIR_NAME, EXTENSION, GUARD_NAME};
 use crate::format::name::{FileKind, SegmentFile, file_name};
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
+use crate::io::host::kernel;
 use crate::io::op::OpenHow;
-use crate::io::{Errno, FileId, Io, Op, kernel};
+use crate::io::{Errno, FileId, Io, Op};
 use crate::log::datadir::io;
 use crate::server::topic_file::{TopicFile, topic_id};
 use crate::types::Offset;
@@ -40,7 +41,7 @@ struct Target {
 type Resolver<'r> = &'r dyn Fn(PartitionKey) -> Option<Target>;
 
 struct Replay<'r, 'b, I: Io> {
-    b: Blocking<'b, I>,
+    b: BlockingFs<'b, I>,
     dir: PathBuf,
     resolve: Resolver<'r>,
     targets: BTreeMap<PartitionKey, Option<Target>>,
@@ -65,7 +66,7 @@ pub(crate) struct ReplayedJournal {
 impl ReplayedJournal {
     /// Replays the journal of directory `at`. Returns `None` if it has none or is offline.
     pub fn apply<I: Io>(
-        mut b: Blocking<'_, I>,
+        mut b: BlockingFs<'_, I>,
         dirs: &DataDirs,
         at: usize,
         file: &TopicFile,
@@ -124,7 +125,7 @@ impl ReplayedJournal {
     /// could not be applied become unservable.
     pub fn finish<I: Io>(
         self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         dirs: &mut DataDirs,
         at: usize,
         unservable: &mut Unservable,
@@ -379,12 +380,12 @@ impl Target {
     }
 }
 
-fn read<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> DirResult<Vec<u8>> {
+fn read<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path) -> DirResult<Vec<u8>> {
     Ok(b.read_file(path, FILE_BYTES_MAX).map_err(io("reading", path))?.unwrap_or_default())
 }
 
 /// Lists the journal files. Returns `None` if `dir` does not exist.
-fn list<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> DirResult<Option<Vec<PathBuf>>> {
+fn list<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> DirResult<Option<Vec<PathBuf>>> {
     let entries = match b.list(dir) {
         Err(Errno::ENOENT) => return Ok(None),
         entries => entries.map_err(io("listing", dir))?,
@@ -395,7 +396,10 @@ fn list<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> DirResult<Option<Vec<Path
 
 /// Removes the journal directory unless it holds journal files, so that a Kafka broker or an older
 /// ringlog can open the data. Returns true if no journal file is left.
-pub(super) fn remove_if_empty<I: Io>(b: &mut Blocking<'_, I>, data_dir: &Path) -> DirResult<bool> {
+pub(super) fn remove_if_empty<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    data_dir: &Path,
+) -> DirResult<bool> {
     let dir = data_dir.join(DIR_NAME);
     match list(b, &dir)? {
         None => return Ok(true),

@@ -11,7 +11,7 @@ use crate::format::identity::{
     MetaProperties, parse_partition_metadata, render_partition_metadata,
 };
 use crate::format::name::{DirState, FileKind, SegmentFile, check_topic, is_of_system};
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
 use crate::log::datadir::{
     Checkpoint, CheckpointOffsets, DataDir, DataDirError, PartitionPath, holds_log, io,
@@ -86,7 +86,7 @@ pub struct LoadedDir {
 
 impl LoadedDir {
     /// Reads a locked directory without modifying it.
-    pub fn read<I: Io>(b: &mut Blocking<'_, I>, path: &Path, id: Uuid) -> DirResult<LoadedDir> {
+    pub fn read<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path, id: Uuid) -> DirResult<LoadedDir> {
         let dir = DataDir::new(path);
         let mut rows: [Rows; 4] = Default::default();
         let was_clean = dir.has_clean_marker(b);
@@ -113,7 +113,7 @@ impl LoadedDir {
 
     /// Scans for live and deleted partitions. A broker's `-future` and `-stray` directories are
     /// ignored.
-    fn find<I: Io>(&mut self, b: &mut Blocking<'_, I>) -> DirResult {
+    fn find<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> DirResult {
         let (logs, mut others) = self.dir.scan_all(b)?;
         let ignore =
             |path: &Path, why| tracing::warn!("{} is kept and not served: {why}", path.display());
@@ -161,7 +161,7 @@ impl LoadedDir {
     /// startup that finds the marker skips recovery.
     pub fn prepare<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         deleted: &HashSet<Uuid>,
     ) -> DirResult {
         let is_removable = |found: &FoundPartition| match &found.topic_id {
@@ -248,7 +248,7 @@ impl LoadedDir {
     /// Checkpoints the offset up to which a partition is compacted.
     pub fn write_clean_to<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         topic: &str,
         index: u32,
         clean_to: Offset,
@@ -261,7 +261,7 @@ impl LoadedDir {
     /// mistakes a replayed record for a torn tail.
     pub(super) fn record_replayed<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         ends: &[(String, u32, Offset)],
     ) -> DirResult {
         for (topic, index, end) in ends {
@@ -278,7 +278,7 @@ impl LoadedDir {
     /// Durably creates a partition's directory and files.
     pub fn create<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         topic: &str,
         index: u32,
         id: Uuid,
@@ -292,7 +292,7 @@ impl LoadedDir {
     /// Like `create` for many partitions, with one `syncfs` for all their files.
     pub fn create_many<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         topic: &str,
         indexes: &[u32],
         id: Uuid,
@@ -305,7 +305,7 @@ impl LoadedDir {
     /// Writes `partition.metadata` for a partition that lacks it, as a broker does.
     pub fn write_topic_id<I: Io>(
         &self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         topic: &str,
         index: u32,
         id: Uuid,
@@ -319,7 +319,7 @@ impl LoadedDir {
     /// rows. Returns the new path, or `None` if the directory does not exist.
     fn mark_deleted<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         topic: &str,
         index: u32,
     ) -> DirResult<Option<PathBuf>> {
@@ -338,7 +338,7 @@ impl LoadedDir {
     /// new topic of the same name finds no stale rows. Returns the paths to remove.
     pub fn delete<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         topic: &str,
         indexes: &[u32],
     ) -> DirResult<Vec<PathBuf>> {
@@ -355,7 +355,7 @@ impl LoadedDir {
     /// Updates the rows of these partitions and rewrites the checkpoint files that changed.
     pub fn write_checkpoints<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         points: &[CheckpointRow],
     ) -> DirResult {
         let [recovery_points, log_starts, high_watermarks, _] = &mut self.rows;
@@ -372,7 +372,7 @@ impl LoadedDir {
         self.write_changed(b)
     }
 
-    fn write_changed<I: Io>(&mut self, b: &mut Blocking<'_, I>) -> DirResult {
+    fn write_changed<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> DirResult {
         for (rows, which) in self.rows.iter_mut().zip(Checkpoint::ALL) {
             if !rows.is_written {
                 self.dir.replace_checkpoint(b, which, &rows.offsets)?;
@@ -383,7 +383,7 @@ impl LoadedDir {
     }
 
     /// Tests that the directory is writable by rewriting a checkpoint. `ENOSPC` is not an error.
-    pub fn test_write<I: Io>(&mut self, b: &mut Blocking<'_, I>) -> DirResult {
+    pub fn test_write<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> DirResult {
         self.rows[Checkpoint::RecoveryPoint as usize].is_written = false;
         let written = self.write_changed(b);
         self.ignore_enospc(written)
@@ -392,7 +392,7 @@ impl LoadedDir {
     /// Updates log start offsets and rewrites their checkpoint file.
     pub fn write_log_starts<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         starts: &[LogStart],
     ) -> DirResult {
         let rows = &mut self.rows[Checkpoint::LogStart as usize];
@@ -408,7 +408,7 @@ impl LoadedDir {
 
     /// Writes the clean-shutdown marker. This must be the last write: the next startup skips
     /// recovery.
-    pub fn write_clean_marker<I: Io>(&self, b: &mut Blocking<'_, I>) -> DirResult {
+    pub fn write_clean_marker<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> DirResult {
         self.dir.write_clean_marker(b)
     }
 }
@@ -418,7 +418,7 @@ fn key(topic: &str, index: u32) -> (String, i32) {
 }
 
 /// Creates a directory and its missing parents, and syncs each new directory entry.
-pub(super) fn create_dir_all<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> DirResult {
+pub(super) fn create_dir_all<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path) -> DirResult {
     let parent = match path.parent() {
         Some(parent) if parent.as_os_str().is_empty() => Path::new("."),
         Some(parent) => parent,
@@ -442,7 +442,7 @@ pub(super) fn create_dir_all<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Dir
 
 /// Returns the directory id, after writing `meta.properties` if that is missing or incomplete.
 pub(super) fn ensure_meta<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     path: &Path,
     found: Option<&MetaProperties>,
     cluster_id: &str,
@@ -464,7 +464,7 @@ pub(super) fn ensure_meta<I: Io>(
     Ok(id)
 }
 
-fn read_topic_id<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<Option<Uuid>, String> {
+fn read_topic_id<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path) -> Result<Option<Uuid>, String> {
     let invalid = |why: &dyn std::fmt::Display| {
         format!("{}: {why}; restore a valid copy, or remove it", path.display())
     };
@@ -477,7 +477,7 @@ fn read_topic_id<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<Option<U
     }
 }
 
-fn has_log<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> DirResult<bool> {
+fn has_log<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> DirResult<bool> {
     let is_log = |name: &str| SegmentFile::parse(name).is_some_and(|f| f.kind == FileKind::Log);
     let entries = b.list(dir).map_err(io("listing", dir))?;
     Ok(entries.iter().any(|entry| is_log(&entry.name)))

@@ -16,8 +16,8 @@ use std::path::{Path, PathBuf};
 use uuid::Uuid;
 
 use super::topic_file::{StoredTopic, TopicFile};
-use crate::io::blocking::Blocking;
-use crate::io::lock::DirLock;
+use crate::io::blocking::BlockingFs;
+use crate::io::process::lock::DirLock;
 use crate::io::{Errno, Io};
 use crate::log::datadir::{DataDirError, io};
 use crate::types::Offset;
@@ -193,7 +193,7 @@ impl DataDirs {
     /// Durably creates a partition's directory and files.
     pub fn create<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         at: usize,
         partition: PartitionName<'_>,
         id: Uuid,
@@ -211,7 +211,7 @@ impl DataDirs {
     /// `syncfs` instead of an `fsync` per file.
     pub fn create_topic<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         topic_and_dirs: (&str, &[usize]),
         id: Uuid,
         together: bool,
@@ -256,7 +256,7 @@ impl DataDirs {
     /// new paths and the errors.
     pub fn delete<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         topic: &str,
     ) -> (Vec<PathBuf>, Vec<DirFailure>) {
         let places = self.placement.remove(topic).unwrap_or_default();
@@ -279,7 +279,7 @@ impl DataDirs {
     /// Writes `partition.metadata` for a partition that lacks it.
     pub fn write_topic_id<I: Io>(
         &self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         at: usize,
         partition: PartitionName<'_>,
         id: Uuid,
@@ -290,7 +290,7 @@ impl DataDirs {
     /// Writes the checkpoint files of every online directory.
     pub fn write_checkpoints<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         points: Vec<CheckpointRow>,
     ) -> Vec<DirFailure> {
         let by_dir = self.by_dir(&points, |row| (&row.topic, row.index));
@@ -300,7 +300,7 @@ impl DataDirs {
     /// Checkpoints the log start offsets of these partitions.
     pub fn write_log_starts<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         starts: &[LogStart],
     ) -> Vec<DirFailure> {
         let by_dir = self.by_dir(starts, |row| (&row.topic, row.index));
@@ -312,7 +312,7 @@ impl DataDirs {
     /// Records the end offsets of a journal replay.
     fn record_replayed<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         ends: &[(String, u32, Offset)],
     ) -> DirResult {
         let by_dir = self.by_dir(ends, |(topic, index, _)| (topic, *index));
@@ -323,7 +323,7 @@ impl DataDirs {
     /// Checkpoints the offset up to which a partition is compacted.
     pub fn write_clean_to<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         partition: PartitionName<'_>,
         clean_to: Offset,
     ) -> Result<(), DirFailure> {
@@ -337,7 +337,7 @@ impl DataDirs {
     /// left. This must be the last write of a shutdown.
     pub fn write_clean_markers<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         is_clean: impl Fn(usize) -> bool,
     ) -> Vec<DirFailure> {
         self.each_online(|at, loaded| {
@@ -372,7 +372,7 @@ impl DataDirs {
     }
 
     /// Tests that a directory is still writable.
-    pub fn test_write<I: Io>(&mut self, b: &mut Blocking<'_, I>, at: usize) -> DirResult {
+    pub fn test_write<I: Io>(&mut self, b: &mut BlockingFs<'_, I>, at: usize) -> DirResult {
         self.dirs[at].online_mut().map_or(Ok(()), |dir| dir.test_write(b))
     }
 
@@ -402,7 +402,7 @@ impl DataDirs {
         self.last_failure.as_deref().filter(|_| self.all_failed())
     }
 
-    pub(super) fn refill_reserves<I: Io>(&self, b: &mut Blocking<'_, I>) {
+    pub(super) fn refill_reserves<I: Io>(&self, b: &mut BlockingFs<'_, I>) {
         for dir in (0..self.dirs.len()).filter_map(|at| self.online(at)) {
             if let Err(errno) = reserve::refill(b, dir.path()) {
                 tracing::debug!("{}: cannot reserve space: {errno}", dir.path().display());

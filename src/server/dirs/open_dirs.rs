@@ -17,9 +17,9 @@ use uuid::Uuid;
 use super::loaded_dir::{self, LoadedDir};
 use super::{DataDirs, Dir, FoundPartition};
 use crate::format::identity::{MetaProperties, parse_uuid, render_uuid};
-use crate::io::blocking::Blocking;
-use crate::io::lock::{DirLock, LockError, WithoutLocks};
+use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
+use crate::io::process::lock::{DirLock, LockError, WithoutLocks};
 use crate::io::{Errno, Io};
 use crate::log::datadir::{DataDir, DataDirError};
 use crate::server::config::ServerConfig;
@@ -48,7 +48,7 @@ struct Candidate {
 impl DataDirs {
     /// Locks and opens the configured data directories.
     pub fn open_locked<I: Io>(
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         config: &ServerConfig,
     ) -> Result<(DataDirs, TopicFile), ControlError> {
         let without =
@@ -60,7 +60,7 @@ impl DataDirs {
     /// Locks and reads the directories, and initializes new ones. Removes the clean-shutdown
     /// markers, so that a crash from now on leads to recovery.
     pub fn open<I: Io>(
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         paths: &[PathBuf],
         lock: Locker<'_>,
     ) -> Result<(DataDirs, TopicFile), ControlError> {
@@ -93,7 +93,7 @@ impl DataDirs {
     /// Loads a directory and registers it in the topic file.
     fn read<I: Io>(
         &self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         candidate: Candidate,
         file: &mut TopicFile,
     ) -> OpenResult<Dir> {
@@ -123,7 +123,7 @@ impl DataDirs {
     /// The inner error takes this directory offline; the outer error aborts startup.
     fn load<I: Io>(
         &self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         path: &Path,
         meta: Option<&MetaProperties>,
     ) -> OpenResult<Result<LoadedDir, String>> {
@@ -168,7 +168,7 @@ impl DataDirs {
         Ok(())
     }
 
-    fn prepare<I: Io>(&mut self, b: &mut Blocking<'_, I>, file: &TopicFile) -> OpenResult {
+    fn prepare<I: Io>(&mut self, b: &mut BlockingFs<'_, I>, file: &TopicFile) -> OpenResult {
         let deleted: HashSet<Uuid> =
             file.deleted.iter().filter_map(|one| parse_uuid(&one.id)).collect();
         for at in 0..self.dirs.len() {
@@ -188,7 +188,7 @@ impl DataDirs {
 /// topic file lists, is missing or empty, its file system is probably not mounted, so nothing is
 /// created there.
 fn lock_and_read_meta<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     path: &Path,
     remembered: bool,
     lock: Locker<'_>,
@@ -228,7 +228,7 @@ fn lock_and_read_meta<I: Io>(
 
 /// Aborts startup if the process is out of file descriptors or memory.
 fn abort_on_resource_error(path: &Path, errno: Errno) -> OpenResult {
-    if errno.is_of_process() { Err(path_error(path, errno)) } else { Ok(()) }
+    if errno.is_resource_limit() { Err(path_error(path, errno)) } else { Ok(()) }
 }
 
 fn not_mounted(path: &Path) -> String {
@@ -240,7 +240,7 @@ fn not_mounted(path: &Path) -> String {
     )
 }
 
-fn read_topics<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> OpenResult<Option<TopicFile>> {
+fn read_topics<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> OpenResult<Option<TopicFile>> {
     let path = dir.join(topic_file::FILE_NAME);
     let bytes = b.read_file(&path, topic_file::FILE_BYTES_MAX).map_err(|e| path_error(&path, e))?;
     let Some(bytes) = bytes else { return Ok(None) };
@@ -279,7 +279,11 @@ fn read_topics<I: Io>(b: &mut Blocking<'_, I>, dir: &Path) -> OpenResult<Option<
 
 /// Checks the order of the directories: only the first may hold the topic file, and the first must
 /// not be new if another is in use.
-fn check_order<I: Io>(b: &mut Blocking<'_, I>, found: &[Candidate], has_none: bool) -> OpenResult {
+fn check_order<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    found: &[Candidate],
+    has_none: bool,
+) -> OpenResult {
     let Some((first, others)) = found.split_first() else { return Ok(()) };
     for Candidate { path, meta_state, .. } in others {
         let MetaState::Known(_) = meta_state else { continue };

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::path::{Path, PathBuf};
 
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
 use crate::types::Micros;
 
@@ -56,7 +56,7 @@ impl Removals {
     }
 
     /// Removes one file or empty directory, if something is due.
-    pub fn step<I: Io>(&mut self, b: &mut Blocking<'_, I>) {
+    pub fn step<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) {
         if self.steps.is_empty()
             && self.due() <= b.io.now()
             && let Some(Reverse((_, path))) = self.waiting.pop()
@@ -79,7 +79,7 @@ impl Removals {
         }
     }
 
-    fn list<I: Io>(&mut self, b: &mut Blocking<'_, I>, path: &Path) -> Result<(), Errno> {
+    fn list<I: Io>(&mut self, b: &mut BlockingFs<'_, I>, path: &Path) -> Result<(), Errno> {
         let entries = b.list(path)?;
         self.steps.push(Step::RemoveDir(path.to_path_buf()));
         self.steps.extend(entries.into_iter().map(|entry| {

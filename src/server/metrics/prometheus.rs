@@ -7,7 +7,7 @@ use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
 
-use crate::io::volume;
+use crate::io::host::volume;
 use crate::shard::catalogue::STATE_NAMES;
 use crate::shard::histograms::{BUCKETS_US, Buckets, COUNTERS, CounterKind, STAGES};
 use crate::shard::mailbox::MetricsSnapshot;

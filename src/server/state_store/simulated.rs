@@ -11,7 +11,7 @@ use super::StoreTransport;
 use crate::format::name::{FileKind, file_name};
 use crate::format::validate::Depth;
 use crate::io::Io;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::op::Waker;
 use crate::io::sim::{SimIo, World};
@@ -41,7 +41,7 @@ fn dir(topic: &str, index: u32) -> PathBuf {
 
 fn create_partitions(world: &World, topics: Topics<'_>) {
     let mut io = world.engine();
-    let mut blocking = Blocking::new(&mut io, Pool::new(16 << 20));
+    let mut blocking = BlockingFs::new(&mut io, Pool::new(16 << 20));
     for (id, (name, partitions)) in (1..).zip(topics) {
         for index in 0..*partitions {
             let id = uuid::Uuid::from_bytes([id; 16]);
@@ -60,7 +60,7 @@ impl SimulatedServer {
     pub fn with_log(world: &World, topic: &str, bytes: &[u8]) -> Rc<SimulatedServer> {
         create_partitions(world, &[(topic, 1)]);
         let (mut io, path) = (world.engine(), dir(topic, 0).join(file_name(0, FileKind::Log)));
-        Blocking::new(&mut io, Pool::new(16 << 20)).replace_file(&path, bytes).unwrap();
+        BlockingFs::new(&mut io, Pool::new(16 << 20)).replace_file(&path, bytes).unwrap();
         drop(io);
         SimulatedServer::start(world, &[(topic, 1)], &LogConfig::default())
     }

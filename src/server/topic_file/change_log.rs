@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::{Deleted, StoredTopic, TopicFile, random_id};
 use crate::format::checksum::crc32c;
 use crate::format::identity::render_uuid;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
 
@@ -47,7 +47,7 @@ impl TopicWriter {
     /// Rewrites the topic file, which invalidates the log. If `is_final`, no new log is started.
     pub fn rewrite<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         dir: &Path,
         file: &mut TopicFile,
         is_final: bool,
@@ -72,7 +72,7 @@ impl TopicWriter {
     /// caller then rewrites the topic file.
     pub fn append<I: Io>(
         &mut self,
-        b: &mut Blocking<'_, I>,
+        b: &mut BlockingFs<'_, I>,
         dir: &Path,
         file: &TopicFile,
         name: &str,
@@ -99,7 +99,12 @@ impl TopicWriter {
         true
     }
 
-    fn write<I: Io>(&self, b: &mut Blocking<'_, I>, dir: &Path, line: &[u8]) -> Result<(), Errno> {
+    fn write<I: Io>(
+        &self,
+        b: &mut BlockingFs<'_, I>,
+        dir: &Path,
+        line: &[u8],
+    ) -> Result<(), Errno> {
         let how = OpenHow { write: true, truncate: self.log_bytes == 0, ..OpenHow::default() };
         let log = b.open(&dir.join(FILE_NAME), how)?;
         let written = b.write_at(log, self.log_bytes, line).and_then(|()| b.fdatasync(log));
@@ -108,7 +113,7 @@ impl TopicWriter {
 }
 
 /// Creates the log if it is missing. Existing lines stay valid until the topic file is replaced.
-fn create<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Result<(), Errno> {
+fn create<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path) -> Result<(), Errno> {
     let how = OpenHow { write: true, create: true, exclusive: true, ..OpenHow::default() };
     let log = match b.open(path, how) {
         Err(Errno::EEXIST) => return Ok(()),

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use ringlog_kafka::TopicId;
 
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
 use crate::server::context::Disk;
 use crate::server::error::{ControlError, path_error};
@@ -165,7 +165,7 @@ impl TopicStore {
         self.rewrite(b).map_err(|errno| self.error(errno))
     }
 
-    fn rewrite<I: Io>(&mut self, mut b: Blocking<'_, I>) -> Result<(), Errno> {
+    fn rewrite<I: Io>(&mut self, mut b: BlockingFs<'_, I>) -> Result<(), Errno> {
         let written = self.writer.rewrite(&mut b, &self.dir, &mut self.file, self.is_closed);
         self.is_dirty = written.is_err();
         written

@@ -4,9 +4,9 @@ use clap::ValueEnum;
 use serde::Serialize;
 
 use super::{CONFIGURED, log};
-use crate::io::affinity;
-use crate::io::cgroup::Quota;
 use crate::io::engine::EngineKind;
+use crate::io::host::cgroup::Quota;
+use crate::io::process::affinity;
 
 /// Busy polling for a client that sends one request at a time.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]

@@ -15,13 +15,15 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 
 use super::fetch_path::FetchPathFlag;
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::engine::EngineKind;
-use crate::io::probe::figures::{Measured, combine};
+use crate::io::host::kernel;
+use crate::io::probe::sample::{ProbeSample, combine};
 use crate::io::probe::{DirFacts, sending};
+use crate::io::process::affinity;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
-use crate::io::{Errno, Io, affinity, kernel};
+use crate::io::{Errno, Io};
 use crate::server::config::ServerConfig;
 use crate::shard::mailbox::FromShard;
 
@@ -61,7 +63,7 @@ const FETCH: &str = "fetch";
 
 /// Returns the cached results, and the calibration to run if they are missing or unreliable.
 pub(crate) fn load<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     config: &ServerConfig,
     engine: EngineKind,
     dir: &Path,
@@ -73,7 +75,7 @@ pub(crate) fn load<I: Io>(
     let machine = Machine::of(engine, facts);
     let file = if config.recalibrate { None } else { read(b, &dir.join(FILE_NAME)) };
     let file = file.filter(|file| file.machine == machine);
-    let fetch = file.as_ref().and_then(|file| file.figures.fetch).filter(Measured::is_possible);
+    let fetch = file.as_ref().and_then(|file| file.figures.fetch).filter(ProbeSample::is_possible);
     let is_due =
         fetch.is_none() || file.is_some_and(|file| file.again.iter().any(|one| one == FETCH));
     let figures = Figures { fetch, ..Figures::default() };
@@ -97,7 +99,7 @@ impl Calibration {
     pub fn start(self, control: SyncSender<FromShard>) -> CalibrationThread {
         let (stop, is_stopped) = sync_channel(0);
         let run = move || {
-            affinity::let_others_first();
+            affinity::lower_priority();
             let Ok(figures) = self.run(&is_stopped) else { return };
             let mut message = FromShard::Measured(Box::new(figures));
             // Retry while the mailbox is full; give up if the control thread has exited.
@@ -129,7 +131,7 @@ impl Calibration {
         let text = format!("{head}{}", toml::to_string(&file).expect("plain values"));
         let path = self.dir.join(FILE_NAME);
         let saved = SyscallIo::new(SyscallOptions::inline()).and_then(|mut io| {
-            Blocking::new(&mut io, Pool::new(1 << 20)).replace_file(&path, text.as_bytes())
+            BlockingFs::new(&mut io, Pool::new(1 << 20)).replace_file(&path, text.as_bytes())
         });
         if let Err(errno) = saved {
             tracing::warn!("{}: {errno}; the next start measures again", path.display());
@@ -139,7 +141,7 @@ impl Calibration {
 
 /// Runs the trials of one measurement. Returns the result and whether the trials agree, or `None`
 /// if measuring failed (a full disk, for example) or gave implausible results.
-fn run_trials<T: Measured>(
+fn run_trials<T: ProbeSample>(
     stop: &Receiver<()>,
     measure: impl Fn() -> Result<T, Errno>,
 ) -> Result<Option<(T, bool)>, Stopped> {
@@ -198,7 +200,7 @@ impl Machine {
 }
 
 /// Returns `None` if the cache file is missing or invalid.
-fn read<I: Io>(b: &mut Blocking<'_, I>, path: &Path) -> Option<File> {
+fn read<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path) -> Option<File> {
     let bytes = b.read_file(path, FILE_BYTES_MAX).ok()??;
     toml::from_str(std::str::from_utf8(&bytes).ok()?).ok()
 }

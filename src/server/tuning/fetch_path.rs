@@ -4,7 +4,7 @@
 use clap::ValueEnum;
 use serde::Serialize;
 
-use crate::io::sending::SendPath;
+use crate::io::send_path::SendPath;
 
 /// The method that sends fetched records.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]

@@ -4,8 +4,8 @@ use clap::ValueEnum;
 use serde::Serialize;
 
 use super::{CONFIGURED, log};
-use crate::io::kernel::Version;
-use crate::io::probe::{DirFacts, journal};
+use crate::io::host::kernel::Version;
+use crate::io::probe::{DirFacts, ext4};
 use crate::policy::flush::FlushMethod;
 
 /// The method that makes writes durable when the flush policy asks for it.
@@ -80,6 +80,6 @@ pub(crate) fn may_flush_together(
 pub(crate) fn grows_durably(dir: &DirFacts, kernel: Version) -> bool {
     match dir.fs.as_str() {
         "xfs" => true,
-        fs => journal::is_ext4(fs) && kernel >= EXT4_GROWS_DURABLY && dir.durable.holds,
+        fs => ext4::is_ext4(fs) && kernel >= EXT4_GROWS_DURABLY && dir.durable.holds,
     }
 }

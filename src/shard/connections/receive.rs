@@ -5,7 +5,7 @@ use super::decoded::Cost;
 use super::framing::NextFrame;
 use super::{Connections, find};
 use crate::io::buffers::Slice;
-use crate::io::{Done, Io, Op};
+use crate::io::{Completion, Io, Op};
 use crate::shard::context::Context;
 use crate::shard::ids::ConnId;
 use crate::shard::label::Label;
@@ -18,7 +18,7 @@ const REQUESTS_PER_ITERATION: usize = 64;
 const OVERDRAFT_PART: usize = 8;
 
 impl Connections {
-    pub fn received<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId, done: Done) {
+    pub fn received<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId, done: Completion) {
         let Op::Recv { into, .. } = done.op else { unreachable!("only receives have this label") };
         let Some(connection) = self.get(id) else { return };
         if connection.transport_mut().received(into, done.result, cx.events.now()) {

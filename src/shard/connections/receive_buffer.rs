@@ -67,7 +67,7 @@ impl ReceiveBuffer {
 
     /// Takes the window back after a receive of `bytes`, and adapts the chunk size.
     pub fn filled(&mut self, window: Window, bytes: usize) {
-        if window.room() == 0 {
+        if window.spare_len() == 0 {
             self.chunk_bytes = (self.chunk_bytes * 2).min(CHUNK_BYTES_MAX);
             self.small_receives = 0;
         } else if bytes < self.chunk_bytes / 8 {
@@ -107,13 +107,13 @@ impl ReceiveBuffer {
         if window.is_empty() {
             // A rewound window is replaced too, if the connection fills larger chunks by now.
             let capacity_min = if window.rewind() { chunk_bytes } else { chunk_bytes / 2 };
-            if window.room() < capacity_min {
+            if window.spare_len() < capacity_min {
                 window = fresh(chunk_bytes).unwrap_or(window);
             }
-        } else if window.room() < missing.max(1) {
+        } else if window.spare_len() < missing.max(1) {
             let have = window.len();
             // When memory is scarce, a few frames that can complete beat many halves.
-            let proven = match window.room() {
+            let proven = match window.spare_len() {
                 _ if !is_scarce => self.last_frame_bytes,
                 0 => SCARCE_STEP_BYTES,
                 _ => 0,
@@ -125,7 +125,7 @@ impl ReceiveBuffer {
             let may_grow = past_bound
                 || wanted <= SMALL_FRAME_BYTES_MAX
                 || pool.in_use() + wanted + reserve <= pool.bytes_max();
-            if (wanted > have + window.room() || window.room() == 0)
+            if (wanted > have + window.spare_len() || window.spare_len() == 0)
                 && may_grow
                 && let Some(mut larger) = fresh(wanted.max(have + 1))
             {
@@ -137,7 +137,7 @@ impl ReceiveBuffer {
                 window = larger;
             }
         }
-        if window.room() == 0 {
+        if window.spare_len() == 0 {
             self.window = Some(window);
             return None;
         }
@@ -151,7 +151,7 @@ mod tests {
 
     fn receive(buffer: &mut ReceiveBuffer, pool: &Pool, missing: usize, bytes: usize) -> usize {
         let mut into = buffer.prepare(pool, missing, false).expect("a window");
-        let capacity = into.room();
+        let capacity = into.spare_len();
         let got = bytes.min(capacity);
         into.grow(got);
         buffer.filled(into, got);

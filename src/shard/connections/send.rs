@@ -1,7 +1,7 @@
 //! Sends the responses of each connection in request order, and records their latencies.
 
 use super::{Connections, find};
-use crate::io::{Done, FileId, Io, Op, Outcome};
+use crate::io::{Completion, FileId, Io, Op, Outcome};
 use crate::shard::context::Context;
 use crate::shard::ids::ConnId;
 use crate::shard::label::Label;
@@ -67,7 +67,7 @@ impl Connections {
         &mut self,
         cx: &mut Context<'_, I>,
         id: ConnId,
-        done: Done,
+        done: Completion,
     ) -> Option<TruncatedSend> {
         let (connection, now) = (find(&mut self.slots, id)?, cx.events.now());
         let bytes = match done.result {

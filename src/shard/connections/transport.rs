@@ -8,7 +8,7 @@
 use std::collections::VecDeque;
 
 use super::receive_buffer::ReceiveBuffer;
-use crate::io::buffers::{Group, Pool, Window};
+use crate::io::buffers::{BufList, Pool, Window};
 use crate::io::{Errno, FileId, Op, Outcome};
 use crate::log::SharedFile;
 use crate::shard::response::Piece;
@@ -35,7 +35,7 @@ pub(in crate::shard) struct Transport {
     /// The last fetch asked for zero-copy sends.
     uses_send_zc: bool,
     /// An empty list of slices, kept for its capacity.
-    spare: Option<Group>,
+    spare: Option<BufList>,
     /// Keeps the file of a sendfile or splice in flight open.
     sending_from: Option<SharedFile>,
 }

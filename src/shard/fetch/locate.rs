@@ -7,7 +7,7 @@ use super::lookup::{lost_index_error, poll_lookup};
 use super::part::{PartResult, Source};
 use super::request::{Fetch, NextPart, Phase};
 use crate::errors::ErrorCode;
-use crate::io::{Done, Io};
+use crate::io::{Completion, Io};
 use crate::log::{CommittedLookup, DivergingEpoch, Located, OffsetLookup, Partition, View};
 use crate::protocol::error::Detail;
 use crate::protocol::fetch::FetchPart;
@@ -24,7 +24,7 @@ impl Fetches {
         &mut self,
         refs: &mut ShardRefs<'_, I>,
         fetch: &mut Fetch,
-        mut done: Option<Done>,
+        mut done: Option<Completion>,
     ) -> Poll<Response> {
         match fetch.phase {
             Phase::New => {
@@ -67,7 +67,7 @@ impl Fetches {
 pub(super) fn poll_part<I: Io>(
     refs: &mut ShardRefs<'_, I>,
     fetch: &mut Fetch,
-    done: Option<Done>,
+    done: Option<Completion>,
 ) -> Poll<PartResult> {
     let next = fetch.next_part().expect("a part is left to look up");
     let (cx, handle) = (&mut refs.cx, next.part.handle);
@@ -105,7 +105,7 @@ fn poll_log<I: Io>(
     fetch: &mut Fetch,
     NextPart { part, max_bytes, whole_first }: NextPart,
     log: &mut Partition,
-    done: Option<Done>,
+    done: Option<Completion>,
 ) -> Poll<Result<Located, RequestError>> {
     let offset = Offset::new(part.offset).ok_or_else(|| out_of_range(part, LogOffsets::of(log)))?;
     if let Some(diverged) = log.diverged(offset, part.last_epoch) {

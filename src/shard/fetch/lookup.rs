@@ -3,7 +3,7 @@
 
 use std::task::Poll;
 
-use crate::io::{Done, Io, Op};
+use crate::io::{Completion, Io, Op};
 use crate::log::{
     AbortedList, AbortedLookup, CommittedLookup, Located, LookupStep, LostIndex, OffsetLookup,
     Partition, TimeLookup, TimeMatch,
@@ -45,7 +45,7 @@ pub(super) fn poll_lookup<I: Io, L: Lookup>(
     id: u32,
     lookup: &mut L,
     log: &mut Partition,
-    done: Option<Done>,
+    done: Option<Completion>,
 ) -> Poll<Result<L::Output, RequestError>> {
     let failed = |why: String| Poll::Ready(Err(RequestError::storage(why)));
     let mut step = match done.map(|done| (done.op, done.result)) {

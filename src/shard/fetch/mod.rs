@@ -43,7 +43,7 @@ use super::kafka::session_cache::SessionCache;
 use super::label::Label;
 use super::response::Response;
 use super::{FetchConfig, ShardRefs};
-use crate::io::{Done, Errno, FileId, Io, Op, Outcome};
+use crate::io::{Completion, Errno, FileId, Io, Op, Outcome};
 use crate::protocol::api::RequestHeader;
 use crate::types::{Handle, Micros, ShardId};
 use disk_reads::DiskReadBudget;
@@ -157,7 +157,7 @@ impl Fetches {
     }
 
     /// Handles the completion of a task's read or open.
-    pub fn done<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, id: u32, done: Done) {
+    pub fn done<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, id: u32, done: Completion) {
         if !matches!(done.op, Op::Open { .. }) {
             return self.poll_task(refs, id, Some(done));
         }
@@ -170,7 +170,12 @@ impl Fetches {
     }
 
     /// Handles the completion of a read that was charged to the cold-read budget.
-    pub fn disk_read_done<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, id: u32, done: Done) {
+    pub fn disk_read_done<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        id: u32,
+        done: Completion,
+    ) {
         if let Op::Read { max, .. } | Op::ReadOnce { max, .. } = &done.op {
             self.release_read_budget(refs, *max);
         }
@@ -185,7 +190,7 @@ impl Fetches {
         }
     }
 
-    fn poll_task<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, id: u32, done: Option<Done>) {
+    fn poll_task<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, id: u32, done: Option<Completion>) {
         let Some(mut task) = self.tasks.take(id) else { return };
         let polled = match &mut task {
             Task::Fetch(fetch) => self.poll_fetch(refs, fetch, done),

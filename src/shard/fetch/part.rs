@@ -1,6 +1,6 @@
 //! One part of a fetch, which is one partition: the result of its lookup.
 
-use crate::io::buffers::Shared;
+use crate::io::buffers::SharedSlice;
 use crate::log::{FileRange, View};
 use crate::protocol::fetch::Isolation;
 use crate::shard::error::RequestError;
@@ -34,7 +34,7 @@ pub(in crate::shard) enum PartResult {
         /// Chosen once all parts are located.
         source: Source,
         /// The bytes behind `range` that are not in the file yet, split off at the same time.
-        unwritten: Box<[Shared]>,
+        unwritten: Box<[SharedSlice]>,
     },
 }
 
@@ -52,7 +52,7 @@ pub(in crate::shard) enum Source {
     /// sendfile(2) or splice(2) from the page cache.
     ZeroCopy,
     /// References to the log's tail cache.
-    Memory(Vec<Shared>),
+    Memory(Vec<SharedSlice>),
 }
 
 /// The state of a partition as a fetch has seen it, for watching it afterwards.
@@ -76,7 +76,7 @@ impl PartResult {
         Some((range, source))
     }
 
-    pub fn unwritten(&self) -> &[Shared] {
+    pub fn unwritten(&self) -> &[SharedSlice] {
         if let PartResult::Range { unwritten, .. } = self { unwritten } else { &[] }
     }
 

@@ -15,8 +15,8 @@ use super::disk_reads::STEP_BYTES;
 use super::part::{PartResult, Source};
 use super::request::{Fetch, Phase};
 use crate::io::buffers::{DIRECT_BLOCK, Window, blocks_around};
-use crate::io::sending::SendPath;
-use crate::io::{Done, Io, Op, Outcome};
+use crate::io::send_path::SendPath;
+use crate::io::{Completion, Io, Op, Outcome};
 use crate::log::FileRange;
 use crate::shard::histograms::Stage;
 use crate::shard::label::Label;
@@ -247,7 +247,7 @@ impl Fetches {
         refs: &mut ShardRefs<'_, I>,
 
         fetch: &mut Fetch,
-        done: Done,
+        done: Completion,
     ) -> Poll<Response> {
         let (
             Op::Read { pos, into, .. } | Op::ReadOnce { pos, into, .. },
@@ -330,7 +330,7 @@ fn source_of<I: Io>(
     {
         return Source::ZeroCopy;
     }
-    if fetch.draft.path.is_some_and(|path| path.is_by_page()) {
+    if fetch.draft.path.is_some_and(|path| path.uses_page_cache()) {
         let is_cached = refs.cx.events.is_resident(range.file.id(), range.pos, range.len as u32);
         return if is_cached { Source::ZeroCopy } else { Source::CopyFromDisk };
     }

@@ -25,7 +25,7 @@ use std::collections::HashMap;
 use super::envelope::Envelope;
 use super::part::{Observation, PartResult, Source, view};
 use crate::io::buffers::Window;
-use crate::io::sending::SendPath;
+use crate::io::send_path::SendPath;
 use crate::io::{Errno, FileId};
 use crate::log::{CommittedLookup, FileRange, OffsetLookup, Partition, View};
 use crate::protocol::fetch::{FetchPart, FetchRequest};

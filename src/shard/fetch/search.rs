@@ -8,7 +8,7 @@ use super::lookup::{lost_index_error, poll_lookup};
 use super::part::view;
 use crate::errors::ErrorCode;
 use crate::format::txn_index::AbortedTxn;
-use crate::io::{Done, Errno, FileId, Io};
+use crate::io::{Completion, Errno, FileId, Io};
 use crate::log::{AbortedList, AbortedLookup, Partition, TimeLookup, TimeQuery, View};
 use crate::protocol::aborted::{AbortedRequest, AbortedResponse, AbortedTransaction};
 use crate::protocol::offsets::{ListOffsetsRequest, ListOffsetsResponse, special};
@@ -85,7 +85,7 @@ impl Search {
         &mut self,
         refs: &mut ShardRefs<'_, I>,
         id: u32,
-        done: Option<Done>,
+        done: Option<Completion>,
     ) -> Poll<Response> {
         let (cx, handle) = (&mut refs.cx, self.handle);
         match refs.partitions.with(handle, |open| self.poll_log(cx, id, open.log(), done)) {
@@ -99,7 +99,7 @@ impl Search {
         cx: &mut Context<'_, I>,
         id: u32,
         log: &mut Partition,
-        done: Option<Done>,
+        done: Option<Completion>,
     ) -> Poll<Result<Response, RequestError>> {
         Poll::Ready(match &mut self.query {
             Query::Special { timestamp, view } => special_offset(log, *timestamp, *view),

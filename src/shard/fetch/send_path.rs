@@ -14,7 +14,7 @@
 //! A run during which the shard did much other work is discarded.
 
 use crate::io::Io;
-use crate::io::sending::{Rates, SIZES, SendPath, size_class};
+use crate::io::send_path::{SIZES, SendPath, SendRates, size_class};
 use crate::shard::FetchConfig;
 use crate::shard::connections::transport::Transport;
 use crate::shard::context::Context;
@@ -132,7 +132,11 @@ impl SendPathChooser {
         SendPathChooser::with(config.forced_path, config.rates.as_ref(), config.has_send_zc)
     }
 
-    fn with(forced: Option<SendPath>, rates: Option<&Rates>, has_send_zc: bool) -> SendPathChooser {
+    fn with(
+        forced: Option<SendPath>,
+        rates: Option<&SendRates>,
+        has_send_zc: bool,
+    ) -> SendPathChooser {
         let choices = std::array::from_fn(|at| {
             let best = rates.map_or(SendPath::Send, |rates| rates.0[at % SIZES.len()].best());
             let rival = if best == SendPath::Send { SendPath::Sendfile } else { SendPath::Send };
@@ -276,7 +280,7 @@ impl TrialRun {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::io::sending::Rate;
+    use crate::io::send_path::SendRate;
 
     const SETTLED: usize = 40_000;
 
@@ -307,8 +311,8 @@ mod tests {
 
     #[test]
     fn trials_take_splice_up_and_give_it_up() {
-        let lucky = Rate { bytes: 1 << 20, send: 1000, sendfile: 3000, splice: 4000 };
-        let mut paths = SendPathChooser::with(None, Some(&Rates([lucky; SIZES.len()])), true);
+        let lucky = SendRate { bytes: 1 << 20, send: 1000, sendfile: 3000, splice: 4000 };
+        let mut paths = SendPathChooser::with(None, Some(&SendRates([lucky; SIZES.len()])), true);
         assert_eq!(paths.choose(Peer::Local, 1 << 20), SendPath::Splice);
         serve(&mut paths, Peer::Local, 20_000, |path| {
             100 + 50 * u64::from(path == SendPath::Splice)
@@ -320,8 +324,8 @@ mod tests {
 
     #[test]
     fn what_serving_costs_corrects_the_first_figures() {
-        let wrong = Rate { bytes: 1 << 20, send: 1000, sendfile: 3000, splice: 10 };
-        let mut paths = SendPathChooser::with(None, Some(&Rates([wrong; SIZES.len()])), true);
+        let wrong = SendRate { bytes: 1 << 20, send: 1000, sendfile: 3000, splice: 10 };
+        let mut paths = SendPathChooser::with(None, Some(&SendRates([wrong; SIZES.len()])), true);
         assert_eq!(paths.choose(Peer::Local, 1 << 20), SendPath::Sendfile);
         assert_eq!(paths.choose(Peer::Local, 100), SendPath::Send, "small ones copy");
         let cost = |path| match path {

@@ -11,7 +11,7 @@ use super::locate::poll_part;
 use super::part::{Observation, PartResult};
 use super::request::{Fetch, Phase};
 use super::tasks::Task;
-use crate::io::{Done, Io};
+use crate::io::{Completion, Io};
 use crate::protocol::fetch::FetchPart;
 use crate::shard::ShardRefs;
 use crate::shard::partitions::watchers::{Watch, Watcher};
@@ -85,7 +85,7 @@ impl Fetches {
         refs: &mut ShardRefs<'_, I>,
 
         fetch: &mut Fetch,
-        mut done: Option<Done>,
+        mut done: Option<Completion>,
     ) -> Poll<()> {
         let now = refs.cx.events.now();
         while let Some((slot, part)) = fetch.wait.probe.or_else(|| self.next_probe(refs, fetch)) {

@@ -10,7 +10,7 @@ use std::sync::mpsc::SyncSender;
 use super::Partitions;
 use crate::compaction::{NewSegment, path_of};
 use crate::format::name::{FileKind, FileState};
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Io};
 use crate::log::ClosedSegments;
@@ -104,7 +104,7 @@ fn answer<T>(to: &SyncSender<T>, told: Option<T>) {
 }
 
 fn open_all<I: Io>(
-    b: &mut Blocking<'_, I>,
+    b: &mut BlockingFs<'_, I>,
     dir: &std::path::Path,
     new: Vec<NewSegment>,
 ) -> Result<Vec<(NewSegment, FileId)>, Errno> {

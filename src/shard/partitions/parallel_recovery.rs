@@ -9,7 +9,7 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use crate::io::blocking::Blocking;
+use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::log::{DetachedLog, OpenError, OpenReport};
@@ -82,7 +82,7 @@ impl ParallelRecovery {
 /// Takes one partition after the other until none is left. Returns each outcome with its index.
 fn recover_some(specs: &[PartitionSpec], next: &AtomicUsize) -> Vec<(usize, Outcome)> {
     let Ok(mut io) = SyscallIo::new(SyscallOptions::inline()) else { return Vec::new() };
-    let mut blocking = Blocking::patient(&mut io, Pool::new(THREAD_BYTES));
+    let mut blocking = BlockingFs::with_retries(&mut io, Pool::new(THREAD_BYTES));
     let mut outcomes = Vec::new();
     loop {
         let at = next.fetch_add(1, Ordering::Relaxed);

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 
 use super::flush_queue::Client;
 use super::{Closing, LogEvents, Partitions};
-use crate::io::{Done, Errno, Io, Op, Outcome};
+use crate::io::{Completion, Errno, Io, Op, Outcome};
 use crate::log::{LocalTag, PartitionState};
 use crate::shard::context::Context;
 use crate::shard::label::Label;
@@ -18,7 +18,7 @@ const DISK_FULL_REPORT_INTERVAL: Micros = Micros(1_000_000);
 
 impl Partitions {
     /// Handles the completion of a log's operation.
-    pub fn done(&mut self, slot: u32, local: LocalTag, done: Done, now: Micros) {
+    pub fn done(&mut self, slot: u32, local: LocalTag, done: Completion, now: Micros) {
         self.flushes.count_ended(&done.op, now);
         self.deliver(slot, local, done.op, done.result, now);
     }
@@ -36,13 +36,18 @@ impl Partitions {
     }
 
     /// Handles the completion of a journal commit.
-    pub fn committed<I: Io>(&mut self, cx: &mut Context<'_, I>, journal: u16, done: Done) {
+    pub fn committed<I: Io>(&mut self, cx: &mut Context<'_, I>, journal: u16, done: Completion) {
         self.journals.committed(cx, &mut self.slots, journal, done);
         self.schedule_journaled();
     }
 
     /// Handles the completion of an operation on a journal's files.
-    pub fn journal_file_done<I: Io>(&mut self, cx: &mut Context<'_, I>, journal: u16, done: Done) {
+    pub fn journal_file_done<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        journal: u16,
+        done: Completion,
+    ) {
         self.journals.file_done(cx, journal, done);
     }
 

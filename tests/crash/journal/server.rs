@@ -7,7 +7,7 @@ use ringlog::format::batch::{Codec, scan};
 use ringlog::format::builder::BatchBuilder;
 use ringlog::format::unpack::Unpacker;
 use ringlog::io::Io;
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
 use ringlog::io::op::Waker;
 use ringlog::io::sim::{SimIo, SimSocket, World};
@@ -86,7 +86,7 @@ impl Server {
             Crashed
         };
         let mut io = world.engine();
-        let mut b = Blocking::new(&mut io, Pool::new(16 << 20));
+        let mut b = BlockingFs::new(&mut io, Pool::new(16 << 20));
         let (homes, topics) =
             DataDirs::open(&mut b, &[DATA_DIR.into()], &mut |_| Ok(None)).map_err(crashed)?;
         let (to_control, for_control) = sync_channel(1024);

@@ -11,7 +11,7 @@ use ringlog::format::name::{FileKind, FileState, SegmentFile};
 use ringlog::format::unpack::Unpacker;
 use ringlog::format::validate::Depth;
 use ringlog::io::Io;
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
 use ringlog::io::op::Waker;
 use ringlog::io::sim::{SimIo, SimSocket, World};
@@ -118,7 +118,7 @@ impl Process {
 
     pub fn start(world: &World) -> Result<Process, Crashed> {
         let (mut io, mut shard_io) = (world.engine(), world.engine());
-        let mut b = Blocking::new(&mut io, Pool::new(16 << 20));
+        let mut b = BlockingFs::new(&mut io, Pool::new(16 << 20));
         let (homes, topics) =
             DataDirs::open(&mut b, &[DATA_DIR.into()], &mut |_| Ok(None)).unwrap();
         let flags = Flags { data_dir: Some(vec![DATA_DIR.into()]), ..Flags::default() };

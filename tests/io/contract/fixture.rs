@@ -7,12 +7,12 @@ use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use ringlog::io::buffers::{Group, Pool, Slice, Window};
+use ringlog::io::buffers::{BufList, Pool, Slice, Window};
 use ringlog::io::op::OpenHow;
 use ringlog::io::sim::{SimIo, SimSocket, World};
 use ringlog::io::syscall::{SyscallIo, SyscallOptions};
 use ringlog::io::uring::{UringIo, UringOptions, WritePath};
-use ringlog::io::{Done, Errno, FileId, Io, Op, Outcome, Tag, Token, Wait, WriteHow};
+use ringlog::io::{Completion, Errno, FileId, Io, Op, Outcome, Tag, Token, Wait, WriteHow};
 use ringlog::types::Micros;
 
 /// A test that waits this long has found an operation that never completes.
@@ -274,7 +274,7 @@ pub struct Rig<B: Fixture> {
     pub pool: Pool,
     next_tag: u64,
     open: BTreeSet<u64>,
-    done: BTreeMap<u64, Done>,
+    done: BTreeMap<u64, Completion>,
 }
 
 impl<B: Fixture> Rig<B> {
@@ -300,8 +300,8 @@ impl<B: Fixture> Rig<B> {
         self.pool.copied(bytes).unwrap()
     }
 
-    pub fn group(&self, parts: &[&[u8]]) -> Group {
-        let mut group = Group::new();
+    pub fn group(&self, parts: &[&[u8]]) -> BufList {
+        let mut group = BufList::new();
         parts.iter().for_each(|part| group.push(self.slice(part)));
         group
     }
@@ -345,12 +345,12 @@ impl<B: Fixture> Rig<B> {
     }
 
     /// Waits until this operation has completed.
-    pub fn finish(&mut self, tag: u64) -> Done {
+    pub fn finish(&mut self, tag: u64) -> Completion {
         self.until("a Done", |rig| rig.is_done(tag));
         self.done.remove(&tag).unwrap()
     }
 
-    pub fn run(&mut self, op: Op) -> Done {
+    pub fn run(&mut self, op: Op) -> Completion {
         let (tag, _) = self.start(op);
         self.finish(tag)
     }
@@ -444,7 +444,7 @@ pub fn bytes_of(outcome: Outcome) -> usize {
     }
 }
 
-pub fn received(done: Done) -> Vec<u8> {
+pub fn received(done: Completion) -> Vec<u8> {
     let moved = bytes_of(done.result.unwrap());
     let Op::Recv { into, .. } = done.op else { panic!("the op came back as {:?}", done.op) };
     assert_eq!(into.len(), moved);

@@ -74,7 +74,7 @@ pub fn a_full_socket_holds_the_sender_back_and_loses_nothing<B: Fixture>(fixture
     let mut rig = Rig::new(fixture);
     let (socket, mut peer) = rig.connection();
     let bytes = pattern(12 << 20, 3);
-    let mut bufs = ringlog::io::buffers::Group::new();
+    let mut bufs = ringlog::io::buffers::BufList::new();
     bytes.chunks(1 << 20).for_each(|part| bufs.push(rig.slice(part)));
     let mut heard = Vec::new();
     let (mut tag, _) = rig.start(Op::Send { socket, bufs, more: false });

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
 use ringlog::io::sim::World;
 use ringlog::log::{LogConfig, OpenParams, open};
@@ -24,7 +24,7 @@ const PASS: Pass = Pass {
 fn restart(world: &World, log: &Log) -> i64 {
     let mut io = world.engine();
     let pool = Pool::new(16 << 20);
-    let b = &mut Blocking::new(&mut io, pool.clone());
+    let b = &mut BlockingFs::new(&mut io, pool.clone());
     let params = OpenParams {
         config: LogConfig { compacted: true, deletes: false, ..LogConfig::default() },
         clean: false,

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use ringlog::compaction::filter::Rules;
-use ringlog::compaction::{Alone, Done, Error, Job, OldSegment, run, survey};
+use ringlog::compaction::filter::FilterRules;
+use ringlog::compaction::{CompactionJob, Error, OfflineHost, OldSegment, PassResult, run, survey};
 use ringlog::format::index::IndexLimits;
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
 use ringlog::io::sim::World;
-use ringlog::policy::compaction::{CompactionConfig, Ends, Segment, cleanable};
+use ringlog::policy::compaction::{CleanerOffsets, CleanerSegment, CompactionConfig, cleanable};
 
 pub const DIR: &str = "/log";
 /// A broker forgets producers after this time.
@@ -46,19 +46,19 @@ pub struct Pass {
 }
 
 /// Compacts everything but the last segment.
-pub fn compact(world: &World, pass: Pass) -> Result<Done, Error> {
+pub fn compact(world: &World, pass: Pass) -> Result<PassResult, Error> {
     let mut io = world.engine();
-    let b = &mut Blocking::new(&mut io, Pool::new(16 << 20));
+    let b = &mut BlockingFs::new(&mut io, Pool::new(16 << 20));
     let dir = Path::new(DIR);
     let found = survey(b, dir)?;
     let (growing, closed) = found.segments.split_last().unwrap();
-    let segment = |(one, newest_ms): (&OldSegment, &i64)| Segment {
+    let segment = |(one, newest_ms): (&OldSegment, &i64)| CleanerSegment {
         base: one.base,
         bytes: one.len,
         newest_ms: *newest_ms,
     };
-    let segments: Vec<Segment> = closed.iter().zip(&found.newest_ms).map(segment).collect();
-    let ends = Ends {
+    let segments: Vec<CleanerSegment> = closed.iter().zip(&found.newest_ms).map(segment).collect();
+    let ends = CleanerOffsets {
         start: 0,
         end: found.end,
         last_stable: found.last_stable(),
@@ -67,11 +67,11 @@ pub fn compact(world: &World, pass: Pass) -> Result<Done, Error> {
     };
     let part = cleanable(&segments, &ends, &CompactionConfig::default(), pass.now_ms);
     let Pass { now_ms, delete_retention_ms, .. } = pass;
-    let job = Job {
+    let job = CompactionJob {
         dir,
         segments: closed,
         first_dirty: part.first_dirty,
-        rules: Rules { now_ms, delete_retention_ms, end: part.end },
+        rules: FilterRules { now_ms, delete_retention_ms, end: part.end },
         producers: &found.producers_since(pass.now_ms - PRODUCERS_LIVE_MS),
         segment_bytes: pass.segment_bytes,
         index_limits: IndexLimits { interval_bytes: 512, index_bytes_max: 1200 },
@@ -79,5 +79,5 @@ pub fn compact(world: &World, pass: Pass) -> Result<Done, Error> {
         is_dry: false,
         asked: None,
     };
-    run(b, &job, &mut Alone(dir))
+    run(b, &job, &mut OfflineHost(dir))
 }

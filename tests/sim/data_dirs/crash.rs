@@ -12,7 +12,7 @@ use ringlog::format::checkpoint::parse_offsets;
 use ringlog::format::identity::parse_partition_metadata;
 use ringlog::format::name::PartitionDir;
 use ringlog::io::Errno;
-use ringlog::io::sim::{Effect, On, Prng, World};
+use ringlog::io::sim::{FaultEffect, On, Prng, World};
 use ringlog::log::datadir::Checkpoint;
 use ringlog::log::{METADATA_NAME, create_many};
 use ringlog::server::control::Phase;
@@ -285,7 +285,7 @@ fn logs_made_together_survive_an_error_of_their_file_system() {
     for failing in [1, 2] {
         let world = World::new(failing);
         world.make_dir_durably("/d");
-        world.faults(|f| f.plan(On::SyncFs, "", failing as u32, Effect::Fail(Errno::EIO)));
+        world.faults(|f| f.plan(On::SyncFs, "", failing as u32, FaultEffect::Fail(Errno::EIO)));
         with(&world, |b| create_many(b, &dirs, Uuid::from_u128(7), 0)).unwrap();
         world.power_cut();
         for dir in &dirs {

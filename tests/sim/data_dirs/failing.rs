@@ -7,7 +7,7 @@ use std::path::Path;
 use ringlog::errors::ErrorCode;
 use ringlog::format::checkpoint::parse_offsets;
 use ringlog::io::Errno;
-use ringlog::io::sim::{Effect, On, World};
+use ringlog::io::sim::{FaultEffect, On, World};
 use ringlog::log::datadir::Checkpoint;
 use ringlog::protocol::api::Message;
 use ringlog::protocol::log_dirs::{LogDirsRequest, LogDirsResponse};
@@ -136,7 +136,7 @@ fn errors_of_the_disk_at_the_start_take_one_directory() {
     for errno in [Errno::EIO, Errno(libc_erofs()), Errno::EACCES] {
         let world = two_dirs(5);
         world.faults(|faults| {
-            faults.plan(On::Unlink, "/b/.kafka_cleanshutdown", 1, Effect::Fail(errno));
+            faults.plan(On::Unlink, "/b/.kafka_cleanshutdown", 1, FaultEffect::Fail(errno));
         });
         let mut server = Server::start(&world, &AB).unwrap();
         only_b_is_offline(&mut server, &errno.to_string());
@@ -174,7 +174,7 @@ fn a_checkpoint_that_fails_takes_its_directory_offline_while_the_server_runs() {
 /// The next `times` attempts to open a file whose path contains `path_part` fail because no
 /// descriptor is free.
 fn take_descriptors(world: &World, path_part: &str, times: usize) {
-    let effect = Effect::Fail(Errno(libc_emfile()));
+    let effect = FaultEffect::Fail(Errno(libc_emfile()));
     world.faults(|faults| (0..times).for_each(|_| faults.plan(On::Open, path_part, 1, effect)));
 }
 
@@ -232,7 +232,7 @@ fn a_poisoned_partition_has_its_directory_tried() {
     server.control.handle(FromShard::Poisoned { handle });
     server.pump();
     assert_eq!(server.offline.len(), 0, "the directory takes files: only the partition is bad");
-    world.faults(|faults| faults.plan(On::Open, "/b/", 1, Effect::Fail(Errno(libc_erofs()))));
+    world.faults(|faults| faults.plan(On::Open, "/b/", 1, FaultEffect::Fail(Errno(libc_erofs()))));
     server.control.handle(FromShard::Poisoned { handle });
     server.pump();
     only_b_is_offline(&mut server, "checkpoint");

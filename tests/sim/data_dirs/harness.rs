@@ -8,9 +8,9 @@ use std::sync::mpsc::Receiver;
 
 use ringlog::errors::ErrorCode;
 use ringlog::io::Io;
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
-use ringlog::io::kernel::Version;
+use ringlog::io::host::kernel::Version;
 use ringlog::io::probe::DirFacts;
 use ringlog::io::sim::{SimIo, World};
 use ringlog::log::{OpenParams, Partition, open_with_visibility};
@@ -54,9 +54,9 @@ pub fn paths(dirs: &[&str]) -> Vec<PathBuf> {
 }
 
 /// Works on the directories as another process would.
-pub fn with<T>(world: &World, work: impl FnOnce(&mut Blocking<'_, SimIo>) -> T) -> T {
+pub fn with<T>(world: &World, work: impl FnOnce(&mut BlockingFs<'_, SimIo>) -> T) -> T {
     let mut io = world.engine();
-    work(&mut Blocking::new(&mut io, Pool::new(16 << 20)))
+    work(&mut BlockingFs::new(&mut io, Pool::new(16 << 20)))
 }
 
 /// Settings as on an ext4 with a journal, where one syncfs(2) may flush many files.
@@ -73,7 +73,7 @@ impl Server {
     /// Starts a server, up to the point where clients may connect.
     pub fn start(world: &World, dirs: &[&str]) -> Result<Server, ControlError> {
         let mut io = world.engine();
-        let mut b = Blocking::new(&mut io, Pool::new(16 << 20));
+        let mut b = BlockingFs::new(&mut io, Pool::new(16 << 20));
         let (homes, topics) = DataDirs::open(&mut b, &paths(dirs), &mut |_| Ok(None))?;
         let flags = Flags { data_dir: Some(paths(dirs)), ..Flags::default() };
         let mut config = ServerConfig::resolve(flags, &[0]).expect("settings within bounds");
@@ -146,7 +146,7 @@ impl Server {
             log_start: spec.log_start,
             unflushed_max: None,
         };
-        let mut b = Blocking::new(&mut self.io, self.pool.clone());
+        let mut b = BlockingFs::new(&mut self.io, self.pool.clone());
         let opened = open_with_visibility(&mut b, &spec.dir, &params, spec.shown, &self.pool);
         let handle = spec.handle;
         self.specs.insert(handle.0, spec);

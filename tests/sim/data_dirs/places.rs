@@ -6,7 +6,7 @@ use std::path::Path;
 use ringlog::errors::ErrorCode;
 use ringlog::format::checkpoint::parse_offsets;
 use ringlog::format::identity::MetaProperties;
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::sim::{SimIo, World};
 use ringlog::log::create;
 use ringlog::log::datadir::Checkpoint;
@@ -35,7 +35,7 @@ fn plant_log(world: &World, dir: &str, id: u128) {
     with(world, |b| create(b, Path::new(dir), Uuid::from_u128(id), 0).unwrap());
 }
 
-fn mv(b: &mut Blocking<'_, SimIo>, from: &str, to: &str) {
+fn mv(b: &mut BlockingFs<'_, SimIo>, from: &str, to: &str) {
     b.rename(Path::new(from), Path::new(to)).unwrap();
     b.sync_dir(Path::new("/")).unwrap();
     b.sync_dir(Path::new(to).parent().unwrap()).unwrap();

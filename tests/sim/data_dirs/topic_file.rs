@@ -1,7 +1,7 @@
 //! The topic file and its change log: what a change costs, and what a start makes of them.
 
 use ringlog::io::Errno;
-use ringlog::io::sim::{Effect, On, World};
+use ringlog::io::sim::{FaultEffect, On, World};
 use tracing::Level;
 
 use super::harness::{self, Server};
@@ -115,7 +115,7 @@ fn a_change_is_durable_although_the_change_log_cannot_be_flushed() {
     let world = World::new(6);
     let mut server = started(&world);
     server.create("t", 1, &[("segment.ms", "1000")]).unwrap();
-    world.faults(|faults| faults.plan(On::Fdatasync, CHANGES, 1, Effect::Fail(Errno::EIO)));
+    world.faults(|faults| faults.plan(On::Fdatasync, CHANGES, 1, FaultEffect::Fail(Errno::EIO)));
     server.alter("t", "segment.ms", "2000").unwrap();
     drop(server);
     world.power_cut();

@@ -7,7 +7,7 @@ use crate::support::{Driver, log_dir, offset, params, world};
 use ringlog::format::name::{FileKind, file_name};
 use ringlog::format::txn_index::{self, AbortedTxn};
 use ringlog::io::Io;
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
 use ringlog::io::sim::{Prng, World};
 use ringlog::log::{AbortedLookup, LogConfig, LookupStep, LostIndex};
@@ -114,7 +114,7 @@ fn every_aborted_transaction_is_listed_from_any_offset() {
 
 fn remove(world: &World, path: &std::path::Path) {
     let mut io = world.engine();
-    Blocking::new(&mut io, Pool::new(1 << 20)).unlink(path).unwrap();
+    BlockingFs::new(&mut io, Pool::new(1 << 20)).unlink(path).unwrap();
 }
 
 /// If an index file is gone or damaged, nothing is listed: a list with holes would make readers

@@ -7,10 +7,10 @@ use crate::support::{Driver, batch, log_dir, offset, world};
 use ringlog::format::batch::{Codec, parse_header, reseal, write_header};
 use ringlog::format::builder::BatchBuilder;
 use ringlog::format::index::time_entries;
-use ringlog::io::sim::{Effect, On, Prng, World};
+use ringlog::io::sim::{FaultEffect, On, Prng, World};
 use ringlog::io::{Errno, Io};
 use ringlog::log::{AppendError, Located, LogConfig, LookupStep, OffsetLookup, TimeQuery};
-use ringlog::policy::ahead::Prealloc;
+use ringlog::policy::prealloc::Prealloc;
 use ringlog::types::AckLevel;
 
 fn small() -> LogConfig {
@@ -85,7 +85,7 @@ fn direct_appends_of_any_size_find_blocks_until_the_log_is_closed() {
 #[test]
 fn a_file_system_that_reserves_nothing_takes_direct_appends_all_the_same() {
     let world = world(4);
-    let cannot = Effect::Fail(Errno(libc::EOPNOTSUPP));
+    let cannot = FaultEffect::Fail(Errno(libc::EOPNOTSUPP));
     world.faults(|faults| faults.plan(On::Allocate, ".log", 1, cannot));
     let mut log = Ahead::of(&world, true);
     assert!(log.after(200_000, 50) < 4096, "padding of the last block");

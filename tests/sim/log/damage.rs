@@ -8,7 +8,7 @@ use ringlog::format::batch::{Codec, HEADER_LEN, MAGIC, scan};
 use ringlog::format::cut_name::CutReason;
 use ringlog::format::damage::{self, DamageRow};
 use ringlog::io::Io;
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
 use ringlog::io::op::OpenHow;
 use ringlog::io::sim::World;
@@ -49,7 +49,7 @@ fn written(world: &World) -> Vec<usize> {
 fn break_byte(world: &World, at: usize) {
     let was = world.read_file(log_file()).unwrap()[at];
     let mut io = world.engine();
-    let mut b = Blocking::new(&mut io, Pool::new(1 << 20));
+    let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
     let file = b.open(&log_file(), OpenHow { write: true, ..OpenHow::default() }).unwrap();
     b.write_at(file, at as u64, &[was ^ 0x40]).unwrap();
     b.fdatasync(file).unwrap();

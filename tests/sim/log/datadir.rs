@@ -4,15 +4,15 @@ use crate::support;
 use crate::support::{DATA, offset, world};
 use ringlog::format::identity::MetaProperties;
 use ringlog::format::name::DirState;
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
 use ringlog::io::sim::{SimIo, World};
 use ringlog::log::datadir::{Checkpoint, CheckpointOffsets, DataDir, DataDirError};
 use uuid::Uuid;
 
-fn with<T>(world: &World, work: impl FnOnce(&DataDir, &mut Blocking<'_, SimIo>) -> T) -> T {
+fn with<T>(world: &World, work: impl FnOnce(&DataDir, &mut BlockingFs<'_, SimIo>) -> T) -> T {
     let mut io = world.engine();
-    let mut b = Blocking::new(&mut io, Pool::new(8 << 20));
+    let mut b = BlockingFs::new(&mut io, Pool::new(8 << 20));
     work(&DataDir::new(DATA), &mut b)
 }
 

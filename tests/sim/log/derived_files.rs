@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use crate::support;
 use crate::support::{Driver, batch, log_dir, offset, sequenced, world};
 use ringlog::format::batch::Codec;
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
 use ringlog::io::sim::{Prng, World};
 use ringlog::io::{Errno, Io};
@@ -130,7 +130,7 @@ fn put(world: &World, path: &Path, bytes: Option<Vec<u8>>) {
         return world.write_file_durably(path, bytes);
     }
     let mut io = world.engine();
-    let mut b = Blocking::new(&mut io, Pool::new(8 << 20));
+    let mut b = BlockingFs::new(&mut io, Pool::new(8 << 20));
     let gone = b.unlink(path);
     assert!(matches!(gone, Ok(()) | Err(Errno::ENOENT)), "{gone:?}");
     b.sync_dir(path.parent().unwrap()).unwrap();

@@ -4,7 +4,7 @@ use crate::support::{Driver, batch, log_dir, offset, world};
 use ringlog::format::batch::Codec;
 use ringlog::io::Errno;
 use ringlog::io::Io;
-use ringlog::io::sim::{Effect, On, Prng};
+use ringlog::io::sim::{FaultEffect, On, Prng};
 use ringlog::log::{AckError, AppendError, Located, LogConfig, PartitionState};
 use ringlog::policy::FlushPolicy;
 use ringlog::types::{AckLevel, Micros};
@@ -62,7 +62,7 @@ fn writes_that_finish_out_of_order_count_in_order() {
         let world = world(seed);
         let config = LogConfig { writes_in_flight_max: 4, group_bytes_max: 1, ..with("os") };
         let mut driver = Driver::fresh(&world, config);
-        world.faults(|faults| faults.plan(On::Write, ".log", 1, Effect::DelayUs(10_000)));
+        world.faults(|faults| faults.plan(On::Write, ".log", 1, FaultEffect::DelayUs(10_000)));
         let waiters: Vec<_> = (0..4)
             .map(|i| driver.append(&one(&[b'a' + i; 50]), AckLevel::Policy).unwrap().0)
             .collect();
@@ -369,7 +369,7 @@ fn a_failed_name_sync_poisons() {
     let config = LogConfig { segment_bytes: 1_000, ..with("group") };
     let mut driver = Driver::fresh(&world, config);
     driver.append_acked(&sized(800), AckLevel::Durable).unwrap();
-    world.faults(|faults| faults.plan(On::SyncDir, "t-0", 1, Effect::Fail(Errno::EIO)));
+    world.faults(|faults| faults.plan(On::SyncDir, "t-0", 1, FaultEffect::Fail(Errno::EIO)));
     let ack = driver.append_acked(&sized(800), AckLevel::Durable).unwrap();
     assert_eq!(ack.result, Err(AckError::Poisoned), "its name may never reach the disk");
 }
@@ -581,7 +581,7 @@ fn nothing_in_a_new_segment_is_durable_before_the_old_one() {
 /// disk. Later appends sync no directory.
 #[test]
 fn new_files_survive_a_power_cut_after_their_first_durable_ack() {
-    let syncs = || Effect::Fail(Errno::EIO);
+    let syncs = || FaultEffect::Fail(Errno::EIO);
     for seed in 0..30 {
         let world = world(seed);
         let config = LogConfig { segment_bytes: 1_000, ..with("each") };
@@ -639,7 +639,7 @@ fn no_durable_ack_before_the_name_of_its_segment_is_on_the_disk() {
     let config = LogConfig { segment_bytes: 1_000, ..with("group") };
     let mut driver = Driver::fresh(&world, config.clone());
     driver.append_acked(&sized(800), AckLevel::Durable).unwrap();
-    world.faults(|faults| faults.plan(On::SyncDir, "t-0", 1, Effect::DelayUs(100_000)));
+    world.faults(|faults| faults.plan(On::SyncDir, "t-0", 1, FaultEffect::DelayUs(100_000)));
     let (waiter, _) = driver.append(&sized(800), AckLevel::Durable).unwrap();
     for _ in 0..30 {
         driver.poll().unwrap();

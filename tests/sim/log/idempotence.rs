@@ -547,7 +547,7 @@ fn small() -> LogConfig {
 fn remove_snapshots(world: &World) {
     let mut io = world.engine();
     let mut b =
-        ringlog::io::blocking::Blocking::new(&mut io, ringlog::io::buffers::Pool::new(1 << 20));
+        ringlog::io::blocking::BlockingFs::new(&mut io, ringlog::io::buffers::Pool::new(1 << 20));
     for at in snapshots(world) {
         b.unlink(&log_dir().join(format!("{at:020}.snapshot"))).unwrap();
     }

@@ -13,7 +13,7 @@ use ringlog::format::builder::BatchBuilder;
 use ringlog::format::checkpoint::parse_offsets;
 use ringlog::format::name::{FileKind, file_name};
 use ringlog::format::txn_index::{self, AbortedTxn};
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
 use ringlog::io::sim::World;
 use ringlog::log::{Located, LogConfig, OpenParams, TimeQuery, View};
@@ -164,7 +164,7 @@ fn readers_of_committed_records_stop_before_open_transactions() {
             2 => world.write_file_durably(file(FileKind::TxnIndex), vec![9; 34]),
             3 => {
                 let mut io = world.engine();
-                let mut b = Blocking::new(&mut io, Pool::new(1 << 20));
+                let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
                 b.unlink(&file(FileKind::TxnIndex)).unwrap();
             }
             _ => {}

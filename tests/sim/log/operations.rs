@@ -9,11 +9,11 @@ use std::fmt::Debug;
 
 use crate::support::{Driver, batch, offset, sequenced, world};
 use ringlog::format::batch::Codec;
-use ringlog::io::sim::{Effect, On, Prng, World};
+use ringlog::io::sim::{FaultEffect, On, Prng, World};
 use ringlog::io::{Errno, Io, Op, Tag};
 use ringlog::log::{LogConfig, LogCounters, OpSink, PartitionState, TimeQuery, Waiter};
-use ringlog::policy::ahead::Prealloc;
 use ringlog::policy::flush::FlushMethod;
+use ringlog::policy::prealloc::Prealloc;
 use ringlog::types::{AckLevel, Micros, Offset};
 
 const SEEDS: u64 = 240;
@@ -237,7 +237,7 @@ fn trouble(world: &World, prng: &mut Prng) {
     let on = [On::Write, On::Fdatasync, On::Open, On::Truncate][prng.below(4) as usize];
     let space = prng.below(60_000);
     match prng.below(4) {
-        0 => world.faults(|faults| faults.plan(on, ".log", nth, Effect::Fail(errno))),
+        0 => world.faults(|faults| faults.plan(on, ".log", nth, FaultEffect::Fail(errno))),
         1 => world.faults(|faults| faults.space_bytes = Some(space)),
         _ => {}
     }

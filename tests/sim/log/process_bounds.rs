@@ -3,10 +3,10 @@
 
 use crate::support::{Driver, batch, log_dir, offset, world};
 use ringlog::format::batch::Codec;
-use ringlog::io::sim::{Effect, On, World};
+use ringlog::io::sim::{FaultEffect, On, World};
 use ringlog::io::{Errno, Io};
 use ringlog::log::{AckError, LogConfig, PartitionState};
-use ringlog::policy::ahead::Prealloc;
+use ringlog::policy::prealloc::Prealloc;
 use ringlog::types::{AckLevel, Micros};
 
 const EMFILE: Errno = Errno(24);
@@ -24,7 +24,7 @@ fn value() -> Vec<u8> {
 /// The next `times` operations of this kind fail, on files whose path contains `path_part`.
 fn fail(world: &World, on: On, path_part: &str, errno: Errno, times: usize) {
     world.faults(|faults| {
-        (0..times).for_each(|_| faults.plan(on, path_part, 1, Effect::Fail(errno)));
+        (0..times).for_each(|_| faults.plan(on, path_part, 1, FaultEffect::Fail(errno)));
     });
 }
 

@@ -6,7 +6,7 @@ use ringlog::format::batch::Codec;
 use ringlog::io::Errno;
 use ringlog::io::Io;
 use ringlog::io::op::{Op, OpenHow};
-use ringlog::io::sim::{Effect, On, World};
+use ringlog::io::sim::{FaultEffect, On, World};
 use ringlog::log::{
     AckError, AppendError, DeleteRecordsError, Located, LogConfig, PartitionState, TimeQuery,
 };
@@ -327,8 +327,8 @@ fn deleting_a_hundred_segments_does_not_hold_up_appends() {
     world.faults(|faults| {
         // Every rename takes as long as on a disk.
         for _ in 0..2000 {
-            faults.plan(On::Rename, "", 1, Effect::DelayUs(5000));
-            faults.plan(On::SyncDir, "", 1, Effect::DelayUs(5000));
+            faults.plan(On::Rename, "", 1, FaultEffect::DelayUs(5000));
+            faults.plan(On::SyncDir, "", 1, FaultEffect::DelayUs(5000));
         }
     });
     let (segment_bytes, segment_index_bytes) = (1 << 30, 1 << 20);
@@ -400,7 +400,7 @@ fn a_log_that_cannot_be_renamed_keeps_all_behind_it() {
     fill(&mut driver, 12, 1);
     let before = logs(&world);
     world.faults(|f| {
-        f.plan(On::Rename, &format!("{:020}.log", before[1]), 1, Effect::Fail(Errno::EIO))
+        f.plan(On::Rename, &format!("{:020}.log", before[1]), 1, FaultEffect::Fail(Errno::EIO))
     });
     driver.log.set_config(LogConfig { retention_bytes: 0, ..config() });
     pass(&mut driver);

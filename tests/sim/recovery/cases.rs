@@ -11,7 +11,7 @@ use ringlog::format::batch::{
 };
 use ringlog::format::checkpoint::EpochCache;
 use ringlog::io::Errno;
-use ringlog::io::sim::{Effect, On, World};
+use ringlog::io::sim::{FaultEffect, On, World};
 use ringlog::log::{DivergingEpoch, Fault, Located, LogConfig, OpenParams, TimeQuery};
 use ringlog::types::{AckLevel, Offset};
 
@@ -490,12 +490,12 @@ fn unsound_indexes_and_epochs_are_rebuilt() {
 
 #[test]
 fn ten_thousand_new_partitions_survive_a_power_cut() {
-    use ringlog::io::blocking::Blocking;
+    use ringlog::io::blocking::BlockingFs;
     use ringlog::io::buffers::Pool;
     use ringlog::log::create;
     let world = world(1);
     let mut io = world.engine();
-    let mut b = Blocking::new(&mut io, Pool::new(8 << 20));
+    let mut b = BlockingFs::new(&mut io, Pool::new(8 << 20));
     let data = ringlog::log::datadir::DataDir::new(support::DATA);
     for partition in 0..10_000 {
         let dir = data.log_dir("many", partition);
@@ -504,7 +504,7 @@ fn ten_thousand_new_partitions_survive_a_power_cut() {
     assert_eq!(data.scan(&mut b).unwrap().len(), 10_000);
     world.power_cut();
     let mut io = world.engine();
-    let mut b = Blocking::new(&mut io, Pool::new(8 << 20));
+    let mut b = BlockingFs::new(&mut io, Pool::new(8 << 20));
     assert_eq!(data.scan(&mut b).unwrap().len(), 10_000);
     for partition in [0, 5_000, 9_999] {
         let dir = data.log_dir("many", partition);
@@ -556,7 +556,7 @@ fn the_recovery_point_waits_for_the_indexes() {
     // The new indexes cannot be written, so those on the disk are from the clean stop.
     let mut driver = Driver::start(&world, config.clone()).unwrap();
     world.faults(|faults| {
-        (0..9).for_each(|_| faults.plan(On::Open, "index", 1, Effect::Fail(Errno::EIO)));
+        (0..9).for_each(|_| faults.plan(On::Open, "index", 1, FaultEffect::Fail(Errno::EIO)));
     });
     for time in 11..17 {
         driver.append_acked(&sent(time), AckLevel::Durable).unwrap();

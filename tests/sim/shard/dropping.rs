@@ -4,9 +4,9 @@
 use std::path::{Path, PathBuf};
 
 use ringlog::errors::ErrorCode;
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
-use ringlog::io::sim::{Effect, On, Prng};
+use ringlog::io::sim::{FaultEffect, On, Prng};
 use ringlog::protocol::api::Message;
 use ringlog::protocol::fetch::{FetchResponse, Isolation};
 use ringlog::protocol::offsets::{FlushRequest, ListOffsetsRequest};
@@ -22,7 +22,7 @@ const ROUNDS: u32 = 1000;
 fn open_one(server: &mut SimShard, setup: &Setup, round: u32) -> (Handle, PathBuf) {
     let dir = PathBuf::from(DATA_DIR).join(format!("gone-{round}"));
     let mut io = server.world.engine();
-    let mut b = Blocking::new(&mut io, Pool::new(1 << 20));
+    let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
     ringlog::log::create(&mut b, &dir, ID, 0).unwrap();
     let handle = catalogue::handle(1, 2 + round);
     server.open_in(setup, handle, &dir);
@@ -32,7 +32,7 @@ fn open_one(server: &mut SimShard, setup: &Setup, round: u32) -> (Handle, PathBu
 /// Removes a partition's directory as the control thread does after the shard has let go of it.
 fn remove(server: &SimShard, dir: &Path) {
     let mut io = server.world.engine();
-    let mut b = Blocking::new(&mut io, Pool::new(1 << 20));
+    let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
     let aside = dir.with_extension("0123456789abcdef0123456789abcdef-delete");
     b.rename(dir, &aside).unwrap();
     for entry in b.list(&aside).unwrap() {
@@ -105,7 +105,7 @@ fn a_file_that_a_lookup_opens_while_its_topic_is_deleted_is_closed() {
         server.run_us(50_000);
         let first = dir.join("00000000000000000000.log");
         let first = first.to_str().expect("a name of ours");
-        server.world.faults(|faults| faults.plan(On::Open, first, 1, Effect::DelayUs(3_000)));
+        server.world.faults(|faults| faults.plan(On::Open, first, 1, FaultEffect::DelayUs(3_000)));
         let is_fetch = round % 2 == 0;
         match is_fetch {
             true => wire.send(&ask(&[part(handle, 0, 1 << 20)], 1 << 20, 1, 0)),

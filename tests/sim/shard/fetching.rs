@@ -1,8 +1,8 @@
 //! Every send path gives the same replies, with a hot or a cold page cache. Slow disks and slow
 //! readers delay no other client.
 
-use ringlog::io::sending::SendPath;
-use ringlog::io::sim::{Effect, On};
+use ringlog::io::send_path::SendPath;
+use ringlog::io::sim::{FaultEffect, On};
 use ringlog::protocol::offsets::DeleteRecordsRequest;
 use ringlog::shard::ColdReads;
 use ringlog::types::Micros;
@@ -53,7 +53,7 @@ fn every_path_gives_the_same_replies_hot_and_cold() {
             let counters = server.counters();
             assert_eq!(counters.fetch_bytes_cold > 0, !is_resident, "{path:?}");
             let by_page = counters.fetch_bytes_sendfile + counters.fetch_bytes_splice;
-            let wants_pages = path.is_some_and(SendPath::is_by_page);
+            let wants_pages = path.is_some_and(SendPath::uses_page_cache);
             assert_eq!(by_page > 0, wants_pages && is_resident, "{path:?}: only what is resident");
             let expected = expected.get_or_insert_with(|| bodies.clone());
             assert!(*expected == bodies, "{path:?}, resident: {is_resident}, {cold_reads:?}");
@@ -98,7 +98,7 @@ fn cold_readers_wait_for_the_disk_and_nobody_else_does() {
         }
         server.world.faults(|faults| {
             faults.is_resident = false;
-            (0..12).for_each(|_| faults.plan(On::Read, "t-0", 1, Effect::DelayUs(1_000_000)));
+            (0..12).for_each(|_| faults.plan(On::Read, "t-0", 1, FaultEffect::DelayUs(1_000_000)));
         });
         // Twelve readers exceed the shard's cold-read budget, so some are queued.
         let mut cold: Vec<Wire> = (0..12).map(|_| server.connect()).collect();
@@ -110,7 +110,7 @@ fn cold_readers_wait_for_the_disk_and_nobody_else_does() {
         let began = server.world.now();
         let more = batch(&[b"more"]);
         server.produce(&mut wire, live, &more);
-        if !path.is_some_and(SendPath::is_by_page) {
+        if !path.is_some_and(SendPath::uses_page_cache) {
             // Sending from the page cache is left out here: this simulated machine says that no
             // file is cached.
             let tail = server.call(&mut wire, &ask(&[part(live, 7, 1 << 20)], 1 << 20, 1, 0));

@@ -9,10 +9,10 @@ use ringlog::format::batch::Codec;
 use ringlog::format::builder::BatchBuilder;
 use ringlog::format::validate::Depth;
 use ringlog::io::Io;
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
 use ringlog::io::op::Waker;
-use ringlog::io::sending::SendPath;
+use ringlog::io::send_path::SendPath;
 use ringlog::io::sim::{SimIo, SimSocket, World};
 use ringlog::log::{LogConfig, Visibility};
 use ringlog::protocol::api::{Message, Request, ResponseHeader, encode_request};
@@ -107,7 +107,7 @@ impl SimShard {
     pub fn create(seed: u64, setup: &Setup) -> SimShard {
         let world = World::new(seed);
         let mut io = world.engine();
-        let mut blocking = Blocking::new(&mut io, Pool::new(16 << 20));
+        let mut blocking = BlockingFs::new(&mut io, Pool::new(16 << 20));
         blocking.create_dir(Path::new(DATA_DIR)).expect("a fresh world");
         blocking.sync_dir(Path::new("/")).expect("a fresh world");
         for index in 0..setup.partitions {

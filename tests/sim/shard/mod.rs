@@ -166,7 +166,7 @@ fn fetches_outside_the_log_are_told_the_valid_range() {
     let mut hundred = batch(&[b"v".as_slice(); 100]);
     batch::assign(&mut hundred, 100, 0).unwrap();
     let old = harness::partition_dir(0).join("00000000000000000000.log");
-    ringlog::io::blocking::Blocking::new(&mut world.engine(), Pool::new(1 << 20))
+    ringlog::io::blocking::BlockingFs::new(&mut world.engine(), Pool::new(1 << 20))
         .unlink(&old)
         .unwrap();
     world.write_file_durably(harness::partition_dir(0).join("00000000000000000100.log"), hundred);

@@ -2,7 +2,7 @@
 
 use ringlog::errors::ErrorCode;
 use ringlog::io::Errno;
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
 use ringlog::io::sim::Order;
 use ringlog::protocol::api::Message as _;
@@ -187,7 +187,7 @@ fn a_full_disk_stops_appends_to_its_own_logs_only() {
     world.make_dir_durably("/other");
     let dir = std::path::Path::new("/other/t-1");
     let mut io = world.engine();
-    ringlog::log::create(&mut Blocking::new(&mut io, Pool::new(1 << 20)), dir, ID, 0).unwrap();
+    ringlog::log::create(&mut BlockingFs::new(&mut io, Pool::new(1 << 20)), dir, ID, 0).unwrap();
     let other = catalogue::handle(1, 1);
     server.open_in(&setup, other, dir);
     let full = server.handles[0];

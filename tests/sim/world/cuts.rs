@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::op::OpenHow;
 use ringlog::io::sim::{SECTOR_BYTES, SimIo, World};
 use ringlog::io::{Errno, Op, Tag};
@@ -12,11 +12,11 @@ use super::{CREATE, SEEDS, create, open, outcomes, pool, set, text, together, wo
 
 const SECTOR: usize = SECTOR_BYTES as usize;
 
-fn sync(io: &mut Blocking<SimIo>, dir: &str) {
+fn sync(io: &mut BlockingFs<SimIo>, dir: &str) {
     io.sync_dir(Path::new(dir)).unwrap();
 }
 
-fn rename(io: &mut Blocking<SimIo>, from: &str, to: &str) {
+fn rename(io: &mut BlockingFs<SimIo>, from: &str, to: &str) {
     io.rename(Path::new(from), Path::new(to)).unwrap();
 }
 
@@ -131,7 +131,7 @@ fn a_rename_is_lost_or_whole() {
 
 #[test]
 fn changes_of_one_name_stand_on_each_other() {
-    let flushed = |io: &mut Blocking<SimIo>, path: &str, bytes: &[u8]| {
+    let flushed = |io: &mut BlockingFs<SimIo>, path: &str, bytes: &[u8]| {
         let file = create(io, path, bytes);
         io.fdatasync(file).unwrap();
     };
@@ -258,7 +258,7 @@ fn a_flush_does_not_cover_a_write_in_flight_with_it() {
             let (world, pool) = (world(seed), pool());
             world.write_file_durably("/d/f", "old");
             let mut io = world.engine();
-            let file = open(&mut Blocking::new(&mut io, pool.clone()), "/d/f");
+            let file = open(&mut BlockingFs::new(&mut io, pool.clone()), "/d/f");
             let ops = vec![write_op(&pool, file, 0, b"new"), Op::Fdatasync { file }];
             let write_first = together(&mut io, ops)[0].tag == Tag(0);
             assert_eq!(f(&world), Some("new".into()));
@@ -308,7 +308,7 @@ fn a_failed_flush_shows_once_the_cache_is_dropped_or_passed_by() {
             let world = world(seed);
             world.write_file_durably("/d/f", vec![b'o'; SECTOR]);
             let mut io = world.engine();
-            let mut io = Blocking::new(&mut io, pool());
+            let mut io = BlockingFs::new(&mut io, pool());
             let file = create(&mut io, "/d/f", &[b'n'; SECTOR]);
             io.drop_cache(file).unwrap();
             assert_eq!(world.read_file("/d/f").unwrap()[0], b'n', "dirty pages stay");
@@ -360,7 +360,7 @@ fn a_replaced_file_is_the_old_or_the_new_one_at_every_cut() {
             let mut io = world.engine();
             world.cut_after(cut);
             let replaced =
-                Blocking::new(&mut io, pool()).replace_file(Path::new("/d/f"), b"new one");
+                BlockingFs::new(&mut io, pool()).replace_file(Path::new("/d/f"), b"new one");
             let finished = !world.stopped();
             world.power_cut();
             let left = f(&world).unwrap();

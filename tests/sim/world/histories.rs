@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::sim::{Prng, SimIo, World};
 
 use super::{CREATE, SEEDS, pool, world};
@@ -24,7 +24,7 @@ fn any_path(prng: &mut Prng) -> PathBuf {
 }
 
 /// Makes one random change. One that does not apply, such as removing a missing file, does nothing.
-fn change(io: &mut Blocking<SimIo>, prng: &mut Prng) {
+fn change(io: &mut BlockingFs<SimIo>, prng: &mut Prng) {
     let path = any_path(prng);
     match prng.below(8) {
         0 => drop(io.unlink(&path)),
@@ -45,7 +45,7 @@ fn change(io: &mut Blocking<SimIo>, prng: &mut Prng) {
     }
 }
 
-fn sync_all(world: &World, io: &mut Blocking<SimIo>) {
+fn sync_all(world: &World, io: &mut BlockingFs<SimIo>) {
     for name in world.list("/d") {
         let file = io.open(&Path::new("/d").join(name), CREATE).unwrap();
         io.fdatasync(file).unwrap();
@@ -59,7 +59,7 @@ fn a_synced_history_is_back_to_the_byte() {
     for seed in 0..SEEDS {
         let (world, mut prng) = (world(seed), Prng::new(seed));
         let mut io = world.engine();
-        let mut io = Blocking::new(&mut io, pool());
+        let mut io = BlockingFs::new(&mut io, pool());
         (0..prng.below(30)).for_each(|_| change(&mut io, &mut prng));
         sync_all(&world, &mut io);
         let synced = files(&world);
@@ -79,7 +79,7 @@ fn an_unsynced_history_leaves_nothing_that_was_never_there() {
     for seed in 0..SEEDS / 2 {
         let (world, mut prng) = (world(seed), Prng::new(seed));
         let mut io = world.engine();
-        let mut io = Blocking::new(&mut io, pool());
+        let mut io = BlockingFs::new(&mut io, pool());
         (0..prng.below(20)).for_each(|_| change(&mut io, &mut prng));
         sync_all(&world, &mut io);
         let (mut names, mut lens, mut seen) =

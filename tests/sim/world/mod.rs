@@ -10,11 +10,11 @@ mod trouble;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use ringlog::io::blocking::Blocking;
-use ringlog::io::buffers::{Group, Pool};
+use ringlog::io::blocking::BlockingFs;
+use ringlog::io::buffers::{BufList, Pool};
 use ringlog::io::op::OpenHow;
 use ringlog::io::sim::{SimIo, World};
-use ringlog::io::{Done, FileId, Io, Op, Tag, Wait, WriteHow};
+use ringlog::io::{Completion, FileId, Io, Op, Tag, Wait, WriteHow};
 
 /// Seeds that each search tries. An outcome that none of them shows counts as impossible.
 const SEEDS: u64 = 400;
@@ -34,13 +34,13 @@ fn world(seed: u64) -> World {
 
 /// All results that `look` finds after `act` and a power cut, over many seeds.
 fn outcomes<T: Ord>(
-    act: impl Fn(&World, &mut Blocking<SimIo>),
+    act: impl Fn(&World, &mut BlockingFs<SimIo>),
     look: impl Fn(&World) -> T,
 ) -> BTreeSet<T> {
     let outcome = |seed| {
         let world = world(seed);
         let mut io = world.engine();
-        act(&world, &mut Blocking::new(&mut io, pool()));
+        act(&world, &mut BlockingFs::new(&mut io, pool()));
         world.power_cut();
         look(&world)
     };
@@ -51,11 +51,11 @@ fn set<T: Ord, const N: usize>(items: [T; N]) -> BTreeSet<T> {
     BTreeSet::from(items)
 }
 
-fn open(io: &mut Blocking<SimIo>, path: &str) -> FileId {
+fn open(io: &mut BlockingFs<SimIo>, path: &str) -> FileId {
     io.open(Path::new(path), CREATE).unwrap()
 }
 
-fn create(io: &mut Blocking<SimIo>, path: &str, bytes: &[u8]) -> FileId {
+fn create(io: &mut BlockingFs<SimIo>, path: &str, bytes: &[u8]) -> FileId {
     let file = open(io, path);
     io.write_at(file, 0, bytes).unwrap();
     file
@@ -66,11 +66,11 @@ fn text(bytes: Option<Vec<u8>>) -> Option<String> {
 }
 
 fn write_op(pool: &Pool, file: FileId, pos: u64, bytes: &[u8]) -> Op {
-    Op::Write { file, pos, bufs: Group::of(pool.copied(bytes).unwrap()), how: WriteHow::Plain }
+    Op::Write { file, pos, bufs: BufList::of(pool.copied(bytes).unwrap()), how: WriteHow::Plain }
 }
 
 /// Submits all operations at once and returns their completions in the order in which they arrived.
-fn together(io: &mut SimIo, ops: Vec<Op>) -> Vec<Done> {
+fn together(io: &mut SimIo, ops: Vec<Op>) -> Vec<Completion> {
     let count = ops.len();
     for (i, op) in ops.into_iter().enumerate() {
         io.submit(op, Tag(i as u64)).unwrap();

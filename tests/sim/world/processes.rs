@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::sim::{Order, World};
 use ringlog::io::{Errno, Io, Op, Outcome, Tag, Wait};
 use ringlog::types::Micros;
@@ -17,7 +17,7 @@ fn a_kill_keeps_the_page_cache_and_a_cut_after_it_does_not() {
         let world = world(seed);
         world.write_file_durably("/d/f", "");
         let mut io = world.engine();
-        create(&mut Blocking::new(&mut io, pool()), "/d/f", b"data");
+        create(&mut BlockingFs::new(&mut io, pool()), "/d/f", b"data");
         world.kill();
         assert_eq!(text(world.read_file("/d/f")), Some("data".into()), "seed {seed}");
         world.power_cut();
@@ -33,10 +33,10 @@ fn a_new_process_can_make_durable_what_the_old_one_wrote() {
     for seed in 0..SEEDS / 4 {
         let world = world(seed);
         world.write_file_durably("/d/f", "");
-        create(&mut Blocking::new(&mut world.engine(), pool()), "/d/f", b"data");
+        create(&mut BlockingFs::new(&mut world.engine(), pool()), "/d/f", b"data");
         world.kill();
         let mut io = world.engine();
-        let mut io = Blocking::new(&mut io, pool());
+        let mut io = BlockingFs::new(&mut io, pool());
         let file = open(&mut io, "/d/f");
         io.fdatasync(file).unwrap();
         world.power_cut();
@@ -51,7 +51,7 @@ fn a_write_in_flight_at_a_kill_happened_wholly_partly_or_not() {
             let (world, pool) = (world(seed), pool());
             world.write_file_durably("/d/f", vec![b'o'; 1024]);
             let mut io = world.engine();
-            let file = open(&mut Blocking::new(&mut io, pool.clone()), "/d/f");
+            let file = open(&mut BlockingFs::new(&mut io, pool.clone()), "/d/f");
             io.submit(write_op(&pool, file, 0, &[b'n'; 1024]), Tag(0)).unwrap();
             world.kill();
             assert_eq!(pool.in_use(), 0, "its buffers are free again");
@@ -68,7 +68,7 @@ fn a_rename_and_a_flush_in_flight_at_a_kill_happened_or_not() {
             let world = world(seed);
             world.write_file_durably("/d/f", "");
             let mut io = world.engine();
-            let file = create(&mut Blocking::new(&mut io, pool()), "/d/f", b"x");
+            let file = create(&mut BlockingFs::new(&mut io, pool()), "/d/f", b"x");
             io.submit(Op::Fdatasync { file }, Tag(0)).unwrap();
             io.submit(Op::Rename { from: "/d/f".into(), to: "/d/g".into() }, Tag(1)).unwrap();
             world.kill();
@@ -83,7 +83,7 @@ fn a_rename_and_a_flush_in_flight_at_a_kill_happened_or_not() {
 fn engines_of_a_killed_process_are_dead() {
     let (world, pool) = (world(1), pool());
     let mut old = world.engine();
-    let file = open(&mut Blocking::new(&mut old, pool.clone()), "/d/f");
+    let file = open(&mut BlockingFs::new(&mut old, pool.clone()), "/d/f");
     let addr = old.listen("127.0.0.1:7440".parse().unwrap()).unwrap().1;
     let peer = world.connect(addr);
     world.kill();
@@ -92,7 +92,7 @@ fn engines_of_a_killed_process_are_dead() {
     assert_eq!(old.reap(Wait::Forever, &mut Vec::new()), Err(Errno::EBADF));
     assert!(peer.at_end(), "its sockets closed with it");
     let mut new = world.engine();
-    let stale = Blocking::new(&mut new, pool).len(file);
+    let stale = BlockingFs::new(&mut new, pool).len(file);
     assert_eq!(stale, Err(Errno::EBADF), "no descriptor survives");
     assert_eq!(new.listen(addr).unwrap().1, addr, "the address is free again");
 }
@@ -101,7 +101,7 @@ fn engines_of_a_killed_process_are_dead() {
 fn after_the_last_step_nothing_completes_any_more() {
     let (world, pool) = (world(3), pool());
     let mut io = world.engine();
-    let file = open(&mut Blocking::new(&mut io, pool.clone()), "/d/f");
+    let file = open(&mut BlockingFs::new(&mut io, pool.clone()), "/d/f");
     let before = world.ops();
     world.cut_after(2);
     for i in 0..5 {
@@ -118,14 +118,14 @@ fn after_the_last_step_nothing_completes_any_more() {
     assert_eq!(io.reap(Wait::Forever, &mut done), Err(Errno::ECANCELED));
     world.power_cut();
     assert!(!world.stopped());
-    create(&mut Blocking::new(&mut world.engine(), pool), "/d/g", b"alive");
+    create(&mut BlockingFs::new(&mut world.engine(), pool), "/d/g", b"alive");
 }
 
 #[test]
 fn reads_and_waits_are_no_steps() {
     let world = world(4);
     let mut io = world.engine();
-    let mut io = Blocking::new(&mut io, pool());
+    let mut io = BlockingFs::new(&mut io, pool());
     let file = create(&mut io, "/d/f", b"data");
     io.fdatasync(file).unwrap();
     io.sync_dir(Path::new("/d")).unwrap();
@@ -144,7 +144,7 @@ fn trace(seed: u64) -> String {
     let (world, pool) = (world(seed), pool());
     world.faults(|faults| faults.short_write_per_mille = 300);
     let mut io = world.engine();
-    let file = open(&mut Blocking::new(&mut io, pool.clone()), "/d/f");
+    let file = open(&mut BlockingFs::new(&mut io, pool.clone()), "/d/f");
     let mut trace = String::new();
     for round in 0..5_u64 {
         let mut ops: Vec<Op> =
@@ -172,7 +172,7 @@ fn completions_come_in_the_order_that_was_asked_for() {
         let (world, pool) = (world(seed), pool());
         world.faults(|faults| faults.order = order);
         let mut io = world.engine();
-        let file = open(&mut Blocking::new(&mut io, pool.clone()), "/d/f");
+        let file = open(&mut BlockingFs::new(&mut io, pool.clone()), "/d/f");
         let ops = (0..4).map(|i| write_op(&pool, file, i, b"x")).collect();
         together(&mut io, ops).iter().map(|done| done.tag.0).collect::<Vec<_>>()
     };
@@ -185,13 +185,13 @@ fn completions_come_in_the_order_that_was_asked_for() {
 fn two_engines_share_one_disk_and_one_clock() {
     let world = world(6);
     let (mut one, mut two) = (world.engine(), world.engine());
-    let mut first = Blocking::new(&mut one, pool());
+    let mut first = BlockingFs::new(&mut one, pool());
     let file = create(&mut first, "/d/f", b"from one");
     let after = world.now();
-    let bytes = Blocking::new(&mut two, pool()).read_file(Path::new("/d/f"), 100).unwrap();
+    let bytes = BlockingFs::new(&mut two, pool()).read_file(Path::new("/d/f"), 100).unwrap();
     assert_eq!(text(bytes), Some("from one".into()));
     assert!(one.now() > after && one.now() == two.now());
-    let stranger = Blocking::new(&mut two, pool()).len(file);
+    let stranger = BlockingFs::new(&mut two, pool()).len(file);
     assert_eq!(stranger, Err(Errno::EBADF), "ids are an engine's own");
 }
 
@@ -239,7 +239,7 @@ fn opens_that_find_the_table_full_create_nothing() {
     let world = world(0);
     world.faults(|faults| faults.files_max = 2);
     let mut io = world.engine();
-    let mut io = Blocking::new(&mut io, pool());
+    let mut io = BlockingFs::new(&mut io, pool());
     let first = open(&mut io, "/d/a");
     open(&mut io, "/d/b");
     assert_eq!(io.open(Path::new("/d/c"), CREATE), Err(Errno(libc::EMFILE)));

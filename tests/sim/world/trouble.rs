@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::op::OpenHow;
-use ringlog::io::sim::{Effect, On, Order};
+use ringlog::io::sim::{FaultEffect, On, Order};
 use ringlog::io::{Errno, Io, Op, Outcome, Tag, Wait};
 use ringlog::types::Micros;
 
@@ -20,7 +20,7 @@ fn pattern(len: usize) -> Vec<u8> {
 fn a_write_that_makes_no_progress_is_an_error() {
     let world = world(0);
     let mut io = world.engine();
-    let mut io = Blocking::new(&mut io, pool());
+    let mut io = BlockingFs::new(&mut io, pool());
     let (file, bytes) = (open(&mut io, "/d/f"), pattern(10_000));
     world.faults(|faults| faults.script_writes("/d/f", &[4096, 0]));
     assert_eq!(io.write_at(file, 0, &bytes), Err(Errno::EIO));
@@ -39,10 +39,10 @@ fn short_and_interrupted_transfers_resume_where_they_stopped() {
             faults.eintr_per_mille = 200;
             faults.eagain_per_mille = 200;
             faults.script_writes("/d/f", &[4096, 1]);
-            faults.plan(On::Write, "/d/f", 3, Effect::Fail(Errno::EINTR));
+            faults.plan(On::Write, "/d/f", 3, FaultEffect::Fail(Errno::EINTR));
         });
         let mut io = world.engine();
-        let mut io = Blocking::new(&mut io, pool());
+        let mut io = BlockingFs::new(&mut io, pool());
         let file = create(&mut io, "/d/f", &bytes);
         let mut back = vec![0; bytes.len()];
         assert_eq!(io.read_at(file, 0, &mut back), Ok(bytes.len()), "seed {seed}");
@@ -57,8 +57,8 @@ fn short_and_interrupted_transfers_resume_where_they_stopped() {
 fn writes_completing_in_reverse_are_where_they_belong() {
     let (world, pool) = (world(0), pool());
     let mut io = world.engine();
-    let file = open(&mut Blocking::new(&mut io, pool.clone()), "/d/f");
-    world.faults(|faults| faults.plan(On::Write, "/d/f", 1, Effect::DelayUs(50_000)));
+    let file = open(&mut BlockingFs::new(&mut io, pool.clone()), "/d/f");
+    world.faults(|faults| faults.plan(On::Write, "/d/f", 1, FaultEffect::DelayUs(50_000)));
     let ops =
         vec![write_op(&pool, file, 0, &[b'a'; 4096]), write_op(&pool, file, 4096, &[b'b'; 4096])];
     let ended: Vec<u64> = together(&mut io, ops).iter().map(|done| done.tag.0).collect();
@@ -70,7 +70,7 @@ fn writes_completing_in_reverse_are_where_they_belong() {
 fn a_failed_write_leaves_nothing_and_the_next_one_goes() {
     let world = world(0);
     let mut io = world.engine();
-    let mut io = Blocking::new(&mut io, pool());
+    let mut io = BlockingFs::new(&mut io, pool());
     let (file, other) = (open(&mut io, "/d/f"), open(&mut io, "/d/g"));
     world.faults(|faults| faults.fail_write("/d/f", 2, Errno::EIO));
     io.write_at(file, 0, b"one").unwrap();
@@ -85,7 +85,7 @@ fn a_stalled_flush_holds_nothing_else_up() {
     for order in [Order::Fifo, Order::Shuffled] {
         let (world, pool) = (world(0), pool());
         let mut io = world.engine();
-        let file = create(&mut Blocking::new(&mut io, pool.clone()), "/d/f", b"data");
+        let file = create(&mut BlockingFs::new(&mut io, pool.clone()), "/d/f", b"data");
         world.faults(|faults| {
             faults.order = order;
             faults.stall_fdatasync("/d/f", 1, 2_000_000);
@@ -109,7 +109,7 @@ fn a_stalled_flush_holds_nothing_else_up() {
 fn a_full_disk_fills_up_fails_and_recovers() {
     let world = world(0);
     let mut io = world.engine();
-    let mut io = Blocking::new(&mut io, pool());
+    let mut io = BlockingFs::new(&mut io, pool());
     let file = create(&mut io, "/d/f", &pattern(1000));
     world.faults(|faults| faults.space_bytes = Some(100));
     assert_eq!(io.write_at(file, 500, &pattern(500)), Ok(()), "nothing grows");
@@ -131,7 +131,7 @@ fn a_denied_path_opens_for_nobody() {
     world.write_file_durably("/d/secret/f", "data");
     world.faults(|faults| faults.deny("secret"));
     let mut io = world.engine();
-    let mut io = Blocking::new(&mut io, pool());
+    let mut io = BlockingFs::new(&mut io, pool());
     assert_eq!(io.open(Path::new("/d/secret/f"), OpenHow::default()), Err(Errno::EACCES));
     assert_eq!(io.open(Path::new("/d/secret/g"), CREATE), Err(Errno::EACCES));
     assert_eq!(io.list(Path::new("/d/secret")), Err(Errno::EACCES));
@@ -144,7 +144,7 @@ fn direct_files_want_everything_aligned() {
     let (world, pool) = (world(0), pool());
     let how = OpenHow { direct: true, ..CREATE };
     let mut io = world.engine();
-    let file = Blocking::new(&mut io, pool.clone()).open(Path::new("/d/f"), how).unwrap();
+    let file = BlockingFs::new(&mut io, pool.clone()).open(Path::new("/d/f"), how).unwrap();
     let mut result = |op| together(&mut io, vec![op]).pop().unwrap().result.map(drop);
     assert_eq!(result(write_op(&pool, file, 0, &[1; 1024])), Ok(()));
     assert_eq!(result(write_op(&pool, file, 0, &[1; 1000])), Err(Errno::EINVAL));
@@ -159,9 +159,9 @@ fn direct_files_want_everything_aligned() {
 fn names_that_fail_to_sync_are_told() {
     let world = world(0);
     let mut io = world.engine();
-    let mut io = Blocking::new(&mut io, pool());
+    let mut io = BlockingFs::new(&mut io, pool());
     open(&mut io, "/d/f");
-    world.faults(|faults| faults.plan(On::SyncDir, "/d", 1, Effect::Fail(Errno::EIO)));
+    world.faults(|faults| faults.plan(On::SyncDir, "/d", 1, FaultEffect::Fail(Errno::EIO)));
     assert_eq!(io.sync_dir(Path::new("/d")), Err(Errno::EIO));
     assert_eq!(world.durable_file("/d/f"), None);
     io.sync_dir(Path::new("/d")).unwrap();

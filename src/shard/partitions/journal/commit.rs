@@ -7,9 +7,9 @@ use super::files::{JournalFiles, TRIES_MAX, whole};
 use super::{Slots, linked};
 use crate::format::journal::{BLOCK_BYTES, COMMIT_HEAD_BYTES, ENTRY_HEAD_BYTES};
 use crate::format::journal::{CommitEnd, EntryHead, seal_commit};
-use crate::io::buffers::{Group, Pool, Window};
-use crate::io::{Done, Errno, Op, WriteHow};
-use crate::policy::company::Company;
+use crate::io::buffers::{BufList, Pool, Window};
+use crate::io::{Completion, Errno, Op, WriteHow};
+use crate::policy::group_commit::GroupCommitDelay;
 use crate::types::Micros;
 
 /// A commit has at most this many bytes. Logs that do not fit wait for the next one.
@@ -46,9 +46,9 @@ pub(super) struct Committer {
     tries: u8,
     previous: CommitEnd,
     last: LastCommit,
-    delay: Company,
+    delay: GroupCommitDelay,
     delayed_until: Option<Micros>,
-    spare: Group,
+    spare: BufList,
 }
 
 impl Committer {
@@ -192,7 +192,7 @@ impl Committer {
     pub fn done(
         &mut self,
         slots: &mut Slots,
-        Done { op, result, .. }: Done,
+        Completion { op, result, .. }: Completion,
         changed: &mut Vec<u32>,
         now: Micros,
     ) -> Result<Option<Op>, Errno> {

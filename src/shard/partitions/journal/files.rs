@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 
 use super::JournalConfig;
 use crate::format::journal::{self, BLOCK_BYTES, CommitEnd, DIR_NAME, EXTENSION, GUARD_NAME};
-use crate::io::buffers::{Group, Pool};
+use crate::io::buffers::{BufList, Pool};
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Op, Outcome, WriteHow};
 use crate::throttle::log_seldom;
@@ -396,6 +396,6 @@ pub(super) fn whole(op: &Op, result: Result<Outcome, Errno>) -> Result<Outcome, 
 }
 
 fn write_header(file: FileId, salt: u64, pool: &Pool) -> Op {
-    let bufs = Group::of(pool.copied_past_bound(&journal::header_block(salt)));
+    let bufs = BufList::of(pool.copied_past_bound(&journal::header_block(salt)));
     Op::Write { file, pos: 0, bufs, how: WriteHow::Durable }
 }

@@ -20,7 +20,7 @@ use std::collections::VecDeque;
 
 use super::open_partition::OpenPartition;
 use crate::format::journal::{FILE_BYTES_MAX, PartitionKey};
-use crate::io::{Done, Errno, Io};
+use crate::io::{Completion, Errno, Io};
 use crate::log::{JournalMode, Partition};
 use crate::shard::catalogue::Catalogue;
 use crate::shard::context::Context;
@@ -243,7 +243,7 @@ impl Journals {
         cx: &mut Context<'_, I>,
         slots: &mut Slots,
         index: u16,
-        done: Done,
+        done: Completion,
     ) {
         let journal = &mut self.journals[usize::from(index)];
         match journal.committer.done(slots, done, &mut self.changed, cx.events.now()) {
@@ -253,7 +253,7 @@ impl Journals {
         }
     }
 
-    pub fn file_done<I: Io>(&mut self, cx: &mut Context<'_, I>, index: u16, done: Done) {
+    pub fn file_done<I: Io>(&mut self, cx: &mut Context<'_, I>, index: u16, done: Completion) {
         let journal = &mut self.journals[usize::from(index)];
         if let Err(errno) = journal.files.done(done.op, done.result, cx.events.now()) {
             journal.fail(cx, errno);

@@ -8,7 +8,7 @@ use ringlog::format::checkpoint::EpochCache;
 use ringlog::format::cut_name::{CutFile, CutReason};
 use ringlog::format::index::TimeEntry;
 use ringlog::io::Errno;
-use ringlog::io::sim::{Effect, On};
+use ringlog::io::sim::{FaultEffect, On};
 use ringlog::log::{AppendError, Fault, Located, LogConfig, OpenParams, PartitionState};
 use ringlog::types::AckLevel;
 
@@ -223,7 +223,7 @@ fn nothing_before_the_segment_of_the_recovery_point_is_read() {
     world.kill();
     world.faults(|faults| {
         for name in sealed {
-            faults.plan(On::Read, name, 1, Effect::Fail(Errno::EIO));
+            faults.plan(On::Read, name, 1, FaultEffect::Fail(Errno::EIO));
         }
     });
     let (driver, told) = capture(tracing::Level::DEBUG, || Driver::start(&world, config.clone()));
@@ -245,7 +245,7 @@ fn nothing_before_the_segment_of_the_recovery_point_is_read() {
     world.faults(|faults| {
         *faults = Default::default();
         for name in sealed.iter().filter(|name| **name != sealed[4]) {
-            faults.plan(On::Read, name, 1, Effect::Fail(Errno::EIO));
+            faults.plan(On::Read, name, 1, FaultEffect::Fail(Errno::EIO));
         }
     });
     let driver = Driver::start(&world, config).unwrap();

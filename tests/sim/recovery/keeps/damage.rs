@@ -3,7 +3,7 @@
 
 use ringlog::format::batch::{Codec, assign};
 use ringlog::format::damage;
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
 use ringlog::log::{Located, LogConfig, OpenParams};
 use ringlog::types::AckLevel;
@@ -240,7 +240,7 @@ fn readers_are_told_of_a_missing_segment() {
     let (gone, next) = (bases.remove(2), bases[2]);
     let kept = world.read_file(file(gone, "log")).unwrap();
     let mut io = world.engine();
-    let mut b = Blocking::new(&mut io, Pool::new(1 << 20));
+    let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
     b.unlink(&file(gone, "log")).unwrap();
     b.sync_dir(&log_dir()).unwrap();
     for clean in [true, false, true] {

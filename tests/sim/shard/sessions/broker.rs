@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::{SyncSender, sync_channel};
 
-use ringlog::compaction::filter::Rules;
-use ringlog::compaction::{self, Error, Host, Job, NewSegment, OldSegment};
+use ringlog::compaction::filter::FilterRules;
+use ringlog::compaction::{self, CompactionJob, Error, NewSegment, OldSegment, PassHost};
 use ringlog::format::batch::Codec;
 use ringlog::format::builder::BatchBuilder;
 use ringlog::format::index::IndexLimits;
 use ringlog::format::name::{FileKind, file_name};
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
 use ringlog::io::sim::SimIo;
 use ringlog::log::Visibility;
@@ -75,7 +75,7 @@ impl Broker {
         let (index, marks) = (entry.partitions.len() as u32, Arc::default());
         let dir = dir_of(handle, topic, index as i32);
         let mut io = self.served.world.engine();
-        let blocking = &mut Blocking::new(&mut io, Pool::new(1 << 20));
+        let blocking = &mut BlockingFs::new(&mut io, Pool::new(1 << 20));
         blocking.create_dir(dir.parent().unwrap()).unwrap();
         ringlog::log::create(blocking, &dir, uuid::Uuid::from_bytes(entry.id), 0).unwrap();
         if let Some(batches) = batches {
@@ -194,7 +194,7 @@ impl Broker {
         let handle = self.partition(key).handle;
         let dir = dir_of(handle, key.topic, key.index);
         let mut io = self.served.world.engine();
-        let blocking = &mut Blocking::new(&mut io, Pool::new(16 << 20));
+        let blocking = &mut BlockingFs::new(&mut io, Pool::new(16 << 20));
         let mut cleaner = Cleaner { served: &mut self.served, handle, dir: &dir };
         let look = |to| CompactionOrder::Look { wants_producers: false, to };
         let log = cleaner.ask(look).or_else(|| cleaner.ask(look));
@@ -208,11 +208,11 @@ impl Broker {
             index_len: 0,
             time_index_len: 0,
         });
-        let job = Job {
+        let job = CompactionJob {
             dir: &dir,
             segments: &segments.collect::<Vec<_>>(),
             first_dirty: log.ends.start,
-            rules: Rules { now_ms: 2_000, delete_retention_ms: 0, end: log.ends.growing },
+            rules: FilterRules { now_ms: 2_000, delete_retention_ms: 0, end: log.ends.growing },
             producers: &HashMap::new(),
             segment_bytes: 1 << 20,
             index_limits: IndexLimits { interval_bytes: 4096, index_bytes_max: 1 << 20 },
@@ -248,24 +248,24 @@ impl Cleaner<'_> {
     }
 }
 
-impl Host<SimIo> for Cleaner<'_> {
-    fn moved(&mut self, _: &mut Blocking<'_, SimIo>, _: u64) -> Result<(), Error> {
+impl PassHost<SimIo> for Cleaner<'_> {
+    fn moved(&mut self, _: &mut BlockingFs<'_, SimIo>, _: u64) -> Result<(), Error> {
         Ok(())
     }
 
     fn exchange(
         &mut self,
-        blocking: &mut Blocking<'_, SimIo>,
+        blocking: &mut BlockingFs<'_, SimIo>,
         old: &[OldSegment],
         new: &[NewSegment],
     ) -> Result<(), Error> {
         if self.ask(|to| CompactionOrder::Hold { old: old.to_vec(), to }) != Some(true) {
-            return compaction::undo(blocking, self.dir).and(Err(Error::Changed));
+            return compaction::roll_back(blocking, self.dir).and(Err(Error::Changed));
         }
         compaction::commit(blocking, self.dir, new).unwrap();
         let exchange = |to| CompactionOrder::Exchange { old: old.to_vec(), new: new.to_vec(), to };
         assert_eq!(self.ask(exchange), Some(true));
-        compaction::settle(blocking, self.dir, old, new).unwrap();
+        compaction::finish_swap(blocking, self.dir, old, new).unwrap();
         self.order(CompactionOrder::Release { are_named: true });
         Ok(())
     }

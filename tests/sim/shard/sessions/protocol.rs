@@ -1,7 +1,7 @@
 //! Tests of a session's responses: their contents, their timing and their errors.
 
 use ringlog::io::Errno;
-use ringlog::io::sim::{Effect, On};
+use ringlog::io::sim::{FaultEffect, On};
 use ringlog::shard::catalogue::STATE_NAMES;
 use ringlog::shard::mailbox::ToShard;
 use ringlog::types::Micros;
@@ -165,7 +165,7 @@ fn records_that_arrive_while_a_later_partition_is_read_from_disk_end_the_wait() 
         broker.append(keys[1], 10);
         broker.served.world.faults(|faults| {
             faults.is_resident = false;
-            faults.plan(On::Read, "t-1", 1, Effect::DelayUs(170_000));
+            faults.plan(On::Read, "t-1", 1, FaultEffect::DelayUs(170_000));
         });
         let mut consumer = Consumer::new(&mut broker, BY_ID, &keys);
         (consumer.template.session_epoch, consumer.template.min_bytes) = (epoch, 1_000);
@@ -269,7 +269,7 @@ fn records_of_a_response_that_a_failed_read_emptied_come_with_the_next() {
     keys.iter().for_each(|key| broker.append(*key, 10));
     broker.served.world.faults(|faults| {
         faults.is_resident = false;
-        faults.plan(On::Read, "t-1", 1, Effect::Fail(Errno::EIO));
+        faults.plan(On::Read, "t-1", 1, FaultEffect::Fail(Errno::EIO));
     });
     let reply = consumer.fetch(&mut broker);
     assert_eq!(reply.errors(), [(0, Code::NONE), (1, Code::KAFKA_STORAGE_ERROR)]);
@@ -280,7 +280,7 @@ fn records_of_a_response_that_a_failed_read_emptied_come_with_the_next() {
 fn a_waiting_fetch_follows_a_read_only_partition_that_is_opened_again() {
     let (mut broker, _) = broker_with(0);
     // The first write creates the log, and the second is that of recovery.
-    let no_space = Effect::Fail(Errno::ENOSPC);
+    let no_space = FaultEffect::Fail(Errno::ENOSPC);
     broker.served.world.faults(|faults| faults.plan(On::Write, "leader-epoch", 2, no_space));
     let key = broker.add_partition_with("t", log_with_transactions());
     let state = |broker: &Broker| STATE_NAMES[broker.partition(key).marks.now().state as usize];
