@@ -78,7 +78,7 @@ pub fn dsync(bench: &Bench<'_>, geometry: Geometry, how: Depth) -> io::Result<Me
         match zeros.map(|thread| thread.join()) {
             None | Some(Ok(Ok(()))) => writes,
             Some(Ok(Err(error))) => Err(error),
-            Some(Err(_)) => Err(io::Error::other("the writer of zeros panicked")),
+            Some(Err(_)) => Err(io::Error::other("the zero-fill thread panicked")),
         }
     })?;
     let window = Window::between(&begin, &Snapshot::take(bench.device));

@@ -291,7 +291,7 @@ impl Client {
         loop {
             let emptied = acks.read(&mut lane.stream, |now, _| {
                 let Some((first, last)) = waiting.pop_front() else {
-                    return Err(io::Error::other("an ack that nobody waits for"));
+                    return Err(io::Error::other("an ack without a request"));
                 };
                 let gap = (last - first) / (records - 1).max(1) as u32;
                 for record in 0..records as u32 {

@@ -41,7 +41,7 @@ impl Cores {
 }
 
 /// The end of the warning about a directory that is in memory or on another machine.
-const NO_DISK: &str = "these figures say nothing about a disk";
+const NO_DISK: &str = "these results say nothing about a disk";
 
 impl Env {
     /// The warning that the directory is not on a disk, if there is one.
@@ -120,8 +120,8 @@ impl Env {
     fn weigh(&mut self, cpus: usize) {
         let virtual_machine = self.facts.get("hypervisor").is_some_and(|it| it.starts_with("yes"));
         if virtual_machine && cpus <= SMALL_CPUS {
-            let text = "a small virtual machine: its figures show how things compare, not how \
-                        fast they are on a server";
+            let text = "a small virtual machine: its results hold for comparisons, not as \
+                        absolute values for a server";
             self.warnings.push(text.to_string());
         }
     }
@@ -156,7 +156,7 @@ impl Env {
         let build = if cfg!(debug_assertions) { "debug" } else { "release" };
         self.put("build", Some(build.to_string()));
         if cfg!(debug_assertions) {
-            self.warnings.push("debug build: the figures say nothing about a release".to_string());
+            self.warnings.push("debug build: the results say nothing about a release".to_string());
         }
     }
 

@@ -60,7 +60,7 @@ pub struct Checksum {
 }
 
 pub fn main(flags: &Checksum) -> Result<(), String> {
-    let cores = sys::allowed_cpus().map_err(|error| format!("processors: {error}"))?;
+    let cores = sys::allowed_cpus().map_err(|error| format!("CPU affinity: {error}"))?;
     if let Some(core) = Cores::choose(&cores).server {
         sys::pin_to(core).map_err(|error| format!("pinning to {core}: {error}"))?;
     }
@@ -163,7 +163,7 @@ fn render(report: &Report<'_>) -> String {
         ]);
     }
     format!(
-        "{}\n{} rounds a crate and size; ticks of the time-stamp counter\n{table}",
+        "{}\n{} rounds per crate and size; ticks of the time-stamp counter\n{table}",
         report.processor, report.settings.rounds
     )
 }

@@ -63,7 +63,7 @@ pub struct Receive {
 }
 
 pub fn main(flags: &Receive) -> Result<(), String> {
-    let allowed = sys::allowed_cpus().map_err(|error| format!("processors: {error}"))?;
+    let allowed = sys::allowed_cpus().map_err(|error| format!("CPU affinity: {error}"))?;
     let cores = Cores::choose(&allowed);
     let mut rows = Vec::new();
     for bytes in SIZES {
@@ -151,7 +151,7 @@ fn render(report: &Report<'_>) -> String {
         ]);
     }
     format!(
-        "CPU of the receiving thread a request; {} connections, one in flight on each; {} rounds\n\
+        "Receiver's CPU time per request; {} connections, one in flight on each; {} rounds\n\
          {table}",
         report.connections, report.settings.rounds
     )

@@ -49,7 +49,7 @@ pub fn reserve(dir: &Path) -> Result<(), String> {
     let made = dir.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::create_dir(dir));
     made.map_err(|error| match error.kind() {
         io::ErrorKind::AlreadyExists => format!(
-            "--out {}: it exists already. Results are never overwritten: name a new folder",
+            "--out {}: it exists already. Results are never overwritten: name a new directory",
             dir.display()
         ),
         _ => format!("--out {}: {error}", dir.display()),
@@ -72,7 +72,7 @@ pub fn begin_or_go_on(dir: &Path, cases: &[Case], has_search: bool) -> Result<Ve
     let has_search = has_search && turns.first().is_some_and(|turn| turn.row.pass == SEARCH_BLOCK);
     match turns.iter().find(|turn| !has_search && !cases.contains(&turn.case)) {
         Some(other) => Err(format!(
-            "--out {}: the folder has rows of another experiment ('{}')",
+            "--out {}: the directory has rows of another experiment ('{}')",
             dir.display(),
             other.case.name
         )),

@@ -19,7 +19,7 @@ const STEAL_PERCENT: f64 = 4.0;
 const FLUSH_MOVED: f64 = 0.3;
 
 const LEGEND: [&str; 2] = [
-    "k/s and MB/s: thousands of records and megabytes a second, as medians of the n trials. p50, \
+    "k/s and MB/s: thousands of records and megabytes per second, as medians of the n trials. p50, \
      p99 and max: latencies in ms, of all trials together, host stalls included. They count from \
      the moment a record was due, or without a rate from when it was sent. !: no trial could be \
      measured.",

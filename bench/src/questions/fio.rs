@@ -23,7 +23,7 @@ const SECTOR: usize = 4096;
 /// Prints one line for each job, or a single line if fio is not installed.
 pub fn beside(bytes: usize, common: &Common) -> Result<(), String> {
     if Command::new("fio").arg("--version").output().is_err() {
-        remark!("fio        is not installed, so there are no figures to check with");
+        remark!("fio        is not installed, so the results are not cross-checked");
         return Ok(());
     }
     in_folder(common.dir.as_deref(), common.keep, |dir| {

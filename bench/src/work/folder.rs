@@ -60,14 +60,14 @@ fn check(dir: &Path) -> Result<(), String> {
     }
     match dir.is_dir() {
         true => Ok(()),
-        false => Err(format!("--dir {}: this is not a folder", dir.display())),
+        false => Err(format!("--dir {}: this is not a directory", dir.display())),
     }
 }
 
 fn check_name(dir: &Path, above: &Path, missing: &Path) -> Result<(), String> {
     let name = missing.file_name().unwrap_or_default().to_string_lossy();
     let said =
-        |tip: String| Err(format!("--dir {}: there is no such folder; {tip}", dir.display()));
+        |tip: String| Err(format!("--dir {}: there is no such directory; {tip}", dir.display()));
     let beside =
         std::fs::read_dir(above).map_err(|error| format!("{}: {error}", above.display()))?;
     let folders = beside.flatten().filter(|found| found.path().is_dir());
@@ -79,9 +79,9 @@ fn check_name(dir: &Path, above: &Path, missing: &Path) -> Result<(), String> {
     }
     let mounts = std::fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
     match holds_mounts(&mounts, above) {
-        true => {
-            said("disks are mounted next to it, so mount yours or create the folder first".into())
-        }
+        true => said(
+            "disks are mounted next to it, so mount yours or create the directory first".into(),
+        ),
         false => Ok(()),
     }
 }
@@ -111,7 +111,7 @@ mod tests {
         assert_eq!(tried("fast-disk/below"), Ok(()));
         assert!(tried("fsat-disk").unwrap_err().contains("did you mean"));
         assert!(tried("fast-dsk/below").unwrap_err().contains("fast-disk"));
-        assert!(tried("file").unwrap_err().contains("not a folder"));
+        assert!(tried("file").unwrap_err().contains("not a directory"));
     }
 
     #[test]

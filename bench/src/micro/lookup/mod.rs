@@ -313,9 +313,9 @@ fn table(report: &Report<'_>) -> String {
     }
     push_wrapped(
         &mut out,
-        "A first impression from a single pass. One thread does one lookup after another, with \
+        "A screening of a single pass. One thread does one lookup after another, with \
          plain system calls. hot: the files are in the page cache. cold: they were dropped from it \
-         before each lookup. first: the log was also opened anew, so its indexes are read, too. \
+         before each lookup. first: the log was also reopened, so its indexes are read, too. \
          KiB: bytes that a lookup asked for. dev KiB: bytes that the device read for it, \
          read-ahead included.",
         "",

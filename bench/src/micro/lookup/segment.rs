@@ -97,7 +97,10 @@ impl Segment {
 
     fn append(&mut self, batch: &[u8]) -> io::Result<()> {
         loop {
-            let bytes = self.pool.copied(batch).ok_or_else(|| other("no room for a batch"))?;
+            let bytes = self
+                .pool
+                .copied(batch)
+                .ok_or_else(|| other("the buffer pool is too small for a batch"))?;
             let batches = AppendBatches::from_headers(bytes).map_err(other)?;
             let (now, wall) = (self.io.now(), self.io.wall_ms());
             let taken = self.log.append(batches, AckLevel::None, Waiter(0), now, wall);
@@ -195,7 +198,9 @@ impl Segment {
     }
 
     fn window(&self, max: u32) -> io::Result<Window> {
-        self.pool.window(max as usize).ok_or_else(|| other("no room for a read"))
+        self.pool
+            .window(max as usize)
+            .ok_or_else(|| other("the buffer pool is too small for a read"))
     }
 
     fn read(&mut self, op: Op, reads: &mut Reads) -> io::Result<Window> {

@@ -180,7 +180,7 @@ fn caption(curves: &Curves, size: Size, unit: f64) -> String {
     let text = match curves.scale {
         Scale::Percentiles if size == NARROW => "of the records take longer",
         Scale::Percentiles => "of the records take longer than the line shows",
-        Scale::Rates => "records a second",
+        Scale::Rates => "records per second",
         Scale::Shards => "shards",
         Scale::Seconds => "seconds",
     };

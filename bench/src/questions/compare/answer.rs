@@ -72,7 +72,7 @@ pub fn answer(flags: &Compare, sides: &[Side; 2], survey: &Survey<'_>) -> Answer
     let curves = curves(flags, [&sides[best], &sides[1 - best]], trials);
     Answer {
         asked: format!(
-            "{} records/s of {} bytes, {} a request, {} connections; then at full load.",
+            "{} records/s of {} bytes, {} per request, {} connections; then at full load.",
             thousands(flags.rate as i64),
             String::from(flags.record),
             flags.batch,
@@ -144,7 +144,7 @@ fn curves(flags: &Compare, sides: [&Loads; 2], trials: Evidence<'_>) -> Curves {
     Curves {
         name: "latency".into(),
         title: "Latency until the ack, by percentile".into(),
-        note: format!("{} records a second.", thousands(flags.rate as i64)),
+        note: format!("{} records/s.", thousands(flags.rate as i64)),
         spoken: "Latency by percentile, with a line for each side.".into(),
         up: "milliseconds until the ack".into(),
         scale: Scale::Percentiles,

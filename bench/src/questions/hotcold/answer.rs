@@ -65,9 +65,7 @@ impl Results<'_> {
             Sentence::new("To use it ('cached' is the default)", command)
         };
         Answer {
-            asked: format!(
-                "Records of 1 KiB; the live consumer gets 10,000 a second. {DOUBT_LEGEND}"
-            ),
+            asked: format!("Records of 1 KiB; the live consumer gets 10,000/s. {DOUBT_LEGEND}"),
             sentences,
             table: self.table(best),
             next: best.map(command).into_iter().collect(),
@@ -184,7 +182,7 @@ impl Results<'_> {
         all.push(Picture::Curves(Curves {
             name: "latency".into(),
             title: "Latency of a live consumer by percentile".into(),
-            note: "10,000 records a second, ten a request; a cold reader takes at most 400 MiB/s."
+            note: "10,000 records/s, ten per request; a cold reader takes at most 400 MiB/s."
                 .into(),
             spoken: "Latency of a live consumer by percentile.".into(),
             up: "milliseconds until the consumer has the record".into(),

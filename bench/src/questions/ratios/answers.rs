@@ -252,7 +252,7 @@ fn why_none(question: &Question, own: &[&Row], bounds: &[&Row]) -> String {
         _ if matches!(question.against, Against::Records(..)) => {
             "the device does not allow it".to_string()
         }
-        _ => "no block has both figures: too few samples".to_string(),
+        _ => "no block has both values: too few samples".to_string(),
     }
 }
 

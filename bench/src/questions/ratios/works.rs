@@ -9,14 +9,14 @@ use crate::work::task::{Case, Task};
 pub const WORKS: [(&str, &str); 11] = [
     ("os", "buffered produce, 1 KiB records in 64 KiB batches, 1 connection x 16 in flight"),
     ("durable", "the same records, acked when they are durable"),
-    ("small", "durable, 100-byte records, one a request, 64 connections x 16 in flight"),
+    ("small", "durable, 100-byte records, one per request, 64 connections x 16 in flight"),
     ("single", "durable, one request of 1 KiB at a time: p50"),
     ("prealloc", "group on pre-written segments, 1 KiB batches: p50 against segments that grow"),
     ("hot", "fetch of what is in memory, 1 MiB at a time, 2 connections"),
     ("cold", "sequential fetch from the device"),
     ("tail", "p99 of a live consumer while another one reads cold"),
     ("fair", "p99 of a live consumer while another connection floods the shard"),
-    ("partitions", "1,000 partitions in turn, group, 1 KiB batches"),
+    ("partitions", "1,000 partitions round-robin, group, 1 KiB batches"),
     ("cpu", "CPU time of the server for each GB that is produced (os) or fetched (hot)"),
 ];
 

@@ -13,10 +13,10 @@ pub fn all(map: &Map, found: &[Found]) -> Vec<Picture> {
     let rates = Squares {
         title: match standings(found, |one| one.rate) {
             Some([more, fewer, _]) => format!(
-                "Requests a second: io_uring takes more than plain system calls in {more} shapes, \
+                "Requests/s: io_uring takes more than plain system calls in {more} shapes, \
                  and fewer in {fewer}"
             ),
-            None => "Requests a second".into(),
+            None => "Requests/s".into(),
         },
         note: "Ratios are the throughput of io_uring to that of plain system calls; blue is more, \
                orange less. A frame marks a rate far below its neighbours. '+': the client was \

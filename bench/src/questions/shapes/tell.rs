@@ -31,7 +31,7 @@ pub fn tell(map: &Map, survey: &Survey<'_>) -> Told {
         ],
     };
     let answer = Answer {
-        asked: "The table has requests a second, a row for each number of connections x requests \
+        asked: "The table has requests/s, a row for each number of connections x requests \
                 in flight on each. '<': at most 0.91x the throughput of plain system calls. '!': \
                 a fifth or more below what the neighbours let one expect. '+': the client was the \
                 limit."
@@ -75,7 +75,7 @@ fn rates(found: &[Found]) -> Sentence {
     let rates = found.iter().filter_map(Found::main).map(|side| side.requests_per_s);
     let (low, high) = (rates.clone().fold(f64::INFINITY, f64::min), rates.fold(0.0, f64::max));
     let lead = format!(
-        "The server takes from {} to {} requests a second, by the shape of the load",
+        "The server takes from {} to {} requests/s, by the shape of the load",
         spoken(low),
         spoken(high)
     );
@@ -225,7 +225,7 @@ fn table(map: &Map, found: &[Found]) -> Table {
         }
     };
     Table {
-        title: "Requests a second, by the size of a request".into(),
+        title: "Requests/s, by the size of a request".into(),
         of: "load".into(),
         columns: sizes.iter().map(column).collect(),
         entries: map.rows().into_iter().map(entry).collect(),
