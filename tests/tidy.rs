@@ -86,42 +86,42 @@ const CLIENT_LAYERS: &[(&str, &[&str])] = &[
 
 /// The same for the benchmark, from its system calls to its command line.
 const BENCH_LAYERS: &[(&str, &[&str])] = &[
-    ("remark", &[]),
-    ("dice", &[]),
-    ("sys", &["dice"]),
+    ("stderr", &[]),
+    ("sys", &[]),
     ("text", &[]),
     ("units", &[]),
-    ("stats", &["dice"]),
+    ("stats", &[]),
     ("machine", &["sys", "text", "stats"]),
-    ("figures", &["stats", "machine"]),
-    ("load", &["sys", "dice", "text", "machine", "figures"]),
-    ("ceiling", &["sys", "machine", "figures", "load"]),
-    ("served", &["sys", "machine", "figures", "load", "ceiling"]),
-    ("work", &["sys", "text", "units", "machine", "figures", "load", "ceiling", "served"]),
-    ("turns", &["sys", "dice", "stats", "figures", "work"]),
-    ("answer", &["text", "stats", "machine", "turns"]),
-    ("output", &["text", "stats", "machine", "figures", "work", "turns", "answer"]),
+    ("metrics", &["stats", "machine"]),
+    ("load", &["sys", "text", "machine", "metrics"]),
+    ("ceiling", &["sys", "machine", "metrics", "load"]),
+    ("server", &["sys", "machine", "metrics", "load"]),
+    ("drivers", &["sys", "machine", "metrics", "load", "ceiling", "server"]),
     (
-        "questions",
+        "harness",
+        &["sys", "text", "units", "machine", "metrics", "load", "ceiling", "server", "drivers"],
+    ),
+    ("trials", &["sys", "stats", "metrics", "harness"]),
+    ("report", &["text", "stats", "machine", "trials"]),
+    ("output", &["text", "stats", "machine", "metrics", "harness", "trials", "report"]),
+    (
+        "commands",
         &[
-            "sys", "text", "units", "stats", "machine", "figures", "load", "served", "work",
-            "turns", "answer", "output",
+            "sys", "text", "units", "stats", "machine", "metrics", "load", "server", "harness",
+            "trials", "report", "output",
         ],
     ),
     (
         "micro",
-        &[
-            "sys", "dice", "text", "units", "stats", "machine", "figures", "served", "work",
-            "output",
-        ],
+        &["sys", "text", "units", "stats", "machine", "metrics", "drivers", "harness", "output"],
     ),
-    ("cli", &["ceiling", "served", "work", "questions", "micro"]),
+    ("cli", &["ceiling", "server", "harness", "commands", "micro"]),
     ("main", &[]),
 ];
 
 /// Files outside `src/io/` that may hold `unsafe`, each for a reason stated in its header.
 const UNSAFE_ELSEWHERE: &[&str] = &[
-    "bench/src/sys.rs",
+    "bench/src/sys/mod.rs",
     "bench/src/sys/process.rs",
     "bench/src/sys/receive.rs",
     "tests/support/confine.rs",

@@ -4,27 +4,27 @@ use clap::parser::ValueSource;
 use clap::{ArgMatches, CommandFactory, Parser, Subcommand};
 use ringlog::cli::help::{Group, grouped};
 
-use crate::ceiling::tokio::Loop;
-use crate::micro::checksum::Checksum;
-use crate::micro::lookup::Lookup;
-use crate::micro::receive::Receive;
-use crate::questions::ceiling::Ceilings;
-use crate::questions::compare::Compare;
-use crate::questions::flags::Set;
-use crate::questions::flush::Flush;
-use crate::questions::quick::Quick;
-use crate::questions::ratios::Ratios;
-use crate::questions::report::Report;
-use crate::questions::run::{One, Run};
-use crate::questions::selfcheck::Selfcheck;
-use crate::served::server::Serve;
-use crate::work::task;
+use crate::ceiling::tokio::TokioServerArgs;
+use crate::commands::ceiling::CeilingArgs;
+use crate::commands::compare::CompareArgs;
+use crate::commands::flags::ExperimentArgs;
+use crate::commands::flush::FlushArgs;
+use crate::commands::quick::QuickArgs;
+use crate::commands::ratios::RatiosArgs;
+use crate::commands::report::ReportArgs;
+use crate::commands::run::{LoadArgs, RunArgs};
+use crate::commands::selfcheck::SelfcheckArgs;
+use crate::harness::workload;
+use crate::micro::checksum::ChecksumArgs;
+use crate::micro::lookup::LookupArgs;
+use crate::micro::receive::ReceiveArgs;
+use crate::server::process::ChildServerArgs;
 
 #[derive(Parser)]
 #[command(name = "ringlog-bench", version, args_override_self = true)]
 /// Measure what your disk can do, which flush policy to use, what cold reads cost, and whether a
 /// change made ringlog faster, each within a minute
-pub struct Cli {
+pub struct BenchCli {
     #[command(subcommand)]
     pub command: Command,
 }
@@ -36,7 +36,7 @@ pub enum Command {
         after_help = "Examples:\n  ringlog-bench quick\n  ringlog-bench quick --dir /mnt/nvme \
                             --json > quick.json"
     )]
-    Quick(Quick),
+    Quick(QuickArgs),
     /// Find the flush policy for your rate, your p99, and the loss that you accept
     #[command(
         after_help = "Examples:\n  ringlog-bench flush --rate 50000 --p99 5ms\n  ringlog-bench \
@@ -44,18 +44,18 @@ pub enum Command {
                             ringlog-bench flush --arm \"mine=--flush group:100us --io direct\" \
                             --arm \"os=--flush os\""
     )]
-    Flush(Box<Flush>),
+    Flush(Box<FlushArgs>),
     /// Measure what cold reads cost, which other work they slow down, and how long catching up
     /// takes
     #[command(after_help = "Examples:\n  ringlog-bench hotcold\n  ringlog-bench hotcold --dir \
                             /mnt/nvme --out results/hotcold")]
-    Hotcold(Box<Set>),
+    Hotcold(Box<ExperimentArgs>),
     /// Find out which of two is faster: builds, server flags, or running servers
     #[command(after_help = "Examples:\n  ringlog-bench compare old=./ringlog-0.1 \
                             new=target/release/ringlog\n  ringlog-bench compare \"--flush group\" \
                             \"--flush each\"\n  ringlog-bench compare --server db1:7440 --server \
                             db2:7440\n  ringlog-bench compare db1:7440 kafka:db1:9092")]
-    Compare(Box<Compare>),
+    Compare(Box<CompareArgs>),
     /// Run an experiment from a file, or a built-in one
     #[command(after_help = "Examples:\n  ringlog-bench run --list\n  ringlog-bench run control \
                             --budget 5min --out results/control\n  ringlog-bench run shapes \
@@ -76,68 +76,68 @@ pub enum Command {
                             = \"produce\"\n  [[row]]\n  name = \"zstd\"\n  work = \
                             \"produce\"\n  codec = \"zstd\"\n  compressible = 70\n  against \
                             = \"plain\"")]
-    Run(Box<Run>),
+    Run(Box<RunArgs>),
     /// Compare ringlog with minimal programs that do the same work, and check its targets
     #[command(
         after_help = "Examples:\n  ringlog-bench ratios --list\n  ringlog-bench ratios --works \
                             os,hot\n  ringlog-bench ratios --dir /mnt/nvme --budget 20min --out \
                             results/ratios"
     )]
-    Ratios(Ratios),
+    Ratios(RatiosArgs),
     /// Append records at a given rate (open loop), or as many as the server takes (closed loop)
     #[command(after_help = "Examples:\n  ringlog-bench produce --rate 50000 --record 100-2000\n  \
                             ringlog-bench produce --server db1:7440 --topic-config \
                             flush.policy=group --seconds 60")]
-    Produce(Box<One<task::Produce>>),
+    Produce(Box<LoadArgs<workload::ProduceWorkload>>),
     /// Read a log from its start, hot (cached) or cold (from the disk)
     #[command(after_help = "Examples:\n  ringlog-bench fetch --cold --log 8GiB --flags \
                             \"--fetch-path splice\"")]
-    Fetch(Box<One<task::Fetch>>),
+    Fetch(Box<LoadArgs<workload::FetchWorkload>>),
     /// Produce records at a given rate and measure the time until a consumer has them
     #[command(after_help = "Examples:\n  ringlog-bench endtoend --rate 20000\n  ringlog-bench \
                             endtoend --beside cold-reader\n  ringlog-bench endtoend --beside \
                             partitions --pace 1MiB\n  ringlog-bench endtoend --behind 512MiB \
                             --cold")]
-    Endtoend(Box<One<task::Endtoend>>),
+    Endtoend(Box<LoadArgs<workload::EndToEndWorkload>>),
     /// Measure how long a killed server takes until it serves again
-    Restart(Box<One<task::Restart>>),
+    Restart(Box<LoadArgs<workload::RestartWorkload>>),
     /// Run the same load for 15 minutes, to see whether the throughput is sustained
     #[command(after_help = "Examples:\n  ringlog-bench soak --rate 20000\n  ringlog-bench soak \
                             --seconds 3600 --rate 50000 --out results/soak")]
-    Soak(Box<One<task::Produce>>),
+    Soak(Box<LoadArgs<workload::ProduceWorkload>>),
     /// Measure the ceilings of disk, page cache and loopback for a given record size, also with fio
     /// if it is installed
     #[command(after_help = "Examples:\n  ringlog-bench ceiling --record 100\n  ringlog-bench \
                             ceiling --batch 63 --connections 1 --window 16")]
-    Ceiling(Box<One<Ceilings>>),
+    Ceiling(Box<LoadArgs<CeilingArgs>>),
     /// Measure the smallest difference that the benchmark can detect on this machine
     #[command(after_help = "Examples:\n  ringlog-bench selfcheck")]
-    Selfcheck(Selfcheck),
+    Selfcheck(SelfcheckArgs),
     /// Rebuild the HTML page of a result, or make one page for several results
     #[command(after_help = "Examples:\n  ringlog-bench report results/flush\n  ringlog-bench \
                             report old new --out both.html")]
-    Report(Report),
+    Report(ReportArgs),
     /// Measure how long it takes to find an offset or a time in a large segment
     #[command(after_help = "Examples:\n  ringlog-bench lookup\n  ringlog-bench lookup --dir \
                             /mnt/nvme --segment 256MiB --json > lookup.json")]
-    Lookup(Lookup),
+    Lookup(LookupArgs),
     /// Compare two crates that compute the CRC-32C of a batch on this CPU
     #[command(after_help = "Examples:\n  ringlog-bench checksum\n  ringlog-bench checksum \
                             --rounds 11 --json > checksum.json")]
-    Checksum(Checksum),
+    Checksum(ChecksumArgs),
     /// Compare single-shot and multishot receives with io_uring for small requests
     #[command(after_help = "Examples:\n  ringlog-bench receive\n  ringlog-bench receive \
                             --rounds 9 --json > receive.json")]
-    Receive(Receive),
+    Receive(ReceiveArgs),
     /// Print the manual page
     #[command(after_help = "Examples:\n  ringlog-bench man | man -l -")]
     Man,
     /// The server under test, which the benchmark starts itself
     #[command(name = "__serve", hide = true)]
-    Serve(Box<Serve>),
+    Serve(Box<ChildServerArgs>),
     /// The baseline server on tokio-uring, which the benchmark starts itself
     #[command(name = "__loop", hide = true)]
-    Loop(Loop),
+    Loop(TokioServerArgs),
 }
 
 /// The commands as `--help` groups them.
@@ -151,7 +151,7 @@ const GROUPS: &[Group] = &[
 
 /// The definition of the command line. Help and manual page are made from it, too.
 pub fn command_line() -> clap::Command {
-    grouped(Cli::command(), GROUPS)
+    grouped(BenchCli::command(), GROUPS)
 }
 
 /// Parses this process's arguments. `--shards` is also the default of a command's `--partitions`,
@@ -176,7 +176,7 @@ mod tests {
     fn help_lists_every_command_once() {
         let mut listed: Vec<&str> = GROUPS.iter().flat_map(|(_, names)| *names).copied().collect();
         listed.sort_unstable();
-        let command = Cli::command();
+        let command = BenchCli::command();
         let known = command.get_subcommands().filter(|command| !command.is_hide_set());
         let mut known: Vec<&str> = known.map(clap::Command::get_name).collect();
         known.sort_unstable();
@@ -185,8 +185,8 @@ mod tests {
 
     #[test]
     fn flags_have_bounds() {
-        Cli::command().debug_assert();
-        let parse = |args: &str| Cli::try_parse_from(args.split(' '));
+        BenchCli::command().debug_assert();
+        let parse = |args: &str| BenchCli::try_parse_from(args.split(' '));
         for wrong in [
             "b quick --passes 0",
             "b quick --seconds-per-row 0",
@@ -243,7 +243,7 @@ mod tests {
                 _ => word.replace('_', " "),
             });
             let parsed =
-                Cli::try_parse_from(["ringlog-bench".to_string()].into_iter().chain(words));
+                BenchCli::try_parse_from(["ringlog-bench".to_string()].into_iter().chain(words));
             assert!(parsed.is_ok(), "{line}: {}", parsed.err().unwrap());
         }
     }

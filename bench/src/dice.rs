@@ -29,8 +29,8 @@ mod tests {
     #[test]
     fn numbers_lie_inside_and_repeat_with_their_seed() {
         let draw = |seed| {
-            let mut dice = Dice::new(seed);
-            (0..1000).map(|_| dice.below(77)).collect::<Vec<_>>()
+            let mut rng = Dice::new(seed);
+            (0..1000).map(|_| rng.below(77)).collect::<Vec<_>>()
         };
         assert!(draw(1).iter().all(|at| (0..77).contains(at)));
         assert_eq!(draw(1), draw(1));

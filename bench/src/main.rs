@@ -12,37 +12,36 @@
 #![deny(clippy::print_stdout, clippy::print_stderr)]
 
 #[macro_use]
-mod remark;
+mod stderr;
 
-mod answer;
 mod ceiling;
 mod cli;
+mod commands;
 mod dice;
-mod figures;
+mod drivers;
+mod harness;
 mod load;
 mod machine;
+mod metrics;
 mod micro;
 mod output;
-mod questions;
-mod served;
+mod report;
+mod server;
 mod stats;
 mod sys;
 mod text;
-mod turns;
+mod trials;
 mod units;
-mod work;
 
 use std::process::ExitCode;
 
 use clap::FromArgMatches;
 use ringlog::io::signal;
 
-use cli::{Cli, Command, command_line};
-use questions::run::{One, one};
-use questions::{
-    ceiling as ceilings, compare, flush, hotcold, quick, ratios, report, run, selfcheck,
-};
-use work::task::Task;
+use cli::{BenchCli, Command, command_line};
+use commands::run::{self, LoadArgs, run_single};
+use commands::{compare, flush, hotcold, quick, ratios, selfcheck};
+use harness::workload::Workload;
 
 const SECONDS: f64 = 10.0;
 const SOAK_SECONDS: f64 = 900.0;
@@ -51,7 +50,7 @@ fn main() -> ExitCode {
     // All cases keep their connections open, so the limit of open files is raised if possible.
     let _ = signal::raise_nofile();
     let matches = cli::matches();
-    let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+    let cli = BenchCli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     let result = match cli.command {
         Command::Quick(flags) => quick::main(&flags),
         Command::Flush(flags) => match flush::main(&flags) {
@@ -62,25 +61,25 @@ fn main() -> ExitCode {
         Command::Compare(flags) => compare::main(&flags),
         Command::Run(flags) => run::main(&flags),
         Command::Ratios(flags) => ratios::main(&flags),
-        Command::Produce(flags) => single("produce", *flags, Task::Produce, SECONDS),
-        Command::Fetch(flags) => single("fetch", *flags, Task::Fetch, SECONDS),
-        Command::Endtoend(flags) => single("endtoend", *flags, Task::Endtoend, SECONDS),
-        Command::Restart(flags) => single("restart", *flags, Task::Restart, SECONDS),
-        Command::Soak(flags) => single("soak", *flags, Task::Produce, SOAK_SECONDS),
-        Command::Ceiling(flags) => ceilings::main(&flags),
+        Command::Produce(flags) => single("produce", *flags, Workload::Produce, SECONDS),
+        Command::Fetch(flags) => single("fetch", *flags, Workload::Fetch, SECONDS),
+        Command::Endtoend(flags) => single("endtoend", *flags, Workload::Endtoend, SECONDS),
+        Command::Restart(flags) => single("restart", *flags, Workload::Restart, SECONDS),
+        Command::Soak(flags) => single("soak", *flags, Workload::Produce, SOAK_SECONDS),
+        Command::Ceiling(flags) => commands::ceiling::main(&flags),
         Command::Selfcheck(flags) => selfcheck::main(&flags),
-        Command::Report(flags) => report::main(&flags),
+        Command::Report(flags) => commands::report::main(&flags),
         Command::Lookup(flags) => micro::lookup::main(&flags),
         Command::Checksum(flags) => micro::checksum::main(&flags),
         Command::Receive(flags) => micro::receive::main(&flags),
         Command::Man => page(),
-        Command::Serve(flags) => served::server::serve(*flags),
+        Command::Serve(flags) => server::process::serve(*flags),
         Command::Loop(flags) => ceiling::tokio::serve(&flags),
     };
     match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(why) => {
-            remark!("ringlog-bench: {why}");
+            note!("ringlog-bench: {why}");
             ExitCode::FAILURE
         }
     }
@@ -89,12 +88,12 @@ fn main() -> ExitCode {
 /// Runs one load from the command line, for `seconds` unless the user asks for another duration.
 fn single<T: clap::Args>(
     name: &str,
-    flags: One<T>,
-    task: fn(T) -> Task,
+    flags: LoadArgs<T>,
+    workload: fn(T) -> Workload,
     seconds: f64,
 ) -> Result<(), String> {
     let span = (flags.seconds.unwrap_or(seconds), flags.rounds);
-    one(name, task(flags.task), span, (&flags.common, &flags.limits))
+    run_single(name, workload(flags.workload), span, (&flags.common, &flags.limits))
 }
 
 /// Prints the manual page, which is made from the definitions of the flags.

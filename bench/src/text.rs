@@ -59,16 +59,16 @@ pub fn push_wrapped(out: &mut String, text: &str, indent: &str) {
 }
 
 /// Formats a number with two significant digits and thousands separators.
-pub fn spoken(value: f64) -> String {
+pub fn rounded(value: f64) -> String {
     to_digits(value, 2)
 }
 
 /// Formats two numbers that the reader compares. If they look the same with two digits, both get a
 /// third one.
-pub fn spoken_apart(one: f64, other: f64) -> (String, String) {
-    match spoken(one) == spoken(other) {
+pub fn rounded_apart(one: f64, other: f64) -> (String, String) {
+    match rounded(one) == rounded(other) {
         true => (to_digits(one, 3), to_digits(other, 3)),
-        false => (spoken(one), spoken(other)),
+        false => (rounded(one), rounded(other)),
     }
 }
 
@@ -82,7 +82,7 @@ pub fn precise(value: f64) -> String {
 pub fn factor(times: f64) -> String {
     match times {
         0.095..1.495 => format!("{times:.2}x"),
-        _ => format!("{}x", spoken(times)),
+        _ => format!("{}x", rounded(times)),
     }
 }
 
@@ -135,13 +135,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_are_said_with_two_digits() {
+    fn values_are_said_with_two_digits() {
         let all = [213_400.0, 16_020.0, 99.6, 10.4, 9.96, 5.34, 0.996, 0.714, 0.0123, 0.0];
         let want = ["210,000", "16,000", "100", "10", "10", "5.3", "1.0", "0.71", "0.012", "0"];
         for (value, want) in all.into_iter().zip(want) {
-            assert_eq!(spoken(value), want, "{value}");
+            assert_eq!(rounded(value), want, "{value}");
         }
-        let apart = |one, other| spoken_apart(one, other);
+        let apart = |one, other| rounded_apart(one, other);
         assert_eq!(apart(0.921, 0.918), ("0.921".into(), "0.918".into()));
         assert_eq!(apart(1012.0, 1049.0), ("1,010".into(), "1,050".into()));
         assert_eq!(apart(1.0, 2.0), ("1.0".into(), "2.0".into()));

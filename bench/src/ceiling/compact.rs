@@ -16,23 +16,23 @@ use ringlog::io::blocking::Blocking;
 use ringlog::io::buffers::Pool;
 use ringlog::io::syscall::{SyscallIo, SyscallOptions};
 
-use super::{Bench, fresh, pinned};
-use crate::figures::row::Measured;
-use crate::machine::meter::{Snapshot, Window};
+use super::{TrialContext, create_new, pinned};
+use crate::machine::meter::{MachineSnapshot, MachineUsage};
+use crate::metrics::row::RawMetrics;
 
 const SEGMENTS: u64 = 8;
 /// Bytes of memory per key, with which the key map is exactly full.
 const KEY_BYTES: usize = 20;
 
 pub fn run(
-    bench: &Bench<'_>,
+    ctx: &TrialContext<'_>,
     name: &str,
     (log_bytes, records_each, value_len): (u64, i64, usize),
-) -> io::Result<Measured> {
-    let dir = bench.path(name);
+) -> io::Result<RawMetrics> {
+    let dir = ctx.path(name);
     fs::create_dir(&dir)?;
     let (segments, end) = write(&dir, log_bytes, records_each, value_len)?;
-    bench.device.syncfs()?;
+    ctx.device.syncfs()?;
     let keys = end as usize / 2;
     let job = Job {
         dir: &dir,
@@ -46,18 +46,18 @@ pub fn run(
         is_dry: false,
         asked: None,
     };
-    let begin = Snapshot::take(bench.device);
-    let (done, cpu) = pinned(bench.server_cpu, || {
+    let begin = MachineSnapshot::take(ctx.device);
+    let (done, cpu) = pinned(ctx.server_cpu, || {
         let mut io = SyscallIo::new(SyscallOptions::inline())?;
         let b = &mut Blocking::patient(&mut io, Pool::new(8 << 20));
         compaction::run(b, &job, &mut Alone(&dir)).map_err(io::Error::other)
     })?;
-    let accepted = Window::between(&begin, &Snapshot::take(bench.device));
+    let accepted = MachineUsage::between(&begin, &MachineSnapshot::take(ctx.device));
     fs::remove_dir_all(&dir)?;
     // Otherwise the next trial's first sync would also wait for the deletion.
-    bench.device.syncfs()?;
+    ctx.device.syncfs()?;
     let is_whole = done.clean_to == end && done.records.removed() == end as u64 / 2;
-    Ok(Measured {
+    Ok(RawMetrics {
         bytes: done.bytes_before,
         records: end as u64,
         requests: SEGMENTS,
@@ -65,8 +65,8 @@ pub fn run(
         server_cpu: Some(cpu),
         engine: "syscall".into(),
         flags: vec![format!("{} bytes of memory a key", done.keys_bytes / done.keys.max(1))],
-        doubt: (!is_whole).then(|| format!("not all was compacted: {done:?}")),
-        ..Measured::default()
+        invalid_reason: (!is_whole).then(|| format!("not all was compacted: {done:?}")),
+        ..RawMetrics::default()
     })
 }
 
@@ -95,7 +95,7 @@ fn write(
         for at in 0..batches {
             bytes.extend(batch_of(base + at * records_each, end / 2)?);
         }
-        io::Write::write_all(&mut fresh(&dir.join(file_name(base, FileKind::Log)))?, &bytes)?;
+        io::Write::write_all(&mut create_new(&dir.join(file_name(base, FileKind::Log)))?, &bytes)?;
         segments.push(OldSegment {
             base,
             len: bytes.len() as u64,

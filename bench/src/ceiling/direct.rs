@@ -7,13 +7,13 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use super::append::Writes;
-use super::{Bench, goes_on, pinned};
-use crate::figures::row::Measured;
+use super::append::IoTally;
+use super::{TrialContext, may_continue, pinned};
 use crate::load::on_core;
 use crate::load::threads::in_parallel;
-use crate::machine::meter::{Snapshot, Window};
-use crate::sys::{self, AlignedBuf, DIRECT_ALIGN, Direct, DirectRing, Piece};
+use crate::machine::meter::{MachineSnapshot, MachineUsage};
+use crate::metrics::row::RawMetrics;
+use crate::sys::{self, AlignedBuf, BlockRange, DIRECT_ALIGN, DirectOp, DirectRing};
 
 const BLOCK: u64 = DIRECT_ALIGN as u64;
 /// Size of one zero-fill write, in bytes.
@@ -24,56 +24,60 @@ const READ_BYTES: usize = 1 << 20;
 
 /// The method that keeps several operations in flight.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Depth {
+pub enum DirectEngine {
     Ring,
     Threads,
 }
 
 /// The state of the blocks that are written to.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Blocks {
+pub enum BlockState {
     /// Written before the trial began.
-    Ready,
+    Prewritten,
     /// Pre-written, while as many zeros go to another file, like the server's zero-fill
     /// preallocation.
-    ZerosBeside,
+    ZeroFilling,
     /// Allocated with `fallocate` in a new file, but never written.
-    Reserved,
+    Fallocated,
 }
 
 /// The size, queue depth and target blocks of durable writes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Geometry {
+pub struct WriteShape {
     /// Payload bytes of a write. If it ends inside a block, the next write shares that block.
     pub bytes: usize,
     pub depth: usize,
-    pub blocks: Blocks,
+    pub blocks: BlockState,
 }
 
-impl std::fmt::Display for Geometry {
+impl std::fmt::Display for WriteShape {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let blocks = match self.blocks {
-            Blocks::Ready => "",
-            Blocks::ZerosBeside => ", and as many zeros to another file",
-            Blocks::Reserved => ", into reserved blocks",
+            BlockState::Prewritten => "",
+            BlockState::ZeroFilling => ", and as many zeros to another file",
+            BlockState::Fallocated => ", into reserved blocks",
         };
         write!(f, "{} bytes a write, depth {}{blocks}", self.bytes, self.depth)
     }
 }
 
 /// Writes with `O_DIRECT` and `RWF_DSYNC` into allocated blocks.
-pub fn dsync(bench: &Bench<'_>, geometry: Geometry, how: Depth) -> io::Result<Measured> {
-    let file = open(bench, geometry.blocks)?;
-    let len_max = geometry.bytes.next_multiple_of(DIRECT_ALIGN) + DIRECT_ALIGN;
-    let mut flight = Flight::new(Direct::WriteDsync, len_max, geometry.depth, how)?;
+pub fn dsync(
+    ctx: &TrialContext<'_>,
+    shape: WriteShape,
+    how: DirectEngine,
+) -> io::Result<RawMetrics> {
+    let file = open(ctx, shape.blocks)?;
+    let len_max = shape.bytes.next_multiple_of(DIRECT_ALIGN) + DIRECT_ALIGN;
+    let mut in_flight = InFlight::new(DirectOp::WriteDsync, len_max, shape.depth, how)?;
     let ended = AtomicBool::new(false);
     let before = sys::process_cpu();
-    let begin = Snapshot::take(bench.device);
-    let pieces = Pieces::new(bench, geometry, begin.at);
+    let begin = MachineSnapshot::take(ctx.device);
+    let cursor = WriteCursor::new(ctx, shape, begin.at);
     let writes = std::thread::scope(|scope| {
-        let zeros = (geometry.blocks == Blocks::ZerosBeside)
-            .then(|| scope.spawn(|| pieces.write_zeros(&ended)));
-        let writes = flight.run(bench.server_cpu, &file, &|| pieces.next());
+        let zeros = (shape.blocks == BlockState::ZeroFilling)
+            .then(|| scope.spawn(|| cursor.write_zeros(&ended)));
+        let writes = in_flight.run(ctx.server_cpu, &file, &|| cursor.next());
         ended.store(true, Ordering::Relaxed);
         match zeros.map(|thread| thread.join()) {
             None | Some(Ok(Ok(()))) => writes,
@@ -81,50 +85,55 @@ pub fn dsync(bench: &Bench<'_>, geometry: Geometry, how: Depth) -> io::Result<Me
             Some(Err(_)) => Err(io::Error::other("the zero-fill thread panicked")),
         }
     })?;
-    let window = Window::between(&begin, &Snapshot::take(bench.device));
+    let window = MachineUsage::between(&begin, &MachineSnapshot::take(ctx.device));
     // io_uring may hand writes to kernel workers, so the whole process's CPU time counts. The
     // process does nothing else meanwhile.
     let cpu = (sys::process_cpu() - before).as_secs_f64();
-    let engine = if how == Depth::Ring { "uring" } else { "syscall" };
-    let bytes = pieces.taken.load(Ordering::Relaxed).saturating_sub(pieces.refused());
-    Ok(Measured { bytes, engine: engine.into(), ..writes.measured(window, cpu) })
+    let engine = if how == DirectEngine::Ring { "uring" } else { "syscall" };
+    let bytes = cursor.taken.load(Ordering::Relaxed).saturating_sub(cursor.refused());
+    Ok(RawMetrics { bytes, engine: engine.into(), ..writes.measured(window, cpu) })
 }
 
-fn open(bench: &Bench<'_>, blocks: Blocks) -> io::Result<File> {
-    if blocks != Blocks::Reserved {
-        sys::drop_cache(&bench.prewritten()?)?;
-        return sys::open_direct(&bench.prewritten_path(), true);
+fn open(ctx: &TrialContext<'_>, blocks: BlockState) -> io::Result<File> {
+    if blocks != BlockState::Fallocated {
+        sys::drop_cache(&ctx.prewritten()?)?;
+        return sys::open_direct(&ctx.prewritten_path(), true);
     }
-    let path = bench.path("reserved");
+    let path = ctx.path("reserved");
     let file = sys::open_direct(&path, true)?;
     // The unlinked file is freed when the trial closes it.
     std::fs::remove_file(&path)?;
-    sys::reserve(&file, bench.bytes_max)?;
+    sys::reserve(&file, ctx.bytes_max)?;
     Ok(file)
 }
 
 /// Reads a file once, sequentially, in whole units of [`READ_BYTES`].
-pub fn read(bench: &Bench<'_>, path: &Path, depth: usize, how: Depth) -> io::Result<Measured> {
+pub fn read(
+    ctx: &TrialContext<'_>,
+    path: &Path,
+    depth: usize,
+    how: DirectEngine,
+) -> io::Result<RawMetrics> {
     let file = sys::open_direct(path, false)?;
     let (steps, next) = (file.metadata()?.len() / READ_BYTES as u64, AtomicU64::new(0));
-    let mut flight = Flight::new(Direct::Read, READ_BYTES, depth, how)?;
+    let mut in_flight = InFlight::new(DirectOp::Read, READ_BYTES, depth, how)?;
     let before = sys::process_cpu();
-    let begin = Snapshot::take(bench.device);
-    let all = flight.run(bench.server_cpu, &file, &|| {
+    let begin = MachineSnapshot::take(ctx.device);
+    let all = in_flight.run(ctx.server_cpu, &file, &|| {
         let step = next.fetch_add(1, Ordering::Relaxed);
-        let piece = Piece { pos: step * READ_BYTES as u64, len: READ_BYTES };
-        (step < steps && !sys::stopped()).then_some(piece)
+        let range = BlockRange { pos: step * READ_BYTES as u64, len: READ_BYTES };
+        (step < steps && !sys::stopped()).then_some(range)
     })?;
-    let window = Window::between(&begin, &Snapshot::take(bench.device));
+    let window = MachineUsage::between(&begin, &MachineSnapshot::take(ctx.device));
     let cpu = (sys::process_cpu() - before).as_secs_f64();
-    let engine = if how == Depth::Ring { "uring" } else { "syscall" };
-    Ok(Measured { engine: engine.into(), ..all.measured(window, cpu) })
+    let engine = if how == DirectEngine::Ring { "uring" } else { "syscall" };
+    Ok(RawMetrics { engine: engine.into(), ..all.measured(window, cpu) })
 }
 
 /// Assigns the range of each write to the writers, and wraps around at the end of the file.
-struct Pieces<'a> {
-    bench: &'a Bench<'a>,
-    geometry: Geometry,
+struct WriteCursor<'a> {
+    ctx: &'a TrialContext<'a>,
+    shape: WriteShape,
     start: Instant,
     /// Payload bytes assigned so far, including the ranges that were refused at the end.
     taken: AtomicU64,
@@ -133,40 +142,40 @@ struct Pieces<'a> {
     failed: AtomicBool,
 }
 
-impl<'a> Pieces<'a> {
-    fn new(bench: &'a Bench<'a>, geometry: Geometry, start: Instant) -> Pieces<'a> {
+impl<'a> WriteCursor<'a> {
+    fn new(ctx: &'a TrialContext<'a>, shape: WriteShape, start: Instant) -> WriteCursor<'a> {
         let zero = || AtomicU64::new(0);
         let failed = AtomicBool::new(false);
         let (taken, refusals, zeros) = (zero(), zero(), zero());
-        Pieces { bench, geometry, start, taken, refusals, zeros, failed }
+        WriteCursor { ctx, shape, start, taken, refusals, zeros, failed }
     }
 
     /// The next range, or `None` if the loop must end.
-    fn next(&self) -> Option<Piece> {
-        let bytes = self.geometry.bytes as u64;
+    fn next(&self) -> Option<BlockRange> {
+        let bytes = self.shape.bytes as u64;
         loop {
             self.wait_for_zeros();
             let from = self.taken.fetch_add(bytes, Ordering::Relaxed);
-            if self.failed.load(Ordering::Relaxed) || !goes_on(self.bench, self.start, from) {
+            if self.failed.load(Ordering::Relaxed) || !may_continue(self.ctx, self.start, from) {
                 self.refusals.fetch_add(1, Ordering::Relaxed);
                 return None;
             }
-            let (pos, end) = blocks(from, from + bytes, self.geometry.depth);
+            let (pos, end) = blocks(from, from + bytes, self.shape.depth);
             if end > pos {
-                let turn = match self.geometry.blocks {
-                    Blocks::Reserved => u64::MAX,
-                    _ => (self.bench.prewritten_bytes / BLOCK * BLOCK).max(BLOCK),
+                let period = match self.shape.blocks {
+                    BlockState::Fallocated => u64::MAX,
+                    _ => (self.ctx.prewritten_bytes / BLOCK * BLOCK).max(BLOCK),
                 };
                 let len = end - pos;
                 // A range that would cross the end of the pre-written blocks wraps around.
-                let pos = if pos % turn + len > turn { 0 } else { pos % turn };
-                return Some(Piece { pos, len: len as usize });
+                let pos = if pos % period + len > period { 0 } else { pos % period };
+                return Some(BlockRange { pos, len: len as usize });
             }
         }
     }
 
     fn refused(&self) -> u64 {
-        self.refusals.load(Ordering::Relaxed) * self.geometry.bytes as u64
+        self.refusals.load(Ordering::Relaxed) * self.shape.bytes as u64
     }
 
     /// Waits while the zero-fill thread, which shares the device, lags too far.
@@ -175,8 +184,8 @@ impl<'a> Pieces<'a> {
             let zeros = self.zeros.load(Ordering::Relaxed);
             self.taken.load(Ordering::Relaxed) > zeros + ZEROS_BEHIND_MAX
         };
-        let are_beside = self.geometry.blocks == Blocks::ZerosBeside;
-        while are_beside && behind() && !self.failed.load(Ordering::Relaxed) {
+        let is_zero_filling = self.shape.blocks == BlockState::ZeroFilling;
+        while is_zero_filling && behind() && !self.failed.load(Ordering::Relaxed) {
             std::thread::sleep(Duration::from_micros(50));
         }
     }
@@ -184,17 +193,17 @@ impl<'a> Pieces<'a> {
     /// Writes as many zeros as there is payload, to a separate file. The payload file's metadata
     /// never changes, which is the best case for zero-fill preallocation.
     fn write_zeros(&self, ended: &AtomicBool) -> io::Result<()> {
-        let written = pinned(self.bench.server_cpu, || {
-            let file = sys::open_direct(&self.bench.path("zeros"), true)?;
+        let written = pinned(self.ctx.server_cpu, || {
+            let file = sys::open_direct(&self.ctx.path("zeros"), true)?;
             let buf = AlignedBuf::zeroed(ZEROS_STEP);
-            let turn = (self.bench.prewritten_bytes / ZEROS_STEP as u64).max(1);
+            let period = (self.ctx.prewritten_bytes / ZEROS_STEP as u64).max(1);
             let mut steps = 0;
             while !ended.load(Ordering::Relaxed) {
                 if self.taken.load(Ordering::Relaxed) <= steps * ZEROS_STEP as u64 {
                     std::thread::sleep(Duration::from_micros(50));
                     continue;
                 }
-                file.write_all_at(&buf, steps % turn * ZEROS_STEP as u64)?;
+                file.write_all_at(&buf, steps % period * ZEROS_STEP as u64)?;
                 steps += 1;
                 self.zeros.store(steps * ZEROS_STEP as u64, Ordering::Relaxed);
             }
@@ -214,32 +223,37 @@ fn blocks(from: u64, to: u64, depth: usize) -> (u64, u64) {
 }
 
 /// The buffers of the operations in flight, allocated and freed outside the timed section.
-enum Flight {
+enum InFlight {
     Ring(Box<DirectRing>),
-    Threads(Direct, Vec<AlignedBuf>),
+    Threads(DirectOp, Vec<AlignedBuf>),
 }
 
-type NextPiece<'a> = &'a (dyn Fn() -> Option<Piece> + Sync);
+type NextRange<'a> = &'a (dyn Fn() -> Option<BlockRange> + Sync);
 
-impl Flight {
-    fn new(what: Direct, len_max: usize, depth: usize, how: Depth) -> io::Result<Flight> {
+impl InFlight {
+    fn new(
+        what: DirectOp,
+        len_max: usize,
+        depth: usize,
+        how: DirectEngine,
+    ) -> io::Result<InFlight> {
         Ok(match how {
-            Depth::Ring => Flight::Ring(Box::new(DirectRing::new(what, len_max, depth)?)),
-            Depth::Threads => Flight::Threads(
+            DirectEngine::Ring => InFlight::Ring(Box::new(DirectRing::new(what, len_max, depth)?)),
+            DirectEngine::Threads => InFlight::Threads(
                 what,
                 (0..depth.max(1)).map(|_| AlignedBuf::random(len_max)).collect(),
             ),
         })
     }
 
-    fn run(&mut self, cpu: Option<usize>, file: &File, next: NextPiece<'_>) -> io::Result<Writes> {
+    fn run(&mut self, cpu: Option<usize>, file: &File, next: NextRange<'_>) -> io::Result<IoTally> {
         match self {
-            Flight::Ring(ring) => on_core(cpu, || on_ring(ring, file, next)),
-            Flight::Threads(what, bufs) => {
+            InFlight::Ring(ring) => on_core(cpu, || on_ring(ring, file, next)),
+            InFlight::Threads(what, bufs) => {
                 let what = *what;
                 let each =
                     in_parallel(bufs, |buf| on_core(cpu, || blocking(what, buf, file, next)))?;
-                let mut all = Writes::default();
+                let mut all = IoTally::default();
                 each.iter().for_each(|writes| all.merge(writes));
                 Ok(all)
             }
@@ -247,23 +261,28 @@ impl Flight {
     }
 }
 
-fn on_ring(ring: &mut DirectRing, file: &File, next: NextPiece<'_>) -> io::Result<Writes> {
-    let (mut writes, mut bytes) = (Writes::default(), 0);
-    let next = || next().inspect(|piece| bytes += piece.len as u64);
+fn on_ring(ring: &mut DirectRing, file: &File, next: NextRange<'_>) -> io::Result<IoTally> {
+    let (mut writes, mut bytes) = (IoTally::default(), 0);
+    let next = || next().inspect(|range| bytes += range.len as u64);
     ring.run(file, next, |took| {
         writes.latencies.record(took);
         writes.count += 1;
     })?;
-    Ok(Writes { bytes, ..writes })
+    Ok(IoTally { bytes, ..writes })
 }
 
-fn blocking(what: Direct, buf: &mut [u8], file: &File, next: NextPiece<'_>) -> io::Result<Writes> {
-    let mut writes = Writes::default();
-    while let Some(Piece { pos, len }) = next() {
+fn blocking(
+    what: DirectOp,
+    buf: &mut [u8],
+    file: &File,
+    next: NextRange<'_>,
+) -> io::Result<IoTally> {
+    let mut writes = IoTally::default();
+    while let Some(BlockRange { pos, len }) = next() {
         let began = Instant::now();
         let n = match what {
-            Direct::Read => file.read_at(&mut buf[..len], pos)?,
-            Direct::WriteDsync => sys::pwrite_dsync(file, &buf[..len], pos)?,
+            DirectOp::Read => file.read_at(&mut buf[..len], pos)?,
+            DirectOp::WriteDsync => sys::pwrite_dsync(file, &buf[..len], pos)?,
         };
         if n != len {
             return Err(io::Error::other(format!("{n} of {len} bytes")));

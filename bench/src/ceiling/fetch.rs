@@ -9,21 +9,21 @@ use std::os::unix::fs::FileExt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Bench, pinned};
-use crate::figures::row::Measured;
+use super::{TrialContext, pinned};
 use crate::load::CLOSED_LOOP;
-use crate::load::fetch::{self as client, Cursor, Plan};
-use crate::load::produce::Load;
+use crate::load::fetch::{self as client, FetchCursor, FetchPlan};
+use crate::load::result::LoadResult;
 use crate::load::threads::in_parallel;
 use crate::load::wire::{self, FETCH_BYTES, FETCH_LEN, FETCHED_HEAD_LEN};
-use crate::machine::meter::Window;
+use crate::machine::meter::MachineUsage;
 use crate::machine::placement::Placement;
-use crate::sys::{self, Pipe};
+use crate::metrics::row::RawMetrics;
+use crate::sys::{self, SplicePipe};
 
 /// The system calls that move bytes from the file to the socket.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Via {
+pub enum FetchMethod {
     Send,
     Sendfile,
     Splice,
@@ -31,7 +31,7 @@ pub enum Via {
 
 /// The part of a file that is served: its first `len` bytes.
 #[derive(Copy, Clone)]
-pub struct Range<'a> {
+pub struct ServedFile<'a> {
     pub file: &'a File,
     pub len: u64,
     pub records_per_byte: f64,
@@ -42,44 +42,55 @@ pub struct Range<'a> {
 }
 
 /// Runs one server and one client for each pair of CPUs in the placement.
-pub fn run(bench: &Bench<'_>, range: Range<'_>, via: Via) -> io::Result<Measured> {
-    let Placement { shards, clients, .. } = bench.placement;
-    let on =
-        |(&server, &client)| Bench { server_cpu: Some(server), client_cpu: Some(client), ..*bench };
-    let mut pairs: Vec<Bench<'_>> = shards.iter().zip(clients).map(on).collect();
-    let results = in_parallel(&mut pairs, |bench| run_pair(bench, range, via))?;
+pub fn run(
+    ctx: &TrialContext<'_>,
+    range: ServedFile<'_>,
+    via: FetchMethod,
+) -> io::Result<RawMetrics> {
+    let Placement { shards, clients, .. } = ctx.placement;
+    let on = |(&server, &client)| TrialContext {
+        server_cpu: Some(server),
+        client_cpu: Some(client),
+        ..*ctx
+    };
+    let mut pairs: Vec<TrialContext<'_>> = shards.iter().zip(clients).map(on).collect();
+    let results = in_parallel(&mut pairs, |ctx| run_pair(ctx, range, via))?;
     let cpu = results.iter().map(|(_, cpu)| cpu).sum();
-    let load = Load::sum(results.into_iter().map(|(load, _)| load).collect());
-    Ok(Measured {
+    let load = LoadResult::sum(results.into_iter().map(|(load, _)| load).collect());
+    Ok(RawMetrics {
         bytes: load.bytes,
         records: load.records,
         requests: load.requests,
         latencies: load.latencies.whole(),
-        accepted: Window::between(&load.begin, &load.end),
+        accepted: MachineUsage::between(&load.begin, &load.end),
         server_cpu: Some(cpu),
         client_cpu: load.client_cpu,
         engine: "syscall".into(),
         extents: sys::extents(range.file),
         flags: vec![CLOSED_LOOP.into()],
-        ..Measured::default()
+        ..RawMetrics::default()
     })
 }
 
 /// Returns the client's result and the server's CPU time.
-fn run_pair(bench: &Bench<'_>, range: Range<'_>, via: Via) -> io::Result<(Load, f64)> {
+fn run_pair(
+    ctx: &TrialContext<'_>,
+    range: ServedFile<'_>,
+    via: FetchMethod,
+) -> io::Result<(LoadResult, f64)> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let to = listener.local_addr()?;
-    let plan = Plan {
+    let plan = FetchPlan {
         to: vec![to; range.readers],
-        seconds: bench.seconds,
+        seconds: ctx.seconds,
         bytes_max: if range.once { range.len } else { u64::MAX },
         records_per_byte: range.records_per_byte,
-        cpu: bench.client_cpu,
+        cpu: ctx.client_cpu,
     };
-    let cursors = vec![Cursor::anything(); range.readers];
+    let cursors = vec![FetchCursor::anything(); range.readers];
     std::thread::scope(|scope| {
-        let server = scope.spawn(|| pinned(bench.server_cpu, || serve(&listener, range, via)));
-        let load = client::run(&plan, &cursors, bench.device);
+        let server = scope.spawn(|| pinned(ctx.server_cpu, || serve(&listener, range, via)));
+        let load = client::run(&plan, &cursors, ctx.device);
         if load.is_err() {
             // These connections unblock a server that still waits in accept.
             (0..range.readers).for_each(|_| drop(TcpStream::connect(to)));
@@ -90,7 +101,7 @@ fn run_pair(bench: &Bench<'_>, range: Range<'_>, via: Via) -> io::Result<(Load, 
     })
 }
 
-fn serve(listener: &TcpListener, range: Range<'_>, via: Via) -> io::Result<()> {
+fn serve(listener: &TcpListener, range: ServedFile<'_>, via: FetchMethod) -> io::Result<()> {
     let accept = |_| {
         let (stream, _) = listener.accept()?;
         sys::set_up_connection(&stream)?;
@@ -99,11 +110,11 @@ fn serve(listener: &TcpListener, range: Range<'_>, via: Via) -> io::Result<()> {
     let mut streams = (0..range.readers).map(accept).collect::<io::Result<Vec<_>>>()?;
     let mut request = [0; FETCH_LEN];
     let mut buf = vec![0; FETCHED_HEAD_LEN + FETCH_BYTES];
-    let pipe = Pipe::new(FETCH_BYTES)?;
+    let pipe = SplicePipe::new(FETCH_BYTES)?;
     let mut pos = 0;
     // The client sends its first request on connection 0 after those on all others.
-    for turn in 1.. {
-        let stream = &mut streams[turn % range.readers];
+    for step in 1.. {
+        let stream = &mut streams[step % range.readers];
         match stream.read_exact(&mut request) {
             Ok(()) => {}
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(()),
@@ -112,18 +123,18 @@ fn serve(listener: &TcpListener, range: Range<'_>, via: Via) -> io::Result<()> {
         let take = (range.len - pos).min(FETCH_BYTES as u64) as usize;
         let head = wire::bare_fetched(&request, take);
         match via {
-            Via::Send => {
+            FetchMethod::Send => {
                 buf[..head.len()].copy_from_slice(&head);
                 range.file.read_exact_at(&mut buf[head.len()..head.len() + take], pos)?;
                 stream.write_all(&buf[..head.len() + take])?;
             }
-            Via::Sendfile => {
+            FetchMethod::Sendfile => {
                 send_head(stream, &head)?;
                 in_parts(pos, take, |pos, len| {
                     sys::sendfile(stream.as_raw_fd(), range.file, pos, len)
                 })?;
             }
-            Via::Splice => {
+            FetchMethod::Splice => {
                 send_head(stream, &head)?;
                 in_parts(pos, take, |pos, len| {
                     let filled = pipe.fill(range.file, pos, len)?;

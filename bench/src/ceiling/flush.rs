@@ -4,23 +4,28 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::time::Instant;
 
-use super::append::Writes;
-use super::{Bench, fresh, goes_on, pinned};
-use crate::figures::row::Measured;
-use crate::machine::meter::{Snapshot, Window};
+use super::append::IoTally;
+use super::{TrialContext, create_new, may_continue, pinned};
+use crate::machine::meter::{MachineSnapshot, MachineUsage};
+use crate::metrics::row::RawMetrics;
 
 /// Repeats a buffered write and an fdatasync, on a growing or a pre-written file.
-pub fn fdatasync(bench: &Bench<'_>, name: &str, batch: &[u8], grows: bool) -> io::Result<Measured> {
+pub fn fdatasync(
+    ctx: &TrialContext<'_>,
+    name: &str,
+    batch: &[u8],
+    grows: bool,
+) -> io::Result<RawMetrics> {
     let file = match grows {
-        true => fresh(&bench.path(name))?,
-        false => bench.prewritten()?,
+        true => create_new(&ctx.path(name))?,
+        false => ctx.prewritten()?,
     };
-    let turn = if grows { u64::MAX } else { bench.prewritten_bytes / batch.len() as u64 };
-    let begin = Snapshot::take(bench.device);
-    let (writes, cpu) = pinned(bench.server_cpu, || {
-        let mut writes = Writes::default();
-        while goes_on(bench, begin.at, writes.bytes) {
-            let pos = writes.count % turn * batch.len() as u64;
+    let period = if grows { u64::MAX } else { ctx.prewritten_bytes / batch.len() as u64 };
+    let begin = MachineSnapshot::take(ctx.device);
+    let (writes, cpu) = pinned(ctx.server_cpu, || {
+        let mut writes = IoTally::default();
+        while may_continue(ctx, begin.at, writes.bytes) {
+            let pos = writes.count % period * batch.len() as u64;
             let start = Instant::now();
             file.write_all_at(batch, pos)?;
             file.sync_data()?;
@@ -28,6 +33,6 @@ pub fn fdatasync(bench: &Bench<'_>, name: &str, batch: &[u8], grows: bool) -> io
         }
         Ok(writes)
     })?;
-    let window = Window::between(&begin, &Snapshot::take(bench.device));
+    let window = MachineUsage::between(&begin, &MachineSnapshot::take(ctx.device));
     Ok(writes.measured(window, cpu))
 }

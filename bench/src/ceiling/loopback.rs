@@ -3,25 +3,25 @@
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, TcpListener};
 
-use super::{Bench, goes_on, pinned};
-use crate::figures::row::Measured;
-use crate::machine::meter::{Snapshot, Window};
+use super::{TrialContext, may_continue, pinned};
+use crate::machine::meter::{MachineSnapshot, MachineUsage};
+use crate::metrics::row::RawMetrics;
 use crate::sys;
 
 const RECEIVE_BYTES: usize = 256 << 10;
 
 /// Sends blocks of `block` bytes. A block counts once it has been received.
-pub fn one_way(bench: &Bench<'_>, block: usize) -> io::Result<Measured> {
+pub fn one_way(ctx: &TrialContext<'_>, block: usize) -> io::Result<RawMetrics> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let to = listener.local_addr()?;
-    let begin = Snapshot::take(bench.device);
+    let begin = MachineSnapshot::take(ctx.device);
     let (received, sent) = std::thread::scope(|scope| {
-        let receiver = scope.spawn(|| pinned(bench.server_cpu, || receive(&listener)));
-        let sender = pinned(bench.client_cpu, || {
+        let receiver = scope.spawn(|| pinned(ctx.server_cpu, || receive(&listener)));
+        let sender = pinned(ctx.client_cpu, || {
             let mut stream = sys::connect(to)?;
             let bytes = vec![0x5a; block];
             let mut sent = 0;
-            while goes_on(bench, begin.at, sent) {
+            while may_continue(ctx, begin.at, sent) {
                 stream.write_all(&bytes)?;
                 sent += block as u64;
             }
@@ -31,9 +31,9 @@ pub fn one_way(bench: &Bench<'_>, block: usize) -> io::Result<Measured> {
             receiver.join().unwrap_or_else(|_| Err(io::Error::other("receiver panicked")));
         Ok::<_, io::Error>((received?, sender?))
     })?;
-    let window = Window::between(&begin, &Snapshot::take(bench.device));
+    let window = MachineUsage::between(&begin, &MachineSnapshot::take(ctx.device));
     let short = received.0 != sent.0;
-    Ok(Measured {
+    Ok(RawMetrics {
         bytes: received.0,
         records: received.0 / block as u64,
         requests: received.0 / block as u64,
@@ -41,8 +41,8 @@ pub fn one_way(bench: &Bench<'_>, block: usize) -> io::Result<Measured> {
         server_cpu: Some(received.1),
         client_cpu: sent.1,
         engine: "syscall".into(),
-        doubt: short.then(|| "bytes were lost on loopback".to_string()),
-        ..Measured::default()
+        invalid_reason: short.then(|| "bytes were lost on loopback".to_string()),
+        ..RawMetrics::default()
     })
 }
 

@@ -21,14 +21,14 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use crate::load::on_core;
-use crate::machine::device::Device;
+use crate::machine::device::TestDevice;
 use crate::machine::placement::Placement;
 use crate::sys;
 
 /// The device, the limits and the CPUs of one trial.
 #[derive(Copy, Clone)]
-pub struct Bench<'a> {
-    pub device: &'a Device,
+pub struct TrialContext<'a> {
+    pub device: &'a TestDevice,
     pub seconds: Duration,
     pub bytes_max: u64,
     /// Size of the pre-written file. Writes wrap around at its end.
@@ -39,7 +39,7 @@ pub struct Bench<'a> {
     pub client_cpu: Option<usize>,
 }
 
-impl Bench<'_> {
+impl TrialContext<'_> {
     pub fn path(&self, name: &str) -> PathBuf {
         self.device.dir().join(name)
     }
@@ -55,8 +55,8 @@ impl Bench<'_> {
 }
 
 /// True while a loop that began at `start` and has transferred `bytes` is within its limits.
-fn goes_on(bench: &Bench<'_>, start: Instant, bytes: u64) -> bool {
-    bytes < bench.bytes_max && start.elapsed() < bench.seconds && !sys::stopped()
+fn may_continue(ctx: &TrialContext<'_>, start: Instant, bytes: u64) -> bool {
+    bytes < ctx.bytes_max && start.elapsed() < ctx.seconds && !sys::stopped()
 }
 
 /// Runs `body` in a thread pinned to `cpu`. Returns its result, and its CPU time in seconds.
@@ -86,6 +86,6 @@ fn prewritten(path: &Path, len: u64) -> io::Result<File> {
     Ok(file)
 }
 
-fn fresh(path: &Path) -> io::Result<File> {
+fn create_new(path: &Path) -> io::Result<File> {
     File::options().read(true).write(true).create_new(true).open(path)
 }

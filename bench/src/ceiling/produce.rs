@@ -9,68 +9,68 @@ use std::sync::Arc;
 use ringlog::format::batch;
 use ringlog::format::checksum::crc32c;
 
-pub use super::store::Settle;
-use super::store::Store;
-use super::{Bench, pinned};
-use crate::figures::row::Measured;
-use crate::load::lane::Door;
-use crate::load::produce::{Client, LOOK_AGAIN};
-use crate::load::wire::{self, BATCH_AT, Frames};
-use crate::load::{CLOSED_LOOP, Shape};
-use crate::machine::meter::{Snapshot, Window};
-use crate::sys::{self, Epoll};
+pub use super::store::AckAfter;
+use super::store::BatchStore;
+use super::{TrialContext, pinned};
+use crate::load::closed_loop::{ClosedLoopClient, POLL_INTERVAL};
+use crate::load::frames::{ProduceEndpoint, ProduceFrames};
+use crate::load::wire::{self, BATCH_AT};
+use crate::load::{CLOSED_LOOP, Concurrency};
+use crate::machine::meter::{MachineSnapshot, MachineUsage};
+use crate::metrics::row::RawMetrics;
+use crate::sys::{self, EdgePoller};
 
 /// Runs the server on its core and a closed-loop client on the client's core.
 pub fn run(
-    bench: &Bench<'_>,
+    ctx: &TrialContext<'_>,
     name: &str,
-    frames: Frames,
-    shape: Shape,
-    (settle, slower): (Settle, u32),
-) -> io::Result<Measured> {
+    frames: ProduceFrames,
+    shape: Concurrency,
+    (ack_after, slower): (AckAfter, u32),
+) -> io::Result<RawMetrics> {
     let frames = &Arc::new(frames);
-    let store = Store::create(bench, name, frames, (settle, slower))?;
+    let store = BatchStore::create(ctx, name, frames, (ack_after, slower))?;
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
-    let doors = [Door { addr: listener.local_addr()?, frames: frames.clone() }];
+    let endpoints = [ProduceEndpoint { addr: listener.local_addr()?, frames: frames.clone() }];
     let (load, (store, cpu)) = std::thread::scope(|scope| {
         let server = scope.spawn(|| {
-            pinned(bench.server_cpu, || {
-                let mut all = Loop::accept(&listener, frames, shape, settle, store)?;
+            pinned(ctx.server_cpu, || {
+                let mut all = EventLoop::accept(&listener, frames, shape, ack_after, store)?;
                 all.serve()?;
                 Ok(all.store)
             })
         });
         // The server ends when the client closes its connections.
-        let load = Client::connect(shape, bench.client_cpu, &doors)
-            .and_then(|mut client| client.turn(bench.device, bench.seconds, bench.bytes_max));
+        let load = ClosedLoopClient::connect(shape, ctx.client_cpu, &endpoints)
+            .and_then(|mut client| client.run_trial(ctx.device, ctx.seconds, ctx.bytes_max));
         if load.is_err() {
             // These connections unblock a server that still waits in accept.
-            (0..shape.connections).for_each(|_| drop(TcpStream::connect(doors[0].addr)));
+            (0..shape.connections).for_each(|_| drop(TcpStream::connect(endpoints[0].addr)));
         }
         let served = server.join().unwrap_or_else(|_| Err(io::Error::other("the loop panicked")));
         let load = load?;
         Ok::<_, io::Error>((load, served?))
     })?;
-    let drained = match settle {
-        Settle::Write => {
-            bench.device.syncfs()?;
-            Some(Window::between(&load.begin, &Snapshot::take(bench.device)))
+    let drained = match ack_after {
+        AckAfter::Write => {
+            ctx.device.syncfs()?;
+            Some(MachineUsage::between(&load.begin, &MachineSnapshot::take(ctx.device)))
         }
         _ => None,
     };
-    Ok(Measured {
+    Ok(RawMetrics {
         bytes: load.bytes,
         records: load.records,
         requests: load.requests,
         latencies: load.latencies.whole(),
-        accepted: Window::between(&load.begin, &load.end),
+        accepted: MachineUsage::between(&load.begin, &load.end),
         drained,
         server_cpu: Some(cpu),
         client_cpu: load.client_cpu,
         engine: "syscall".into(),
         extents: store.extents(),
         flags: vec![CLOSED_LOOP.into()],
-        ..Measured::default()
+        ..RawMetrics::default()
     })
 }
 
@@ -85,36 +85,42 @@ struct Conn {
     closed: bool,
 }
 
-struct Loop<'a> {
+struct EventLoop<'a> {
     conns: Vec<Conn>,
-    epoll: Epoll,
-    store: Store<'a>,
-    settle: Settle,
+    epoll: EdgePoller,
+    store: BatchStore<'a>,
+    ack_after: AckAfter,
 }
 
-impl<'a> Loop<'a> {
+impl<'a> EventLoop<'a> {
     fn accept(
         listener: &TcpListener,
-        frames: &Frames,
-        shape: Shape,
-        settle: Settle,
-        store: Store<'a>,
-    ) -> io::Result<Loop<'a>> {
-        let epoll = Epoll::new(shape.connections)?;
+        frames: &ProduceFrames,
+        shape: Concurrency,
+        ack_after: AckAfter,
+        store: BatchStore<'a>,
+    ) -> io::Result<EventLoop<'a>> {
+        let epoll = EdgePoller::new(shape.connections)?;
         let mut conns = Vec::with_capacity(shape.connections);
         for token in 0..shape.connections {
             let (stream, _) = listener.accept()?;
             sys::set_up_connection(&stream)?;
             let frame_len = frames.frame_len;
-            let mut room = frame_len;
+            let mut capacity = frame_len;
             if shape.connections > 1 {
                 stream.set_nonblocking(true)?;
                 epoll.add(stream.as_raw_fd(), token)?;
-                room *= shape.window;
+                capacity *= shape.window;
             }
-            conns.push(Conn { stream, inbox: vec![0; room], filled: 0, frame_len, closed: false });
+            conns.push(Conn {
+                stream,
+                inbox: vec![0; capacity],
+                filled: 0,
+                frame_len,
+                closed: false,
+            });
         }
-        Ok(Loop { conns, epoll, store, settle })
+        Ok(EventLoop { conns, epoll, store, ack_after })
     }
 
     fn serve(&mut self) -> io::Result<()> {
@@ -123,11 +129,11 @@ impl<'a> Loop<'a> {
         }
         let mut ready = Vec::with_capacity(self.conns.len());
         while self.conns.iter().any(|conn| !conn.closed) && !sys::stopped() {
-            self.epoll.wait(LOOK_AGAIN, &mut ready)?;
+            self.epoll.wait(POLL_INTERVAL, &mut ready)?;
             for &token in &ready {
                 self.conns[token].receive()?;
             }
-            self.settle_all(&ready)?;
+            self.serve_frames(&ready)?;
         }
         Ok(())
     }
@@ -142,23 +148,23 @@ impl<'a> Loop<'a> {
                 Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(()),
                 Err(error) => return Err(error),
             }
-            self.settle_all(&[0])?;
+            self.serve_frames(&[0])?;
         }
     }
 
     /// Checks, writes, syncs if required, and acks the complete frames of these connections.
-    fn settle_all(&mut self, tokens: &[usize]) -> io::Result<()> {
-        let Loop { conns, store, settle, .. } = self;
-        if settle.one_by_one() {
+    fn serve_frames(&mut self, tokens: &[usize]) -> io::Result<()> {
+        let EventLoop { conns, store, ack_after, .. } = self;
+        if ack_after.one_by_one() {
             for &token in tokens {
                 for number in 0..conns[token].whole() {
                     let frame = conns[token].frame(number);
                     check(&frame[BATCH_AT..])?;
                     store.write(&[frame])?;
-                    store.settle()?;
+                    store.commit()?;
                     conns[token].ack(number..number + 1)?;
                 }
-                conns[token].forget_whole();
+                conns[token].discard_complete();
             }
             return Ok(());
         }
@@ -173,11 +179,11 @@ impl<'a> Loop<'a> {
         }
         frames.iter().try_for_each(|frame| check(&frame[BATCH_AT..]))?;
         store.write(&frames)?;
-        store.settle()?;
+        store.commit()?;
         for &token in tokens {
             let all = whole(&conns[token]);
             conns[token].ack(all)?;
-            conns[token].forget_whole();
+            conns[token].discard_complete();
         }
         Ok(())
     }
@@ -224,7 +230,7 @@ impl Conn {
     }
 
     /// Removes the complete frames from the buffer, and keeps a partial one.
-    fn forget_whole(&mut self) {
+    fn discard_complete(&mut self) {
         let whole = self.whole() * self.frame_len;
         self.inbox.copy_within(whole..self.filled, 0);
         self.filled -= whole;

@@ -5,9 +5,10 @@ use std::io::{self, IoSlice};
 use std::path::Path;
 use std::time::Instant;
 
-use super::{Bench, fresh};
-use crate::load::wire::{self, Frames};
-use crate::sys::{self, AlignedBuf, DIRECT_ALIGN, FlushRing};
+use super::{TrialContext, create_new};
+use crate::load::frames::ProduceFrames;
+use crate::load::wire;
+use crate::sys::{self, AlignedBuf, DIRECT_ALIGN, SyncRing};
 
 /// `IOV_MAX`.
 const SLICES_MAX: usize = 1024;
@@ -18,39 +19,39 @@ const ZEROS_BYTES: u64 = 64 << 20;
 
 /// The step after which a batch is acked.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Settle {
+pub enum AckAfter {
     /// A write to the page cache.
     Write,
     /// One fdatasync for each batch, before the next batch is written.
     Each,
     /// Group commit: one fdatasync for each dirty file, all in parallel.
-    Round,
+    GroupCommit,
     /// Group commit with one syncfs.
-    RoundSyncfs,
+    Syncfs,
     /// A write with `O_DIRECT` and `RWF_DSYNC` into a pre-written file.
     Dsync,
 }
 
-impl Settle {
+impl AckAfter {
     /// True if each batch must be durable before the next one is written.
     pub fn one_by_one(self) -> bool {
-        matches!(self, Settle::Each | Settle::Dsync)
+        matches!(self, AckAfter::Each | AckAfter::Dsync)
     }
 }
 
-pub struct Store<'a> {
-    bench: &'a Bench<'a>,
-    settle: Settle,
-    files: Vec<Place>,
-    direct: Option<Direct>,
-    ring: Option<FlushRing>,
+pub struct BatchStore<'a> {
+    ctx: &'a TrialContext<'a>,
+    ack_after: AckAfter,
+    files: Vec<DataFile>,
+    direct: Option<DirectFile>,
+    ring: Option<SyncRing>,
     /// Percentage by which each ack is delayed, so that `selfcheck` has a slowdown to detect.
     slower: u32,
     /// The arrival time of the batches that are not acked yet.
-    came: Instant,
+    received_at: Instant,
 }
 
-struct Place {
+struct DataFile {
     file: File,
     pos: u64,
     /// End of the zero-filled range, where writes wrap around. `None` for a growing file.
@@ -58,19 +59,19 @@ struct Place {
     dirty: bool,
 }
 
-impl Place {
+impl DataFile {
     /// Creates a file, zero-filled to the given length. An fdatasync of a growing file also commits
     /// the file system's journal, which dominates for small batches. The server avoids that by
     /// zero-fill preallocation, so its ceiling must too.
-    fn create(path: &Path, zeros: Option<u64>) -> io::Result<Place> {
+    fn create(path: &Path, zeros: Option<u64>) -> io::Result<DataFile> {
         if let Some(len) = zeros {
             super::prewritten(path, len)?.sync_all()?;
         }
         let file = match zeros {
             Some(_) => File::options().write(true).open(path)?,
-            None => fresh(path)?,
+            None => create_new(path)?,
         };
-        Ok(Place { file, pos: 0, zeros, dirty: false })
+        Ok(DataFile { file, pos: 0, zeros, dirty: false })
     }
 
     fn write(&mut self, slices: &[IoSlice<'_>]) -> io::Result<()> {
@@ -88,58 +89,66 @@ impl Place {
     }
 }
 
-impl<'a> Store<'a> {
+impl<'a> BatchStore<'a> {
     /// Creates one file for each partition. `Dsync` uses the pre-written file instead.
     pub fn create(
-        bench: &'a Bench<'a>,
+        ctx: &'a TrialContext<'a>,
         name: &str,
-        &Frames { partitions, frame_len, .. }: &Frames,
-        (settle, slower): (Settle, u32),
-    ) -> io::Result<Store<'a>> {
-        let came = Instant::now();
-        if settle == Settle::Dsync {
+        &ProduceFrames { partitions, frame_len, .. }: &ProduceFrames,
+        (ack_after, slower): (AckAfter, u32),
+    ) -> io::Result<BatchStore<'a>> {
+        let received_at = Instant::now();
+        if ack_after == AckAfter::Dsync {
             assert_eq!(partitions, 1, "a direct store is one file");
-            let direct = Some(Direct::open(bench)?);
+            let direct = Some(DirectFile::open(ctx)?);
             let files = Vec::new();
-            return Ok(Store { bench, settle, files, direct, ring: None, slower, came });
+            return Ok(BatchStore {
+                ctx,
+                ack_after,
+                files,
+                direct,
+                ring: None,
+                slower,
+                received_at,
+            });
         }
-        let is_small = settle != Settle::Write && frame_len <= SMALL_BYTES;
+        let is_small = ack_after != AckAfter::Write && frame_len <= SMALL_BYTES;
         let zeros = is_small.then_some((ZEROS_BYTES / partitions as u64).max(1 << 20));
-        let new = |path: &Path| Place::create(path, zeros);
+        let new = |path: &Path| DataFile::create(path, zeros);
         let files = match partitions {
-            1 => vec![new(&bench.path(name))?],
+            1 => vec![new(&ctx.path(name))?],
             _ => {
-                std::fs::create_dir(bench.path(name))?;
-                let path = |number| bench.path(name).join(format!("{number}"));
+                std::fs::create_dir(ctx.path(name))?;
+                let path = |number| ctx.path(name).join(format!("{number}"));
                 (0..partitions).map(|number| new(&path(number))).collect::<io::Result<_>>()?
             }
         };
         // Without io_uring, the files are synced sequentially.
-        let ring = (partitions > 1).then(|| FlushRing::new().ok()).flatten();
-        Ok(Store { bench, settle, files, direct: None, ring, slower, came })
+        let ring = (partitions > 1).then(|| SyncRing::new().ok()).flatten();
+        Ok(BatchStore { ctx, ack_after, files, direct: None, ring, slower, received_at })
     }
 
     /// Writes the batches of complete produce frames, with one `pwritev` for consecutive frames of
     /// a partition.
     pub fn write(&mut self, frames: &[&[u8]]) -> io::Result<()> {
-        self.came = Instant::now();
+        self.received_at = Instant::now();
         if let Some(direct) = &mut self.direct {
             return frames.iter().try_for_each(|frame| direct.write(&frame[wire::BATCH_AT..]));
         }
         let of_one_file = frames.chunk_by(|a, b| wire::partition(a) == wire::partition(b));
         for some in of_one_file.flat_map(|run| run.chunks(SLICES_MAX)) {
-            let place = &mut self.files[wire::partition(some[0])];
+            let data = &mut self.files[wire::partition(some[0])];
             let slices: Vec<IoSlice<'_>> =
                 some.iter().map(|frame| IoSlice::new(&frame[wire::BATCH_AT..])).collect();
-            place.write(&slices)?;
+            data.write(&slices)?;
         }
         Ok(())
     }
 
     /// Makes the written batches as durable as their acks promise, and adds the delay of `slower`.
-    pub fn settle(&mut self) -> io::Result<()> {
+    pub fn commit(&mut self) -> io::Result<()> {
         self.flush()?;
-        let until = Instant::now() + self.came.elapsed() * self.slower / 100;
+        let until = Instant::now() + self.received_at.elapsed() * self.slower / 100;
         while self.slower > 0 && Instant::now() < until {
             std::hint::spin_loop();
         }
@@ -147,18 +156,18 @@ impl<'a> Store<'a> {
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        match self.settle {
-            Settle::Write | Settle::Dsync => return Ok(()),
-            Settle::RoundSyncfs => return self.bench.device.syncfs(),
-            Settle::Each | Settle::Round => {}
+        match self.ack_after {
+            AckAfter::Write | AckAfter::Dsync => return Ok(()),
+            AckAfter::Syncfs => return self.ctx.device.syncfs(),
+            AckAfter::Each | AckAfter::GroupCommit => {}
         }
         let dirty: Vec<&File> =
-            self.files.iter().filter(|place| place.dirty).map(|place| &place.file).collect();
+            self.files.iter().filter(|data| data.dirty).map(|data| &data.file).collect();
         match &mut self.ring {
             Some(ring) if dirty.len() > 1 => ring.fdatasync(&dirty)?,
             _ => dirty.iter().try_for_each(|file| file.sync_data())?,
         }
-        self.files.iter_mut().for_each(|place| place.dirty = false);
+        self.files.iter_mut().for_each(|data| data.dirty = false);
         Ok(())
     }
 
@@ -170,7 +179,7 @@ impl<'a> Store<'a> {
 
 /// The pre-written file, opened with `O_DIRECT`. A batch's partial last block is rewritten with the
 /// next batch.
-struct Direct {
+struct DirectFile {
     file: File,
     len: u64,
     pos: u64,
@@ -178,15 +187,15 @@ struct Direct {
     stage: AlignedBuf,
 }
 
-impl Direct {
+impl DirectFile {
     /// Larger than any batch of the load plus the partial blocks at both ends.
     const STAGE_BYTES: usize = 1 << 20;
 
-    fn open(bench: &Bench<'_>) -> io::Result<Direct> {
-        sys::drop_cache(&bench.prewritten()?)?;
-        let file = sys::open_direct(&bench.prewritten_path(), true)?;
-        let stage = AlignedBuf::zeroed(Direct::STAGE_BYTES);
-        Ok(Direct { file, len: bench.prewritten_bytes, pos: 0, stage })
+    fn open(ctx: &TrialContext<'_>) -> io::Result<DirectFile> {
+        sys::drop_cache(&ctx.prewritten()?)?;
+        let file = sys::open_direct(&ctx.prewritten_path(), true)?;
+        let stage = AlignedBuf::zeroed(DirectFile::STAGE_BYTES);
+        Ok(DirectFile { file, len: ctx.prewritten_bytes, pos: 0, stage })
     }
 
     fn write(&mut self, batch: &[u8]) -> io::Result<()> {
@@ -219,8 +228,8 @@ mod tests {
         let path = dir.path().join("x");
         std::fs::write(&path, vec![0; 1 << 20]).unwrap();
         let Ok(file) = sys::open_direct(&path, true) else { return };
-        let stage = AlignedBuf::zeroed(Direct::STAGE_BYTES);
-        let mut direct = Direct { file, len: 1 << 20, pos: 0, stage };
+        let stage = AlignedBuf::zeroed(DirectFile::STAGE_BYTES);
+        let mut direct = DirectFile { file, len: 1 << 20, pos: 0, stage };
         let batches: Vec<Vec<u8>> = [100, 4096, 5000, 3092, 1]
             .iter()
             .zip(1..)

@@ -18,7 +18,7 @@ const READ_BYTES: usize = 256 << 10;
 
 /// Arguments of the child process that runs this server.
 #[derive(clap::Args)]
-pub struct Loop {
+pub struct TokioServerArgs {
     /// The core to run on
     #[arg(long)]
     cpu: Option<usize>,
@@ -26,7 +26,7 @@ pub struct Loop {
     file: PathBuf,
 }
 
-pub fn serve(Loop { cpu, file }: &Loop) -> Result<(), String> {
+pub fn serve(TokioServerArgs { cpu, file }: &TokioServerArgs) -> Result<(), String> {
     let why = |error: io::Error| error.to_string();
     sys::end_with_parent().map_err(why)?;
     cpu.map_or(Ok(()), sys::pin_to).map_err(why)?;
@@ -46,7 +46,7 @@ async fn accept(listener: &TcpListener, log: &Rc<Log>) -> io::Result<()> {
         let log = Rc::clone(log);
         tokio_uring::spawn(async move {
             if let Err(error) = connection(stream, &log).await {
-                remark!("a connection ended: {error}");
+                note!("a connection ended: {error}");
             }
         });
     }

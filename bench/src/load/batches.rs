@@ -7,7 +7,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use ringlog::format::batch::HEADER_LEN;
 use ringlog::format::builder::BatchBuilder;
 
-use super::records::{Records, Source};
+use super::records::{RecordGenerator, RecordSpec};
 
 /// Payload of a record in bytes, unless the batch is smaller.
 pub const RECORD_BYTES: usize = 1024;
@@ -18,9 +18,9 @@ const BATCHES_MAX: usize = 256;
 const RECORD_OVERHEAD: usize = 12;
 
 /// Batches that all have the same number of records.
-pub struct Batches {
+pub struct BatchSet {
     pub all: Vec<Vec<u8>>,
-    pub records: Records,
+    pub records: RecordSpec,
     pub records_each: u64,
     /// Mean size of a batch in bytes.
     pub bytes_each: usize,
@@ -28,10 +28,10 @@ pub struct Batches {
     pub plain_each: usize,
 }
 
-impl Batches {
+impl BatchSet {
     /// `all` must not be empty. `plain_bytes` is its total size before compression.
-    pub fn new(records: &Records, all: Vec<Vec<u8>>, plain_bytes: usize) -> Batches {
-        Batches {
+    pub fn new(records: &RecordSpec, all: Vec<Vec<u8>>, plain_bytes: usize) -> BatchSet {
+        BatchSet {
             records: records.clone(),
             records_each: u64::from(records.batch),
             bytes_each: all.iter().map(Vec::len).sum::<usize>() / all.len(),
@@ -47,24 +47,24 @@ impl Batches {
 
 /// Batches of one record each, whose value has `value_len` bytes.
 #[cfg(test)]
-pub fn of_one_record(value_len: usize) -> Batches {
+pub fn of_one_record(value_len: usize) -> BatchSet {
     plain(1, value_len)
 }
 
 /// Batches with as many records of about 1 KiB as fit into `batch_bytes`, at least one.
-pub fn build(batch_bytes: usize) -> Batches {
-    let room = batch_bytes.saturating_sub(HEADER_LEN).max(RECORD_OVERHEAD + 1);
-    let records = (room / (RECORD_BYTES + RECORD_OVERHEAD)).max(1);
-    plain(records, (room / records - RECORD_OVERHEAD).min(RECORD_BYTES))
+pub fn build(batch_bytes: usize) -> BatchSet {
+    let space = batch_bytes.saturating_sub(HEADER_LEN).max(RECORD_OVERHEAD + 1);
+    let records = (space / (RECORD_BYTES + RECORD_OVERHEAD)).max(1);
+    plain(records, (space / records - RECORD_OVERHEAD).min(RECORD_BYTES))
 }
 
-fn plain(records: usize, value_len: usize) -> Batches {
-    let batches = made_of(&Records::plain(value_len as u32, records as u32));
+fn plain(records: usize, value_len: usize) -> BatchSet {
+    let batches = from_spec(&RecordSpec::plain(value_len as u32, records as u32));
     batches.expect("plain records need no file and no codec")
 }
 
-pub fn made_of(records: &Records) -> io::Result<Batches> {
-    let mut source = Source::open(records)?;
+pub fn from_spec(records: &RecordSpec) -> io::Result<BatchSet> {
+    let mut source = RecordGenerator::open(records)?;
     let about = records.batch as usize * (records.sizes().mean() as usize + RECORD_OVERHEAD);
     let count = (BATCHES_BYTES / about).clamp(1, BATCHES_MAX);
     let (now_ms, mut builder) = (now_ms(), BatchBuilder::new());
@@ -83,7 +83,7 @@ pub fn made_of(records: &Records) -> io::Result<Batches> {
         plain += builder.plain_len();
         all.push(builder.finish(records.codec(), None)?.to_vec());
     }
-    Ok(Batches::new(records, all, plain))
+    Ok(BatchSet::new(records, all, plain))
 }
 
 pub fn now_ms() -> i64 {

@@ -5,19 +5,24 @@ use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::{Duration, Instant};
 
-use super::on_core;
-use super::produce::Load;
-use super::wire::RESPONSE_LEN_MAX;
-pub use super::wire::{Cursor, Log};
-use crate::figures::series::Series;
-use crate::machine::device::Device;
-use crate::machine::meter::Snapshot;
+use ringlog::format::batch;
+use ringlog::types::Handle;
+
+use super::result::LoadResult;
+use super::wire::{
+    ANY_HANDLE, FETCH_BYTES, FETCH_LEN, HEAD_LEN, RESPONSE_LEN_MAX, correlation, fetch_request,
+    fetched,
+};
+use super::{WireProtocol, kafka, on_core};
+use crate::machine::device::TestDevice;
+use crate::machine::meter::MachineSnapshot;
+use crate::metrics::series::LatencySeries;
 use crate::sys;
 
 /// A server that is silent for this long counts as hung.
 const SILENCE_MAX: Duration = Duration::from_secs(10);
 
-pub struct Plan {
+pub struct FetchPlan {
     /// The server of each cursor.
     pub to: Vec<SocketAddr>,
     pub seconds: Duration,
@@ -29,32 +34,36 @@ pub struct Plan {
 
 /// Runs the plan in a pinned thread, with one connection per cursor, read round-robin. With two or
 /// more the server always has a request, so neither side sleeps.
-pub fn run(plan: &Plan, cursors: &[Cursor], device: &Device) -> io::Result<Load> {
+pub fn run(
+    plan: &FetchPlan,
+    cursors: &[FetchCursor],
+    device: &TestDevice,
+) -> io::Result<LoadResult> {
     on_core(plan.cpu, || load(plan, cursors, device))
 }
 
-fn load(plan: &Plan, cursors: &[Cursor], device: &Device) -> io::Result<Load> {
-    let connect = |(cursor, to): (&Cursor, &SocketAddr)| {
-        let reader = Reader::connect(*to, cursor.clone())?;
+fn load(plan: &FetchPlan, cursors: &[FetchCursor], device: &TestDevice) -> io::Result<LoadResult> {
+    let connect = |(cursor, to): (&FetchCursor, &SocketAddr)| {
+        let reader = FetchConnection::connect(*to, cursor.clone())?;
         reader.stream.set_read_timeout(Some(SILENCE_MAX))?;
         Ok(reader)
     };
     let mut readers = cursors.iter().zip(&plan.to).map(connect).collect::<io::Result<Vec<_>>>()?;
     let (mut bytes, mut requests) = (0u64, 0u64);
 
-    let begin = Snapshot::take(device);
-    let mut latencies = Series::over(plan.seconds);
+    let begin = MachineSnapshot::take(device);
+    let mut latencies = LatencySeries::over(plan.seconds);
     let cpu = sys::thread_cpu();
     let mut asked = vec![begin.at; readers.len()];
     for (reader, asked) in readers.iter_mut().zip(&mut asked).skip(1) {
         *asked = Instant::now();
-        reader.ask()?;
+        reader.send_request()?;
     }
-    let mut turn = 0;
+    let mut step = 0;
     while begin.at.elapsed() < plan.seconds && bytes < plan.bytes_max && !sys::stopped() {
-        let (next, oldest) = (turn % readers.len(), (turn + 1) % readers.len());
+        let (next, oldest) = (step % readers.len(), (step + 1) % readers.len());
         asked[next] = Instant::now();
-        readers[next].ask()?;
+        readers[next].send_request()?;
         let payload = readers[oldest].read_whole()?;
         let now = Instant::now();
         latencies.record(now, now - asked[oldest]);
@@ -63,24 +72,24 @@ fn load(plan: &Plan, cursors: &[Cursor], device: &Device) -> io::Result<Load> {
         }
         bytes += payload as u64;
         requests += 1;
-        turn += 1;
+        step += 1;
     }
     let client_cpu = (sys::thread_cpu() - cpu).as_secs_f64();
-    let end = Snapshot::take(device);
+    let end = MachineSnapshot::take(device);
     // All connections but one still await a response. It must be read, or the server's send would
     // fail.
     let count = readers.len();
     for behind in 1..count {
-        readers[(turn + behind) % count].read_whole()?;
+        readers[(step + behind) % count].read_whole()?;
     }
     let records = (bytes as f64 * plan.records_per_byte) as u64;
-    Ok(Load { begin, end, requests, bytes, records, latencies, client_cpu })
+    Ok(LoadResult { begin, end, requests, bytes, records, latencies, client_cpu })
 }
 
-/// One connection that follows a [`Cursor`].
-pub struct Reader {
+/// One connection that follows a [`FetchCursor`].
+pub struct FetchConnection {
     pub stream: TcpStream,
-    pub cursor: Cursor,
+    pub cursor: FetchCursor,
     buf: Vec<u8>,
     filled: usize,
     /// Length of the response being received, once its header has arrived.
@@ -88,16 +97,16 @@ pub struct Reader {
     asked: u32,
 }
 
-impl Reader {
-    pub fn connect(to: SocketAddr, cursor: Cursor) -> io::Result<Reader> {
+impl FetchConnection {
+    pub fn connect(to: SocketAddr, cursor: FetchCursor) -> io::Result<FetchConnection> {
         let stream = sys::connect(to)?;
         let buf = vec![0; RESPONSE_LEN_MAX];
-        Ok(Reader { stream, cursor, buf, filled: 0, want: None, asked: 0 })
+        Ok(FetchConnection { stream, cursor, buf, filled: 0, want: None, asked: 0 })
     }
 
     /// Sends the next request. A write cannot block: one request is in flight at a time, and it is
     /// far smaller than the socket's buffer.
-    pub fn ask(&mut self) -> io::Result<()> {
+    pub fn send_request(&mut self) -> io::Result<()> {
         self.asked = self.asked.wrapping_add(1);
         self.stream.write_all(&self.cursor.request(self.asked))
     }
@@ -122,7 +131,7 @@ impl Reader {
             Err(error) => return Err(error),
         }
         if self.want.is_none() {
-            self.want = self.cursor.dialect().response_len(&self.buf[..self.filled])?;
+            self.want = self.cursor.protocol().response_len(&self.buf[..self.filled])?;
         }
         match self.want {
             Some(len) if self.filled > len => {
@@ -134,5 +143,140 @@ impl Reader {
         let payload = self.cursor.response(&self.buf[..self.filled], self.asked)?;
         (self.filled, self.want) = (0, None);
         Ok(Some(payload))
+    }
+}
+
+/// The partition to read, as its server names it.
+#[derive(Clone, Debug)]
+pub enum PartitionRef {
+    Ringlog(Handle),
+    Kafka { topic: String, partition: i32 },
+}
+
+/// A position in a log that is read by fetches. It moves past each whole batch that arrives.
+#[derive(Clone)]
+pub struct FetchCursor {
+    log: PartitionRef,
+    next: i64,
+    /// The offsets to read, repeatedly. `None` for a minimal server, which ignores offsets.
+    range: Option<std::ops::Range<i64>>,
+}
+
+impl FetchCursor {
+    /// Reads the offsets in `range`, and starts again after the last one.
+    pub fn over(log: PartitionRef, range: std::ops::Range<i64>) -> FetchCursor {
+        FetchCursor { log, next: range.start, range: Some(range) }
+    }
+
+    /// Accepts whatever a minimal server sends.
+    pub fn anything() -> FetchCursor {
+        FetchCursor { log: PartitionRef::Ringlog(ANY_HANDLE), next: 0, range: None }
+    }
+
+    /// The offset that the next request asks for.
+    pub fn next(&self) -> i64 {
+        self.next
+    }
+
+    /// The next request, as a whole frame.
+    pub fn request(&self, correlation: u32) -> Vec<u8> {
+        let handle = match &self.log {
+            PartitionRef::Ringlog(handle) => *handle,
+            PartitionRef::Kafka { topic, partition } => {
+                return kafka::fetch(topic, *partition, self.next, correlation);
+            }
+        };
+        let mut frame = Vec::with_capacity(FETCH_LEN);
+        fetch_request((handle, self.next), FETCH_BYTES, correlation, &mut frame);
+        frame
+    }
+
+    pub fn protocol(&self) -> WireProtocol {
+        match self.log {
+            PartitionRef::Ringlog(_) => WireProtocol::Ringlog,
+            PartitionRef::Kafka { .. } => WireProtocol::Kafka,
+        }
+    }
+
+    /// Consumes the response to request `asked`: advances past its complete batches, and returns
+    /// their size in bytes. A truncated last batch does not count, because it is fetched again.
+    pub fn response(&mut self, response: &[u8], asked: u32) -> io::Result<usize> {
+        let (answered, bytes) = match self.log {
+            PartitionRef::Ringlog(_) => (correlation(response), fetched(&response[HEAD_LEN..])?),
+            PartitionRef::Kafka { .. } => kafka::fetched(response)?,
+        };
+        if answered != asked {
+            return Err(io::Error::other("a response to another request"));
+        }
+        let Some(range) = &self.range else { return Ok(bytes.len()) };
+        let mut batches = batch::scan(bytes);
+        for found in batches.by_ref() {
+            if found.header.next_offset() <= self.next {
+                return Err(io::Error::other("the server sent a batch from before the offset"));
+            }
+            self.next = found.header.next_offset();
+        }
+        if self.next >= range.end {
+            self.next = range.start;
+        }
+        Ok(batches.pos())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::load::batches;
+    use crate::load::wire::{bare_fetched, response_len};
+    use ringlog::format::batch::assign;
+    use ringlog::protocol::api::Message;
+    use ringlog::protocol::fetch::{FetchResponse, PartData, PartHead};
+
+    /// Batches with their offsets set, as a log holds them.
+    fn log_of(count: i64) -> (Vec<u8>, usize) {
+        let batches = batches::build(4096);
+        let mut log = Vec::new();
+        for index in 0..count {
+            let mut batch = batches.all[index as usize].clone();
+            assign(&mut batch, index * batches.records_each as i64, 0).unwrap();
+            log.extend_from_slice(&batch);
+        }
+        (log, batches.bytes_each)
+    }
+
+    fn response(bytes: &[u8]) -> Vec<u8> {
+        let head = PartHead { handle: ANY_HANDLE, error: 0, start: 0, high_watermark: 9, len: 0 };
+        let mut out = vec![0; HEAD_LEN];
+        Message::encode(&FetchResponse { parts: vec![PartData { head, bytes }] }, &mut out)
+            .unwrap();
+        out
+    }
+
+    #[test]
+    fn a_cursor_counts_whole_batches_and_begins_again_at_the_end() {
+        let (log, each) = log_of(3);
+        let mut cursor = FetchCursor::over(PartitionRef::Ringlog(ANY_HANDLE), 0..9);
+        assert_eq!(cursor.request(5).len(), FETCH_LEN);
+        // The third batch is cut off. Two count as payload, and the cursor stays at the third.
+        assert_eq!(cursor.response(&response(&log[..log.len() - 1]), 0).unwrap(), 2 * each);
+        assert_eq!(cursor.next, 6);
+        assert_eq!(cursor.response(&response(&log[2 * each..]), 0).unwrap(), each);
+        assert_eq!(cursor.next, 0);
+    }
+
+    #[test]
+    fn a_cursor_refuses_what_was_already_read() {
+        let (log, _) = log_of(2);
+        let mut cursor = FetchCursor::over(PartitionRef::Ringlog(ANY_HANDLE), 6..9);
+        assert!(cursor.response(&response(&log), 0).is_err());
+    }
+
+    #[test]
+    fn a_bare_fetch_response_parses_as_the_servers_would() {
+        let mut frame = bare_fetched(&FetchCursor::anything().request(41), 3).to_vec();
+        frame.extend_from_slice(b"abc");
+        assert_eq!(correlation(&frame), 41);
+        assert_eq!(response_len(&frame).unwrap(), Some(frame.len()));
+        assert_eq!(FetchCursor::anything().response(&frame, 41).unwrap(), 3);
     }
 }

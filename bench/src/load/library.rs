@@ -11,11 +11,11 @@ use ringlog_client::{Record, blocking};
 use serde::{Deserialize, Serialize};
 
 use super::on_core;
-use super::produce::Load;
-use super::records::{Records, Source};
-use crate::figures::series::Series;
-use crate::machine::device::Device;
-use crate::machine::meter::Snapshot;
+use super::records::{RecordGenerator, RecordSpec};
+use super::result::LoadResult;
+use crate::machine::device::TestDevice;
+use crate::machine::meter::MachineSnapshot;
+use crate::metrics::series::LatencySeries;
 use crate::sys;
 
 const RECORDS_BYTES: usize = 4 << 20;
@@ -26,7 +26,7 @@ const TIMED: u64 = 64;
 
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Sender {
+pub enum ProducerKind {
     /// The benchmark's own client, with prebuilt frames
     #[default]
     Frames,
@@ -36,16 +36,16 @@ pub enum Sender {
     LibraryTokio,
 }
 
-impl Sender {
+impl ProducerKind {
     pub fn is_default(&self) -> bool {
-        *self == Sender::default()
+        *self == ProducerKind::default()
     }
 }
 
 #[derive(Clone, Debug)]
-pub struct Plan {
-    pub sender: Sender,
-    pub records: Records,
+pub struct LibraryPlan {
+    pub sender: ProducerKind,
+    pub records: RecordSpec,
     pub cpu: Option<usize>,
 }
 
@@ -55,7 +55,7 @@ enum Producer {
 }
 
 /// A producer that stays open from one trial to the next.
-pub struct Client {
+pub struct LibraryClient {
     cpu: Option<usize>,
     /// Keys and values; an empty key stands for none.
     records: Vec<(Vec<u8>, Vec<u8>)>,
@@ -63,44 +63,49 @@ pub struct Client {
 }
 
 /// The limits of a trial, and the records acked so far.
-struct Count {
+struct Progress {
     until: Instant,
     bytes_left: u64,
     acked: u64,
     bytes: u64,
-    latencies: Series,
+    latencies: LatencySeries,
 }
 
-impl Client {
-    pub fn connect(plan: &Plan, addr: SocketAddr, topic: &str) -> io::Result<Client> {
+impl LibraryClient {
+    pub fn connect(plan: &LibraryPlan, addr: SocketAddr, topic: &str) -> io::Result<LibraryClient> {
         let (addr, failed) = (addr.to_string(), io::Error::other::<ringlog_client::Error>);
         let producer = match plan.sender {
-            Sender::LibraryTokio => {
+            ProducerKind::LibraryTokio => {
                 let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
                 let opened = runtime.block_on(async {
                     ringlog_client::Client::connect(&addr).await?.producer(topic).open().await
                 });
                 Producer::Tokio(runtime, opened.map_err(failed)?)
             }
-            Sender::Frames | Sender::Library => {
+            ProducerKind::Frames | ProducerKind::Library => {
                 let client = blocking::Client::connect(&addr).map_err(failed)?;
                 Producer::Blocking(Box::new(client.producer(topic).open().map_err(failed)?))
             }
         };
-        Ok(Client { cpu: plan.cpu, records: distinct(&plan.records)?, producer })
+        Ok(LibraryClient { cpu: plan.cpu, records: distinct(&plan.records)?, producer })
     }
 
     /// Sends at peak throughput until the time or the bytes are used up.
-    pub fn turn(&mut self, device: &Device, time: Duration, bytes_max: u64) -> io::Result<Load> {
-        let Client { cpu, records, producer } = self;
+    pub fn run_trial(
+        &mut self,
+        device: &TestDevice,
+        time: Duration,
+        bytes_max: u64,
+    ) -> io::Result<LoadResult> {
+        let LibraryClient { cpu, records, producer } = self;
         on_core(*cpu, || {
-            let (begin, cpu) = (Snapshot::take(device), sys::thread_cpu());
-            let mut count = Count {
+            let (begin, cpu) = (MachineSnapshot::take(device), sys::thread_cpu());
+            let mut count = Progress {
                 until: Instant::now() + time,
                 bytes_left: bytes_max,
                 acked: 0,
                 bytes: 0,
-                latencies: Series::over(time),
+                latencies: LatencySeries::over(time),
             };
             let sent = match producer {
                 Producer::Blocking(producer) => send(producer, records, &mut count),
@@ -109,9 +114,9 @@ impl Client {
                 }
             };
             sent.map_err(io::Error::other)?;
-            Ok(Load {
+            Ok(LoadResult {
                 begin,
-                end: Snapshot::take(device),
+                end: MachineSnapshot::take(device),
                 requests: count.acked,
                 bytes: count.bytes,
                 records: count.acked,
@@ -123,8 +128,8 @@ impl Client {
 }
 
 /// Distinct records, like those in the other loads' batches.
-fn distinct(records: &Records) -> io::Result<Vec<(Vec<u8>, Vec<u8>)>> {
-    let mut source = Source::open(records)?;
+fn distinct(records: &RecordSpec) -> io::Result<Vec<(Vec<u8>, Vec<u8>)>> {
+    let mut source = RecordGenerator::open(records)?;
     let (mut all, mut bytes) = (Vec::new(), 0);
     while bytes < RECORDS_BYTES {
         let (mut key, mut value) = (Vec::new(), Vec::new());
@@ -136,7 +141,7 @@ fn distinct(records: &Records) -> io::Result<Vec<(Vec<u8>, Vec<u8>)>> {
     Ok(all)
 }
 
-impl Count {
+impl Progress {
     /// Counts a record before it is sent. Returns `None` when the trial is over, and otherwise the
     /// send time if this record is timed.
     fn begin(&mut self, number: u64, len: usize) -> Option<Option<Instant>> {
@@ -166,7 +171,7 @@ fn record((key, value): &(Vec<u8>, Vec<u8>)) -> Record<'_> {
 fn send(
     producer: &mut blocking::Producer,
     records: &[(Vec<u8>, Vec<u8>)],
-    count: &mut Count,
+    count: &mut Progress,
 ) -> ringlog_client::Result<()> {
     let mut awaited = VecDeque::with_capacity(AWAITED_MAX);
     for (number, one) in (0..).zip(records.iter().cycle()) {
@@ -189,7 +194,7 @@ fn send(
 async fn send_async(
     producer: &ringlog_client::Producer,
     records: &[(Vec<u8>, Vec<u8>)],
-    count: &mut Count,
+    count: &mut Progress,
 ) -> ringlog_client::Result<()> {
     let mut awaited = VecDeque::with_capacity(AWAITED_MAX);
     for (number, one) in (0..).zip(records.iter().cycle()) {

@@ -23,25 +23,25 @@ const LINE_BYTES_MAX: usize = 64 << 10;
 /// An inclusive range from which sizes in bytes are drawn. Both ends are equal for a fixed size.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
-pub struct Sizes {
+pub struct SizeRange {
     pub low: u32,
     pub high: u32,
 }
 
-impl Sizes {
+impl SizeRange {
     pub fn mean(self) -> f64 {
         (f64::from(self.low) + f64::from(self.high)) / 2.0
     }
 }
 
-impl FromStr for Sizes {
+impl FromStr for SizeRange {
     type Err = String;
 
-    fn from_str(text: &str) -> Result<Sizes, String> {
+    fn from_str(text: &str) -> Result<SizeRange, String> {
         let (low, high) = text.split_once('-').unwrap_or((text, text));
         match (low.trim().parse(), high.trim().parse()) {
             (Ok(low), Ok(high)) if low <= high && high <= LINE_BYTES_MAX as u32 => {
-                Ok(Sizes { low, high })
+                Ok(SizeRange { low, high })
             }
             _ => {
                 Err(format!("'{text}' is neither a size up to 65536 nor a range such as 100-2000"))
@@ -50,16 +50,16 @@ impl FromStr for Sizes {
     }
 }
 
-impl TryFrom<String> for Sizes {
+impl TryFrom<String> for SizeRange {
     type Error = String;
 
-    fn try_from(text: String) -> Result<Sizes, String> {
+    fn try_from(text: String) -> Result<SizeRange, String> {
         text.parse()
     }
 }
 
-impl From<Sizes> for String {
-    fn from(sizes: Sizes) -> String {
+impl From<SizeRange> for String {
+    fn from(sizes: SizeRange) -> String {
         match sizes.low == sizes.high {
             true => sizes.low.to_string(),
             false => format!("{}-{}", sizes.low, sizes.high),
@@ -70,20 +70,20 @@ impl From<Sizes> for String {
 // No doc comment: clap would show it as the help text of every command that takes these flags.
 #[derive(Args, Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Records {
+pub struct RecordSpec {
     /// Size of each record's value in bytes, or a range to draw it from, such as 100-2000
     #[arg(long, default_value = "1024", value_name = "BYTES")]
-    pub record: Sizes,
+    pub record: SizeRange,
     /// Size of each record's key in bytes, or a range to draw it from; 0 for no key. With
     /// --kafka, a record goes to the partition of its key, as from Kafka's Java producer
     #[arg(long, default_value = "0", value_name = "BYTES")]
-    pub key: Sizes,
+    pub key: SizeRange,
     /// Number of records in each request; they form one batch for each of its partitions
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub batch: u32,
     /// Use the lines of this file as values, over and over, instead of random bytes
-    #[arg(long, value_name = "FILE", value_parser = PathBufValueParser::new().try_map(Lines::read))]
-    pub payload_file: Option<Lines>,
+    #[arg(long, value_name = "FILE", value_parser = PathBufValueParser::new().try_map(PayloadFile::read))]
+    pub payload_file: Option<PayloadFile>,
     /// Share of each random value that a codec can compress away, in percent
     #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u8).range(0..=100))]
     pub compressible: u8,
@@ -95,35 +95,36 @@ pub struct Records {
 /// A file whose lines are the values, and the sizes of its lines. Serialized as the file's path.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(into = "PathBuf", from = "PathBuf")]
-pub struct Lines {
+pub struct PayloadFile {
     path: PathBuf,
-    sizes: Sizes,
+    sizes: SizeRange,
 }
 
-impl Lines {
-    fn read(path: PathBuf) -> Result<Lines, String> {
+impl PayloadFile {
+    fn read(path: PathBuf) -> Result<PayloadFile, String> {
         let lines = read_lines(&path).map_err(|error| error.to_string())?;
-        Ok(Lines { sizes: sizes_of(&lines), path })
+        Ok(PayloadFile { sizes: sizes_of(&lines), path })
     }
 }
 
-impl From<Lines> for PathBuf {
-    fn from(lines: Lines) -> PathBuf {
+impl From<PayloadFile> for PathBuf {
+    fn from(lines: PayloadFile) -> PathBuf {
         lines.path
     }
 }
 
-impl From<PathBuf> for Lines {
+impl From<PathBuf> for PayloadFile {
     /// Reads the settings of an earlier result. Its payload file may no longer exist.
-    fn from(path: PathBuf) -> Lines {
-        let sizes = read_lines(&path).map_or(Sizes { low: 0, high: 0 }, |lines| sizes_of(&lines));
-        Lines { path, sizes }
+    fn from(path: PathBuf) -> PayloadFile {
+        let sizes =
+            read_lines(&path).map_or(SizeRange { low: 0, high: 0 }, |lines| sizes_of(&lines));
+        PayloadFile { path, sizes }
     }
 }
 
-fn sizes_of(lines: &[Vec<u8>]) -> Sizes {
+fn sizes_of(lines: &[Vec<u8>]) -> SizeRange {
     let sizes = || lines.iter().map(|line| line.len() as u32);
-    Sizes { low: sizes().min().unwrap_or(0), high: sizes().max().unwrap_or(0) }
+    SizeRange { low: sizes().min().unwrap_or(0), high: sizes().max().unwrap_or(0) }
 }
 
 fn parse_codec(name: &str) -> Result<String, String> {
@@ -133,7 +134,7 @@ fn parse_codec(name: &str) -> Result<String, String> {
     }
 }
 
-impl Records {
+impl RecordSpec {
     /// Says how long a batch takes to fill at two rates, in records per second. In an open loop
     /// that time is part of the records' latency. Empty if each record is sent alone.
     pub fn filling(&self, low: f64, high: f64) -> String {
@@ -150,14 +151,14 @@ impl Records {
     }
 
     /// Records with random values of one size, without keys or compression.
-    pub fn plain(record: u32, batch: u32) -> Records {
-        let of = |size| Sizes { low: size, high: size };
+    pub fn plain(record: u32, batch: u32) -> RecordSpec {
+        let of = |size| SizeRange { low: size, high: size };
         let (payload_file, compressible, codec) = (None, 0, "none".to_string());
-        Records { record: of(record), key: of(0), batch, payload_file, compressible, codec }
+        RecordSpec { record: of(record), key: of(0), batch, payload_file, compressible, codec }
     }
 
     /// Sizes of the values: those of the payload file's lines, if there is one.
-    pub fn sizes(&self) -> Sizes {
+    pub fn sizes(&self) -> SizeRange {
         self.payload_file.as_ref().map_or(self.record, |lines| lines.sizes)
     }
 
@@ -168,7 +169,7 @@ impl Records {
     /// Describes the payload and its codec.
     pub fn payload(&self) -> String {
         let what = match (&self.payload_file, self.compressible) {
-            (Some(Lines { path, sizes }), _) => {
+            (Some(PayloadFile { path, sizes }), _) => {
                 let cut = match sizes.high as usize {
                     LINE_BYTES_MAX => format!(", cut at {LINE_BYTES_MAX} bytes"),
                     _ => String::new(),
@@ -184,18 +185,18 @@ impl Records {
 }
 
 /// Generates the keys and values of a load, one after the other.
-pub struct Source<'a> {
-    records: &'a Records,
-    noise: Noise,
+pub struct RecordGenerator<'a> {
+    records: &'a RecordSpec,
+    noise: Xorshift,
     lines: Vec<Vec<u8>>,
     next: usize,
 }
 
-impl<'a> Source<'a> {
-    pub fn open(records: &'a Records) -> io::Result<Source<'a>> {
+impl<'a> RecordGenerator<'a> {
+    pub fn open(records: &'a RecordSpec) -> io::Result<RecordGenerator<'a>> {
         let file = records.payload_file.as_ref();
         let lines = file.map_or(Ok(Vec::new()), |lines| read_lines(&lines.path))?;
-        Ok(Source { records, noise: Noise(SEED), lines, next: 0 })
+        Ok(RecordGenerator { records, noise: Xorshift(SEED), lines, next: 0 })
     }
 
     pub fn key(&mut self, out: &mut Vec<u8>) {
@@ -234,9 +235,9 @@ fn read_lines(path: &Path) -> io::Result<Vec<Vec<u8>>> {
 }
 
 /// A xorshift64 generator. Its bytes hardly compress, and are the same on every machine.
-pub struct Noise(u64);
+pub struct Xorshift(u64);
 
-impl Noise {
+impl Xorshift {
     pub fn fill(&mut self, len: usize, out: &mut Vec<u8>) {
         let end = out.len() + len;
         while out.len() < end {
@@ -253,7 +254,7 @@ impl Noise {
         self.0
     }
 
-    fn size(&mut self, sizes: Sizes) -> usize {
+    fn size(&mut self, sizes: SizeRange) -> usize {
         let span = u64::from(sizes.high - sizes.low) + 1;
         let extra = if span == 1 { 0 } else { self.draw() % span };
         sizes.low as usize + extra as usize
@@ -264,8 +265,8 @@ impl Noise {
 mod tests {
     use super::*;
 
-    fn values(records: &Records, count: usize) -> Vec<Vec<u8>> {
-        let mut source = Source::open(records).unwrap();
+    fn values(records: &RecordSpec, count: usize) -> Vec<Vec<u8>> {
+        let mut source = RecordGenerator::open(records).unwrap();
         let value = |_| {
             let mut out = Vec::new();
             source.value(&mut out);
@@ -276,17 +277,17 @@ mod tests {
 
     #[test]
     fn sizes_are_one_number_or_a_range() {
-        assert_eq!("100".parse(), Ok(Sizes { low: 100, high: 100 }));
-        assert_eq!("100-2000".parse::<Sizes>().map(Sizes::mean), Ok(1050.0));
+        assert_eq!("100".parse(), Ok(SizeRange { low: 100, high: 100 }));
+        assert_eq!("100-2000".parse::<SizeRange>().map(SizeRange::mean), Ok(1050.0));
         for wrong in ["2000-100", "", "1-", "99999999"] {
-            assert!(wrong.parse::<Sizes>().is_err(), "{wrong}");
+            assert!(wrong.parse::<SizeRange>().is_err(), "{wrong}");
         }
     }
 
     #[test]
     fn values_have_the_sizes_asked_for_and_all_of_a_range_come() {
-        let sizes = Sizes { low: 3, high: 7 };
-        let records = Records { record: sizes, ..Records::plain(0, 1) };
+        let sizes = SizeRange { low: 3, high: 7 };
+        let records = RecordSpec { record: sizes, ..RecordSpec::plain(0, 1) };
         let mut seen: Vec<usize> = values(&records, 500).iter().map(Vec::len).collect();
         seen.sort_unstable();
         seen.dedup();
@@ -297,7 +298,7 @@ mod tests {
     #[test]
     fn a_payload_compresses_as_far_as_it_says() {
         let packed = |compressible| {
-            let records = Records { compressible, ..Records::plain(10_000, 1) };
+            let records = RecordSpec { compressible, ..RecordSpec::plain(10_000, 1) };
             let value = values(&records, 1).concat();
             let mut builder = ringlog::format::builder::BatchBuilder::new();
             builder.append(None, Some(&value), &[], 0);
@@ -312,16 +313,16 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("lines");
         std::fs::write(&path, "one\nthree\n").unwrap();
-        let lines = Lines::read(path.clone()).unwrap();
-        let records = Records { payload_file: Some(lines), ..Records::plain(5, 1) };
-        assert_eq!(records.sizes(), Sizes { low: 3, high: 5 });
+        let lines = PayloadFile::read(path.clone()).unwrap();
+        let records = RecordSpec { payload_file: Some(lines), ..RecordSpec::plain(5, 1) };
+        assert_eq!(records.sizes(), SizeRange { low: 3, high: 5 });
         assert_eq!(values(&records, 3), [&b"one"[..], b"three", b"one"]);
         std::fs::write(&path, vec![b'x'; 2 * LINE_BYTES_MAX]).unwrap();
-        let long = Lines::read(path.clone()).unwrap();
-        let records = Records { payload_file: Some(long), ..Records::plain(5, 1) };
+        let long = PayloadFile::read(path.clone()).unwrap();
+        let records = RecordSpec { payload_file: Some(long), ..RecordSpec::plain(5, 1) };
         assert!(records.payload().contains("cut at 65536"), "{}", records.payload());
         std::fs::write(&path, "").unwrap();
-        assert!(Lines::read(path).unwrap_err().contains("no lines"));
-        assert!(Lines::read("/no/such/file".into()).is_err());
+        assert!(PayloadFile::read(path).unwrap_err().contains("no lines"));
+        assert!(PayloadFile::read("/no/such/file".into()).is_err());
     }
 }

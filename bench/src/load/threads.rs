@@ -3,22 +3,20 @@
 
 use std::io;
 
-use super::produce::Load;
-
 /// One thread's part of a load: the connections `thread`, `thread + threads`, and so on.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Share {
+pub struct ThreadShare {
     pub thread: usize,
     pub threads: usize,
 }
 
-impl Share {
-    pub const ALL: Share = Share { thread: 0, threads: 1 };
+impl ThreadShare {
+    pub const ALL: ThreadShare = ThreadShare { thread: 0, threads: 1 };
 
     /// One share for each CPU, but none without a connection.
-    pub fn each(cpus: &[usize], connections: usize) -> impl Iterator<Item = (Share, usize)> {
+    pub fn each(cpus: &[usize], connections: usize) -> impl Iterator<Item = (ThreadShare, usize)> {
         let threads = cpus.len().min(connections);
-        (0..threads).map(move |thread| (Share { thread, threads }, cpus[thread]))
+        (0..threads).map(move |thread| (ThreadShare { thread, threads }, cpus[thread]))
     }
 
     /// The numbers of this thread's connections.
@@ -39,24 +37,4 @@ pub fn in_parallel<C: Send, T: Send>(
         let panicked = |_| Err(io::Error::other("a load thread panicked"));
         threads.into_iter().map(|thread| thread.join().unwrap_or_else(panicked)).collect()
     })
-}
-
-impl Load {
-    /// Merges two threads' results, from the earlier start to the later end.
-    pub fn merged(mut self, other: Load) -> Load {
-        self.latencies.merge(other.latencies);
-        Load {
-            begin: if other.begin.at < self.begin.at { other.begin } else { self.begin },
-            end: if other.end.at > self.end.at { other.end } else { self.end },
-            requests: self.requests + other.requests,
-            bytes: self.bytes + other.bytes,
-            records: self.records + other.records,
-            latencies: self.latencies,
-            client_cpu: self.client_cpu + other.client_cpu,
-        }
-    }
-
-    pub fn sum(loads: Vec<Load>) -> Load {
-        loads.into_iter().reduce(Load::merged).expect("a load has at least one thread")
-    }
 }

@@ -22,7 +22,7 @@ const PROBE_BLOCK: usize = 4096;
 const PROBE_BLOCKS: u64 = 64;
 
 /// File systems on which results say nothing about a local disk.
-const NO_VERDICT: [&str; 14] = [
+const NOT_A_DISK: [&str; 14] = [
     "tmpfs",
     "ramfs",
     "overlay",
@@ -52,7 +52,7 @@ pub struct Mount {
 impl Mount {
     /// True if the file system is on a local disk.
     pub fn is_disk(&self) -> bool {
-        !NO_VERDICT.contains(&self.fs.as_str())
+        !NOT_A_DISK.contains(&self.fs.as_str())
             && !self.fs.starts_with("fuse.")
             && !self.fs.is_empty()
     }
@@ -148,7 +148,7 @@ pub fn meminfo_bytes(meminfo: &str, key: &str) -> Option<u64> {
 }
 
 /// The directory under test and the device below it.
-pub struct Device {
+pub struct TestDevice {
     dir: PathBuf,
     dir_file: File,
     pub mount: Option<Mount>,
@@ -159,8 +159,8 @@ pub struct Device {
     flush_probe: FlushProbe,
 }
 
-impl Device {
-    pub fn open(dir: &Path) -> io::Result<Device> {
+impl TestDevice {
+    pub fn open(dir: &Path) -> io::Result<TestDevice> {
         let dir = dir.canonicalize()?;
         let dir_file = File::open(&dir)?;
         let major_minor = device_number(dir_file.metadata()?.dev());
@@ -168,7 +168,7 @@ impl Device {
         let mount = find_mount(&mountinfo, &major_minor, &dir);
         let (disk, volume) = find_block_device(&major_minor, mount.as_ref());
         let flush_probe = FlushProbe::create(&dir.join("flush_probe"))?;
-        Ok(Device { dir, dir_file, mount, disk, volume, flush_probe })
+        Ok(TestDevice { dir, dir_file, mount, disk, volume, flush_probe })
     }
 
     pub fn dir(&self) -> &Path {
@@ -189,8 +189,8 @@ impl Device {
     }
 
     /// Evicts the clean pages of earlier trials' files from the page cache.
-    pub fn forget_pages(&self) -> io::Result<()> {
-        forget_pages(&self.dir)
+    pub fn evict_pages(&self) -> io::Result<()> {
+        evict_pages(&self.dir)
     }
 
     /// Median latency of a small write and its fdatasync, in microseconds.
@@ -200,11 +200,11 @@ impl Device {
 
     /// Syncs the file system and waits until the device is idle. After `patience`, returns a
     /// description of the remaining activity.
-    pub fn rest(&self, patience: Duration) -> io::Result<Option<String>> {
+    pub fn wait_idle(&self, patience: Duration) -> io::Result<Option<String>> {
         self.syncfs()?;
         let deadline = Instant::now() + patience;
         loop {
-            let reason = self.unquiet();
+            let reason = self.activity();
             if reason.is_none() || sys::stopped() || Instant::now() >= deadline {
                 return Ok(reason);
             }
@@ -212,7 +212,7 @@ impl Device {
         }
     }
 
-    fn unquiet(&self) -> Option<String> {
+    fn activity(&self) -> Option<String> {
         let meminfo = fs::read_to_string("/proc/meminfo").unwrap_or_default();
         if let Some(dirty) = parse_dirty(&meminfo).filter(|&dirty| dirty >= DIRTY_BYTES_MAX) {
             return Some(format!("{} MiB were not written back yet at the start", dirty >> 20));
@@ -235,11 +235,11 @@ impl Device {
     }
 }
 
-fn forget_pages(dir: &Path) -> io::Result<()> {
+fn evict_pages(dir: &Path) -> io::Result<()> {
     for found in fs::read_dir(dir)? {
         let path = found?.path();
         match path.is_dir() {
-            true => forget_pages(&path)?,
+            true => evict_pages(&path)?,
             // A server may have renamed or deleted the file in the meantime.
             false => File::open(&path).map_or(Ok(()), |file| sys::drop_cache(&file))?,
         }

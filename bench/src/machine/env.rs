@@ -6,7 +6,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use crate::machine::device::{Device, read_trimmed};
+use super::device::{TestDevice, read_trimmed};
 use crate::sys;
 
 const UNREADABLE: &str = "not readable";
@@ -49,10 +49,10 @@ impl Env {
         self.warnings.iter().map(String::as_str).find(|warning| warning.ends_with(NO_DISK))
     }
 
-    pub fn collect(device: &Device, cores: Cores, uring: Result<(), String>) -> Env {
+    pub fn collect(device: &TestDevice, cores: Cores, uring: Result<(), String>) -> Env {
         let mut env = Env { facts: BTreeMap::new(), warnings: Vec::new() };
         env.machine(cores);
-        env.weigh(std::thread::available_parallelism().map_or(1, usize::from));
+        env.warn_if_small(std::thread::available_parallelism().map_or(1, usize::from));
         env.limits();
         env.storage(device);
         env.put("io_uring", Some(uring.as_ref().map_or_else(Clone::clone, |()| "usable".into())));
@@ -75,7 +75,7 @@ impl Env {
                 fact("device model"),
                 fact("queue write_cache"),
                 fact("queue fua"),
-                chosen(fact("queue scheduler"))
+                selected(fact("queue scheduler"))
             ),
         ]
     }
@@ -117,7 +117,7 @@ impl Env {
     }
 
     /// Warns about a small virtual machine, whose cores are shared with others.
-    fn weigh(&mut self, cpus: usize) {
+    fn warn_if_small(&mut self, cpus: usize) {
         let virtual_machine = self.facts.get("hypervisor").is_some_and(|it| it.starts_with("yes"));
         if virtual_machine && cpus <= SMALL_CPUS {
             let text = "a small virtual machine: its results hold for comparisons, not as \
@@ -160,7 +160,7 @@ impl Env {
         }
     }
 
-    fn storage(&mut self, device: &Device) {
+    fn storage(&mut self, device: &TestDevice) {
         self.put("directory", Some(short_path(device.dir())));
         let mount = device.mount.clone();
         self.put("file system", mount.as_ref().map(|mount| mount.fs.clone()));
@@ -192,7 +192,7 @@ impl Env {
 }
 
 /// The selected option of a sysfs list, which the kernel puts in brackets; else the whole text.
-fn chosen(choices: &str) -> &str {
+fn selected(choices: &str) -> &str {
     let marked = choices.split_once('[').and_then(|(_, rest)| rest.split_once(']'));
     marked.map_or(choices, |(word, _)| word)
 }
@@ -291,14 +291,14 @@ fn idle_states(dir: &Path) -> Option<String> {
 
 /// Journal mode and commit interval from the mount options. ext4 does not list its defaults.
 fn journal(fs: &str, super_options: &str) -> String {
-    let told: Vec<&str> = super_options
+    let listed: Vec<&str> = super_options
         .split(',')
         .filter(|one| {
             one.starts_with("data=") || one.starts_with("commit=") || one.contains("barrier")
         })
         .collect();
-    match (told.is_empty(), fs) {
-        (false, _) => told.join(","),
+    match (listed.is_empty(), fs) {
+        (false, _) => listed.join(","),
         (true, "ext4") => "ext4 defaults (data=ordered, commit=5)".to_string(),
         (true, _) => "file system defaults".to_string(),
     }
@@ -311,20 +311,20 @@ fn cgroup_dir(text: &str) -> Option<String> {
 }
 
 /// Interrupts of the disk, and the CPUs that handle them.
-fn irq_affinity(device: &Device) -> Option<String> {
+fn irq_affinity(device: &TestDevice) -> Option<String> {
     let disk = device.disk.as_deref()?;
     let real = Path::new("/sys/block").join(disk).join("device").canonicalize().ok()?;
     let driver_device = real.file_name()?.to_string_lossy().into_owned();
     let interrupts = fs::read_to_string("/proc/interrupts").ok()?;
     let lines = irq_numbers(&interrupts, &driver_device);
-    let told: Vec<String> = lines
+    let listed: Vec<String> = lines
         .iter()
         .filter_map(|irq| {
             let path = format!("/proc/irq/{irq}/smp_affinity_list");
             Some(format!("{irq} on {}", read_trimmed(Path::new(&path))?))
         })
         .collect();
-    (!told.is_empty()).then(|| told.join(", "))
+    (!listed.is_empty()).then(|| listed.join(", "))
 }
 
 /// The numbers of the interrupts that belong to `device`, from the text of `/proc/interrupts`.
@@ -371,9 +371,9 @@ mod tests {
 
     #[test]
     fn the_chosen_of_several_is_in_brackets() {
-        assert_eq!(chosen("none [mq-deadline] kyber"), "mq-deadline");
-        assert_eq!(chosen("none"), "none");
-        assert_eq!(chosen("odd [open"), "odd [open");
+        assert_eq!(selected("none [mq-deadline] kyber"), "mq-deadline");
+        assert_eq!(selected("none"), "none");
+        assert_eq!(selected("odd [open"), "odd [open");
     }
 
     #[test]

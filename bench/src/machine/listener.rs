@@ -5,16 +5,16 @@ use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::path::Path;
 
 /// Docker's userland proxy. It holds the port, but the server is in the container.
-const GO_BETWEEN: &str = "docker-proxy";
+const DOCKER_PROXY: &str = "docker-proxy";
 
 /// True if an address belongs to this machine.
-pub fn is_here(ip: IpAddr) -> bool {
+pub fn is_local(ip: IpAddr) -> bool {
     UdpSocket::bind((ip, 0)).is_ok()
 }
 
 /// The process that listens at `addr`; `None` if it runs on another machine or as another user.
 pub fn process_at(addr: SocketAddr) -> Option<u32> {
-    if !is_here(addr.ip()) {
+    if !is_local(addr.ip()) {
         return None;
     }
     let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(fs::read_to_string);
@@ -35,7 +35,7 @@ pub fn process_at(addr: SocketAddr) -> Option<u32> {
             fs::read_link(file.path())
                 .is_ok_and(|link| sockets.iter().any(|socket| link.as_os_str() == socket.as_str()))
         });
-        is_holder && name.trim_end() != GO_BETWEEN
+        is_holder && name.trim_end() != DOCKER_PROXY
     })
 }
 
@@ -61,6 +61,6 @@ mod tests {
         assert_eq!(process_at(addr), Some(std::process::id()));
         drop(server);
         assert_eq!(process_at(addr), None);
-        assert!(!is_here("192.0.2.1".parse().unwrap()));
+        assert!(!is_local("192.0.2.1".parse().unwrap()));
     }
 }

@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::{Duration, Instant};
 
-use crate::machine::device::{Device, DiskCounters};
+use super::device::{DiskCounters, TestDevice};
 use crate::sys;
 
 /// Other programs' CPU seconds up to this are ignored, because the kernel counts in 10 ms ticks.
@@ -67,17 +67,17 @@ pub fn parse_user_with_children(stat: &str, ticks_per_second: u64) -> Option<f64
 
 /// Measures the user CPU time of programs other than the benchmark and its servers. Kernel threads
 /// have no user time, and are rightly excluded: they work for the server under test.
-pub struct Others {
+pub struct ForeignCpu {
     at: Instant,
     /// The servers that are measured.
     subjects: Vec<u32>,
     user: Option<f64>,
 }
 
-impl Others {
-    pub fn watch(subjects: Vec<u32>) -> Others {
-        let user = Others::user_now(&subjects);
-        Others { at: Instant::now(), subjects, user }
+impl ForeignCpu {
+    pub fn watch(subjects: Vec<u32>) -> ForeignCpu {
+        let user = ForeignCpu::user_now(&subjects);
+        ForeignCpu { at: Instant::now(), subjects, user }
     }
 
     fn user_now(subjects: &[u32]) -> Option<f64> {
@@ -95,7 +95,7 @@ impl Others {
     /// A lower bound for the CPU use of other programs since `watch`, in cores.
     pub fn share(&self) -> Option<f64> {
         let seconds = self.at.elapsed().as_secs_f64();
-        let user = Others::user_now(&self.subjects)? - self.user?;
+        let user = ForeignCpu::user_now(&self.subjects)? - self.user?;
         Some((user - OTHERS_SLACK).max(0.0) / seconds.max(1e-3))
     }
 }
@@ -109,16 +109,16 @@ pub fn pressure_some(what: &str) -> Option<f64> {
 
 /// The time and the counters at one moment.
 #[derive(Copy, Clone, Debug)]
-pub struct Snapshot {
+pub struct MachineSnapshot {
     pub at: Instant,
     pub cpu: Option<CpuTimes>,
     pub disk: Option<DiskCounters>,
 }
 
-impl Snapshot {
-    pub fn take(device: &Device) -> Snapshot {
+impl MachineSnapshot {
+    pub fn take(device: &TestDevice) -> MachineSnapshot {
         let stat = fs::read_to_string("/proc/stat").unwrap_or_default();
-        Snapshot {
+        MachineSnapshot {
             at: Instant::now(),
             cpu: parse_cpu(&stat, sys::ticks_per_second()),
             disk: device.counters(),
@@ -128,15 +128,15 @@ impl Snapshot {
 
 /// The difference between two snapshots.
 #[derive(Copy, Clone, Debug, Default)]
-pub struct Window {
+pub struct MachineUsage {
     pub wall: Duration,
     pub cpu: Option<CpuTimes>,
     pub disk: Option<DiskCounters>,
 }
 
-impl Window {
-    pub fn between(begin: &Snapshot, end: &Snapshot) -> Window {
-        Window {
+impl MachineUsage {
+    pub fn between(begin: &MachineSnapshot, end: &MachineSnapshot) -> MachineUsage {
+        MachineUsage {
             wall: end.at.duration_since(begin.at),
             cpu: end.cpu.zip(begin.cpu).map(|(end, begin)| end.since(&begin)),
             disk: end.disk.zip(begin.disk).map(|(end, begin)| end.since(&begin)),
@@ -146,22 +146,22 @@ impl Window {
 
 /// The activity of the idle machine, which is subtracted from the cost of a trial.
 #[derive(Copy, Clone, Debug, Default)]
-pub struct Idle {
+pub struct IdleBaseline {
     /// CPU seconds used per second; `None` if other programs ran during the measurement.
     pub busy: Option<f64>,
     /// Bytes written to the device per second.
     pub written: f64,
 }
 
-impl Idle {
+impl IdleBaseline {
     /// Measures the machine without load for `span`.
-    pub fn observe(device: &Device, span: Duration) -> Idle {
-        let others = Others::watch(Vec::new());
-        let begin = Snapshot::take(device);
+    pub fn observe(device: &TestDevice, span: Duration) -> IdleBaseline {
+        let others = ForeignCpu::watch(Vec::new());
+        let begin = MachineSnapshot::take(device);
         std::thread::sleep(span);
-        let window = Window::between(&begin, &Snapshot::take(device));
+        let window = MachineUsage::between(&begin, &MachineSnapshot::take(device));
         let seconds = window.wall.as_secs_f64().max(1e-9);
-        Idle {
+        IdleBaseline {
             busy: window
                 .cpu
                 .filter(|_| others.share().is_some_and(|share| share <= OTHERS_CORE_MAX))

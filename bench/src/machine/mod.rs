@@ -4,7 +4,7 @@ pub mod device;
 pub mod env;
 pub mod listener;
 pub mod meter;
-pub mod pages;
+pub mod page_reserve;
 pub mod placement;
 pub mod stalls;
 pub mod topology;

@@ -13,15 +13,15 @@ use serde::{Deserialize, Serialize};
 
 use crate::sys;
 
-const NAP: Duration = Duration::from_millis(1);
+const SLEEP: Duration = Duration::from_millis(1);
 /// A real-time thread that wakes up this late was stalled. About 0.1 ms is normal.
-const STOP: Duration = Duration::from_millis(5);
+const STALL_MIN: Duration = Duration::from_millis(5);
 /// The threshold for a normal thread, which other programs also delay, but rarely for so long.
-const STOP_AMONG_OTHERS: Duration = Duration::from_millis(20);
-const STOPS_MAX: usize = 10_000;
+const STALL_MIN_WITHOUT_PRIORITY: Duration = Duration::from_millis(20);
+const STALLS_MAX: usize = 10_000;
 
 /// The start and the end of a stall of one core.
-pub type Stop = (Instant, Instant);
+pub type StallSpan = (Instant, Instant);
 
 /// The host stalls during a trial.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -33,10 +33,10 @@ pub struct Stalls {
 
 impl Stalls {
     /// Overlapping stalls of several cores count once.
-    pub fn of(stops: &[Stop]) -> Stalls {
+    pub fn of(stops: &[StallSpan]) -> Stalls {
         let mut sorted = stops.to_vec();
         sorted.sort_unstable();
-        let mut apart: Vec<Stop> = Vec::new();
+        let mut apart: Vec<StallSpan> = Vec::new();
         for (from, to) in sorted {
             match apart.last_mut() {
                 Some(last) if from <= last.1 => last.1 = last.1.max(to),
@@ -52,30 +52,30 @@ impl Stalls {
 }
 
 /// Watches the given cores until it is dropped.
-pub struct Watch {
+pub struct StallDetector {
     is_over: Arc<AtomicBool>,
-    stops: Arc<Mutex<Vec<Stop>>>,
+    stops: Arc<Mutex<Vec<StallSpan>>>,
     threads: Vec<JoinHandle<()>>,
 }
 
-impl Watch {
-    pub fn over(cores: &[usize]) -> Watch {
+impl StallDetector {
+    pub fn over(cores: &[usize]) -> StallDetector {
         let (is_over, stops) = (Arc::new(AtomicBool::new(false)), Arc::default());
         let watch = |core: &usize| {
             let (core, is_over, stops) = (*core, is_over.clone(), Arc::clone(&stops));
-            std::thread::spawn(move || look(core, &is_over, &stops))
+            std::thread::spawn(move || detect(core, &is_over, &stops))
         };
         let threads = cores.iter().map(watch).collect();
-        Watch { is_over, stops, threads }
+        StallDetector { is_over, stops, threads }
     }
 
     /// Takes the stalls recorded since the last call.
-    pub fn take(&self) -> Vec<Stop> {
+    pub fn take(&self) -> Vec<StallSpan> {
         self.stops.lock().map_or(Vec::new(), |mut stops| std::mem::take(&mut *stops))
     }
 }
 
-impl Drop for Watch {
+impl Drop for StallDetector {
     fn drop(&mut self) {
         self.is_over.store(true, Ordering::Relaxed);
         for thread in self.threads.drain(..) {
@@ -84,19 +84,19 @@ impl Drop for Watch {
     }
 }
 
-fn look(core: usize, is_over: &AtomicBool, stops: &Mutex<Vec<Stop>>) {
+fn detect(core: usize, is_over: &AtomicBool, stops: &Mutex<Vec<StallSpan>>) {
     // If pinning fails, the thread still detects stalls of all cores.
     let _ = sys::pin_to(core);
-    let stop = if sys::real_time().is_ok() { STOP } else { STOP_AMONG_OTHERS };
+    let stop = if sys::real_time().is_ok() { STALL_MIN } else { STALL_MIN_WITHOUT_PRIORITY };
     while !is_over.load(Ordering::Relaxed) {
-        let due = Instant::now() + NAP;
-        std::thread::sleep(NAP);
+        let due = Instant::now() + SLEEP;
+        std::thread::sleep(SLEEP);
         let now = Instant::now();
         if now.saturating_duration_since(due) < stop {
             continue;
         }
         if let Ok(mut stops) = stops.lock()
-            && stops.len() < STOPS_MAX
+            && stops.len() < STALLS_MAX
         {
             stops.push((due, now));
         }
@@ -119,8 +119,8 @@ mod tests {
 
     #[test]
     fn a_watch_ends_with_its_threads() {
-        let watch = Watch::over(&[0]);
-        std::thread::sleep(NAP * 5);
+        let watch = StallDetector::over(&[0]);
+        std::thread::sleep(SLEEP * 5);
         watch.take();
         drop(watch);
     }

@@ -38,7 +38,7 @@ struct Row {
 #[derive(Serialize)]
 struct Report<'a> {
     experiment: &'static str,
-    settings: &'a Checksum,
+    settings: &'a ChecksumArgs,
     processor: String,
     rows: &'a [Row],
     /// For each batch size, the speed of the first crate divided by that of the second, in each
@@ -47,7 +47,7 @@ struct Report<'a> {
 }
 
 #[derive(Args, Clone, Debug, Serialize)]
-pub struct Checksum {
+pub struct ChecksumArgs {
     /// Print the result as JSON instead of a table
     #[arg(long)]
     pub json: bool,
@@ -59,7 +59,7 @@ pub struct Checksum {
     pub bytes: u64,
 }
 
-pub fn main(flags: &Checksum) -> Result<(), String> {
+pub fn main(flags: &ChecksumArgs) -> Result<(), String> {
     let cores = sys::allowed_cpus().map_err(|error| format!("CPU affinity: {error}"))?;
     if let Some(core) = Cores::choose(&cores).server {
         sys::pin_to(core).map_err(|error| format!("pinning to {core}: {error}"))?;
@@ -88,7 +88,7 @@ pub fn main(flags: &Checksum) -> Result<(), String> {
     }
 }
 
-fn measure(flags: &Checksum, bytes: &[u8], size: usize) -> Result<[Row; 2], String> {
+fn measure(flags: &ChecksumArgs, bytes: &[u8], size: usize) -> Result<[Row; 2], String> {
     let mut rows = CRATES.map(|(name, _)| Row {
         bytes: size,
         name,
@@ -100,8 +100,8 @@ fn measure(flags: &Checksum, bytes: &[u8], size: usize) -> Result<[Row; 2], Stri
     // The first round fills the caches and lets the crates detect the CPU's features. It does not
     // count.
     for round in 0..=flags.rounds {
-        for turn in 0..CRATES.len() {
-            let which = (turn + round as usize) % CRATES.len();
+        for step in 0..CRATES.len() {
+            let which = (step + round as usize) % CRATES.len();
             let (seconds, spent) = one(CRATES[which].1, bytes, size, flags.bytes);
             if round > 0 {
                 rows[which].rounds.push(flags.bytes as f64 / seconds / 1e9);

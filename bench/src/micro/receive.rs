@@ -16,11 +16,10 @@ use clap::Args;
 use comfy_table::{Table, presets};
 use serde::Serialize;
 
-use crate::units::parse_seconds;
-
 use crate::machine::env::Cores;
 use crate::stats::median;
-use crate::sys::receive::{How, serve};
+use crate::sys::receive::{ReceiveMode, serve};
+use crate::units::parse_seconds;
 use crate::{output, sys};
 
 const SIZES: [usize; 6] = [64, 256, 1 << 10, 4 << 10, 16 << 10, 64 << 10];
@@ -44,13 +43,13 @@ impl Row {
 #[derive(Serialize)]
 struct Report<'a> {
     experiment: &'static str,
-    settings: &'a Receive,
+    settings: &'a ReceiveArgs,
     connections: usize,
     rows: &'a [Row],
 }
 
 #[derive(Args, Clone, Debug, Serialize)]
-pub struct Receive {
+pub struct ReceiveArgs {
     /// Print the result as JSON instead of a table
     #[arg(long)]
     pub json: bool,
@@ -62,7 +61,7 @@ pub struct Receive {
     pub seconds: f64,
 }
 
-pub fn main(flags: &Receive) -> Result<(), String> {
+pub fn main(flags: &ReceiveArgs) -> Result<(), String> {
     let allowed = sys::allowed_cpus().map_err(|error| format!("CPU affinity: {error}"))?;
     let cores = Cores::choose(&allowed);
     let mut rows = Vec::new();
@@ -70,17 +69,17 @@ pub fn main(flags: &Receive) -> Result<(), String> {
         let mut row = Row { bytes, single_ns: Vec::new(), multishot_ns: Vec::new() };
         // The first round is a warm-up and does not count.
         for round in 0..=flags.rounds {
-            let mut ways = [How::Single, How::Multishot];
+            let mut modes = [ReceiveMode::Single, ReceiveMode::Multishot];
             if round % 2 == 1 {
-                ways.reverse();
+                modes.reverse();
             }
-            for how in ways {
-                let ns = one(bytes, how, cores, flags.seconds)
-                    .map_err(|error| format!("{how:?}, {bytes} bytes: {error}"))?;
-                match how {
+            for mode in modes {
+                let ns = one(bytes, mode, cores, flags.seconds)
+                    .map_err(|error| format!("{mode:?}, {bytes} bytes: {error}"))?;
+                match mode {
                     _ if round == 0 => {}
-                    How::Single => row.single_ns.push(ns),
-                    How::Multishot => row.multishot_ns.push(ns),
+                    ReceiveMode::Single => row.single_ns.push(ns),
+                    ReceiveMode::Multishot => row.multishot_ns.push(ns),
                 }
             }
         }
@@ -98,7 +97,7 @@ pub fn main(flags: &Receive) -> Result<(), String> {
 }
 
 /// CPU time of the receiving thread for each request, in nanoseconds.
-fn one(bytes: usize, how: How, cores: Cores, seconds: f64) -> io::Result<f64> {
+fn one(bytes: usize, mode: ReceiveMode, cores: Cores, seconds: f64) -> io::Result<f64> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let to = listener.local_addr()?;
     std::thread::scope(|scope| {
@@ -112,7 +111,7 @@ fn one(bytes: usize, how: How, cores: Cores, seconds: f64) -> io::Result<f64> {
             let sockets = (0..CONNECTIONS).map(accept).collect::<io::Result<Vec<_>>>()?;
             sockets.iter().try_for_each(sys::set_up_connection)?;
             let before = sys::thread_cpu();
-            let served = serve(&sockets, bytes, how)?;
+            let served = serve(&sockets, bytes, mode)?;
             Ok((sys::thread_cpu() - before).as_nanos() as f64 / served.max(1) as f64)
         });
         let panicked = || io::Error::other("a thread panicked");

@@ -1,21 +1,21 @@
 //! Renders a report: for the terminal, as JSON, as an HTML page, and into a result directory.
 
-pub mod folder;
-pub mod head;
-pub mod page;
+pub mod html;
 mod readme;
-pub mod screen;
+pub mod result_dir;
+pub mod summary;
+pub mod terminal;
 pub mod verbose;
 
 use std::io::{self, Write};
 use std::path::PathBuf;
 
-use crate::answer::Answer;
-use crate::turns::Turn;
-use head::Head;
+use crate::report::RunReport;
+use crate::trials::Trial;
+use summary::RunSummary;
 
 #[derive(Clone, Debug, Default)]
-pub struct Wishes {
+pub struct OutputOptions {
     pub json: bool,
     /// Show every case, every comparison and the environment below the report.
     pub verbose: bool,
@@ -23,14 +23,14 @@ pub struct Wishes {
     pub out: Option<PathBuf>,
 }
 
-impl Wishes {
+impl OutputOptions {
     /// The last line on the terminal, which names the flags for more output.
     fn more(&self) -> String {
-        let pictures = match &self.out {
-            Some(out) => out.join(folder::PAGE).display().to_string(),
+        let charts = match &self.out {
+            Some(out) => out.join(result_dir::PAGE).display().to_string(),
             None => "--out DIR".to_string(),
         };
-        format!("Every trial: --verbose. Charts: {pictures}. For programs: --json.\n")
+        format!("Every trial: --verbose. Charts: {charts}. For programs: --json.\n")
     }
 }
 
@@ -46,22 +46,27 @@ pub fn print(text: &str) -> Result<(), String> {
 }
 
 /// Prints a result, and writes it to a directory if the user asked for one.
-pub fn tell(head: &Head, answer: &Answer, turns: &[Turn], wishes: &Wishes) -> Result<(), String> {
-    let screen = screen::render(answer);
-    let text = match wishes.verbose {
-        true => format!("{screen}\n{}", verbose::render(head, turns)),
-        false => format!("{screen}{}", wishes.more()),
+pub fn print_result(
+    summary: &RunSummary,
+    report: &RunReport,
+    trials: &[Trial],
+    options: &OutputOptions,
+) -> Result<(), String> {
+    let screen = terminal::render(report);
+    let text = match options.verbose {
+        true => format!("{screen}\n{}", verbose::render(summary, trials)),
+        false => format!("{screen}{}", options.more()),
     };
-    match wishes.json {
-        true => print(&folder::json(head, turns)?)?,
+    match options.json {
+        true => print(&result_dir::json(summary, trials)?)?,
         false => print(&text)?,
     }
-    match &wishes.out {
+    match &options.out {
         // An interrupted run is not finalized. Its trials are already saved, so a later run can
         // resume it.
-        Some(out) if !head.interrupted => {
-            let kept = folder::Kept { head, answer, turns };
-            kept.write(out).map_err(|error| format!("{}: {error}", out.display()))
+        Some(out) if !summary.interrupted => {
+            let run = result_dir::CompleteRun { summary, report, trials };
+            run.write(out).map_err(|error| format!("{}: {error}", out.display()))
         }
         _ => Ok(()),
     }

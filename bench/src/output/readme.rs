@@ -3,10 +3,10 @@
 //! The README, the SVG files and `env.json` need no trials, so a result can be published without
 //! its large files.
 
-use super::head::Head;
-use super::page::Chart;
-use super::screen;
-use crate::answer::Answer;
+use super::html::SvgFile;
+use super::summary::RunSummary;
+use super::terminal;
+use crate::report::RunReport;
 
 /// A lead with fewer characters, such as "Use 'group'", is no headline without its text.
 const HEADLINE_MIN: usize = 40;
@@ -15,27 +15,27 @@ const FILES: &str = "`env.json` has this answer and the machine; `ringlog-bench 
                      a page from it. A run also leaves every trial in `rows.jsonl`, and their \
                      histograms in `latencies.hlog`. Published results may omit these two.";
 
-pub fn render(head: &Head, answer: &Answer, charts: &[Chart]) -> String {
-    let mut parts = vec![format!("# {}", headline(head, answer)), head.question.clone()];
+pub fn render(summary: &RunSummary, report: &RunReport, charts: &[SvgFile]) -> String {
+    let mut parts = vec![format!("# {}", headline(summary, report)), summary.question.clone()];
     let image =
-        |chart: &Chart| format!("![{}]({}.svg)", chart.title.replace(['[', ']'], ""), chart.name);
+        |chart: &SvgFile| format!("![{}]({}.svg)", chart.title.replace(['[', ']'], ""), chart.name);
     parts.extend(charts.first().map(image));
-    parts.push(format!("```\n{}\n```", screen::render(answer).trim_end()));
+    parts.push(format!("```\n{}\n```", terminal::render(report).trim_end()));
     parts.extend(charts.iter().skip(1).map(image));
     parts.push("## How it was measured".to_string());
-    parts.extend(answer.method.iter().cloned());
-    parts.push(format!("The machine: {}.", head.env.heading().join("; ")));
-    parts.push(format!("The command, on {}:\n\n```sh\n{}\n```", head.day, head.command));
+    parts.extend(report.method.iter().cloned());
+    parts.push(format!("The machine: {}.", summary.env.heading().join("; ")));
+    parts.push(format!("The command, on {}:\n\n```sh\n{}\n```", summary.day, summary.command));
     parts.push(FILES.to_string());
     parts.join("\n\n") + "\n"
 }
 
 /// The finding of the run: the report's first sentence, or the question if there is none.
-fn headline(head: &Head, answer: &Answer) -> String {
-    let Some(first) = answer.sentences.first() else { return head.question.clone() };
+fn headline(summary: &RunSummary, report: &RunReport) -> String {
+    let Some(first) = report.sentences.first() else { return summary.question.clone() };
     let text = match first.lead.chars().count() {
         HEADLINE_MIN.. => first.lead.clone(),
-        _ => screen::line(first),
+        _ => terminal::line(first),
     };
     text.trim_end_matches('.').replace('\n', " ")
 }

@@ -2,15 +2,15 @@
 
 use std::fmt::Write as _;
 
-use super::head::{Finding, Head};
-use super::page::{Head as Heading, Measurements};
-use crate::figures::row::Row;
+use super::html::{Head as Heading, TrialTable};
+use super::summary::{PairResult, RunSummary};
+use crate::harness::workload::{Case, Workload};
 use crate::machine::meter::OTHERS_CORE_MAX;
+use crate::metrics::row::TrialRow;
 use crate::stats::median;
-use crate::text::{cpu, latency, push_wrapped, significant, spoken, thousands};
-use crate::turns::Turn;
-use crate::turns::evidence::Evidence;
-use crate::work::task::{Case, Task};
+use crate::text::{cpu, latency, push_wrapped, rounded, significant, thousands};
+use crate::trials::Trial;
+use crate::trials::trial_set::TrialSet;
 
 const NAME_WIDTH: usize = 28;
 /// A trial with more steal time than this counts as disturbed.
@@ -27,92 +27,93 @@ const LEGEND: [&str; 2] = [
      records.",
 ];
 
-pub fn render(head: &Head, turns: &[Turn]) -> String {
-    let mut out = format!("{}\n", head.question);
-    if !head.guess.is_empty() {
-        push_wrapped(&mut out, &format!("Expected before the run: {}", head.guess), "  ");
+pub fn render(summary: &RunSummary, trials: &[Trial]) -> String {
+    let mut out = format!("{}\n", summary.question);
+    if !summary.guess.is_empty() {
+        push_wrapped(&mut out, &format!("Expected before the run: {}", summary.guess), "  ");
     }
     let _ = writeln!(
         out,
         "\n{:<NAME_WIDTH$} {:>6} {:>6} {:>5} {:>5} {:>5} {:>6} {:>5} {:>2}",
         "", "k/s", "MB/s", "p50", "p99", "max", "cpu/GB", "dev x", "n"
     );
-    cases(turns).into_iter().for_each(|case| line(&mut out, case, Evidence(turns)));
+    cases(trials).into_iter().for_each(|case| line(&mut out, case, TrialSet(trials)));
     out.push('\n');
     LEGEND.iter().for_each(|text| push_wrapped(&mut out, text, "  "));
-    if !head.findings.is_empty() {
+    if !summary.findings.is_empty() {
         out.push('\n');
     }
-    head.findings.iter().for_each(|finding| push_wrapped(&mut out, &words(finding), "  "));
+    summary.findings.iter().for_each(|finding| push_wrapped(&mut out, &words(finding), "  "));
     out.push('\n');
-    for turn in turns.iter().filter(|turn| !turn.row.is_valid()) {
-        let Row { name, pass, invalid, .. } = &turn.row;
-        push_wrapped(&mut out, &format!("! {name}, block {pass}: {}", invalid.join(", ")), "    ");
+    for trial in trials.iter().filter(|trial| !trial.row.is_valid()) {
+        let TrialRow { name, block, invalid, .. } = &trial.row;
+        push_wrapped(&mut out, &format!("! {name}, block {block}: {}", invalid.join(", ")), "    ");
     }
-    chosen(turns).iter().for_each(|text| push_wrapped(&mut out, text, "    "));
-    let disturbed = turns.iter().filter(|turn| !disturbed_by(&turn.row, turns).is_empty()).count();
-    push_wrapped(&mut out, &format!("Disturbed trials: {disturbed} of {}.", turns.len()), "  ");
-    head.env.heading().iter().for_each(|text| push_wrapped(&mut out, text, "  "));
-    head.env.warnings.iter().for_each(|text| push_wrapped(&mut out, text, "  "));
-    push_wrapped(&mut out, &format!("To repeat it: {}", head.command), "  ");
+    chosen(trials).iter().for_each(|text| push_wrapped(&mut out, text, "    "));
+    let disturbed =
+        trials.iter().filter(|trial| !disturbed_by(&trial.row, trials).is_empty()).count();
+    push_wrapped(&mut out, &format!("Disturbed trials: {disturbed} of {}.", trials.len()), "  ");
+    summary.env.heading().iter().for_each(|text| push_wrapped(&mut out, text, "  "));
+    summary.env.warnings.iter().for_each(|text| push_wrapped(&mut out, text, "  "));
+    push_wrapped(&mut out, &format!("To repeat it: {}", summary.command), "  ");
     out
 }
 
 /// The distinct self-descriptions of the servers. A case can have several, because `auto`
 /// calibrates at each start.
-fn chosen(turns: &[Turn]) -> Vec<String> {
-    let told = turns.iter().filter(|turn| !turn.row.server.is_empty());
+fn chosen(trials: &[Trial]) -> Vec<String> {
+    let described = trials.iter().filter(|trial| !trial.row.server.is_empty());
     let mut all: Vec<String> =
-        told.map(|turn| format!("{}: {}", turn.row.name, turn.row.server)).collect();
+        described.map(|trial| format!("{}: {}", trial.row.name, trial.row.server)).collect();
     all.sort_unstable();
     all.dedup();
     all
 }
 
 /// All cases, in the order of their first trials.
-pub fn cases(turns: &[Turn]) -> Vec<&Case> {
+pub fn cases(trials: &[Trial]) -> Vec<&Case> {
     let mut all: Vec<&Case> = Vec::new();
-    for turn in turns {
-        if !all.contains(&&turn.case) {
-            all.push(&turn.case);
+    for trial in trials {
+        if !all.contains(&&trial.case) {
+            all.push(&trial.case);
         }
     }
     all
 }
 
-fn line(out: &mut String, case: &Case, turns: Evidence<'_>) {
-    let rate = case.task.rate().map_or(String::new(), |rate| format!(" {rate}"));
+fn line(out: &mut String, case: &Case, trials: TrialSet<'_>) {
+    let rate = case.workload.rate().map_or(String::new(), |rate| format!(" {rate}"));
     let name = format!("{}{rate}", case.name);
     let short: String = name.chars().take(NAME_WIDTH).collect();
-    let own = turns.turns(case);
+    let own = trials.valid(case);
     if own.is_empty() {
         let _ = writeln!(out, "{short:<NAME_WIDTH$} !");
         return;
     }
     let shown = |value: Option<f64>| value.map_or("-".to_string(), significant);
-    let latencies = turns.latencies_with_stops(case).summary();
-    let writes = matches!(case.task, Task::Produce(_) | Task::Ceiling(_));
+    let latencies = trials.latencies_with_stalls(case).summary();
+    let writes = matches!(case.workload, Workload::Produce(_) | Workload::Ceiling(_));
     let _ = writeln!(
         out,
         "{short:<NAME_WIDTH$} {:>6} {:>6} {:>5} {:>5} {:>5} {:>6} {:>5} {:>2}{}",
-        shown(turns.median(case, |row| Some(row.accepted.records_per_s / 1e3))),
-        shown(turns.median(case, |row| Some(row.accepted.bytes_per_s / 1e6))),
+        shown(trials.median(case, |row| Some(row.accepted.records_per_s / 1e3))),
+        shown(trials.median(case, |row| Some(row.accepted.bytes_per_s / 1e6))),
         latency(latencies.p50_us),
         latency(latencies.p99_us),
         latency(latencies.max_us),
-        cpu(turns.median(case, |row| row.cpu_s_per_gb.server)),
-        shown(turns.median(case, |row| row.write_amplification).filter(|_| writes)),
+        cpu(trials.median(case, |row| row.cpu_s_per_gb.server)),
+        shown(trials.median(case, |row| row.write_amplification).filter(|_| writes)),
         own.len(),
-        if turns.kept_up(case) { "" } else { " behind" },
+        if trials.kept_up(case) { "" } else { " behind" },
     );
-    if let Some(more) = beside(case, turns) {
+    if let Some(more) = beside(case, trials) {
         let _ = writeln!(out, "  {more}");
     }
 }
 
 /// Metrics that only some workloads have: the time to catch up, or the times after a restart.
-fn beside(case: &Case, turns: Evidence<'_>) -> Option<String> {
-    let median = |of: fn(&Row) -> Option<f64>| turns.median(case, of).map(significant);
+fn beside(case: &Case, trials: TrialSet<'_>) -> Option<String> {
+    let median = |of: fn(&TrialRow) -> Option<f64>| trials.median(case, of).map(significant);
     if let Some(seconds) = median(|row| row.caught_up_s) {
         return Some(format!("caught up after {seconds} s"));
     }
@@ -122,8 +123,8 @@ fn beside(case: &Case, turns: Evidence<'_>) -> Option<String> {
     Some(format!("first ack after {produce} ms, first fetch {fetch} ms, {read} MiB read"))
 }
 
-fn words(finding: &Finding) -> String {
-    let Finding { case, against, figure, .. } = finding;
+fn words(finding: &PairResult) -> String {
+    let PairResult { case, against, metric, .. } = finding;
     let times = finding.compared.as_ref().map_or(finding.median.unwrap_or(1.0), |it| it.times);
     let range = finding.interval.map_or(String::new(), |at| {
         format!(
@@ -135,37 +136,41 @@ fn words(finding: &Finding) -> String {
     });
     let blocks = finding.compared.as_ref().map_or(finding.ratios.len(), |it| it.blocks);
     if blocks == 0 {
-        return format!("{case}: no block has its {figure} and that of {against}");
+        return format!("{case}: no block has its {metric} and that of {against}");
     }
     let neighbours = finding.compared.as_ref().map_or(0.0, |it| it.neighbours);
     format!(
-        "{case}: {times:.3}x the {figure} of {against} (from {blocks} blocks with both{range}; \
+        "{case}: {times:.3}x the {metric} of {against} (from {blocks} blocks with both{range}; \
          neighbouring blocks correlate by {neighbours:.1})"
     )
 }
 
 /// Lists what disturbed a trial; empty if nothing did.
-fn disturbed_by(row: &Row, turns: &[Turn]) -> String {
-    let mut said = Vec::new();
+fn disturbed_by(row: &TrialRow, trials: &[Trial]) -> String {
+    let mut causes = Vec::new();
     if let Some(share) = row.others_core.filter(|share| *share > OTHERS_CORE_MAX) {
-        said.push(format!("other programs {:.0} %", share * 100.0));
+        causes.push(format!("other programs {:.0} %", share * 100.0));
     }
     if let Some(steal) = row.steal_percent.filter(|steal| *steal > STEAL_PERCENT) {
-        said.push(format!("host withheld {steal:.0} %"));
+        causes.push(format!("host withheld {steal:.0} %"));
     }
     if let Some(stalls) = row.stalls.filter(|stalls| stalls.stops > 0) {
-        said.push(format!("{} host stalls, up to {} ms", stalls.stops, spoken(stalls.longest_ms)));
+        causes.push(format!(
+            "{} host stalls, up to {} ms",
+            stalls.stops,
+            rounded(stalls.longest_ms)
+        ));
     }
-    let usual = median(&mut turns.iter().map(|turn| turn.row.sentinel_us).collect::<Vec<_>>());
+    let usual = median(&mut trials.iter().map(|trial| trial.row.sentinel_us).collect::<Vec<_>>());
     let moved = usual.filter(|us| *us > 0.0).map_or(0.0, |usual| row.sentinel_us / usual - 1.0);
     if moved.abs() > FLUSH_MOVED {
-        said.push(format!("disk flush {:+.0} %", moved * 100.0));
+        causes.push(format!("disk flush {:+.0} %", moved * 100.0));
     }
-    said.join(", ")
+    causes.join(", ")
 }
 
 /// The table of all trials for the page.
-pub fn measurements(turns: &[Turn]) -> Measurements {
+pub fn measurements(trials: &[Trial]) -> TrialTable {
     let heads = [
         ("row", false),
         ("records/s asked", true),
@@ -179,28 +184,28 @@ pub fn measurements(turns: &[Turn]) -> Measurements {
         ("write amplification", true),
         ("disturbed by", false),
     ];
-    let ms = |us: Option<f64>| us.map_or("-".to_string(), |us| spoken(us / 1e3));
-    let figure = |value: Option<f64>| value.map_or("-".to_string(), spoken);
-    let row = |Turn { case, row }: &Turn| {
+    let ms = |us: Option<f64>| us.map_or("-".to_string(), |us| rounded(us / 1e3));
+    let shown = |value: Option<f64>| value.map_or("-".to_string(), rounded);
+    let row = |Trial { case, row }: &Trial| {
         let latency = &row.latency;
         let why = match row.is_valid() {
-            true => disturbed_by(row, turns),
+            true => disturbed_by(row, trials),
             false => format!("not measured: {}", row.invalid.join(", ")),
         };
         vec![
             case.name.clone(),
-            case.task.rate().map_or("-".to_string(), |rate| thousands(rate as i64)),
-            row.pass.to_string(),
-            spoken(row.accepted.records_per_s),
-            spoken(row.accepted.bytes_per_s / 1e6),
+            case.workload.rate().map_or("-".to_string(), |rate| thousands(rate as i64)),
+            row.block.to_string(),
+            rounded(row.accepted.records_per_s),
+            rounded(row.accepted.bytes_per_s / 1e6),
             ms(latency.p50_us),
             ms(latency.p99_us),
             ms(latency.max_us),
-            figure(row.cpu_s_per_gb.server),
-            figure(row.write_amplification),
+            shown(row.cpu_s_per_gb.server),
+            shown(row.write_amplification),
             why,
         ]
     };
     let heads = heads.map(|(title, is_minor)| Heading { title: title.into(), is_minor }).to_vec();
-    Measurements { heads, rows: turns.iter().map(row).collect() }
+    TrialTable { heads, rows: trials.iter().map(row).collect() }
 }

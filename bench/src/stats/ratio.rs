@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use statrs::distribution::{ContinuousCDF, StudentsT};
 
 /// The smallest relative difference that matters.
-pub const MATTERS: f64 = 0.05;
+pub const EFFECT_MIN: f64 = 0.05;
 /// A comparison may end early after this many blocks.
 pub const BLOCKS_MIN: usize = 5;
 /// The fewest ratios for which an interval is worth computing.
@@ -20,15 +20,15 @@ const LARGE: f64 = 1.5;
 /// says too little while there is time for more blocks.
 const NARROW: f64 = 0.1;
 /// The significance level of one test. It is small because the test is repeated after every block.
-const WRONG_AT_ONE_LOOK: f64 = 0.005;
+const ALPHA: f64 = 0.005;
 /// The level of the rank-based test, which is smaller because it is a second test on the same data.
-const WRONG_BY_RANKS: f64 = WRONG_AT_ONE_LOOK / 3.0;
+const ALPHA_RANKS: f64 = ALPHA / 3.0;
 /// The correction of the standard error for a lag-1 autocorrelation of 0.2: sqrt(1.2 / 0.8).
-const ALIKE: f64 = 1.22;
+const AUTOCORRELATION_FACTOR: f64 = 1.22;
 
 /// The ends of a confidence interval.
 #[derive(Copy, Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Range {
+pub struct ValueRange {
     pub low: f64,
     pub high: f64,
 }
@@ -36,9 +36,9 @@ pub struct Range {
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Certainty {
-    /// The difference is significant, and at least [`MATTERS`].
+    /// The difference is significant, and at least [`EFFECT_MIN`].
     Sure,
-    /// Any difference is below [`MATTERS`].
+    /// Any difference is below [`EFFECT_MIN`].
     NoDifference,
     /// There is a difference, but only at 80 % confidence.
     Likely,
@@ -50,7 +50,7 @@ impl Certainty {
     /// The confidence level of such a comparison's interval.
     pub fn confidence(self) -> f64 {
         match self {
-            Certainty::Sure => 1.0 - WRONG_AT_ONE_LOOK,
+            Certainty::Sure => 1.0 - ALPHA,
             Certainty::Likely => 0.8,
             Certainty::NoDifference | Certainty::TooClose => 0.95,
         }
@@ -59,11 +59,11 @@ impl Certainty {
 
 /// The comparison of two cases by one metric, over their common blocks.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Compared {
+pub struct BlockComparison {
     /// The geometric mean of the ratios.
     pub times: f64,
     /// The interval on which the certainty rests, if there were enough ratios for one.
-    pub range: Option<Range>,
+    pub range: Option<ValueRange>,
     pub certainty: Certainty,
     /// Number of ratios; there is one for each block.
     pub blocks: usize,
@@ -72,19 +72,19 @@ pub struct Compared {
 }
 
 /// Tests the ratios of two cases, one from each block. Returns `None` while more blocks could still
-/// decide it, unless `is_last`. `rivals` is the number of comparisons that a case is in, for the
+/// decide it, unless `is_last`. `comparisons` is the number of comparisons that a case is in, for the
 /// Bonferroni correction.
-pub fn compare(ratios: &[f64], rivals: usize, is_last: bool) -> Option<Compared> {
+pub fn compare(ratios: &[f64], comparisons: usize, is_last: bool) -> Option<BlockComparison> {
     let logs: Vec<f64> =
         ratios.iter().map(|ratio| ratio.ln()).filter(|log| log.is_finite()).collect();
     let mean = mean(&logs).exp();
     // Outliers may move the mean out of a rank-based interval. The interval's midpoint is then
     // reported.
-    let middle = |range: Option<Range>| match range {
-        Some(Range { low, high }) if !(low..=high).contains(&mean) => (low * high).sqrt(),
+    let middle = |range: Option<ValueRange>| match range {
+        Some(ValueRange { low, high }) if !(low..=high).contains(&mean) => (low * high).sqrt(),
         _ => mean,
     };
-    let found = |certainty, range| Compared {
+    let found = |certainty, range| BlockComparison {
         times: middle(range),
         range,
         certainty,
@@ -98,17 +98,18 @@ pub fn compare(ratios: &[f64], rivals: usize, is_last: bool) -> Option<Compared>
             None => found(Certainty::TooClose, None),
         });
     }
-    let rivals = rivals.max(1) as f64;
-    let matters = |range: &Range| {
-        excludes_equal(*range) && (range.low * range.high).sqrt().ln().abs() >= MATTERS.ln_1p()
+    let comparisons = comparisons.max(1) as f64;
+    let matters = |range: &ValueRange| {
+        excludes_equal(*range) && (range.low * range.high).sqrt().ln().abs() >= EFFECT_MIN.ln_1p()
     };
-    let sure = Some(interval(&logs, 1.0 - WRONG_AT_ONE_LOOK / rivals)).filter(matters);
-    let by_ranks = || rank_interval(&logs, 1.0 - WRONG_BY_RANKS / rivals).filter(matters);
+    let sure = Some(interval(&logs, 1.0 - ALPHA / comparisons)).filter(matters);
+    let by_ranks = || rank_interval(&logs, 1.0 - ALPHA_RANKS / comparisons).filter(matters);
     if let Some(range) = sure.or_else(by_ranks) {
-        return (is_last || says_how_much(range)).then(|| found(Certainty::Sure, Some(range)));
+        return (is_last || is_narrow(range)).then(|| found(Certainty::Sure, Some(range)));
     }
     let usual = interval(&logs, 0.95);
-    let is_small = |range: &Range| range.low >= 1.0 - MATTERS && range.high <= 1.0 + MATTERS;
+    let is_small =
+        |range: &ValueRange| range.low >= 1.0 - EFFECT_MIN && range.high <= 1.0 + EFFECT_MIN;
     let by_ranks = || rank_interval(&logs, 0.95).filter(is_small);
     if let Some(range) = Some(usual).filter(is_small).or_else(by_ranks) {
         return Some(found(Certainty::NoDifference, Some(range)));
@@ -122,26 +123,26 @@ pub fn compare(ratios: &[f64], rivals: usize, is_last: bool) -> Option<Compared>
 }
 
 /// The 95 % confidence interval; `None` with fewer than three ratios.
-pub fn usual_range(ratios: &[f64]) -> Option<Range> {
+pub fn interval_95(ratios: &[f64]) -> Option<ValueRange> {
     let logs: Vec<f64> = ratios.iter().map(|ratio| ratio.ln()).collect();
     (logs.len() >= RATIOS_MIN).then(|| interval(&logs, 0.95))
 }
 
 /// Two ratios are too few for an interval. But noise alone rarely gives a factor of [`LARGE`], so
 /// their range is returned if both reach it.
-fn large_in_all(ratios: &[f64]) -> Option<Range> {
+fn large_in_all(ratios: &[f64]) -> Option<ValueRange> {
     let low = ratios.iter().copied().reduce(f64::min)?;
     let high = ratios.iter().copied().reduce(f64::max)?;
     let is_large = low >= LARGE || high <= 1.0 / LARGE;
-    (is_large && ratios.len() > 1).then_some(Range { low, high })
+    (is_large && ratios.len() > 1).then_some(ValueRange { low, high })
 }
 
-fn excludes_equal(range: Range) -> bool {
+fn excludes_equal(range: ValueRange) -> bool {
     range.low > 1.0 || range.high < 1.0
 }
 
 /// True if an interval is narrow, or at least narrow compared with the difference that it shows.
-fn says_how_much(Range { low, high }: Range) -> bool {
+fn is_narrow(ValueRange { low, high }: ValueRange) -> bool {
     let (middle, half) = ((low * high).ln().abs() / 2.0, (high / low).ln() / 2.0);
     half <= NARROW.ln_1p().max(middle / 2.0)
 }
@@ -151,16 +152,17 @@ pub fn mean(numbers: &[f64]) -> f64 {
 }
 
 /// The t-interval for the ratio at confidence `level`. It assumes normal log-ratios.
-fn interval(logs: &[f64], level: f64) -> Range {
+fn interval(logs: &[f64], level: f64) -> ValueRange {
     let (n, middle) = (logs.len() as f64, mean(logs));
     let variance = logs.iter().map(|log| (log - middle).powi(2)).sum::<f64>() / (n - 1.0);
-    let half = student((1.0 + level) / 2.0, n - 1.0) * (variance / n).sqrt() * ALIKE;
-    Range { low: (middle - half).exp(), high: (middle + half).exp() }
+    let half =
+        t_quantile((1.0 + level) / 2.0, n - 1.0) * (variance / n).sqrt() * AUTOCORRELATION_FACTOR;
+    ValueRange { low: (middle - half).exp(), high: (middle + half).exp() }
 }
 
 /// The Hodges-Lehmann interval, from the means of all pairs of log-ratios. It is robust to
 /// outliers. `None` if there are too few values for this level.
-fn rank_interval(logs: &[f64], level: f64) -> Option<Range> {
+fn rank_interval(logs: &[f64], level: f64) -> Option<ValueRange> {
     let beyond = signed_rank(logs.len(), (1.0 - level) / 2.0)?;
     let pairs = logs.iter().enumerate();
     let mut means: Vec<f64> = pairs
@@ -168,7 +170,7 @@ fn rank_interval(logs: &[f64], level: f64) -> Option<Range> {
         .collect();
     means.sort_by(f64::total_cmp);
     let (low, high) = (means.get(beyond)?, means.get(means.len().checked_sub(beyond + 1)?)?);
-    Some(Range { low: low.exp(), high: high.exp() })
+    Some(ValueRange { low: low.exp(), high: high.exp() })
 }
 
 /// The critical value of Wilcoxon's signed-rank test at this one-sided level. `None` if `count` is
@@ -180,7 +182,9 @@ fn signed_rank(count: usize, probability: f64) -> Option<usize> {
         let (mean, variance) = (n * (n + 1.0) / 4.0, n * (n + 1.0) * (2.0 * n + 1.0) / 24.0);
         // The normal approximation. Student's t with a million degrees of freedom stands in for the
         // normal distribution.
-        return Some((mean - student(1.0 - probability, 1e6) * variance.sqrt()).max(0.0) as usize);
+        return Some(
+            (mean - t_quantile(1.0 - probability, 1e6) * variance.sqrt()).max(0.0) as usize
+        );
     }
     // Counts the subsets of ranks with each sum.
     let mut ways = vec![0.0; count * (count + 1) / 2 + 1];
@@ -200,7 +204,7 @@ fn signed_rank(count: usize, probability: f64) -> Option<usize> {
 }
 
 /// The quantile of Student's t with `freedom` degrees of freedom. `probability` must be above 0.5.
-pub fn student(probability: f64, freedom: f64) -> f64 {
+pub fn t_quantile(probability: f64, freedom: f64) -> f64 {
     StudentsT::new(0.0, 1.0, freedom).map_or(f64::INFINITY, |t| t.inverse_cdf(probability))
 }
 
@@ -222,7 +226,7 @@ mod tests {
             [(0.975, 9.0, 2.262), (0.995, 4.0, 4.604), (0.9, 2.0, 1.886)]
         {
             assert!(
-                (student(probability, freedom) - value).abs() < 0.001,
+                (t_quantile(probability, freedom) - value).abs() < 0.001,
                 "{probability}, {freedom}"
             );
         }
@@ -232,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn one_wild_turn_does_not_hide_a_difference() {
+    fn one_wild_trial_does_not_hide_a_difference() {
         let mut ratios = vec![1.10, 1.12, 1.09, 1.11, 1.10, 1.13, 1.08, 1.10, 1.12, 1.11, 1.09];
         assert_eq!(compare(&ratios, 1, false).unwrap().certainty, Certainty::Sure);
         ratios[3] = 0.4;
@@ -241,13 +245,13 @@ mod tests {
         ratios.extend([1.1; 12]);
         assert_eq!(compare(&ratios, 1, false).unwrap().certainty, Certainty::Sure);
         ratios[3] = 0.05;
-        let Compared { times, range, .. } = compare(&ratios, 1, false).unwrap();
-        let Range { low, high } = range.unwrap();
+        let BlockComparison { times, range, .. } = compare(&ratios, 1, false).unwrap();
+        let ValueRange { low, high } = range.unwrap();
         assert!(low <= times && times <= high, "{times} is told beside {low} to {high}");
     }
 
     #[test]
-    fn a_large_difference_needs_few_turns_and_a_small_one_more() {
+    fn a_large_difference_needs_few_trials_and_a_small_one_more() {
         assert_eq!(compare(&[30.0, 40.0], 1, true).unwrap().certainty, Certainty::Likely);
         assert_eq!(compare(&[40.0], 1, true).unwrap().certainty, Certainty::TooClose);
         assert_eq!(compare(&[1.1, 1.2], 1, true).unwrap().certainty, Certainty::TooClose);

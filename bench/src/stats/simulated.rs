@@ -4,8 +4,8 @@
 //! microseconds, for 60 blocks of a second each. They come from a machine with two shared cores:
 //! mostly quiet, with a few outliers.
 
-use super::ratio::{Certainty, Compared, compare};
-use super::tail::{Tail, compare_p99};
+use super::ratio::{BlockComparison, Certainty, compare};
+use super::tail::{TailCounts, compare_p99};
 use crate::dice::Dice;
 
 const RUNS: usize = 1000;
@@ -31,20 +31,20 @@ impl Noise {
         Noise::Recorded(include_str!("recorded.csv").lines().map(ratio).collect(), times)
     }
 
-    fn blocks(&self, dice: &mut Dice) -> Vec<f64> {
+    fn blocks(&self, rng: &mut Dice) -> Vec<f64> {
         let mut all = Vec::new();
         match self {
             Noise::Recorded(logs, times) => {
                 while all.len() < BLOCKS {
-                    let start = dice.below(logs.len() as i64) as usize;
-                    let side = if dice.below(2) == 0 { *times } else { -times };
+                    let start = rng.below(logs.len() as i64) as usize;
+                    let side = if rng.below(2) == 0 { *times } else { -times };
                     all.extend((start..start + STRETCH).map(|at| side * logs[at % logs.len()]));
                 }
             }
             Noise::Normal(deviation) => {
                 let mut own = [0.0; 2];
                 for _ in 0..BLOCKS {
-                    own = own.map(|before| 0.2 * before + deviation * normal(dice));
+                    own = own.map(|before| 0.2 * before + deviation * normal(rng));
                     all.push(own[0] - own[1]);
                 }
             }
@@ -55,14 +55,14 @@ impl Noise {
 }
 
 /// A random number from the normal distribution, as the sum of twelve uniform ones.
-fn normal(dice: &mut Dice) -> f64 {
-    (0..12).map(|_| dice.below(1 << 30) as f64 / f64::from(1 << 30)).sum::<f64>() - 6.0
+fn normal(rng: &mut Dice) -> f64 {
+    (0..12).map(|_| rng.below(1 << 30) as f64 / f64::from(1 << 30)).sum::<f64>() - 6.0
 }
 
 /// The tail of a trial whose p99 is about `p99_ms` milliseconds.
-fn tail(p99_ms: f64) -> Tail {
+fn tail(p99_ms: f64) -> TailCounts {
     let us = p99_ms * 1e3;
-    Tail::of([(us / 10.0, 9_800), (us * 0.8, 120), (us * 1.2, 80)].into_iter())
+    TailCounts::of([(us / 10.0, 9_800), (us * 0.8, 120), (us * 1.2, 80)].into_iter())
 }
 
 /// The percentage of simulated runs that call two p99 different, when one of them is `times` as
@@ -70,12 +70,12 @@ fn tail(p99_ms: f64) -> Tail {
 /// of 0.65, and half of that remains in the next block.
 fn share_of_p99(times: f64) -> f64 {
     const P99_RUNS: usize = 200;
-    let mut dice = Dice::new(99);
+    let mut rng = Dice::new(99);
     let mut run = || {
         let mut own = [0.0; 2];
         let mut blocks = Vec::new();
         for _ in 0..BLOCKS {
-            own = own.map(|before| 0.5 * before + 0.56 * normal(&mut dice));
+            own = own.map(|before| 0.5 * before + 0.56 * normal(&mut rng));
             blocks.push((tail(times * f64::exp(own[0])), tail(f64::exp(own[1]))));
         }
         compare_p99(&blocks, 1)
@@ -85,22 +85,27 @@ fn share_of_p99(times: f64) -> f64 {
 
 /// The percentage of simulated runs whose result fulfils `is_it`, when one side is slower by the
 /// share `slower`.
-fn share(noise: &Noise, slower: f64, rivals: usize, is_it: fn(&Compared) -> bool) -> f64 {
-    let mut dice = Dice::new(2026);
+fn share(
+    noise: &Noise,
+    slower: f64,
+    comparisons: usize,
+    is_it: fn(&BlockComparison) -> bool,
+) -> f64 {
+    let mut rng = Dice::new(2026);
     let mut run = || {
-        let logs = noise.blocks(&mut dice);
+        let logs = noise.blocks(&mut rng);
         let ratios: Vec<f64> = logs.iter().map(|log| log.exp() * (1.0 + slower)).collect();
-        let look = |count: usize| compare(&ratios[..count], rivals, count == BLOCKS);
+        let look = |count: usize| compare(&ratios[..count], comparisons, count == BLOCKS);
         (1..=BLOCKS).find_map(look).expect("the last look always says something")
     };
     100.0 * (0..RUNS).filter(|_| is_it(&run())).count() as f64 / RUNS as f64
 }
 
-fn differs(found: &Compared) -> bool {
+fn differs(found: &BlockComparison) -> bool {
     found.certainty == Certainty::Sure
 }
 
-fn is_found(found: &Compared) -> bool {
+fn is_found(found: &BlockComparison) -> bool {
     differs(found) && found.times > 1.0
 }
 

@@ -7,21 +7,21 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::ratio::{Certainty, Compared, MATTERS, Range, mean, student};
+use super::ratio::{BlockComparison, Certainty, EFFECT_MIN, ValueRange, mean, t_quantile};
 use crate::dice::Dice;
 
 /// The share of records that may be slower than a p99.
 pub const SLOW: f64 = 0.01;
 /// Number of consecutive blocks that count as one independent sample.
-const STRETCH: usize = 4;
-/// Number of limits for which a [`Tail`] counts the slower records.
+const BATCH_BLOCKS: usize = 4;
+/// Number of limits for which a [`TailCounts`] counts the slower records.
 const LIMITS: usize = 300;
 /// The lowest of these limits, in microseconds.
 const LOWEST_LIMIT_US: f64 = 10.0;
 /// Each limit is higher than the one before by this factor.
 const STEP: f64 = 1.05;
 /// Number of bootstrap resamples.
-const DRAWS: usize = 1000;
+const RESAMPLES: usize = 1000;
 const SEED: u64 = 0x7461_696c;
 /// The confidence level of a significant difference between two p99.
 pub const CONFIDENCE: f64 = 0.95;
@@ -30,16 +30,16 @@ const NONE_SEEN: f64 = 4.6;
 
 /// A trial's latencies, reduced to counts above logarithmically spaced thresholds.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Tail {
+pub struct TailCounts {
     records: u64,
     /// Number of records slower than each limit.
     above: Vec<u64>,
 }
 
-impl Tail {
+impl TailCounts {
     /// `counts` gives latencies in microseconds, each with the number of records that took so long.
-    pub fn of(counts: impl Iterator<Item = (f64, u64)>) -> Tail {
-        let mut tail = Tail::empty();
+    pub fn of(counts: impl Iterator<Item = (f64, u64)>) -> TailCounts {
+        let mut tail = TailCounts::empty();
         for (us, count) in counts {
             tail.records += count;
             let slower_than = ((us / LOWEST_LIMIT_US).ln() / STEP.ln()).ceil().max(0.0) as usize;
@@ -48,11 +48,11 @@ impl Tail {
         tail
     }
 
-    fn empty() -> Tail {
-        Tail { records: 0, above: vec![0; LIMITS] }
+    fn empty() -> TailCounts {
+        TailCounts { records: 0, above: vec![0; LIMITS] }
     }
 
-    fn add(&mut self, other: &Tail) {
+    fn add(&mut self, other: &TailCounts) {
         self.records += other.records;
         self.above.iter_mut().zip(&other.above).for_each(|(sum, more)| *sum += more);
     }
@@ -73,11 +73,11 @@ fn limit_us(at: usize) -> f64 {
 
 /// The result of testing a p99 against a limit.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Within {
+pub struct LimitCheck {
     /// The fraction of records over the limit.
     pub slower: f64,
     /// The confidence interval of that fraction; `None` with a single block.
-    pub range: Option<Range>,
+    pub range: Option<ValueRange>,
     pub holds: bool,
     /// `Sure`, `Likely` or `TooClose`.
     pub certainty: Certainty,
@@ -86,28 +86,28 @@ pub struct Within {
 /// Tests whether a p99 is within a limit. `slower` has each block's fraction of records over the
 /// limit, and `records` is their total. Returns `None` while more blocks could still decide it.
 /// Each call risks a false result, so call this at most twice: halfway, and with `is_last`.
-pub fn within(slower: &[f64], records: u64, is_last: bool) -> Option<Within> {
+pub fn within(slower: &[f64], records: u64, is_last: bool) -> Option<LimitCheck> {
     let share = mean(slower);
     let unseen = NONE_SEEN / records.max(1) as f64;
-    let told = |certainty, half: Option<f64>| {
-        let range = half.map(|half| Range {
+    let result = |certainty, half: Option<f64>| {
+        let range = half.map(|half| ValueRange {
             low: (share - half).max(0.0),
             high: (share + half + unseen).min(1.0),
         });
-        Within { slower: share, range, holds: share <= SLOW, certainty }
+        LimitCheck { slower: share, range, holds: share <= SLOW, certainty }
     };
     let Some((error, freedom)) = error(slower) else {
-        return is_last.then(|| told(Certainty::TooClose, None));
+        return is_last.then(|| result(Certainty::TooClose, None));
     };
     let is_clear = |half: f64| share + half + unseen < SLOW || share - half > SLOW;
-    let sure = student(0.99, freedom) * error;
+    let sure = t_quantile(0.99, freedom) * error;
     if is_clear(sure) {
-        return Some(told(Certainty::Sure, Some(sure)));
+        return Some(result(Certainty::Sure, Some(sure)));
     }
-    let likely = student(0.8, freedom) * error;
+    let likely = t_quantile(0.8, freedom) * error;
     is_last.then(|| match is_clear(likely) {
-        true => told(Certainty::Likely, Some(likely)),
-        false => told(Certainty::TooClose, Some(likely)),
+        true => result(Certainty::Likely, Some(likely)),
+        false => result(Certainty::TooClose, Some(likely)),
     })
 }
 
@@ -120,22 +120,22 @@ fn error(numbers: &[f64]) -> Option<(f64, f64)> {
         return None;
     }
     let scatter = |part: f64| (part - middle).powi(2);
-    if count < STRETCH + 2 {
+    if count < BATCH_BLOCKS + 2 {
         let sum: f64 = numbers.iter().map(|number| scatter(*number)).sum();
         return Some(((sum / (n - 1.0) / n).sqrt(), n - 1.0));
     }
-    let length = STRETCH as f64;
-    let sum: f64 = numbers.windows(STRETCH).map(|stretch| scatter(mean(stretch))).sum();
+    let length = BATCH_BLOCKS as f64;
+    let sum: f64 = numbers.windows(BATCH_BLOCKS).map(|stretch| scatter(mean(stretch))).sum();
     let squared = length / ((n - length + 1.0) * (n - length)) * sum;
     Some((squared.sqrt(), (1.5 * (n / length - 1.0)).max(2.0)))
 }
 
-/// Compares the p99 of two cases by a block bootstrap. `rivals` is as in [`super::ratio::compare`].
+/// Compares the p99 of two cases by a block bootstrap. `comparisons` is as in [`super::ratio::compare`].
 /// A p99 varies so much that 95 % confidence counts as significant here. Each call risks a false
 /// result, so call this only at the end of the run.
-pub fn compare_p99(blocks: &[(Tail, Tail)], rivals: usize) -> Compared {
+pub fn compare_p99(blocks: &[(TailCounts, TailCounts)], comparisons: usize) -> BlockComparison {
     let ratio = |chosen: &mut dyn Iterator<Item = usize>| {
-        let mut both = (Tail::empty(), Tail::empty());
+        let mut both = (TailCounts::empty(), TailCounts::empty());
         for at in chosen {
             both.0.add(&blocks[at].0);
             both.1.add(&blocks[at].1);
@@ -143,42 +143,42 @@ pub fn compare_p99(blocks: &[(Tail, Tail)], rivals: usize) -> Compared {
         both.0.p99_us() / both.1.p99_us()
     };
     let count = blocks.len();
-    let found = |times, certainty, range| Compared {
+    let found = |times, certainty, range| BlockComparison {
         times,
         range,
         certainty,
         blocks: count,
         neighbours: 0.0,
     };
-    if count < STRETCH + 1 {
+    if count < BATCH_BLOCKS + 1 {
         let times = if count == 0 { 1.0 } else { ratio(&mut (0..count)) };
         return found(times, Certainty::TooClose, None);
     }
     let times = ratio(&mut (0..count));
-    let mut dice = Dice::new(SEED);
+    let mut rng = Dice::new(SEED);
     // Resamples runs of blocks, because noise comes in bursts, and keeps the two cases of a block
     // paired.
     let mut draw = || {
-        let stretches = count.div_ceil(STRETCH);
-        let starts: Vec<usize> =
-            (0..stretches).map(|_| dice.below(count as i64) as usize).collect();
-        let all =
-            starts.iter().flat_map(|start| (0..STRETCH).map(move |next| (start + next) % count));
+        let stretches = count.div_ceil(BATCH_BLOCKS);
+        let starts: Vec<usize> = (0..stretches).map(|_| rng.below(count as i64) as usize).collect();
+        let all = starts
+            .iter()
+            .flat_map(|start| (0..BATCH_BLOCKS).map(move |next| (start + next) % count));
         ratio(&mut all.take(count)).ln()
     };
-    let logs: Vec<f64> = (0..DRAWS).map(|_| draw()).collect();
+    let logs: Vec<f64> = (0..RESAMPLES).map(|_| draw()).collect();
     let middle = mean(&logs);
     let scatter =
-        (logs.iter().map(|log| (log - middle).powi(2)).sum::<f64>() / DRAWS as f64).sqrt();
-    let freedom = (count as f64 / STRETCH as f64 - 1.0).max(2.0);
+        (logs.iter().map(|log| (log - middle).powi(2)).sum::<f64>() / RESAMPLES as f64).sqrt();
+    let freedom = (count as f64 / BATCH_BLOCKS as f64 - 1.0).max(2.0);
     let range = |level: f64| {
-        let half = student((1.0 + level) / 2.0, freedom) * scatter;
-        Range { low: times * (-half).exp(), high: times * half.exp() }
+        let half = t_quantile((1.0 + level) / 2.0, freedom) * scatter;
+        ValueRange { low: times * (-half).exp(), high: times * half.exp() }
     };
-    let wrong = (1.0 - CONFIDENCE) / rivals.max(1) as f64;
+    let wrong = (1.0 - CONFIDENCE) / comparisons.max(1) as f64;
     let (sure, likely) = (range(1.0 - wrong), range(0.8));
-    let excludes_equal = |range: &Range| range.low > 1.0 || range.high < 1.0;
-    if excludes_equal(&sure) && times.ln().abs() >= MATTERS.ln_1p() {
+    let excludes_equal = |range: &ValueRange| range.low > 1.0 || range.high < 1.0;
+    if excludes_equal(&sure) && times.ln().abs() >= EFFECT_MIN.ln_1p() {
         return found(times, Certainty::Sure, Some(sure));
     }
     match excludes_equal(&likely) {

@@ -12,7 +12,7 @@ use io_uring::{IoUring, cqueue, opcode, squeue, types};
 use super::AlignedBuf;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum How {
+pub enum ReceiveMode {
     /// A receive into the connection's own buffer, resubmitted after each completion.
     Single,
     /// One multishot receive per connection. The kernel fills provided buffers, from which the
@@ -27,7 +27,7 @@ const GROUP: u16 = 0;
 /// The user data of the CQEs of replies.
 const ACK: u64 = u64::MAX;
 
-/// The provided buffers for [`How::Multishot`], and their ring.
+/// The provided buffers for [`ReceiveMode::Multishot`], and their ring.
 struct Buffers {
     entries: AlignedBuf,
     bytes: AlignedBuf,
@@ -71,29 +71,29 @@ impl Buffers {
 
 /// Receives requests of `len` bytes and answers each with one byte, until all peers have closed
 /// their connections. Returns the number of requests.
-pub fn serve(sockets: &[TcpStream], len: usize, how: How) -> io::Result<u64> {
+pub fn serve(sockets: &[TcpStream], len: usize, mode: ReceiveMode) -> io::Result<u64> {
     let entries = (2 * sockets.len()).next_power_of_two() as u32;
     let mut builder = IoUring::builder();
     builder.setup_single_issuer().setup_defer_taskrun().setup_cqsize(8 * entries);
     let mut ring = builder.build(entries)?;
-    let mut buffers = match how {
-        How::Single => None,
-        How::Multishot => Some(Buffers::register(&ring)?),
+    let mut buffers = match mode {
+        ReceiveMode::Single => None,
+        ReceiveMode::Multishot => Some(Buffers::register(&ring)?),
     };
     let mut requests = vec![(vec![0u8; len], 0); sockets.len()];
     let (mut open, mut served) = (sockets.len(), 0);
     for (at, socket) in sockets.iter().enumerate() {
-        push(&mut ring, &receive(socket, at, how, &mut requests[at]))?;
+        push(&mut ring, &receive(socket, at, mode, &mut requests[at]))?;
     }
     while open > 0 {
         ring.submit_and_wait(1)?;
         let done: Vec<(u64, i32, u32)> =
             ring.completion().map(|cqe| (cqe.user_data(), cqe.result(), cqe.flags())).collect();
-        for (who, result, flags) in done {
-            if who == ACK {
+        for (token, result, flags) in done {
+            if token == ACK {
                 continue;
             }
-            let at = who as usize;
+            let at = token as usize;
             let (request, have) = &mut requests[at];
             let Some(buffers) = &mut buffers else {
                 if result <= 0 {
@@ -102,15 +102,15 @@ pub fn serve(sockets: &[TcpStream], len: usize, how: How) -> io::Result<u64> {
                 }
                 *have += result as usize;
                 served += answer(&mut ring, &sockets[at], len, have)?;
-                push(&mut ring, &receive(&sockets[at], at, how, &mut requests[at]))?;
+                push(&mut ring, &receive(&sockets[at], at, mode, &mut requests[at]))?;
                 continue;
             };
             if let (Some(id), 1..) = (cqueue::buffer_select(flags), result) {
-                let mut came = buffers.get(id, result as usize);
-                while !came.is_empty() {
-                    let some = came.len().min(len - *have);
-                    request[*have..*have + some].copy_from_slice(&came[..some]);
-                    (*have, came) = (*have + some, &came[some..]);
+                let mut received = buffers.get(id, result as usize);
+                while !received.is_empty() {
+                    let some = received.len().min(len - *have);
+                    request[*have..*have + some].copy_from_slice(&received[..some]);
+                    (*have, received) = (*have + some, &received[some..]);
                     served += answer(&mut ring, &sockets[at], len, have)?;
                 }
                 buffers.give(id);
@@ -121,7 +121,7 @@ pub fn serve(sockets: &[TcpStream], len: usize, how: How) -> io::Result<u64> {
                     open -= 1;
                     continue;
                 }
-                push(&mut ring, &receive(&sockets[at], at, how, &mut requests[at]))?;
+                push(&mut ring, &receive(&sockets[at], at, mode, &mut requests[at]))?;
             }
         }
     }
@@ -132,16 +132,16 @@ pub fn serve(sockets: &[TcpStream], len: usize, how: How) -> io::Result<u64> {
 fn receive(
     socket: &TcpStream,
     at: usize,
-    how: How,
+    mode: ReceiveMode,
     (request, have): &mut (Vec<u8>, usize),
 ) -> squeue::Entry {
     let fd = types::Fd(socket.as_raw_fd());
-    let entry = match how {
-        How::Single => {
-            let room = &mut request[*have..];
-            opcode::Recv::new(fd, room.as_mut_ptr(), room.len() as u32).build()
+    let entry = match mode {
+        ReceiveMode::Single => {
+            let space = &mut request[*have..];
+            opcode::Recv::new(fd, space.as_mut_ptr(), space.len() as u32).build()
         }
-        How::Multishot => opcode::RecvMulti::new(fd, GROUP).build(),
+        ReceiveMode::Multishot => opcode::RecvMulti::new(fd, GROUP).build(),
     };
     entry.user_data(at as u64)
 }

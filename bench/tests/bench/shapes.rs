@@ -26,7 +26,7 @@ fn folder() -> tempfile::TempDir {
 
 /// One engine is enough here, because not every machine lets programs use io_uring.
 #[test]
-fn every_chosen_cell_has_its_figures_in_json_and_on_the_page() {
+fn every_chosen_cell_has_its_values_in_json_and_on_the_page() {
     let dir = folder();
     let out = dir.path().join("result");
     let part = ["--connections", "1,64", "--record", "100,4KiB", "--engine", "syscall"];

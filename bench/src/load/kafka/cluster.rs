@@ -14,10 +14,10 @@ use ringlog_kafka::messages::{
 };
 use ringlog_kafka::{ApiRequest, Code};
 
-use super::refusal::Refusal;
+use super::error::BrokerError;
 use super::{TIMEOUT_MS, decode, encode, only, response_len};
 use crate::load::address::resolve;
-use crate::load::lane::by_address;
+use crate::load::frames::by_address;
 use crate::sys;
 
 /// The longest wait for a response, and for a cluster to elect its leaders.
@@ -30,11 +30,11 @@ const LATEST: i64 = -1;
 /// A Kafka cluster, known by one of its brokers. It caches nothing, so each new topic is placed by
 /// current metadata.
 #[derive(Copy, Clone, Debug)]
-pub struct Cluster {
+pub struct KafkaCluster {
     pub bootstrap: SocketAddr,
 }
 
-impl Cluster {
+impl KafkaCluster {
     /// The addresses of all brokers.
     pub fn brokers(self) -> io::Result<Vec<SocketAddr>> {
         self.metadata(None)?.brokers.iter().map(address).collect()
@@ -61,12 +61,12 @@ impl Cluster {
         }];
         let request = CreateTopicsRequest { topics, timeout_ms: TIMEOUT_MS, validate_only: false };
         retry(|| {
-            let response = ask(self.controller()?, request.clone())?;
+            let response = call(self.controller()?, request.clone())?;
             let result = only(&response.topics, "topics")?;
             let (action, message) = (format!("Creating {topic}"), result.error_message.clone());
             match result.error_code {
                 Code::NONE => Ok(()),
-                code => Err(Refusal { code, action, message }.into()),
+                code => Err(BrokerError { code, action, message }.into()),
             }
         })?;
         retry(|| {
@@ -85,10 +85,10 @@ impl Cluster {
         let request =
             DeleteTopicsRequest { topics: Vec::new(), topic_names, timeout_ms: TIMEOUT_MS };
         retry(|| {
-            let response = ask(self.controller()?, request.clone())?;
+            let response = call(self.controller()?, request.clone())?;
             match only(&response.responses, "topics")?.error_code {
                 Code::UNKNOWN_TOPIC_OR_PARTITION => Ok(()),
-                code => Refusal::check(code, || format!("Deleting {topic}")),
+                code => BrokerError::check(code, || format!("Deleting {topic}")),
             }
         })
     }
@@ -99,7 +99,7 @@ impl Cluster {
         let topics = Some(topic.into_iter().map(named).collect());
         let request =
             MetadataRequest { topics, allow_auto_topic_creation: false, ..Default::default() };
-        ask(self.bootstrap, request)
+        call(self.bootstrap, request)
     }
 
     /// The broker that takes CreateTopics and DeleteTopics. With ZooKeeper only the controller
@@ -114,7 +114,7 @@ impl Cluster {
     fn leaders(self, topic: &str, partitions: usize) -> io::Result<Vec<SocketAddr>> {
         let metadata = self.metadata(Some(topic))?;
         let described = only(&metadata.topics, "topics")?;
-        Refusal::check(described.error_code, || format!("Metadata for {topic}"))?;
+        BrokerError::check(described.error_code, || format!("Metadata for {topic}"))?;
         let leader_ids: HashMap<i32, i32> =
             described.partitions.iter().map(|one| (one.partition_index, one.leader_id)).collect();
         // A broker's name is resolved once, however many partitions it leads.
@@ -125,7 +125,7 @@ impl Cluster {
             else {
                 let action = format!("Finding the leader of {topic}-{partition}");
                 let code = Code::LEADER_NOT_AVAILABLE;
-                return Err(Refusal { code, action, message: None }.into());
+                return Err(BrokerError { code, action, message: None }.into());
             };
             let addr = addresses.get(&id).copied().map_or_else(|| address(broker), Ok)?;
             addresses.insert(id, addr);
@@ -162,12 +162,12 @@ fn list_offsets(
     let partitions = partitions.iter().map(partition).collect();
     let topics = vec![ListOffsetsTopic { name: topic.into(), partitions }];
     let response =
-        ask(leader, ListOffsetsRequest { replica_id: -1, topics, ..Default::default() })?;
+        call(leader, ListOffsetsRequest { replica_id: -1, topics, ..Default::default() })?;
     let mut offsets = Vec::new();
     for partition in &only(&response.topics, "topics")?.partitions {
         let action =
             || format!("ListOffsets for {topic}-{} at {leader}", partition.partition_index);
-        Refusal::check(partition.error_code, action)?;
+        BrokerError::check(partition.error_code, action)?;
         offsets.push(partition.offset);
     }
     Ok(offsets)
@@ -190,7 +190,7 @@ fn retry<T>(mut attempt: impl FnMut() -> io::Result<T>) -> io::Result<T> {
     loop {
         match attempt() {
             Err(error)
-                if Refusal::is_retriable(&error)
+                if BrokerError::is_retriable(&error)
                     && Instant::now() < deadline
                     && !sys::stopped() =>
             {
@@ -201,7 +201,7 @@ fn retry<T>(mut attempt: impl FnMut() -> io::Result<T>) -> io::Result<T> {
     }
 }
 
-fn ask<R: ApiRequest>(broker: SocketAddr, request: R) -> io::Result<R::Response> {
+fn call<R: ApiRequest>(broker: SocketAddr, request: R) -> io::Result<R::Response> {
     let failed = |error: io::Error, advice: &str| {
         let text =
             format!("{:?} request to the Kafka broker at {broker}: {error}. {advice}", R::API);

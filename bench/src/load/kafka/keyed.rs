@@ -13,8 +13,8 @@ use ringlog_client::raw::partition_for_key;
 use ringlog_kafka::RecordsRange;
 use ringlog_kafka::messages::PartitionProduceData;
 
-use crate::load::batches::{Batches, now_ms};
-use crate::load::records::Source;
+use crate::load::batches::{BatchSet, now_ms};
+use crate::load::records::RecordGenerator;
 
 /// The requests have this many distinct records for each partition, so that chance leaves none out.
 const RECORDS_PER_PARTITION: usize = 16;
@@ -26,24 +26,29 @@ const KEYS_TRIED: usize = 1 << 20;
 /// The distinct requests to one leader.
 pub struct Requests {
     /// Each entry has all batches of one request, one after another.
-    pub payloads: Batches,
+    pub payloads: BatchSet,
     /// The partitions of each request, with the places of their batches in its payload.
     pub partition_data: Vec<Vec<PartitionProduceData>>,
 }
 
 pub struct Splitter<'a> {
-    batches: &'a Batches,
+    batches: &'a BatchSet,
     /// The address of each partition's leader.
     leaders: &'a [SocketAddr],
-    source: Source<'a>,
+    source: RecordGenerator<'a>,
     /// Number of records without a key so far. They go to the partitions round-robin.
     unkeyed: usize,
 }
 
 impl<'a> Splitter<'a> {
     /// The requests get the same kind of records as `batches`.
-    pub fn new(batches: &'a Batches, leaders: &'a [SocketAddr]) -> io::Result<Splitter<'a>> {
-        Ok(Splitter { batches, leaders, source: Source::open(&batches.records)?, unkeyed: 0 })
+    pub fn new(batches: &'a BatchSet, leaders: &'a [SocketAddr]) -> io::Result<Splitter<'a>> {
+        Ok(Splitter {
+            batches,
+            leaders,
+            source: RecordGenerator::open(&batches.records)?,
+            unkeyed: 0,
+        })
     }
 
     pub fn requests(&mut self, leader: SocketAddr) -> io::Result<Requests> {
@@ -61,7 +66,7 @@ impl<'a> Splitter<'a> {
             all.push(payload);
             partition_data.push(data);
         }
-        Ok(Requests { payloads: Batches::new(records, all, plain), partition_data })
+        Ok(Requests { payloads: BatchSet::new(records, all, plain), partition_data })
     }
 
     /// Number of distinct requests to a leader: its share of the records, and at least one.

@@ -20,19 +20,17 @@ use clap::Args;
 use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
 
-use crate::units::parse_segment;
-
 use crate::dice::Dice;
-use crate::figures::histogram::{Latencies, Summary};
-use crate::machine::device::Device;
+use crate::drivers::page_cache::{self, CacheState, DirectPasses};
+use crate::harness::scratch_dir::in_scratch_dir;
+use crate::machine::device::TestDevice;
 use crate::machine::env::{Cores, Env};
-use crate::machine::meter::{OTHERS_CORE_MAX, Others};
-use crate::output;
-use crate::served::cold::{self, Before, Below};
-use crate::sys;
+use crate::machine::meter::{ForeignCpu, OTHERS_CORE_MAX};
+use crate::metrics::histogram::{Latencies, LatencySummary};
 use crate::text::push_wrapped;
-use crate::work::folder::in_folder;
-use segment::{FIRST_TIME_MS, Reads, Segment, Shape};
+use crate::units::parse_segment;
+use crate::{output, sys};
+use segment::{FIRST_TIME_MS, ReadCount, SegmentShape, TestSegment};
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
@@ -66,7 +64,7 @@ impl State {
 struct Row {
     by: By,
     state: State,
-    latency: Summary,
+    latency: LatencySummary,
     reads_per_lookup: f64,
     bytes_per_lookup: f64,
     /// Bytes that the device read per lookup, including read-ahead.
@@ -79,19 +77,19 @@ struct Row {
 struct Report<'a> {
     experiment: &'static str,
     label: &'static str,
-    settings: &'a Lookup,
+    settings: &'a LookupArgs,
     records: i64,
     log_bytes: u64,
     index_bytes: [u64; 2],
     write_seconds: f64,
-    below: Option<Below>,
+    below: Option<DirectPasses>,
     env: &'a Env,
     interrupted: bool,
     rows: &'a [Row],
 }
 
 #[derive(Args, Clone, Debug, Serialize)]
-pub struct Lookup {
+pub struct LookupArgs {
     /// Directory to measure in; a temporary directory is created there and removed at the end
     /// [default: the build's target directory; the current directory for an installed program]
     #[arg(long, value_name = "DIR")]
@@ -123,29 +121,29 @@ pub struct Lookup {
     pub seed: u64,
 }
 
-pub fn main(flags: &Lookup) -> Result<(), String> {
-    in_folder(flags.dir.as_deref(), false, |dir| {
+pub fn main(flags: &LookupArgs) -> Result<(), String> {
+    in_scratch_dir(flags.dir.as_deref(), false, |dir| {
         run(flags, dir).map_err(|error| format!("{}: {error}", dir.display()))
     })
 }
 
-fn run(flags: &Lookup, dir: &Path) -> io::Result<()> {
-    let device = Device::open(dir)?;
+fn run(flags: &LookupArgs, dir: &Path) -> io::Result<()> {
+    let device = TestDevice::open(dir)?;
     let cores = Cores::choose(&sys::allowed_cpus()?);
     let uring = sys::ring_available().map_err(|error| error.to_string());
     let mut env = Env::collect(&device, cores, uring);
     if let Some(core) = cores.server {
         sys::pin_to(core)?;
     }
-    remark!("directory  {}", device.dir().display());
-    remark!("writes     {} MiB", flags.segment >> 20);
-    env.warnings.iter().for_each(|warning| remark!("warning    {warning}"));
+    note!("directory  {}", device.dir().display());
+    note!("writes     {} MiB", flags.segment >> 20);
+    env.warnings.iter().for_each(|warning| note!("warning    {warning}"));
     let began = Instant::now();
     let mut segment = write(flags, dir)?;
     let write_seconds = began.elapsed().as_secs_f64();
-    env.warnings.extend(device.rest(Duration::from_secs(10))?);
+    env.warnings.extend(device.wait_idle(Duration::from_secs(10))?);
     let files = segment.files()?;
-    let below = cold::look_below(&segment.log_path(), flags.segment.min(BELOW_BYTES));
+    let below = page_cache::probe_below(&segment.log_path(), flags.segment.min(BELOW_BYTES));
     if below.is_some_and(|below| below.cached()) {
         env.warnings.push("cached below: a second direct pass was faster".to_string());
     }
@@ -176,8 +174,8 @@ fn run(flags: &Lookup, dir: &Path) -> io::Result<()> {
 /// Bytes that are read twice with `O_DIRECT`, to detect a cache in the host or the controller.
 const BELOW_BYTES: u64 = 256 << 20;
 
-fn write(flags: &Lookup, dir: &Path) -> io::Result<Segment> {
-    let shape = Shape {
+fn write(flags: &LookupArgs, dir: &Path) -> io::Result<TestSegment> {
+    let shape = SegmentShape {
         segment_bytes: flags.segment,
         record_bytes: flags.record as usize,
         batch_bytes: flags.batch as usize,
@@ -185,24 +183,24 @@ fn write(flags: &Lookup, dir: &Path) -> io::Result<Segment> {
     let bar = ProgressBar::new(flags.segment);
     let style = ProgressStyle::with_template("{bar:30} {bytes}/{total_bytes} writing the segment");
     bar.set_style(style.map_err(io::Error::other)?);
-    let segment = Segment::write(dir, shape, |bytes| bar.inc(bytes))?;
+    let segment = TestSegment::write(dir, shape, |bytes| bar.inc(bytes))?;
     bar.finish_and_clear();
     Ok(segment)
 }
 
 fn measure(
-    flags: &Lookup,
-    device: &Device,
-    segment: &mut Segment,
+    flags: &LookupArgs,
+    device: &TestDevice,
+    segment: &mut TestSegment,
     files: &[File],
     by: By,
     state: State,
 ) -> io::Result<Row> {
-    let mut dice = Dice::new(flags.seed ^ (state as u64) << 8 ^ by as u64);
-    let (mut latencies, mut all) = (Latencies::default(), Reads::default());
-    let mut before = Before::Cold;
+    let mut rng = Dice::new(flags.seed ^ (state as u64) << 8 ^ by as u64);
+    let (mut latencies, mut all) = (Latencies::default(), ReadCount::default());
+    let mut before = CacheState::Cold;
     let mut invalid = Vec::new();
-    if state == State::Hot && cold::warm(files)?.is_none_or(|share| share < 0.99) {
+    if state == State::Hot && page_cache::warm(files)?.is_none_or(|share| share < 0.99) {
         invalid.push("not hot: the files do not stay in the page cache".to_string());
     }
     let count = match state {
@@ -211,8 +209,8 @@ fn measure(
         State::First => flags.first_lookups,
     };
     // Loads the indexes. `State::First` discards them again before each lookup.
-    find(segment, by, dice.below(segment.records()))?;
-    let (counters, others) = (device.counters(), Others::watch(Vec::new()));
+    find(segment, by, rng.below(segment.records()))?;
+    let (counters, others) = (device.counters(), ForeignCpu::watch(Vec::new()));
     for _ in 0..count {
         if sys::stopped() {
             invalid.push("cut short by a signal".to_string());
@@ -221,10 +219,10 @@ fn measure(
         if state == State::First {
             segment.reopen()?;
         }
-        if state != State::Hot && before == Before::Cold {
-            before = cold::make(files)?;
+        if state != State::Hot && before == CacheState::Cold {
+            before = page_cache::evict(files)?;
         }
-        let at = dice.below(segment.records());
+        let at = rng.below(segment.records());
         let start = Instant::now();
         let reads = find(segment, by, at)?;
         latencies.record(start.elapsed());
@@ -233,7 +231,7 @@ fn measure(
     }
     let read = counters.zip(device.counters()).map(|(before, now)| now.since(&before).read_bytes);
     if state != State::Hot {
-        invalid.extend(cold::doubt(&before, all.bytes, read));
+        invalid.extend(page_cache::invalid_reason(&before, all.bytes, read));
     }
     let share = others.share().filter(|share| *share > OTHERS_CORE_MAX);
     invalid.extend(share.map(|share| format!("other programs used {share:.2} cores")));
@@ -250,14 +248,14 @@ fn measure(
     })
 }
 
-fn find(segment: &mut Segment, by: By, record: i64) -> io::Result<Reads> {
+fn find(segment: &mut TestSegment, by: By, record: i64) -> io::Result<ReadCount> {
     match by {
         By::Offset => segment.by_offset(record),
         By::Time => segment.by_time(FIRST_TIME_MS + record),
     }
 }
 
-fn print(flags: &Lookup, report: &Report<'_>) -> io::Result<()> {
+fn print(flags: &LookupArgs, report: &Report<'_>) -> io::Result<()> {
     let text = match flags.json {
         true => serde_json::to_string_pretty(report).map_err(io::Error::other)? + "\n",
         false => table(report),

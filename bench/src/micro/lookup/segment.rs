@@ -27,20 +27,20 @@ const POOL_BYTES: usize = 64 << 20;
 const FETCH_BYTES: u32 = 1 << 20;
 
 #[derive(Copy, Clone, Debug)]
-pub struct Shape {
+pub struct SegmentShape {
     pub segment_bytes: u64,
     pub record_bytes: usize,
     pub batch_bytes: usize,
 }
 
 #[derive(Copy, Clone, Debug, Default)]
-pub struct Reads {
+pub struct ReadCount {
     pub reads: u64,
     pub bytes: u64,
 }
 
 /// A log whose first segment is full. That segment is the one under test.
-pub struct Segment {
+pub struct TestSegment {
     io: SyscallIo,
     pool: Pool,
     log: Partition,
@@ -55,9 +55,9 @@ fn other(what: impl std::fmt::Display) -> io::Error {
     io::Error::other(what.to_string())
 }
 
-impl Segment {
+impl TestSegment {
     /// Writes the segment and the start of the next one, which seals it. Then reopens the log.
-    pub fn write(dir: &Path, shape: Shape, wrote: impl Fn(u64)) -> io::Result<Segment> {
+    pub fn write(dir: &Path, shape: SegmentShape, wrote: impl Fn(u64)) -> io::Result<TestSegment> {
         let config = LogConfig {
             segment_bytes: shape.segment_bytes,
             flush: FlushPolicy::Os,
@@ -72,13 +72,13 @@ impl Segment {
         create(&mut Blocking::new(&mut io, pool.clone()), &dir, id, 0).map_err(other)?;
         let log = opened(&mut io, &pool, &dir, &config, false)?;
         let (sink, done) = (OpSink::new(), Vec::new());
-        let mut segment = Segment { io, pool, log, dir, config, sink, done, records: 0 };
+        let mut segment = TestSegment { io, pool, log, dir, config, sink, done, records: 0 };
         segment.fill(shape, wrote)?;
         segment.reopen()?;
         Ok(segment)
     }
 
-    fn fill(&mut self, shape: Shape, wrote: impl Fn(u64)) -> io::Result<()> {
+    fn fill(&mut self, shape: SegmentShape, wrote: impl Fn(u64)) -> io::Result<()> {
         let mut batch = template(shape);
         let count = i64::from(batch::verify(&batch).map_err(other)?.records_count);
         let in_segment = shape.segment_bytes / batch.len() as u64;
@@ -159,7 +159,7 @@ impl Segment {
     }
 
     /// Finds the bytes at an offset, and checks the answer.
-    pub fn by_offset(&mut self, offset: i64) -> io::Result<Reads> {
+    pub fn by_offset(&mut self, offset: i64) -> io::Result<ReadCount> {
         let at = Offset::new(offset).ok_or_else(|| other("an offset below 0"))?;
         match self.find(OffsetLookup::new(at, FETCH_BYTES, true))? {
             (Located::Range(range), reads) if range.segment == Offset::ZERO => Ok(reads),
@@ -168,15 +168,15 @@ impl Segment {
     }
 
     /// Finds the first record at or after a time, and checks the answer.
-    pub fn by_time(&mut self, time_ms: i64) -> io::Result<Reads> {
+    pub fn by_time(&mut self, time_ms: i64) -> io::Result<ReadCount> {
         match self.find(TimeLookup::new(TimeQuery::AtOrAfter(time_ms), View::Uncommitted))? {
             (Some(found), reads) if found.offset.get() == time_ms - FIRST_TIME_MS => Ok(reads),
             (wrong, _) => Err(other(format!("time {time_ms}: {wrong:?}"))),
         }
     }
 
-    fn find<L: Lookup>(&mut self, mut lookup: L) -> io::Result<(L::Found, Reads)> {
-        let (mut reads, mut answer) = (Reads::default(), None);
+    fn find<L: Lookup>(&mut self, mut lookup: L) -> io::Result<(L::Found, ReadCount)> {
+        let (mut reads, mut answer) = (ReadCount::default(), None);
         loop {
             let bytes = answer.as_ref().map(Window::bytes);
             match lookup.step(&mut self.log, bytes) {
@@ -203,7 +203,7 @@ impl Segment {
             .ok_or_else(|| other("the buffer pool is too small for a read"))
     }
 
-    fn read(&mut self, op: Op, reads: &mut Reads) -> io::Result<Window> {
+    fn read(&mut self, op: Op, reads: &mut ReadCount) -> io::Result<Window> {
         match Blocking::new(&mut self.io, self.pool.clone()).run(op) {
             Ok((Outcome::Bytes(bytes), Op::Read { into, .. })) => {
                 reads.reads += 1;
@@ -260,7 +260,7 @@ fn opened(
 }
 
 /// A batch with as many records as fit, whose times are one millisecond apart.
-fn template(shape: Shape) -> Vec<u8> {
+fn template(shape: SegmentShape) -> Vec<u8> {
     let value: Vec<u8> = (0..shape.record_bytes).map(|at| (at * 131 + 17) as u8).collect();
     let mut builder = BatchBuilder::new();
     let more = BatchBuilder::record_len_max(None, Some(&value), &[]);

@@ -1,0 +1,208 @@
+//! The command `compare` finds out which of two builds, two sets of server flags, or two running
+//! servers is faster.
+
+mod report;
+
+use std::path::PathBuf;
+use std::str::FromStr;
+
+use clap::Args;
+
+use super::flags::{CommonArgs, LimitArgs, TimeArgs};
+use super::{CommandOutput, Experiment, PEAK_TRIAL, run_experiment, schedule};
+use crate::harness::testbed::TrialSpan;
+use crate::harness::workload::{Case, ConnectionArgs, ProduceWorkload, Workload};
+use crate::load::library::ProducerKind;
+use crate::load::records::RecordSpec;
+use crate::server::target::ServerSpec;
+use crate::trials::metric::Metric;
+use crate::trials::scheduler::{PlannedCase, TrialPlan};
+use crate::units::parse_rate;
+
+const NAME_MAX: usize = 32;
+
+#[derive(Args, Clone, Debug)]
+pub struct CompareArgs {
+    /// One side: flags of a server ("--flush each"); another build of ringlog (its path, flags may
+    /// follow); a running ringlog (HOST:PORT); or a Kafka broker (kafka:HOST:PORT). NAME= in front
+    /// gives it a name
+    #[arg(value_name = "A", allow_hyphen_values = true)]
+    pub one: Option<Contender>,
+    /// The other side, written in the same way
+    #[arg(value_name = "B", allow_hyphen_values = true)]
+    pub other: Option<Contender>,
+    /// A running ringlog, here or on another machine; give this flag twice to compare two
+    #[arg(long, value_name = "HOST:PORT")]
+    pub server: Vec<String>,
+    /// A running Kafka broker
+    #[arg(long, value_name = "HOST:PORT")]
+    pub kafka: Vec<String>,
+    /// Settings for the topic that the benchmark creates on each side, such as "flush.policy=group"
+    #[arg(long, value_name = "NAME=VALUE", value_delimiter = ',')]
+    pub topic_config: Vec<String>,
+    /// Records to send per second while latencies are measured
+    #[arg(long, default_value_t = 20_000.0, value_parser = parse_rate)]
+    pub rate: f64,
+    /// Number of records in each request; they form one batch
+    #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    pub batch: u32,
+    /// Size of each record's value in bytes, or a range to draw it from, such as 100-2000
+    #[arg(long, default_value = "1024", value_name = "BYTES")]
+    pub record: crate::load::records::SizeRange,
+    #[command(flatten)]
+    pub shape: ConnectionArgs,
+    /// Number of partitions of the topic
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    pub partitions: u32,
+    #[command(flatten)]
+    pub time: TimeArgs,
+    #[command(flatten)]
+    pub limits: LimitArgs,
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// One of the two servers to compare, with its name.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Contender {
+    name: String,
+    target: ServerSpec,
+}
+
+impl FromStr for Contender {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Contender, String> {
+        let is_name = |name: &str| {
+            !name.is_empty() && name.chars().all(|c| c.is_alphanumeric() || "-_.".contains(c))
+        };
+        let (name, what) = match text.split_once('=') {
+            Some((name, what)) if is_name(name) && !name.starts_with('-') => (Some(name), what),
+            _ => (None, text),
+        };
+        let what = what.trim();
+        let named = |default: String, target: ServerSpec| {
+            let name = name.map_or(default, String::from);
+            Contender { name: name.chars().take(NAME_MAX).collect(), target }
+        };
+        if what.is_empty() || what.starts_with('-') {
+            let flags = what.split_whitespace().collect::<Vec<_>>().join(" ");
+            let default = if flags.is_empty() { "no flags".into() } else { flags.clone() };
+            return Ok(named(default, ServerSpec { flags, ..ServerSpec::default() }));
+        }
+        if let Some(at) = what.strip_prefix("kafka:") {
+            return Ok(named(
+                what.to_string(),
+                ServerSpec { kafka: Some(at.into()), ..ServerSpec::default() },
+            ));
+        }
+        let (first, flags) = what.split_once(' ').unwrap_or((what, ""));
+        let binary = PathBuf::from(first);
+        if binary.is_file() {
+            let target = ServerSpec {
+                binary: Some(binary),
+                flags: flags.trim().into(),
+                ..ServerSpec::default()
+            };
+            return Ok(named(what.to_string(), target));
+        }
+        let is_address =
+            first.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
+        match is_address && !first.contains('/') && flags.is_empty() {
+            true => Ok(named(
+                what.to_string(),
+                ServerSpec { server: Some(what.into()), ..ServerSpec::default() },
+            )),
+            false => Err(format!(
+                "'{text}' is neither flags (they begin with a dash), nor a file, nor HOST:PORT"
+            )),
+        }
+    }
+}
+
+impl CompareArgs {
+    /// Both sides, in the order in which they were given, with different names.
+    fn both(&self) -> Result<[Contender; 2], String> {
+        let server = self.server.iter().map(|at| at.parse::<Contender>());
+        let kafka = self.kafka.iter().map(|at| format!("kafka:{at}").parse::<Contender>());
+        let running = server.chain(kafka).collect::<Result<Vec<_>, _>>()?;
+        let given = self.one.iter().chain(&self.other).cloned();
+        let sides: Vec<Contender> = given.chain(running).collect();
+        let [mut one, mut other] = <[Contender; 2]>::try_from(sides).map_err(|sides| {
+            format!("compare needs two sides, not {}; --help says what a side can be", sides.len())
+        })?;
+        for side in [&mut one, &mut other] {
+            side.target.topic_config.extend(self.topic_config.clone());
+        }
+        if one.name == other.name {
+            (one.name, other.name) = (format!("A {}", one.name), format!("B {}", other.name));
+        }
+        Ok([one, other])
+    }
+
+    fn case(&self, side: &Contender, rate: Option<f64>) -> Case {
+        let records = RecordSpec { record: self.record, ..RecordSpec::plain(0, self.batch) };
+        let (target, shape, partitions) = (side.target.clone(), self.shape, self.partitions);
+        let (poisson, by) = (false, ProducerKind::Frames);
+        let produce = ProduceWorkload { records, target, rate, poisson, shape, partitions, by };
+        Case { name: side.name.clone(), against: None, workload: Workload::Produce(produce) }
+    }
+}
+
+pub fn main(flags: &CompareArgs) -> Result<(), String> {
+    let sides = flags.both()?;
+    let experiment = define(flags, &sides);
+    run_experiment(experiment, (&flags.common, &flags.limits), |run| CommandOutput {
+        report: report::build(flags, &sides, run),
+        ..CommandOutput::default()
+    })
+}
+
+fn define(flags: &CompareArgs, sides: &[Contender; 2]) -> Experiment {
+    let seconds = flags.time.seconds.unwrap_or(1.0);
+    let span = TrialSpan { seconds, bytes_max: u64::MAX, warm_up: flags.limits.warm_up };
+    let mut plan = TrialPlan::default();
+    for side in sides {
+        for (rate, span) in [(Some(flags.rate), span), (None, PEAK_TRIAL)] {
+            plan.cases.push(PlannedCase {
+                case: flags.case(side, rate),
+                span,
+                trials_min: 2,
+                group: 0,
+            });
+        }
+    }
+    let [one, other] = sides;
+    let pair = |rate, metric| (flags.case(other, rate), flags.case(one, rate), metric);
+    plan.pairs = vec![pair(Some(flags.rate), Metric::P50), pair(None, Metric::Throughput)];
+    Experiment {
+        question: format!("Which is faster, '{}' or '{}'?", one.name, other.name),
+        plan,
+        schedule: schedule(&flags.time, &flags.common),
+        rate: Some(flags.rate),
+        ..Experiment::named("compare")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_side_is_flags_a_file_or_an_address() {
+        let side = |text: &str| text.parse::<Contender>();
+        let flags = side("mine=--flush each  --io direct").unwrap();
+        assert_eq!(
+            (flags.name.as_str(), flags.target.flags.as_str()),
+            ("mine", "--flush each --io direct")
+        );
+        assert_eq!(side("--flush=os").unwrap().target.flags, "--flush=os");
+        assert_eq!(side("db1:7440").unwrap().target.server.as_deref(), Some("db1:7440"));
+        assert_eq!(side("kafka:db1:9092").unwrap().target.kafka.as_deref(), Some("db1:9092"));
+        let exe = std::env::current_exe().unwrap();
+        let built = side(&format!("new={} --flush os", exe.display())).unwrap();
+        assert_eq!((built.target.binary, built.target.flags.as_str()), (Some(exe), "--flush os"));
+        assert!(side("./no-such-build").unwrap_err().contains("nor a file"));
+        assert!(side("").unwrap().target.flags.is_empty());
+    }
+}

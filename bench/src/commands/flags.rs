@@ -1,0 +1,112 @@
+//! Flags that several commands share.
+
+use std::path::PathBuf;
+
+use clap::{Args, ValueEnum};
+use serde::Serialize;
+
+use crate::harness::threads::ThreadArgs;
+use crate::output::OutputOptions;
+use crate::units::{parse_budget, parse_bytes, parse_seconds};
+
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, ValueEnum, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum EngineArg {
+    #[default]
+    Auto,
+    Uring,
+    Syscall,
+}
+
+impl EngineArg {
+    pub fn name(self) -> &'static str {
+        match self {
+            EngineArg::Auto => "auto",
+            EngineArg::Uring => "uring",
+            EngineArg::Syscall => "syscall",
+        }
+    }
+}
+
+// The structs below have no doc comments, because clap would show those as the commands' help.
+#[derive(Args, Clone, Debug, Default, Serialize)]
+pub struct CommonArgs {
+    /// Seed for the random order of the trials [default: the current time]
+    #[arg(long)]
+    pub seed: Option<u64>,
+    /// Directory to measure in; a temporary directory is created there and removed at the end
+    /// [default: the build's target directory; the current directory for an installed program]
+    #[arg(long, value_name = "DIR")]
+    #[serde(skip)]
+    pub dir: Option<PathBuf>,
+    /// Print the report, the environment and every trial as JSON
+    #[arg(long)]
+    pub json: bool,
+    /// Show every case, every comparison and the machine below the report
+    #[arg(long)]
+    #[serde(skip)]
+    pub verbose: bool,
+    /// Also write the report, an HTML page with charts and every trial into this new directory
+    #[arg(long, value_name = "DIR")]
+    #[serde(skip)]
+    pub out: Option<PathBuf>,
+    /// I/O engine of the server under test
+    #[arg(long, value_enum, default_value_t = EngineArg::Auto)]
+    pub engine: EngineArg,
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub threads: ThreadArgs,
+    /// Keep the temporary directory
+    #[arg(long)]
+    pub keep: bool,
+    /// Tiny sizes, to see that everything runs; the results mean nothing
+    #[arg(long, hide = true)]
+    pub smoke: bool,
+}
+
+impl CommonArgs {
+    pub fn output_options(&self) -> OutputOptions {
+        OutputOptions { json: self.json, verbose: self.verbose, out: self.out.clone() }
+    }
+}
+
+#[derive(Args, Clone, Debug)]
+pub struct LimitArgs {
+    /// Seconds of warm-up before the first trial of a load with a fixed rate
+    #[arg(long, default_value_t = 0.2, value_parser = parse_seconds)]
+    pub warm_up: f64,
+    /// Maximum bytes that the run may write, write amplification included; trials and logs are
+    /// shortened to keep within it [default: 16GiB, or 64GiB with --rounds]
+    #[arg(long, value_parser = parse_bytes, value_name = "BYTES")]
+    pub max_write: Option<u64>,
+}
+
+impl Default for LimitArgs {
+    fn default() -> LimitArgs {
+        LimitArgs { warm_up: 0.2, max_write: None }
+    }
+}
+
+#[derive(Args, Clone, Debug, Default)]
+pub struct TimeArgs {
+    /// Time for the run; it ends earlier once it is decided, and later only if one trial of each
+    /// case does not fit [default: 60s]
+    #[arg(long, value_parser = parse_budget, value_name = "TIME")]
+    pub budget: Option<f64>,
+    /// Number of trials for everything that is compared, instead of a budget
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1000))]
+    pub rounds: Option<u32>,
+    /// Seconds of load in a trial [default: 1]
+    #[arg(long, value_parser = parse_seconds)]
+    pub seconds: Option<f64>,
+}
+
+#[derive(Args, Clone, Debug, Default)]
+pub struct ExperimentArgs {
+    #[command(flatten)]
+    pub time: TimeArgs,
+    #[command(flatten)]
+    pub limits: LimitArgs,
+    #[command(flatten)]
+    pub common: CommonArgs,
+}

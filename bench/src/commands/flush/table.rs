@@ -1,0 +1,113 @@
+//! The table of the report, with one row for each policy, and its legend.
+
+use super::advice::Advice;
+use super::latency::Percentile;
+use super::results::{FlushResults, MaxRate, PolicyResult, Unmeasured};
+use super::search::Cutoff;
+use super::sentences::reason;
+use crate::report::{ReportTable, TableCell, TableColumn, TableRow};
+use crate::server::target::Loss;
+use crate::text::{rounded, thousands};
+
+const TITLES: [&str; 7] =
+    ["p50 ms", "p99 ms", "max rec/s", "syncs/s", "sync wait", "written", "loss"];
+
+pub fn table(results: &FlushResults, advice: Advice<'_>) -> ReportTable {
+    let column = |title: &str| TableColumn { title: title.into(), is_minor: title == TITLES[0] };
+    let measured = results.candidates.iter().map(|candidate| entry(candidate, advice));
+    ReportTable {
+        title: title(results),
+        of: "policy".into(),
+        columns: TITLES.map(column).to_vec(),
+        entries: measured.chain(results.unmeasured.iter().map(empty_entry)).collect(),
+    }
+}
+
+fn title(results: &FlushResults) -> String {
+    let eligible = results.candidates.iter().filter(|it| it.meets_limits());
+    let labels: Vec<String> = eligible.map(|it| format!("'{}'", it.policy.label())).collect();
+    match &labels[..] {
+        [] => "No policy meets the limits".to_string(),
+        [only] => format!("Only {only} meets the limits"),
+        [others @ .., last] => format!("{} and {last} meet the limits", others.join(", ")),
+    }
+}
+
+fn entry(candidate: &PolicyResult, advice: Advice<'_>) -> TableRow {
+    let plain = |text: Option<String>| TableCell { text: text.unwrap_or("-".into()), fails: false };
+    let cells = vec![
+        plain(Some(latency(candidate.p50))),
+        TableCell { text: latency(candidate.p99), fails: !candidate.is_fast() },
+        plain(Some(max_rate(candidate.max_rate))),
+        plain(candidate.syncs_per_s.map(|syncs| rounded(syncs.round()))),
+        plain(candidate.sync_wait_p99_ms.map(|ms| format!("{} ms", rounded(ms)))),
+        plain(candidate.write_amplification.map(|times| format!("{}x", rounded(times)))),
+        TableCell { text: loss(candidate), fails: !candidate.is_safe },
+    ];
+    let is_best = advice.recommends(candidate);
+    let remark = match candidate {
+        _ if is_best => "use this",
+        PolicyResult { is_safe: false, .. } => "loses data",
+        PolicyResult { keeps_up: false, .. } => "overloaded",
+        _ if candidate.is_fast() => "also fits",
+        _ => "too slow",
+    };
+    TableRow { name: candidate.policy.label(), cells, remark: remark.into(), is_best }
+}
+
+fn empty_entry(unmeasured: &Unmeasured) -> TableRow {
+    let cells = vec![TableCell { text: "-".into(), fails: false }; TITLES.len()];
+    TableRow { name: unmeasured.policy.label(), cells, remark: "no result".into(), is_best: false }
+}
+
+fn latency(latency: Percentile) -> String {
+    let measured = rounded(latency.measured_ms);
+    if latency.stalls_matter() {
+        return format!("{measured} ({})", rounded(latency.without_stalls_ms));
+    }
+    measured
+}
+
+fn max_rate(max: MaxRate) -> String {
+    match (max.rate.map(|rate| thousands(rate as i64)), max.cutoff) {
+        (Some(rate), None) => rate,
+        (Some(rate), Some(_)) => format!("{rate}+"),
+        (None, None) => "none".into(),
+        (None, Some(_)) => "?".into(),
+    }
+}
+
+fn loss(candidate: &PolicyResult) -> String {
+    match (candidate.policy.loss(), candidate.exposure.filter(|it| it.records > 0.0)) {
+        (Loss::None, _) => "none".into(),
+        (Loss::Bounded, Some(exposure)) => format!("{} ms", rounded(exposure.ms)),
+        (Loss::Bounded, None) => "bounded".into(),
+        (Loss::Unbounded, _) => "no limit".into(),
+    }
+}
+
+/// Explains the columns, and each mark that the table has.
+pub fn legend(results: &FlushResults) -> String {
+    let candidates = &results.candidates;
+    let mut text = String::from(
+        "The table's latencies are as measured. Max rec/s: the highest rate within the limit. Sync \
+         wait: p99 of an append's wait for its sync. Written: write amplification. Loss: on a \
+         power cut; in ms, the most records seen unflushed.",
+    );
+    if candidates.iter().any(|it| it.p50.stalls_matter() || it.p99.stalls_matter()) {
+        text.push_str(" In parentheses: without host stalls; the advice goes by that.");
+    }
+    let mut cutoffs: Vec<Cutoff> = candidates.iter().filter_map(|it| it.max_rate.cutoff).collect();
+    cutoffs.sort_by_key(|cutoff| *cutoff as u8);
+    cutoffs.dedup();
+    let explain = |cutoff: &Cutoff| {
+        let affected = candidates.iter().filter(|it| it.max_rate.cutoff == Some(*cutoff));
+        let labels: Vec<String> = affected.map(|it| it.policy.label()).collect();
+        format!("for {}, {}", labels.join(", "), reason(*cutoff))
+    };
+    if !cutoffs.is_empty() {
+        let reasons: Vec<String> = cutoffs.iter().map(explain).collect();
+        text.push_str(&format!(" At least (+) or unknown (?): {}.", reasons.join("; ")));
+    }
+    text
+}

@@ -1,0 +1,112 @@
+//! The command `hotcold` measures what a cold read costs, which other work it slows down, and how
+//! long catching up takes. Cold records come from the disk, hot ones from the page cache.
+
+mod report;
+
+use super::flags::ExperimentArgs;
+use super::{CommandOutput, Experiment, run_experiment, schedule};
+use crate::harness::testbed::TrialSpan;
+use crate::harness::workload::{Case, Workload};
+use crate::trials::metric::Metric;
+use crate::trials::scheduler::{PlannedCase, TrialPlan};
+use report::HotColdResults;
+
+pub const QUESTION: &str = "What does a cold read cost, what else does it slow down, and how long \
+                            does catching up take?";
+
+/// Each row's name and workload. The background reader is rate-limited, like one that processes its
+/// records, so it does not saturate the machine. `LOG` and `BEHIND` stand for the sizes in
+/// [`Rows`].
+const ROWS: [(&str, &str); 8] = [
+    ("hot", "fetch --log LOG --connections 1"),
+    ("cold", "fetch --cold --log LOG --connections 1"),
+    ("cold, dontcache", "fetch --cold --log LOG --connections 1 --flags=--cold-reads=dontcache"),
+    ("live", "endtoend --rate 10000 --batch 10"),
+    (
+        "live, cold reader",
+        "endtoend --rate 10000 --batch 10 --beside cold-reader --pace 400MiB --log LOG",
+    ),
+    (
+        "live, dontcache",
+        "endtoend --rate 10000 --batch 10 --beside cold-reader --pace 400MiB --log LOG \
+         --flags=--cold-reads=dontcache",
+    ),
+    ("behind, hot", "endtoend --rate 10000 --batch 10 --behind BEHIND --log LOG"),
+    ("behind, cold", "endtoend --rate 10000 --batch 10 --behind BEHIND --log LOG --cold"),
+];
+/// Number of trials for a row that is in no open comparison.
+const FEW: u32 = 3;
+
+struct Rows {
+    cases: [Case; 8],
+    log_mib: u64,
+    /// The consumer's lag when it begins to catch up.
+    behind_mib: u64,
+}
+
+impl Rows {
+    fn new(smoke: bool) -> Rows {
+        let (log_mib, behind_mib) = if smoke { (8, 4) } else { (512, 256) };
+        let cases = ROWS.map(|(name, words)| {
+            let words = words.replace("LOG", &format!("{log_mib}MiB"));
+            let words = words.replace("BEHIND", &format!("{behind_mib}MiB"));
+            let workload = Workload::parse(words.split_whitespace().map(String::from));
+            Case { name: name.into(), against: None, workload: workload.expect("rows of our own") }
+        });
+        Rows { cases, log_mib, behind_mib }
+    }
+
+    fn of(&self, name: &str) -> &Case {
+        let found = self.cases.iter().find(|case| case.name == name);
+        found.expect("rows are asked for by names of our own")
+    }
+}
+
+pub fn main(set: &ExperimentArgs) -> Result<(), String> {
+    let rows = Rows::new(set.common.smoke);
+    let experiment = define(set, &rows);
+    run_experiment(experiment, (&set.common, &set.limits), |run| {
+        let report = HotColdResults { trials: run.trial_set(), rows: &rows }.build();
+        CommandOutput { report, ..CommandOutput::default() }
+    })
+}
+
+fn define(set: &ExperimentArgs, rows: &Rows) -> Experiment {
+    let seconds = set.time.seconds.unwrap_or(0.7);
+    let span = TrialSpan { seconds, bytes_max: u64::MAX, warm_up: set.limits.warm_up };
+    let planned = |case: &Case| PlannedCase { case: case.clone(), span, trials_min: FEW, group: 0 };
+    let pair = |case: &str, against: &str, metric| {
+        (rows.of(case).clone(), rows.of(against).clone(), metric)
+    };
+    let pairs = vec![
+        pair("cold", "hot", Metric::Throughput),
+        pair("live, cold reader", "live", Metric::P99),
+        pair("behind, cold", "behind, hot", Metric::CatchingUp),
+    ];
+    Experiment {
+        question: QUESTION.into(),
+        guess: "Hot reads cost one copy, cold ones are bound by the disk; a live consumer hardly \
+                notices a cold reader beside it."
+            .into(),
+        plan: TrialPlan {
+            cases: rows.cases.iter().map(planned).collect(),
+            pairs,
+            limits: Vec::new(),
+        },
+        schedule: schedule(&set.time, &set.common),
+        ..Experiment::named("hotcold")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_row_can_be_measured_and_found() {
+        for smoke in [false, true] {
+            let rows = Rows::new(smoke);
+            assert!(ROWS.iter().all(|(name, _)| rows.of(name).name == *name));
+        }
+    }
+}

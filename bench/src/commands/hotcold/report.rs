@@ -1,0 +1,200 @@
+//! The report of `hotcold`: sentences, a table and charts.
+
+use super::Rows;
+use crate::commands::values::{
+    INCONCLUSIVE_LEGEND, METHOD, RowPair, bars, cell, is_overloaded, missing, value,
+};
+use crate::report::ratio::{Comparison, Ratio};
+use crate::report::{
+    AxisScale, Chart, ChartLine, LineChart, ReportTable, RunReport, Sentence, TableColumn, TableRow,
+};
+use crate::stats::ratio::Certainty;
+use crate::trials::metric::Metric;
+use crate::trials::trial_set::TrialSet;
+
+/// A line of the table: where records come from, and the rows that measure it.
+struct Source {
+    name: &'static str,
+    /// The value of `--cold-reads`; `None` for reads from memory.
+    setting: Option<&'static str>,
+    fetch: &'static str,
+    live: &'static str,
+    behind: Option<&'static str>,
+}
+
+const MEMORY: Source = Source {
+    name: "memory",
+    setting: None,
+    fetch: "hot",
+    live: "live",
+    behind: Some("behind, hot"),
+};
+const CACHED: Source = Source {
+    name: "disk, cached",
+    setting: Some("cached"),
+    fetch: "cold",
+    live: "live, cold reader",
+    behind: Some("behind, cold"),
+};
+const DONTCACHE: Source = Source {
+    name: "disk, dontcache",
+    setting: Some("dontcache"),
+    fetch: "cold, dontcache",
+    live: "live, dontcache",
+    behind: None,
+};
+const SOURCES: [Source; 3] = [MEMORY, CACHED, DONTCACHE];
+
+/// The trials of the run, in which a row is looked up by its name.
+pub struct HotColdResults<'a> {
+    pub trials: TrialSet<'a>,
+    pub rows: &'a Rows,
+}
+
+impl HotColdResults<'_> {
+    pub fn build(&self) -> RunReport {
+        let Rows { log_mib, behind_mib, .. } = self.rows;
+        let mut sentences: Vec<Sentence> =
+            [self.cost(), self.interference(), self.catching_up()].into_iter().flatten().collect();
+        if self.value(CACHED.fetch, Metric::Throughput).is_none() {
+            sentences
+                .insert(0, Sentence::new("The throughput of cold reads could not be measured", ""));
+        }
+        sentences.extend(missing(self.trials, &self.rows.cases));
+        let best = self.best_setting();
+        let command = |setting| {
+            let command = format!("ringlog serve --data-dir DIR --cold-reads {setting}");
+            Sentence::new("To use it ('cached' is the default)", command)
+        };
+        RunReport {
+            asked: format!(
+                "Records of 1 KiB; the live consumer gets 10,000/s. {INCONCLUSIVE_LEGEND}"
+            ),
+            sentences,
+            table: self.table(best),
+            next: best.map(command).into_iter().collect(),
+            charts: self.charts(),
+            method: vec![
+                METHOD.into(),
+                format!(
+                    "The log has {log_mib} MiB. A cold trial counts only if none of it was in this \
+                     kernel's page cache before, and the device read it. The cold reader beside \
+                     the live consumer reads at most 400 MiB a second. A consumer that catches up \
+                     has missed {behind_mib} MiB."
+                ),
+            ],
+            ..RunReport::default()
+        }
+    }
+
+    fn value(&self, row: &str, metric: Metric) -> Option<f64> {
+        value(self.trials, self.rows.of(row), metric)
+    }
+
+    fn ratio(&self, row: &str, baseline: &str, metric: Metric) -> Option<Ratio> {
+        let pair =
+            RowPair { row: self.rows.of(row), baseline: self.rows.of(baseline), comparisons: 1 };
+        pair.ratio(self.trials, metric)
+    }
+
+    /// Compares the throughput of cold reads with that of hot ones.
+    fn cost(&self) -> Option<Sentence> {
+        let speed = Comparison::of(self.ratio(CACHED.fetch, MEMORY.fetch, Metric::Throughput))?;
+        let headline = speed.headline("A fetch from the disk", "one from the page cache");
+        Some(Sentence::new(headline, speed.evidence()))
+    }
+
+    /// Says what a cold reader does to the latency of a live consumer.
+    fn interference(&self) -> Option<Sentence> {
+        if [MEMORY.live, CACHED.live]
+            .iter()
+            .any(|row| is_overloaded(self.trials, self.rows.of(row)))
+        {
+            let text = "the live latencies show how long the queue grew.";
+            return Some(Sentence::new("The server did not keep up with the live records", text));
+        }
+        let ratio = |metric| self.ratio(CACHED.live, MEMORY.live, metric);
+        let latency = Comparison::of([Metric::P99, Metric::P50].into_iter().filter_map(ratio))?;
+        let headline =
+            latency.headline("A live consumer beside a cold reader", "one that is alone");
+        Some(Sentence::new(headline, latency.evidence()))
+    }
+
+    fn catching_up(&self) -> Option<Sentence> {
+        let time = Comparison::of(self.ratio(CACHED.behind?, MEMORY.behind?, Metric::CatchingUp))?;
+        let behind = format!("A consumer {} MiB behind on the disk", self.rows.behind_mib);
+        Some(Sentence::new(time.headline(&behind, "one in the page cache"), time.evidence()))
+    }
+
+    /// Compares `dontcache` with the default. Returns `None` unless both have all their values.
+    fn settings(&self) -> Option<[Ratio; 2]> {
+        Some([
+            self.ratio(DONTCACHE.fetch, CACHED.fetch, Metric::Throughput)?,
+            self.ratio(DONTCACHE.live, CACHED.live, Metric::P99)?,
+        ])
+    }
+
+    /// The value of `--cold-reads` to recommend: the default, unless `dontcache` is significantly
+    /// better by one metric and not significantly worse by the other.
+    fn best_setting(&self) -> Option<&'static str> {
+        let ratios = self.settings()?;
+        let sure: Vec<_> = ratios.iter().filter(|it| it.certainty() == Certainty::Sure).collect();
+        let is_better = !sure.is_empty() && sure.iter().all(|ratio| ratio.is_better());
+        if is_better { DONTCACHE.setting } else { CACHED.setting }
+    }
+
+    fn table(&self, best: Option<&str>) -> ReportTable {
+        let entry = |source: &Source| {
+            let values = [
+                self.value(source.fetch, Metric::Throughput),
+                self.value(source.live, Metric::P99),
+                source.behind.and_then(|row| self.value(row, Metric::CatchingUp)),
+            ];
+            let is_best = best.is_some() && source.setting == best;
+            let mut remarks = Vec::from_iter(is_best.then(|| "use this".to_string()));
+            if values[0].is_none() {
+                remarks.push("not measured".to_string());
+            }
+            if source.setting == DONTCACHE.setting {
+                let comparison = self.settings().and_then(Comparison::of);
+                remarks.extend(comparison.map(|it| format!("{} of 'cached'", it.mark())));
+            }
+            let cells = values.map(cell).to_vec();
+            TableRow { name: source.name.into(), cells, remark: remarks.join(": "), is_best }
+        };
+        let column = |title: &str| TableColumn { title: title.into(), is_minor: false };
+        ReportTable {
+            title: "Reads by their source, and a live consumer beside them".into(),
+            of: "records come from".into(),
+            columns: ["MB/s", "live p99, ms", "catching up, s"].map(column).to_vec(),
+            entries: SOURCES.iter().map(entry).collect(),
+        }
+    }
+
+    fn charts(&self) -> Vec<Chart> {
+        let sources = SOURCES.map(|source| (source.name.to_string(), self.rows.of(source.fetch)));
+        let mut all = Vec::new();
+        if let Some(mut speed) = bars(self.trials, Metric::Throughput, &sources) {
+            speed.title = "Fetch throughput by the source of the records".into();
+            speed.note = format!("One reader, a log of {} MiB.", self.rows.log_mib);
+            all.push(Chart::Bars(speed));
+        }
+        let line = |name: &str| {
+            let points = self.trials.latencies(self.rows.of(name)).curve();
+            ChartLine { name: name.into(), points, ..ChartLine::default() }
+        };
+        let lines = [CACHED.live, MEMORY.live, DONTCACHE.live].map(line).into_iter();
+        all.push(Chart::Curves(LineChart {
+            name: "latency".into(),
+            title: "Latency of a live consumer by percentile".into(),
+            note: "10,000 records/s, ten per request; a cold reader takes at most 400 MiB/s."
+                .into(),
+            spoken: "Latency of a live consumer by percentile.".into(),
+            up: "milliseconds until the consumer has the record".into(),
+            scale: AxisScale::Percentiles,
+            lines: lines.filter(|line| !line.points.is_empty()).collect(),
+            ..LineChart::default()
+        }));
+        all
+    }
+}

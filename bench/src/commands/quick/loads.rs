@@ -1,0 +1,179 @@
+//! The rows of `quick`'s report, the loads that a search may give them, and their ceilings.
+
+use crate::harness::workload::{Case, Workload};
+
+/// Small durable appends go to this many partitions, as in a typical topic.
+pub const SMALL_PARTITIONS: u32 = 100;
+const CONNECTIONS_MAX: u32 = 1000;
+
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum PeakKind {
+    Durable,
+    Small,
+    Single,
+    Os,
+    Cached,
+    Cold,
+}
+
+impl PeakKind {
+    pub const ALL: [PeakKind; 6] = [
+        PeakKind::Durable,
+        PeakKind::Small,
+        PeakKind::Single,
+        PeakKind::Os,
+        PeakKind::Cached,
+        PeakKind::Cold,
+    ];
+
+    /// The name of its trials, for `--rows`, `--verbose` and JSON.
+    pub fn name(self) -> &'static str {
+        match self {
+            PeakKind::Durable => "peak durable",
+            PeakKind::Small => "peak small",
+            PeakKind::Single => "one append",
+            PeakKind::Os => "peak os",
+            PeakKind::Cached => "peak cached",
+            PeakKind::Cold => "peak cold",
+        }
+    }
+
+    pub fn title(self) -> &'static str {
+        match self {
+            PeakKind::Durable => "durable throughput",
+            PeakKind::Small => "durable, small",
+            PeakKind::Single => "one durable append",
+            PeakKind::Os => "not durable (os)",
+            PeakKind::Cached => "cached reads",
+            PeakKind::Cold => "cold reads",
+        }
+    }
+
+    pub fn ceiling_name(self) -> Option<&'static str> {
+        match self {
+            PeakKind::Durable => Some("drive write"),
+            PeakKind::Single => Some("drive latency"),
+            PeakKind::Cached => Some("loopback read"),
+            PeakKind::Cold => Some("drive read"),
+            PeakKind::Small | PeakKind::Os => None,
+        }
+    }
+
+    /// The load with which a search begins.
+    pub fn first_load(self, shards: u32, log_bytes: u64) -> PeakLoad {
+        let (kib, depth) = match self {
+            PeakKind::Durable | PeakKind::Os => (256, 16),
+            PeakKind::Small => (1, 256),
+            PeakKind::Single => (1, 1),
+            PeakKind::Cached | PeakKind::Cold => (1024, 2),
+        };
+        PeakLoad { kind: self, shards, kib, depth, partitions: 1, direct: false, log_bytes }
+    }
+}
+
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct PeakLoad {
+    pub kind: PeakKind,
+    pub shards: u32,
+    /// The size of a request, in records of 1 KiB.
+    pub kib: u32,
+    /// Requests in flight for each shard.
+    pub depth: u32,
+    /// Partitions for each shard. Small appends have [`SMALL_PARTITIONS`] in all.
+    pub partitions: u32,
+    /// The server runs with `--io direct`.
+    pub direct: bool,
+    pub log_bytes: u64,
+}
+
+/// A program without ringlog that shows what the hardware gives a row.
+#[derive(Clone, Debug)]
+pub struct CeilingCase {
+    pub case: Case,
+    /// Such as "1M x 8".
+    pub method: String,
+}
+
+impl PeakLoad {
+    pub fn total_partitions(self) -> u32 {
+        if self.kind == PeakKind::Small { SMALL_PARTITIONS } else { self.partitions * self.shards }
+    }
+
+    fn connections(self) -> u32 {
+        let each = match self.kind {
+            PeakKind::Durable | PeakKind::Os => 4,
+            PeakKind::Small => 16,
+            PeakKind::Single | PeakKind::Cached | PeakKind::Cold => self.depth,
+        };
+        (each * self.shards).min(CONNECTIONS_MAX / self.shards * self.shards)
+    }
+
+    fn window(self) -> u32 {
+        (self.depth * self.shards / self.connections()).max(1)
+    }
+
+    /// The size of a request and the number in flight on all connections, such as "256K x 16".
+    pub fn text(self) -> String {
+        format!("{} x {}", size(self.kib), self.connections() * self.window())
+    }
+
+    pub fn case(self) -> Case {
+        self.case_named(self.kind.name())
+    }
+
+    pub fn case_named(self, name: &str) -> Case {
+        let (connections, partitions) = (self.connections(), self.total_partitions());
+        let shape = format!("--connections {connections} --partitions {partitions}");
+        let appends = format!("produce {shape} --batch {} --window {}", self.kib, self.window());
+        let reads = format!("fetch {shape} --log {}", self.log_bytes);
+        let (words, policy) = match self.kind {
+            PeakKind::Durable | PeakKind::Small | PeakKind::Single => (appends, " --flush group"),
+            PeakKind::Os => (appends, " --flush os"),
+            PeakKind::Cached => (reads, ""),
+            PeakKind::Cold => (reads + " --cold", ""),
+        };
+        let io = if self.direct { " --io direct" } else { "" };
+        case(name, &words, Some(format!("--flags=--shards {}{io}{policy}", self.shards)))
+    }
+
+    /// The candidates for this row's ceiling, of which the best counts.
+    pub fn ceilings(self) -> Vec<CeilingCase> {
+        let Some(name) = self.kind.ceiling_name() else { return Vec::new() };
+        let of = |words: String, method: String| CeilingCase {
+            case: case(name, &format!("ceiling --of {words}"), None),
+            method,
+        };
+        let write = |(kib, depth): (u32, u32)| {
+            let words = format!("dsync --record 65536 --batch {} --connections 1", kib / 64);
+            of(format!("{words} --window {depth}"), format!("{} x {depth}", size(kib)))
+        };
+        let flush = |(how, method): (&str, &str)| {
+            of(format!("{how} --batch 1 --connections 1 --window 1"), method.to_string())
+        };
+        let log = format!("--log {}", self.log_bytes);
+        let send = |via: &str| {
+            let threads = format!("--threads {} --connections {}", self.shards, self.depth);
+            of(format!("{via} {log} {threads}"), via.to_string())
+        };
+        let read = |depth: u32| of(format!("read {log} --depth {depth}"), format!("1M x {depth}"));
+        match self.kind {
+            PeakKind::Durable => [(4096, 8), (1024, 16), (256, 32)].map(write).to_vec(),
+            PeakKind::Single => {
+                [("dsync", "RWF_DSYNC"), ("prewritten", "fdatasync")].map(flush).to_vec()
+            }
+            PeakKind::Cached => ["sendfile", "splice", "send"].map(send).to_vec(),
+            PeakKind::Cold => [8, 32].map(read).to_vec(),
+            PeakKind::Small | PeakKind::Os => Vec::new(),
+        }
+    }
+}
+
+fn size(kib: u32) -> String {
+    if kib >= 1024 { format!("{}M", kib / 1024) } else { format!("{kib}K") }
+}
+
+/// `flags` is one word that may have spaces.
+pub fn case(name: &str, words: &str, flags: Option<String>) -> Case {
+    let workload = Workload::parse(words.split_whitespace().map(String::from).chain(flags));
+    Case { name: name.into(), against: None, workload: workload.expect("these words are our own") }
+}

@@ -1,0 +1,240 @@
+//! Searches for the load at which each row of `quick` peaks, and for the best of its ceilings.
+
+use super::loads::{CeilingCase, PeakKind, PeakLoad};
+use crate::harness::testbed::TrialSpan;
+use crate::harness::workload::Case;
+use crate::machine::placement::default_shards;
+use crate::metrics::row::TrialRow;
+use crate::trials::metric::Metric;
+use crate::trials::scheduler::{PlannedCase, TrialPlan};
+use crate::trials::search::Search;
+
+/// A larger load is taken only if it raises the throughput by this factor.
+const GAIN_MIN: f64 = 1.07;
+/// A trial of the search lasts this share of an interleaved one.
+const SEARCH_SPAN: f64 = 0.6;
+/// The run's writes are divided into this many trials.
+const WRITING_TRIALS: u64 = 64;
+/// The largest batch, in records of 1 KiB. With their headers they fit into `max.message.bytes`.
+const KIB_MAX: u32 = 1000;
+/// The points of the latency curve have these depths for each shard, beside the peak's.
+const SMALL_DEPTHS: [u32; 2] = [16, 64];
+
+/// The user's part of the search.
+#[derive(Copy, Clone, Debug)]
+pub struct Bounds {
+    pub shards_max: Option<u32>,
+    pub log_bytes: u64,
+    pub span: TrialSpan,
+    /// Only the headline's load is searched.
+    pub is_smoke: bool,
+}
+
+#[derive(Clone, Debug)]
+pub struct Peak {
+    pub load: PeakLoad,
+    pub ceiling: Option<CeilingCase>,
+}
+
+/// The result of the search.
+#[derive(Clone, Debug, Default)]
+pub struct Peaks {
+    /// Such as "ext4 on vda, Linux 6.18, 2 cores".
+    pub machine: String,
+    shards_max: u32,
+    /// In the order of [`PeakKind::ALL`].
+    pub rows: Vec<Peak>,
+    /// The headline's load for each number of shards.
+    pub by_shards: Vec<(u32, Case)>,
+    /// Small appends at rising depths.
+    pub by_depth: Vec<Case>,
+    /// The search ended because its time was used up.
+    pub is_incomplete: bool,
+}
+
+type Step<'a> = &'a dyn Fn(PeakLoad) -> Option<PeakLoad>;
+
+/// Repeats each step while it raises the throughput, and begins again until none does.
+fn climb(
+    first: PeakLoad,
+    steps: &[Step<'_>],
+    mut rate: impl FnMut(PeakLoad) -> Option<f64>,
+) -> PeakLoad {
+    let Some(mut best) = rate(first).map(|rate| (first, rate)) else { return first };
+    loop {
+        let before = best.0;
+        for step in steps {
+            while let Some(next) = step(best.0)
+                && let Some(rate) = rate(next).filter(|rate| *rate > best.1 * GAIN_MIN)
+            {
+                best = (next, rate);
+            }
+        }
+        if best.0 == before {
+            return before;
+        }
+    }
+}
+
+/// Finds a row's peak. A load has at most `in_flight_max` bytes in flight.
+fn find_peak(
+    first: PeakLoad,
+    shards_max: u32,
+    in_flight_max: u64,
+    rate: impl FnMut(PeakLoad) -> Option<f64>,
+) -> PeakLoad {
+    let is_read = matches!(first.kind, PeakKind::Cached | PeakKind::Cold);
+    let fits = |load: &PeakLoad| is_read || u64::from(load.kib * load.depth) << 10 <= in_flight_max;
+    let shards = |load: PeakLoad| {
+        (load.shards < shards_max)
+            .then(|| PeakLoad { shards: (2 * load.shards).min(shards_max), ..load })
+    };
+    let depth_max = match first.kind {
+        PeakKind::Cached | PeakKind::Cold => 8,
+        PeakKind::Small => 4096,
+        _ => 1024,
+    };
+    let depth = |load: PeakLoad| {
+        Some(PeakLoad { depth: 4 * load.depth, ..load })
+            .filter(|it| it.depth <= depth_max && fits(it))
+    };
+    let batch = |load: PeakLoad| {
+        Some(PeakLoad { kib: KIB_MAX, ..load }).filter(|it| *it != load && fits(it))
+    };
+    let partitions =
+        |load: PeakLoad| (load.partitions < 4).then_some(PeakLoad { partitions: 4, ..load });
+    let direct = |load: PeakLoad| (!load.direct).then_some(PeakLoad { direct: true, ..load });
+    match first.kind {
+        PeakKind::Durable => climb(first, &[&shards, &depth, &batch, &partitions, &direct], rate),
+        PeakKind::Small | PeakKind::Cold => climb(first, &[&shards, &depth], rate),
+        PeakKind::Os => climb(first, &[&shards], rate),
+        PeakKind::Single | PeakKind::Cached => first,
+    }
+}
+
+/// Replaces the first loads among the plan's cases by those that the search finds.
+pub fn search(search: &mut Search<'_>, plan: &mut TrialPlan, bounds: Bounds) -> Peaks {
+    let testbed = search.testbed();
+    let shards_max = bounds.shards_max.unwrap_or(default_shards(&testbed.topology) as u32);
+    let mut peaks = Peaks { machine: testbed.summary(), shards_max, ..Peaks::default() };
+    let bytes_max = bounds.span.bytes_max.min(testbed.bytes_left() / WRITING_TRIALS);
+    let span = TrialSpan { seconds: bounds.span.seconds * SEARCH_SPAN, bytes_max, ..bounds.span };
+    let has = |plan: &TrialPlan, name: &str| plan.cases.iter().any(|one| one.case.name == name);
+    let mut shards = 1;
+    for kind in PeakKind::ALL {
+        // Cached reads share nothing, so they peak with all shards.
+        let first_shards = match kind {
+            PeakKind::Single => 1,
+            PeakKind::Cached => shards_max,
+            _ => shards,
+        };
+        let mut load = kind.first_load(first_shards, bounds.log_bytes);
+        let is_searched = kind == PeakKind::Durable || !bounds.is_smoke;
+        if has(plan, kind.name())
+            && is_searched
+            && !matches!(kind, PeakKind::Single | PeakKind::Cached)
+        {
+            let rate = |load: PeakLoad| Some(search.trial(&load.case(), &span)?.row.rate());
+            load = find_peak(load, shards_max, bytes_max / 4, rate);
+        }
+        if kind == PeakKind::Durable {
+            shards = load.shards;
+        }
+        let mut candidates = load.ceilings();
+        candidates.retain(|one| has(plan, &one.case.name));
+        let scores: Vec<f64> = (candidates.iter().filter(|_| is_searched))
+            .map(|one| search.trial(&one.case, &span).map_or(0.0, |it| score(kind, &it.row)))
+            .collect();
+        let best = (0..scores.len()).rev().max_by(|a, b| scores[*a].total_cmp(&scores[*b]));
+        let ceiling = candidates.into_iter().nth(best.unwrap_or(0));
+        for case in [Some(load.case()), ceiling.as_ref().map(|one| one.case.clone())] {
+            let Some(case) = case else { continue };
+            let cases = plan.cases.iter_mut();
+            cases.filter(|one| one.case.name == case.name).for_each(|one| one.case = case.clone());
+        }
+        peaks.rows.push(Peak { load, ceiling });
+    }
+    peaks.is_incomplete = search.is_over();
+    add_curves(&mut peaks, plan, bounds);
+    peaks
+}
+
+/// Higher is better.
+pub fn score(kind: PeakKind, row: &TrialRow) -> f64 {
+    match kind {
+        PeakKind::Single => Metric::P50.of(row).map_or(0.0, f64::recip),
+        _ => row.rate(),
+    }
+}
+
+fn add_curves(peaks: &mut Peaks, plan: &mut TrialPlan, bounds: Bounds) {
+    let mut add = |peak: PeakLoad, load: PeakLoad, name: String| {
+        let like = plan.cases.iter().find(|one| one.case == peak.case())?.clone();
+        if load == peak {
+            return Some(like.case);
+        }
+        let case = load.case_named(&name);
+        plan.cases.push(PlannedCase { case: case.clone(), trials_min: 3, ..like });
+        Some(case)
+    };
+    let (durable, small) = (peaks.rows[0].load, peaks.rows[1].load);
+    // The curve ends one step behind the knee, unless the user has named its end.
+    let last = bounds.shards_max.unwrap_or((2 * durable.shards).min(peaks.shards_max));
+    for shards in (0..7).map(|power| 1 << power).filter(|shards| *shards < last).chain([last]) {
+        let case =
+            add(durable, PeakLoad { shards, ..durable }, format!("durable, {shards} shards"));
+        peaks.by_shards.extend(case.map(|case| (shards, case)));
+    }
+    for depth in SMALL_DEPTHS.into_iter().chain([small.depth]) {
+        peaks.by_depth.extend(add(
+            small,
+            PeakLoad { depth, ..small },
+            format!("small, depth {depth}"),
+        ));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A drive of 7,000 MB/s that needs 8 MiB in flight, and shards that take 1,100 MB/s each.
+    fn modelled(load: PeakLoad) -> f64 {
+        let in_flight_mib = f64::from(load.kib * load.depth * load.shards) / 1024.0;
+        (f64::from(load.shards) * 1100.0).min(7000.0).min(in_flight_mib * 875.0)
+    }
+
+    #[test]
+    fn the_search_stops_at_the_drive_with_few_trials_and_no_more_shards_than_that_needs() {
+        let mut trials = std::collections::HashSet::new();
+        let peak = find_peak(PeakKind::Durable.first_load(1, 0), 64, 64 << 20, |load| {
+            trials.insert(format!("{load:?}"));
+            Some(modelled(load))
+        });
+        assert_eq!((peak.shards, modelled(peak)), (8, 7000.0));
+        assert!(trials.len() <= 10, "{trials:#?}");
+    }
+
+    #[test]
+    fn shards_are_raised_again_once_a_deeper_queue_makes_them_the_limit() {
+        // A network disk gives what its depth allows, however many shards share that depth.
+        let rate = |load: PeakLoad| {
+            Some((f64::from(load.shards) * 1100.0).min(f64::from(load.depth) * 20.0))
+        };
+        let peak = find_peak(PeakKind::Durable.first_load(1, 0), 6, 64 << 20, rate);
+        assert_eq!((peak.shards, peak.depth), (6, 256));
+    }
+
+    #[test]
+    fn every_load_that_a_search_may_reach_is_a_valid_workload() {
+        for kind in PeakKind::ALL {
+            let mut rate = 1.0;
+            let peak = find_peak(kind.first_load(1, 256 << 20), 64, u64::MAX / 2, |load| {
+                rate *= 2.0;
+                (load.case().workload.partitions() >= load.shards as usize).then_some(rate)
+            });
+            assert_eq!(peak.ceilings().is_empty(), kind.ceiling_name().is_none());
+        }
+        PeakKind::Cached.first_load(64, 256 << 20).case();
+    }
+}

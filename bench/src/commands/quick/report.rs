@@ -1,0 +1,358 @@
+//! The report of `quick`: the drive's ceilings, ringlog's peaks, and their bottlenecks.
+
+use serde::Serialize;
+
+use super::loads::{PeakKind, SMALL_PARTITIONS};
+use super::peaks::{Peak, Peaks, score};
+use crate::commands::{RunResults, values};
+use crate::harness::workload::Case;
+use crate::metrics::row::{Bottleneck, TrialRow};
+use crate::report::{
+    AxisScale, Bar, BarChart, Chart, ChartLine, LineChart, ReportTable, RunReport, Sentence,
+    TableCell, TableColumn, TableRow,
+};
+use crate::text::{counted, rounded};
+use crate::trials::metric::Metric;
+
+/// A row at this share of its ceiling is limited by it.
+const AT_CEILING: f64 = 0.85;
+/// A row beyond this share of its ceiling shows that the ceiling is too low, and not just noise.
+const ABOVE_CEILING: f64 = 1.1;
+/// Fewer shards are enough if they reach this share of the peak.
+const ENOUGH: f64 = 0.93;
+
+/// A row of the table, and of the JSON's `details.peaks`.
+#[derive(Clone, Debug, Serialize)]
+pub struct Measurement {
+    #[serde(skip)]
+    kind: PeakKind,
+    name: &'static str,
+    load: String,
+    shards: u32,
+    partitions: u32,
+    direct: bool,
+    mb_per_s: f64,
+    records_per_s: f64,
+    p50_ms: f64,
+    p99_ms: f64,
+    /// In MB/s, or the p50 in milliseconds for a single append.
+    ceiling: Option<f64>,
+    limited_by: &'static str,
+}
+
+pub struct PeakReport<'a> {
+    run: &'a RunResults<'a>,
+    peaks: &'a Peaks,
+    pub rows: Vec<Measurement>,
+}
+
+fn mb_per_s(row: &TrialRow) -> Option<f64> {
+    Some(row.rate() / 1e6)
+}
+
+/// The best trial counts, because a ceiling says what the hardware can do.
+fn ceiling(run: &RunResults<'_>, peak: &Peak) -> Option<f64> {
+    let (kind, case) = (peak.load.kind, &peak.ceiling.as_ref()?.case);
+    let trials = run.trials.iter().chain(run.searched);
+    let rows = trials.filter(|one| one.case == *case && one.row.is_valid()).map(|one| &one.row);
+    let best = rows.max_by(|a, b| score(kind, a).total_cmp(&score(kind, b)))?;
+    if kind == PeakKind::Single { Some(Metric::P50.of(best)? / 1e3) } else { mb_per_s(best) }
+}
+
+/// `share` is that of the ceiling, and `bound` the resource that most trials saturated.
+fn limited_by(kind: PeakKind, share: Option<f64>, bound: Bottleneck) -> &'static str {
+    match (kind, bound) {
+        (PeakKind::Single, _) => "drive + RTT",
+        (PeakKind::Cached, _) if share >= Some(AT_CEILING) => "loopback",
+        _ if share >= Some(AT_CEILING) => "drive",
+        (_, Bottleneck::ServerCpu) => "shard CPU",
+        (_, Bottleneck::ClientCpu) => "load CPU",
+        (_, Bottleneck::Unknown) => "unknown",
+        (PeakKind::Durable | PeakKind::Small, Bottleneck::Device) => "flush latency",
+        (PeakKind::Os, Bottleneck::Device) => "write-back",
+        (PeakKind::Cold, Bottleneck::Device) => "read latency",
+        _ => "round trips",
+    }
+}
+
+fn measurement(run: &RunResults<'_>, peak: &Peak) -> Option<Measurement> {
+    let (trial_set, load, case) = (run.trial_set(), peak.load, peak.load.case());
+    let (speed, ceiling) = (trial_set.median(&case, mb_per_s)?, ceiling(run, peak));
+    let bounds: Vec<Bottleneck> = trial_set.valid(&case).iter().map(|one| one.row.bound).collect();
+    let bound =
+        bounds.iter().max_by_key(|one| bounds.iter().filter(|other| other == one).count())?;
+    let latencies = trial_set.latencies_with_stalls(&case);
+    Some(Measurement {
+        kind: load.kind,
+        name: load.kind.name(),
+        load: load.text(),
+        shards: load.shards,
+        partitions: load.total_partitions(),
+        direct: load.direct,
+        mb_per_s: speed,
+        records_per_s: trial_set.median(&case, |row| Some(row.accepted.records_per_s))?,
+        p50_ms: latencies.percentile_ms(0.5),
+        p99_ms: latencies.percentile_ms(0.99),
+        ceiling,
+        limited_by: limited_by(load.kind, ceiling.map(|ceiling| speed / ceiling), *bound),
+    })
+}
+
+impl Measurement {
+    fn result(&self) -> String {
+        match self.kind {
+            PeakKind::Single => format!("{}/{} ms", rounded(self.p50_ms), rounded(self.p99_ms)),
+            PeakKind::Small if self.records_per_s >= 1e6 => {
+                format!("{} M rec/s", rounded(self.records_per_s / 1e6))
+            }
+            PeakKind::Small => format!("{} k rec/s", rounded(self.records_per_s / 1e3)),
+            _ => format!("{} MB/s", rounded(self.mb_per_s)),
+        }
+    }
+
+    fn share(&self) -> Option<f64> {
+        self.ceiling
+            .filter(|_| self.kind != PeakKind::Single)
+            .map(|ceiling| self.mb_per_s / ceiling)
+    }
+}
+
+impl<'a> PeakReport<'a> {
+    pub fn new(run: &'a RunResults<'a>, peaks: &'a Peaks) -> PeakReport<'a> {
+        let rows = peaks.rows.iter().filter_map(|peak| measurement(run, peak)).collect();
+        PeakReport { run, peaks, rows }
+    }
+
+    pub fn build(&self) -> RunReport {
+        let machine = Sentence::new("Machine", format!("{}.", self.peaks.machine));
+        let sentences = [self.headline(), self.by_shards(), self.drive(), self.above_ceilings()];
+        let cases = self.run.experiment.plan.cases.iter().map(|one| &one.case);
+        let missing = values::missing(self.run.trial_set(), cases);
+        let charts = [self.shards_curve(), self.latency_curve(), self.bars()];
+        RunReport {
+            sentences: sentences
+                .into_iter()
+                .flatten()
+                .chain(self.others())
+                .chain(missing)
+                .chain([machine])
+                .collect(),
+            table: self.table(),
+            asked: self.legend(),
+            charts: charts.into_iter().flatten().collect(),
+            method: vec![
+                "A search raised shards, depth and request size until the throughput stopped \
+                 rising. The loads that it found then ran in interleaved trials. A row is their \
+                 median. A ceiling is the best trial of a program that only writes, reads or sends."
+                    .into(),
+            ],
+            ..RunReport::default()
+        }
+    }
+
+    fn row(&self, kind: PeakKind) -> Option<&Measurement> {
+        self.rows.iter().find(|row| row.kind == kind)
+    }
+
+    fn speed(&self, case: &Case) -> Option<f64> {
+        self.run.trial_set().median(case, mb_per_s)
+    }
+
+    fn headline_text(&self) -> Option<String> {
+        let row = self.row(PeakKind::Durable)?;
+        let share = row.share().filter(|share| *share <= ABOVE_CEILING);
+        let share = share.map(|share| format!(", {:.0} % of the drive", 100.0 * share));
+        Some(format!("Durable appends reach {}{}", row.result(), share.unwrap_or_default()))
+    }
+
+    fn headline(&self) -> Option<Sentence> {
+        let row = self.row(PeakKind::Durable)?;
+        let flags = if row.direct { "--io direct" } else { "default flags" };
+        let (shards, partitions) = (row.shards as usize, row.partitions as usize);
+        let load = format!("{}, {}", counted(shards, "shard"), counted(partitions, "partition"));
+        Some(Sentence::new(self.headline_text()?, format!("{load}, {flags}.")))
+    }
+
+    fn shard_points(&self) -> Vec<(f64, f64)> {
+        let point = |(shards, case): &(u32, Case)| Some((f64::from(*shards), self.speed(case)?));
+        self.peaks.by_shards.iter().filter_map(point).collect()
+    }
+
+    fn by_shards(&self) -> Option<Sentence> {
+        let points = Some(self.shard_points()).filter(|points| points.len() > 1)?;
+        let peak = points.iter().map(|point| point.1).fold(0.0, f64::max);
+        let (knee, _) = points.iter().find(|point| point.1 >= ENOUGH * peak)?;
+        let each: Vec<_> =
+            points.iter().map(|(at, speed)| format!("{at}: {}", rounded(*speed))).collect();
+        let knee = match *knee < points[points.len() - 1].0 {
+            true => format!("more than {knee} gain little"),
+            false => "it still rises".to_string(),
+        };
+        Some(Sentence::new("MB/s by shards", format!("{}; {knee}.", each.join(", "))))
+    }
+
+    fn drive(&self) -> Option<Sentence> {
+        let part = |peak: &Peak| {
+            let (value, method) =
+                (rounded(ceiling(self.run, peak)?), &peak.ceiling.as_ref()?.method);
+            match peak.load.kind {
+                PeakKind::Durable => {
+                    Some(format!("O_DIRECT + RWF_DSYNC writes {value} MB/s ({method})"))
+                }
+                PeakKind::Single => Some(format!("one small write {value} ms (p50, {method})")),
+                PeakKind::Cold => Some(format!("O_DIRECT reads {value} MB/s ({method})")),
+                _ => None,
+            }
+        };
+        let parts: Vec<String> = self.peaks.rows.iter().filter_map(part).collect();
+        (!parts.is_empty())
+            .then(|| Sentence::new("The drive alone", format!("{}.", parts.join(", "))))
+    }
+
+    fn above_ceilings(&self) -> Option<Sentence> {
+        let above = self.rows.iter().filter(|row| row.share() > Some(ABOVE_CEILING));
+        let names: Vec<&str> = above.map(|row| row.kind.title()).collect();
+        let text =
+            format!("{}. The hardware can do more than that ceiling shows.", names.join(", "));
+        (!names.is_empty()).then(|| Sentence::new("Above the ceiling", text))
+    }
+
+    /// Lists the rows that `--rows` or `--ceilings` chose, if the table has none of them.
+    fn others(&self) -> Option<Sentence> {
+        let cases = crate::output::verbose::cases(self.run.trials).into_iter();
+        let text = |case: &Case| Some(format!("{} {} MB/s", case.name, rounded(self.speed(case)?)));
+        let all: Vec<String> = cases.filter_map(text).collect();
+        let is_wanted = self.rows.is_empty() && !all.is_empty();
+        is_wanted.then(|| Sentence::new("Measured", format!("{}.", all.join(", "))))
+    }
+
+    fn table(&self) -> ReportTable {
+        let entry = |row: &Measurement| {
+            let ceiling = row.ceiling.map_or("-".to_string(), rounded);
+            let cells = [
+                row.load.clone(),
+                row.shards.to_string(),
+                row.result(),
+                ceiling,
+                row.limited_by.into(),
+            ];
+            let cells = cells.map(|text| TableCell { text, fails: false }).to_vec();
+            TableRow { name: row.kind.title().into(), cells, ..TableRow::default() }
+        };
+        let columns = ["size x depth", "shards", "ringlog", "ceiling", "limited by"];
+        let columns =
+            columns.map(|title| TableColumn { title: title.into(), is_minor: false }).to_vec();
+        let title = "ringlog beside the ceilings of this machine".into();
+        ReportTable {
+            title,
+            of: String::new(),
+            columns,
+            entries: self.rows.iter().map(entry).collect(),
+        }
+    }
+
+    fn legend(&self) -> String {
+        let mut parts = Vec::new();
+        if !self.rows.is_empty() {
+            parts.push(format!(
+                "Size x depth: of a request, and how many are in flight. Records of 1 KiB; small \
+                 ones go to {SMALL_PARTITIONS} partitions. Latency is p50/p99."
+            ));
+        }
+        let (trial_set, case) = (self.run.trial_set(), self.peaks.rows[0].load.case());
+        let speeds: Vec<f64> =
+            trial_set.valid(&case).iter().map(|one| one.row.rate() / 1e6).collect();
+        if let Some(seconds) = trial_set.median(&case, |row| Some(row.seconds)) {
+            let low = speeds.iter().copied().fold(f64::MAX, f64::min);
+            let high = speeds.iter().copied().fold(0.0, f64::max);
+            parts.push(format!(
+                "Medians of bursts: the first row had {} of {} s, from {} to {} MB/s.",
+                speeds.len(),
+                rounded(seconds),
+                rounded(low),
+                rounded(high)
+            ));
+        }
+        if self.peaks.is_incomplete {
+            parts
+                .push("The search ran out of time, so peaks may be higher: raise --budget.".into());
+        }
+        parts.join(" ")
+    }
+
+    fn shards_curve(&self) -> Option<Chart> {
+        let (points, row) = (self.shard_points(), self.row(PeakKind::Durable)?);
+        let ends = [points.first()?.0, points.last()?.0];
+        let drive = row.ceiling.map(|ceiling| ChartLine {
+            name: "drive".into(),
+            points: ends.map(|shards| (shards, ceiling)).to_vec(),
+            ..ChartLine::default()
+        });
+        let ringlog = ChartLine { name: "ringlog".into(), points, has_dots: true, stops_at: None };
+        (ends[0] < ends[1]).then_some(Chart::Curves(LineChart {
+            name: "by-shards".into(),
+            title: self.headline_text()?,
+            spoken: self.by_shards()?.text,
+            up: "durable appends, MB/s".into(),
+            scale: AxisScale::Shards,
+            lines: [ringlog].into_iter().chain(drive).collect(),
+            ..LineChart::default()
+        }))
+    }
+
+    fn latency_curve(&self) -> Option<Chart> {
+        let (trial_set, row) = (self.run.trial_set(), self.row(PeakKind::Small)?);
+        let line = |(name, quantile): (&str, f64)| {
+            let point = |case: &Case| {
+                let rate = trial_set.median(case, |row| Some(row.accepted.records_per_s))?;
+                Some((rate, trial_set.latencies_with_stalls(case).percentile_ms(quantile)))
+            };
+            let points = self.peaks.by_depth.iter().filter_map(point).collect();
+            ChartLine { name: name.into(), points, has_dots: true, stops_at: None }
+        };
+        let title = format!(
+            "Small durable appends reach {} records/s at a p99 of {} ms",
+            rounded(row.records_per_s),
+            rounded(row.p99_ms)
+        );
+        Some(Chart::Curves(LineChart {
+            name: "latency-by-throughput".into(),
+            spoken: title.clone(),
+            title,
+            note: format!(
+                "1 KiB over {SMALL_PARTITIONS} partitions; closed loops of rising depth."
+            ),
+            up: "milliseconds until the ack".into(),
+            scale: AxisScale::Rates,
+            lines: [("p99", 0.99), ("p50", 0.5)].map(line).to_vec(),
+            ..LineChart::default()
+        }))
+    }
+
+    fn bars(&self) -> Option<Chart> {
+        let bar = |name: String, value: f64, is_bound| Bar {
+            name,
+            value,
+            text: format!("{} MB/s", rounded(value)),
+            is_bound,
+            ..Bar::default()
+        };
+        let pair = |row: &Measurement| {
+            let ceiling = row.ceiling.zip(row.kind.ceiling_name());
+            let ceiling = ceiling.map(|(value, name)| bar(name.into(), value, true));
+            [bar(row.kind.title().into(), row.mb_per_s, false)].into_iter().chain(ceiling)
+        };
+        Some(Chart::Bars(BarChart {
+            title: self.headline_text()?,
+            note: "Outlined bars are ceilings.".into(),
+            of: "load".into(),
+            unit: "MB/s".into(),
+            bars: self
+                .rows
+                .iter()
+                .filter(|row| row.kind != PeakKind::Single)
+                .flat_map(pair)
+                .collect(),
+        }))
+    }
+}

@@ -1,0 +1,266 @@
+//! Reads experiment files (TOML). Their rows have the flags of the command line, and name their
+//! baselines.
+
+use std::path::Path;
+
+use serde::Deserialize;
+use toml::{Spanned, Table, Value};
+
+use super::encoding::decode;
+use super::rows::Descriptions;
+use crate::harness::workload::{Case, Workload};
+
+/// Names and texts of the built-in experiments.
+pub const BUILT_IN: [(&str, &str); 10] = [
+    ("scale", include_str!("../../../experiments/scale.toml")),
+    ("ceiling", include_str!("../../../experiments/ceiling.toml")),
+    ("prealloc", include_str!("../../../experiments/prealloc.toml")),
+    ("fetch-paths", include_str!("../../../experiments/fetch-paths.toml")),
+    ("connections", include_str!("../../../experiments/connections.toml")),
+    ("neighbours", include_str!("../../../experiments/neighbours.toml")),
+    ("compaction", include_str!("../../../experiments/compaction.toml")),
+    ("client", include_str!("../../../experiments/client.toml")),
+    ("control", include_str!("../../../experiments/control.toml")),
+    ("peers", include_str!("../../../experiments/peers.toml")),
+];
+
+/// Maximum rows of a file after its lists are expanded. More are taken for a mistake.
+const ROWS_MAX: usize = 1000;
+const WORKS: [&str; 5] = ["produce", "fetch", "endtoend", "restart", "ceiling"];
+
+#[derive(Clone, Debug)]
+pub struct ExperimentFile {
+    pub name: String,
+    pub question: String,
+    pub guess: String,
+    /// Number of trials for each row, if the file gives one. Otherwise the budget decides.
+    pub rounds: Option<u32>,
+    pub seconds: f64,
+    pub cases: Vec<Case>,
+    pub descriptions: Descriptions,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct FileFormat {
+    question: String,
+    #[serde(default)]
+    guess: String,
+    rounds: Option<u32>,
+    #[serde(default = "one")]
+    seconds: f64,
+    row: Vec<Spanned<Table>>,
+    /// Flags for all rows with the work `produce`. The tables below are the same for the other
+    /// works.
+    #[serde(default)]
+    produce: Table,
+    #[serde(default)]
+    fetch: Table,
+    #[serde(default)]
+    endtoend: Table,
+    #[serde(default)]
+    restart: Table,
+    #[serde(default)]
+    ceiling: Table,
+}
+
+fn one() -> f64 {
+    1.0
+}
+
+impl ExperimentFile {
+    /// Opens a built-in experiment by its name, or a file by its path.
+    pub fn open(name: &str) -> Result<ExperimentFile, String> {
+        if let Some((name, text)) = BUILT_IN.iter().find(|(built_in, _)| *built_in == name) {
+            return ExperimentFile::parse(name, text);
+        }
+        let bytes = std::fs::read(name).map_err(|error| {
+            let known = BUILT_IN.map(|(name, _)| name).join(", ");
+            format!(
+                "{name}: {error}; name a file or one of these questions: hotcold, shapes, {known}"
+            )
+        })?;
+        let text = decode(&bytes).map_err(|why| format!("{name}: {why}"))?;
+        let stem = Path::new(name).file_stem().unwrap_or_default().to_string_lossy();
+        ExperimentFile::parse(&stem, &text)
+    }
+
+    fn parse(name: &str, text: &str) -> Result<ExperimentFile, String> {
+        let form: FileFormat = toml::from_str(text).map_err(|error| format!("{name}: {error}"))?;
+        let rounds = form.rounds.unwrap_or(1);
+        if !(1..=1000).contains(&rounds) || !(0.05..=3600.0).contains(&form.seconds) {
+            return Err(format!("{name}: rounds must be 1 to 1000, and seconds 0.05 to 3600"));
+        }
+        let mut cases = Vec::new();
+        let mut lines = Vec::new();
+        let mut descriptions = Descriptions::new();
+        for (number, row) in form.row.iter().enumerate() {
+            let before = text.get(..row.span().start).unwrap_or_default();
+            let line = 1 + before.matches('\n').count();
+            let place = format!("{name}, line {line}, row {}", number + 1);
+            let more = form.cases(row.get_ref()).map_err(|why| format!("{place}: {why}"))?;
+            lines.extend(more.iter().map(|_| place.clone()));
+            for Variant { case, about } in more {
+                descriptions.extend(about.map(|about| (case.name.clone(), about)));
+                cases.push(case);
+            }
+            if cases.len() > ROWS_MAX {
+                return Err(format!("{name}: more than {ROWS_MAX} rows"));
+            }
+        }
+        for (case, place) in cases.iter().zip(&lines) {
+            baseline(case, &cases).map_err(|why| format!("{place}: {why}"))?;
+        }
+        let FileFormat { question, guess, rounds, seconds, .. } = form;
+        let name = name.to_string();
+        Ok(ExperimentFile { name, question, guess, rounds, seconds, cases, descriptions })
+    }
+}
+
+/// The baseline of `case`: the case named in `against` with the same rate. It is an error if no
+/// case has that name.
+pub fn baseline<'c>(case: &Case, all: &'c [Case]) -> Result<Option<&'c Case>, String> {
+    let Some(name) = &case.against else { return Ok(None) };
+    let mut named = all.iter().filter(|other| other.name == *name).peekable();
+    if named.peek().is_none() {
+        return Err(format!("against '{name}': no row has this name"));
+    }
+    let rate = case.workload.rate();
+    // If none has the same rate, there is nothing to compare.
+    Ok(named.find(|other| other.workload.rate() == rate))
+}
+
+/// A row of the file with one value from each of its lists.
+struct Variant {
+    case: Case,
+    /// The description by which sentences and charts name the row.
+    about: Option<String>,
+}
+
+impl FileFormat {
+    /// The cases of a row: one, or one for each combination of the values in its lists.
+    fn cases(&self, row: &Table) -> Result<Vec<Variant>, String> {
+        let text = |key: &str| row.get(key).and_then(Value::as_str);
+        let name = text("name").ok_or("it has no name")?;
+        let work = text("work").ok_or("it has no work")?;
+        let all = match work {
+            "produce" => &self.produce,
+            "fetch" => &self.fetch,
+            "endtoend" => &self.endtoend,
+            "restart" => &self.restart,
+            "ceiling" => &self.ceiling,
+            _ => return Err(format!("work '{work}' is not one of {}", WORKS.join(", "))),
+        };
+        let mut flags = all.clone();
+        flags.extend(row.clone());
+        let mut variants = vec![(vec![work.to_string()], String::new())];
+        for (key, value) in &flags {
+            if ["name", "about", "work", "against"].contains(&key.as_str()) {
+                continue;
+            }
+            let values = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
+            let mut longer = Vec::new();
+            for (words, suffix) in &variants {
+                for one in values {
+                    let mut words = words.clone();
+                    words.extend(word(key, one)?);
+                    // Rows that differ only in their rate make one curve, so they share a name.
+                    // Values of other lists become part of the name.
+                    let suffix = match values.len() > 1 && key != "rate" {
+                        true => format!("{suffix}, {key} {}", plain(one)),
+                        false => suffix.clone(),
+                    };
+                    longer.push((words, suffix));
+                }
+            }
+            variants = longer;
+            if variants.len() > ROWS_MAX {
+                return Err(format!("its lists make more than {ROWS_MAX} rows"));
+            }
+        }
+        let case = |(words, suffix): (Vec<String>, String)| {
+            let case = Case {
+                name: format!("{name}{suffix}"),
+                against: text("against").map(|against| format!("{against}{suffix}")),
+                workload: Workload::parse(words)?,
+            };
+            Ok(Variant { case, about: text("about").map(|about| format!("{about}{suffix}")) })
+        };
+        variants.into_iter().map(case).collect()
+    }
+}
+
+fn plain(value: &Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), String::from)
+}
+
+/// Turns `key = value` into a flag. `false` leaves the flag out.
+fn word(key: &str, value: &Value) -> Result<Option<String>, String> {
+    match value {
+        Value::Boolean(false) => Ok(None),
+        Value::Boolean(true) => Ok(Some(format!("--{key}"))),
+        Value::String(_) | Value::Integer(_) | Value::Float(_) => {
+            Ok(Some(format!("--{key}={}", plain(value))))
+        }
+        _ => Err(format!("{key}: give a text, a number, true, false, or a list of these")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_comes_with_the_program_can_be_run() {
+        for (name, _) in BUILT_IN {
+            let experiment = ExperimentFile::open(name).unwrap();
+            assert!(!experiment.cases.is_empty() && !experiment.question.is_empty(), "{name}");
+            for case in &experiment.cases {
+                assert!(baseline(case, &experiment.cases).is_ok(), "{name}: {case:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn lists_make_a_matrix_and_rates_a_curve() {
+        let text = r#"
+            question = "?"
+            [produce]
+            connections = 3
+            [[row]]
+            name = "os"
+            work = "produce"
+            flags = "--flush os"
+            record = [100, 1000]
+            rate = [10, 20, 30]
+            against = "group"
+            [[row]]
+            name = "group"
+            work = "produce"
+            record = [100, 1000]
+        "#;
+        let cases = ExperimentFile::parse("x", text).unwrap().cases;
+        assert_eq!(cases.len(), 6 + 2);
+        assert_eq!(cases[0].name, "os, record 100");
+        assert_eq!(cases[5].against.as_deref(), Some("group, record 1000"));
+        assert!(cases.iter().all(|case| case.workload.load().contains("3 connections")));
+        assert_eq!(cases.iter().filter_map(|case| case.workload.rate()).sum::<f64>(), 120.0);
+    }
+
+    #[test]
+    fn a_slip_is_reported_with_its_row() {
+        let parse = |row: &str| {
+            ExperimentFile::parse("x", &format!("question = \"?\"\n\n[[row]]\n{row}")).unwrap_err()
+        };
+        let lost = parse("name = \"a\"\nwork = \"fetch\"\nagainst = \"b\"");
+        assert!(lost.contains("line 3") && lost.contains("'b'"), "{lost}");
+        assert!(parse("name = \"a\"").contains("row 1: it has no work"));
+        assert!(parse("name = \"a\"\nwork = \"sing\"").contains("produce"));
+        let unknown = parse("name = \"a\"\nwork = \"fetch\"\nrate = 5");
+        assert!(unknown.contains("row 1") && unknown.contains("--rate"), "{unknown}");
+        let huge = (0..ROWS_MAX + 2).map(|n| n.to_string()).collect::<Vec<_>>().join(",");
+        let many = parse(&format!("name = \"a\"\nwork = \"produce\"\nrate = [{huge}]"));
+        assert!(many.contains("more than"), "{many}");
+        assert!(ExperimentFile::open("nothing.toml").unwrap_err().contains("hotcold"));
+    }
+}

@@ -1,0 +1,172 @@
+//! The command `run` runs a built-in experiment or one from a file. Single loads also run here, as
+//! experiments with one row.
+
+mod encoding;
+pub mod file;
+mod rows;
+mod sentences;
+mod table;
+
+use clap::Args;
+
+use super::flags::{CommonArgs, ExperimentArgs, LimitArgs, TimeArgs};
+use super::shapes::{self, ShapeFilter};
+use super::values::{INCONCLUSIVE_LEGEND, METHOD};
+use super::{CommandOutput, Experiment, RunResults, hotcold, run_experiment, schedule};
+use crate::harness::testbed::TrialSpan;
+use crate::harness::workload::{Case, Workload};
+use crate::output;
+use crate::report::RunReport;
+use crate::trials::metric::Metric;
+use crate::trials::scheduler::{PlannedCase, TrialPlan};
+use crate::units::parse_seconds;
+use file::{BUILT_IN, ExperimentFile, baseline};
+use rows::Descriptions;
+
+/// Trials per case if nothing is compared.
+const TRIALS: u32 = 5;
+
+#[derive(Args, Clone, Debug)]
+pub struct RunArgs {
+    /// Name of a built-in experiment, or a file
+    #[arg(required_unless_present = "list")]
+    pub experiment: Option<String>,
+    /// List the built-in experiments
+    #[arg(long)]
+    pub list: bool,
+    #[command(flatten)]
+    pub set: ExperimentArgs,
+    #[command(flatten)]
+    pub part: ShapeFilter,
+}
+
+/// A single load.
+#[derive(Args)]
+pub struct LoadArgs<T: Args> {
+    #[command(flatten)]
+    pub workload: T,
+    /// Seconds of load [default: 10; 900 for soak, 2 for ceiling]
+    #[arg(long, value_parser = parse_seconds)]
+    pub seconds: Option<f64>,
+    /// Number of times to measure the load
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1000))]
+    pub rounds: u32,
+    #[command(flatten)]
+    pub limits: LimitArgs,
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+fn list() -> Result<(), String> {
+    let mut text = format!("{:<10} {}\n", "hotcold", hotcold::QUESTION);
+    text += &format!("{:<10} {}\n", "shapes", shapes::QUESTION);
+    for (name, _) in BUILT_IN {
+        text += &format!("{name:<10} {}\n", ExperimentFile::open(name)?.question);
+    }
+    output::print(&text)
+}
+
+pub fn main(run: &RunArgs) -> Result<(), String> {
+    let name = run.experiment.as_deref().unwrap_or_default();
+    match name {
+        _ if run.list => list(),
+        "shapes" => shapes::main(&run.set, &run.part),
+        _ if !run.part.is_whole() => {
+            Err("--only, --connections and --record choose a part of 'shapes'".into())
+        }
+        "hotcold" => hotcold::main(&run.set),
+        name => from_file(name, &run.set),
+    }
+}
+
+fn from_file(name: &str, set: &ExperimentArgs) -> Result<(), String> {
+    let ExperimentFile { name, question, guess, rounds, seconds, mut cases, descriptions } =
+        ExperimentFile::open(name)?;
+    if set.common.smoke {
+        cases.iter_mut().for_each(|case| case.workload.shrink());
+    }
+    let rounds = set.time.rounds.or(rounds.filter(|_| set.time.budget.is_none()));
+    let time = TimeArgs { rounds, ..set.time.clone() };
+    // A budget is better spent on many short trials than on few long ones.
+    let short = if time.budget.is_some() { seconds.min(1.0) } else { seconds };
+    let seconds = time.seconds.unwrap_or(short);
+    let schedule = schedule(&time, &set.common);
+    let plan = plan(cases, TrialSpan { seconds, bytes_max: u64::MAX, warm_up: set.limits.warm_up });
+    let experiment = Experiment { question, guess, plan, schedule, ..Experiment::named(&name) };
+    run_experiment(experiment, (&set.common, &set.limits), |run| describe(run, &descriptions))
+}
+
+/// Measures one load from the command line.
+pub fn run_single(
+    name: &str,
+    workload: Workload,
+    (seconds, rounds): (f64, u32),
+    (common, limits): (&CommonArgs, &LimitArgs),
+) -> Result<(), String> {
+    let question = format!("How does the server take this load: {}?", workload.load());
+    let cases = vec![Case { name: name.to_string(), against: None, workload }];
+    run_cases(name, question, cases, (seconds, rounds), (common, limits))
+}
+
+/// Measures several cases, interleaved, each `rounds` times.
+pub fn run_cases(
+    name: &str,
+    question: String,
+    cases: Vec<Case>,
+    (seconds, rounds): (f64, u32),
+    (common, limits): (&CommonArgs, &LimitArgs),
+) -> Result<(), String> {
+    let time = TimeArgs { rounds: Some(rounds), ..TimeArgs::default() };
+    let plan = plan(cases, TrialSpan { seconds, bytes_max: u64::MAX, warm_up: limits.warm_up });
+    let experiment =
+        Experiment { question, plan, schedule: schedule(&time, common), ..Experiment::named(name) };
+    run_experiment(experiment, (common, limits), output)
+}
+
+/// Builds the plan: each case with a baseline is compared with it by its workload's metrics.
+fn plan(cases: Vec<Case>, span: TrialSpan) -> TrialPlan {
+    let mut pairs = Vec::new();
+    for case in &cases {
+        // If the name has no row, the file was refused when it was read.
+        if let Ok(Some(against)) = baseline(case, &cases) {
+            let metrics = Metric::of_workload(&case.workload);
+            pairs.extend(metrics.into_iter().map(|it| (case.clone(), against.clone(), it)));
+        }
+    }
+    // Without comparisons, a case gets only its minimum of trials.
+    let trials_min = if pairs.is_empty() { TRIALS } else { 2 };
+    let cases =
+        cases.into_iter().map(|case| PlannedCase { case, span, trials_min, group: 0 }).collect();
+    TrialPlan { cases, pairs, limits: Vec::new() }
+}
+
+/// Builds the report for rows without descriptions.
+pub fn output(run: &RunResults<'_>) -> CommandOutput {
+    describe(run, &Descriptions::new())
+}
+
+fn describe(run: &RunResults<'_>, descriptions: &Descriptions) -> CommandOutput {
+    let (trials, rows) = (run.trial_set(), rows::results(run, descriptions));
+    let mut notes = vec![run.experiment.question.as_str()];
+    if rows.iter().any(|row| row.comparison.is_some()) {
+        notes.extend(["Ratios are to the baseline above a row.", INCONCLUSIVE_LEGEND]);
+    }
+    if rows.iter().any(|row| matches!(row.case.workload, Workload::Ceiling(_))) {
+        notes.push("A loop without requests counts each write as one record.");
+    }
+    let legend = descriptions.iter().map(|(name, text)| format!("'{name}': {text}."));
+    let legend = format!("The rows. {}", legend.collect::<Vec<_>>().join(" "));
+    let report = RunReport {
+        asked: notes.join(" "),
+        sentences: sentences::sentences(&rows, trials, run.seconds),
+        table: table::table(&rows, trials),
+        charts: table::charts(&rows, trials),
+        method: (!descriptions.is_empty())
+            .then_some(legend)
+            .into_iter()
+            .chain([METHOD.into()])
+            .collect(),
+        ..RunReport::default()
+    };
+    CommandOutput { report, ..CommandOutput::default() }
+}

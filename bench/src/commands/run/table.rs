@@ -1,0 +1,118 @@
+//! The table and the charts of an experiment file's report.
+
+use super::rows::RowResult;
+use crate::commands::values::{bars, cell, value};
+use crate::harness::workload::Workload;
+use crate::report::ratio::unit;
+use crate::report::{AxisScale, Chart, ChartLine, LineChart, ReportTable, TableColumn, TableRow};
+use crate::trials::metric::Metric;
+use crate::trials::trial_set::TrialSet;
+
+/// The columns that a table has only if some row has a value for them.
+const OPTIONAL: [(&str, Metric); 3] =
+    [("catch-up", Metric::CatchingUp), ("first ack", Metric::FirstAck), ("CPU", Metric::Cpu)];
+
+/// The rows in the order of the table: each baseline, and below it the rows that it is for.
+fn order(rows: &[RowResult<'_>]) -> Vec<usize> {
+    let mut order: Vec<usize> = (0..rows.len()).collect();
+    order.sort_by_key(|at| match rows[*at].baseline {
+        Some(baseline) if rows[baseline].baseline.is_none() => (baseline, true),
+        _ => (*at, false),
+    });
+    order
+}
+
+fn remark(rows: &[RowResult<'_>], at: usize, trials: TrialSet<'_>) -> String {
+    let row = &rows[at];
+    let mut parts = Vec::new();
+    if trials.valid(row.case).is_empty() {
+        return "not measured".to_string();
+    }
+    match (&row.comparison, row.baseline.map(|baseline| &rows[baseline])) {
+        // A row that has a baseline itself is not marked as one, so it must be named.
+        (Some(comparison), Some(other)) if other.baseline.is_some() => {
+            parts.push(format!("{} of '{}'", comparison.mark(), other.case.name));
+        }
+        (Some(comparison), _) => parts.push(comparison.mark()),
+        (None, None) if rows.iter().any(|other| other.baseline == Some(at)) => {
+            parts.push("baseline".to_string());
+        }
+        (None, _) => {}
+    }
+    parts.extend(row.is_overloaded.then(|| "does not keep up".to_string()));
+    parts.extend(row.is_slowing_down.then(|| "slowed down".to_string()));
+    parts.join(", ")
+}
+
+pub fn table(rows: &[RowResult<'_>], trials: TrialSet<'_>) -> ReportTable {
+    let has_values = |metric| rows.iter().any(|row| value(trials, row.case, metric).is_some());
+    let optional: Vec<_> = OPTIONAL.into_iter().filter(|(_, metric)| has_values(*metric)).collect();
+    let entry = |at: usize| {
+        let case = rows[at].case;
+        let has_rate = !matches!(case.workload, Workload::Restart(_));
+        let mut values = vec![
+            trials.median(case, |row| Some(row.accepted.records_per_s)).filter(|_| has_rate),
+            value(trials, case, Metric::Throughput).filter(|_| has_rate),
+            value(trials, case, Metric::P50),
+            value(trials, case, Metric::P99),
+        ];
+        values.extend(optional.iter().map(|(_, metric)| value(trials, case, *metric)));
+        let cells = values.into_iter().map(cell).collect();
+        TableRow { name: case.title(), cells, remark: remark(rows, at, trials), is_best: false }
+    };
+    // Ratios of throughput are those of bytes, so that column stays where they are shown.
+    let by_bytes = rows.iter().all(|row| row.metric() == Metric::Throughput);
+    let columns =
+        [("records/s", by_bytes), ("MB/s", !by_bytes), ("p50, ms", false), ("p99, ms", false)];
+    let columns = columns.map(|(title, is_minor)| TableColumn { title: title.into(), is_minor });
+    let optional_column = |(name, metric): &(&str, Metric)| TableColumn {
+        title: format!("{name}, {}", unit(*metric)),
+        is_minor: *metric == Metric::Cpu,
+    };
+    ReportTable {
+        title: "All rows".into(),
+        of: "row".into(),
+        columns: columns.into_iter().chain(optional.iter().map(optional_column)).collect(),
+        entries: order(rows).into_iter().map(entry).collect(),
+    }
+}
+
+/// A bar chart for each metric by which rows are judged, and the latency curves of the rows that
+/// have a rate.
+pub fn charts(rows: &[RowResult<'_>], trials: TrialSet<'_>) -> Vec<Chart> {
+    let ordered: Vec<&RowResult<'_>> = order(rows).into_iter().map(|at| &rows[at]).collect();
+    let chart = |judged_by: Metric, shown: Metric| {
+        let own = ordered.iter().filter(|row| row.metric() == judged_by);
+        let named: Vec<_> =
+            own.map(|row| (row.label.trim_matches('\'').into(), row.case)).collect();
+        bars(trials, shown, &named).map(Chart::Bars)
+    };
+    let all = [
+        chart(Metric::Throughput, Metric::Throughput),
+        curves(&ordered, trials).map(Chart::Curves),
+        chart(Metric::P50, Metric::P99),
+        chart(Metric::CatchingUp, Metric::CatchingUp),
+        chart(Metric::FirstAck, Metric::FirstAck),
+    ];
+    all.into_iter().flatten().collect()
+}
+
+fn curves(rows: &[&RowResult<'_>], trials: TrialSet<'_>) -> Option<LineChart> {
+    let paced = rows.iter().map(|row| row.case).filter(|case| case.workload.rate().is_some());
+    let has_one_rate = paced.clone().map(|case| case.workload.rate()).is_sorted_by(|a, b| a == b);
+    let lines = paced.map(|case| ChartLine {
+        name: if has_one_rate { case.name.clone() } else { case.title() },
+        points: trials.latencies(case).curve(),
+        ..ChartLine::default()
+    });
+    let lines: Vec<ChartLine> = lines.filter(|line| !line.points.is_empty()).collect();
+    (!lines.is_empty()).then(|| LineChart {
+        name: "latency".into(),
+        title: "Latency by percentile, at a fixed rate".into(),
+        spoken: "Latency by percentile, with a line for each row.".into(),
+        up: "milliseconds".into(),
+        scale: AxisScale::Percentiles,
+        lines,
+        ..LineChart::default()
+    })
+}

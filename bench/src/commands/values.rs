@@ -1,0 +1,111 @@
+//! Reads a row's metrics from its trials. Sentences, tables and charts all take their values from
+//! here, so that they agree with each other.
+
+use crate::harness::workload::Case;
+use crate::report::ratio::{Ratio, noun, unit};
+use crate::report::{Bar, BarChart, Sentence, TableCell};
+use crate::text::precise;
+use crate::trials::metric::Metric;
+use crate::trials::trial_set::TrialSet;
+
+/// Maximum rows that a sentence about missing results names.
+const NAMES_MAX: usize = 3;
+
+/// Explains the mark of an inconclusive ratio in a table.
+pub const INCONCLUSIVE_LEGEND: &str = "'?': inconclusive.";
+/// Explains how the values of a table and their confidence intervals were computed.
+pub const METHOD: &str = "The rows had trials in random order within each block, and no trial was \
+                          dropped for noise. Latencies are percentiles of all trials together, \
+                          without host stalls; other values are medians of the trials. A ratio is \
+                          the quotient of two such values. Its confidence interval comes from the \
+                          ratios within each block.";
+
+/// A metric of a row over all its valid trials, in the unit that reports show.
+pub fn value(trials: TrialSet<'_>, case: &Case, metric: Metric) -> Option<f64> {
+    let percentile = |quantile| Some(trials.latencies(case).percentile_ms(quantile));
+    let value = match metric {
+        Metric::P50 => percentile(0.5),
+        Metric::P99 => percentile(0.99),
+        Metric::Throughput => trials.median(case, |row| Some(row.accepted.bytes_per_s / 1e6)),
+        _ => trials.median(case, |row| metric.of(row)),
+    };
+    value.filter(|value| *value > 0.0)
+}
+
+/// A cell of a table, with a dash for a missing value.
+pub fn cell(value: Option<f64>) -> TableCell {
+    TableCell { text: value.map_or("-".to_string(), precise), fails: false }
+}
+
+/// True if a row was measured and did not take its records at their rate. Its latencies then only
+/// show how long the queue has grown.
+pub fn is_overloaded(trials: TrialSet<'_>, case: &Case) -> bool {
+    !trials.valid(case).is_empty() && !trials.kept_up(case)
+}
+
+/// A row and the baseline with which it is compared.
+#[derive(Copy, Clone)]
+pub struct RowPair<'a> {
+    pub row: &'a Case,
+    pub baseline: &'a Case,
+    /// Number of comparisons in which one of the two takes part.
+    pub comparisons: usize,
+}
+
+impl RowPair<'_> {
+    /// Returns `None` unless both rows have a value for the metric.
+    pub fn ratio(&self, trials: TrialSet<'_>, metric: Metric) -> Option<Ratio> {
+        Some(Ratio {
+            metric,
+            value: value(trials, self.row, metric)?,
+            baseline: value(trials, self.baseline, metric)?,
+            blocks: trials.compare((self.row, self.baseline), metric, self.comparisons, true)?,
+        })
+    }
+}
+
+/// A bar chart of one metric, with a bar for each named row that has a value. Returns `None` if
+/// none has.
+pub fn bars(trials: TrialSet<'_>, metric: Metric, rows: &[(String, &Case)]) -> Option<BarChart> {
+    let bar = |(name, case): &(String, &Case)| {
+        let value = value(trials, case, metric)?;
+        let text = format!("{} {}", precise(value), unit(metric));
+        Some(Bar { name: name.clone(), value, text, ..Bar::default() })
+    };
+    let bars: Vec<Bar> = rows.iter().filter_map(bar).collect();
+    let better = if metric.less_is_better() { "lower" } else { "higher" };
+    (!bars.is_empty()).then(|| BarChart {
+        title: format!("The {} of each row ({better} is better)", noun(metric)),
+        note: String::new(),
+        of: "row".into(),
+        unit: unit(metric).into(),
+        bars,
+    })
+}
+
+/// One sentence for each reason why some of these rows have no valid trial.
+pub fn missing<'c>(
+    trials: TrialSet<'_>,
+    cases: impl IntoIterator<Item = &'c Case>,
+) -> Vec<Sentence> {
+    let mut reasons: Vec<(&str, Vec<String>)> = Vec::new();
+    for case in cases.into_iter().filter(|case| trials.valid(case).is_empty()) {
+        let mut own = trials.0.iter().filter(|trial| trial.case == *case);
+        let reason = own.find_map(|trial| trial.row.invalid.first());
+        let reason = reason.map_or("the run ended before the first trial", String::as_str);
+        let name = format!("'{}'", case.title());
+        match reasons.iter_mut().find(|(other, _)| *other == reason) {
+            Some((_, names)) => names.push(name),
+            None => reasons.push((reason, vec![name])),
+        }
+    }
+    let sentence = |(reason, names): (&str, Vec<String>)| {
+        let mut rows = names[..names.len().min(NAMES_MAX)].join(", ");
+        if names.len() > NAMES_MAX {
+            rows += &format!(" and {} more", names.len() - NAMES_MAX);
+        }
+        let verb = if names.len() == 1 { "was" } else { "were" };
+        Sentence::new(format!("{rows} {verb} not measured"), format!("{reason}."))
+    };
+    reasons.into_iter().map(sentence).collect()
+}

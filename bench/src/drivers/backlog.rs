@@ -1,0 +1,104 @@
+//! A backlog: records that are written once, and then fetched hot or cold in many trials.
+
+use std::io;
+use std::ops::Range;
+use std::path::PathBuf;
+use std::rc::Rc;
+use std::time::Duration;
+
+use super::produce::segments;
+use crate::load::batches::BatchSet;
+use crate::load::frames::ProduceEndpoint;
+use crate::load::{Concurrency, closed_loop};
+use crate::machine::device::TestDevice;
+use crate::server::instance::{BenchTopic, PartitionAddr, ServerUnderTest};
+use crate::server::target::ServerSpec;
+
+/// Connections and window of the client that fills a log.
+pub const FILLING: Concurrency = Concurrency { connections: 1, window: 16 };
+/// Time after which the filling stops, even if the log is still too small.
+const FILLS_WITHIN: Duration = Duration::from_secs(60);
+
+pub struct Backlog {
+    pub topic: BenchTopic,
+    /// Offsets of the records that were written to each partition.
+    pub ranges: Vec<Range<i64>>,
+    pub bytes: u64,
+    pub records_per_byte: f64,
+    /// Number of records in each batch, and the mean size of a batch in bytes.
+    pub batch: (u64, usize),
+}
+
+impl Backlog {
+    /// Writes about `bytes` bytes to a new topic, and waits until they are on the disk if the
+    /// server was started here.
+    pub fn write(
+        server: &Rc<ServerUnderTest>,
+        (device, cpu): (&TestDevice, Option<usize>),
+        bytes: u64,
+        partitions: u32,
+        batches: &BatchSet,
+    ) -> io::Result<Backlog> {
+        // The flush policy makes no difference to readers, so the fastest one is used. Kafka leaves
+        // flushing to the kernel anyway, and rejects the setting.
+        let flags = if server.is_kafka() { "" } else { "--flush os" }.to_string();
+        let topic = server.topic(
+            &ServerSpec { flags, ..ServerSpec::default() },
+            "old",
+            partitions,
+            batches,
+        )?;
+        let bytes_each = bytes / u64::from(partitions);
+        for location in &topic.locations {
+            let endpoint =
+                ProduceEndpoint { addr: location.addr, frames: location.frames(batches) };
+            let mut client = closed_loop::ClosedLoopClient::connect(FILLING, cpu, &[endpoint])?;
+            client.run_trial(device, FILLS_WITHIN / partitions, bytes_each)?;
+        }
+        if server.is_child() {
+            device.syncfs()?;
+        }
+        let ranges = topic.locations.iter().map(|location| server.ends(location));
+        let ranges = ranges.collect::<io::Result<Vec<_>>>()?;
+        let records: i64 = ranges.iter().map(|range| range.end - range.start).sum();
+        let records_per_byte = batches.records_per_byte();
+        let wanted = bytes;
+        let bytes = (records as f64 / records_per_byte) as u64;
+        if bytes < wanted / 10 * 9 && !crate::sys::stopped() {
+            note!(
+                "only {} of {} MiB of old records: the server took no more in {} s",
+                bytes >> 20,
+                wanted >> 20,
+                FILLS_WITHIN.as_secs()
+            );
+        }
+        let batch = (batches.records_each, batches.bytes_each);
+        Ok(Backlog { topic, ranges, bytes, records_per_byte, batch })
+    }
+
+    pub fn location(&self) -> &PartitionAddr {
+        &self.topic.locations[0]
+    }
+
+    /// The segment files of the log; empty if this process cannot see them.
+    pub fn files(&self) -> io::Result<Vec<PathBuf>> {
+        let (Some(first), Some((_, name))) = (&self.topic.dir, self.topic.name()) else {
+            return Ok(Vec::new());
+        };
+        let of = |index| segments(&first.with_file_name(format!("{name}-{index}")));
+        Ok((0..self.ranges.len()).map(of).collect::<io::Result<Vec<_>>>()?.concat())
+    }
+
+    /// The newest segment files that together hold at least `bytes` bytes.
+    pub fn newest(&self, bytes: u64) -> io::Result<Vec<PathBuf>> {
+        let mut files = self.files()?;
+        let mut held = 0;
+        for at in (0..files.len()).rev() {
+            held += std::fs::metadata(&files[at])?.len();
+            if held >= bytes {
+                return Ok(files.split_off(at));
+            }
+        }
+        Ok(files)
+    }
+}

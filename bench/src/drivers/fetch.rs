@@ -1,0 +1,133 @@
+//! Runs fetch trials on a backlog, hot (from the page cache) or cold (from the disk).
+
+use std::io;
+use std::ops::Range;
+use std::rc::Rc;
+use std::time::Duration;
+
+use super::backlog::Backlog;
+use super::page_cache::CacheSetup;
+use super::produce::extents_of_first;
+use crate::ceiling::TrialContext;
+use crate::load::fetch::{self, FetchCursor, PartitionRef};
+use crate::load::result::{LoadResult, from_load};
+use crate::load::threads::{ThreadShare, in_parallel};
+use crate::load::{Concurrency, batch_fetch};
+use crate::metrics::row::RawMetrics;
+use crate::server::instance::{PartitionAddr, ServerUnderTest};
+
+/// A cold trial ends when its log was read once. This limit only stops one that hangs.
+pub const COLD_SECONDS_MAX: Duration = Duration::from_secs(60);
+
+pub struct FetchDriver {
+    pub server: Rc<ServerUnderTest>,
+    pub backlog: Rc<Backlog>,
+    /// True if the log is evicted from the page cache before each trial.
+    pub is_cold: bool,
+    pub readers: usize,
+    /// Requests in flight on each connection, if each reply has one batch. `None` for replies of
+    /// 1 MiB, one at a time.
+    pub window: Option<usize>,
+}
+
+impl FetchDriver {
+    /// The partition and the offsets of one of `readers`, which are assigned round-robin. Cold
+    /// records can be read only once, so each reader gets its own range. Hot ones are read
+    /// repeatedly by all.
+    fn part(&self, reader: usize, readers: usize) -> (&PartitionAddr, Range<i64>) {
+        let partitions = self.backlog.ranges.len();
+        let partition = reader % partitions;
+        let (location, range) =
+            (&self.backlog.topic.locations[partition], &self.backlog.ranges[partition]);
+        if !self.is_cold {
+            return (location, range.clone());
+        }
+        let parts = (readers - partition).div_ceil(partitions) as i64;
+        let len = ((range.end - range.start) / parts).max(1);
+        let start = (range.start + len * (reader / partitions) as i64).min(range.end - 1);
+        (location, start..(start + len).min(range.end))
+    }
+
+    /// Fetches with replies of 1 MiB.
+    fn fetch(&self, ctx: &TrialContext<'_>) -> io::Result<LoadResult> {
+        let (readers, records_per_byte) =
+            (self.readers.max(self.backlog.ranges.len()), self.backlog.records_per_byte);
+        let thread = |(share, cpu): (ThreadShare, usize)| {
+            let parts: Vec<_> = share.of(readers).map(|one| self.part(one, readers)).collect();
+            let records: i64 = parts.iter().map(|(_, range)| range.end - range.start).sum();
+            let bytes = (records as f64 / records_per_byte) as u64;
+            let plan = fetch::FetchPlan {
+                to: parts.iter().map(|(location, _)| location.addr).collect(),
+                seconds: if self.is_cold { COLD_SECONDS_MAX } else { ctx.seconds },
+                bytes_max: if self.is_cold { bytes } else { u64::MAX },
+                records_per_byte,
+                cpu: Some(cpu),
+            };
+            let cursor = |(location, range): (&PartitionAddr, _)| {
+                FetchCursor::over(location.log.clone(), range)
+            };
+            (plan, parts.into_iter().map(cursor).collect::<Vec<_>>())
+        };
+        let mut threads: Vec<_> =
+            ThreadShare::each(&ctx.placement.clients, readers).map(thread).collect();
+        let device = ctx.device;
+        in_parallel(&mut threads, |(plan, cursors)| fetch::run(plan, cursors, device))
+            .map(LoadResult::sum)
+    }
+
+    /// Connects a client that fetches one batch at a time.
+    fn connect(
+        &self,
+        ctx: &TrialContext<'_>,
+        window: usize,
+    ) -> io::Result<batch_fetch::BatchFetchClient> {
+        let (backlog, cpu) = (&self.backlog, ctx.client_cpu);
+        let PartitionRef::Ringlog(handle) = backlog.location().log else {
+            let why = "only ringlog is asked for single batches";
+            return Err(io::Error::new(io::ErrorKind::Unsupported, why));
+        };
+        let shape = Concurrency { connections: self.readers, window };
+        let (to, range, batch) =
+            (backlog.location().addr, backlog.ranges[0].clone(), backlog.batch);
+        batch_fetch::BatchFetchClient::connect(batch_fetch::BatchFetchPlan {
+            to,
+            handle,
+            range,
+            batch,
+            shape,
+            cpu,
+        })
+    }
+
+    pub fn run_trial(&self, ctx: &TrialContext<'_>) -> io::Result<RawMetrics> {
+        let FetchDriver { server, backlog, .. } = self;
+        let cache = match (server.is_child(), self.is_cold) {
+            (true, cold) => Some(CacheSetup::apply(cold, &backlog.files()?)?),
+            (false, false) => None,
+            (false, true) => {
+                let why = "cold reads need a server that this run starts itself";
+                return Err(io::Error::new(io::ErrorKind::Unsupported, why));
+            }
+        };
+        let mut client = self.window.map(|window| self.connect(ctx, window)).transpose()?;
+        let counts = server.counts()?;
+        let cpu = server.cpu_seconds()?;
+        let load = match &mut client {
+            None => self.fetch(ctx),
+            Some(client) => client.run_trial(ctx.device, ctx.seconds),
+        }?;
+        let served = load.bytes;
+        let mut measured = from_load(load);
+        measured.charge(cpu, server.cpu_seconds()?);
+        measured.calls = server.counts()?.zip(counts).map(|(now, then)| now.calls_since(&then));
+        measured.engine = server.identity.engine.clone();
+        measured.extents = backlog.topic.dir.as_deref().and_then(extents_of_first);
+        Ok(match cache {
+            Some(cache) => cache.annotate(measured, served),
+            None => {
+                measured.flags.push("cache state unknown: the server was running already".into());
+                measured
+            }
+        })
+    }
+}

@@ -1,0 +1,10 @@
+//! Drivers run one trial of a workload against a server, between two readings of its counters.
+//! They keep their connections open from one trial to the next.
+
+pub mod backlog;
+pub mod endtoend;
+pub mod fetch;
+pub mod neighbour;
+pub mod page_cache;
+pub mod produce;
+pub mod restart;

@@ -1,0 +1,259 @@
+//! Runs produce trials against a server. Connections stay open between trials.
+
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+use std::time::Duration;
+
+use crate::ceiling::TrialContext;
+use crate::load::closed_loop::{self, ByteBudget};
+use crate::load::open_loop::{self, OpenLoopResult};
+use crate::load::result::from_load;
+use crate::load::threads::{ThreadShare, in_parallel};
+use crate::load::{Concurrency, library};
+use crate::machine::meter::{MachineSnapshot, MachineUsage};
+use crate::metrics::histogram::LatencySummary;
+use crate::metrics::row::{OpenLoopMetrics, RawMetrics};
+use crate::metrics::slices::{exposed_bytes, sample_during};
+use crate::server::instance::{BenchTopic, ServerUnderTest};
+use crate::sys;
+
+/// A trial is invalid if the client's median lag exceeds this fraction of the median latency,
+/// because it then measured the client. The median ignores a few records that a host stall delayed.
+const LATE_SHARE_MAX: f64 = 0.5;
+/// Warm-up of a trial whose connections were already used.
+const WARM_UP: Duration = Duration::from_millis(50);
+
+/// The kind of producer in a trial.
+#[derive(Clone, Debug)]
+pub enum ProduceMode {
+    /// An open loop, with the length of its first warm-up.
+    OpenLoop(open_loop::OpenLoopPlan, Duration),
+    /// A closed loop of prebuilt frames.
+    ClosedLoop(Concurrency),
+    /// A closed loop through the client library.
+    Library(Box<library::LibraryPlan>),
+}
+
+/// The clients of a load, one for each thread.
+enum Clients {
+    OpenLoop(Vec<open_loop::OpenLoopClient>),
+    ClosedLoop(Vec<closed_loop::ClosedLoopClient>),
+    Library(Box<library::LibraryClient>),
+}
+
+impl Clients {
+    fn trial(&mut self, ctx: &TrialContext<'_>, load: &ProduceMode) -> io::Result<RawMetrics> {
+        let TrialContext { device, seconds, bytes_max, .. } = *ctx;
+        match self {
+            Clients::OpenLoop(threads) => {
+                let results = in_parallel(threads, |one| one.run_trial(device, seconds))?;
+                Ok(open(
+                    results.into_iter().reduce(OpenLoopResult::merged).expect("it has a thread"),
+                    load,
+                ))
+            }
+            Clients::ClosedLoop(threads) => {
+                let allowance = ByteBudget::of(bytes_max);
+                let loads =
+                    in_parallel(threads, |one| one.run_within(device, seconds, &allowance))?;
+                Ok(from_load(crate::load::result::LoadResult::sum(loads)))
+            }
+            Clients::Library(one) => one.run_trial(device, seconds, bytes_max).map(from_load),
+        }
+    }
+
+    /// The acks from each endpoint so far; empty for the client library, which routes by itself.
+    fn acks_by_endpoint(&self, endpoints: usize) -> Vec<u64> {
+        let acks: Vec<(usize, u64)> = match self {
+            Clients::OpenLoop(threads) => {
+                threads.iter().flat_map(|one| one.acks_by_endpoint()).collect()
+            }
+            Clients::ClosedLoop(threads) => {
+                threads.iter().flat_map(|one| one.acks_by_endpoint()).collect()
+            }
+            Clients::Library(_) => return Vec::new(),
+        };
+        let mut sums = vec![0; endpoints];
+        acks.into_iter().for_each(|(endpoint, acks)| sums[endpoint] += acks);
+        sums
+    }
+}
+
+pub struct ProduceDriver {
+    server: Rc<ServerUnderTest>,
+    topic: BenchTopic,
+    load: ProduceMode,
+    /// True if acks do not wait for the device. The write-back after the trial is then timed too.
+    drains: bool,
+    /// The batches' compressed size relative to their plain size; `None` without compression.
+    wire_share: Option<f64>,
+    client: Option<Clients>,
+}
+
+impl ProduceDriver {
+    pub fn new(
+        (server, topic): (Rc<ServerUnderTest>, BenchTopic),
+        drains: bool,
+        load: ProduceMode,
+    ) -> ProduceDriver {
+        let frames = &topic.endpoints[0].frames;
+        let wire_share = (frames.plain_each != frames.bytes_each)
+            .then(|| frames.bytes_each as f64 / frames.plain_each as f64);
+        ProduceDriver { server, topic, load, drains, wire_share, client: None }
+    }
+
+    /// Closes the connections, and returns the topic for reuse.
+    pub fn close(self) -> BenchTopic {
+        self.topic
+    }
+
+    pub fn run_trial(&mut self, ctx: &TrialContext<'_>) -> io::Result<RawMetrics> {
+        let (mut client, warm_up) = self.connect(ctx)?;
+        let (server, device) = (&self.server, ctx.device);
+        let sample = server.samples(device);
+        // Unflushed bytes before the warm-up belong to other topics, and those after it to this
+        // one.
+        let before = sample();
+        if let Clients::OpenLoop(threads) = &mut client {
+            in_parallel(threads, |one| one.warm_up(warm_up))?;
+        }
+        let acks = client.acks_by_endpoint(self.topic.endpoints.len());
+        let counts = server.counts()?;
+        let cpu = server.cpu_seconds()?;
+        let (measured, samples) = sample_during(sample, || client.trial(ctx, &self.load));
+        let mut measured = measured?;
+        let acks = client.acks_by_endpoint(acks.len()).into_iter().zip(acks);
+        measured.requests_by_shard = acks.map(|(after, before)| after - before).collect();
+        let seconds = measured.accepted.wall.as_secs_f64();
+        if let Some((now, before)) = server.counts()?.zip(counts) {
+            let (served, flushes) = now.since(&before, seconds);
+            (measured.served, measured.flushes) = (Some(served), Some(flushes));
+            measured.calls = Some(now.calls_since(&before));
+            measured.sync_wait =
+                measured.open.is_some().then(|| now.sync_wait_since(&before, !self.drains));
+        }
+        if self.drains {
+            measured.exposed_bytes = exposed_bytes(before, &samples);
+        }
+        // The segments of journaled appends are written back later, which the write amplification
+        // must include. A closed loop writes enough to start that write-back by itself.
+        let is_journaled = measured.served.is_some_and(|served| served.journal_commits > 0);
+        if self.drains || (is_journaled && measured.open.is_some()) {
+            // Dirty pages would slow down the next trial on this machine's disk.
+            if server.is_local() {
+                device.syncfs()?;
+            }
+            if server.is_child() {
+                measured.drained = measured
+                    .began
+                    .map(|began| MachineUsage::between(&began, &MachineSnapshot::take(device)));
+            }
+        }
+        if let Some(share) = self.wire_share {
+            let share = share * 100.0;
+            measured
+                .flags
+                .push(format!("bytes on the wire are {share:.0} % of the uncompressed ones"));
+        }
+        measured.samples = samples;
+        measured.charge(cpu, server.cpu_seconds()?);
+        measured.engine = server.identity.engine.clone();
+        measured.server = server.identity.server.clone();
+        measured.extents = self.topic.dir.as_deref().and_then(extents_of_first);
+        // Late acks would count in the next trial, so that one reconnects.
+        let is_stuck =
+            matches!(&client, Clients::OpenLoop(all) if all.iter().any(|one| one.is_stuck()));
+        self.client = (!is_stuck).then_some(client);
+        Ok(measured)
+    }
+
+    /// The connections of the last trial, or new ones, and the warm-up that they need.
+    fn connect(&mut self, ctx: &TrialContext<'_>) -> io::Result<(Clients, Duration)> {
+        let is_new = self.client.is_none();
+        let endpoints = &self.topic.endpoints;
+        let shares = |connections: usize| {
+            ThreadShare::each(&ctx.placement.clients, connections.max(endpoints.len()))
+        };
+        let client = match (self.client.take(), &self.load) {
+            (Some(client), _) => client,
+            (None, ProduceMode::OpenLoop(plan, _)) => {
+                let connect = |(share, cpu)| {
+                    open_loop::OpenLoopClient::connect(
+                        open_loop::OpenLoopPlan { share, cpu: Some(cpu), ..*plan },
+                        endpoints,
+                    )
+                };
+                Clients::OpenLoop(shares(plan.connections).map(connect).collect::<io::Result<_>>()?)
+            }
+            (None, ProduceMode::ClosedLoop(shape)) => {
+                let connect = |(share, cpu)| {
+                    closed_loop::ClosedLoopClient::connect_share(
+                        *shape,
+                        share,
+                        Some(cpu),
+                        endpoints,
+                    )
+                };
+                Clients::ClosedLoop(
+                    shares(shape.connections).map(connect).collect::<io::Result<_>>()?,
+                )
+            }
+            (None, ProduceMode::Library(plan)) => {
+                let (addr, name) = self
+                    .topic
+                    .name()
+                    .ok_or_else(|| io::Error::other("the client library speaks to ringlog only"))?;
+                Clients::Library(Box::new(library::LibraryClient::connect(plan, addr, name)?))
+            }
+        };
+        let first = match &self.load {
+            ProduceMode::OpenLoop(_, warm_up) => (*warm_up).max(open_loop::WARM_UP_MIN),
+            ProduceMode::ClosedLoop(_) | ProduceMode::Library(_) => Duration::ZERO,
+        };
+        Ok((client, if is_new { first } else { WARM_UP }))
+    }
+}
+
+fn open(
+    OpenLoopResult { load, lag, behind, warm_up }: OpenLoopResult,
+    how: &ProduceMode,
+) -> RawMetrics {
+    let lag = lag.summary();
+    let offered = match how {
+        ProduceMode::OpenLoop(plan, _) => plan.records_per_second,
+        ProduceMode::ClosedLoop(_) | ProduceMode::Library(_) => 0.0,
+    };
+    let mut measured = from_load(load);
+    measured.flags = vec!["open loop".into()];
+    measured.invalid_reason = late(&lag, &measured.latencies.summary());
+    measured.open = Some(OpenLoopMetrics { offered, behind, lag, warm_up: warm_up.summary() });
+    measured
+}
+
+/// The reason why an open-loop trial is invalid, if its client lagged too much.
+pub fn late(lag: &LatencySummary, latency: &LatencySummary) -> Option<String> {
+    let (late, p50) = lag.p50_us.zip(latency.p50_us)?;
+    (late > p50 * LATE_SHARE_MAX)
+        .then(|| format!("the client sent late: p50 {late:.0} us of a latency of {p50:.0} us"))
+}
+
+/// The segment files in a partition's directory, oldest first.
+pub fn segments(dir: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut files = Vec::new();
+    for file in std::fs::read_dir(dir)? {
+        let path = file?.path();
+        if path.extension().is_some_and(|extension| extension == "log") {
+            files.push(path);
+        }
+    }
+    files.sort();
+    Ok(files)
+}
+
+/// Extents of the oldest segment. The other full ones are similar.
+pub fn extents_of_first(dir: &Path) -> Option<u32> {
+    let first = segments(dir).ok()?.into_iter().next()?;
+    sys::extents(&File::open(first).ok()?)
+}

@@ -1,0 +1,126 @@
+//! Measures recovery after SIGKILL: the time until a produce and a fetch succeed again. The log's
+//! own tests check that no acked record is lost.
+
+use std::fs;
+use std::io::{self, Write};
+use std::net::{SocketAddr, TcpStream};
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use super::backlog::FILLING;
+use super::fetch::COLD_SECONDS_MAX;
+use crate::ceiling::TrialContext;
+use crate::load::batches::BatchSet;
+use crate::load::connection::AckReader;
+use crate::load::fetch::{FetchConnection, FetchCursor};
+use crate::load::frames::ProduceFrames;
+use crate::load::{WireProtocol, closed_loop};
+use crate::machine::meter::{MachineSnapshot, MachineUsage};
+use crate::metrics::row::{RawMetrics, RestartTimes};
+use crate::server::instance::{PartitionAddr, ServerUnderTest};
+use crate::server::target::ServerSpec;
+use crate::sys;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+pub struct RestartPlan<'a> {
+    /// A directory that only this trial uses.
+    pub data_dir: &'a Path,
+    pub target: &'a ServerSpec,
+    pub batches: &'a BatchSet,
+    /// The server is killed once it has written this many bytes.
+    pub log_bytes: u64,
+}
+
+pub fn restart(ctx: &TrialContext<'_>, crash: &RestartPlan<'_>) -> io::Result<RawMetrics> {
+    let RestartPlan { data_dir, target, batches, .. } = crash;
+    if !target.is_managed() || target.tokio_uring {
+        let why = "only a ringlog that the run starts can be killed";
+        return Err(io::Error::new(io::ErrorKind::Unsupported, why));
+    }
+    let (location, bytes) = fill_and_kill(ctx, crash)?;
+    let begin = MachineSnapshot::take(ctx.device);
+    let server = ServerUnderTest::start(target, data_dir, ctx.server_cpu)?;
+    let location = server.again(&location)?;
+    let range = server.ends(&location)?;
+    let frames = location.frames(batches);
+    let (produced, fetched) = std::thread::scope(|scope| {
+        let producer = scope.spawn(|| first_produce(location.addr, &frames, begin.at));
+        let fetched =
+            first_fetch(location.addr, FetchCursor::over(location.log.clone(), range), begin.at);
+        let produced = producer.join().unwrap_or_else(|_| Err(io::Error::other("panicked")));
+        Ok::<_, io::Error>((produced?, fetched?))
+    })?;
+    let measured = RawMetrics {
+        bytes,
+        records: (bytes as f64 * batches.records_per_byte()) as u64,
+        requests: 2,
+        accepted: MachineUsage::between(&begin, &MachineSnapshot::take(ctx.device)),
+        restart: Some(RestartTimes {
+            first_produce_ms: produced.as_secs_f64() * 1e3,
+            first_fetch_ms: fetched.as_secs_f64() * 1e3,
+            read_bytes: read_bytes(&server),
+        }),
+        engine: server.identity.engine.clone(),
+        flags: vec!["killed during a load; times count from the new start".into()],
+        ..RawMetrics::default()
+    };
+    server.end()?;
+    Ok(measured)
+}
+
+/// Puts load on a server until its log is large enough, and kills it. Returns the partition, and
+/// the bytes of records in it.
+fn fill_and_kill(
+    ctx: &TrialContext<'_>,
+    crash: &RestartPlan<'_>,
+) -> io::Result<(PartitionAddr, u64)> {
+    let server = ServerUnderTest::start(crash.target, crash.data_dir, ctx.server_cpu)?;
+    let topic = server.topic(crash.target, "killed", 1, crash.batches)?;
+    let mut client =
+        closed_loop::ClosedLoopClient::connect(FILLING, ctx.client_cpu, &topic.endpoints)?;
+    let start = server.counts()?.unwrap_or_default();
+    std::thread::scope(|scope| {
+        // The load ends with an error when the server is killed. That is expected, so its result is
+        // not used.
+        let load = scope.spawn(|| client.run_trial(ctx.device, COLD_SECONDS_MAX, u64::MAX));
+        let written = loop {
+            std::thread::sleep(POLL_INTERVAL);
+            let records = server.counts()?.map_or(0, |now| now.since(&start, 1.0).0.records);
+            let bytes = (records as f64 / crash.batches.records_per_byte()) as u64;
+            if bytes >= crash.log_bytes || load.is_finished() || sys::stopped() {
+                break bytes;
+            }
+        };
+        server.kill();
+        Ok((topic.locations[0].clone(), written))
+    })
+}
+
+fn first_produce(to: SocketAddr, frames: &ProduceFrames, since: Instant) -> io::Result<Duration> {
+    let mut stream = TcpStream::connect(to)?;
+    stream.write_all(frames.slice(0, frames.start(1)))?;
+    let (mut acks, mut is_acked) = (AckReader::of(WireProtocol::Ringlog), false);
+    while !is_acked {
+        acks.read(&mut stream, |_, _| {
+            is_acked = true;
+            Ok(())
+        })?;
+    }
+    Ok(since.elapsed())
+}
+
+fn first_fetch(to: SocketAddr, cursor: FetchCursor, since: Instant) -> io::Result<Duration> {
+    let mut reader = FetchConnection::connect(to, cursor)?;
+    reader.send_request()?;
+    reader.read_whole()?;
+    Ok(since.elapsed())
+}
+
+/// Bytes that the process has read, from the page cache or the device.
+fn read_bytes(server: &ServerUnderTest) -> u64 {
+    let path = server.pid().map(|pid| format!("/proc/{pid}/io"));
+    let text = path.and_then(|path| fs::read_to_string(path).ok()).unwrap_or_default();
+    let line = text.lines().find_map(|line| line.strip_prefix("rchar: "));
+    line.and_then(|number| number.parse().ok()).unwrap_or(0)
+}

@@ -1,0 +1,430 @@
+//! Sets up the driver or the ceiling loop of a workload, and runs its trials. A [`Fixture`] keeps its
+//! server, topic and connections between trials.
+
+use std::io;
+use std::path::PathBuf;
+use std::rc::Rc;
+use std::time::Duration;
+
+use ringlog::types::Handle;
+
+use super::workload::{
+    Case, CeilingLoop, CeilingWorkload, ConnectionArgs, EndToEndWorkload, FetchWorkload,
+    ProduceWorkload, RestartWorkload, Workload,
+};
+use crate::ceiling::direct::{BlockState, DirectEngine, WriteShape};
+use crate::ceiling::fetch::{FetchMethod, ServedFile};
+use crate::ceiling::produce::AckAfter;
+use crate::ceiling::{self, TrialContext};
+use crate::drivers::backlog::Backlog;
+use crate::drivers::endtoend::{self, BackgroundLoad, EndToEndDriver};
+use crate::drivers::fetch::FetchDriver;
+use crate::drivers::neighbour;
+use crate::drivers::page_cache::CacheSetup;
+use crate::drivers::produce::{ProduceDriver, ProduceMode};
+use crate::drivers::restart::{RestartPlan, restart};
+use crate::load::Concurrency;
+use crate::load::batches::{self, BatchSet};
+use crate::load::frames::ProduceFrames;
+use crate::load::library::{self, ProducerKind};
+use crate::load::open_loop::{self, Arrivals};
+use crate::load::records::RecordSpec;
+use crate::load::threads::ThreadShare;
+use crate::metrics::row::{DataPath, RawMetrics, RowKind, RowLabel, TrialRow};
+use crate::server::Servers;
+use crate::server::instance::BenchTopic;
+use crate::server::target::{Loss, ServerSpec};
+
+/// Size of the batches in logs that are read, and in the log of a server that is killed, in bytes.
+const LOG_BATCH_BYTES: usize = 64 << 10;
+/// A write amplification above this shows that the server uses zero-fill preallocation.
+const ZERO_FILL_AMPLIFICATION: f64 = 1.5;
+/// Number of partitions for `--beside partitions`.
+const CROWD: u32 = 10_000;
+
+impl From<ConnectionArgs> for Concurrency {
+    fn from(shape: ConnectionArgs) -> Concurrency {
+        Concurrency { connections: shape.connections as usize, window: shape.window as usize }
+    }
+}
+
+pub fn label(case: &Case, block: u32) -> RowLabel {
+    let (arm, work) = match &case.workload {
+        Workload::Ceiling(ceiling) => (RowKind::Ceiling, ceiling.of.work()),
+        _ => (RowKind::Server, DataPath::Served),
+    };
+    let target = case.workload.target().map(|target| target.describe()).unwrap_or_default();
+    let setup = format!("{}; {target}", case.workload.load());
+    let name = match case.workload.rate() {
+        Some(rate) => format!("{} {rate}", case.name),
+        None => case.name.clone(),
+    };
+    let loss = case.workload.target().map(|target| target.loss().words().to_string());
+    RowLabel { name, arm, work, block, setup, exposure: loss }
+}
+
+/// The state that a case keeps between its trials.
+pub enum Fixture {
+    Produce(Box<ProduceDriver>),
+    Fetch(FetchDriver),
+    EndToEnd(Box<EndToEndDriver>),
+    /// A workload without state, whose every trial sets up everything.
+    Stateless(Box<Workload>),
+}
+
+/// The properties of a backlog. Workloads with equal ones share it.
+#[derive(Clone, Debug, PartialEq)]
+struct BacklogSpec {
+    bytes: u64,
+    partitions: u32,
+    /// True if live records are appended to it.
+    is_appended: bool,
+    /// The records of each batch; `None` for batches of 64 KiB.
+    batch: Option<RecordSpec>,
+}
+
+/// The resources that cases share: servers, backlogs, topics, and the write shapes that ceiling
+/// loops replay.
+pub struct FixturePool {
+    servers: Servers,
+    logs: Vec<(ServerSpec, BacklogSpec, Rc<Backlog>)>,
+    /// Topics of closed fixtures, with their targets and partition counts, for reuse.
+    free: Vec<(ServerSpec, u32, BenchTopic)>,
+    /// Topics with many partitions, with their targets and partition counts. Creating one takes
+    /// seconds.
+    crowds: Vec<(ServerSpec, u32, Rc<BenchTopic>)>,
+    /// The shape of each case's writes, by its name, for `--like`.
+    writes: Vec<(String, WriteShape)>,
+    trials: u32,
+}
+
+impl FixturePool {
+    pub fn new(servers: Servers) -> FixturePool {
+        let (logs, free, crowds, writes) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        FixturePool { servers, logs, free, crowds, writes, trials: 0 }
+    }
+
+    /// IDs of the processes that are measured, so that their work doesn't count as that of other
+    /// programs. `None` if one of them cannot be seen.
+    pub fn pids(&self) -> Option<Vec<u32>> {
+        self.servers.pids()
+    }
+
+    /// Forgets crashed servers, and the logs that were on them. Returns true if there were any.
+    pub fn forget_dead(&mut self) -> bool {
+        let has_died = self.servers.forget_dead();
+        if has_died {
+            self.logs.clear();
+            self.free.clear();
+            self.crowds.clear();
+        }
+        has_died
+    }
+
+    /// Closes a fixture, and keeps its topic for reuse.
+    pub fn take_back(&mut self, workload: &Workload, fixture: Fixture) {
+        if let (
+            Workload::Produce(ProduceWorkload { target, partitions, .. }),
+            Fixture::Produce(appends),
+        ) = (workload, fixture)
+        {
+            self.free.push((target.clone(), *partitions, appends.close()));
+        }
+    }
+
+    /// A topic for these appends: a free one, or else a new one.
+    fn topic(
+        &mut self,
+        target: &ServerSpec,
+        count: u32,
+        batches: &BatchSet,
+    ) -> io::Result<BenchTopic> {
+        let is_alike = |(other, partitions, _): &(ServerSpec, u32, BenchTopic)| {
+            other == target && *partitions == count
+        };
+        match self.free.iter().position(is_alike) {
+            Some(at) => self.free.swap_remove(at).2.with(batches),
+            None => self.servers.of(target)?.topic(target, "bench", count, batches),
+        }
+    }
+
+    pub fn end(&mut self) -> io::Result<()> {
+        self.logs.clear();
+        self.servers.end()
+    }
+
+    /// Sets up what a workload needs, such as its server, its topic and its connections.
+    pub fn open(
+        &mut self,
+        ctx: &TrialContext<'_>,
+        workload: &Workload,
+        (warm_up, seed): (Duration, u64),
+    ) -> io::Result<Fixture> {
+        Ok(match workload {
+            Workload::Produce(ProduceWorkload {
+                records,
+                target,
+                rate,
+                poisson,
+                shape,
+                partitions,
+                by,
+            }) => {
+                let load = match rate {
+                    None if *by == ProducerKind::Frames => ProduceMode::ClosedLoop((*shape).into()),
+                    None => ProduceMode::Library(Box::new(library::LibraryPlan {
+                        sender: *by,
+                        records: records.clone(),
+                        cpu: ctx.client_cpu,
+                    })),
+                    Some(rate) => {
+                        let plan = open_loop::OpenLoopPlan {
+                            connections: shape.connections as usize,
+                            records_per_second: *rate,
+                            arrivals: match poisson {
+                                true => Arrivals::Poisson(seed),
+                                false => Arrivals::Constant,
+                            },
+                            cpu: ctx.client_cpu,
+                            share: ThreadShare::ALL,
+                        };
+                        ProduceMode::OpenLoop(plan, warm_up)
+                    }
+                };
+                let (server, drains) = (self.servers.of(target)?, target.loss() != Loss::None);
+                let batches = batches::from_spec(records)?;
+                let topic = self.topic(target, *partitions, &batches)?;
+                let appends = ProduceDriver::new((server, topic), drains, load);
+                Fixture::Produce(Box::new(appends))
+            }
+            Workload::Fetch(FetchWorkload {
+                target,
+                log,
+                cold,
+                connections,
+                partitions,
+                replies,
+            }) => {
+                let batch = replies.as_ref().map(|replies| replies.batch.clone());
+                let old =
+                    BacklogSpec { bytes: *log, partitions: *partitions, is_appended: false, batch };
+                let backlog = self.log(ctx, target, old)?;
+                Fixture::Fetch(FetchDriver {
+                    server: self.servers.of(target)?,
+                    backlog,
+                    is_cold: *cold,
+                    readers: *connections as usize,
+                    window: replies.as_ref().map(|replies| replies.window as usize),
+                })
+            }
+            Workload::Endtoend(row) => Fixture::EndToEnd(Box::new(self.endtoend(ctx, row)?)),
+            Workload::Restart(_) | Workload::Ceiling(_) => {
+                Fixture::Stateless(Box::new(workload.clone()))
+            }
+        })
+    }
+
+    fn endtoend(
+        &mut self,
+        ctx: &TrialContext<'_>,
+        row: &EndToEndWorkload,
+    ) -> io::Result<EndToEndDriver> {
+        let EndToEndWorkload { records, target, rate, beside, crowd, pace, log, behind, cold } =
+            row;
+        let old =
+            |is_appended| BacklogSpec { bytes: *log, partitions: 1, is_appended, batch: None };
+        let old = match (beside, behind) {
+            // Live records are appended to a lagging consumer's log, so readers that expect a fixed
+            // log cannot share it.
+            (_, Some(_)) => Some(self.log(ctx, target, old(true))?),
+            (BackgroundLoad::ColdReader, None) => Some(self.log(ctx, target, old(false))?),
+            _ => None,
+        };
+        let crowd = match beside {
+            BackgroundLoad::Partitions => Some(self.crowd(ctx, target, crowd.unwrap_or(CROWD))?),
+            _ => None,
+        };
+        let plan = endtoend::EndToEndPlan {
+            per_second: *rate,
+            beside: *beside,
+            pace: *pace,
+            behind: *behind,
+            cold: *cold,
+        };
+        let live = batches::from_spec(records)?;
+        EndToEndDriver::open(self.servers.of(target)?, target, &live, (old, crowd), plan)
+    }
+
+    /// Returns a topic with `count` partitions on the target's server, and creates it on first use.
+    fn crowd(
+        &mut self,
+        ctx: &TrialContext<'_>,
+        target: &ServerSpec,
+        count: u32,
+    ) -> io::Result<Rc<BenchTopic>> {
+        let is_alike = |(other, partitions, _): &&(ServerSpec, u32, Rc<BenchTopic>)| {
+            other == target && *partitions == count
+        };
+        if let Some((.., topic)) = self.crowds.iter().find(is_alike) {
+            return Ok(topic.clone());
+        }
+        let server = self.servers.of(target)?;
+        let topic = Rc::new(neighbour::crowd(&server, target, count, ctx.client_cpu)?);
+        self.crowds.push((target.clone(), count, topic.clone()));
+        Ok(topic)
+    }
+
+    /// Returns such a backlog on the target's server, and writes it on first use.
+    fn log(
+        &mut self,
+        ctx: &TrialContext<'_>,
+        target: &ServerSpec,
+        old: BacklogSpec,
+    ) -> io::Result<Rc<Backlog>> {
+        let key = target.server();
+        let known = self.logs.iter().find(|(other, same, _)| *other == key && *same == old);
+        if let Some((.., log)) = known {
+            return Ok(log.clone());
+        }
+        let batches = match &old.batch {
+            Some(records) => batches::from_spec(records)?,
+            None => batches::build(LOG_BATCH_BYTES),
+        };
+        let place = (ctx.device, ctx.client_cpu);
+        let server = self.servers.of(target)?;
+        let log = Rc::new(Backlog::write(&server, place, old.bytes, old.partitions, &batches)?);
+        self.logs.push((key, old, log.clone()));
+        Ok(log)
+    }
+
+    pub fn run_trial(
+        &mut self,
+        ctx: &TrialContext<'_>,
+        fixture: &mut Fixture,
+    ) -> io::Result<RawMetrics> {
+        self.trials += 1;
+        match fixture {
+            Fixture::Produce(appends) => appends.run_trial(ctx),
+            Fixture::Fetch(reads) => reads.run_trial(ctx),
+            Fixture::EndToEnd(endtoend) => endtoend.run_trial(ctx),
+            Fixture::Stateless(workload) => match &**workload {
+                Workload::Restart(RestartWorkload { target, log }) => {
+                    let batches = batches::build(LOG_BATCH_BYTES);
+                    let data_dir = ctx.path(&format!("killed-{}", self.trials));
+                    let target = &self.servers.complete(target);
+                    let (batches, log_bytes) = (&batches, *log);
+                    restart(ctx, &RestartPlan { data_dir: &data_dir, target, batches, log_bytes })
+                }
+                Workload::Ceiling(ceiling) => self.run_ceiling(ctx, ceiling),
+                _ => Err(io::Error::other("a task that should have stayed open")),
+            },
+        }
+    }
+
+    /// Records the size and queue depth of a case's writes, for `--like`.
+    pub fn record_write_shape(&mut self, name: &str, row: &TrialRow) {
+        let Some(served) = row.served.filter(|served| served.writes > 0 && row.records > 0) else {
+            return;
+        };
+        let bytes_per_record = row.bytes as f64 / row.records as f64;
+        let records = served.records_per_write().unwrap_or(1.0);
+        let write_shape = WriteShape {
+            bytes: ((bytes_per_record * records) as usize).max(1),
+            depth: (served.writes_in_flight.round() as usize).clamp(1, 64),
+            // The loop finds its blocks in the same state as the server did.
+            blocks: match row.write_amplification {
+                Some(times) if times > ZERO_FILL_AMPLIFICATION => BlockState::ZeroFilling,
+                _ => BlockState::Fallocated,
+            },
+        };
+        self.writes.retain(|(other, _)| other != name);
+        self.writes.push((name.to_string(), write_shape));
+    }
+
+    fn run_ceiling(
+        &self,
+        ctx: &TrialContext<'_>,
+        ceiling: &CeilingWorkload,
+    ) -> io::Result<RawMetrics> {
+        let CeilingWorkload {
+            of, records, shape, partitions, log, cold, like, depth, slower, ..
+        } = ceiling;
+        let (batches, shape): (BatchSet, Concurrency) =
+            (batches::from_spec(records)?, (*shape).into());
+        let name = format!("loop-{}", self.trials);
+        let ring = crate::sys::ring_available().is_ok();
+        let how = if ring { DirectEngine::Ring } else { DirectEngine::Threads };
+        let serve = |ack_after| {
+            let handles: Vec<Handle> = (1..=*partitions).map(Handle).collect();
+            let frames = ProduceFrames::new(&handles, &batches);
+            ceiling::produce::run(ctx, &name, frames, shape, (ack_after, *slower))
+        };
+        let send = |via| read_file(ctx, (*log, *cold), shape.connections, Some(via), how);
+        match of {
+            CeilingLoop::Append => ceiling::append::buffered(ctx, &name, &batches),
+            CeilingLoop::AppendDirect => ceiling::append::direct(ctx, &name, batches.bytes_each),
+            CeilingLoop::Fdatasync => ceiling::flush::fdatasync(ctx, &name, &batches.all[0], true),
+            CeilingLoop::Prewritten => {
+                ceiling::flush::fdatasync(ctx, &name, &batches.all[0], false)
+            }
+            CeilingLoop::Dsync => {
+                let depth = shape.connections * shape.window;
+                let own =
+                    WriteShape { bytes: batches.bytes_each, depth, blocks: BlockState::Prewritten };
+                let write_shape = match like {
+                    None => own,
+                    Some(like) => {
+                        let found = self.writes.iter().find(|(name, _)| name == like);
+                        let missing =
+                            || io::Error::other(format!("'{like}' has not run: size unknown"));
+                        found.ok_or_else(missing)?.1
+                    }
+                };
+                ceiling::direct::dsync(ctx, write_shape, how)
+            }
+            CeilingLoop::Loopback => ceiling::loopback::one_way(ctx, batches.bytes_each),
+            CeilingLoop::Serve => serve(AckAfter::Write),
+            CeilingLoop::ServeEach => serve(AckAfter::Each),
+            CeilingLoop::ServeDurable => serve(AckAfter::GroupCommit),
+            CeilingLoop::ServeSyncfs => serve(AckAfter::Syncfs),
+            CeilingLoop::ServeDsync => serve(AckAfter::Dsync),
+            CeilingLoop::Send => send(FetchMethod::Send),
+            CeilingLoop::Sendfile => send(FetchMethod::Sendfile),
+            CeilingLoop::Splice => send(FetchMethod::Splice),
+            CeilingLoop::Read => read_file(ctx, (*log, true), *depth as usize, None, how),
+            CeilingLoop::Compact => {
+                let value_len = records.sizes().mean() as usize;
+                ceiling::compact::run(ctx, &name, (*log, i64::from(records.batch), value_len))
+            }
+        }
+    }
+}
+
+/// Reads a file of batches, hot or cold, and sends it to clients.
+fn read_file(
+    ctx: &TrialContext<'_>,
+    (bytes, cold): (u64, bool),
+    readers: usize,
+    via: Option<FetchMethod>,
+    how: DirectEngine,
+) -> io::Result<RawMetrics> {
+    let batches = batches::build(LOG_BATCH_BYTES);
+    let path: PathBuf = ctx.path(&format!("batches-{bytes}"));
+    if !path.exists() {
+        ceiling::append::fill(&path, bytes, &batches)?;
+        ctx.device.syncfs()?;
+    }
+    let cache = CacheSetup::apply(cold, std::slice::from_ref(&path))?;
+    let Some(via) = via else {
+        let measured = ceiling::direct::read(ctx, &path, readers, how)?;
+        let read = measured.bytes;
+        return Ok(cache.annotate(measured, read));
+    };
+    let file = std::fs::File::open(&path)?;
+    let (len, records_per_byte) = (file.metadata()?.len(), batches.records_per_byte());
+    let range = ServedFile { file: &file, len, records_per_byte, once: cold, readers };
+    let seconds = if cold { crate::drivers::fetch::COLD_SECONDS_MAX } else { ctx.seconds };
+    let measured = ceiling::fetch::run(&TrialContext { seconds, ..*ctx }, range, via)?;
+    let served = measured.bytes;
+    Ok(cache.annotate(measured, served))
+}

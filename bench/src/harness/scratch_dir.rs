@@ -1,0 +1,131 @@
+//! The temporary directory of a run, on the disk under test, and its capacity.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use crate::sys;
+
+/// The share of the free space that a run may use. Other programs need some, too.
+const FREE_SHARE: f64 = 0.7;
+/// Names at least this similar suggest a typo; 1 means equal.
+const ALIKE: f64 = 0.8;
+
+/// Runs `body` in a new directory below `parent`, and removes it afterwards unless `keep` is set.
+/// The default parent is in the build's target directory, or the current directory for an installed
+/// program. From here on, a signal such as Ctrl-C stops the run in an orderly way.
+pub fn in_scratch_dir(
+    parent: Option<&Path>,
+    keep: bool,
+    body: impl FnOnce(&Path) -> Result<(), String>,
+) -> Result<(), String> {
+    let parent = match parent {
+        Some(dir) => {
+            check(dir)?;
+            dir.to_path_buf()
+        }
+        None => default_dir(),
+    };
+    let why = |error: io::Error| format!("{}: {error}", parent.display());
+    if !parent.exists() {
+        note!("note       {} did not exist and is created now", parent.display());
+    }
+    std::fs::create_dir_all(&parent).map_err(why)?;
+    sys::catch_stop_signals().map_err(|error| format!("signals: {error}"))?;
+    let scratch =
+        tempfile::Builder::new().prefix("ringlog-bench-").tempdir_in(&parent).map_err(why)?;
+    let outcome = body(scratch.path());
+    match keep {
+        true => note!("kept: {}", scratch.keep().display()),
+        false => scratch.close().map_err(why)?,
+    }
+    outcome
+}
+
+fn default_dir() -> PathBuf {
+    let exe = std::env::current_exe().unwrap_or_default();
+    let target = exe.ancestors().find(|dir| dir.file_name().is_some_and(|name| name == "target"));
+    target.map_or_else(|| PathBuf::from("."), |target| target.join("bench-data"))
+}
+
+/// Checks that a directory exists or may be created. A missing one is refused if it looks like a
+/// typo, because a mistyped mount point would measure the wrong disk.
+fn check(dir: &Path) -> Result<(), String> {
+    let mut missing = dir;
+    while !missing.exists() {
+        let above = missing.parent().filter(|above| !above.as_os_str().is_empty());
+        match above {
+            Some(above) if !above.exists() => missing = above,
+            above => return check_name(dir, above.unwrap_or(Path::new(".")), missing),
+        }
+    }
+    match dir.is_dir() {
+        true => Ok(()),
+        false => Err(format!("--dir {}: this is not a directory", dir.display())),
+    }
+}
+
+fn check_name(dir: &Path, above: &Path, missing: &Path) -> Result<(), String> {
+    let name = missing.file_name().unwrap_or_default().to_string_lossy();
+    let refuse =
+        |tip: String| Err(format!("--dir {}: there is no such directory; {tip}", dir.display()));
+    let beside =
+        std::fs::read_dir(above).map_err(|error| format!("{}: {error}", above.display()))?;
+    let folders = beside.flatten().filter(|found| found.path().is_dir());
+    let alike = folders
+        .map(|found| found.file_name().to_string_lossy().into_owned())
+        .find(|other| strsim::normalized_damerau_levenshtein(&name, other) >= ALIKE);
+    if let Some(alike) = alike {
+        return refuse(format!("did you mean {}?", above.join(alike).display()));
+    }
+    let mounts = std::fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
+    match holds_mounts(&mounts, above) {
+        true => refuse(
+            "disks are mounted next to it, so mount yours or create the directory first".into(),
+        ),
+        false => Ok(()),
+    }
+}
+
+/// True if disks are mounted directly below a directory, as below `/mnt`.
+fn holds_mounts(mountinfo: &str, above: &Path) -> bool {
+    let points = mountinfo.lines().filter_map(|line| line.split(' ').nth(4));
+    above != Path::new("/") && points.map(Path::new).any(|point| point.parent() == Some(above))
+}
+
+/// Bytes that a run may write below `dir`: at most `max_write`, and no more than fit there.
+pub fn capacity(max_write: u64, dir: &Path) -> io::Result<u64> {
+    Ok(max_write.min((sys::free_bytes(dir)? as f64 * FREE_SHARE) as u64))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_directory_is_made_and_a_mistyped_one_is_not() {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::create_dir(dir.path().join("fast-disk")).unwrap();
+        std::fs::write(dir.path().join("file"), "").unwrap();
+        let tried = |name: &str| check(&dir.path().join(name));
+        assert_eq!(tried("results"), Ok(()));
+        assert_eq!(tried("fast-disk/below"), Ok(()));
+        assert!(tried("fsat-disk").unwrap_err().contains("did you mean"));
+        assert!(tried("fast-dsk/below").unwrap_err().contains("fast-disk"));
+        assert!(tried("file").unwrap_err().contains("not a directory"));
+    }
+
+    #[test]
+    fn a_directory_beside_mounted_disks_is_asked_about() {
+        let mounts = "31 22 8:1 / /mnt/nvme rw - xfs /dev/sda1 rw\n";
+        assert!(holds_mounts(mounts, Path::new("/mnt")));
+        assert!(!holds_mounts(mounts, Path::new("/mnt/nvme")) && !holds_mounts("", Path::new("/")));
+    }
+
+    #[test]
+    fn a_run_fits_the_free_space_with_a_rest_for_others() {
+        let dir = tempfile::tempdir().unwrap();
+        let free = sys::free_bytes(dir.path()).unwrap();
+        assert!(capacity(u64::MAX, dir.path()).unwrap() <= free);
+        assert_eq!(capacity(5, dir.path()).unwrap(), 5);
+    }
+}

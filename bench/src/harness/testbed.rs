@@ -1,0 +1,285 @@
+//! The testbed of a run: its device, its cores, and the fixtures of its cases.
+
+use std::io;
+use std::path::Path;
+use std::time::Duration;
+
+use super::fixtures::{Fixture, FixturePool, label};
+use super::threads::{ThreadArgs, pin_shards};
+use super::workload::{Case, ProduceWorkload, Workload};
+use super::write_limit::WriteLimit;
+use crate::ceiling::TrialContext;
+use crate::machine::device::TestDevice;
+use crate::machine::env::{Cores, Env};
+use crate::machine::meter::{self, ForeignCpu, IdleBaseline};
+use crate::machine::page_reserve::PageReserve;
+use crate::machine::placement::{Demand, Placement, place};
+use crate::machine::stalls::{StallDetector, StallSpan, Stalls};
+use crate::machine::topology::Topology;
+use crate::metrics::row::{RawMetrics, TrialRow};
+use crate::metrics::slices::steady_state_flags;
+use crate::server::Servers;
+use crate::sys;
+use crate::text::counted;
+
+/// Size of the file for loops that overwrite pre-written blocks.
+const PREWRITTEN_BYTES: u64 = 256 << 20;
+
+/// A topic with this many partitions takes long to create and to remove, so cases that differ only
+/// in their rate share one.
+pub const MANY_PARTITIONS: u32 = 16;
+
+/// The limits of a trial.
+#[derive(Copy, Clone, Debug, PartialEq)]
+pub struct TrialSpan {
+    pub seconds: f64,
+    /// A closed loop ends after this many bytes, even if there is time left.
+    pub bytes_max: u64,
+    /// Seconds for which an open loop runs before its first trial counts.
+    pub warm_up: f64,
+}
+
+pub struct TestbedConfig {
+    /// Seed for Poisson arrivals.
+    pub seed: u64,
+    /// Maximum bytes that a trial puts into the page cache.
+    pub fill_bytes: u64,
+    /// Flags for each server that is started, unless its own flags say otherwise.
+    pub server_flags: Vec<(&'static str, &'static str)>,
+    pub threads: ThreadArgs,
+    pub write_bytes_max: u64,
+    /// Maximum size of a backlog.
+    pub log_bytes_max: u64,
+}
+
+pub struct Testbed {
+    pub device: TestDevice,
+    pub topology: Topology,
+    threads: ThreadArgs,
+    write_limit: WriteLimit,
+    log_bytes_max: u64,
+    pub env: Env,
+    pub cores: Cores,
+    pub idle: IdleBaseline,
+    pool: FixturePool,
+    fixtures: Vec<(Case, Fixture)>,
+    pages: PageReserve,
+    watch: StallDetector,
+    /// Seed for Poisson arrivals.
+    seed: u64,
+    /// The disk's sync latency right before the current block.
+    flush_us: f64,
+    /// Cases with a failed trial, and the reason. A case that this machine does not support is not
+    /// a failure.
+    failed: Vec<(Case, String)>,
+}
+
+impl Testbed {
+    pub fn open(dir: &Path, settings: TestbedConfig) -> Result<Testbed, String> {
+        let TestbedConfig { seed, fill_bytes, server_flags, threads, .. } = settings;
+        let device =
+            TestDevice::open(dir).map_err(|error| format!("{}: {error}", dir.display()))?;
+        let allowed = sys::allowed_cpus().map_err(|error| error.to_string())?;
+        // An NVMe namespace and a virtio disk differ in how far their PCI function is from them.
+        let node = ["device/numa_node", "device/device/numa_node", "device/../numa_node"];
+        let node = node.iter().find_map(|name| device.disk_fact(name)?.parse().ok());
+        let topology = Topology::read(&allowed, node);
+        let first = place(&topology, &Demand { shards: 1, clients: 1, ..Demand::default() });
+        let watched = [first.shards, first.clients].concat();
+        let cores = Cores::choose(&watched);
+        let ring = sys::ring_available().map_err(|error| error.to_string());
+        let env = Env::collect(&device, cores, ring);
+        let servers = Servers::new(device.dir().to_path_buf(), cores.server, server_flags);
+        let pool = FixturePool::new(servers);
+        Ok(Testbed {
+            write_limit: WriteLimit::new(settings.write_bytes_max, &device),
+            log_bytes_max: settings.log_bytes_max,
+            device,
+            topology,
+            threads,
+            env,
+            cores,
+            idle: IdleBaseline::default(),
+            pool,
+            fixtures: Vec::new(),
+            pages: PageReserve::new(fill_bytes),
+            watch: StallDetector::over(&watched),
+            seed,
+            flush_us: 0.0,
+            failed: Vec::new(),
+        })
+    }
+
+    /// Reserves memory, then measures the idle baseline, before the first trial.
+    pub fn observe_idle(&mut self, time: Duration) {
+        self.pages.hold();
+        self.idle = IdleBaseline::observe(&self.device, time);
+    }
+
+    /// Such as "ext4 on vda, Linux 6.18, 16 cores (32 CPUs)".
+    pub fn summary(&self) -> String {
+        let fact = |name| self.env.facts.get(name).map_or("", String::as_str);
+        let (cores, cpus) = (self.topology.cores(), self.topology.cpus.len());
+        let on = self.device.disk.as_ref().map_or(String::new(), |disk| format!(" on {disk}"));
+        let kernel = fact("kernel").split('-').next().unwrap_or_default();
+        let smt = if cpus > cores { format!(" ({cpus} CPUs)") } else { String::new() };
+        let quota = self.topology.quota.map_or(String::new(), |cpus| format!(", quota {cpus}"));
+        format!(
+            "{}{on}, Linux {kernel}, {}{smt}{quota}",
+            fact("file system"),
+            counted(cores, "core")
+        )
+    }
+
+    /// Bytes that the run may still write.
+    pub fn bytes_left(&self) -> u64 {
+        self.write_limit.left(&self.device)
+    }
+
+    /// The workload as it is run: with its shards pinned, and its log within the write limit.
+    fn fitted(&self, case: &Case) -> (Case, Placement) {
+        let (mut case, placement) =
+            (case.clone(), self.threads.place(&case.workload, &self.topology));
+        pin_shards(&mut case.workload, &placement);
+        if let Some(log) = case.workload.log_bytes_mut() {
+            *log = self.log_bytes_max.min(*log);
+        }
+        (case, placement)
+    }
+
+    /// Measures the disk's current sync latency.
+    pub fn begin_block(&mut self) -> io::Result<()> {
+        self.flush_us = self.device.flush_us()?;
+        Ok(())
+    }
+
+    /// Runs one trial of a case. If the trial fails, the row holds the reason.
+    pub fn run_trial(&mut self, case: &Case, block: u32, span: &TrialSpan) -> TrialRow {
+        let (fitted, placement) = self.fitted(case);
+        self.close_other_rates(&fitted);
+        let label = label(&fitted, block);
+        let mut row = match self.measure(&fitted, &placement, span) {
+            Ok((measured, others, stops)) => {
+                let stopped = measured.series.as_ref().map(|series| series.during(&stops));
+                let mut row = TrialRow::new(label, measured, &self.idle);
+                row.others_core = others;
+                row.stalls = Some(Stalls::of(&stops));
+                if matches!(case.workload, Workload::Produce(_)) {
+                    row.flags.extend(steady_state_flags(&row.slices));
+                }
+                row.stopped = stopped.filter(|latencies| latencies.summary().n > 0);
+                row
+            }
+            Err(error) => {
+                // The open connections may be the cause, so the next trial starts with new ones.
+                self.fixtures.retain(|(other, _)| *other != fitted);
+                if self.pool.forget_dead() {
+                    self.fixtures.clear();
+                }
+                if error.kind() != io::ErrorKind::Unsupported && !sys::is_halted() {
+                    self.failed.push((case.clone(), error.to_string()));
+                }
+                TrialRow::left_out(label, error.to_string())
+            }
+        };
+        row.sentinel_us = self.flush_us;
+        row.cpu_pressure = meter::pressure_some("cpu");
+        row.io_pressure = meter::pressure_some("io");
+        let appends =
+            matches!(case.workload, Workload::Produce(_)) || case.workload.is_closed_append();
+        match (sys::is_interrupted(), sys::is_halted()) {
+            (true, _) => row.invalid.push("cut short by a signal".to_string()),
+            (_, true) if appends => row.flag("ended early by --max-write"),
+            (_, true) => row.invalid.push("cut short by --max-write".to_string()),
+            _ => {}
+        }
+        if appends && case.workload.target().is_none_or(|target| target.is_managed()) {
+            self.write_limit.count_payload(row.bytes);
+        }
+        self.pool.record_write_shape(&case.name, &row);
+        row
+    }
+
+    /// Frees the topic that the same case has at another rate, if it has many partitions.
+    fn close_other_rates(&mut self, case: &Case) {
+        let without_rate = |case: &Case| match &case.workload {
+            Workload::Produce(it) if it.partitions >= MANY_PARTITIONS => {
+                Some((case.name.clone(), ProduceWorkload { rate: None, ..it.clone() }))
+            }
+            _ => None,
+        };
+        let Some(own) = without_rate(case) else { return };
+        let mut others =
+            self.fixtures.iter().map(|(other, _)| other).filter(|other| *other != case);
+        if let Some(other) = others.find(|it| without_rate(it).as_ref() == Some(&own)).cloned() {
+            self.close(&other);
+        }
+    }
+
+    /// Closes the connections of a case. Its next trial opens new ones.
+    pub fn close(&mut self, case: &Case) {
+        let (case, _) = self.fitted(case);
+        if let Some(at) = self.fixtures.iter().position(|(other, _)| *other == case) {
+            let (case, fixture) = self.fixtures.swap_remove(at);
+            self.pool.take_back(&case.workload, fixture);
+        }
+    }
+
+    fn measure(
+        &mut self,
+        case: &Case,
+        placement: &Placement,
+        span: &TrialSpan,
+    ) -> io::Result<(RawMetrics, Option<f64>, Vec<StallSpan>)> {
+        let bytes_max = span.bytes_max.min(self.bytes_left());
+        let ctx = TrialContext {
+            device: &self.device,
+            seconds: Duration::from_secs_f64(span.seconds),
+            bytes_max,
+            prewritten_bytes: PREWRITTEN_BYTES.min(bytes_max.max(1 << 20)),
+            placement,
+            server_cpu: placement.shards.first().copied().or(self.cores.server),
+            client_cpu: placement.clients.first().copied(),
+        };
+        let (limit, device) = (&self.write_limit, &self.device);
+        let at = match self.fixtures.iter().position(|(other, _)| other == case) {
+            Some(at) => at,
+            None => {
+                let how = (Duration::from_secs_f64(span.warm_up), self.seed);
+                let fixture =
+                    limit.enforce(device, || self.pool.open(&ctx, &case.workload, how))?;
+                self.fixtures.push((case.clone(), fixture));
+                self.fixtures.len() - 1
+            }
+        };
+        let is_filling = fills_the_cache(&case.workload);
+        if is_filling {
+            self.pages.release();
+        }
+        let others = self.pool.pids().map(ForeignCpu::watch);
+        self.watch.take();
+        let measured =
+            limit.enforce(device, || self.pool.run_trial(&ctx, &mut self.fixtures[at].1));
+        let seen = (others.and_then(|others| others.share()), self.watch.take());
+        if is_filling {
+            // Evicts the trial's pages and reserves them again, for the next buffered trial.
+            self.device.evict_pages()?;
+            self.pages.hold();
+        }
+        Ok((RawMetrics { placement: Some(placement.clone()), ..measured? }, seen.0, seen.1))
+    }
+
+    pub fn failures(&self) -> &[(Case, String)] {
+        &self.failed
+    }
+
+    pub fn end(&mut self) -> io::Result<()> {
+        self.fixtures.clear();
+        self.pool.end()
+    }
+}
+
+/// True if a trial of the workload writes as much as it can through the page cache.
+fn fills_the_cache(workload: &Workload) -> bool {
+    workload.is_closed_append() && !workload.target().is_some_and(|target| target.is_direct())
+}

@@ -1,0 +1,76 @@
+//! Decides how many shards and load threads a workload gets, and passes the shards' CPUs to its
+//! server.
+
+use clap::Args;
+use serde::Serialize;
+
+use super::workload::{FetchWorkload, ProduceWorkload, Workload};
+use crate::machine::placement::{Demand, Placement, SHARDS_MAX, default_shards, place};
+use crate::machine::topology::Topology;
+use crate::server::target::flag_value;
+
+// No doc comment: clap would show it as the help text of every command that takes these flags.
+#[derive(Args, Copy, Clone, Debug, Default, Serialize)]
+pub struct ThreadArgs {
+    /// Shards of the server that is started, each pinned to a core; also the default of
+    /// --partitions [default: half the physical cores, at most one for each partition]
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=SHARDS_MAX as i64))]
+    pub shards: Option<u32>,
+    /// Load threads, each pinned to a core; at most one for each connection [default: one for each
+    /// shard]
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1000))]
+    pub clients: Option<u32>,
+}
+
+impl ThreadArgs {
+    /// The server's own flags `--shards` and `--cores` take precedence.
+    pub fn place(self, workload: &Workload, topology: &Topology) -> Placement {
+        let flags = workload.target().map_or("", |target| &target.flags);
+        let cpus = flag_value(flags, "--cores").unwrap_or_default().split(',');
+        let shard_cpus: Vec<usize> = cpus.filter_map(|cpu| cpu.parse().ok()).collect();
+        let asked = flag_value(flags, "--shards").and_then(|shards| shards.parse().ok());
+        let asked = asked.or((!shard_cpus.is_empty()).then_some(shard_cpus.len()));
+        let shards = match workload {
+            Workload::Ceiling(ceiling) => ceiling.threads as usize,
+            _ if workload.target().is_some_and(|target| target.tokio_uring) => 1,
+            _ => asked
+                .or(self.shards.map(|shards| shards as usize))
+                .unwrap_or_else(|| default_shards(topology).min(workload.partitions())),
+        };
+        let shards = shards.clamp(1, SHARDS_MAX);
+        let wanted = self.clients.map_or(shards, |clients| clients as usize);
+        let is_managed = workload.target().is_none_or(|target| target.is_managed());
+        let busy = shards.min(workload.partitions());
+        let clients = match workload {
+            Workload::Produce(ProduceWorkload { shape, by, .. }) if by.is_default() => {
+                wanted.min(busy.max(shape.connections as usize))
+            }
+            Workload::Fetch(FetchWorkload { connections, partitions, replies: None, .. }) => {
+                wanted.min(*connections.max(partitions) as usize)
+            }
+            Workload::Ceiling(_) => shards,
+            _ => 1,
+        };
+        if is_managed {
+            return place(topology, &Demand { shards, clients, shard_cpus });
+        }
+        // A running ringlog on this machine begins with the first CPUs, so those are left to it.
+        let left = shards.min(topology.cores().saturating_sub(clients));
+        let placement = place(topology, &Demand { shards: left, clients, shard_cpus });
+        Placement { shards: Vec::new(), ..placement }
+    }
+}
+
+/// Adds the flags that give a server its placement, unless it has them.
+pub fn pin_shards(workload: &mut Workload, placement: &Placement) {
+    let Some(target) = workload.target_mut().filter(|one| one.is_managed() && !one.tokio_uring)
+    else {
+        return;
+    };
+    let cpus: Vec<String> = placement.shards.iter().map(usize::to_string).collect();
+    for (name, value) in [("--shards", cpus.len().to_string()), ("--cores", cpus.join(","))] {
+        if flag_value(&target.flags, name).is_none() && !cpus.is_empty() {
+            target.flags = format!("{} {name} {value}", target.flags);
+        }
+    }
+}

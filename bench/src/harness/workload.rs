@@ -1,0 +1,553 @@
+//! The workloads. They have the same flags on the command line and in an experiment file.
+
+use std::path::PathBuf;
+
+use clap::{Args, Parser, Subcommand, ValueEnum};
+use serde::{Deserialize, Serialize};
+
+use crate::drivers::endtoend::BackgroundLoad;
+use crate::load::library::ProducerKind;
+use crate::load::records::RecordSpec;
+use crate::metrics::row::DataPath;
+use crate::server::target::ServerSpec;
+use crate::text::counted;
+use crate::units::{parse_bytes, parse_log, parse_rate};
+
+/// Number of partitions for `--beside partitions` with `--smoke`.
+const TINY_CROWD: u32 = 20;
+/// Size of the backlog with `--smoke`.
+const TINY_LOG: u64 = 8 << 20;
+
+/// A named workload: one row of an experiment.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Case {
+    /// The name in tables and charts. Rows that differ only in their rate share it.
+    pub name: String,
+    /// The name of its baseline.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub against: Option<String>,
+    #[serde(flatten)]
+    pub workload: Workload,
+}
+
+impl Case {
+    /// The name, with the rate if there is one: "group at 5000/s".
+    pub fn title(&self) -> String {
+        let rate = self.workload.rate().map_or(String::new(), |rate| format!(" at {rate}/s"));
+        format!("{}{rate}", self.name)
+    }
+}
+
+#[derive(Subcommand, Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "work", rename_all = "kebab-case")]
+pub enum Workload {
+    /// Appends records, at a given rate or as many as the server takes
+    Produce(ProduceWorkload),
+    /// Reads a log from its start, hot or cold
+    Fetch(FetchWorkload),
+    /// Produces records at a given rate and reads them, alone or beside another load
+    Endtoend(EndToEndWorkload),
+    /// Kills a server in the middle of a load, starts it again, and waits for it
+    Restart(RestartWorkload),
+    /// Runs a minimal loop without a server, which shows a ceiling of this machine
+    Ceiling(CeilingWorkload),
+}
+
+#[derive(Args, Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct ProduceWorkload {
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub records: RecordSpec,
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub target: ServerSpec,
+    /// Records to send per second, whether the server keeps up or not (open loop); without this
+    /// flag, as many as the server takes (closed loop, whose latencies have coordinated omission)
+    #[arg(long, value_parser = parse_rate)]
+    pub rate: Option<f64>,
+    /// Send records at random times, not evenly spaced
+    #[arg(long)]
+    pub poisson: bool,
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub shape: ConnectionArgs,
+    /// Number of partitions of the topic
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    pub partitions: u32,
+    /// The client that sends the records
+    #[arg(long, value_enum, default_value_t, conflicts_with_all = ["rate", "kafka", "tokio_uring"])]
+    #[serde(default, skip_serializing_if = "ProducerKind::is_default")]
+    pub by: ProducerKind,
+}
+
+#[derive(Args, Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ConnectionArgs {
+    /// Number of connections
+    #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u32).range(1..=1000))]
+    pub connections: u32,
+    /// Requests in flight on each connection of a closed loop
+    #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u32).range(1..=1000))]
+    pub window: u32,
+}
+
+#[derive(Args, Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct FetchWorkload {
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub target: ServerSpec,
+    /// Size of the log: records of 1 KiB in batches of 64 KiB
+    #[arg(long, default_value = "1GiB", value_parser = parse_log, value_name = "BYTES")]
+    pub log: u64,
+    /// Read the log once, from the disk; the run checks that nothing of it is cached
+    #[arg(long)]
+    pub cold: bool,
+    /// Readers, each with one request of 1 MiB in flight
+    #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u32).range(1..=1000))]
+    pub connections: u32,
+    /// Number of partitions that the log is spread over; each has at least one reader
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=100))]
+    #[serde(default = "one")]
+    pub partitions: u32,
+    // No flag: only the question 'shapes' sets it.
+    #[arg(skip)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replies: Option<BatchFetches>,
+}
+
+/// Fetches of one batch each, in place of those of 1 MiB.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct BatchFetches {
+    /// The records of each batch in the log.
+    pub batch: RecordSpec,
+    /// Requests in flight on each connection.
+    pub window: u32,
+}
+
+#[derive(Args, Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct EndToEndWorkload {
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub records: RecordSpec,
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub target: ServerSpec,
+    /// Records to send per second
+    #[arg(long, default_value_t = 8000.0, value_parser = parse_rate)]
+    pub rate: f64,
+    /// Background load that runs next to the live consumer
+    #[arg(long, value_enum, default_value_t = BackgroundLoad::Nothing)]
+    pub beside: BackgroundLoad,
+    // Number of partitions for `--beside partitions`; `None` for the default. Only `--smoke` sets
+    // it.
+    #[arg(skip)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub crowd: Option<u32>,
+    /// Rate limit of the background load, in bytes per second [default: none]
+    #[arg(long, value_parser = parse_bytes, value_name = "BYTES", requires = "beside")]
+    pub pace: Option<u64>,
+    /// Size of the old log, for a cold reader or a consumer that begins behind
+    #[arg(long, default_value = "1GiB", value_parser = parse_log, value_name = "BYTES")]
+    pub log: u64,
+    /// Initial lag of the consumer in bytes, which it has to catch up on
+    #[arg(long, value_parser = parse_bytes, value_name = "BYTES", conflicts_with = "beside")]
+    pub behind: Option<u64>,
+    /// Read the missed records from the disk, not from the cache
+    #[arg(long, requires = "behind")]
+    pub cold: bool,
+}
+
+#[derive(Args, Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct RestartWorkload {
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub target: ServerSpec,
+    /// Size of the log when the server is killed: records of 1 KiB in batches of 64 KiB
+    #[arg(long, default_value = "256MiB", value_parser = parse_bytes, value_name = "BYTES")]
+    pub log: u64,
+}
+
+#[derive(Args, Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct CeilingWorkload {
+    #[arg(long, value_enum)]
+    pub of: CeilingLoop,
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub records: RecordSpec,
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub shape: ConnectionArgs,
+    /// Files that a serving loop appends to, round-robin
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    #[serde(default = "one")]
+    pub partitions: u32,
+    /// Size of the file that a reading loop reads, or of the log that is compacted
+    #[arg(long, default_value = "256MiB", value_parser = parse_log, value_name = "BYTES")]
+    #[serde(default = "quarter_gib")]
+    pub log: u64,
+    /// Read the file once, from the disk and not from the cache
+    #[arg(long)]
+    #[serde(default)]
+    pub cold: bool,
+    /// Repeat the writes of the row with this name: equally large, and as many in flight
+    #[arg(long, value_name = "NAME")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub like: Option<String>,
+    /// Reads of 1 MiB that `read` has in flight
+    #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..=256))]
+    #[serde(default = "four")]
+    pub depth: u32,
+    /// Pairs of server and client threads that send a cached file
+    #[arg(long, default_value_t = 1, conflicts_with = "cold")]
+    #[serde(default = "one")]
+    pub threads: u32,
+    /// Delay each ack of a serving loop by this many percent of the time it took
+    #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u32).range(0..=1000))]
+    #[serde(default)]
+    pub slower: u32,
+}
+
+fn one() -> u32 {
+    1
+}
+
+fn four() -> u32 {
+    4
+}
+
+fn quarter_gib() -> u64 {
+    256 << 20
+}
+
+impl CeilingWorkload {
+    /// A loop for these records and connections, with defaults for everything else.
+    pub fn plain(of: CeilingLoop, records: RecordSpec, shape: ConnectionArgs) -> CeilingWorkload {
+        let (partitions, log, cold, like, slower) = (one(), quarter_gib(), false, None, 0);
+        let (depth, threads) = (four(), one());
+        CeilingWorkload { of, records, shape, partitions, log, cold, like, depth, threads, slower }
+    }
+}
+
+/// The minimal loops. Each does only the work that a server cannot avoid, so it shows a ceiling of
+/// the machine.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum CeilingLoop {
+    /// Sequential buffered writes, then write-back.
+    Append,
+    /// Sequential writes with `O_DIRECT`, without a sync.
+    AppendDirect,
+    /// A write and its fdatasync, on a file that grows.
+    Fdatasync,
+    /// A write and its fdatasync, on a file that was written before.
+    Prewritten,
+    /// Writes with `O_DIRECT` and `RWF_DSYNC`, as many in flight as the connections' windows.
+    Dsync,
+    /// One-way TCP over loopback.
+    Loopback,
+    /// Receive, check, write, ack.
+    Serve,
+    /// Receive, check, write, one fdatasync for each request, ack.
+    ServeEach,
+    /// Receive, check, write, group commit with fdatasync, ack.
+    ServeDurable,
+    /// Receive, check, write, one syncfs for all files, ack.
+    ServeSyncfs,
+    /// Receive, check, a write with `O_DIRECT` and `RWF_DSYNC`, ack.
+    ServeDsync,
+    /// Read a file and send it.
+    Send,
+    /// Send a file by sendfile.
+    Sendfile,
+    /// Send a file by splice.
+    Splice,
+    /// Read a file with `O_DIRECT`.
+    Read,
+    /// Compact a log in which half of the records are obsolete, without a rate limit.
+    Compact,
+}
+
+impl CeilingLoop {
+    /// The loops that `ringlog-ctx ceiling` runs.
+    pub const ALL: [CeilingLoop; 7] = [
+        CeilingLoop::Append,
+        CeilingLoop::Fdatasync,
+        CeilingLoop::Prewritten,
+        CeilingLoop::Dsync,
+        CeilingLoop::Loopback,
+        CeilingLoop::Serve,
+        CeilingLoop::ServeDurable,
+    ];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            CeilingLoop::Append => "append",
+            CeilingLoop::AppendDirect => "append, direct",
+            CeilingLoop::Fdatasync => "fdatasync",
+            CeilingLoop::Prewritten => "prewritten",
+            CeilingLoop::Dsync => "dsync",
+            CeilingLoop::Loopback => "loopback",
+            CeilingLoop::Serve => "serve",
+            CeilingLoop::ServeEach => "serve, flush each",
+            CeilingLoop::ServeDurable => "serve, durable",
+            CeilingLoop::ServeSyncfs => "serve, syncfs",
+            CeilingLoop::ServeDsync => "serve, dsync",
+            CeilingLoop::Send => "send",
+            CeilingLoop::Sendfile => "sendfile",
+            CeilingLoop::Splice => "splice",
+            CeilingLoop::Read => "read",
+            CeilingLoop::Compact => "compact",
+        }
+    }
+
+    /// True if the loop reads a file instead of appending to one.
+    pub fn reads(self) -> bool {
+        matches!(
+            self,
+            CeilingLoop::Send | CeilingLoop::Sendfile | CeilingLoop::Splice | CeilingLoop::Read
+        )
+    }
+
+    /// The parts of the machine that the loop's bytes pass through.
+    pub fn work(self) -> DataPath {
+        match self {
+            CeilingLoop::Loopback => DataPath::Socket,
+            CeilingLoop::Append | CeilingLoop::AppendDirect | CeilingLoop::Fdatasync => {
+                DataPath::File
+            }
+            CeilingLoop::Prewritten
+            | CeilingLoop::Dsync
+            | CeilingLoop::Read
+            | CeilingLoop::Compact => DataPath::File,
+            _ => DataPath::Served,
+        }
+    }
+}
+
+/// Parses a workload that is written as on the command line.
+#[derive(Parser)]
+#[command(no_binary_name = true, disable_help_subcommand = true, args_override_self = true)]
+struct WorkloadParser {
+    #[command(subcommand)]
+    workload: Workload,
+}
+
+impl Workload {
+    /// Reads a workload such as `produce --rate 1000`. If a flag comes twice, the last one counts.
+    pub fn parse(words: impl IntoIterator<Item = String>) -> Result<Workload, String> {
+        WorkloadParser::try_parse_from(words).map(|words| words.workload).map_err(|error| {
+            // Only the first line is kept, which names the mistake. The usage and the tips below it
+            // would be those of another command.
+            let text = error.to_string();
+            text.lines().next().unwrap_or_default().trim_start_matches("error: ").to_string()
+        })
+    }
+
+    /// This workload with the flags in `more` overriding its own. Only `produce` supports that.
+    pub fn with(&self, more: &str) -> Result<Workload, String> {
+        let Workload::Produce(produce) = self else {
+            return Err("only appends have other loads".into());
+        };
+        let ProduceWorkload { records, target, rate, poisson, shape, partitions, by } = produce;
+        let file = records.payload_file.as_ref();
+        let own = [
+            Some("produce".to_string()),
+            Some(format!("--record={}", String::from(records.record))),
+            Some(format!("--key={}", String::from(records.key))),
+            Some(format!("--batch={}", records.batch)),
+            file.map(|file| format!("--payload-file={}", PathBuf::from(file.clone()).display())),
+            Some(format!("--compressible={}", records.compressible)),
+            Some(format!("--codec={}", records.codec)),
+            Some(format!("--flags={}", target.flags)),
+            (!target.topic_config.is_empty())
+                .then(|| format!("--topic-config={}", target.topic_config.join(","))),
+            rate.map(|rate| format!("--rate={rate}")),
+            poisson.then(|| "--poisson".to_string()),
+            Some(format!("--connections={}", shape.connections)),
+            Some(format!("--window={}", shape.window)),
+            Some(format!("--partitions={partitions}")),
+            by.to_possible_value()
+                .filter(|_| !by.is_default())
+                .map(|by| format!("--by={}", by.get_name())),
+        ];
+        Workload::parse(own.into_iter().flatten().chain(more.split_whitespace().map(String::from)))
+    }
+
+    /// Shrinks the background load for `--smoke`.
+    pub fn shrink(&mut self) {
+        if let Workload::Endtoend(EndToEndWorkload { crowd, log, behind: None, .. }) = self {
+            (*crowd, *log) = (Some(TINY_CROWD), TINY_LOG.min(*log));
+        }
+    }
+
+    /// Records that are due each second, if the workload has a fixed rate.
+    pub fn rate(&self) -> Option<f64> {
+        match self {
+            Workload::Produce(produce) => produce.rate,
+            Workload::Endtoend(endtoend) => Some(endtoend.rate),
+            _ => None,
+        }
+    }
+
+    /// True if the workload appends in a closed loop.
+    pub fn is_closed_append(&self) -> bool {
+        match self {
+            Workload::Produce(produce) => produce.rate.is_none(),
+            Workload::Ceiling(ceiling) => {
+                !ceiling.of.reads()
+                    && !matches!(ceiling.of, CeilingLoop::Loopback | CeilingLoop::Compact)
+            }
+            _ => false,
+        }
+    }
+
+    /// True if the server sends records back to a client.
+    pub fn reads(&self) -> bool {
+        matches!(self, Workload::Fetch(_) | Workload::Endtoend(_))
+    }
+
+    pub fn target(&self) -> Option<&ServerSpec> {
+        match self {
+            Workload::Produce(ProduceWorkload { target, .. })
+            | Workload::Fetch(FetchWorkload { target, .. })
+            | Workload::Endtoend(EndToEndWorkload { target, .. })
+            | Workload::Restart(RestartWorkload { target, .. }) => Some(target),
+            Workload::Ceiling(_) => None,
+        }
+    }
+
+    pub fn target_mut(&mut self) -> Option<&mut ServerSpec> {
+        match self {
+            Workload::Produce(ProduceWorkload { target, .. })
+            | Workload::Fetch(FetchWorkload { target, .. })
+            | Workload::Endtoend(EndToEndWorkload { target, .. })
+            | Workload::Restart(RestartWorkload { target, .. }) => Some(target),
+            Workload::Ceiling(_) => None,
+        }
+    }
+
+    /// The number of partitions of the measured topic.
+    pub fn partitions(&self) -> usize {
+        match self {
+            Workload::Produce(ProduceWorkload { partitions, .. })
+            | Workload::Fetch(FetchWorkload { partitions, .. }) => *partitions as usize,
+            _ => 1,
+        }
+    }
+
+    /// The size of the log that is written before the workload's first trial, if there is one.
+    pub fn log_bytes_mut(&mut self) -> Option<&mut u64> {
+        match self {
+            Workload::Fetch(FetchWorkload { log, .. })
+            | Workload::Restart(RestartWorkload { log, .. }) => Some(log),
+            Workload::Endtoend(it)
+                if it.behind.is_some() || it.beside == BackgroundLoad::ColdReader =>
+            {
+                Some(&mut it.log)
+            }
+            Workload::Ceiling(it) if it.of.reads() || it.of == CeilingLoop::Compact => {
+                Some(&mut it.log)
+            }
+            _ => None,
+        }
+    }
+
+    /// Describes the load without its rate. Cases with the same description are comparable.
+    pub fn load(&self) -> String {
+        let records = |records: &RecordSpec| {
+            let size = String::from(records.sizes());
+            format!("{} x {size} bytes, {}", records.batch, records.payload())
+        };
+        let in_flight = |shape: &ConnectionArgs| many(shape.connections, "connection");
+        match self {
+            Workload::Produce(it) => {
+                let (records, shape) = (records(&it.records), in_flight(&it.shape));
+                format!("{records}, {shape}, {}", many(it.partitions, "partition"))
+            }
+            Workload::Fetch(it) => {
+                let cache = if it.cold { "cold" } else { "hot" };
+                let replies = it.replies.as_ref().map_or(String::new(), |replies| {
+                    format!(", {}, {} in flight", records(&replies.batch), replies.window)
+                });
+                let connections = many(it.connections.max(it.partitions), "connection");
+                format!("{cache}, {} MiB, {connections}{replies}", it.log >> 20)
+            }
+            Workload::Endtoend(it) => match it.behind {
+                Some(behind) => {
+                    let cache = if it.cold { "cold" } else { "hot" };
+                    format!("{} MiB behind, {cache}", behind >> 20)
+                }
+                None => {
+                    let pace = it.pace.map(|pace| format!(", {} MiB a second", pace >> 20));
+                    let beside = it.beside.words();
+                    format!("{}, {beside}{}", records(&it.records), pace.unwrap_or_default())
+                }
+            },
+            Workload::Restart(it) => format!("killed at {} MiB", it.log >> 20),
+            Workload::Ceiling(it) if it.of.reads() => {
+                let cache = if it.cold || it.of == CeilingLoop::Read { "cold" } else { "hot" };
+                format!(
+                    "{cache}, {} MiB, {}",
+                    it.log >> 20,
+                    many(it.shape.connections, "connection")
+                )
+            }
+            Workload::Ceiling(it) if it.of == CeilingLoop::Compact => {
+                format!("{}, {} MiB", records(&it.records), it.log >> 20)
+            }
+            Workload::Ceiling(it) => format!("{}, {}", records(&it.records), in_flight(&it.shape)),
+        }
+    }
+}
+
+fn many(count: u32, noun: &str) -> String {
+    counted(count as usize, noun)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::server::target::Loss;
+
+    fn workload(words: &str) -> Result<Workload, String> {
+        Workload::parse(words.split_whitespace().map(String::from))
+    }
+
+    #[test]
+    fn a_workload_reads_as_on_the_command_line_and_survives_a_record() {
+        for words in [
+            "produce --rate 1000 --record 100-200 --codec lz4",
+            "fetch --cold --log 64MiB",
+            "endtoend --behind 1MiB --cold",
+            "restart --flags=--flush=os",
+            "ceiling --of dsync",
+        ] {
+            let case = Case { name: "x".into(), against: None, workload: workload(words).unwrap() };
+            let text = serde_json::to_string(&case).unwrap();
+            assert_eq!(serde_json::from_str::<Case>(&text).unwrap(), case, "{text}");
+        }
+        let again = workload("produce --rate 1 --rate 2").unwrap();
+        assert_eq!(again.rate(), Some(2.0));
+        assert!(workload("fetch --rate 5").unwrap_err().contains("--rate"));
+        assert!(workload("produce --server a:1 --kafka b:2").is_err());
+    }
+
+    #[test]
+    fn an_ack_is_worth_what_its_policy_promises() {
+        let loss = |words: &str| workload(words).unwrap().target().unwrap().loss();
+        assert_eq!(loss("restart"), Loss::None);
+        let flags =
+            |flags: &str| ServerSpec { flags: flags.into(), ..ServerSpec::default() }.loss();
+        assert_eq!(flags("--io direct --flush os"), Loss::Unbounded);
+        assert_eq!(flags("--flush=bytes:1MiB"), Loss::Bounded);
+        assert_eq!(flags("--flush group:50us --flush-method auto"), Loss::None);
+        assert_eq!(loss("produce --server h:1 --topic-config flush.policy=os"), Loss::Unbounded);
+        assert_eq!(loss("produce --kafka h:1"), Loss::Unbounded);
+        assert_eq!(loss("produce --kafka h:1 --topic-config flush.messages=1"), Loss::None);
+        assert!(Loss::None < Loss::Bounded && Loss::Bounded < Loss::Unbounded);
+    }
+}

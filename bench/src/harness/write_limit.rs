@@ -1,0 +1,84 @@
+//! Enforces `--max-write`, write amplification included.
+//!
+//! Trials are planned to fit. Where they do not, as under a fixed rate or with tiny durable
+//! appends, a watchdog ends the run shortly before the limit.
+
+use std::fs;
+use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::time::Duration;
+
+use crate::machine::device::TestDevice;
+use crate::sys;
+
+/// The watchdog acts at this share of the limit, because appends are still in flight then.
+const HALT_SHARE: f64 = 0.9;
+/// The watchdog sleeps as long as the rest of the limit would last at this rate.
+const BYTES_PER_SECOND_MAX: f64 = 20e9;
+const PAUSE_MIN: Duration = Duration::from_millis(5);
+
+pub struct WriteLimit {
+    limit: u64,
+    device_before: Option<u64>,
+    /// Bytes of the records that finished trials have appended.
+    payload: u64,
+}
+
+impl WriteLimit {
+    pub fn new(limit: u64, device: &TestDevice) -> WriteLimit {
+        let device_before = device.counters().map(|disk| disk.written_bytes);
+        WriteLimit { limit, device_before, payload: 0 }
+    }
+
+    pub fn count_payload(&mut self, bytes: u64) {
+        self.payload += bytes;
+    }
+
+    /// Bytes that the run has written. The device's counter includes other programs, and the
+    /// processes' counters charge a whole folio for each write, so the lower value is more
+    /// accurate.
+    pub fn spent(&self, device: &TestDevice) -> u64 {
+        let now = device.counters().map(|disk| disk.written_bytes);
+        let by_device = now.zip(self.device_before).map(|(now, before)| now.saturating_sub(before));
+        let counted = by_device.into_iter().chain(by_processes()).min();
+        counted.unwrap_or(0).max(self.payload)
+    }
+
+    pub fn left(&self, device: &TestDevice) -> u64 {
+        ((self.limit as f64 * HALT_SHARE) as u64).saturating_sub(self.spent(device))
+    }
+
+    /// Runs `body`, and halts the run if the limit is reached meanwhile.
+    pub fn enforce<T>(&self, device: &TestDevice, body: impl FnOnce() -> T) -> T {
+        let (running, ended) = channel::<()>();
+        std::thread::scope(|scope| {
+            scope.spawn(move || {
+                loop {
+                    let left = self.left(device);
+                    if left == 0 {
+                        return sys::halt();
+                    }
+                    let pause = Duration::from_secs_f64(left as f64 / BYTES_PER_SECOND_MAX);
+                    if ended.recv_timeout(pause.max(PAUSE_MIN)) != Err(RecvTimeoutError::Timeout) {
+                        return;
+                    }
+                }
+            });
+            let result = body();
+            drop(running);
+            result
+        })
+    }
+}
+
+/// The `write_bytes` of this process and of the servers that it has started. The kernel adds those
+/// of an ended child to its parent.
+fn by_processes() -> Option<u64> {
+    let write_bytes = |pid: &str| -> Option<u64> {
+        let text = fs::read_to_string(format!("/proc/{pid}/io")).ok()?;
+        text.lines().find_map(|line| line.strip_prefix("write_bytes: ")?.parse().ok())
+    };
+    // Only the main thread starts servers.
+    let children = format!("/proc/self/task/{}/children", std::process::id());
+    let children = fs::read_to_string(children).ok()?;
+    Some(write_bytes("self")? + children.split_whitespace().filter_map(write_bytes).sum::<u64>())
+}

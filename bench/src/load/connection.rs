@@ -1,0 +1,129 @@
+//! A producer's connection, which sends prebuilt frames in order and reads their acks. The open and
+//! closed loops decide when a frame may be sent.
+
+use std::io::{self, Read, Write};
+use std::net::TcpStream;
+use std::os::fd::AsRawFd;
+use std::sync::Arc;
+use std::time::Instant;
+
+use super::WireProtocol;
+use super::frames::{ProduceEndpoint, ProduceFrames};
+use super::threads::ThreadShare;
+use crate::sys::{self, EdgePoller};
+
+pub struct ProduceConnection {
+    pub stream: TcpStream,
+    pub frames: Arc<ProduceFrames>,
+    /// The index of its endpoint.
+    pub endpoint: usize,
+    /// Number of its first frame. It differs between connections, to spread the load over the
+    /// partitions.
+    pub first: u64,
+    /// Number of frames released for sending.
+    released: u64,
+    /// Bytes written to the socket.
+    sent: u64,
+}
+
+impl ProduceConnection {
+    /// Opens one thread's share of a load's connections. They are spread over the endpoints, at
+    /// least one for each. `epoll` reports a connection by its index in the result.
+    pub fn open_all(
+        endpoints: &[ProduceEndpoint],
+        connections: usize,
+        share: ThreadShare,
+        epoll: &EdgePoller,
+    ) -> io::Result<Vec<ProduceConnection>> {
+        let connections = connections.max(endpoints.len());
+        let open = |(token, number): (usize, usize)| {
+            let endpoint = number % endpoints.len();
+            let ProduceEndpoint { addr, frames } = &endpoints[endpoint];
+            let stream = sys::connect(*addr)?;
+            stream.set_nonblocking(true)?;
+            epoll.add(stream.as_raw_fd(), token)?;
+            let first = number as u64 * frames.count() / connections as u64;
+            Ok(ProduceConnection {
+                stream,
+                frames: frames.clone(),
+                endpoint,
+                first,
+                released: 0,
+                sent: 0,
+            })
+        };
+        share.of(connections).enumerate().map(open).collect()
+    }
+
+    /// Releases `count` more frames for sending.
+    pub fn begin(&mut self, count: u64) {
+        self.released += count;
+    }
+
+    /// Sends the released frames. Returns false if the socket is full.
+    pub fn push(&mut self) -> io::Result<bool> {
+        let frames = &self.frames;
+        let (from, to) = (frames.start(self.first), frames.start(self.first + self.released));
+        while from + self.sent < to {
+            let at = from + self.sent;
+            match self.stream.write(frames.slice(at, to - at)) {
+                Ok(n) => self.sent += n as u64,
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(false),
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(true)
+    }
+}
+
+/// Initial size of the ack buffer. It grows for a Kafka ack that names many partitions.
+const INBOX_BYTES: usize = 4096;
+
+/// Reads produce responses from a socket, and buffers a partial one.
+pub struct AckReader {
+    protocol: WireProtocol,
+    inbox: Vec<u8>,
+    filled: usize,
+}
+
+impl AckReader {
+    pub fn of(protocol: WireProtocol) -> AckReader {
+        AckReader { protocol, inbox: vec![0; INBOX_BYTES], filled: 0 }
+    }
+
+    /// Reads once, and calls `on_ack` with the time and the correlation id of each complete ack.
+    /// Returns true if the socket is drained.
+    pub fn read(
+        &mut self,
+        stream: &mut TcpStream,
+        mut on_ack: impl FnMut(Instant, u32) -> io::Result<()>,
+    ) -> io::Result<bool> {
+        if self.filled == self.inbox.len() {
+            // `response_len` bounds the length of an ack, and with it this growth.
+            self.inbox.resize(2 * self.filled, 0);
+        }
+        let space = self.inbox.len() - self.filled;
+        let n = match stream.read(&mut self.inbox[self.filled..]) {
+            Ok(0) => return Err(io::Error::other("the server closed the connection")),
+            Ok(n) => n,
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(true),
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => return Ok(false),
+            Err(error) => return Err(error),
+        };
+        self.filled += n;
+        let now = Instant::now();
+        let mut pos = 0;
+        while let Some(len) = self.protocol.response_len(&self.inbox[pos..self.filled])? {
+            if pos + len > self.filled {
+                break;
+            }
+            on_ack(now, self.protocol.acked(&self.inbox[pos..pos + len])?)?;
+            pos += len;
+        }
+        self.inbox.copy_within(pos..self.filled, 0);
+        self.filled -= pos;
+        // A short read from a stream socket means that it is drained.
+        Ok(n < space)
+    }
+}

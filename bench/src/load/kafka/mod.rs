@@ -1,0 +1,304 @@
+//! Puts the same load on a Kafka cluster as on ringlog.
+//!
+//! This file has the Produce and Fetch requests of a trial. [`KafkaCluster`] creates the topics and
+//! finds their leaders beforehand. All messages are encoded by `ringlog-kafka`.
+
+mod cluster;
+mod error;
+mod keyed;
+
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use ringlog_kafka::messages::{
+    FetchPartition, FetchRequest, FetchTopic, PartitionProduceData, ProduceRequest,
+    TopicProduceData,
+};
+use ringlog_kafka::{ApiKey, ApiRequest, EncodedFrame, RecordsRange, RequestHead};
+
+use super::WireProtocol;
+use super::batches::BatchSet;
+use super::frames::{ProduceEndpoint, ProduceFrames, by_address};
+use super::wire::{FETCH_BYTES, RESPONSE_LEN_MAX};
+pub use cluster::{KafkaCluster, offsets};
+use error::BrokerError;
+
+const CLIENT_ID: &str = "ringlog-bench";
+/// The ack waits for all in-sync replicas. The benchmark's topics have one replica.
+const ACKS_ALL: i16 = -1;
+/// The longest time that a broker may take for a request.
+const TIMEOUT_MS: i32 = 30_000;
+/// The longest time that a broker may wait for records before it answers a fetch.
+const FETCH_WAIT_MS: i32 = 1000;
+
+/// The header of a request. Every broker from Kafka 2.1 on has these versions. Older versions of
+/// Produce and Fetch would refuse zstd.
+fn head(api: ApiKey, correlation: u32) -> RequestHead {
+    let version = match api {
+        ApiKey::Produce => 7,
+        ApiKey::Fetch => 10,
+        ApiKey::Metadata => 4,
+        _ => *api.versions().start(),
+    };
+    RequestHead { api, version, correlation: correlation.cast_signed() }
+}
+
+fn encode<R: ApiRequest>(request: R, correlation: u32) -> EncodedFrame {
+    head(R::API, correlation).request(CLIENT_ID, &request.into())
+}
+
+/// Reads a whole response to a request of type `R`, and returns it with its correlation id.
+fn decode<R: ApiRequest>(frame: &[u8]) -> io::Result<(u32, R::Response)> {
+    let malformed = |why: String| io::Error::other(format!("invalid {:?} response: {why}", R::API));
+    let Some(&[.., a, b, c, d]) = frame.first_chunk::<8>() else {
+        return Err(malformed("it has no header".into()));
+    };
+    let correlation = u32::from_be_bytes([a, b, c, d]);
+    let response = head(R::API, correlation).read_response(frame);
+    let response = response.map_err(|fault| malformed(fault.to_string()))?;
+    Ok((correlation, response.try_into().map_err(|_| malformed("it is of another API".into()))?))
+}
+
+/// Returns one endpoint for each leader. `leaders` has the address of each partition's leader.
+///
+/// Records with keys go to the partitions of their keys, so a request has many batches. Without
+/// keys a request has one batch, and goes to the leader's partitions round-robin.
+pub fn endpoints(
+    topic: &str,
+    leaders: &[SocketAddr],
+    batches: &BatchSet,
+) -> io::Result<Vec<ProduceEndpoint>> {
+    let is_keyed = batches.records.key.high > 0 && leaders.len() > 1;
+    let mut keyed = is_keyed.then(|| keyed::Splitter::new(batches, leaders)).transpose()?;
+    let endpoint = |(addr, partitions): (SocketAddr, Vec<i32>)| {
+        let frames = match &mut keyed {
+            Some(splitter) => keyed_frames(topic, &splitter.requests(addr)?, partitions.len()),
+            None => frames(topic, &partitions, batches),
+        };
+        Ok(ProduceEndpoint { addr, frames: Arc::new(frames) })
+    };
+    by_address(leaders.iter().copied().zip(0..)).into_iter().map(endpoint).collect()
+}
+
+/// Produce requests of one batch each, which go to `partitions` round-robin.
+pub fn frames(topic: &str, partitions: &[i32], batches: &BatchSet) -> ProduceFrames {
+    ProduceFrames::build(WireProtocol::Kafka, partitions.len(), batches, |number, batch| {
+        let index = partitions[number as usize % partitions.len()];
+        let records = RecordsRange { at: 0, len: batch.len() };
+        produce(topic, number, vec![PartitionProduceData { index, records }], batch)
+    })
+}
+
+fn keyed_frames(topic: &str, requests: &keyed::Requests, partitions: usize) -> ProduceFrames {
+    let mut frames =
+        ProduceFrames::build(WireProtocol::Kafka, 1, &requests.payloads, |number, payload| {
+            produce(topic, number, requests.partition_data[number as usize].clone(), payload)
+        });
+    frames.partitions = partitions.min(requests.partition_data.len());
+    frames
+}
+
+/// A whole Produce request. `partition_data` says where in `payload` each partition's batch lies.
+fn produce(
+    topic: &str,
+    correlation: u32,
+    partition_data: Vec<PartitionProduceData>,
+    payload: &[u8],
+) -> Vec<u8> {
+    let topic = TopicProduceData { name: topic.into(), partition_data, ..Default::default() };
+    let request = ProduceRequest {
+        transactional_id: None,
+        acks: ACKS_ALL,
+        timeout_ms: TIMEOUT_MS,
+        topic_data: vec![topic],
+    };
+    // `EncodedFrame::filled_from` would move the rest of the frame once for each of many batches.
+    let EncodedFrame { bytes, gaps } = encode(request, correlation);
+    let (mut frame, mut copied) = (Vec::with_capacity(bytes.len() + payload.len()), 0);
+    for (pos, records) in gaps {
+        frame.extend_from_slice(&bytes[copied..pos]);
+        frame.extend_from_slice(&payload[records.range()]);
+        copied = pos;
+    }
+    frame.extend_from_slice(&bytes[copied..]);
+    frame
+}
+
+/// A whole Fetch request for one partition.
+pub fn fetch(topic: &str, partition: i32, fetch_offset: i64, correlation: u32) -> Vec<u8> {
+    let max_bytes = FETCH_BYTES as i32;
+    let partitions = vec![FetchPartition {
+        partition,
+        fetch_offset,
+        partition_max_bytes: max_bytes,
+        ..Default::default()
+    }];
+    let request = FetchRequest {
+        max_wait_ms: FETCH_WAIT_MS,
+        min_bytes: 1,
+        max_bytes,
+        topics: vec![FetchTopic { topic: topic.into(), partitions, ..Default::default() }],
+        ..Default::default()
+    };
+    encode(request, correlation).bytes
+}
+
+/// The length of a response, like [`super::wire::response_len`].
+pub fn response_len(bytes: &[u8]) -> io::Result<Option<usize>> {
+    let Some(raw) = bytes.first_chunk::<4>() else { return Ok(None) };
+    let total = (u32::from_be_bytes(*raw) as usize).saturating_add(4);
+    match (8..=RESPONSE_LEN_MAX).contains(&total) {
+        true => Ok(Some(total)),
+        false => Err(io::Error::other(format!("a response of {total} bytes"))),
+    }
+}
+
+/// The correlation id of the request that a Produce response answers. An error of any partition
+/// fails the trial, because the request's records could no longer be counted as acked.
+pub fn acked(frame: &[u8]) -> io::Result<u32> {
+    let (correlation, response) = decode::<ProduceRequest>(frame)?;
+    let topic = only(&response.responses, "topics")?;
+    if topic.partition_responses.is_empty() {
+        return Err(io::Error::other("the broker's Produce response names no partition"));
+    }
+    for partition in &topic.partition_responses {
+        let action = || format!("Produce to {}-{}", topic.name, partition.index);
+        BrokerError::check(partition.error_code, action)?;
+    }
+    Ok(correlation)
+}
+
+/// The correlation id of the request that a Fetch response answers, and the response's batches.
+pub fn fetched(frame: &[u8]) -> io::Result<(u32, &[u8])> {
+    let (correlation, response) = decode::<FetchRequest>(frame)?;
+    BrokerError::check(response.error_code, || "Fetch".into())?;
+    let topic = only(&response.responses, "topics")?;
+    let partition = only(&topic.partitions, "partitions")?;
+    let action = || format!("Fetch from {}-{}", topic.topic, partition.partition_index);
+    BrokerError::check(partition.error_code, action)?;
+    Ok((correlation, &frame[partition.records.range()]))
+}
+
+/// The single item of a list in a response to a request that named one.
+fn only<'a, T>(items: &'a [T], what: &str) -> io::Result<&'a T> {
+    match items {
+        [item] => Ok(item),
+        _ => Err(io::Error::other(format!(
+            "the broker answered with {} {what} for one",
+            items.len()
+        ))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::load::batches;
+    use crate::load::records::{self, SizeRange};
+    use ringlog::format::batch;
+    use ringlog_kafka::messages::{
+        AbortedTransaction, FetchResponse, FetchedPartition, FetchedTopic,
+        PartitionProduceResponse, ProduceResponse, TopicProduceResponse,
+    };
+    use ringlog_kafka::{Code, ParsedRequest};
+
+    fn frame(frames: &ProduceFrames, number: u64) -> &[u8] {
+        frames.slice(frames.start(number), frames.start(number + 1) - frames.start(number))
+    }
+
+    fn partition_data(frame: &[u8]) -> Vec<PartitionProduceData> {
+        let request =
+            ProduceRequest::try_from(ParsedRequest::read(frame).unwrap().request).unwrap();
+        request.topic_data[0].partition_data.clone()
+    }
+
+    /// Two brokers that lead the partitions alternately.
+    fn leaders(partitions: u16) -> Vec<SocketAddr> {
+        (0..partitions).map(|index| SocketAddr::from(([127, 0, 0, 1], 1 + index % 2))).collect()
+    }
+
+    #[test]
+    fn a_produce_request_says_its_own_length_and_ends_in_its_batch() {
+        let batches = batches::build(1024);
+        let frames = frames("t", &[1, 3, 5], &batches);
+        assert_eq!(frames.count() % 3, 0);
+        let frame = frame(&frames, 4);
+        assert_eq!(response_len(frame).unwrap(), Some(frame.len()));
+        assert_eq!(frame[8..12], 4u32.to_be_bytes());
+        assert_eq!(partition_data(frame)[0].index, 3);
+        assert!(frame.ends_with(&batches.all[4]));
+        assert_eq!(frames.payload(4), batches.all[4].len() as u64);
+    }
+
+    #[test]
+    fn keyed_requests_count_their_records_and_bytes_exactly_and_reach_every_partition() {
+        for (batch, low, codec) in [(1, 8, "none"), (50, 8, "lz4"), (50, 0, "none")] {
+            let (key, record) = (SizeRange { low, high: 8 }, SizeRange { low: 10, high: 90 });
+            let plain = records::RecordSpec::plain(0, batch);
+            let records = records::RecordSpec { key, record, codec: codec.into(), ..plain };
+            let leaders = leaders(301);
+            let mut is_reached = vec![false; leaders.len()];
+            for endpoint in
+                endpoints("t", &leaders, &batches::from_spec(&records).unwrap()).unwrap()
+            {
+                for number in 0..endpoint.frames.count() {
+                    let frame = frame(&endpoint.frames, number);
+                    let (mut records, mut bytes) = (0, 0);
+                    for data in partition_data(frame) {
+                        assert_eq!(leaders[data.index as usize], endpoint.addr);
+                        is_reached[data.index as usize] = true;
+                        let header = batch::verify_stored(&frame[data.records.range()]).unwrap();
+                        records += header.records_count as u64;
+                        bytes += header.total_len() as u64;
+                    }
+                    assert_eq!(records, endpoint.frames.records_each);
+                    assert_eq!(bytes, endpoint.frames.payload(number));
+                }
+            }
+            assert!(is_reached.iter().all(|is_reached| *is_reached), "{batch} {low} {codec}");
+        }
+    }
+
+    fn ack(codes: &[Code]) -> Vec<u8> {
+        let partition = |(index, code): (i32, &Code)| PartitionProduceResponse {
+            index,
+            error_code: *code,
+            ..Default::default()
+        };
+        let partition_responses = (0..).zip(codes).map(partition).collect();
+        let topic =
+            TopicProduceResponse { name: "t".into(), partition_responses, ..Default::default() };
+        let response = ProduceResponse { responses: vec![topic], ..Default::default() };
+        head(ApiKey::Produce, 7).respond(&response.into()).bytes
+    }
+
+    #[test]
+    fn acks_and_errors_are_distinguished() {
+        assert_eq!(acked(&ack(&[Code::NONE; 3])).unwrap(), 7);
+        let refused = acked(&ack(&[Code::NONE, Code(6), Code::NONE])).unwrap_err().to_string();
+        assert!(refused.contains("t-1") && refused.contains("NOT_LEADER_OR_FOLLOWER"), "{refused}");
+        assert!(acked(&ack(&[])).is_err());
+        assert!(acked(&[0; 9]).is_err() && acked(&[0; 7]).is_err());
+    }
+
+    #[test]
+    fn fetched_batches_stand_behind_aborted_transactions() {
+        let partitions = vec![FetchedPartition {
+            aborted_transactions: Some(vec![AbortedTransaction::default()]),
+            records: RecordsRange { at: 0, len: 3 },
+            ..Default::default()
+        }];
+        let responses = vec![FetchedTopic { partitions, ..Default::default() }];
+        let response = FetchResponse { responses, ..Default::default() };
+        let whole = head(ApiKey::Fetch, 9).respond(&response.into()).filled_from(b"abc");
+        assert_eq!(fetched(&whole).unwrap(), (9, &b"abc"[..]));
+        assert!(fetched(&whole[..whole.len() - 1]).is_err());
+    }
+
+    #[test]
+    fn absurd_lengths_are_refused() {
+        assert_eq!(response_len(&[0, 0]).unwrap(), None);
+        assert!(response_len(&[0xff; 4]).is_err() && response_len(&[0; 4]).is_err());
+    }
+}

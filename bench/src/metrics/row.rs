@@ -1,0 +1,639 @@
+//! The metrics of one trial: throughput, latency, CPU cost and the bottleneck. Field and variant
+//! names are part of the JSON format.
+//!
+//! A noisy row gets flags and stays valid. A row is invalid only if it says nothing about the
+//! server, for example because the server failed or the client could not send in time.
+
+use serde::{Deserialize, Serialize};
+
+use super::histogram::{Latencies, LatencySummary};
+use super::series::LatencySeries;
+use super::slices::{CounterSample, TimeSlice, by_rolls, slices};
+use crate::machine::meter::{IdleBaseline, MachineSnapshot, MachineUsage};
+use crate::machine::placement::{Placement, distinct};
+use crate::machine::stalls::Stalls;
+
+/// A core or the device is the bottleneck from this utilization on.
+const SATURATED: f64 = 0.85;
+/// CPU time from clock ticks of 10 ms is reported only from this many seconds on.
+const TICKED_CPU_MIN: f64 = 0.25;
+pub const GB: f64 = 1e9;
+
+/// Distinguishes a server's rows from the ceilings that they are compared with.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum RowKind {
+    Ceiling,
+    Server,
+}
+
+/// The resource that limited a trial.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Bottleneck {
+    Device,
+    /// The core of a loop without a socket, which mostly copies memory.
+    MemoryCopy,
+    ServerCpu,
+    ClientCpu,
+    /// A core at one end of a loopback connection: the network stack is the limit.
+    Network,
+    /// Nothing was saturated: throughput is the requests in flight divided by their latency.
+    Window,
+    /// The device's counters cannot be read, and no core was saturated.
+    Unknown,
+}
+
+/// The path of a trial's bytes. It decides which [`Bottleneck`] a saturated core means.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum DataPath {
+    /// One thread and the file, no socket.
+    File,
+    /// Two threads and a socket, no file.
+    Socket,
+    /// A client, a server and a file.
+    Served,
+}
+
+#[derive(Copy, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Throughput {
+    pub bytes_per_s: f64,
+    pub records_per_s: f64,
+}
+
+impl Throughput {
+    pub fn of(bytes: u64, records: u64, seconds: f64) -> Throughput {
+        let seconds = seconds.max(1e-9);
+        Throughput { bytes_per_s: bytes as f64 / seconds, records_per_s: records as f64 / seconds }
+    }
+}
+
+/// CPU seconds per 10^9 payload bytes.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct CpuPerGb {
+    /// The server process or loop, including its io_uring workers.
+    pub server: Option<f64>,
+    /// The whole machine until write-back ends, minus the client and the idle baseline. Unlike
+    /// `server`, this includes the kernel's write-back threads.
+    pub machine: Option<f64>,
+}
+
+/// The utilization of each resource; 1.0 is all the time of its CPUs or of the device.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Utilization {
+    pub server_core: Option<f64>,
+    pub client_core: Option<f64>,
+    pub device_time: Option<f64>,
+}
+
+/// A row's throughput relative to its ceiling's in the same block.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct CeilingShare {
+    pub name: String,
+    pub percent: f64,
+}
+
+/// The change of the server's counters during a trial.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct ServerCounters {
+    pub records: u64,
+    pub writes: u64,
+    /// Calls of `fdatasync` and journal commits. Writes with `RWF_DSYNC` count as `writes` only.
+    pub flushes: u64,
+    #[serde(default)]
+    pub journal_commits: u64,
+    pub segments_rolled: u64,
+    /// The mean queue depth: the sum of the write latencies divided by the trial's time.
+    pub writes_in_flight: f64,
+}
+
+impl ServerCounters {
+    pub fn records_per_write(&self) -> Option<f64> {
+        (self.writes > 0).then(|| self.records as f64 / self.writes as f64)
+    }
+}
+
+/// System calls of the server's shards, as the server counts them.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct SyscallCounts {
+    /// Calls that submit operations or wait for them: io_uring_enter, epoll_wait.
+    pub enters: u64,
+    /// Calls that perform one operation each, such as read or write.
+    pub others: u64,
+    /// Times that a shard's thread slept and had to be woken.
+    #[serde(default)]
+    pub sleeps: u64,
+}
+
+/// The metrics that only an open loop has.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct OpenLoopMetrics {
+    /// Records that were due per second.
+    pub offered: f64,
+    /// Records that were due and had no ack when the time was up.
+    pub behind: u64,
+    /// The client's lag: the time from when records were due until it sent them.
+    pub lag: LatencySummary,
+    /// Latencies of the warm-up, which are excluded from the row.
+    pub warm_up: LatencySummary,
+}
+
+/// Recovery times after SIGKILL.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct RestartTimes {
+    pub first_produce_ms: f64,
+    pub first_fetch_ms: f64,
+    /// Bytes that the server had read by the time it served both requests.
+    pub read_bytes: u64,
+}
+
+/// The raw measurements of one trial. [`TrialRow`] documents the fields that both have.
+#[derive(Default)]
+pub struct RawMetrics {
+    pub bytes: u64,
+    pub records: u64,
+    pub requests: u64,
+    pub latencies: Latencies,
+    /// Latencies over time, for loads that keep them.
+    pub series: Option<LatencySeries>,
+    /// Periodic samples of the server's counters.
+    pub samples: Vec<CounterSample>,
+    pub open: Option<OpenLoopMetrics>,
+    pub exposed_bytes: Option<[u64; 2]>,
+    pub flushes: Option<Latencies>,
+    pub sync_wait: Option<Latencies>,
+    pub caught_up_s: Option<f64>,
+    pub restart: Option<RestartTimes>,
+    pub began: Option<MachineSnapshot>,
+    /// From the start to the last ack or byte.
+    pub accepted: MachineUsage,
+    /// From the start until write-back ended, if acks do not wait for the device.
+    pub drained: Option<MachineUsage>,
+    /// CPU seconds of the server process or loop, until write-back ended.
+    pub server_cpu: Option<f64>,
+    pub client_cpu: f64,
+    pub placement: Option<Placement>,
+    pub requests_by_shard: Vec<u64>,
+    pub engine: String,
+    pub server: String,
+    pub extents: Option<u32>,
+    pub served: Option<ServerCounters>,
+    pub calls: Option<SyscallCounts>,
+    pub flags: Vec<String>,
+    /// The reason why the trial is invalid, if it is.
+    pub invalid_reason: Option<String>,
+}
+
+impl RawMetrics {
+    /// Sets the server's CPU time from two readings; `None` if either is missing.
+    pub fn charge(&mut self, before: Option<f64>, after: Option<f64>) {
+        // A process that has ended reports no time at all.
+        let spent = after.zip(before).map(|(after, before)| after - before);
+        self.server_cpu = spent.filter(|spent| *spent >= 0.0);
+    }
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct TrialRow {
+    pub name: String,
+    pub arm: RowKind,
+    pub work: DataPath,
+    /// Number of the trial's block, from 1 on.
+    #[serde(rename = "pass")]
+    pub block: u32,
+    pub engine: String,
+    /// The server's self-description: its version and its write method.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub server: String,
+    /// The load and the server, in words.
+    pub setup: String,
+    /// Time from the start to the last ack or byte.
+    pub seconds: f64,
+    /// Payload bytes that were acked, fetched or written.
+    pub bytes: u64,
+    pub records: u64,
+    pub requests: u64,
+    /// The acked appends of each shard or broker that has a partition of the topic.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub requests_by_shard: Vec<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub placement: Option<Placement>,
+    /// Rate until the last ack or byte.
+    pub accepted: Throughput,
+    /// Rate until write-back ended, if acks do not wait for the device.
+    pub drained: Option<Throughput>,
+    /// Time from the last ack until write-back ended.
+    pub drain_seconds: Option<f64>,
+    pub latency: LatencySummary,
+    pub ceiling: Option<CeilingShare>,
+    pub cpu_s_per_gb: CpuPerGb,
+    pub shares: Utilization,
+    pub bound: Bottleneck,
+    /// Bytes written to the device, by all programs.
+    pub device_written: Option<u64>,
+    /// Bytes read from the device, by all programs.
+    pub device_read: Option<u64>,
+    pub device_flushes: Option<u64>,
+    /// Device bytes per payload byte until write-back ended, minus the idle baseline.
+    pub write_amplification: Option<f64>,
+    /// Describes the acked data that a power cut could lose.
+    pub exposure: Option<String>,
+    /// Extents of the file that was written or read, as a measure of fragmentation.
+    pub file_extents: Option<u32>,
+    pub served: Option<ServerCounters>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub calls: Option<SyscallCounts>,
+    /// Median latency of a small write and fdatasync right before this block. A change between
+    /// blocks shows that the disk's speed changed.
+    pub sentinel_us: f64,
+    /// CPU steal time, in percent of all time.
+    pub steal_percent: Option<f64>,
+    /// Pressure stall information (`some avg10`) for the CPU, in percent.
+    pub cpu_pressure: Option<f64>,
+    /// The same for I/O.
+    pub io_pressure: Option<f64>,
+    /// User CPU time of other programs during the row, in cores.
+    pub others_core: Option<f64>,
+    /// Host stalls, as when a hypervisor deschedules the virtual CPUs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stalls: Option<Stalls>,
+    /// Latencies of the records in flight during a host stall. They are also in `histogram`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stopped: Option<Latencies>,
+    /// The time from each append's completed write until its ack was released.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub flush_latency: Option<LatencySummary>,
+    /// The time that each append of an open loop waited in the server for a sync.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sync_wait: Option<Latencies>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub open: Option<OpenLoopMetrics>,
+    /// Acked bytes that a power cut could have lost: the trial's median and maximum.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub exposed_bytes: Option<[u64; 2]>,
+    /// Time that a lagging consumer needed to catch up.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub caught_up_s: Option<f64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restart: Option<RestartTimes>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub slices: Vec<TimeSlice>,
+    /// Latencies while a segment was rolled, and at all other times.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub by_rolls: Option<[LatencySummary; 2]>,
+    /// All latencies, for curves and for merging with those of other runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub histogram: Option<Latencies>,
+    pub flags: Vec<String>,
+    /// Reasons why the trial is invalid; empty if it is valid. Noise is not such a reason.
+    pub invalid: Vec<String>,
+}
+
+/// Properties of a row that are known before it runs.
+#[derive(Clone, Debug)]
+pub struct RowLabel {
+    pub name: String,
+    pub arm: RowKind,
+    pub work: DataPath,
+    pub block: u32,
+    pub setup: String,
+    pub exposure: Option<String>,
+}
+
+impl TrialRow {
+    pub fn new(label: RowLabel, measured: RawMetrics, idle: &IdleBaseline) -> TrialRow {
+        let seconds = measured.accepted.wall.as_secs_f64();
+        let whole = measured.drained.unwrap_or(measured.accepted);
+        let shares = shares(&measured, seconds);
+        let written = whole.disk.map(|disk| disk.written_bytes);
+        let series = measured.series.as_ref();
+        let slices = series.map_or(Vec::new(), |series| slices(series, &measured.samples));
+        let mut row = TrialRow {
+            name: label.name,
+            arm: label.arm,
+            work: label.work,
+            block: label.block,
+            engine: measured.engine.clone(),
+            server: measured.server.clone(),
+            setup: label.setup,
+            seconds,
+            bytes: measured.bytes,
+            records: measured.records,
+            requests: measured.requests,
+            requests_by_shard: measured.requests_by_shard.clone(),
+            placement: measured.placement.clone(),
+            accepted: Throughput::of(measured.bytes, measured.records, seconds),
+            drained: measured.drained.map(|window| {
+                Throughput::of(measured.bytes, measured.records, window.wall.as_secs_f64())
+            }),
+            drain_seconds: measured.drained.map(|window| window.wall.as_secs_f64() - seconds),
+            latency: measured.latencies.summary(),
+            ceiling: None,
+            cpu_s_per_gb: cpu_per_gb(&measured, &whole, idle),
+            shares,
+            bound: bound(label.work, &shares),
+            device_written: written,
+            device_read: whole.disk.map(|disk| disk.read_bytes),
+            device_flushes: whole.disk.map(|disk| disk.flushes),
+            write_amplification: written
+                .and_then(|written| amplification(written, &measured, &whole, idle)),
+            exposure: label.exposure,
+            file_extents: measured.extents,
+            served: measured.served,
+            calls: measured.calls,
+            sentinel_us: 0.0,
+            steal_percent: whole.cpu.map(|cpu| cpu.steal_percent()),
+            cpu_pressure: None,
+            io_pressure: None,
+            others_core: None,
+            stalls: None,
+            stopped: None,
+            flush_latency: measured
+                .flushes
+                .as_ref()
+                .filter(|_| measured.served.is_some_and(|served| served.flushes > 0))
+                .map(Latencies::summary),
+            sync_wait: measured.sync_wait.clone(),
+            open: measured.open.clone(),
+            exposed_bytes: measured.exposed_bytes,
+            caught_up_s: measured.caught_up_s,
+            restart: measured.restart,
+            by_rolls: series.and_then(|series| by_rolls(series, &slices)),
+            slices,
+            histogram: series.map(|_| measured.latencies.clone()),
+            flags: measured.flags.clone(),
+            invalid: Vec::new(),
+        };
+        row.label_memory(&measured);
+        row.invalid.extend(measured.invalid_reason);
+        if row.bytes == 0 && row.invalid.is_empty() {
+            row.invalid.push("nothing was transferred".to_string());
+        }
+        row
+    }
+
+    /// An invalid row for a trial that could not be measured at all.
+    pub fn left_out(label: RowLabel, reason: String) -> TrialRow {
+        let nothing = RawMetrics {
+            engine: "-".into(),
+            invalid_reason: Some(reason),
+            ..RawMetrics::default()
+        };
+        TrialRow {
+            bound: Bottleneck::Unknown,
+            ..TrialRow::new(label, nothing, &IdleBaseline::default())
+        }
+    }
+
+    pub fn is_valid(&self) -> bool {
+        self.invalid.is_empty()
+    }
+
+    /// Payload bytes per second until the last ack. Rows are compared by this.
+    pub fn rate(&self) -> f64 {
+        self.accepted.bytes_per_s
+    }
+
+    pub fn flag(&mut self, flag: impl Into<String>) {
+        let flag = flag.into();
+        if !self.flags.contains(&flag) {
+            self.flags.push(flag);
+        }
+    }
+
+    /// Flags a buffered trial as having measured memory, if less than half of its bytes had reached
+    /// the device by the last ack.
+    fn label_memory(&mut self, measured: &RawMetrics) {
+        if measured.drained.is_none() || measured.bytes == 0 {
+            return;
+        }
+        match measured.accepted.disk {
+            Some(disk) if disk.written_bytes * 2 < measured.bytes => self.flag("into memory"),
+            Some(_) => {}
+            None => self.flag("unknown how much reached a device"),
+        }
+    }
+
+    /// The latencies without those of records that a host stall delayed.
+    pub fn without_stalls(&self) -> Option<Latencies> {
+        let all = self.histogram.as_ref()?;
+        Some(self.stopped.as_ref().map_or_else(|| all.clone(), |stopped| all.without(stopped)))
+    }
+
+    /// True if the end of the trial was clearly slower than its best part.
+    pub fn is_slowing_down(&self) -> bool {
+        self.flags.iter().any(|flag| flag.starts_with("slowed down"))
+    }
+
+    /// Sets this row's share of `ceiling`, if both are valid and of the same block.
+    pub fn compare(&mut self, ceiling: &TrialRow) {
+        let usable = self.is_valid() && ceiling.is_valid() && ceiling.rate() > 0.0;
+        if !usable || ceiling.block != self.block {
+            return;
+        }
+        let percent = 100.0 * self.rate() / ceiling.rate();
+        if percent > 100.0 {
+            self.flag("above its ceiling, so the ceiling loop shows no limit here");
+        }
+        self.ceiling = Some(CeilingShare { name: ceiling.name.clone(), percent });
+    }
+}
+
+fn shares(measured: &RawMetrics, seconds: f64) -> Utilization {
+    let seconds = seconds.max(1e-9);
+    // The server's CPU time includes write-back after the last ack, but that part is small.
+    let Placement { shards, clients, .. } = measured.placement.clone().unwrap_or_default();
+    let busy = Some(measured.requests_by_shard.len()).filter(|shards| *shards > 0);
+    let time_of = |cpus: &[usize]| seconds * distinct(cpus.iter().copied()).max(1) as f64;
+    let server_time = time_of(&shards).min(busy.map_or(f64::MAX, |busy| busy as f64 * seconds));
+    Utilization {
+        server_core: measured.server_cpu.map(|cpu| cpu / server_time),
+        client_core: (measured.client_cpu > 0.0).then(|| measured.client_cpu / time_of(&clients)),
+        device_time: measured.accepted.disk.map(|disk| disk.busy_ms as f64 / 1e3 / seconds),
+    }
+}
+
+fn bound(work: DataPath, shares: &Utilization) -> Bottleneck {
+    let server = shares.server_core.unwrap_or(0.0);
+    let client = shares.client_core.unwrap_or(0.0);
+    let device = shares.device_time.unwrap_or(0.0);
+    let cores_full = server >= SATURATED || client >= SATURATED;
+    match work {
+        // Saturated cores come first, because background work can also keep a device busy. A file
+        // loop with an idle core can only be waiting for the device, whatever its counters say.
+        DataPath::File if server >= SATURATED => Bottleneck::MemoryCopy,
+        DataPath::File if shares.device_time.is_some() => Bottleneck::Device,
+        DataPath::Socket if cores_full => Bottleneck::Network,
+        DataPath::Served if client >= SATURATED && client > server => Bottleneck::ClientCpu,
+        DataPath::Served if server >= SATURATED => Bottleneck::ServerCpu,
+        _ if device >= SATURATED => Bottleneck::Device,
+        DataPath::Socket => Bottleneck::Window,
+        _ if shares.device_time.is_none() => Bottleneck::Unknown,
+        _ => Bottleneck::Window,
+    }
+}
+
+/// Omits values that rest on too few clock ticks.
+fn cpu_per_gb(measured: &RawMetrics, whole: &MachineUsage, idle: &IdleBaseline) -> CpuPerGb {
+    if measured.bytes == 0 {
+        return CpuPerGb::default();
+    }
+    let gb = measured.bytes as f64 / GB;
+    let machine = whole
+        .cpu
+        .zip(idle.busy)
+        .map(|(cpu, idle)| cpu.busy - measured.client_cpu - idle * whole.wall.as_secs_f64())
+        .filter(|own| *own >= TICKED_CPU_MIN)
+        .map(|own| own / gb);
+    CpuPerGb { server: measured.server_cpu.map(|cpu| cpu / gb), machine }
+}
+
+fn amplification(
+    written: u64,
+    measured: &RawMetrics,
+    whole: &MachineUsage,
+    idle: &IdleBaseline,
+) -> Option<f64> {
+    let own = written as f64 - idle.written * whole.wall.as_secs_f64();
+    (measured.bytes > 0).then(|| own.max(0.0) / measured.bytes as f64)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::machine::device::DiskCounters;
+    use crate::machine::meter::CpuTimes;
+    use std::time::Duration;
+
+    fn label(name: &str, arm: RowKind, block: u32) -> RowLabel {
+        let (name, setup) = (name.to_string(), String::new());
+        RowLabel { name, arm, work: DataPath::Served, block, setup, exposure: None }
+    }
+
+    fn measured(bytes: u64, seconds: f64) -> RawMetrics {
+        let wall = Duration::from_secs_f64(seconds);
+        let cpu = CpuTimes { busy: 1.5 * seconds, user: 0.5, idle: 0.5 * seconds, steal: 0.0 };
+        let disk = DiskCounters { written_bytes: bytes, ..DiskCounters::default() };
+        RawMetrics {
+            bytes,
+            records: bytes / 1000,
+            requests: bytes / 1000,
+            accepted: MachineUsage { wall, cpu: Some(cpu), disk: Some(disk) },
+            server_cpu: Some(0.5 * seconds),
+            client_cpu: 0.25 * seconds,
+            engine: "syscall".into(),
+            ..RawMetrics::default()
+        }
+    }
+
+    fn row(bytes: u64) -> TrialRow {
+        TrialRow::new(
+            label("x", RowKind::Server, 1),
+            measured(bytes, 2.0),
+            &IdleBaseline::default(),
+        )
+    }
+
+    #[test]
+    fn rates_cpu_and_amplification_of_known_numbers() {
+        let idle = IdleBaseline { busy: Some(0.25), written: 5e8 };
+        let row =
+            TrialRow::new(label("x", RowKind::Server, 1), measured(4_000_000_000, 2.0), &idle);
+        assert_eq!(row.accepted, Throughput { bytes_per_s: 2e9, records_per_s: 2e6 });
+        // Server: 1.0 s for 4 GB. Machine: 3.0 s busy - 0.5 s client - 0.5 s idle.
+        assert_eq!(row.cpu_s_per_gb, CpuPerGb { server: Some(0.25), machine: Some(0.5) });
+        assert_eq!(row.write_amplification, Some(0.75));
+        assert!(row.is_valid());
+        // Without an idle baseline there is nothing to subtract, so there is no value.
+        let blind = IdleBaseline { busy: None, ..idle };
+        let row =
+            TrialRow::new(label("x", RowKind::Server, 1), measured(4_000_000_000, 2.0), &blind);
+        assert_eq!(row.cpu_s_per_gb, CpuPerGb { server: Some(0.25), machine: None });
+    }
+
+    #[test]
+    fn cpu_time_of_the_machine_is_not_told_from_a_few_ticks() {
+        let short = measured(4_000_000_000, 0.1);
+        let per_gb =
+            cpu_per_gb(&short, &short.accepted, &IdleBaseline { busy: Some(0.0), written: 0.0 });
+        assert_eq!(per_gb, CpuPerGb { server: Some(0.0125), machine: None });
+    }
+
+    #[test]
+    fn ratio_is_taken_within_a_pass_between_valid_rows_only() {
+        let mut half = row(1_000_000);
+        let whole = TrialRow::new(
+            label("c", RowKind::Ceiling, 1),
+            measured(2_000_000, 2.0),
+            &IdleBaseline::default(),
+        );
+        half.compare(&whole);
+        assert_eq!(half.ceiling, Some(CeilingShare { name: "c".into(), percent: 50.0 }));
+
+        let mut other_pass = row(1_000_000);
+        let pass_2 = label("c", RowKind::Ceiling, 2);
+        other_pass.compare(&TrialRow::new(
+            pass_2,
+            measured(2_000_000, 2.0),
+            &IdleBaseline::default(),
+        ));
+        assert_eq!(other_pass.ceiling, None);
+
+        let mut against_invalid = row(1_000_000);
+        let bad = TrialRow { invalid: vec!["moved".into()], ..whole.clone() };
+        against_invalid.compare(&bad);
+        assert_eq!(against_invalid.ceiling, None);
+
+        let mut invalid = TrialRow { invalid: vec!["moved".into()], ..row(1_000_000) };
+        invalid.compare(&whole);
+        assert_eq!(invalid.ceiling, None);
+    }
+
+    #[test]
+    fn above_its_ceiling_is_flagged() {
+        let mut more = row(3_000_000);
+        more.compare(&row(2_000_000));
+        assert_eq!(more.ceiling.as_ref().unwrap().percent, 150.0);
+        assert!(more.flags[0].contains("above its ceiling"));
+    }
+
+    #[test]
+    fn less_than_half_on_the_device_is_memory() {
+        let with = |on_device: u64, drained: bool| {
+            let mut measured = measured(1_000_000, 2.0);
+            let disk = DiskCounters { written_bytes: on_device, ..DiskCounters::default() };
+            measured.accepted.disk = Some(disk);
+            measured.drained = drained.then_some(measured.accepted);
+            TrialRow::new(label("x", RowKind::Server, 1), measured, &IdleBaseline::default()).flags
+        };
+        assert_eq!(with(499_999, true), vec!["into memory"]);
+        assert!(with(500_000, true).is_empty());
+        assert!(with(0, false).is_empty());
+    }
+
+    #[test]
+    fn what_is_full_bounds_the_row() {
+        let of = |server: f64, client: f64, device: f64| Utilization {
+            server_core: Some(server),
+            client_core: Some(client),
+            device_time: Some(device),
+        };
+        assert_eq!(bound(DataPath::Served, &of(0.95, 0.5, 0.99)), Bottleneck::ServerCpu);
+        assert_eq!(bound(DataPath::Served, &of(0.9, 0.95, 0.0)), Bottleneck::ClientCpu);
+        assert_eq!(bound(DataPath::Served, &of(0.3, 0.3, 0.9)), Bottleneck::Device);
+        assert_eq!(bound(DataPath::Served, &of(0.3, 0.3, 0.3)), Bottleneck::Window);
+        assert_eq!(bound(DataPath::File, &of(0.99, 0.0, 0.1)), Bottleneck::MemoryCopy);
+        assert_eq!(bound(DataPath::File, &of(0.3, 0.0, 0.7)), Bottleneck::Device);
+        assert_eq!(bound(DataPath::Socket, &of(0.99, 0.9, 0.0)), Bottleneck::Network);
+        let blind = Utilization { device_time: None, ..of(0.3, 0.3, 0.0) };
+        assert_eq!(bound(DataPath::Served, &blind), Bottleneck::Unknown);
+    }
+
+    #[test]
+    fn a_row_left_out_keeps_its_reason_and_no_rate() {
+        let row = TrialRow::left_out(label("x", RowKind::Server, 1), "no server".into());
+        assert_eq!(row.invalid, vec!["no server"]);
+        assert_eq!(row.rate(), 0.0);
+    }
+}

@@ -1,0 +1,209 @@
+//! Writes and reads the result directory of a run (`--out`): its report, its page and every trial.
+//!
+//! Results are never overwritten, so the directory must be new or belong to an interrupted run.
+
+use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader, BufWriter, Write};
+use std::path::Path;
+use std::time::{Duration, SystemTime};
+
+use serde::Serialize;
+
+use super::summary::RunSummary;
+use super::{html, readme, verbose};
+use crate::harness::workload::Case;
+use crate::metrics::histogram::{LogInterval, write_log};
+use crate::metrics::row::TrialRow;
+use crate::report::RunReport;
+use crate::trials::Trial;
+use crate::trials::search::SEARCH_BLOCK;
+
+const ROWS: &str = "rows.jsonl";
+const ENV: &str = "env.json";
+pub const PAGE: &str = "report.html";
+
+#[derive(Serialize)]
+struct Document<'a, R> {
+    #[serde(flatten)]
+    summary: &'a RunSummary,
+    rows: Vec<&'a R>,
+}
+
+/// The summary and every trial as one JSON document.
+pub fn json(summary: &RunSummary, trials: &[Trial]) -> Result<String, String> {
+    let text = match summary.has_flat_rows {
+        true => {
+            let rows: Vec<&TrialRow> = trials.iter().map(|trial| &trial.row).collect();
+            serde_json::to_string_pretty(&Document { summary, rows })
+        }
+        false => serde_json::to_string_pretty(&Document { summary, rows: trials.iter().collect() }),
+    };
+    text.map(|text| text + "\n").map_err(|error| error.to_string())
+}
+
+/// Creates the directory. An existing one must be empty.
+pub fn create(dir: &Path) -> Result<(), String> {
+    if fs::read_dir(dir).is_ok_and(|mut inside| inside.next().is_none()) {
+        return Ok(());
+    }
+    let made = dir.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::create_dir(dir));
+    made.map_err(|error| match error.kind() {
+        io::ErrorKind::AlreadyExists => format!(
+            "--out {}: it exists already. Results are never overwritten: name a new directory",
+            dir.display()
+        ),
+        _ => format!("--out {}: {error}", dir.display()),
+    })
+}
+
+/// Creates the directory, or returns the trials of an interrupted run in it, so that this run
+/// resumes. Trials of other cases than `cases` are refused, unless both runs start with a search,
+/// which adds cases.
+pub fn create_or_resume(
+    dir: &Path,
+    cases: &[Case],
+    has_search: bool,
+) -> Result<Vec<Trial>, String> {
+    if !dir.join(ROWS).exists() || dir.join(ENV).exists() {
+        return create(dir).map(|()| Vec::new());
+    }
+    // The interrupted run may have left a partial last line.
+    let path = dir.join(ROWS);
+    let text = fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))?;
+    let whole = text.rfind('\n').map_or("", |end| &text[..=end]);
+    fs::write(&path, whole).map_err(|error| format!("{}: {error}", path.display()))?;
+    let trials = read_trials(dir)?;
+    let has_search =
+        has_search && trials.first().is_some_and(|trial| trial.row.block == SEARCH_BLOCK);
+    match trials.iter().find(|trial| !has_search && !cases.contains(&trial.case)) {
+        Some(other) => Err(format!(
+            "--out {}: the directory has rows of another experiment ('{}')",
+            dir.display(),
+            other.case.name
+        )),
+        None => {
+            note!("continues  after {} rows in {}", trials.len(), dir.display());
+            Ok(trials)
+        }
+    }
+}
+
+/// Appends a trial as soon as it is measured, so that an interruption loses nothing.
+pub fn append(dir: &Path, trial: &Trial) -> io::Result<()> {
+    let mut file = File::options().create(true).append(true).open(dir.join(ROWS))?;
+    file.write_all(&line(trial)?)
+}
+
+fn line<T: Serialize>(trial: &T) -> io::Result<Vec<u8>> {
+    let mut line = serde_json::to_vec(trial).map_err(io::Error::other)?;
+    line.push(b'\n');
+    Ok(line)
+}
+
+/// A line with the row's fields at the top level instead of under `row`, as `quick` and `ratios`
+/// have it.
+fn flat_line(trial: &Trial) -> io::Result<Vec<u8>> {
+    let mut all = serde_json::to_value(&trial.row).map_err(io::Error::other)?;
+    all["case"] = serde_json::to_value(&trial.case).map_err(io::Error::other)?;
+    line(&all)
+}
+
+/// Parses a nested or a flat line.
+fn parse_line(line: &str) -> serde_json::Result<Trial> {
+    let mut all: serde_json::Value = serde_json::from_str(line)?;
+    let case = serde_json::from_value(all["case"].take())?;
+    let row = if all["row"].is_object() { all["row"].take() } else { all };
+    Ok(Trial { case, row: serde_json::from_value(row)? })
+}
+
+/// True if the directory has its trials. A published result may omit them.
+pub fn has_trials(dir: &Path) -> bool {
+    dir.join(ROWS).exists()
+}
+
+pub fn read_trials(dir: &Path) -> Result<Vec<Trial>, String> {
+    let path = dir.join(ROWS);
+    let why = |what: String| format!("{}: {what}", path.display());
+    let lines = BufReader::new(File::open(&path).map_err(|error| why(error.to_string()))?).lines();
+    let parse = |(number, line): (usize, io::Result<String>)| {
+        let line = line.map_err(|error| why(error.to_string()))?;
+        parse_line(&line).map_err(|error| why(format!("line {}: {error}", number + 1)))
+    };
+    lines.enumerate().map(parse).collect()
+}
+
+pub fn read_summary(dir: &Path) -> Result<RunSummary, String> {
+    let path = dir.join(ENV);
+    let text = fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))?;
+    serde_json::from_str(&text).map_err(|error| format!("{}: {error}", path.display()))
+}
+
+/// Everything that a complete run writes to its directory.
+pub struct CompleteRun<'a> {
+    pub summary: &'a RunSummary,
+    pub report: &'a RunReport,
+    pub trials: &'a [Trial],
+}
+
+impl CompleteRun<'_> {
+    pub fn write(&self, dir: &Path) -> io::Result<()> {
+        let CompleteRun { summary, report, trials } = self;
+        let line = if summary.has_flat_rows { flat_line } else { line::<Trial> };
+        let lines: Vec<Vec<u8>> = trials.iter().map(line).collect::<io::Result<_>>()?;
+        fs::write(dir.join(ROWS), lines.concat())?;
+        write_histograms(trials, BufWriter::new(File::create(dir.join("latencies.hlog"))?))?;
+        write_page(summary, report, trials, &dir.join(PAGE))?;
+        fs::write(
+            dir.join("README.md"),
+            readme::render(summary, report, &html::svg_files(report)),
+        )?;
+        // This file comes last: if it exists, the run is complete.
+        let env = serde_json::to_string_pretty(summary).map_err(io::Error::other)?;
+        fs::write(dir.join(ENV), env + "\n")
+    }
+}
+
+/// Writes the page, and each chart as an SVG file beside it.
+pub fn write_page(
+    summary: &RunSummary,
+    report: &RunReport,
+    trials: &[Trial],
+    path: &Path,
+) -> io::Result<()> {
+    for html::SvgFile { name, svg, .. } in html::svg_files(report) {
+        fs::write(path.with_file_name(format!("{name}.svg")), svg)?;
+    }
+    let title = report.sentences.first().map_or(&summary.question, |sentence| &sentence.lead);
+    let machine: Vec<(String, String)> =
+        summary.env.facts.iter().map(|(name, value)| (name.clone(), value.clone())).collect();
+    let sheet = html::PageContent {
+        title,
+        report,
+        command: &summary.command,
+        machine: &machine,
+        warnings: &summary.env.warnings,
+        measurements: &verbose::measurements(trials),
+        day: &summary.day,
+    };
+    fs::write(path, html::page(&sheet))
+}
+
+/// Writes the latencies as an HdrHistogram log. Each trial is one interval, and the intervals
+/// follow one another without a gap.
+fn write_histograms(trials: &[Trial], mut out: impl Write) -> io::Result<()> {
+    let mut start = Duration::ZERO;
+    let mut intervals = Vec::new();
+    for Trial { row, .. } in trials {
+        let Some(latencies) = row.histogram.clone() else { continue };
+        let length = Duration::from_secs_f64(row.seconds);
+        let tag = row.name.replace([' ', ','], "_");
+        intervals.push(LogInterval {
+            tag: format!("{tag}#{}", row.block),
+            start,
+            length,
+            latencies,
+        });
+        start += length;
+    }
+    write_log(&mut out, SystemTime::now(), &intervals)
+}

@@ -1,0 +1,166 @@
+//! Renders a report for a terminal of 80 columns: the sentences, the table, and the next commands.
+
+use crate::report::{ReportTable, RunReport, Sentence, TableRow};
+use crate::text::{COLUMNS, push_wrapped};
+
+const GAP: usize = 2;
+
+pub fn render(report: &RunReport) -> String {
+    let mut out = String::new();
+    // Warnings come first, unless the report is that no entry meets the user's limits.
+    let entries = &report.table.entries;
+    let fails = |entry: &TableRow| entry.cells.iter().any(|cell| cell.fails);
+    let is_empty = |entry: &TableRow| entry.cells.iter().all(|cell| cell.text == "-");
+    let is_refusal =
+        entries.iter().any(fails) && entries.iter().all(|it| fails(it) || is_empty(it));
+    let (above, below) = report.sentences.split_at(report.sentences.len().min(is_refusal.into()));
+    above.iter().for_each(|sentence| push_wrapped(&mut out, &line(sentence), "  "));
+    if let Some(disturbed) = &report.disturbed {
+        push_wrapped(&mut out, disturbed, "");
+    }
+    for sentence in below {
+        push_wrapped(&mut out, &line(sentence), "  ");
+    }
+    if !report.table.entries.is_empty() {
+        out.push('\n');
+        out.push_str(&table(&report.table));
+    }
+    out.push('\n');
+    if !report.asked.is_empty() {
+        push_wrapped(&mut out, &report.asked, "  ");
+    }
+    for sentence in &report.next {
+        // A command stays on one line, however long, so that it can be copied.
+        let whole = line(sentence);
+        match whole.chars().count() <= COLUMNS {
+            true => out.push_str(&whole),
+            false => out.push_str(&format!("{}:\n  {}", sentence.lead, sentence.text)),
+        }
+        out.push('\n');
+    }
+    out
+}
+
+pub fn line(Sentence { lead, text }: &Sentence) -> String {
+    match (lead.is_empty(), text.is_empty()) {
+        (true, _) => text.clone(),
+        (_, true) => format!("{lead}."),
+        _ => format!("{lead}: {text}"),
+    }
+}
+
+/// Renders the table, and drops minor columns from the right until the remarks fit.
+fn table(whole: &ReportTable) -> String {
+    let mut table = whole.clone();
+    loop {
+        let text = lines(&table);
+        let fits = |line: &str| !line.starts_with("  ") && line.chars().count() <= width_max(whole);
+        let minor = table.columns.iter().rposition(|column| column.is_minor);
+        let Some(at) = minor.filter(|_| !text.lines().all(fits)) else { return text };
+        table.columns.remove(at);
+        let cells = table.entries.iter_mut().map(|entry| &mut entry.cells);
+        cells.filter(|cells| at < cells.len()).for_each(|cells| drop(cells.remove(at)));
+    }
+}
+
+/// A table of seven or more columns cannot fit into 80 characters, so it may take 100.
+fn width_max(table: &ReportTable) -> usize {
+    if table.columns.len() >= 7 { COLUMNS.max(100) } else { COLUMNS }
+}
+
+/// Names are aligned to the left and values to the right; remarks come last.
+fn lines(table: &ReportTable) -> String {
+    let titles = table.columns.iter().map(|column| column.title.as_str());
+    let head = TableRow { name: table.of.clone(), ..TableRow::default() };
+    let width = |text: &str| text.chars().count();
+    let names = table.entries.iter().chain([&head]).map(|entry| width(&entry.name)).max();
+    let names = names.unwrap_or(0);
+    let widths: Vec<usize> = titles
+        .clone()
+        .enumerate()
+        .map(|(at, title)| {
+            let cells = table.entries.iter().filter_map(|entry| entry.cells.get(at));
+            cells.map(|cell| width(&cell.text)).chain([width(title)]).max().unwrap_or(0)
+        })
+        .collect();
+    // Remarks that do not fit go to a line of their own.
+    let whole = names + widths.iter().map(|width| width + GAP).sum::<usize>();
+    let mut out = String::new();
+    let mut push = |name: &str, cells: &[&str], remark: &str| {
+        let mut line = format!("{name:<names$}");
+        for (cell, width) in cells.iter().zip(&widths) {
+            line.push_str(&format!("{:GAP$}{cell:>width$}", ""));
+        }
+        let fits = whole + GAP + width(remark) <= width_max(table);
+        if fits && !remark.is_empty() {
+            line.push_str(&format!("{:GAP$}{remark}", ""));
+        }
+        out.push_str(line.trim_end());
+        out.push('\n');
+        if !fits && !remark.is_empty() {
+            out.push_str(&format!("  {remark}\n"));
+        }
+    };
+    push(&head.name, &titles.collect::<Vec<_>>(), "");
+    for entry in &table.entries {
+        let cells: Vec<&str> = entry.cells.iter().map(|cell| cell.text.as_str()).collect();
+        let remark = match entry.is_best {
+            true => format!("<- {}", entry.remark),
+            false => entry.remark.clone(),
+        };
+        push(&entry.name, &cells, &remark);
+    }
+    out
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::report::{TableCell, TableColumn};
+
+    fn entry(name: &str, cells: [&str; 2], remark: &str, is_best: bool) -> TableRow {
+        let cells = cells.map(|text| TableCell { text: text.into(), fails: false }).to_vec();
+        TableRow { name: name.into(), cells, remark: remark.into(), is_best }
+    }
+
+    fn report() -> RunReport {
+        let column = |title: &str| TableColumn { title: title.into(), is_minor: false };
+        RunReport {
+            disturbed: Some("Other programs use 1.1 of your 2 cores: close them.".into()),
+            sentences: vec![
+                Sentence::new("Use 'group'", "it acks 20,000 records a second. ".repeat(5)),
+                Sentence::new("Sure", "5 times as fast."),
+            ],
+            table: ReportTable {
+                of: "policy".into(),
+                columns: vec![column("p99"), column("a power cut can take")],
+                entries: vec![
+                    entry("group", ["3.3 ms", "nothing"], "use this", true),
+                    entry("interval:10ms", ["1.5 ms", "10 ms of records"], "loses too much", false),
+                ],
+                ..ReportTable::default()
+            },
+            next: vec![Sentence::new("To use it", "ringlog serve --flush group")],
+            ..RunReport::default()
+        }
+    }
+
+    #[test]
+    fn the_answer_fits_a_terminal_and_its_disturbance_comes_first() {
+        let text = render(&report());
+        assert!(text.starts_with("Other programs"), "{text}");
+        assert!(text.lines().all(|line| line.chars().count() <= COLUMNS), "{text}");
+        assert!(
+            text.contains("group          3.3 ms               nothing  <- use this"),
+            "{text}"
+        );
+    }
+
+    #[test]
+    fn a_remark_that_does_not_fit_stands_below() {
+        let mut report = report();
+        report.table.entries[0].name = "a name as people give them to their builds".into();
+        let text = render(&report);
+        assert!(text.contains("\n  <- use this\n"), "{text}");
+    }
+}

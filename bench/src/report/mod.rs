@@ -1,0 +1,212 @@
+//! The model of a report: sentences, the table that supports them, and charts.
+//!
+//! Commands fill in these types, and `output` renders them for the terminal, as HTML and as JSON.
+//! Field and variant names are part of the JSON format.
+
+pub mod confidence;
+pub mod noise;
+pub mod ratio;
+
+use serde::{Deserialize, Serialize};
+
+/// The report of one run.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RunReport {
+    /// Warnings about noise, with advice. They are shown first.
+    pub disturbed: Option<String>,
+    /// The load and the limits: "Asked for: 20,000 records/s of 1 KB, ...".
+    pub asked: String,
+    /// Usually three: the verdict, further findings, and the confidence in the verdict.
+    pub sentences: Vec<Sentence>,
+    pub table: ReportTable,
+    /// Commands to run next: `lead` is the purpose, `text` the command.
+    pub next: Vec<Sentence>,
+    #[serde(rename = "pictures")]
+    pub charts: Vec<Chart>,
+    /// Paragraphs on the method, which the HTML page shows collapsed.
+    pub method: Vec<String>,
+}
+
+/// A sentence in two parts. `lead` sums it up ("Use 'group'"), and `text` gives the details
+/// ("20,000 records a second with a p99 of 5.3 ms"). Names of policies, builds and files stand in
+/// single quotes.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Sentence {
+    pub lead: String,
+    pub text: String,
+}
+
+impl Sentence {
+    pub fn new(lead: impl Into<String>, text: impl Into<String>) -> Sentence {
+        Sentence { lead: lead.into(), text: text.into() }
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct ReportTable {
+    /// The message of the table, as a headline on the page.
+    pub title: String,
+    /// Title of the first column, which has the names of the entries: "policy".
+    pub of: String,
+    pub columns: Vec<TableColumn>,
+    pub entries: Vec<TableRow>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct TableColumn {
+    /// The title, with the unit if there is one: "p99, ms".
+    pub title: String,
+    /// True if the column is dropped on a narrow screen.
+    pub is_minor: bool,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct TableRow {
+    pub name: String,
+    pub cells: Vec<TableCell>,
+    /// The reason why the entry is recommended, or why it is not: "use this", "too slow".
+    pub remark: String,
+    pub is_best: bool,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct TableCell {
+    pub text: String,
+    /// True if the value breaks a limit that the experiment sets, such as the longest p99.
+    pub fails: bool,
+}
+
+/// A chart. Its title states its single message.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "kebab-case")]
+pub enum Chart {
+    Curves(LineChart),
+    Bars(BarChart),
+    Squares(Heatmap),
+}
+
+/// A line chart. The y axis is always logarithmic.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct LineChart {
+    /// The stem of the chart's SVG file name: "latency".
+    pub name: String,
+    pub title: String,
+    pub note: String,
+    /// Alternative text for screen readers.
+    pub spoken: String,
+    /// Title of the y axis: "milliseconds until the ack".
+    pub up: String,
+    pub scale: AxisScale,
+    /// The highest y value that the user accepts.
+    pub limit: Option<LimitLine>,
+    /// The x value that the user asked about.
+    pub asked: Option<f64>,
+    /// The line of the recommended policy comes first.
+    pub lines: Vec<ChartLine>,
+}
+
+/// The scale of the x axis.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum AxisScale {
+    /// Logarithmic, for percentiles. x is 1 / (1 - quantile): 2 for p50, 100 for p99.
+    #[default]
+    Percentiles,
+    /// Logarithmic, for rates such as records per second.
+    Rates,
+    /// Logarithmic, for numbers of shards.
+    Shards,
+    /// Linear, in seconds from 0 on.
+    Seconds,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct LimitLine {
+    pub value: f64,
+    /// Label of the limit in the chart: "too slow: you asked for p99 within 10 ms".
+    pub name: String,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct ChartLine {
+    pub name: String,
+    pub points: Vec<(f64, f64)>,
+    /// True if a dot marks each point, because the value was measured there.
+    pub has_dots: bool,
+    /// The policy's peak throughput in records/s. A dotted line extends the curve to it.
+    pub stops_at: Option<f64>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct BarChart {
+    pub title: String,
+    pub note: String,
+    /// Title of the category axis, for screen readers: "policy".
+    pub of: String,
+    /// The meaning of a bar's length, for screen readers.
+    pub unit: String,
+    pub bars: Vec<Bar>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Bar {
+    pub name: String,
+    /// Length of the bar. With 0 there is no bar, only the text.
+    pub value: f64,
+    /// The value as text beside the bar: "220", "nothing", "16,000, no limit".
+    pub text: String,
+    pub is_best: bool,
+    /// True if the value has no upper limit. The bar then shows the highest value that was seen.
+    pub is_open: bool,
+    /// True for a limit with which the other bars are compared. It is drawn in outline.
+    pub is_bound: bool,
+}
+
+/// A heatmap. Each cell shows a value, and its colour compares that value with a baseline.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Heatmap {
+    pub title: String,
+    pub note: String,
+    /// Title of the row labels: "connections".
+    pub of: String,
+    pub grids: Vec<Grid>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Grid {
+    pub name: String,
+    pub columns: Vec<String>,
+    pub rows: Vec<GridRow>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct GridRow {
+    pub name: String,
+    /// One cell for each column; `None` leaves it empty.
+    pub squares: Vec<Option<HeatmapCell>>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct HeatmapCell {
+    pub text: String,
+    /// The comparison that the colour stands for: "1.12x".
+    pub beside: String,
+    /// A secondary value, which is dropped on a narrow screen.
+    pub more: String,
+    pub tone: Tone,
+    /// True if the cell is highlighted.
+    pub is_marked: bool,
+}
+
+/// The colour of a heatmap cell: how its value compares with the baseline.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Tone {
+    MuchBetter,
+    Better,
+    #[default]
+    Equal,
+    Worse,
+    MuchWorse,
+}

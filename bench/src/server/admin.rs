@@ -1,0 +1,324 @@
+//! The requests to a ringlog outside the load: topics, metadata and counters.
+
+use std::io::{self, Read, Write};
+use std::net::{SocketAddr, TcpStream};
+use std::time::{Duration, Instant};
+
+use ringlog::client::{Backoff, Client, Options};
+use ringlog::protocol::api::{Message, Request, encode_request};
+use ringlog::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta};
+use ringlog::protocol::stats::{StatsRequest, StatsResponse, flags};
+use ringlog::protocol::topics::{CreateRequest, CreateResponse, DeleteRequest, DeleteResponse};
+use ringlog::types::{Handle, ShardId};
+
+use crate::load::wire::{self, HEAD_LEN};
+use crate::machine::device::TestDevice;
+use crate::metrics::histogram::Latencies;
+use crate::metrics::row::{ServerCounters, SyscallCounts};
+use crate::metrics::slices::CounterSample;
+
+/// The request timeout. It is enough to create a thousand partitions.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The server's description of itself.
+#[derive(Clone, Debug)]
+pub struct ServerIdentity {
+    pub engine: String,
+    /// Its version and its write method.
+    pub server: String,
+    /// The address of each of its shards.
+    pub shards: Vec<SocketAddr>,
+}
+
+/// The offsets that a partition holds; `end` is exclusive.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct OffsetEnds {
+    pub start: i64,
+    pub end: i64,
+}
+
+/// Asks the server to describe itself, and checks that each shard's address leads to that shard.
+pub fn identify(addr: SocketAddr) -> io::Result<ServerIdentity> {
+    let client_name = "ringlog-bench".to_owned();
+    let options = Options { client_name, request_timeout: REQUEST_TIMEOUT, ..Options::default() };
+    let once = Backoff { attempts_max: 1, ..Backoff::default() };
+    let mut client = Client::connect(&addr.to_string(), options, once).map_err(io::Error::other)?;
+    let info = client.info().clone();
+    let shards = (0..=u16::MAX).take(info.shards.len()).map(|shard| {
+        parse_address(client.open(ShardId(shard)).map_err(io::Error::other)?.address())
+    });
+    let shards = shards.collect::<io::Result<_>>()?;
+    Ok(ServerIdentity { engine: info.engine, server: info.server, shards })
+}
+
+/// Creates a topic. Returns the handle and the shard of each of its partitions, in order.
+pub fn create_topic(
+    addr: SocketAddr,
+    name: &str,
+    partitions: u32,
+    configs: &[(&str, &str)],
+) -> io::Result<Vec<(Handle, usize)>> {
+    let request = CreateRequest { name, partitions, configs: configs.to_vec() };
+    let placed: Vec<(Handle, usize)> = call(addr, &request, |made: CreateResponse<'_>| {
+        made.partitions.iter().map(|placed| (placed.handle, placed.shard.0.into())).collect()
+    })?;
+    match placed.len() == partitions as usize {
+        true => Ok(placed),
+        false => Err(io::Error::other(format!("{} of {partitions} partitions", placed.len()))),
+    }
+}
+
+pub fn delete_topic(addr: SocketAddr, name: &str) -> io::Result<()> {
+    call(addr, &DeleteRequest { name }, |_: DeleteResponse| ())
+}
+
+/// Samples the counters that change during a trial. The device's are read on this machine.
+pub fn sample(addr: SocketAddr, device: &TestDevice) -> io::Result<CounterSample> {
+    call(
+        addr,
+        &StatsRequest { flags: flags::COUNTERS, partitions_max: None },
+        |stats: StatsResponse<'_>| {
+            let of =
+                |name| stats.counters.iter().find(|one| one.name == name).map_or(0, |c| c.value);
+            CounterSample {
+                at: Instant::now(),
+                flushes: of("flushes"),
+                segments_rolled: of("segments_rolled"),
+                unflushed_bytes: of("unflushed_bytes"),
+                device_written: device.counters().map_or(0, |disk| disk.written_bytes),
+            }
+        },
+    )
+}
+
+/// The server's cumulative counters and stage histograms at one moment.
+#[derive(Clone, Default)]
+pub struct CounterSnapshot {
+    records: u64,
+    writes: u64,
+    flushes: u64,
+    journal_commits: u64,
+    segments_rolled: u64,
+    calls: SyscallCounts,
+    write: Latencies,
+    flush: Latencies,
+}
+
+impl CounterSnapshot {
+    /// The difference to `earlier`, which was read `seconds` before, and the latencies of the
+    /// flushes since then.
+    pub fn since(&self, earlier: &CounterSnapshot, seconds: f64) -> (ServerCounters, Latencies) {
+        let writes = self.write.without(&earlier.write);
+        let served = ServerCounters {
+            records: self.records.saturating_sub(earlier.records),
+            writes: self.writes.saturating_sub(earlier.writes),
+            flushes: self.flushes.saturating_sub(earlier.flushes),
+            journal_commits: self.journal_commits.saturating_sub(earlier.journal_commits),
+            segments_rolled: self.segments_rolled.saturating_sub(earlier.segments_rolled),
+            writes_in_flight: writes.sum_s() / seconds.max(1e-9),
+        };
+        (served, self.flush.without(&earlier.flush))
+    }
+
+    /// The time that the appends since `earlier` waited for a sync. The server times appends, not
+    /// syncs. The wait for an `fdatasync` is in the stage `produce.flush`. A write with `RWF_DSYNC`
+    /// and a write-behind journal commit are in `produce.write`, so durable appends use the slower
+    /// of the two stages.
+    pub fn sync_wait_since(&self, earlier: &CounterSnapshot, is_durable: bool) -> Latencies {
+        let write = self.write.without(&earlier.write);
+        let flush = self.flush.without(&earlier.flush);
+        if is_durable && write.sum_s() > flush.sum_s() { write } else { flush }
+    }
+
+    pub fn calls_since(&self, earlier: &CounterSnapshot) -> SyscallCounts {
+        SyscallCounts {
+            enters: self.calls.enters.saturating_sub(earlier.calls.enters),
+            others: self.calls.others.saturating_sub(earlier.calls.others),
+            sleeps: self.calls.sleeps.saturating_sub(earlier.calls.sleeps),
+        }
+    }
+}
+
+/// Reads the server's counters, which start at 0 when it starts.
+pub fn counts(addr: SocketAddr) -> io::Result<CounterSnapshot> {
+    let request = StatsRequest { flags: flags::COUNTERS | flags::HISTOGRAMS, partitions_max: None };
+    call(addr, &request, |stats: StatsResponse<'_>| {
+        let of = |name| stats.counters.iter().find(|one| one.name == name).map_or(0, |c| c.value);
+        let stage = |name| {
+            let found = stats.histograms.iter().find(|one| one.name == name);
+            found.and_then(|one| Latencies::from_server(one.data)).unwrap_or_default()
+        };
+        CounterSnapshot {
+            records: of("records"),
+            writes: of("writes"),
+            flushes: of("flushes"),
+            journal_commits: of("journal_commits"),
+            segments_rolled: of("segments_rolled"),
+            calls: SyscallCounts {
+                enters: of("io_enters"),
+                others: of("io_calls"),
+                sleeps: of("sleeps"),
+            },
+            write: stage("produce.write"),
+            flush: stage("produce.flush"),
+        }
+    })
+}
+
+pub fn counter(addr: SocketAddr, name: &str) -> io::Result<u64> {
+    let request = StatsRequest { flags: flags::COUNTERS, partitions_max: None };
+    call(addr, &request, |stats: StatsResponse<'_>| {
+        stats.counters.iter().find(|one| one.name == name).map_or(0, |one| one.value)
+    })
+}
+
+/// The metadata of a topic's first partition. Only the shard that owns it knows its offsets.
+fn first_partition(shard: SocketAddr, topic: &str) -> io::Result<PartitionMeta> {
+    let request = MetadataRequest::Names(vec![topic]);
+    let found = call(shard, &request, |metadata: MetadataResponse<'_>| {
+        metadata.topics.first().and_then(|topic| topic.partitions.first().copied())
+    })?;
+    match found {
+        None => Err(io::Error::other(format!("topic {topic} is gone"))),
+        Some(meta) if meta.error != 0 => {
+            Err(io::Error::other(format!("topic {topic}: {}", wire::describe_error(meta.error))))
+        }
+        Some(meta) => Ok(meta),
+    }
+}
+
+/// The handle of a topic's first partition. It changes when the server restarts.
+pub fn handle(addr: SocketAddr, topic: &str) -> io::Result<Handle> {
+    first_partition(addr, topic).map(|meta| meta.handle)
+}
+
+/// The offsets in a topic's first partition. `shard` must be the one that owns it.
+pub fn ends(shard: SocketAddr, topic: &str) -> io::Result<OffsetEnds> {
+    match first_partition(shard, topic)? {
+        meta if meta.start < 0 => {
+            Err(io::Error::other(format!("topic {topic} moved to another shard")))
+        }
+        meta => Ok(OffsetEnds { start: meta.start, end: meta.high_watermark }),
+    }
+}
+
+/// Sends a request on a new connection. `take` picks from the answer what the caller needs.
+fn call<'a, R: Request<'a>, T>(
+    addr: SocketAddr,
+    request: &R,
+    take: impl for<'r> FnOnce(R::Response<'r>) -> T,
+) -> io::Result<T> {
+    let mut frame = Vec::new();
+    encode_request(request, 1, &mut frame).map_err(io::Error::other)?;
+    let mut stream = TcpStream::connect_timeout(&addr, REQUEST_TIMEOUT)?;
+    stream.set_read_timeout(Some(REQUEST_TIMEOUT))?;
+    stream.write_all(&frame)?;
+    let mut head = [0; HEAD_LEN];
+    stream.read_exact(&mut head)?;
+    let len = wire::response_len(&head)?.unwrap_or(HEAD_LEN);
+    let mut body = vec![0; len - HEAD_LEN];
+    stream.read_exact(&mut body)?;
+    Message::parse(&body).map(take).map_err(io::Error::other)
+}
+
+pub fn parse_address(text: &str) -> io::Result<SocketAddr> {
+    let word = text.split_whitespace().next().unwrap_or("");
+    crate::load::address::resolve(word)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use ringlog::protocol::api::{Api, encode_response};
+    use ringlog::protocol::metadata::TopicMeta;
+    use ringlog::protocol::topics::Placed;
+    use std::net::TcpListener;
+
+    const TOPIC: &str = "bench";
+
+    /// Answers one request with `response`, whatever it is. Returns the number of the API that was
+    /// called.
+    fn answer<'m, M: Message<'m>>(
+        api: Api,
+        response: &M,
+    ) -> (SocketAddr, std::thread::JoinHandle<u8>) {
+        let mut frame = Vec::new();
+        encode_response(api, 1, response, &mut frame).unwrap();
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let addr = listener.local_addr().unwrap();
+        let asked = std::thread::spawn(move || {
+            let (mut stream, _) = listener.accept().unwrap();
+            let mut head = [0; HEAD_LEN];
+            stream.read_exact(&mut head).unwrap();
+            let length = u32::from_be_bytes([head[0], head[1], head[2], head[3]]) as usize;
+            let mut body = vec![0; length + 4 - HEAD_LEN];
+            stream.read_exact(&mut body).unwrap();
+            stream.write_all(&frame).unwrap();
+            head[4]
+        });
+        (addr, asked)
+    }
+
+    #[test]
+    fn a_new_topic_gives_its_handles() {
+        let placed = |handle, shard| Placed { handle: Handle(handle), shard: ShardId(shard) };
+        let partitions = vec![placed(77, 0), placed(78, 3)];
+        let made = CreateResponse { id: [1; 16], partitions, notices: vec![] };
+        let (addr, asked) = answer(Api::CreateTopic, &made);
+        let placed = create_topic(addr, TOPIC, 2, &[]).unwrap();
+        assert_eq!(placed, [(Handle(77), 0), (Handle(78), 3)]);
+        assert_eq!(asked.join().unwrap(), Api::CreateTopic.to_wire());
+        let (addr, _) = answer(Api::CreateTopic, &made);
+        assert!(create_topic(addr, TOPIC, 3, &[]).unwrap_err().to_string().contains("2 of 3"));
+    }
+
+    #[test]
+    fn writes_in_flight_are_their_number_times_their_time() {
+        let writes = |count, us| {
+            let mut all = Latencies::default();
+            (0..count).for_each(|_| all.record(Duration::from_micros(us)));
+            all
+        };
+        let before = CounterSnapshot {
+            records: 10,
+            writes: 5,
+            write: writes(5, 900),
+            ..CounterSnapshot::default()
+        };
+        let mut write = writes(2000, 2000);
+        write.merge(&before.write);
+        let now =
+            CounterSnapshot { records: 4010, writes: 2005, write, ..CounterSnapshot::default() };
+        let (served, flushes) = now.since(&before, 1.0);
+        assert_eq!((served.writes, flushes.summary().n), (2000, 0));
+        assert!((served.writes_in_flight - 4.0).abs() < 0.01, "{served:?}");
+        assert_eq!(served.records_per_write(), Some(2.0));
+        assert_eq!(before.since(&before, 1.0).0.records_per_write(), None);
+    }
+
+    fn find(start: i64, high_watermark: i64, error: i16) -> io::Result<OffsetEnds> {
+        let (index, handle, shard) = (0, Handle(5), ShardId(0));
+        let meta = PartitionMeta { index, handle, shard, start, high_watermark, error };
+        let topic = TopicMeta { name: TOPIC, id: [1; 16], error: 0, partitions: vec![meta] };
+        let metadata = MetadataResponse { cluster_id: "c", server_id: 1, topics: vec![topic] };
+        let (addr, asked) = answer(Api::Metadata, &metadata);
+        let found = ends(addr, TOPIC);
+        assert_eq!(asked.join().unwrap(), Api::Metadata.to_wire());
+        found
+    }
+
+    #[test]
+    fn a_topic_gives_its_ends_or_says_what_is_wrong() {
+        assert_eq!(find(3, 90, 0).unwrap(), OffsetEnds { start: 3, end: 90 });
+        assert!(find(-1, -1, 0).unwrap_err().to_string().contains("another shard"));
+        assert!(find(0, 90, 56).unwrap_err().to_string().contains("storage"));
+    }
+
+    #[test]
+    fn an_address_is_the_word_behind_listening_on() {
+        assert_eq!(parse_address("127.0.0.1:7440").unwrap().port(), 7440);
+        assert_eq!(parse_address("127.0.0.1:7440 (shard 0)").unwrap().port(), 7440);
+        assert!(parse_address("nowhere").is_err());
+        assert!(parse_address("").is_err());
+    }
+}

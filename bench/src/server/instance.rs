@@ -1,0 +1,464 @@
+//! The server under test: a ringlog that the run starts, one that is already running, a Kafka
+//! cluster, or the baseline on tokio-uring. All have one interface for topics, offsets and
+//! counters.
+
+use std::cell::RefCell;
+use std::io;
+use std::net::{SocketAddr, TcpStream};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::{Duration, Instant};
+
+use ringlog::types::Handle;
+
+use super::admin::{self, CounterSnapshot, ServerIdentity};
+use super::process::{LaunchConfig, ServerProcess};
+use super::target::ServerSpec;
+use crate::load::address::resolve;
+use crate::load::batches::BatchSet;
+use crate::load::fetch::PartitionRef;
+use crate::load::frames::{ProduceEndpoint, ProduceFrames, by_address};
+use crate::load::kafka::{self, KafkaCluster};
+use crate::load::wire::ANY_HANDLE;
+use crate::machine::device::TestDevice;
+use crate::machine::listener;
+use crate::metrics::slices::CounterSample;
+use crate::sys;
+
+/// The file with a server's calibration of this machine. A copy saves the next server the
+/// calibration.
+const CALIBRATION_FILE: &str = "ringlog-measured.toml";
+const CALIBRATION_TIMEOUT: Duration = Duration::from_secs(20);
+/// A server that accepts no connection within this time has crashed.
+const ALIVE_WITHIN: Duration = Duration::from_secs(2);
+
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+enum ServerKind {
+    Ringlog,
+    Kafka,
+    /// The baseline on tokio-uring, which understands only ringlog's produce frames.
+    Loop,
+}
+
+/// A partition, and the address of its shard or leader.
+#[derive(Clone, Debug)]
+pub struct PartitionAddr {
+    pub addr: SocketAddr,
+    pub log: PartitionRef,
+    topic: String,
+}
+
+impl PartitionAddr {
+    /// Frames that append to this partition.
+    pub fn frames(&self, batches: &BatchSet) -> Arc<ProduceFrames> {
+        Arc::new(match &self.log {
+            PartitionRef::Ringlog(handle) => ProduceFrames::new(&[*handle], batches),
+            PartitionRef::Kafka { topic, partition } => {
+                kafka::frames(topic, &[*partition], batches)
+            }
+        })
+    }
+}
+
+/// A topic that was created for this run.
+pub struct BenchTopic {
+    /// One endpoint for each shard or broker with partitions of the topic. The first serves
+    /// partition 0.
+    pub endpoints: Vec<ProduceEndpoint>,
+    pub locations: Vec<PartitionAddr>,
+    /// The directory of its first partition, if this process can see it.
+    pub dir: Option<PathBuf>,
+}
+
+impl BenchTopic {
+    fn new(
+        locations: Vec<PartitionAddr>,
+        dir: Option<PathBuf>,
+        batches: &BatchSet,
+    ) -> io::Result<BenchTopic> {
+        let handle = |location: &PartitionAddr| match location.log {
+            PartitionRef::Ringlog(handle) => Some((location.addr, handle)),
+            PartitionRef::Kafka { .. } => None,
+        };
+        let endpoint = |(addr, handles): (SocketAddr, Vec<Handle>)| ProduceEndpoint {
+            addr,
+            frames: Arc::new(ProduceFrames::new(&handles, batches)),
+        };
+        let endpoints = match locations.first().map(|location| &location.log) {
+            Some(PartitionRef::Kafka { topic, .. }) => {
+                let leaders: Vec<_> = locations.iter().map(|location| location.addr).collect();
+                kafka::endpoints(topic, &leaders, batches)?
+            }
+            Some(PartitionRef::Ringlog(_)) => {
+                by_address(locations.iter().filter_map(handle)).into_iter().map(endpoint).collect()
+            }
+            None => return Err(io::Error::other("the server created a topic without partitions")),
+        };
+        Ok(BenchTopic { endpoints, locations, dir })
+    }
+
+    /// The name of the topic and an address of its server, where that is known.
+    pub fn name(&self) -> Option<(SocketAddr, &str)> {
+        self.locations.first().map(|location| (location.addr, location.topic.as_str()))
+    }
+
+    /// The same topic, with frames of other batches.
+    pub fn with(self, batches: &BatchSet) -> io::Result<BenchTopic> {
+        BenchTopic::new(self.locations, self.dir, batches)
+    }
+}
+
+/// Topic names to try per shard, until one starts on the first shard. After that any shard is
+/// accepted.
+const NAMES_TRIED: usize = 8;
+
+/// A running server under test.
+pub struct ServerUnderTest {
+    pub identity: ServerIdentity,
+    addr: SocketAddr,
+    kind: ServerKind,
+    pid: Option<u32>,
+    child: Option<ServerProcess>,
+    data_dir: Option<PathBuf>,
+    /// Topics created on a server that outlives the run. They are deleted at its end.
+    made: RefCell<Vec<String>>,
+}
+
+impl ServerUnderTest {
+    /// Starts the server, or finds the one that runs already. `data_dir` and `cpu` are only for a
+    /// server that is started.
+    pub fn start(
+        target: &ServerSpec,
+        data_dir: &Path,
+        cpu: Option<usize>,
+    ) -> io::Result<ServerUnderTest> {
+        let (kind, child) = match target {
+            ServerSpec { kafka: Some(_), .. } => (ServerKind::Kafka, None),
+            ServerSpec { server: Some(_), .. } => (ServerKind::Ringlog, None),
+            ServerSpec { tokio_uring: true, .. } => {
+                sys::ring_available().map_err(|error| {
+                    let why = format!("io_uring cannot be used here: {error}");
+                    io::Error::new(io::ErrorKind::Unsupported, why)
+                })?;
+                std::fs::create_dir_all(data_dir)?;
+                (ServerKind::Loop, Some(ServerProcess::start_loop(&data_dir.join("log"), cpu)?))
+            }
+            _ => {
+                let (flags, binary) = (target.server_flags(), target.binary.as_deref());
+                let setup = LaunchConfig { data_dir, flags: &flags, binary, cpu };
+                (ServerKind::Ringlog, Some(ServerProcess::start(&setup)?))
+            }
+        };
+        let addr = match (target.server.as_ref().or(target.kafka.as_ref()), &child) {
+            (Some(at), _) => resolve(at)?,
+            (None, Some(child)) => child.addr,
+            (None, None) => return Err(io::Error::other("no server was named or started")),
+        };
+        let named = |engine: &str| ServerIdentity {
+            engine: engine.to_string(),
+            server: String::new(),
+            shards: vec![addr],
+        };
+        let identity = match kind {
+            ServerKind::Ringlog => admin::identify(addr).map_err(|error| {
+                io::Error::new(error.kind(), format!("ringlog at {addr}: {error}"))
+            })?,
+            ServerKind::Kafka => named("kafka"),
+            ServerKind::Loop => named("tokio-uring"),
+        };
+        let pid = child.as_ref().map(ServerProcess::pid).or(target.pid);
+        let pid = match (pid, kind) {
+            (Some(pid), _) => Some(pid),
+            (None, ServerKind::Kafka) => only_process(&KafkaCluster { bootstrap: addr }.brokers()?),
+            (None, _) => listener::process_at(addr),
+        };
+        let data_dir = child.as_ref().map(|_| data_dir.to_path_buf());
+        let made = RefCell::default();
+        Ok(ServerUnderTest { identity, addr, kind, pid, child, data_dir, made })
+    }
+
+    pub fn topic(
+        &self,
+        target: &ServerSpec,
+        name: &str,
+        partitions: u32,
+        batches: &BatchSet,
+    ) -> io::Result<BenchTopic> {
+        self.topic_with(target, (name, partitions), batches, &[])
+    }
+
+    /// Like [`Self::topic`], with more settings.
+    pub fn topic_with(
+        &self,
+        target: &ServerSpec,
+        (name, partitions): (&str, u32),
+        batches: &BatchSet,
+        more: &[(&str, &str)],
+    ) -> io::Result<BenchTopic> {
+        let settings = target.topic_settings();
+        let own = settings.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+        let settings: Vec<(&str, &str)> = own.chain(more.iter().copied()).collect();
+        match self.kind {
+            ServerKind::Ringlog => self.ringlog_topic(name, partitions, &settings, batches),
+            ServerKind::Kafka => {
+                let name = unique(name);
+                // The name is recorded first, because creating the topic may fail halfway.
+                self.made.borrow_mut().push(name.clone());
+                let cluster = KafkaCluster { bootstrap: self.addr };
+                let leaders = cluster.create_topic(&name, partitions, &settings)?;
+                let location = |(addr, partition)| {
+                    let log = PartitionRef::Kafka { topic: name.clone(), partition };
+                    PartitionAddr { addr, log, topic: name.clone() }
+                };
+                BenchTopic::new(leaders.into_iter().zip(0..).map(location).collect(), None, batches)
+            }
+            ServerKind::Loop if partitions == 1 => {
+                let log = PartitionRef::Ringlog(ANY_HANDLE);
+                let location = PartitionAddr { addr: self.addr, log, topic: name.to_string() };
+                BenchTopic::new(vec![location], None, batches)
+            }
+            ServerKind::Loop => {
+                Err(io::Error::other("the tokio-uring server has only one partition"))
+            }
+        }
+    }
+
+    fn ringlog_topic(
+        &self,
+        name: &str,
+        partitions: u32,
+        settings: &[(&str, &str)],
+        batches: &BatchSet,
+    ) -> io::Result<BenchTopic> {
+        let (name, placed) = self.begin_on_first_shard(name, partitions, settings)?;
+        let shards = &self.identity.shards;
+        let shard = |at: usize| shards.get(at).copied().unwrap_or(self.addr);
+        let location = |(handle, at): &(_, usize)| {
+            let log = PartitionRef::Ringlog(*handle);
+            PartitionAddr { addr: shard(*at), log, topic: name.clone() }
+        };
+        let dir = self.data_dir.as_ref().map(|dir| dir.join(format!("{name}-0")));
+        BenchTopic::new(placed.iter().map(location).collect(), dir, batches)
+    }
+
+    /// A topic's name decides the shard of its first partition. Two servers get the same load only
+    /// if that shard is the same, so names are tried until one starts on the first shard.
+    fn begin_on_first_shard(
+        &self,
+        base: &str,
+        partitions: u32,
+        settings: &[(&str, &str)],
+    ) -> io::Result<(String, Vec<(Handle, usize)>)> {
+        let mut left = NAMES_TRIED * self.identity.shards.len();
+        loop {
+            let name = unique(base);
+            if self.child.is_none() {
+                self.made.borrow_mut().push(name.clone());
+            }
+            let placed = admin::create_topic(self.addr, &name, partitions, settings)?;
+            left = left.saturating_sub(1);
+            if left == 0 || placed.first().is_none_or(|(_, shard)| *shard == 0) {
+                return Ok((name, placed));
+            }
+            admin::delete_topic(self.addr, &name)?;
+            self.made.borrow_mut().retain(|other| *other != name);
+        }
+    }
+
+    /// The range of offsets that a partition holds now.
+    pub fn ends(&self, location: &PartitionAddr) -> io::Result<std::ops::Range<i64>> {
+        match &location.log {
+            PartitionRef::Kafka { topic, partition } => {
+                kafka::offsets(location.addr, topic, *partition)
+            }
+            PartitionRef::Ringlog(_) => {
+                admin::ends(location.addr, &location.topic).map(|ends| ends.start..ends.end)
+            }
+        }
+    }
+
+    /// Finds a partition that an earlier server created in the same data directory.
+    pub fn again(&self, location: &PartitionAddr) -> io::Result<PartitionAddr> {
+        let log = PartitionRef::Ringlog(admin::handle(self.addr, &location.topic)?);
+        Ok(PartitionAddr { addr: self.addr, log, topic: location.topic.clone() })
+    }
+
+    /// The server's process id, if it can be seen from here.
+    pub fn pid(&self) -> Option<u32> {
+        self.pid
+    }
+
+    /// True if the server runs on this machine, but its process cannot be seen because it belongs
+    /// to another user or runs in a container.
+    pub fn is_hidden(&self) -> bool {
+        self.pid.is_none() && self.is_local()
+    }
+
+    pub fn is_kafka(&self) -> bool {
+        self.kind == ServerKind::Kafka
+    }
+
+    /// True if the server runs on this machine.
+    pub fn is_local(&self) -> bool {
+        listener::is_local(self.addr.ip())
+    }
+
+    /// False if the server does not even accept a connection.
+    pub fn is_alive(&self) -> bool {
+        TcpStream::connect_timeout(&self.addr, ALIVE_WITHIN).is_ok()
+    }
+
+    /// CPU seconds of the whole process so far; `None` if the process cannot be seen.
+    pub fn cpu_seconds(&self) -> io::Result<Option<f64>> {
+        self.pid.map(|pid| sys::cpu_of(pid).map(|cpu| cpu.as_secs_f64())).transpose()
+    }
+
+    pub fn counts(&self) -> io::Result<Option<CounterSnapshot>> {
+        match self.kind {
+            ServerKind::Ringlog => admin::counts(self.addr).map(Some),
+            ServerKind::Kafka | ServerKind::Loop => Ok(None),
+        }
+    }
+
+    /// One of the server's counters; 0 if it has none of this name.
+    pub fn counter(&self, name: &str) -> io::Result<u64> {
+        match self.kind {
+            ServerKind::Ringlog => admin::counter(self.addr, name),
+            ServerKind::Kafka | ServerKind::Loop => Ok(0),
+        }
+    }
+
+    /// Returns a function that reads the server's counters, and may be called from any thread.
+    pub fn samples<'d>(
+        &self,
+        device: &'d TestDevice,
+    ) -> impl Fn() -> Option<CounterSample> + Sync + use<'d> {
+        let (addr, kind) = (self.addr, self.kind);
+        move || match kind {
+            ServerKind::Ringlog => admin::sample(addr, device).ok(),
+            ServerKind::Kafka | ServerKind::Loop => None,
+        }
+    }
+
+    /// True for a ringlog that this run has started. Only its files can be dropped from the page
+    /// cache.
+    pub fn is_child(&self) -> bool {
+        self.child.is_some() && self.kind == ServerKind::Ringlog
+    }
+
+    /// Stops a server that was started here, and deletes the topics created on any other.
+    pub fn end(mut self) -> io::Result<()> {
+        self.delete_topics()?;
+        match self.kind {
+            // The baseline has no orderly shutdown. It is killed when `self` is dropped.
+            ServerKind::Loop => Ok(()),
+            _ => self.child.take().map_or(Ok(()), ServerProcess::stop),
+        }
+    }
+
+    /// Tries to delete every topic, even after a failure. The error names all that remain.
+    fn delete_topics(&self) -> io::Result<()> {
+        let mut left = Vec::new();
+        for name in std::mem::take(&mut *self.made.borrow_mut()) {
+            let deleted = match self.kind {
+                ServerKind::Kafka => KafkaCluster { bootstrap: self.addr }.delete_topic(&name),
+                _ => admin::delete_topic(self.addr, &name),
+            };
+            // A topic that was never created need not be deleted.
+            let is_gone = |error: &io::Error| error.to_string().contains("no such topic");
+            if let Some(error) = deleted.err().filter(|error| !is_gone(error)) {
+                left.push(format!("{name} ({error})"));
+            }
+        }
+        match left.is_empty() {
+            true => Ok(()),
+            false => Err(io::Error::other(format!(
+                "topics left behind at {}: {}",
+                self.addr,
+                left.join(", ")
+            ))),
+        }
+    }
+
+    /// Kills a server that was started here with SIGKILL.
+    pub fn kill(mut self) {
+        self.child.take().into_iter().for_each(ServerProcess::kill);
+    }
+}
+
+impl Drop for ServerUnderTest {
+    /// Deletes the topics even if the run failed.
+    fn drop(&mut self) {
+        if let Err(error) = self.delete_topics() {
+            note!("ringlog-bench: {error}");
+        }
+    }
+}
+
+/// Copies an earlier server's calibration to the next one's data directory, so that it does not
+/// calibrate during a trial. The line `again`, which requests a repeat after a disturbed
+/// calibration, is omitted.
+pub fn copy_calibration(from: &Path, to: &Path) {
+    let Ok(text) = std::fs::read_to_string(from.join(CALIBRATION_FILE)) else { return };
+    let lines = text.lines().filter(|line| !line.starts_with("again = "));
+    let text: String = lines.flat_map(|line| [line, "\n"]).collect();
+    // If this fails, the next server calibrates by itself.
+    let _ =
+        std::fs::create_dir_all(to).and_then(|()| std::fs::write(to.join(CALIBRATION_FILE), text));
+}
+
+/// Waits for a new server's background calibration. If its file does not appear within
+/// [`CALIBRATION_TIMEOUT`], there was nothing to calibrate.
+pub fn await_calibration(dir: &Path) {
+    let deadline = Instant::now() + CALIBRATION_TIMEOUT;
+    while !dir.join(CALIBRATION_FILE).exists() && Instant::now() < deadline && !sys::stopped() {
+        std::thread::sleep(Duration::from_millis(20));
+    }
+}
+
+/// Makes a topic name that is unique across runs.
+fn unique(name: &str) -> String {
+    static COUNT: AtomicU32 = AtomicU32::new(0);
+    let clock = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
+    format!("{name}-{}-{}", clock.as_millis(), COUNT.fetch_add(1, Ordering::Relaxed))
+}
+
+/// The one process behind all brokers of a cluster. With several there is none, because the CPU
+/// time of one would pass for that of the cluster.
+fn only_process(brokers: &[SocketAddr]) -> Option<u32> {
+    let (first, others) = brokers.split_first()?;
+    let pid = listener::process_at(*first)?;
+    others.iter().all(|other| listener::process_at(*other) == Some(pid)).then_some(pid)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reused_topic_has_one_endpoint_for_each_shard_or_leader() {
+        let logs: [fn(u16) -> PartitionRef; 2] = [
+            |index| PartitionRef::Ringlog(Handle(index.into())),
+            |index| PartitionRef::Kafka { topic: "t".into(), partition: index.into() },
+        ];
+        for log in logs {
+            let addr = |index: u16| SocketAddr::from(([127, 0, 0, 1], 1 + index % 2));
+            let location =
+                |index| PartitionAddr { addr: addr(index), log: log(index), topic: "t".into() };
+            let batches = crate::load::batches::of_one_record(10);
+            let topic = BenchTopic::new((0..5).map(location).collect(), None, &batches).unwrap();
+            let endpoints = topic.with(&batches).unwrap().endpoints;
+            let endpoints: Vec<_> = endpoints
+                .iter()
+                .map(|endpoint| (endpoint.addr, endpoint.frames.partitions))
+                .collect();
+            assert_eq!(endpoints, [(addr(0), 3), (addr(1), 2)]);
+        }
+    }
+
+    #[test]
+    fn no_two_topics_share_a_name() {
+        assert_ne!(unique("a"), unique("a"));
+    }
+}

@@ -1,0 +1,94 @@
+//! The servers under test. A started server stays up for the whole run.
+
+mod admin;
+pub mod instance;
+pub mod process;
+pub mod target;
+
+use std::io;
+use std::path::PathBuf;
+use std::rc::Rc;
+
+use instance::{ServerUnderTest, await_calibration, copy_calibration};
+use target::{ServerSpec, flag_value};
+
+/// The servers of a run. Targets with the same server flags share one.
+pub struct Servers {
+    dir: PathBuf,
+    cpu: Option<usize>,
+    /// Flags for each ringlog that is started, unless the target sets them itself.
+    flags: Vec<(&'static str, &'static str)>,
+    running: Vec<(ServerSpec, Rc<ServerUnderTest>)>,
+    /// Number of servers started so far. Each has its own data directory.
+    started: usize,
+}
+
+impl Servers {
+    /// The servers keep their data below `dir`, and run on core `cpu`.
+    pub fn new(
+        dir: PathBuf,
+        cpu: Option<usize>,
+        flags: Vec<(&'static str, &'static str)>,
+    ) -> Servers {
+        Servers { dir, cpu, flags, running: Vec::new(), started: 0 }
+    }
+
+    /// The server for a target. It is started if it does not run yet.
+    pub fn of(&mut self, target: &ServerSpec) -> io::Result<Rc<ServerUnderTest>> {
+        let key = target.server();
+        if let Some((_, server)) = self.running.iter().find(|(other, _)| *other == key) {
+            return Ok(server.clone());
+        }
+        let folder = |number: usize| self.dir.join(format!("server-{number}"));
+        let data_dir = folder(self.started);
+        self.started += 1;
+        if target.is_managed() && !target.tokio_uring {
+            copy_calibration(&folder(0), &data_dir);
+        }
+        let target = self.complete(target);
+        let server = Rc::new(ServerUnderTest::start(&target, &data_dir, self.cpu)?);
+        let measures = flag_value(&target.flags, "--fetch-path").is_none_or(|path| path == "auto");
+        if target.is_managed() && !target.tokio_uring && measures {
+            await_calibration(&data_dir);
+        }
+        self.running.push((key, server.clone()));
+        Ok(server)
+    }
+
+    /// Forgets servers that have crashed, so that the next trial starts new ones. Returns true if
+    /// there were any.
+    pub fn forget_dead(&mut self) -> bool {
+        let before = self.running.len();
+        self.running.retain(|(target, server)| !target.is_managed() || server.is_alive());
+        self.running.len() < before
+    }
+
+    /// Adds the flags that all servers of the run get.
+    pub fn complete(&self, target: &ServerSpec) -> ServerSpec {
+        let mut target = target.clone();
+        let is_asked = target.is_managed() && !target.tokio_uring;
+        for (name, value) in self.flags.iter().filter(|_| is_asked) {
+            if flag_value(&target.flags, name).is_none() {
+                target.flags = format!("{} {name} {value}", target.flags);
+            }
+        }
+        target
+    }
+
+    /// The process ids of the servers on this machine; `None` if one of them cannot be seen.
+    pub fn pids(&self) -> Option<Vec<u32>> {
+        let all = self.running.iter().map(|(_, server)| server);
+        let is_hidden = all.clone().any(|server| server.is_hidden());
+        (!is_hidden).then(|| all.filter_map(|server| server.pid()).collect())
+    }
+
+    /// Stops the servers that are no longer referenced.
+    pub fn end(&mut self) -> io::Result<()> {
+        let mut outcome = Ok(());
+        for (_, server) in self.running.drain(..) {
+            let ended = Rc::try_unwrap(server).map_or(Ok(()), ServerUnderTest::end);
+            outcome = outcome.and(ended);
+        }
+        outcome
+    }
+}

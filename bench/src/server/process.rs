@@ -1,0 +1,253 @@
+//! Runs the server under test as a child process: this program again, or another build.
+
+use std::collections::VecDeque;
+use std::io::{self, BufRead, BufReader, Read};
+use std::net::SocketAddr;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::sync::mpsc::{Receiver, channel};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use ringlog::server::config::{BusyPollFlag, Flags};
+use ringlog::server::run;
+
+use super::admin::parse_address;
+use super::target::flag_value;
+use crate::sys;
+
+/// The server prints this, followed by HOST:PORT, once a shard accepts connections.
+const LISTENING: &str = "listening on ";
+const START_MAX: Duration = Duration::from_secs(15);
+const STOP_MAX: Duration = Duration::from_secs(15);
+/// Number of lines kept from the server's standard error, to explain an exit.
+const STDERR_LINES: usize = 8;
+/// Prefix of the environment variables that configure the server.
+const SETTINGS: &str = "RINGLOG_";
+
+/// Arguments of the child process that runs the server.
+#[derive(clap::Args)]
+pub struct ChildServerArgs {
+    #[command(flatten)]
+    flags: Flags,
+}
+
+/// Runs the server in the child process.
+pub fn serve(ChildServerArgs { mut flags }: ChildServerArgs) -> Result<(), String> {
+    sys::end_with_parent().map_err(|error| format!("prctl: {error}"))?;
+    pin(&mut flags).map_err(|error| format!("--cores {:?}: {error}", flags.cores))?;
+    run(flags).map_err(|error| error.to_string())
+}
+
+/// Confines all threads of the server to its shards' CPUs, so that none takes time from a load
+/// thread. Busy polling is decided first, because afterwards the server would think that its
+/// clients need the same cores.
+fn pin(flags: &mut Flags) -> io::Result<()> {
+    let cpus = flags.cores.iter().flat_map(|list| list.split(','));
+    let cpus: Vec<usize> = cpus.filter_map(|cpu| cpu.parse().ok()).collect();
+    flags.busy_poll = Some(flags.busy_poll.unwrap_or(BusyPollFlag::Auto).decided());
+    if cpus.is_empty() { Ok(()) } else { sys::confine_to(&cpus) }
+}
+
+pub struct LaunchConfig<'a> {
+    pub data_dir: &'a Path,
+    /// Flags for `ringlog serve`, as one would type them.
+    pub flags: &'a str,
+    /// Another build of `ringlog`; without it, this program runs the server that it contains.
+    pub binary: Option<&'a Path>,
+    /// The CPU of the only shard, unless the flags name others.
+    pub cpu: Option<usize>,
+}
+
+pub struct ServerProcess {
+    child: Child,
+    pub addr: SocketAddr,
+    stderr_tail: Arc<Mutex<VecDeque<String>>>,
+}
+
+impl ServerProcess {
+    pub fn start(setup: &LaunchConfig<'_>) -> io::Result<ServerProcess> {
+        std::fs::create_dir_all(setup.data_dir)?;
+        let flags = setup.flags.split_whitespace();
+        let mut command = match setup.binary {
+            Some(binary) => {
+                let mut command = Command::new(binary);
+                command.arg("serve");
+                command
+            }
+            None => own_command("__serve", None)?,
+        };
+        if flag_value(setup.flags, "--cores").is_none() {
+            command.args(["--shards", "1"]).args(setup.cpu.map(|cpu| format!("--cores={cpu}")));
+        }
+        command.args(["--listen", "127.0.0.1:0"]).args(flags);
+        command.arg("--data-dir").arg(setup.data_dir);
+        ServerProcess::spawn(command).map_err(|error| match setup.binary {
+            Some(binary) => io::Error::new(error.kind(), format!("{}: {error}", binary.display())),
+            None => error,
+        })
+    }
+
+    /// Starts the baseline server on tokio-uring, which appends to `file`.
+    pub fn start_loop(file: &Path, cpu: Option<usize>) -> io::Result<ServerProcess> {
+        let mut command = own_command("__loop", cpu)?;
+        command.arg(file);
+        ServerProcess::spawn(command)
+    }
+
+    fn spawn(mut command: Command) -> io::Result<ServerProcess> {
+        // The run alone decides how its server is configured, not the user's environment.
+        for (name, _) in std::env::vars_os() {
+            if name.to_string_lossy().starts_with(SETTINGS) {
+                command.env_remove(name);
+            }
+        }
+        sys::end_with_this(&mut command);
+        let mut child =
+            command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
+        let lines = read_lines(child.stdout.take());
+        let stderr_tail = tail_stderr(child.stderr.take());
+        let nowhere = SocketAddr::from(([127, 0, 0, 1], 0));
+        let mut server = ServerProcess { child, addr: nowhere, stderr_tail };
+        server.addr = server.wait_until_listening(&lines)?;
+        Ok(server)
+    }
+
+    fn wait_until_listening(&mut self, lines: &Receiver<String>) -> io::Result<SocketAddr> {
+        let deadline = Instant::now() + START_MAX;
+        loop {
+            match lines.recv_timeout(Duration::from_millis(20)) {
+                Ok(line) => {
+                    if let Some(at) = line.split_once(LISTENING).map(|(_, at)| at) {
+                        return parse_address(at);
+                    }
+                }
+                Err(_) if self.child.try_wait()?.is_some() => {
+                    return Err(io::Error::other(format!(
+                        "the server ended: {}",
+                        self.stderr_text()
+                    )));
+                }
+                Err(_) if Instant::now() >= deadline || sys::stopped() => {
+                    let stderr_text = self.stderr_text();
+                    return Err(io::Error::other(format!(
+                        "the server does not listen: {stderr_text}"
+                    )));
+                }
+                Err(_) => std::thread::sleep(Duration::from_millis(5)),
+            }
+        }
+    }
+
+    fn stderr_text(&self) -> String {
+        // The server's last line may still be in the pipe.
+        std::thread::sleep(Duration::from_millis(20));
+        let lines = self.stderr_tail.lock().map(|lines| lines.iter().cloned().collect::<Vec<_>>());
+        lines
+            .ok()
+            .filter(|lines| !lines.is_empty())
+            .map_or("it printed nothing".into(), |all| all.join("; "))
+    }
+
+    pub fn pid(&self) -> u32 {
+        self.child.id()
+    }
+
+    /// Ends the server with SIGKILL, as if it had crashed.
+    pub fn kill(self) {
+        drop(self);
+    }
+
+    /// Asks the server to stop (SIGTERM), and waits until it has.
+    pub fn stop(mut self) -> io::Result<()> {
+        sys::terminate(&self.child)?;
+        let deadline = Instant::now() + STOP_MAX;
+        while Instant::now() < deadline {
+            if let Some(status) = self.child.try_wait()? {
+                return match status.success() {
+                    true => Ok(()),
+                    false => Err(io::Error::other(format!("{status}: {}", self.stderr_text()))),
+                };
+            }
+            std::thread::sleep(Duration::from_millis(5));
+        }
+        Err(io::Error::other("the server did not stop")) // dropping kills it
+    }
+}
+
+impl Drop for ServerProcess {
+    fn drop(&mut self) {
+        // An error means that the server has already ended.
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
+
+/// A command that runs this program with a hidden subcommand.
+fn own_command(role: &str, cpu: Option<usize>) -> io::Result<Command> {
+    let mut command = Command::new(std::env::current_exe()?);
+    command.arg(role).args(cpu.map(|cpu| format!("--cpu={cpu}")));
+    Ok(command)
+}
+
+/// Forwards lines to a channel. It reads to the end, because a full pipe would block the server.
+fn read_lines(from: Option<impl Read + Send + 'static>) -> Receiver<String> {
+    let (sender, lines) = channel();
+    if let Some(from) = from {
+        std::thread::spawn(move || {
+            for line in BufReader::new(from).lines().map_while(Result::ok) {
+                let _ = sender.send(line); // nobody listens once the server has started
+            }
+        });
+    }
+    lines
+}
+
+fn tail_stderr(from: Option<impl Read + Send + 'static>) -> Arc<Mutex<VecDeque<String>>> {
+    let lines = Arc::new(Mutex::new(VecDeque::new()));
+    let kept = Arc::clone(&lines);
+    if let Some(from) = from {
+        std::thread::spawn(move || {
+            for line in BufReader::new(from).lines().map_while(Result::ok) {
+                let Ok(mut lines) = kept.lock() else { return };
+                if lines.len() == STDERR_LINES {
+                    lines.pop_front();
+                }
+                lines.push_back(line);
+            }
+        });
+    }
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_measured_server_polls_as_one_that_a_user_starts() {
+        let decided = |flags: &Flags| flags.busy_poll.unwrap_or(BusyPollFlag::Auto).decided();
+        for busy_poll in [None, Some(BusyPollFlag::Off)] {
+            let mut flags = Flags { busy_poll, ..Flags::default() };
+            let unpinned = decided(&flags);
+            let pinned = std::thread::spawn(move || {
+                flags.cores = Some(sys::allowed_cpus().unwrap()[0].to_string());
+                pin(&mut flags).unwrap();
+                decided(&flags)
+            });
+            assert_eq!(pinned.join().unwrap(), unpinned);
+        }
+    }
+
+    #[test]
+    fn last_words_are_the_last_ones() {
+        let text: String = (0..20).map(|n| format!("line {n}\n")).collect();
+        let lines = tail_stderr(Some(io::Cursor::new(text.into_bytes())));
+        let deadline = Instant::now() + Duration::from_secs(5);
+        while lines.lock().unwrap().back().is_none_or(|last| last != "line 19") {
+            assert!(Instant::now() < deadline);
+            std::thread::yield_now();
+        }
+        assert_eq!(lines.lock().unwrap().len(), STDERR_LINES);
+    }
+}

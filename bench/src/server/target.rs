@@ -1,0 +1,177 @@
+//! The flags that select and configure a server under test, and the loss that they allow.
+
+use std::path::PathBuf;
+
+use clap::{Args, ValueEnum};
+use serde::{Deserialize, Serialize};
+
+// No doc comment: clap would show it as the help text of every command that takes these flags.
+#[derive(Args, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct ServerSpec {
+    /// Flags for the ringlog server that is started, as for `ringlog serve`
+    #[arg(long, value_name = "FLAGS", default_value = "", allow_hyphen_values = true)]
+    pub flags: String,
+    /// Measure a ringlog server that is already running, here or on another machine
+    #[arg(long, value_name = "HOST:PORT", conflicts_with_all = ["flags", "kafka"])]
+    pub server: Option<String>,
+    /// Measure a Kafka broker that is already running
+    #[arg(long, value_name = "HOST:PORT", conflicts_with = "flags")]
+    pub kafka: Option<String>,
+    /// Measure a simple server on tokio-uring: write, group commit, ack
+    #[arg(long, conflicts_with_all = ["flags", "server", "kafka"])]
+    #[serde(default)]
+    pub tokio_uring: bool,
+    /// Start this build of `ringlog` instead of the server that comes with the benchmark
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["server", "kafka", "tokio_uring"])]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub binary: Option<PathBuf>,
+    /// Settings for the topic that the benchmark creates, such as "flush.policy=group"
+    #[arg(long, value_name = "NAME=VALUE", value_delimiter = ',', value_parser = parse_setting)]
+    #[serde(default)]
+    pub topic_config: Vec<String>,
+    /// ID of the process whose CPU time counts as the server's [default: the one on this machine
+    /// that listens at the server's address]
+    #[arg(long, env = "RINGLOG_BENCH_PID", hide_env_values = true)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pid: Option<u32>,
+}
+
+fn parse_setting(text: &str) -> Result<String, String> {
+    match text.split_once('=') {
+        Some((name, _)) if !name.is_empty() => Ok(text.to_string()),
+        _ => Err(format!("'{text}' does not have the form NAME=VALUE")),
+    }
+}
+
+/// The value of flag `name` in server flags, written as `--name value` or `--name=value`.
+pub fn flag_value<'a>(flags: &'a str, name: &str) -> Option<&'a str> {
+    let words: Vec<&str> = flags.split_whitespace().collect();
+    words.iter().enumerate().find_map(|(at, word)| match word.strip_prefix(name)? {
+        "" => words.get(at + 1).copied(),
+        rest => rest.strip_prefix('='),
+    })
+}
+
+impl ServerSpec {
+    /// True if the run starts the server, false if it runs already.
+    pub fn is_managed(&self) -> bool {
+        self.server.is_none() && self.kafka.is_none()
+    }
+
+    /// True if the server appends with `O_DIRECT`.
+    pub fn is_direct(&self) -> bool {
+        flag_value(&self.flags, "--io") == Some("direct")
+    }
+
+    /// Describes the server in a few words.
+    pub fn describe(&self) -> String {
+        let settings = self.topic_config.join(" ");
+        match (&self.server, &self.kafka, &self.binary) {
+            _ if self.tokio_uring => "tokio-uring: write, fdatasync for all that wait".to_string(),
+            (Some(at), ..) => format!("ringlog at {at} {settings}").trim_end().to_string(),
+            (_, Some(at), _) => format!("Kafka at {at}, acks=all, linger 0 {settings}"),
+            (.., Some(binary)) => format!("{} {}", binary.display(), self.flags),
+            _ => self.flags.clone(),
+        }
+    }
+
+    /// The server's flags without the flush policy. That is set for each topic instead, so that
+    /// policies can be compared on one running server.
+    pub(super) fn server_flags(&self) -> String {
+        let mut words = self.flags.split_whitespace();
+        let mut kept = Vec::new();
+        while let Some(word) = words.next() {
+            match word.strip_prefix("--flush") {
+                Some("") => drop(words.next()),
+                Some(rest) if rest.starts_with('=') => {}
+                _ => kept.push(word),
+            }
+        }
+        kept.join(" ")
+    }
+
+    /// The settings that concern the whole server. Targets that agree in them share a server.
+    pub fn server(&self) -> ServerSpec {
+        ServerSpec { flags: self.server_flags(), topic_config: Vec::new(), ..self.clone() }
+    }
+
+    /// Settings of each topic that is created for this target.
+    pub(super) fn topic_settings(&self) -> Vec<(String, String)> {
+        let policy = flag_value(&self.flags, "--flush");
+        let policy = policy.map(|policy| ("flush.policy".to_string(), policy.to_string()));
+        let given = self.topic_config.iter().filter_map(|one| one.split_once('='));
+        policy.into_iter().chain(given.map(|(name, value)| (name.into(), value.into()))).collect()
+    }
+
+    pub fn loss(&self) -> Loss {
+        let setting = |name: &str| {
+            self.topic_config.iter().filter_map(|one| one.split_once('=')).find(|one| one.0 == name)
+        };
+        match (&self.kafka, setting("flush.messages"), setting("flush.policy")) {
+            (Some(_), Some((_, "1")), _) => Loss::None,
+            (Some(_), ..) => Loss::Unbounded,
+            (None, _, Some((_, policy))) => Loss::of_policy(policy),
+            (None, ..) => flag_value(&self.flags, "--flush").map_or(Loss::None, Loss::of_policy),
+        }
+    }
+}
+
+/// The acked records that a power cut may lose, ordered from the safest value.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ValueEnum)]
+#[serde(rename_all = "lowercase")]
+pub enum Loss {
+    /// No acked record
+    None,
+    /// At most as much as the flush policy names
+    Bounded,
+    /// Everything that the kernel had not written back yet
+    Unbounded,
+}
+
+impl Loss {
+    /// The loss under a flush policy, which is written as for `--flush` and `flush.policy`.
+    pub fn of_policy(policy: &str) -> Loss {
+        match policy.split(':').next().unwrap_or_default() {
+            "os" => Loss::Unbounded,
+            "interval" | "bytes" | "records" => Loss::Bounded,
+            _ => Loss::None,
+        }
+    }
+
+    /// Describes the most that a power cut can lose under a policy.
+    pub fn most_of(policy: &str) -> String {
+        match (Loss::of_policy(policy), policy.split_once(':')) {
+            (Loss::None, _) => "nothing".to_string(),
+            (Loss::Bounded, Some(("interval", time))) => format!("the last {time}"),
+            (Loss::Bounded, Some(("records", count))) => format!("{count} records"),
+            (Loss::Bounded, Some((_, size))) => format!("the last {size}"),
+            (Loss::Bounded, None) => "a bounded part".to_string(),
+            (Loss::Unbounded, _) => "no limit".to_string(),
+        }
+    }
+
+    pub fn words(self) -> &'static str {
+        match self {
+            Loss::None => "a power cut takes nothing",
+            Loss::Bounded => "a power cut takes a bounded part",
+            Loss::Unbounded => "a power cut takes what was not written back",
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_flush_policy_is_the_topics_and_the_rest_the_servers() {
+        let target = |flags: &str| ServerSpec { flags: flags.into(), ..ServerSpec::default() };
+        let one = target("--io direct --flush group:50us --flush-method auto");
+        assert_eq!(one.server_flags(), "--io direct --flush-method auto");
+        assert_eq!(one.topic_settings(), [("flush.policy".to_string(), "group:50us".to_string())]);
+        assert_eq!(target("--flush=os").server_flags(), "");
+        assert_eq!(target("--io direct").topic_settings(), []);
+        assert!(one.is_direct() && !target("--io=buffered").is_direct());
+    }
+}

@@ -1,0 +1,81 @@
+//! Interleaved trials: the cases run in many short trials instead of few long ones, in random order
+//! within each block, until all tests are decided or the time is used up.
+
+pub mod metric;
+pub mod scheduler;
+pub mod search;
+pub mod trial_set;
+
+use serde::{Deserialize, Serialize};
+
+use crate::harness::workload::Case;
+use crate::metrics::row::TrialRow;
+use metric::Metric;
+
+/// The fraction of the due records that may be unacked at the end of a trial. More means that the
+/// queue grows.
+const BEHIND_SHARE_MAX: f64 = 0.02;
+/// With slow acks, the records due within this multiple of the p50 may be unacked. A server that
+/// keeps up has about one p50 of records in flight; with a growing queue it has two by the end.
+const BEHIND_P50_MAX: f64 = 1.5;
+/// The cap on that allowance, as a fraction of the due records. A latency that would excuse more is
+/// itself a sign of overload.
+const OVERLOAD_SHARE: f64 = 0.2;
+
+/// A case and the metrics of one of its trials.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Trial {
+    pub case: Case,
+    pub row: TrialRow,
+}
+
+impl Trial {
+    /// True if the server kept up with the offered rate.
+    pub fn kept_up(&self) -> bool {
+        let Some(open) = &self.row.open else { return true };
+        let p50_s = Metric::P50.of(&self.row).unwrap_or_default() / 1e6;
+        let slow = (p50_s * BEHIND_P50_MAX).min(self.row.seconds * OVERLOAD_SHARE);
+        let seconds = (self.row.seconds * BEHIND_SHARE_MAX).max(slow);
+        (open.behind as f64) < open.offered * seconds
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::harness::workload::Workload;
+    use crate::machine::meter::{IdleBaseline, MachineUsage};
+    use crate::metrics::histogram::{Latencies, LatencySummary};
+    use crate::metrics::row::{DataPath, OpenLoopMetrics, RawMetrics, RowKind, RowLabel};
+
+    /// A trial of a second at 10,000 records per second, all with this latency.
+    fn trial(latency_ms: u64, behind: u64) -> Trial {
+        let mut latencies = Latencies::default();
+        (0..10_000).for_each(|_| latencies.record(Duration::from_millis(latency_ms)));
+        let accepted = MachineUsage { wall: Duration::from_secs(1), ..MachineUsage::default() };
+        let (lag, warm_up) = (LatencySummary::default(), LatencySummary::default());
+        let open = Some(OpenLoopMetrics { offered: 10_000.0, behind, lag, warm_up });
+        let measured = RawMetrics { latencies, accepted, open, ..RawMetrics::default() };
+        let label = RowLabel {
+            name: "a".into(),
+            arm: RowKind::Server,
+            work: DataPath::Served,
+            block: 1,
+            setup: String::new(),
+            exposure: None,
+        };
+        let workload = Workload::parse(["produce".to_string()]).expect("a task");
+        let case = Case { name: "a".into(), against: None, workload };
+        Trial { case, row: TrialRow::new(label, measured, &IdleBaseline::default()) }
+    }
+
+    #[test]
+    fn slow_acks_at_a_steady_rate_keep_up_and_a_growing_queue_does_not() {
+        assert!(trial(50, 500).kept_up(), "these 500 records are on their way as at any moment");
+        assert!(!trial(50, 1000).kept_up());
+        assert!(!trial(900, 7000).kept_up(), "a third was taken, and all of it late");
+        assert!(trial(1, 150).kept_up() && !trial(1, 250).kept_up());
+    }
+}

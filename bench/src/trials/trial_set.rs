@@ -1,0 +1,99 @@
+//! Aggregates the trials of each case: pooled latencies, medians, and comparisons.
+//!
+//! A few host stalls can decide a p99, and they hit the cases at random. So latencies exclude the
+//! records that a stall delayed, and the report states how many stalls there were.
+
+use std::borrow::Borrow;
+
+use super::Trial;
+use super::metric::Metric;
+use crate::harness::workload::Case;
+use crate::metrics::histogram::Latencies;
+use crate::metrics::row::TrialRow;
+use crate::stats::median;
+use crate::stats::ratio::{BlockComparison, compare};
+use crate::stats::tail::{LimitCheck, compare_p99, within};
+
+#[derive(Copy, Clone)]
+pub struct TrialSet<'t>(pub &'t [Trial]);
+
+impl<'t> TrialSet<'t> {
+    /// The valid trials of a case, oldest first.
+    pub fn valid(self, case: &Case) -> Vec<&'t Trial> {
+        self.0.iter().filter(|trial| trial.case == *case && trial.row.is_valid()).collect()
+    }
+
+    pub fn median(self, case: &Case, metric: impl Fn(&TrialRow) -> Option<f64>) -> Option<f64> {
+        let trials = self.valid(case);
+        median(&mut trials.iter().filter_map(|trial| metric(&trial.row)).collect::<Vec<_>>())
+    }
+
+    /// The pooled latencies of all trials, without host stalls. Percentiles are never averaged.
+    pub fn latencies(self, case: &Case) -> Latencies {
+        merged(self.valid(case).iter().filter_map(|trial| trial.row.without_stalls()))
+    }
+
+    /// The pooled latencies, including host stalls.
+    pub fn latencies_with_stalls(self, case: &Case) -> Latencies {
+        merged(self.valid(case).iter().filter_map(|trial| trial.row.histogram.as_ref()))
+    }
+
+    /// True if the server kept up with the requested rate in most trials.
+    pub fn kept_up(self, case: &Case) -> bool {
+        let trials = self.valid(case);
+        trials.iter().filter(|trial| trial.kept_up()).count() * 2 > trials.len()
+    }
+
+    /// The rows of both cases, from each block in which both were measured.
+    fn blocks(self, case: &Case, against: &Case) -> Vec<(&'t TrialRow, &'t TrialRow)> {
+        let others = self.valid(against);
+        let partner = |trial: &&'t Trial| {
+            let other = others.iter().find(|other| other.row.block == trial.row.block)?;
+            Some((&trial.row, &other.row))
+        };
+        self.valid(case).iter().filter_map(partner).collect()
+    }
+
+    /// Compares `case` with `against` block by block. [`compare`] explains `comparisons`, `is_last` and
+    /// `None`.
+    pub fn compare(
+        self,
+        (case, against): (&Case, &Case),
+        metric: Metric,
+        comparisons: usize,
+        is_last: bool,
+    ) -> Option<BlockComparison> {
+        if metric == Metric::P99 {
+            if !is_last {
+                return None;
+            }
+            let blocks = self.blocks(case, against);
+            let tail = |row: &TrialRow| row.without_stalls().as_ref().map(Latencies::tail);
+            let tails = blocks.iter().filter_map(|(one, other)| tail(one).zip(tail(other)));
+            return Some(compare_p99(&tails.collect::<Vec<_>>(), comparisons));
+        }
+        compare(&self.ratios(case, against, metric), comparisons, is_last)
+    }
+
+    /// Ratios of the two cases, one from each block in which both have the metric.
+    pub fn ratios(self, case: &Case, against: &Case, metric: Metric) -> Vec<f64> {
+        let ratio =
+            |(one, other): (&TrialRow, &TrialRow)| Some(metric.of(one)? / metric.of(other)?);
+        self.blocks(case, against).into_iter().filter_map(ratio).collect()
+    }
+
+    /// Tests whether a case's p99 is within `ms` milliseconds. Returns `None` while more blocks
+    /// could decide it.
+    pub fn within(self, case: &Case, ms: f64, is_last: bool) -> Option<LimitCheck> {
+        let trials = self.valid(case);
+        let latencies = trials.iter().filter_map(|trial| trial.row.without_stalls());
+        let slower: Vec<f64> = latencies.map(|latencies| latencies.slower_than(ms)).collect();
+        within(&slower, trials.iter().map(|trial| trial.row.latency.n).sum(), is_last)
+    }
+}
+
+fn merged(all: impl Iterator<Item = impl Borrow<Latencies>>) -> Latencies {
+    let mut sum = Latencies::default();
+    all.for_each(|latencies| sum.merge(latencies.borrow()));
+    sum
+}
