@@ -113,7 +113,10 @@ const BENCH_LAYERS: &[(&str, &[&str])] = &[
     ),
     (
         "micro",
-        &["sys", "text", "units", "stats", "machine", "metrics", "drivers", "harness", "output"],
+        &[
+            "sys", "text", "units", "stats", "machine", "metrics", "load", "drivers", "harness",
+            "output",
+        ],
     ),
     ("cli", &["ceiling", "server", "harness", "commands", "micro"]),
     ("main", &[]),

@@ -17,7 +17,6 @@ mod stderr;
 mod ceiling;
 mod cli;
 mod commands;
-mod dice;
 mod drivers;
 mod harness;
 mod load;
@@ -39,12 +38,9 @@ use clap::FromArgMatches;
 use ringlog::io::signal;
 
 use cli::{BenchCli, Command, command_line};
-use commands::run::{self, LoadArgs, run_single};
+use commands::run::{self, run_single};
 use commands::{compare, flush, hotcold, quick, ratios, selfcheck};
 use harness::workload::Workload;
-
-const SECONDS: f64 = 10.0;
-const SOAK_SECONDS: f64 = 900.0;
 
 fn main() -> ExitCode {
     // All cases keep their connections open, so the limit of open files is raised if possible.
@@ -61,11 +57,11 @@ fn main() -> ExitCode {
         Command::Compare(flags) => compare::main(&flags),
         Command::Run(flags) => run::main(&flags),
         Command::Ratios(flags) => ratios::main(&flags),
-        Command::Produce(flags) => single("produce", *flags, Workload::Produce, SECONDS),
-        Command::Fetch(flags) => single("fetch", *flags, Workload::Fetch, SECONDS),
-        Command::Endtoend(flags) => single("endtoend", *flags, Workload::Endtoend, SECONDS),
-        Command::Restart(flags) => single("restart", *flags, Workload::Restart, SECONDS),
-        Command::Soak(flags) => single("soak", *flags, Workload::Produce, SOAK_SECONDS),
+        Command::Produce(flags) => run_single("produce", &flags, Workload::Produce),
+        Command::Fetch(flags) => run_single("fetch", &flags, Workload::Fetch),
+        Command::Endtoend(flags) => run_single("endtoend", &flags, Workload::Endtoend),
+        Command::Restart(flags) => run_single("restart", &flags, Workload::Restart),
+        Command::Soak(flags) => run_single("soak", &flags, Workload::Produce),
         Command::Ceiling(flags) => commands::ceiling::main(&flags),
         Command::Selfcheck(flags) => selfcheck::main(&flags),
         Command::Report(flags) => commands::report::main(&flags),
@@ -83,17 +79,6 @@ fn main() -> ExitCode {
             ExitCode::FAILURE
         }
     }
-}
-
-/// Runs one load from the command line, for `seconds` unless the user asks for another duration.
-fn single<T: clap::Args>(
-    name: &str,
-    flags: LoadArgs<T>,
-    workload: fn(T) -> Workload,
-    seconds: f64,
-) -> Result<(), String> {
-    let span = (flags.seconds.unwrap_or(seconds), flags.rounds);
-    run_single(name, workload(flags.workload), span, (&flags.common, &flags.limits))
 }
 
 /// Prints the manual page, which is made from the definitions of the flags.

@@ -1,5 +1,8 @@
 //! Formats numbers and wraps lines.
 
+use std::fmt::Display;
+use std::path::Path;
+
 /// Everything that is printed fits into a terminal with this many columns.
 pub const COLUMNS: usize = 80;
 
@@ -66,9 +69,10 @@ pub fn rounded(value: f64) -> String {
 /// Formats two numbers that the reader compares. If they look the same with two digits, both get a
 /// third one.
 pub fn rounded_apart(one: f64, other: f64) -> (String, String) {
-    match rounded(one) == rounded(other) {
-        true => (to_digits(one, 3), to_digits(other, 3)),
-        false => (rounded(one), rounded(other)),
+    if rounded(one) == rounded(other) {
+        (to_digits(one, 3), to_digits(other, 3))
+    } else {
+        (rounded(one), rounded(other))
     }
 }
 
@@ -93,13 +97,12 @@ fn to_digits(value: f64, kept: i32) -> String {
     let digits = value.abs().log10().floor() as i32;
     let step = 10f64.powi(digits + 1 - kept);
     let rounded = (value / step).round() * step;
-    match digits + 1 < kept {
-        true => {
-            // Rounding may carry, as from 0.996 to 1.0, which leaves one decimal fewer.
-            let carried = rounded.abs().log10().floor() as i32;
-            format!("{rounded:.*}", (kept - 1 - carried).clamp(0, 6) as usize)
-        }
-        false => thousands(rounded.round() as i64),
+    if digits + 1 < kept {
+        // Rounding may carry, as from 0.996 to 1.0, which leaves one decimal fewer.
+        let carried = rounded.abs().log10().floor() as i32;
+        format!("{rounded:.*}", (kept - 1 - carried).clamp(0, 6) as usize)
+    } else {
+        thousands(rounded.round() as i64)
     }
 }
 
@@ -109,15 +112,16 @@ pub fn counted(count: usize, noun: &str) -> String {
 }
 
 pub fn thousands(value: i64) -> String {
-    let digits = value.unsigned_abs().to_string();
-    let mut out = if value < 0 { "-".to_string() } else { String::new() };
-    for (at, digit) in digits.chars().enumerate() {
-        if at > 0 && (digits.len() - at).is_multiple_of(3) {
-            out.push(',');
-        }
-        out.push(digit);
-    }
-    out
+    format!(
+        "{}{}",
+        if value < 0 { "-" } else { "" },
+        with_commas(&value.unsigned_abs().to_string())
+    )
+}
+
+pub fn with_commas(digits: &str) -> String {
+    let groups = digits.as_bytes().rchunks(3).rev().map(String::from_utf8_lossy);
+    groups.collect::<Vec<_>>().join(",")
 }
 
 /// Formats a share as a percentage: "0.4 %", "12 %".
@@ -128,6 +132,11 @@ pub fn percent(share: f64) -> String {
         ..9.95 => format!("{} %", format!("{:.1}", share * 100.0).trim_end_matches(".0")),
         _ => format!("{:.0} %", share * 100.0),
     }
+}
+
+/// Returns a function that prefixes an error with the path that it is about.
+pub fn at_path<E: Display>(path: &Path) -> impl Fn(E) -> String {
+    move |error| format!("{}: {error}", path.display())
 }
 
 #[cfg(test)]

@@ -1,5 +1,7 @@
 //! Parses and range-checks the sizes, times and rates in flags.
 
+use ringlog::policy::units::parse_size;
+
 const LOG_BYTES_MIN: u64 = 64 << 10;
 /// The minimum of `--budget`. Less is hardly enough to measure every case once.
 const BUDGET_MIN_S: f64 = 10.0;
@@ -7,9 +9,10 @@ const BUDGET_MIN_S: f64 = 10.0;
 /// Parses the size of a segment. Positions in a segment are of type i32, which limits its size.
 pub fn parse_segment(text: &str) -> Result<u64, String> {
     let bytes = parse_bytes(text)?;
-    match (1 << 20..=i32::MAX as u64).contains(&bytes) {
-        true => Ok(bytes),
-        false => Err(format!("'{text}' is not between 1MiB and 2147483647 bytes")),
+    if (1 << 20..=i32::MAX as u64).contains(&bytes) {
+        Ok(bytes)
+    } else {
+        Err(format!("'{text}' is not between 1MiB and 2147483647 bytes"))
     }
 }
 
@@ -64,23 +67,9 @@ pub fn parse_log(text: &str) -> Result<u64, String> {
 
 /// Parses a size such as `64KiB`, `16GiB`, `1GB` or `4096`. Returns bytes.
 pub fn parse_bytes(text: &str) -> Result<u64, String> {
-    let digits = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
-    let (number, unit) = text.split_at(digits);
-    let wrong = || format!("'{text}' is not a size: try 512MiB or 16GiB");
-    let number: u64 = number.parse().map_err(|_| wrong())?;
-    let unit: u64 = match unit.trim() {
-        "" | "B" => 1,
-        "KiB" => 1 << 10,
-        "MiB" => 1 << 20,
-        "GiB" => 1 << 30,
-        "TiB" => 1 << 40,
-        "KB" => 1_000,
-        "MB" => 1_000_000,
-        "GB" => 1_000_000_000,
-        "TB" => 1_000_000_000_000,
-        _ => return Err(wrong()),
-    };
-    number.checked_mul(unit).ok_or_else(wrong)
+    // The parser saturates where a size overflows.
+    let bytes = parse_size(text).filter(|bytes| *bytes < u64::MAX);
+    bytes.ok_or_else(|| format!("'{text}' is not a size: try 512MiB or 16GiB"))
 }
 
 #[cfg(test)]

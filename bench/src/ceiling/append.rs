@@ -15,41 +15,51 @@ use crate::sys::{self, AlignedBuf};
 /// Appends batches with one `pwrite` each, then times their write-back.
 pub fn buffered(ctx: &TrialContext<'_>, name: &str, batches: &BatchSet) -> io::Result<RawMetrics> {
     let file = create_new(&ctx.path(name))?;
-    let begin = MachineSnapshot::take(ctx.device);
-    let (writes, cpu) = pinned(ctx.server_cpu, || {
-        let mut writes = IoTally::default();
-        while may_continue(ctx, begin.at, writes.bytes) {
-            let batch = &batches.all[writes.count as usize % batches.all.len()];
-            let start = Instant::now();
-            file.write_all_at(batch, writes.bytes)?;
-            writes.add(batch.len(), start);
-        }
-        Ok(writes)
+    let measured = write_loop(ctx, |done| {
+        let batch = &batches.all[done.count as usize % batches.all.len()];
+        file.write_all_at(batch, done.bytes).map(|()| batch.len())
     })?;
-    let end = MachineSnapshot::take(ctx.device);
-    ctx.device.syncfs()?;
-    let drained = MachineUsage::between(&begin, &MachineSnapshot::take(ctx.device));
-    let measured = writes.measured(MachineUsage::between(&begin, &end), cpu);
-    Ok(RawMetrics { drained: Some(drained), extents: sys::extents(&file), ..measured })
+    Ok(RawMetrics { drained: ctx.write_back(&measured)?, extents: sys::extents(&file), ..measured })
 }
 
 /// Appends aligned blocks with `O_DIRECT`, without syncing.
 pub fn direct(ctx: &TrialContext<'_>, name: &str, block: usize) -> io::Result<RawMetrics> {
     let file = sys::open_direct(&ctx.path(name), true)?;
-    let block = block.next_multiple_of(sys::DIRECT_ALIGN);
-    let buf = AlignedBuf::zeroed(block);
+    let buf = AlignedBuf::zeroed(block.next_multiple_of(sys::DIRECT_ALIGN));
+    write_loop(ctx, |done| file.write_all_at(&buf, done.bytes).map(|()| buf.len()))
+}
+
+/// Repeats a buffered write and an fdatasync, on a growing or a pre-written file.
+pub fn fdatasync(
+    ctx: &TrialContext<'_>,
+    name: &str,
+    batch: &[u8],
+    grows: bool,
+) -> io::Result<RawMetrics> {
+    let file = if grows { create_new(&ctx.path(name))? } else { ctx.prewritten()? };
+    let period = if grows { u64::MAX } else { ctx.prewritten_bytes / batch.len() as u64 };
+    write_loop(ctx, |done| {
+        file.write_all_at(batch, done.count % period * batch.len() as u64)?;
+        file.sync_data().map(|()| batch.len())
+    })
+}
+
+/// Times `write` on the server's core until the trial's limits. It returns the bytes that it wrote.
+fn write_loop(
+    ctx: &TrialContext<'_>,
+    write: impl Fn(&IoTally) -> io::Result<usize> + Sync,
+) -> io::Result<RawMetrics> {
     let begin = MachineSnapshot::take(ctx.device);
     let (writes, cpu) = pinned(ctx.server_cpu, || {
         let mut writes = IoTally::default();
         while may_continue(ctx, begin.at, writes.bytes) {
             let start = Instant::now();
-            file.write_all_at(&buf, writes.bytes)?;
-            writes.add(block, start);
+            let bytes = write(&writes)?;
+            writes.add(bytes, start);
         }
         Ok(writes)
     })?;
-    let window = MachineUsage::between(&begin, &MachineSnapshot::take(ctx.device));
-    Ok(writes.measured(window, cpu))
+    Ok(RawMetrics { began: Some(begin), ..writes.measured(begin.until_now(ctx.device), cpu) })
 }
 
 /// Creates a file of whole batches, with at least `bytes` bytes.
@@ -65,7 +75,6 @@ pub fn fill(path: &Path, bytes: u64, batches: &BatchSet) -> io::Result<()> {
     file.flush()
 }
 
-/// The count, bytes and latencies of a loop's I/O operations.
 #[derive(Default)]
 pub struct IoTally {
     pub count: u64,
@@ -80,7 +89,7 @@ impl IoTally {
         self.bytes += bytes as u64;
     }
 
-    pub fn merge(&mut self, other: &IoTally) {
+    pub fn merge(&mut self, other: &Self) {
         self.count += other.count;
         self.bytes += other.bytes;
         self.latencies.merge(&other.latencies);

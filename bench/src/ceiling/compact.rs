@@ -17,7 +17,7 @@ use ringlog::io::buffers::Pool;
 use ringlog::io::syscall::{SyscallIo, SyscallOptions};
 
 use super::{TrialContext, create_new, pinned};
-use crate::machine::meter::{MachineSnapshot, MachineUsage};
+use crate::machine::meter::MachineSnapshot;
 use crate::metrics::row::RawMetrics;
 
 const SEGMENTS: u64 = 8;
@@ -27,7 +27,9 @@ const KEY_BYTES: usize = 20;
 pub fn run(
     ctx: &TrialContext<'_>,
     name: &str,
-    (log_bytes, records_each, value_len): (u64, i64, usize),
+    log_bytes: u64,
+    records_each: i64,
+    value_len: usize,
 ) -> io::Result<RawMetrics> {
     let dir = ctx.path(name);
     fs::create_dir(&dir)?;
@@ -52,7 +54,7 @@ pub fn run(
         let b = &mut Blocking::patient(&mut io, Pool::new(8 << 20));
         compaction::run(b, &job, &mut Alone(&dir)).map_err(io::Error::other)
     })?;
-    let accepted = MachineUsage::between(&begin, &MachineSnapshot::take(ctx.device));
+    let accepted = begin.until_now(ctx.device);
     fs::remove_dir_all(&dir)?;
     // Otherwise the next trial's first sync would also wait for the deletion.
     ctx.device.syncfs()?;

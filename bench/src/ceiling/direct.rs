@@ -9,27 +9,17 @@ use std::time::{Duration, Instant};
 
 use super::append::IoTally;
 use super::{TrialContext, may_continue, pinned};
-use crate::load::on_core;
-use crate::load::threads::in_parallel;
-use crate::machine::meter::{MachineSnapshot, MachineUsage};
+use crate::load::threads::{in_parallel, join, on_core};
+use crate::machine::meter::MachineSnapshot;
 use crate::metrics::row::RawMetrics;
 use crate::sys::{self, AlignedBuf, BlockRange, DIRECT_ALIGN, DirectOp, DirectRing};
 
 const BLOCK: u64 = DIRECT_ALIGN as u64;
-/// Size of one zero-fill write, in bytes.
 const ZEROS_STEP: usize = 1 << 20;
 /// Payload writes pause when the zero-fill thread lags by this many bytes.
 const ZEROS_BEHIND_MAX: u64 = 32 << 20;
 const READ_BYTES: usize = 1 << 20;
 
-/// The method that keeps several operations in flight.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum DirectEngine {
-    Ring,
-    Threads,
-}
-
-/// The state of the blocks that are written to.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum BlockState {
     /// Written before the trial began.
@@ -41,7 +31,6 @@ pub enum BlockState {
     Fallocated,
 }
 
-/// The size, queue depth and target blocks of durable writes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct WriteShape {
     /// Payload bytes of a write. If it ends inside a block, the next write shares that block.
@@ -50,26 +39,11 @@ pub struct WriteShape {
     pub blocks: BlockState,
 }
 
-impl std::fmt::Display for WriteShape {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let blocks = match self.blocks {
-            BlockState::Prewritten => "",
-            BlockState::ZeroFilling => ", and as many zeros to another file",
-            BlockState::Fallocated => ", into reserved blocks",
-        };
-        write!(f, "{} bytes a write, depth {}{blocks}", self.bytes, self.depth)
-    }
-}
-
 /// Writes with `O_DIRECT` and `RWF_DSYNC` into allocated blocks.
-pub fn dsync(
-    ctx: &TrialContext<'_>,
-    shape: WriteShape,
-    how: DirectEngine,
-) -> io::Result<RawMetrics> {
+pub fn dsync(ctx: &TrialContext<'_>, shape: WriteShape) -> io::Result<RawMetrics> {
     let file = open(ctx, shape.blocks)?;
     let len_max = shape.bytes.next_multiple_of(DIRECT_ALIGN) + DIRECT_ALIGN;
-    let mut in_flight = InFlight::new(DirectOp::WriteDsync, len_max, shape.depth, how)?;
+    let mut in_flight = InFlight::new(DirectOp::WriteDsync, len_max, shape.depth)?;
     let ended = AtomicBool::new(false);
     let before = sys::process_cpu();
     let begin = MachineSnapshot::take(ctx.device);
@@ -79,19 +53,15 @@ pub fn dsync(
             .then(|| scope.spawn(|| cursor.write_zeros(&ended)));
         let writes = in_flight.run(ctx.server_cpu, &file, &|| cursor.next());
         ended.store(true, Ordering::Relaxed);
-        match zeros.map(|thread| thread.join()) {
-            None | Some(Ok(Ok(()))) => writes,
-            Some(Ok(Err(error))) => Err(error),
-            Some(Err(_)) => Err(io::Error::other("the zero-fill thread panicked")),
-        }
+        zeros.map_or(Ok(()), join).and(writes)
     })?;
-    let window = MachineUsage::between(&begin, &MachineSnapshot::take(ctx.device));
+    let window = begin.until_now(ctx.device);
     // io_uring may hand writes to kernel workers, so the whole process's CPU time counts. The
     // process does nothing else meanwhile.
     let cpu = (sys::process_cpu() - before).as_secs_f64();
-    let engine = if how == DirectEngine::Ring { "uring" } else { "syscall" };
+
     let bytes = cursor.taken.load(Ordering::Relaxed).saturating_sub(cursor.refused());
-    Ok(RawMetrics { bytes, engine: engine.into(), ..writes.measured(window, cpu) })
+    Ok(RawMetrics { bytes, engine: in_flight.engine().into(), ..writes.measured(window, cpu) })
 }
 
 fn open(ctx: &TrialContext<'_>, blocks: BlockState) -> io::Result<File> {
@@ -108,15 +78,10 @@ fn open(ctx: &TrialContext<'_>, blocks: BlockState) -> io::Result<File> {
 }
 
 /// Reads a file once, sequentially, in whole units of [`READ_BYTES`].
-pub fn read(
-    ctx: &TrialContext<'_>,
-    path: &Path,
-    depth: usize,
-    how: DirectEngine,
-) -> io::Result<RawMetrics> {
+pub fn read(ctx: &TrialContext<'_>, path: &Path, depth: usize) -> io::Result<RawMetrics> {
     let file = sys::open_direct(path, false)?;
     let (steps, next) = (file.metadata()?.len() / READ_BYTES as u64, AtomicU64::new(0));
-    let mut in_flight = InFlight::new(DirectOp::Read, READ_BYTES, depth, how)?;
+    let mut in_flight = InFlight::new(DirectOp::Read, READ_BYTES, depth)?;
     let before = sys::process_cpu();
     let begin = MachineSnapshot::take(ctx.device);
     let all = in_flight.run(ctx.server_cpu, &file, &|| {
@@ -124,10 +89,10 @@ pub fn read(
         let range = BlockRange { pos: step * READ_BYTES as u64, len: READ_BYTES };
         (step < steps && !sys::stopped()).then_some(range)
     })?;
-    let window = MachineUsage::between(&begin, &MachineSnapshot::take(ctx.device));
+    let window = begin.until_now(ctx.device);
     let cpu = (sys::process_cpu() - before).as_secs_f64();
-    let engine = if how == DirectEngine::Ring { "uring" } else { "syscall" };
-    Ok(RawMetrics { engine: engine.into(), ..all.measured(window, cpu) })
+
+    Ok(RawMetrics { engine: in_flight.engine().into(), ..all.measured(window, cpu) })
 }
 
 /// Assigns the range of each write to the writers, and wraps around at the end of the file.
@@ -143,11 +108,9 @@ struct WriteCursor<'a> {
 }
 
 impl<'a> WriteCursor<'a> {
-    fn new(ctx: &'a TrialContext<'a>, shape: WriteShape, start: Instant) -> WriteCursor<'a> {
-        let zero = || AtomicU64::new(0);
-        let failed = AtomicBool::new(false);
-        let (taken, refusals, zeros) = (zero(), zero(), zero());
-        WriteCursor { ctx, shape, start, taken, refusals, zeros, failed }
+    fn new(ctx: &'a TrialContext<'a>, shape: WriteShape, start: Instant) -> Self {
+        let (taken, refusals, zeros, failed) = Default::default();
+        Self { ctx, shape, start, taken, refusals, zeros, failed }
     }
 
     /// The next range, or `None` if the loop must end.
@@ -231,25 +194,22 @@ enum InFlight {
 type NextRange<'a> = &'a (dyn Fn() -> Option<BlockRange> + Sync);
 
 impl InFlight {
-    fn new(
-        what: DirectOp,
-        len_max: usize,
-        depth: usize,
-        how: DirectEngine,
-    ) -> io::Result<InFlight> {
-        Ok(match how {
-            DirectEngine::Ring => InFlight::Ring(Box::new(DirectRing::new(what, len_max, depth)?)),
-            DirectEngine::Threads => InFlight::Threads(
-                what,
-                (0..depth.max(1)).map(|_| AlignedBuf::random(len_max)).collect(),
-            ),
-        })
+    fn new(what: DirectOp, len_max: usize, depth: usize) -> io::Result<Self> {
+        if sys::ring_available().is_ok() {
+            return Ok(Self::Ring(Box::new(DirectRing::new(what, len_max, depth)?)));
+        }
+        let bufs = (0..depth.max(1)).map(|_| AlignedBuf::random(len_max));
+        Ok(Self::Threads(what, bufs.collect()))
+    }
+
+    fn engine(&self) -> &'static str {
+        if matches!(self, Self::Ring(_)) { "uring" } else { "syscall" }
     }
 
     fn run(&mut self, cpu: Option<usize>, file: &File, next: NextRange<'_>) -> io::Result<IoTally> {
         match self {
-            InFlight::Ring(ring) => on_core(cpu, || on_ring(ring, file, next)),
-            InFlight::Threads(what, bufs) => {
+            Self::Ring(ring) => on_core(cpu, || on_ring(ring, file, next)),
+            Self::Threads(what, bufs) => {
                 let what = *what;
                 let each =
                     in_parallel(bufs, |buf| on_core(cpu, || blocking(what, buf, file, next)))?;

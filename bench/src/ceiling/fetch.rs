@@ -10,17 +10,14 @@ use std::os::unix::fs::FileExt;
 use serde::{Deserialize, Serialize};
 
 use super::{TrialContext, pinned};
-use crate::load::CLOSED_LOOP;
 use crate::load::fetch::{self as client, FetchCursor, FetchPlan};
 use crate::load::result::LoadResult;
-use crate::load::threads::in_parallel;
+use crate::load::threads::{in_parallel, join};
 use crate::load::wire::{self, FETCH_BYTES, FETCH_LEN, FETCHED_HEAD_LEN};
-use crate::machine::meter::MachineUsage;
 use crate::machine::placement::Placement;
 use crate::metrics::row::RawMetrics;
 use crate::sys::{self, SplicePipe};
 
-/// The system calls that move bytes from the file to the socket.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum FetchMethod {
@@ -57,19 +54,8 @@ pub fn run(
     let results = in_parallel(&mut pairs, |ctx| run_pair(ctx, range, via))?;
     let cpu = results.iter().map(|(_, cpu)| cpu).sum();
     let load = LoadResult::sum(results.into_iter().map(|(load, _)| load).collect());
-    Ok(RawMetrics {
-        bytes: load.bytes,
-        records: load.records,
-        requests: load.requests,
-        latencies: load.latencies.whole(),
-        accepted: MachineUsage::between(&load.begin, &load.end),
-        server_cpu: Some(cpu),
-        client_cpu: load.client_cpu,
-        engine: "syscall".into(),
-        extents: sys::extents(range.file),
-        flags: vec![CLOSED_LOOP.into()],
-        ..RawMetrics::default()
-    })
+    let (server_cpu, engine, extents) = (Some(cpu), "syscall".into(), sys::extents(range.file));
+    Ok(RawMetrics { series: None, server_cpu, engine, extents, ..load.into_metrics() })
 }
 
 /// Returns the client's result and the server's CPU time.
@@ -95,9 +81,8 @@ fn run_pair(
             // These connections unblock a server that still waits in accept.
             (0..range.readers).for_each(|_| drop(TcpStream::connect(to)));
         }
-        let served = server.join().unwrap_or_else(|_| Err(io::Error::other("the loop panicked")));
-        let load = load?;
-        Ok((load, served?.1))
+        let served = join(server);
+        Ok((load?, served?.1))
     })
 }
 

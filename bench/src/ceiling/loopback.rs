@@ -4,7 +4,8 @@ use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, TcpListener};
 
 use super::{TrialContext, may_continue, pinned};
-use crate::machine::meter::{MachineSnapshot, MachineUsage};
+use crate::load::threads::join;
+use crate::machine::meter::MachineSnapshot;
 use crate::metrics::row::RawMetrics;
 use crate::sys;
 
@@ -27,11 +28,9 @@ pub fn one_way(ctx: &TrialContext<'_>, block: usize) -> io::Result<RawMetrics> {
             }
             Ok(sent)
         });
-        let received =
-            receiver.join().unwrap_or_else(|_| Err(io::Error::other("receiver panicked")));
-        Ok::<_, io::Error>((received?, sender?))
+        Ok::<_, io::Error>((join(receiver)?, sender?))
     })?;
-    let window = MachineUsage::between(&begin, &MachineSnapshot::take(ctx.device));
+    let window = begin.until_now(ctx.device);
     let short = received.0 != sent.0;
     Ok(RawMetrics {
         bytes: received.0,

@@ -8,7 +8,6 @@ pub mod append;
 pub mod compact;
 pub mod direct;
 pub mod fetch;
-pub mod flush;
 pub mod loopback;
 pub mod produce;
 pub mod store;
@@ -20,9 +19,11 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use crate::load::on_core;
+use crate::load::threads::on_core;
 use crate::machine::device::TestDevice;
+use crate::machine::meter::MachineUsage;
 use crate::machine::placement::Placement;
+use crate::metrics::row::RawMetrics;
 use crate::sys;
 
 /// The device, the limits and the CPUs of one trial.
@@ -51,6 +52,12 @@ impl TrialContext<'_> {
     /// Opens the pre-written file that all trials share, and writes it on first use.
     pub fn prewritten(&self) -> io::Result<File> {
         prewritten(&self.prewritten_path(), self.prewritten_bytes)
+    }
+
+    /// Syncs the file system. Returns the machine's usage from the trial's start until then.
+    pub fn write_back(&self, measured: &RawMetrics) -> io::Result<Option<MachineUsage>> {
+        self.device.syncfs()?;
+        Ok(measured.began.map(|began| began.until_now(self.device)))
     }
 }
 

@@ -9,14 +9,13 @@ use std::sync::Arc;
 use ringlog::format::batch;
 use ringlog::format::checksum::crc32c;
 
-pub use super::store::AckAfter;
-use super::store::BatchStore;
+use super::store::{AckAfter, BatchStore};
 use super::{TrialContext, pinned};
-use crate::load::closed_loop::{ClosedLoopClient, POLL_INTERVAL};
+use crate::load::closed_loop::ClosedLoopClient;
 use crate::load::frames::{ProduceEndpoint, ProduceFrames};
+use crate::load::threads::join;
 use crate::load::wire::{self, BATCH_AT};
-use crate::load::{CLOSED_LOOP, Concurrency};
-use crate::machine::meter::{MachineSnapshot, MachineUsage};
+use crate::load::{Concurrency, POLL_INTERVAL};
 use crate::metrics::row::RawMetrics;
 use crate::sys::{self, EdgePoller};
 
@@ -26,10 +25,11 @@ pub fn run(
     name: &str,
     frames: ProduceFrames,
     shape: Concurrency,
-    (ack_after, slower): (AckAfter, u32),
+    ack_after: AckAfter,
+    slower: u32,
 ) -> io::Result<RawMetrics> {
     let frames = &Arc::new(frames);
-    let store = BatchStore::create(ctx, name, frames, (ack_after, slower))?;
+    let store = BatchStore::create(ctx, name, frames, ack_after, slower)?;
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let endpoints = [ProduceEndpoint { addr: listener.local_addr()?, frames: frames.clone() }];
     let (load, (store, cpu)) = std::thread::scope(|scope| {
@@ -47,31 +47,13 @@ pub fn run(
             // These connections unblock a server that still waits in accept.
             (0..shape.connections).for_each(|_| drop(TcpStream::connect(endpoints[0].addr)));
         }
-        let served = server.join().unwrap_or_else(|_| Err(io::Error::other("the loop panicked")));
-        let load = load?;
-        Ok::<_, io::Error>((load, served?))
+        let served = join(server);
+        Ok::<_, io::Error>((load?, served?))
     })?;
-    let drained = match ack_after {
-        AckAfter::Write => {
-            ctx.device.syncfs()?;
-            Some(MachineUsage::between(&load.begin, &MachineSnapshot::take(ctx.device)))
-        }
-        _ => None,
-    };
-    Ok(RawMetrics {
-        bytes: load.bytes,
-        records: load.records,
-        requests: load.requests,
-        latencies: load.latencies.whole(),
-        accepted: MachineUsage::between(&load.begin, &load.end),
-        drained,
-        server_cpu: Some(cpu),
-        client_cpu: load.client_cpu,
-        engine: "syscall".into(),
-        extents: store.extents(),
-        flags: vec![CLOSED_LOOP.into()],
-        ..RawMetrics::default()
-    })
+    let measured = load.into_metrics();
+    let drained = if ack_after == AckAfter::Write { ctx.write_back(&measured)? } else { None };
+    let (server_cpu, engine, extents) = (Some(cpu), "syscall".into(), store.extents());
+    Ok(RawMetrics { series: None, drained, server_cpu, engine, extents, ..measured })
 }
 
 struct Conn {
@@ -99,7 +81,7 @@ impl<'a> EventLoop<'a> {
         shape: Concurrency,
         ack_after: AckAfter,
         store: BatchStore<'a>,
-    ) -> io::Result<EventLoop<'a>> {
+    ) -> io::Result<Self> {
         let epoll = EdgePoller::new(shape.connections)?;
         let mut conns = Vec::with_capacity(shape.connections);
         for token in 0..shape.connections {
@@ -120,7 +102,7 @@ impl<'a> EventLoop<'a> {
                 closed: false,
             });
         }
-        Ok(EventLoop { conns, epoll, store, ack_after })
+        Ok(Self { conns, epoll, store, ack_after })
     }
 
     fn serve(&mut self) -> io::Result<()> {
@@ -154,7 +136,7 @@ impl<'a> EventLoop<'a> {
 
     /// Checks, writes, syncs if required, and acks the complete frames of these connections.
     fn serve_frames(&mut self, tokens: &[usize]) -> io::Result<()> {
-        let EventLoop { conns, store, ack_after, .. } = self;
+        let Self { conns, store, ack_after, .. } = self;
         if ack_after.one_by_one() {
             for &token in tokens {
                 for number in 0..conns[token].whole() {
@@ -237,16 +219,9 @@ impl Conn {
     }
 }
 
-/// Returns an error if a batch does not match its CRC.
 pub fn check(bytes: &[u8]) -> io::Result<()> {
-    let stored = u32::from_be_bytes([
-        bytes[batch::CRC],
-        bytes[batch::CRC + 1],
-        bytes[batch::CRC + 2],
-        bytes[batch::CRC + 3],
-    ]);
-    match crc32c(&bytes[batch::ATTRIBUTES..]) == stored {
-        true => Ok(()),
-        false => Err(io::Error::other("a batch of the load does not match its CRC")),
+    if crc32c(&bytes[batch::ATTRIBUTES..]).to_be_bytes() != bytes[batch::CRC..][..4] {
+        return Err(io::Error::other("a batch of the load does not match its CRC"));
     }
+    Ok(())
 }

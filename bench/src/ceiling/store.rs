@@ -35,7 +35,7 @@ pub enum AckAfter {
 impl AckAfter {
     /// True if each batch must be durable before the next one is written.
     pub fn one_by_one(self) -> bool {
-        matches!(self, AckAfter::Each | AckAfter::Dsync)
+        matches!(self, Self::Each | Self::Dsync)
     }
 }
 
@@ -63,15 +63,9 @@ impl DataFile {
     /// Creates a file, zero-filled to the given length. An fdatasync of a growing file also commits
     /// the file system's journal, which dominates for small batches. The server avoids that by
     /// zero-fill preallocation, so its ceiling must too.
-    fn create(path: &Path, zeros: Option<u64>) -> io::Result<DataFile> {
-        if let Some(len) = zeros {
-            super::prewritten(path, len)?.sync_all()?;
-        }
-        let file = match zeros {
-            Some(_) => File::options().write(true).open(path)?,
-            None => create_new(path)?,
-        };
-        Ok(DataFile { file, pos: 0, zeros, dirty: false })
+    fn create(path: &Path, zeros: Option<u64>) -> io::Result<Self> {
+        let file = zeros.map_or_else(|| create_new(path), |len| super::prewritten(path, len))?;
+        Ok(Self { file, pos: 0, zeros, dirty: false })
     }
 
     fn write(&mut self, slices: &[IoSlice<'_>]) -> io::Result<()> {
@@ -95,22 +89,15 @@ impl<'a> BatchStore<'a> {
         ctx: &'a TrialContext<'a>,
         name: &str,
         &ProduceFrames { partitions, frame_len, .. }: &ProduceFrames,
-        (ack_after, slower): (AckAfter, u32),
-    ) -> io::Result<BatchStore<'a>> {
+        ack_after: AckAfter,
+        slower: u32,
+    ) -> io::Result<Self> {
         let received_at = Instant::now();
         if ack_after == AckAfter::Dsync {
             assert_eq!(partitions, 1, "a direct store is one file");
             let direct = Some(DirectFile::open(ctx)?);
             let files = Vec::new();
-            return Ok(BatchStore {
-                ctx,
-                ack_after,
-                files,
-                direct,
-                ring: None,
-                slower,
-                received_at,
-            });
+            return Ok(Self { ctx, ack_after, files, direct, ring: None, slower, received_at });
         }
         let is_small = ack_after != AckAfter::Write && frame_len <= SMALL_BYTES;
         let zeros = is_small.then_some((ZEROS_BYTES / partitions as u64).max(1 << 20));
@@ -125,7 +112,7 @@ impl<'a> BatchStore<'a> {
         };
         // Without io_uring, the files are synced sequentially.
         let ring = (partitions > 1).then(|| SyncRing::new().ok()).flatten();
-        Ok(BatchStore { ctx, ack_after, files, direct: None, ring, slower, received_at })
+        Ok(Self { ctx, ack_after, files, direct: None, ring, slower, received_at })
     }
 
     /// Writes the batches of complete produce frames, with one `pwritev` for consecutive frames of
@@ -191,11 +178,11 @@ impl DirectFile {
     /// Larger than any batch of the load plus the partial blocks at both ends.
     const STAGE_BYTES: usize = 1 << 20;
 
-    fn open(ctx: &TrialContext<'_>) -> io::Result<DirectFile> {
+    fn open(ctx: &TrialContext<'_>) -> io::Result<Self> {
         sys::drop_cache(&ctx.prewritten()?)?;
         let file = sys::open_direct(&ctx.prewritten_path(), true)?;
-        let stage = AlignedBuf::zeroed(DirectFile::STAGE_BYTES);
-        Ok(DirectFile { file, len: ctx.prewritten_bytes, pos: 0, stage })
+        let stage = AlignedBuf::zeroed(Self::STAGE_BYTES);
+        Ok(Self { file, len: ctx.prewritten_bytes, pos: 0, stage })
     }
 
     fn write(&mut self, batch: &[u8]) -> io::Result<()> {

@@ -55,7 +55,6 @@ async fn accept(listener: &TcpListener, log: &Rc<Log>) -> io::Result<()> {
 struct Log {
     file: File,
     end: Cell<u64>,
-    /// Number of completed writes.
     written: Cell<u64>,
     /// Number of completed writes that an fdatasync has covered.
     flushed: Cell<u64>,
@@ -64,8 +63,8 @@ struct Log {
 }
 
 impl Log {
-    async fn create(path: &PathBuf) -> io::Result<Log> {
-        Ok(Log {
+    async fn create(path: &PathBuf) -> io::Result<Self> {
+        Ok(Self {
             file: File::create(path).await?,
             end: Cell::new(0),
             written: Cell::new(0),
@@ -129,8 +128,8 @@ async fn connection(stream: TcpStream, log: &Log) -> io::Result<()> {
 fn frame_len(bytes: &[u8]) -> io::Result<Option<usize>> {
     let Some(raw) = bytes.first_chunk::<4>() else { return Ok(None) };
     let len = (u32::from_be_bytes(*raw) as usize).saturating_add(4);
-    match (BATCH_AT.max(HEAD_LEN)..=wire::RESPONSE_LEN_MAX).contains(&len) {
-        true => Ok((bytes.len() >= len).then_some(len)),
-        false => Err(io::Error::other(format!("a frame of {len} bytes"))),
+    if !(BATCH_AT.max(HEAD_LEN)..=wire::RESPONSE_LEN_MAX).contains(&len) {
+        return Err(io::Error::other(format!("a frame of {len} bytes")));
     }
+    Ok((bytes.len() >= len).then_some(len))
 }

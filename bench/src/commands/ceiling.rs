@@ -8,6 +8,16 @@ use super::run::{LoadArgs, run_cases};
 use crate::harness::workload::{Case, CeilingLoop, CeilingWorkload, ConnectionArgs, Workload};
 use crate::load::records::RecordSpec;
 
+const LOOPS: [(&str, CeilingLoop); 7] = [
+    ("append", CeilingLoop::Append),
+    ("fdatasync", CeilingLoop::Fdatasync),
+    ("prewritten", CeilingLoop::Prewritten),
+    ("dsync", CeilingLoop::Dsync),
+    ("loopback", CeilingLoop::Loopback),
+    ("serve", CeilingLoop::Serve),
+    ("serve, durable", CeilingLoop::ServeDurable),
+];
+
 #[derive(Args, Clone, Debug)]
 pub struct CeilingArgs {
     #[command(flatten)]
@@ -19,14 +29,14 @@ pub struct CeilingArgs {
 /// Runs the minimal loops with these records, and then fio for comparison.
 pub fn main(one: &LoadArgs<CeilingArgs>) -> Result<(), String> {
     let CeilingArgs { records, shape } = &one.workload;
-    let case = |of: CeilingLoop| {
+    let case = |(name, of)| {
         let workload = Workload::Ceiling(CeilingWorkload::plain(of, records.clone(), *shape));
-        Case { name: of.name().to_string(), against: None, workload }
+        Case::new(name, workload)
     };
     let question = "What are the limits of this device, this page cache and this loopback?";
-    let span = (one.seconds.unwrap_or(2.0), one.rounds);
-    let cases = CeilingLoop::ALL.map(case).to_vec();
-    run_cases("ceiling", question.to_string(), cases, span, (&one.common, &one.limits))?;
+
+    let cases = LOOPS.map(case).to_vec();
+    run_cases("ceiling", question.to_string(), cases, one)?;
     let bytes = records.batch as usize * records.record.mean() as usize;
     fio::cross_check(bytes, &one.common)
 }

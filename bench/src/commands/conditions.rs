@@ -15,7 +15,6 @@ use crate::trials::scheduler::TrialPlan;
 const LOGS_SHARE: f64 = 0.6;
 const MIB: u64 = 1 << 20;
 
-/// The sizes of the logs that a run writes before it reads them.
 #[derive(Copy, Clone, Debug)]
 pub struct LogSizes {
     /// Larger logs are cut to this size.
@@ -45,10 +44,7 @@ pub fn fit_logs(plan: &TrialPlan, write_bytes_max: u64) -> LogSizes {
     let total = |bytes_max: u64| logs.iter().map(|log| log.0.min(bytes_max)).sum::<u64>();
     let share = (write_bytes_max as f64 * LOGS_SHARE) as u64;
     let is_cut = total(u64::MAX) > share;
-    let bytes_max = match is_cut {
-        true => (share / logs.len() as u64 / MIB).max(1) * MIB,
-        false => u64::MAX,
-    };
+    let bytes_max = if is_cut { (share / logs.len() as u64 / MIB).max(1) * MIB } else { u64::MAX };
     LogSizes { bytes_max, total_bytes: total(bytes_max), is_cut }
 }
 

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, ValueEnum};
 use serde::Serialize;
 
+use crate::harness::testbed::TrialSpan;
 use crate::harness::threads::ThreadArgs;
 use crate::output::OutputOptions;
 use crate::units::{parse_budget, parse_bytes, parse_seconds};
@@ -21,9 +22,9 @@ pub enum EngineArg {
 impl EngineArg {
     pub fn name(self) -> &'static str {
         match self {
-            EngineArg::Auto => "auto",
-            EngineArg::Uring => "uring",
-            EngineArg::Syscall => "syscall",
+            Self::Auto => "auto",
+            Self::Uring => "uring",
+            Self::Syscall => "syscall",
         }
     }
 }
@@ -81,9 +82,16 @@ pub struct LimitArgs {
     pub max_write: Option<u64>,
 }
 
+impl LimitArgs {
+    /// The limits of a trial that only its time ends.
+    pub fn span(&self, seconds: f64) -> TrialSpan {
+        TrialSpan { seconds, bytes_max: u64::MAX, warm_up: self.warm_up }
+    }
+}
+
 impl Default for LimitArgs {
-    fn default() -> LimitArgs {
-        LimitArgs { warm_up: 0.2, max_write: None }
+    fn default() -> Self {
+        Self { warm_up: 0.2, max_write: None }
     }
 }
 

@@ -19,7 +19,7 @@ mod values;
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use crate::harness::scratch_dir::{capacity, in_scratch_dir};
 use crate::harness::testbed::{Testbed, TestbedConfig, TrialSpan};
@@ -37,13 +37,10 @@ use crate::trials::trial_set::TrialSet;
 use conditions::LogSizes;
 use flags::{CommonArgs, EngineArg, LimitArgs, TimeArgs};
 
-/// The default of `--budget`, in seconds.
 const BUDGET_S: f64 = 60.0;
 /// Seconds of the budget reserved for stopping servers, removing files and writing the report.
 const END_S: f64 = 1.5;
-/// A search may take this share of a budget.
 const SEARCH_SHARE: f64 = 0.45;
-/// Estimated overhead per trial, in seconds.
 const TRIAL_OVERHEAD_S: f64 = 0.2;
 /// The default of `--max-write` for a run with a budget.
 const WRITES_IN_BUDGET: u64 = 16 << 30;
@@ -54,10 +51,9 @@ const BLOCKS_EXPECTED: u64 = 12;
 /// Maximum bytes of memory that are kept resident for the page cache between trials.
 const PAGE_RESERVE_MAX: u64 = 256 << 20;
 
-/// The limits of a trial that measures peak throughput.
 pub const PEAK_TRIAL: TrialSpan = TrialSpan { seconds: 0.5, bytes_max: 256 << 20, warm_up: 0.0 };
 
-/// The definition of an experiment.
+#[derive(Default)]
 pub struct Experiment {
     /// One word: "flush".
     pub name: String,
@@ -76,28 +72,9 @@ pub struct Experiment {
     pub search: Option<Box<Strategy>>,
 }
 
-impl Experiment {
-    pub fn named(name: &str) -> Experiment {
-        Experiment {
-            name: name.to_string(),
-            question: String::new(),
-            guess: String::new(),
-            plan: TrialPlan::default(),
-            schedule: RunSchedule { budget: None, blocks: 1, seed: 0, is_sweep: false },
-            rate: None,
-            left_out: Vec::new(),
-            bounds: Vec::new(),
-            recheck: None,
-            search: None,
-        }
-    }
-}
-
-/// The results of a run, from which its report is built.
 pub struct RunResults<'a> {
     pub experiment: &'a Experiment,
     pub trials: &'a [Trial],
-    /// The trials of the experiment's search.
     pub searched: &'a [Trial],
     pub seconds: f64,
 }
@@ -114,7 +91,7 @@ pub struct CommandOutput {
     pub report: RunReport,
     pub details: Value,
     /// Command-specific fields at the top level of the JSON.
-    pub more: Map<String, Value>,
+    pub more: Value,
     /// True if `rows` in the JSON has only the metrics of each trial, without its case.
     pub has_flat_rows: bool,
 }
@@ -128,9 +105,10 @@ pub fn schedule(time: &TimeArgs, common: &CommonArgs) -> RunSchedule {
     };
     let clock = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let seed = common.seed.unwrap_or(clock.as_secs());
-    let (budget, blocks) = match common.smoke {
-        true => (None, time.rounds.unwrap_or(2)),
-        false => (budget, time.rounds.unwrap_or(u32::MAX)),
+    let (budget, blocks) = if common.smoke {
+        (None, time.rounds.unwrap_or(2))
+    } else {
+        (budget, time.rounds.unwrap_or(u32::MAX))
     };
     RunSchedule { budget, blocks, seed, is_sweep: false }
 }
@@ -138,7 +116,8 @@ pub fn schedule(time: &TimeArgs, common: &CommonArgs) -> RunSchedule {
 /// Runs an experiment: measures its cases, builds the report with `make`, and prints it.
 pub fn run_experiment(
     mut experiment: Experiment,
-    (common, limits): (&CommonArgs, &LimitArgs),
+    common: &CommonArgs,
+    limits: &LimitArgs,
     make: impl FnOnce(&RunResults<'_>) -> CommandOutput,
 ) -> Result<(), String> {
     let began = Instant::now();
@@ -174,7 +153,7 @@ pub fn run_experiment(
         }
         divide_writes(&mut experiment, testbed.bytes_left().saturating_sub(logs.total_bytes));
         let runner =
-            BlockRunner::new(&mut testbed, &experiment.plan, experiment.schedule, (began, earlier));
+            BlockRunner::new(&mut testbed, &experiment.plan, experiment.schedule, began, earlier);
         let trials = runner.run(experiment.recheck.as_deref(), keep);
         let mut trials = trials.map_err(|error| error.to_string())?;
         set_shares(&mut trials, &experiment.bounds);
@@ -186,8 +165,7 @@ pub fn run_experiment(
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         output.report.disturbed = noise_warnings(&trials, cores, testbed.env.no_disk());
         conditions::add(&mut output.report, &mut testbed.env, &run, logs);
-        let (report, summary) = summary(&run, &testbed, output);
-        print_result(&summary, &report, &trials, &common.output_options())?;
+        print_result(&summary(&run, &testbed, output), &trials, &common.output_options())?;
         ended.map_err(|error| format!("stopping the server: {error}"))?;
         exit_status(&testbed, &run)
     })
@@ -251,9 +229,12 @@ fn divide_writes(experiment: &mut Experiment, writes: u64) {
         None => experiment.schedule.blocks.into(),
     };
     let plan = &experiment.plan;
-    let most = |planned: &PlannedCase| match plan.asks_about(&planned.case) {
-        true => blocks.max(planned.trials_min.into()),
-        false => u64::from(planned.trials_min).min(blocks),
+    let most = |planned: &PlannedCase| {
+        if plan.asks_about(&planned.case) {
+            blocks.max(planned.trials_min.into())
+        } else {
+            u64::from(planned.trials_min).min(blocks)
+        }
     };
     let closed = |planned: &&PlannedCase| planned.case.workload.is_closed_append();
     let trials: u64 = plan.cases.iter().filter(closed).map(most).sum();
@@ -285,11 +266,7 @@ fn announce(testbed: &Testbed, experiment: &Experiment, writes: u64) {
     }
 }
 
-fn summary(
-    run: &RunResults<'_>,
-    testbed: &Testbed,
-    output: CommandOutput,
-) -> (RunReport, RunSummary) {
+fn summary(run: &RunResults<'_>, testbed: &Testbed, output: CommandOutput) -> RunSummary {
     let RunResults { experiment, trials, .. } = run;
     let CommandOutput { report, details, more, has_flat_rows } = output;
     let sentences = report.sentences.iter().map(|it| format!("{}: {}", it.lead, it.text));
@@ -300,7 +277,7 @@ fn summary(
         }
     }
     let day = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
-    let summary = RunSummary {
+    RunSummary {
         experiment: experiment.name.clone(),
         question: experiment.question.clone(),
         guess: experiment.guess.clone(),
@@ -318,20 +295,18 @@ fn summary(
         cores: testbed.cores,
         idle_busy_cores: testbed.idle.busy,
         interrupted: sys::is_interrupted(),
-        verdict: report.clone(),
+        verdict: report,
         day: day.get(..10).unwrap_or_default().to_string(),
-        more,
+        more: more.as_object().cloned().unwrap_or_default(),
         has_flat_rows,
-    };
-    (report, summary)
+    }
 }
 
-/// Every comparison that the experiment asks for.
 pub fn findings(run: &RunResults<'_>) -> Vec<PairResult> {
     let (plan, trial_set) = (&run.experiment.plan, run.trial_set());
     let finding = |(case, against, metric): &(Case, Case, _)| {
         let comparisons = plan.comparisons(case, against, *metric);
-        let compared = trial_set.compare((case, against), *metric, comparisons, true)?;
+        let compared = trial_set.compare(case, against, *metric, comparisons, true)?;
         let ratios = trial_set.ratios(case, against, *metric);
         Some(PairResult::new(case.title(), against.name.clone(), *metric, ratios, compared))
     };

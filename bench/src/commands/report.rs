@@ -9,6 +9,7 @@ use crate::output::result_dir::{PAGE, has_trials, read_summary, read_trials, wri
 use crate::output::summary::RunSummary;
 use crate::output::{print, terminal};
 use crate::report::{RunReport, Sentence};
+use crate::text::at_path;
 use crate::trials::Trial;
 
 #[derive(Args, Clone, Debug)]
@@ -52,8 +53,7 @@ fn write(
     trials: &[Trial],
     path: &Path,
 ) -> Result<(), String> {
-    write_page(summary, report, trials, path)
-        .map_err(|error| format!("{}: {error}", path.display()))
+    write_page(summary, report, trials, path).map_err(at_path(path))
 }
 
 /// The report stored in the result. A result of an earlier version has none, so it is rebuilt from
@@ -63,9 +63,10 @@ fn build(summary: &RunSummary, trials: &[Trial]) -> RunReport {
         return summary.verdict.clone();
     }
     let experiment = Experiment {
+        name: summary.experiment.clone(),
         question: summary.question.clone(),
         rate: summary.rate,
-        ..Experiment::named(&summary.experiment)
+        ..Experiment::default()
     };
     let mut report =
         run::output(&RunResults { experiment: &experiment, trials, searched: &[], seconds: 0.0 })

@@ -13,7 +13,6 @@ use crate::harness::testbed::TrialSpan;
 use crate::harness::workload::{
     Case, CeilingLoop, CeilingWorkload, ConnectionArgs, ProduceWorkload, Workload,
 };
-use crate::load::library::ProducerKind;
 use crate::load::records::RecordSpec;
 use crate::report::ratio::interval;
 use crate::report::{
@@ -26,7 +25,6 @@ use crate::trials::metric::Metric;
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
 use crate::units::parse_seconds;
 
-/// Maximum bytes that a trial may write.
 const BYTES_MAX: u64 = 16 << 20;
 /// The injected slowdown, in percent.
 const INJECTED: u32 = 10;
@@ -45,30 +43,28 @@ pub fn main(flags: &SelfcheckArgs) -> Result<(), String> {
     let SelfcheckArgs { seconds, common } = flags;
     let cases = cases();
     let span = TrialSpan { seconds: *seconds, bytes_max: BYTES_MAX, warm_up: 0.2 };
-    let planned = cases
-        .iter()
-        .map(|case| PlannedCase { case: case.clone(), span, trials_min: 2, group: 0 })
-        .collect();
+    let planned = cases.iter().map(|case| PlannedCase::new(case.clone(), span, 2)).collect();
     let pairs = pairs(&cases).to_vec();
     let experiment = Experiment {
+        name: "selfcheck".into(),
         question: "How small a difference shows on this machine?".into(),
-        plan: TrialPlan { cases: planned, pairs, limits: Vec::new() },
+        plan: TrialPlan::new(planned, pairs),
         schedule: schedule(&TimeArgs::default(), common),
-        ..Experiment::named("selfcheck")
+        ..Experiment::default()
     };
     let mut is_found = true;
     let limits = LimitArgs::default();
-    run_experiment(experiment, (common, &limits), |run| {
+    run_experiment(experiment, common, &limits, |run| {
         let (output, injected) = output(&cases, run);
         is_found = injected;
         output
     })?;
-    match is_found {
-        true => Ok(()),
-        false => {
-            Err(format!("{INJECTED} % more latency was not detected in the noise of this machine"))
-        }
+    if !is_found {
+        return Err(format!(
+            "{INJECTED} % more latency was not detected in the noise of this machine"
+        ));
     }
+    Ok(())
 }
 
 /// The cases: the minimal server twice, the same 10 % slower, and `group` twice.
@@ -77,15 +73,14 @@ fn cases() -> [Case; 5] {
         let ceiling =
             CeilingWorkload::plain(CeilingLoop::ServeDurable, RecordSpec::plain(1024, 4), SHAPE);
         let workload = Workload::Ceiling(CeilingWorkload { slower, ..ceiling });
-        Case { name: name.into(), against: None, workload }
+        Case::new(name, workload)
     };
     let group = |name: &str| {
         let shape = ConnectionArgs { connections: 16, window: 16 };
-        let target = ServerSpec { flags: "--flush group".into(), ..ServerSpec::default() };
-        let (records, rate) = (RecordSpec::plain(1024, 20), Some(20_000.0));
-        let (poisson, partitions, by) = (false, 1, ProducerKind::Frames);
-        let produce = ProduceWorkload { records, target, rate, poisson, shape, partitions, by };
-        Case { name: name.into(), against: None, workload: Workload::Produce(produce) }
+        let target = ServerSpec::with_flags("--flush group");
+        let produce =
+            ProduceWorkload::new(RecordSpec::plain(1024, 20), target, Some(20_000.0), shape);
+        Case::new(name, Workload::Produce(produce))
     };
     [
         small("small server", 0),
@@ -122,7 +117,7 @@ fn checks(cases: &[Case; 5], run: &RunResults<'_>) -> [Check; 3] {
         let range = interval_95(&trials.ratios(case, against, *metric));
         Check {
             name: names[at],
-            compared: trials.compare((case, against), *metric, 1, true).filter(|it| it.blocks > 0),
+            compared: trials.compare(case, against, *metric, 1, true).filter(|it| it.blocks > 0),
             resolution: range.map(|range| (range.high / range.low).sqrt() - 1.0),
         }
     })
@@ -167,14 +162,13 @@ fn table(checks: &[Check; 3]) -> ReportTable {
             check.resolution.map_or("-".into(), percent),
             check.compared.as_ref().map_or(0, |it| it.blocks).to_string(),
         ];
-        let cells = cells.map(|text| TableCell { text, fails: false }).to_vec();
-        TableRow { name: check.name.into(), cells, ..TableRow::default() }
+        let cells = cells.map(TableCell::new).to_vec();
+        TableRow::new(check.name, cells)
     };
-    let column = |title: &str| TableColumn { title: title.into(), is_minor: false };
     ReportTable {
         title: "The pairs that were compared".into(),
         of: "pair".into(),
-        columns: ["ratio of p50", "detectable from", "blocks"].map(column).to_vec(),
+        columns: ["ratio of p50", "detectable from", "blocks"].map(TableColumn::new).to_vec(),
         entries: checks.iter().map(entry).collect(),
     }
 }

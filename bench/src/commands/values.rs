@@ -3,7 +3,7 @@
 
 use crate::harness::workload::Case;
 use crate::report::ratio::{Ratio, noun, unit};
-use crate::report::{Bar, BarChart, Sentence, TableCell};
+use crate::report::{Bar, BarChart, ChartLine, LineChart, Sentence, TableCell};
 use crate::text::precise;
 use crate::trials::metric::Metric;
 use crate::trials::trial_set::TrialSet;
@@ -11,7 +11,6 @@ use crate::trials::trial_set::TrialSet;
 /// Maximum rows that a sentence about missing results names.
 const NAMES_MAX: usize = 3;
 
-/// Explains the mark of an inconclusive ratio in a table.
 pub const INCONCLUSIVE_LEGEND: &str = "'?': inconclusive.";
 /// Explains how the values of a table and their confidence intervals were computed.
 pub const METHOD: &str = "The rows had trials in random order within each block, and no trial was \
@@ -34,7 +33,7 @@ pub fn value(trials: TrialSet<'_>, case: &Case, metric: Metric) -> Option<f64> {
 
 /// A cell of a table, with a dash for a missing value.
 pub fn cell(value: Option<f64>) -> TableCell {
-    TableCell { text: value.map_or("-".to_string(), precise), fails: false }
+    TableCell::new(value.map_or("-".to_string(), precise))
 }
 
 /// True if a row was measured and did not take its records at their rate. Its latencies then only
@@ -43,7 +42,6 @@ pub fn is_overloaded(trials: TrialSet<'_>, case: &Case) -> bool {
     !trials.valid(case).is_empty() && !trials.kept_up(case)
 }
 
-/// A row and the baseline with which it is compared.
 #[derive(Copy, Clone)]
 pub struct RowPair<'a> {
     pub row: &'a Case,
@@ -59,7 +57,7 @@ impl RowPair<'_> {
             metric,
             value: value(trials, self.row, metric)?,
             baseline: value(trials, self.baseline, metric)?,
-            blocks: trials.compare((self.row, self.baseline), metric, self.comparisons, true)?,
+            blocks: trials.compare(self.row, self.baseline, metric, self.comparisons, true)?,
         })
     }
 }
@@ -108,4 +106,21 @@ pub fn missing<'c>(
         Sentence::new(format!("{rows} {verb} not measured"), format!("{reason}."))
     };
     reasons.into_iter().map(sentence).collect()
+}
+
+/// A chart of latency by percentile, with a line for each named case that has enough samples.
+pub fn latency_chart<'c>(
+    trials: TrialSet<'_>,
+    title: &str,
+    cases: impl IntoIterator<Item = (String, &'c Case)>,
+) -> LineChart {
+    let line = |(name, case): (String, &Case)| ChartLine::new(name, trials.latencies(case).curve());
+    LineChart {
+        name: "latency".into(),
+        title: title.into(),
+        spoken: format!("{title}."),
+        up: "milliseconds".into(),
+        lines: cases.into_iter().map(line).filter(|line| !line.points.is_empty()).collect(),
+        ..LineChart::default()
+    }
 }

@@ -7,10 +7,11 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::produce::segments;
+use crate::ceiling::TrialContext;
+use crate::load::Concurrency;
 use crate::load::batches::BatchSet;
+use crate::load::closed_loop::ClosedLoopClient;
 use crate::load::frames::ProduceEndpoint;
-use crate::load::{Concurrency, closed_loop};
-use crate::machine::device::TestDevice;
 use crate::server::instance::{BenchTopic, PartitionAddr, ServerUnderTest};
 use crate::server::target::ServerSpec;
 
@@ -25,8 +26,9 @@ pub struct Backlog {
     pub ranges: Vec<Range<i64>>,
     pub bytes: u64,
     pub records_per_byte: f64,
-    /// Number of records in each batch, and the mean size of a batch in bytes.
-    pub batch: (u64, usize),
+    pub records_each: u64,
+    /// Mean size of a batch in bytes.
+    pub bytes_each: usize,
 }
 
 impl Backlog {
@@ -34,29 +36,25 @@ impl Backlog {
     /// server was started here.
     pub fn write(
         server: &Rc<ServerUnderTest>,
-        (device, cpu): (&TestDevice, Option<usize>),
+        ctx: &TrialContext<'_>,
         bytes: u64,
         partitions: u32,
         batches: &BatchSet,
-    ) -> io::Result<Backlog> {
+    ) -> io::Result<Self> {
         // The flush policy makes no difference to readers, so the fastest one is used. Kafka leaves
         // flushing to the kernel anyway, and rejects the setting.
         let flags = if server.is_kafka() { "" } else { "--flush os" }.to_string();
-        let topic = server.topic(
-            &ServerSpec { flags, ..ServerSpec::default() },
-            "old",
-            partitions,
-            batches,
-        )?;
+        let topic =
+            server.topic(&ServerSpec::with_flags(flags), "old", partitions, batches, &[])?;
         let bytes_each = bytes / u64::from(partitions);
         for location in &topic.locations {
             let endpoint =
                 ProduceEndpoint { addr: location.addr, frames: location.frames(batches) };
-            let mut client = closed_loop::ClosedLoopClient::connect(FILLING, cpu, &[endpoint])?;
-            client.run_trial(device, FILLS_WITHIN / partitions, bytes_each)?;
+            let mut client = ClosedLoopClient::connect(FILLING, ctx.client_cpu, &[endpoint])?;
+            client.run_trial(ctx.device, FILLS_WITHIN / partitions, bytes_each)?;
         }
         if server.is_child() {
-            device.syncfs()?;
+            ctx.device.syncfs()?;
         }
         let ranges = topic.locations.iter().map(|location| server.ends(location));
         let ranges = ranges.collect::<io::Result<Vec<_>>>()?;
@@ -72,8 +70,8 @@ impl Backlog {
                 FILLS_WITHIN.as_secs()
             );
         }
-        let batch = (batches.records_each, batches.bytes_each);
-        Ok(Backlog { topic, ranges, bytes, records_per_byte, batch })
+        let (records_each, bytes_each) = (batches.records_each, batches.bytes_each);
+        Ok(Self { topic, ranges, bytes, records_per_byte, records_each, bytes_each })
     }
 
     pub fn location(&self) -> &PartitionAddr {
@@ -82,7 +80,7 @@ impl Backlog {
 
     /// The segment files of the log; empty if this process cannot see them.
     pub fn files(&self) -> io::Result<Vec<PathBuf>> {
-        let (Some(first), Some((_, name))) = (&self.topic.dir, self.topic.name()) else {
+        let (Some(first), (_, name)) = (&self.topic.dir, self.topic.name()) else {
             return Ok(Vec::new());
         };
         let of = |index| segments(&first.with_file_name(format!("{name}-{index}")));

@@ -11,18 +11,15 @@ use super::backlog::Backlog;
 use super::fetch::COLD_SECONDS_MAX;
 use super::neighbour::Neighbour;
 use super::page_cache::CacheSetup;
-use super::produce::late;
 use crate::ceiling::TrialContext;
 use crate::load::batches::BatchSet;
 use crate::load::fetch::FetchCursor;
 use crate::load::frames::ProduceEndpoint;
-use crate::load::result::from_load;
-use crate::load::tail;
+use crate::load::tail::{self, BackgroundPlan, TailPlan, TailResult};
 use crate::metrics::row::RawMetrics;
 use crate::server::instance::{BenchTopic, PartitionAddr, ServerUnderTest};
 use crate::server::target::ServerSpec;
 
-/// The background load of an end-to-end trial.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum BackgroundLoad {
@@ -41,11 +38,11 @@ pub enum BackgroundLoad {
 impl BackgroundLoad {
     pub fn words(self) -> &'static str {
         match self {
-            BackgroundLoad::Nothing => "nothing beside",
-            BackgroundLoad::ColdReader => "a cold reader beside",
-            BackgroundLoad::Flood => "a flood beside",
-            BackgroundLoad::Partitions => "appends to many partitions beside",
-            BackgroundLoad::Compaction => "a compaction beside",
+            Self::Nothing => "nothing beside",
+            Self::ColdReader => "a cold reader beside",
+            Self::Flood => "a flood beside",
+            Self::Partitions => "appends to many partitions beside",
+            Self::Compaction => "a compaction beside",
         }
     }
 }
@@ -77,9 +74,10 @@ impl EndToEndDriver {
         server: Rc<ServerUnderTest>,
         target: &ServerSpec,
         live: &BatchSet,
-        (backlog, crowd): (Option<Rc<Backlog>>, Option<Rc<BenchTopic>>),
+        backlog: Option<Rc<Backlog>>,
+        crowd: Option<Rc<BenchTopic>>,
         plan: EndToEndPlan,
-    ) -> io::Result<EndToEndDriver> {
+    ) -> io::Result<Self> {
         let producer = match plan.beside {
             BackgroundLoad::Flood => Some(Neighbour::flood(&server, target)?),
             BackgroundLoad::Compaction => Some(Neighbour::compacted(&server, target)?),
@@ -95,11 +93,11 @@ impl EndToEndDriver {
                 )
             }
             _ => {
-                let topic = server.topic(target, "live", 1, live)?;
+                let topic = server.topic(target, "live", 1, live, &[])?;
                 (topic.endpoints[0].clone(), topic.locations[0].clone())
             }
         };
-        Ok(EndToEndDriver { server, endpoint, location, backlog, producer, plan })
+        Ok(Self { server, endpoint, location, backlog, producer, plan })
     }
 
     pub fn run_trial(&mut self, ctx: &TrialContext<'_>) -> io::Result<RawMetrics> {
@@ -124,7 +122,7 @@ impl EndToEndDriver {
             let records = (bytes as f64 * backlog.records_per_byte) as i64;
             from = first.saturating_sub(records).max(backlog.ranges[0].start);
         }
-        let plan = tail::TailPlan {
+        let plan = TailPlan {
             to: self.endpoint.addr,
             live: FetchCursor::over(self.location.log.clone(), from..i64::MAX),
             first,
@@ -135,13 +133,13 @@ impl EndToEndDriver {
             beside: match (&self.backlog, &self.producer) {
                 // The trial ends just before the end of the log, where the reader would wrap around
                 // to cached records.
-                (Some(backlog), _) if reads_backlog => tail::BackgroundPlan::Consumer(
+                (Some(backlog), _) if reads_backlog => BackgroundPlan::Consumer(
                     backlog.location().addr,
                     FetchCursor::over(backlog.location().log.clone(), backlog.ranges[0].clone()),
                     (backlog.bytes as f64 * 0.99) as u64,
                 ),
                 (_, Some(producer)) => producer.load(),
-                _ => tail::BackgroundPlan::Nothing,
+                _ => BackgroundPlan::Nothing,
             },
             pace,
             cpu: ctx.client_cpu,
@@ -162,7 +160,6 @@ impl EndToEndDriver {
         Ok(measured)
     }
 
-    /// Bytes of segments that the server has compacted so far.
     fn compacted(&self) -> io::Result<u64> {
         match self.plan.beside {
             BackgroundLoad::Compaction => self.server.counter("compaction_bytes_read"),
@@ -170,13 +167,12 @@ impl EndToEndDriver {
         }
     }
 
-    fn measured(&self, tail: tail::TailResult, cache: Option<CacheSetup>) -> RawMetrics {
+    fn measured(&self, tail: TailResult, cache: Option<CacheSetup>) -> RawMetrics {
         let EndToEndPlan { beside, behind, .. } = self.plan;
         let read = tail.beside_bytes + behind.unwrap_or(0);
-        let mut measured = from_load(tail.load);
+        let mut measured = tail.load.into_open_loop_metrics(&tail.lag.summary());
         measured.caught_up_s = tail.caught_up.map(|time| time.as_secs_f64());
-        measured.flags = vec!["open loop".into()];
-        measured.invalid_reason = late(&tail.lag.summary(), &measured.latencies.summary());
+
         if behind.is_some() && tail.caught_up.is_none() {
             measured.invalid_reason = Some("the consumer did not catch up".into());
         }

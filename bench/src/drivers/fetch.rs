@@ -9,10 +9,11 @@ use super::backlog::Backlog;
 use super::page_cache::CacheSetup;
 use super::produce::extents_of_first;
 use crate::ceiling::TrialContext;
-use crate::load::fetch::{self, FetchCursor, PartitionRef};
-use crate::load::result::{LoadResult, from_load};
+use crate::load::Concurrency;
+use crate::load::batch_fetch::{BatchFetchClient, BatchFetchPlan};
+use crate::load::fetch::{self, FetchCursor, FetchPlan, PartitionRef};
+use crate::load::result::LoadResult;
 use crate::load::threads::{ThreadShare, in_parallel};
-use crate::load::{Concurrency, batch_fetch};
 use crate::metrics::row::RawMetrics;
 use crate::server::instance::{PartitionAddr, ServerUnderTest};
 
@@ -56,7 +57,7 @@ impl FetchDriver {
             let parts: Vec<_> = share.of(readers).map(|one| self.part(one, readers)).collect();
             let records: i64 = parts.iter().map(|(_, range)| range.end - range.start).sum();
             let bytes = (records as f64 / records_per_byte) as u64;
-            let plan = fetch::FetchPlan {
+            let plan = FetchPlan {
                 to: parts.iter().map(|(location, _)| location.addr).collect(),
                 seconds: if self.is_cold { COLD_SECONDS_MAX } else { ctx.seconds },
                 bytes_max: if self.is_cold { bytes } else { u64::MAX },
@@ -76,31 +77,28 @@ impl FetchDriver {
     }
 
     /// Connects a client that fetches one batch at a time.
-    fn connect(
-        &self,
-        ctx: &TrialContext<'_>,
-        window: usize,
-    ) -> io::Result<batch_fetch::BatchFetchClient> {
+    fn connect(&self, ctx: &TrialContext<'_>, window: usize) -> io::Result<BatchFetchClient> {
         let (backlog, cpu) = (&self.backlog, ctx.client_cpu);
         let PartitionRef::Ringlog(handle) = backlog.location().log else {
             let why = "only ringlog is asked for single batches";
             return Err(io::Error::new(io::ErrorKind::Unsupported, why));
         };
         let shape = Concurrency { connections: self.readers, window };
-        let (to, range, batch) =
-            (backlog.location().addr, backlog.ranges[0].clone(), backlog.batch);
-        batch_fetch::BatchFetchClient::connect(batch_fetch::BatchFetchPlan {
+        let (to, range) = (backlog.location().addr, backlog.ranges[0].clone());
+        let (records_each, bytes_each) = (backlog.records_each, backlog.bytes_each);
+        BatchFetchClient::connect(BatchFetchPlan {
             to,
             handle,
             range,
-            batch,
+            records_each,
+            bytes_each,
             shape,
             cpu,
         })
     }
 
     pub fn run_trial(&self, ctx: &TrialContext<'_>) -> io::Result<RawMetrics> {
-        let FetchDriver { server, backlog, .. } = self;
+        let Self { server, backlog, .. } = self;
         let cache = match (server.is_child(), self.is_cold) {
             (true, cold) => Some(CacheSetup::apply(cold, &backlog.files()?)?),
             (false, false) => None,
@@ -116,8 +114,8 @@ impl FetchDriver {
             None => self.fetch(ctx),
             Some(client) => client.run_trial(ctx.device, ctx.seconds),
         }?;
-        let served = load.bytes;
-        let mut measured = from_load(load);
+        let served = load.tally.bytes;
+        let mut measured = load.into_metrics();
         measured.charge(cpu, server.cpu_seconds()?);
         measured.calls = server.counts()?.zip(counts).map(|(now, then)| now.calls_since(&then));
         measured.engine = server.identity.engine.clone();

@@ -4,8 +4,10 @@
 use std::io;
 use std::rc::Rc;
 
+use crate::load::closed_loop::ClosedLoopClient;
 use crate::load::records::{RecordSpec, SizeRange};
-use crate::load::{Concurrency, batches, closed_loop, tail};
+use crate::load::tail::BackgroundPlan;
+use crate::load::{Concurrency, batches};
 use crate::server::instance::{BenchTopic, ServerUnderTest};
 use crate::server::target::ServerSpec;
 
@@ -33,36 +35,35 @@ pub struct Neighbour {
 
 impl Neighbour {
     /// A producer that sends large batches to one partition.
-    pub fn flood(server: &ServerUnderTest, target: &ServerSpec) -> io::Result<Neighbour> {
-        let topic = server.topic(target, "flood", 1, &batches::build(FLOOD_BYTES))?;
-        Ok(Neighbour { topic: Rc::new(topic), window: FLOOD_WINDOW, acked: 0 })
+    pub fn flood(server: &ServerUnderTest, target: &ServerSpec) -> io::Result<Self> {
+        let topic = server.topic(target, "flood", 1, &batches::build(FLOOD_BYTES), &[])?;
+        Ok(Self { topic: Rc::new(topic), window: FLOOD_WINDOW, acked: 0 })
     }
 
     /// A producer that sends large batches to a topic that the server compacts. Its keys repeat, so
     /// that most records are soon outdated.
-    pub fn compacted(server: &ServerUnderTest, target: &ServerSpec) -> io::Result<Neighbour> {
+    pub fn compacted(server: &ServerUnderTest, target: &ServerSpec) -> io::Result<Self> {
         let records = (FLOOD_BYTES / RECORD_BYTES) as u32;
         let key = SizeRange { low: 16, high: 16 };
         let records = RecordSpec { key, ..RecordSpec::plain(RECORD_BYTES as u32, records) };
         let batches = batches::from_spec(&records)?;
-        let topic = server.topic_with(target, ("compacted", 1), &batches, &COMPACTED)?;
-        Ok(Neighbour { topic: Rc::new(topic), window: FLOOD_WINDOW, acked: 0 })
+        let topic = server.topic(target, "compacted", 1, &batches, &COMPACTED)?;
+        Ok(Self { topic: Rc::new(topic), window: FLOOD_WINDOW, acked: 0 })
     }
 
     /// A producer that sends small batches round-robin to the partitions of a topic from [`crowd`].
-    pub fn of_crowd(topic: Rc<BenchTopic>) -> Neighbour {
-        Neighbour { topic, window: CROWD_WINDOW, acked: 0 }
+    pub fn of_crowd(topic: Rc<BenchTopic>) -> Self {
+        Self { topic, window: CROWD_WINDOW, acked: 0 }
     }
 
     /// The load of the next trial. It resumes at the partition where the last trial ended, since
     /// short trials would otherwise never reach the last partitions.
-    pub fn load(&self) -> tail::BackgroundPlan<'_> {
+    pub fn load(&self) -> BackgroundPlan<'_> {
         // All topics start on the first shard, including that of the live records.
         let endpoint = &self.topic.endpoints[0];
-        tail::BackgroundPlan::Producer { endpoint, window: self.window, first: self.acked }
+        BackgroundPlan::Producer { endpoint, window: self.window, first: self.acked }
     }
 
-    /// Counts the bytes that the server has acked in a trial.
     pub fn note_acked(&mut self, bytes: u64) {
         self.acked += bytes / self.topic.endpoints[0].frames.bytes_each as u64;
     }
@@ -76,7 +77,7 @@ pub fn crowd(
     partitions: u32,
     cpu: Option<usize>,
 ) -> io::Result<BenchTopic> {
-    let topic = server.topic(target, "crowd", partitions, &batches::build(CROWD_BYTES))?;
-    closed_loop::ClosedLoopClient::connect(WARM_UP, cpu, &topic.endpoints)?;
+    let topic = server.topic(target, "crowd", partitions, &batches::build(CROWD_BYTES), &[])?;
+    ClosedLoopClient::connect(WARM_UP, cpu, &topic.endpoints)?;
     Ok(topic)
 }

@@ -23,15 +23,12 @@ const PROBE_BYTES: u64 = 32 << 20;
 /// The advice for a directory that cannot be read cold, such as one on a tmpfs.
 const ADVICE: &str = "choose a --dir on a local disk";
 
-/// State of the page cache before a range is read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum CacheState {
-    /// No page of the range is cached.
     Cold,
     /// This many pages stayed cached, although the kernel was asked to drop them.
     Cached(u64),
-    /// The residency is unknown, for this reason.
     Unknown(String),
 }
 
@@ -153,16 +150,15 @@ pub enum CacheSetup {
 impl CacheSetup {
     /// Evicts the files from the page cache, or loads them into it. Before evicting, it probes for
     /// a cache below the kernel.
-    pub fn apply(cold: bool, paths: &[PathBuf]) -> io::Result<CacheSetup> {
+    pub fn apply(cold: bool, paths: &[PathBuf]) -> io::Result<Self> {
         let files = paths.iter().map(File::open).collect::<io::Result<Vec<_>>>()?;
-        Ok(match cold {
-            false => CacheSetup::Hot { resident: warm(&files)? },
-            true => {
-                let first = paths.first().ok_or_else(|| io::Error::other("no files to read"))?;
-                let len = std::fs::metadata(first)?.len().min(PROBE_BYTES);
-                let below = probe_below(first, len);
-                CacheSetup::Cold { before: evict(&files)?, below }
-            }
+        Ok(if cold {
+            let first = paths.first().ok_or_else(|| io::Error::other("no files to read"))?;
+            let len = std::fs::metadata(first)?.len().min(PROBE_BYTES);
+            let below = probe_below(first, len);
+            Self::Cold { before: evict(&files)?, below }
+        } else {
+            Self::Hot { resident: warm(&files)? }
         })
     }
 
@@ -170,14 +166,14 @@ impl CacheSetup {
     /// `served` is the number of bytes read from the files.
     pub fn annotate(self, mut measured: RawMetrics, served: u64) -> RawMetrics {
         match self {
-            CacheSetup::Hot { resident: None } => measured.flags.push("hot, but not proven".into()),
-            CacheSetup::Hot { resident: Some(share) } if share < 0.999 => {
+            Self::Hot { resident: None } => measured.flags.push("hot, but not proven".into()),
+            Self::Hot { resident: Some(share) } if share < 0.999 => {
                 let percent = share * 100.0;
                 measured.invalid_reason =
                     Some(format!("not hot: only {percent:.1} % was in the cache"));
             }
-            CacheSetup::Hot { .. } => {}
-            CacheSetup::Cold { before, below } => {
+            Self::Hot { .. } => {}
+            Self::Cold { before, below } => {
                 let read = measured.accepted.disk.map(|disk| disk.read_bytes);
                 let why = invalid_reason(&before, served, read);
                 measured.invalid_reason = measured.invalid_reason.or(why);

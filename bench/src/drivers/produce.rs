@@ -7,73 +7,66 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use crate::ceiling::TrialContext;
-use crate::load::closed_loop::{self, ByteBudget};
-use crate::load::open_loop::{self, OpenLoopResult};
-use crate::load::result::from_load;
+use crate::load::Concurrency;
+use crate::load::closed_loop::{ByteBudget, ClosedLoopClient};
+use crate::load::library::{LibraryClient, LibraryPlan};
+use crate::load::open_loop::{self, OpenLoopClient, OpenLoopPlan, OpenLoopResult};
+use crate::load::result::LoadResult;
 use crate::load::threads::{ThreadShare, in_parallel};
-use crate::load::{Concurrency, library};
-use crate::machine::meter::{MachineSnapshot, MachineUsage};
-use crate::metrics::histogram::LatencySummary;
-use crate::metrics::row::{OpenLoopMetrics, RawMetrics};
+use crate::metrics::row::RawMetrics;
 use crate::metrics::slices::{exposed_bytes, sample_during};
 use crate::server::instance::{BenchTopic, ServerUnderTest};
 use crate::sys;
 
-/// A trial is invalid if the client's median lag exceeds this fraction of the median latency,
-/// because it then measured the client. The median ignores a few records that a host stall delayed.
-const LATE_SHARE_MAX: f64 = 0.5;
 /// Warm-up of a trial whose connections were already used.
 const WARM_UP: Duration = Duration::from_millis(50);
 
-/// The kind of producer in a trial.
 #[derive(Clone, Debug)]
 pub enum ProduceMode {
     /// An open loop, with the length of its first warm-up.
-    OpenLoop(open_loop::OpenLoopPlan, Duration),
+    OpenLoop(OpenLoopPlan, Duration),
     /// A closed loop of prebuilt frames.
     ClosedLoop(Concurrency),
-    /// A closed loop through the client library.
-    Library(Box<library::LibraryPlan>),
+    Library(Box<LibraryPlan>),
 }
 
 /// The clients of a load, one for each thread.
 enum Clients {
-    OpenLoop(Vec<open_loop::OpenLoopClient>),
-    ClosedLoop(Vec<closed_loop::ClosedLoopClient>),
-    Library(Box<library::LibraryClient>),
+    OpenLoop(Vec<OpenLoopClient>),
+    ClosedLoop(Vec<ClosedLoopClient>),
+    Library(Box<LibraryClient>),
 }
 
 impl Clients {
-    fn trial(&mut self, ctx: &TrialContext<'_>, load: &ProduceMode) -> io::Result<RawMetrics> {
+    fn run_trial(&mut self, ctx: &TrialContext<'_>) -> io::Result<RawMetrics> {
         let TrialContext { device, seconds, bytes_max, .. } = *ctx;
         match self {
-            Clients::OpenLoop(threads) => {
+            Self::OpenLoop(threads) => {
                 let results = in_parallel(threads, |one| one.run_trial(device, seconds))?;
-                Ok(open(
-                    results.into_iter().reduce(OpenLoopResult::merged).expect("it has a thread"),
-                    load,
-                ))
+                let sum = results.into_iter().reduce(OpenLoopResult::merged);
+                Ok(sum.expect("a load has at least one thread").into_metrics())
             }
-            Clients::ClosedLoop(threads) => {
-                let allowance = ByteBudget::of(bytes_max);
-                let loads =
-                    in_parallel(threads, |one| one.run_within(device, seconds, &allowance))?;
-                Ok(from_load(crate::load::result::LoadResult::sum(loads)))
+            Self::ClosedLoop(threads) => {
+                let budget = ByteBudget::of(bytes_max);
+                let loads = in_parallel(threads, |one| one.run_within(device, seconds, &budget))?;
+                Ok(LoadResult::sum(loads).into_metrics())
             }
-            Clients::Library(one) => one.run_trial(device, seconds, bytes_max).map(from_load),
+            Self::Library(one) => {
+                one.run_trial(device, seconds, bytes_max).map(LoadResult::into_metrics)
+            }
         }
     }
 
     /// The acks from each endpoint so far; empty for the client library, which routes by itself.
     fn acks_by_endpoint(&self, endpoints: usize) -> Vec<u64> {
         let acks: Vec<(usize, u64)> = match self {
-            Clients::OpenLoop(threads) => {
+            Self::OpenLoop(threads) => {
                 threads.iter().flat_map(|one| one.acks_by_endpoint()).collect()
             }
-            Clients::ClosedLoop(threads) => {
+            Self::ClosedLoop(threads) => {
                 threads.iter().flat_map(|one| one.acks_by_endpoint()).collect()
             }
-            Clients::Library(_) => return Vec::new(),
+            Self::Library(_) => return Vec::new(),
         };
         let mut sums = vec![0; endpoints];
         acks.into_iter().for_each(|(endpoint, acks)| sums[endpoint] += acks);
@@ -94,14 +87,15 @@ pub struct ProduceDriver {
 
 impl ProduceDriver {
     pub fn new(
-        (server, topic): (Rc<ServerUnderTest>, BenchTopic),
+        server: Rc<ServerUnderTest>,
+        topic: BenchTopic,
         drains: bool,
         load: ProduceMode,
-    ) -> ProduceDriver {
+    ) -> Self {
         let frames = &topic.endpoints[0].frames;
         let wire_share = (frames.plain_each != frames.bytes_each)
             .then(|| frames.bytes_each as f64 / frames.plain_each as f64);
-        ProduceDriver { server, topic, load, drains, wire_share, client: None }
+        Self { server, topic, load, drains, wire_share, client: None }
     }
 
     /// Closes the connections, and returns the topic for reuse.
@@ -122,7 +116,7 @@ impl ProduceDriver {
         let acks = client.acks_by_endpoint(self.topic.endpoints.len());
         let counts = server.counts()?;
         let cpu = server.cpu_seconds()?;
-        let (measured, samples) = sample_during(sample, || client.trial(ctx, &self.load));
+        let (measured, samples) = sample_during(sample, || client.run_trial(ctx));
         let mut measured = measured?;
         let acks = client.acks_by_endpoint(acks.len()).into_iter().zip(acks);
         measured.requests_by_shard = acks.map(|(after, before)| after - before).collect();
@@ -146,16 +140,13 @@ impl ProduceDriver {
                 device.syncfs()?;
             }
             if server.is_child() {
-                measured.drained = measured
-                    .began
-                    .map(|began| MachineUsage::between(&began, &MachineSnapshot::take(device)));
+                measured.drained = measured.began.map(|began| began.until_now(device));
             }
         }
         if let Some(share) = self.wire_share {
             let share = share * 100.0;
-            measured
-                .flags
-                .push(format!("bytes on the wire are {share:.0} % of the uncompressed ones"));
+            let flag = format!("bytes on the wire are {share:.0} % of the uncompressed ones");
+            measured.flags.push(flag);
         }
         measured.samples = samples;
         measured.charge(cpu, server.cpu_seconds()?);
@@ -180,8 +171,8 @@ impl ProduceDriver {
             (Some(client), _) => client,
             (None, ProduceMode::OpenLoop(plan, _)) => {
                 let connect = |(share, cpu)| {
-                    open_loop::OpenLoopClient::connect(
-                        open_loop::OpenLoopPlan { share, cpu: Some(cpu), ..*plan },
+                    OpenLoopClient::connect(
+                        OpenLoopPlan { share, cpu: Some(cpu), ..*plan },
                         endpoints,
                     )
                 };
@@ -189,23 +180,15 @@ impl ProduceDriver {
             }
             (None, ProduceMode::ClosedLoop(shape)) => {
                 let connect = |(share, cpu)| {
-                    closed_loop::ClosedLoopClient::connect_share(
-                        *shape,
-                        share,
-                        Some(cpu),
-                        endpoints,
-                    )
+                    ClosedLoopClient::connect_share(*shape, share, Some(cpu), endpoints)
                 };
                 Clients::ClosedLoop(
                     shares(shape.connections).map(connect).collect::<io::Result<_>>()?,
                 )
             }
             (None, ProduceMode::Library(plan)) => {
-                let (addr, name) = self
-                    .topic
-                    .name()
-                    .ok_or_else(|| io::Error::other("the client library speaks to ringlog only"))?;
-                Clients::Library(Box::new(library::LibraryClient::connect(plan, addr, name)?))
+                let (addr, name) = self.topic.name();
+                Clients::Library(Box::new(LibraryClient::connect(plan, addr, name)?))
             }
         };
         let first = match &self.load {
@@ -214,29 +197,6 @@ impl ProduceDriver {
         };
         Ok((client, if is_new { first } else { WARM_UP }))
     }
-}
-
-fn open(
-    OpenLoopResult { load, lag, behind, warm_up }: OpenLoopResult,
-    how: &ProduceMode,
-) -> RawMetrics {
-    let lag = lag.summary();
-    let offered = match how {
-        ProduceMode::OpenLoop(plan, _) => plan.records_per_second,
-        ProduceMode::ClosedLoop(_) | ProduceMode::Library(_) => 0.0,
-    };
-    let mut measured = from_load(load);
-    measured.flags = vec!["open loop".into()];
-    measured.invalid_reason = late(&lag, &measured.latencies.summary());
-    measured.open = Some(OpenLoopMetrics { offered, behind, lag, warm_up: warm_up.summary() });
-    measured
-}
-
-/// The reason why an open-loop trial is invalid, if its client lagged too much.
-pub fn late(lag: &LatencySummary, latency: &LatencySummary) -> Option<String> {
-    let (late, p50) = lag.p50_us.zip(latency.p50_us)?;
-    (late > p50 * LATE_SHARE_MAX)
-        .then(|| format!("the client sent late: p50 {late:.0} us of a latency of {p50:.0} us"))
 }
 
 /// The segment files in a partition's directory, oldest first.

@@ -1,7 +1,6 @@
 //! Measures recovery after SIGKILL: the time until a produce and a fetch succeed again. The log's
 //! own tests check that no acked record is lost.
 
-use std::fs;
 use std::io::{self, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
@@ -10,12 +9,14 @@ use std::time::{Duration, Instant};
 use super::backlog::FILLING;
 use super::fetch::COLD_SECONDS_MAX;
 use crate::ceiling::TrialContext;
+use crate::load::WireProtocol;
 use crate::load::batches::BatchSet;
+use crate::load::closed_loop::ClosedLoopClient;
 use crate::load::connection::AckReader;
 use crate::load::fetch::{FetchConnection, FetchCursor};
 use crate::load::frames::ProduceFrames;
-use crate::load::{WireProtocol, closed_loop};
-use crate::machine::meter::{MachineSnapshot, MachineUsage};
+use crate::load::threads::join;
+use crate::machine::meter::{MachineSnapshot, process_io};
 use crate::metrics::row::{RawMetrics, RestartTimes};
 use crate::server::instance::{PartitionAddr, ServerUnderTest};
 use crate::server::target::ServerSpec;
@@ -48,18 +49,20 @@ pub fn restart(ctx: &TrialContext<'_>, crash: &RestartPlan<'_>) -> io::Result<Ra
         let producer = scope.spawn(|| first_produce(location.addr, &frames, begin.at));
         let fetched =
             first_fetch(location.addr, FetchCursor::over(location.log.clone(), range), begin.at);
-        let produced = producer.join().unwrap_or_else(|_| Err(io::Error::other("panicked")));
-        Ok::<_, io::Error>((produced?, fetched?))
+        Ok::<_, io::Error>((join(producer)?, fetched?))
     })?;
     let measured = RawMetrics {
         bytes,
         records: (bytes as f64 * batches.records_per_byte()) as u64,
         requests: 2,
-        accepted: MachineUsage::between(&begin, &MachineSnapshot::take(ctx.device)),
+        accepted: begin.until_now(ctx.device),
         restart: Some(RestartTimes {
             first_produce_ms: produced.as_secs_f64() * 1e3,
             first_fetch_ms: fetched.as_secs_f64() * 1e3,
-            read_bytes: read_bytes(&server),
+            read_bytes: server
+                .pid()
+                .and_then(|pid| process_io(&pid.to_string(), "rchar"))
+                .unwrap_or(0),
         }),
         engine: server.identity.engine.clone(),
         flags: vec!["killed during a load; times count from the new start".into()],
@@ -76,9 +79,8 @@ fn fill_and_kill(
     crash: &RestartPlan<'_>,
 ) -> io::Result<(PartitionAddr, u64)> {
     let server = ServerUnderTest::start(crash.target, crash.data_dir, ctx.server_cpu)?;
-    let topic = server.topic(crash.target, "killed", 1, crash.batches)?;
-    let mut client =
-        closed_loop::ClosedLoopClient::connect(FILLING, ctx.client_cpu, &topic.endpoints)?;
+    let topic = server.topic(crash.target, "killed", 1, crash.batches, &[])?;
+    let mut client = ClosedLoopClient::connect(FILLING, ctx.client_cpu, &topic.endpoints)?;
     let start = server.counts()?.unwrap_or_default();
     std::thread::scope(|scope| {
         // The load ends with an error when the server is killed. That is expected, so its result is
@@ -115,12 +117,4 @@ fn first_fetch(to: SocketAddr, cursor: FetchCursor, since: Instant) -> io::Resul
     reader.send_request()?;
     reader.read_whole()?;
     Ok(since.elapsed())
-}
-
-/// Bytes that the process has read, from the page cache or the device.
-fn read_bytes(server: &ServerUnderTest) -> u64 {
-    let path = server.pid().map(|pid| format!("/proc/{pid}/io"));
-    let text = path.and_then(|path| fs::read_to_string(path).ok()).unwrap_or_default();
-    let line = text.lines().find_map(|line| line.strip_prefix("rchar: "));
-    line.and_then(|number| number.parse().ok()).unwrap_or(0)
 }

@@ -1,6 +1,7 @@
 //! Sets up the driver or the ceiling loop of a workload, and runs its trials. A [`Fixture`] keeps its
 //! server, topic and connections between trials.
 
+use std::collections::HashMap;
 use std::io;
 use std::path::PathBuf;
 use std::rc::Rc;
@@ -12,12 +13,12 @@ use super::workload::{
     Case, CeilingLoop, CeilingWorkload, ConnectionArgs, EndToEndWorkload, FetchWorkload,
     ProduceWorkload, RestartWorkload, Workload,
 };
-use crate::ceiling::direct::{BlockState, DirectEngine, WriteShape};
+use crate::ceiling::direct::{BlockState, WriteShape};
 use crate::ceiling::fetch::{FetchMethod, ServedFile};
-use crate::ceiling::produce::AckAfter;
+use crate::ceiling::store::AckAfter;
 use crate::ceiling::{self, TrialContext};
 use crate::drivers::backlog::Backlog;
-use crate::drivers::endtoend::{self, BackgroundLoad, EndToEndDriver};
+use crate::drivers::endtoend::{BackgroundLoad, EndToEndDriver, EndToEndPlan};
 use crate::drivers::fetch::FetchDriver;
 use crate::drivers::neighbour;
 use crate::drivers::page_cache::CacheSetup;
@@ -26,8 +27,8 @@ use crate::drivers::restart::{RestartPlan, restart};
 use crate::load::Concurrency;
 use crate::load::batches::{self, BatchSet};
 use crate::load::frames::ProduceFrames;
-use crate::load::library::{self, ProducerKind};
-use crate::load::open_loop::{self, Arrivals};
+use crate::load::library::{LibraryPlan, ProducerKind};
+use crate::load::open_loop::{Arrivals, OpenLoopPlan};
 use crate::load::records::RecordSpec;
 use crate::load::threads::ThreadShare;
 use crate::metrics::row::{DataPath, RawMetrics, RowKind, RowLabel, TrialRow};
@@ -68,8 +69,9 @@ pub enum Fixture {
     Produce(Box<ProduceDriver>),
     Fetch(FetchDriver),
     EndToEnd(Box<EndToEndDriver>),
-    /// A workload without state, whose every trial sets up everything.
-    Stateless(Box<Workload>),
+    /// These two keep nothing: each of their trials sets up everything.
+    Restart(RestartWorkload),
+    Ceiling(CeilingWorkload),
 }
 
 /// The properties of a backlog. Workloads with equal ones share it.
@@ -77,7 +79,6 @@ pub enum Fixture {
 struct BacklogSpec {
     bytes: u64,
     partitions: u32,
-    /// True if live records are appended to it.
     is_appended: bool,
     /// The records of each batch; `None` for batches of 64 KiB.
     batch: Option<RecordSpec>,
@@ -94,14 +95,14 @@ pub struct FixturePool {
     /// seconds.
     crowds: Vec<(ServerSpec, u32, Rc<BenchTopic>)>,
     /// The shape of each case's writes, by its name, for `--like`.
-    writes: Vec<(String, WriteShape)>,
+    writes: HashMap<String, WriteShape>,
     trials: u32,
 }
 
 impl FixturePool {
-    pub fn new(servers: Servers) -> FixturePool {
-        let (logs, free, crowds, writes) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-        FixturePool { servers, logs, free, crowds, writes, trials: 0 }
+    pub fn new(servers: Servers) -> Self {
+        let (logs, free, crowds, writes) = Default::default();
+        Self { servers, logs, free, crowds, writes, trials: 0 }
     }
 
     /// IDs of the processes that are measured, so that their work doesn't count as that of other
@@ -144,7 +145,7 @@ impl FixturePool {
         };
         match self.free.iter().position(is_alike) {
             Some(at) => self.free.swap_remove(at).2.with(batches),
-            None => self.servers.of(target)?.topic(target, "bench", count, batches),
+            None => self.servers.of(target)?.topic(target, "bench", count, batches, &[]),
         }
     }
 
@@ -158,7 +159,8 @@ impl FixturePool {
         &mut self,
         ctx: &TrialContext<'_>,
         workload: &Workload,
-        (warm_up, seed): (Duration, u64),
+        warm_up: Duration,
+        seed: u64,
     ) -> io::Result<Fixture> {
         Ok(match workload {
             Workload::Produce(ProduceWorkload {
@@ -172,18 +174,19 @@ impl FixturePool {
             }) => {
                 let load = match rate {
                     None if *by == ProducerKind::Frames => ProduceMode::ClosedLoop((*shape).into()),
-                    None => ProduceMode::Library(Box::new(library::LibraryPlan {
+                    None => ProduceMode::Library(Box::new(LibraryPlan {
                         sender: *by,
                         records: records.clone(),
                         cpu: ctx.client_cpu,
                     })),
                     Some(rate) => {
-                        let plan = open_loop::OpenLoopPlan {
+                        let plan = OpenLoopPlan {
                             connections: shape.connections as usize,
                             records_per_second: *rate,
-                            arrivals: match poisson {
-                                true => Arrivals::Poisson(seed),
-                                false => Arrivals::Constant,
+                            arrivals: if *poisson {
+                                Arrivals::Poisson(seed)
+                            } else {
+                                Arrivals::Constant
                             },
                             cpu: ctx.client_cpu,
                             share: ThreadShare::ALL,
@@ -194,7 +197,7 @@ impl FixturePool {
                 let (server, drains) = (self.servers.of(target)?, target.loss() != Loss::None);
                 let batches = batches::from_spec(records)?;
                 let topic = self.topic(target, *partitions, &batches)?;
-                let appends = ProduceDriver::new((server, topic), drains, load);
+                let appends = ProduceDriver::new(server, topic, drains, load);
                 Fixture::Produce(Box::new(appends))
             }
             Workload::Fetch(FetchWorkload {
@@ -218,9 +221,8 @@ impl FixturePool {
                 })
             }
             Workload::Endtoend(row) => Fixture::EndToEnd(Box::new(self.endtoend(ctx, row)?)),
-            Workload::Restart(_) | Workload::Ceiling(_) => {
-                Fixture::Stateless(Box::new(workload.clone()))
-            }
+            Workload::Restart(restart) => Fixture::Restart(restart.clone()),
+            Workload::Ceiling(ceiling) => Fixture::Ceiling(ceiling.clone()),
         })
     }
 
@@ -244,7 +246,7 @@ impl FixturePool {
             BackgroundLoad::Partitions => Some(self.crowd(ctx, target, crowd.unwrap_or(CROWD))?),
             _ => None,
         };
-        let plan = endtoend::EndToEndPlan {
+        let plan = EndToEndPlan {
             per_second: *rate,
             beside: *beside,
             pace: *pace,
@@ -252,7 +254,7 @@ impl FixturePool {
             cold: *cold,
         };
         let live = batches::from_spec(records)?;
-        EndToEndDriver::open(self.servers.of(target)?, target, &live, (old, crowd), plan)
+        EndToEndDriver::open(self.servers.of(target)?, target, &live, old, crowd, plan)
     }
 
     /// Returns a topic with `count` partitions on the target's server, and creates it on first use.
@@ -290,9 +292,9 @@ impl FixturePool {
             Some(records) => batches::from_spec(records)?,
             None => batches::build(LOG_BATCH_BYTES),
         };
-        let place = (ctx.device, ctx.client_cpu);
+
         let server = self.servers.of(target)?;
-        let log = Rc::new(Backlog::write(&server, place, old.bytes, old.partitions, &batches)?);
+        let log = Rc::new(Backlog::write(&server, ctx, old.bytes, old.partitions, &batches)?);
         self.logs.push((key, old, log.clone()));
         Ok(log)
     }
@@ -307,17 +309,13 @@ impl FixturePool {
             Fixture::Produce(appends) => appends.run_trial(ctx),
             Fixture::Fetch(reads) => reads.run_trial(ctx),
             Fixture::EndToEnd(endtoend) => endtoend.run_trial(ctx),
-            Fixture::Stateless(workload) => match &**workload {
-                Workload::Restart(RestartWorkload { target, log }) => {
-                    let batches = batches::build(LOG_BATCH_BYTES);
-                    let data_dir = ctx.path(&format!("killed-{}", self.trials));
-                    let target = &self.servers.complete(target);
-                    let (batches, log_bytes) = (&batches, *log);
-                    restart(ctx, &RestartPlan { data_dir: &data_dir, target, batches, log_bytes })
-                }
-                Workload::Ceiling(ceiling) => self.run_ceiling(ctx, ceiling),
-                _ => Err(io::Error::other("a task that should have stayed open")),
-            },
+            Fixture::Restart(RestartWorkload { target, log }) => {
+                let batches = &batches::build(LOG_BATCH_BYTES);
+                let data_dir = &ctx.path(&format!("killed-{}", self.trials));
+                let target = &self.servers.complete(target);
+                restart(ctx, &RestartPlan { data_dir, target, batches, log_bytes: *log })
+            }
+            Fixture::Ceiling(ceiling) => self.run_ceiling(ctx, ceiling),
         }
     }
 
@@ -337,8 +335,7 @@ impl FixturePool {
                 _ => BlockState::Fallocated,
             },
         };
-        self.writes.retain(|(other, _)| other != name);
-        self.writes.push((name.to_string(), write_shape));
+        self.writes.insert(name.to_string(), write_shape);
     }
 
     fn run_ceiling(
@@ -349,38 +346,33 @@ impl FixturePool {
         let CeilingWorkload {
             of, records, shape, partitions, log, cold, like, depth, slower, ..
         } = ceiling;
-        let (batches, shape): (BatchSet, Concurrency) =
-            (batches::from_spec(records)?, (*shape).into());
+        let (batches, shape) = (batches::from_spec(records)?, Concurrency::from(*shape));
         let name = format!("loop-{}", self.trials);
-        let ring = crate::sys::ring_available().is_ok();
-        let how = if ring { DirectEngine::Ring } else { DirectEngine::Threads };
+
         let serve = |ack_after| {
             let handles: Vec<Handle> = (1..=*partitions).map(Handle).collect();
             let frames = ProduceFrames::new(&handles, &batches);
-            ceiling::produce::run(ctx, &name, frames, shape, (ack_after, *slower))
+            ceiling::produce::run(ctx, &name, frames, shape, ack_after, *slower)
         };
-        let send = |via| read_file(ctx, (*log, *cold), shape.connections, Some(via), how);
+        let send = |via| read_file(ctx, *log, *cold, shape.connections, Some(via));
         match of {
             CeilingLoop::Append => ceiling::append::buffered(ctx, &name, &batches),
             CeilingLoop::AppendDirect => ceiling::append::direct(ctx, &name, batches.bytes_each),
-            CeilingLoop::Fdatasync => ceiling::flush::fdatasync(ctx, &name, &batches.all[0], true),
+            CeilingLoop::Fdatasync => ceiling::append::fdatasync(ctx, &name, &batches.all[0], true),
             CeilingLoop::Prewritten => {
-                ceiling::flush::fdatasync(ctx, &name, &batches.all[0], false)
+                ceiling::append::fdatasync(ctx, &name, &batches.all[0], false)
             }
             CeilingLoop::Dsync => {
                 let depth = shape.connections * shape.window;
                 let own =
                     WriteShape { bytes: batches.bytes_each, depth, blocks: BlockState::Prewritten };
-                let write_shape = match like {
-                    None => own,
-                    Some(like) => {
-                        let found = self.writes.iter().find(|(name, _)| name == like);
-                        let missing =
-                            || io::Error::other(format!("'{like}' has not run: size unknown"));
-                        found.ok_or_else(missing)?.1
-                    }
+                let recorded = |like: &String| {
+                    let missing =
+                        || io::Error::other(format!("'{like}' has not run: size unknown"));
+                    self.writes.get(like).copied().ok_or_else(missing)
                 };
-                ceiling::direct::dsync(ctx, write_shape, how)
+                let write_shape = like.as_ref().map_or(Ok(own), recorded)?;
+                ceiling::direct::dsync(ctx, write_shape)
             }
             CeilingLoop::Loopback => ceiling::loopback::one_way(ctx, batches.bytes_each),
             CeilingLoop::Serve => serve(AckAfter::Write),
@@ -391,10 +383,10 @@ impl FixturePool {
             CeilingLoop::Send => send(FetchMethod::Send),
             CeilingLoop::Sendfile => send(FetchMethod::Sendfile),
             CeilingLoop::Splice => send(FetchMethod::Splice),
-            CeilingLoop::Read => read_file(ctx, (*log, true), *depth as usize, None, how),
+            CeilingLoop::Read => read_file(ctx, *log, true, *depth as usize, None),
             CeilingLoop::Compact => {
                 let value_len = records.sizes().mean() as usize;
-                ceiling::compact::run(ctx, &name, (*log, i64::from(records.batch), value_len))
+                ceiling::compact::run(ctx, &name, *log, i64::from(records.batch), value_len)
             }
         }
     }
@@ -403,10 +395,10 @@ impl FixturePool {
 /// Reads a file of batches, hot or cold, and sends it to clients.
 fn read_file(
     ctx: &TrialContext<'_>,
-    (bytes, cold): (u64, bool),
+    bytes: u64,
+    cold: bool,
     readers: usize,
     via: Option<FetchMethod>,
-    how: DirectEngine,
 ) -> io::Result<RawMetrics> {
     let batches = batches::build(LOG_BATCH_BYTES);
     let path: PathBuf = ctx.path(&format!("batches-{bytes}"));
@@ -416,7 +408,7 @@ fn read_file(
     }
     let cache = CacheSetup::apply(cold, std::slice::from_ref(&path))?;
     let Some(via) = via else {
-        let measured = ceiling::direct::read(ctx, &path, readers, how)?;
+        let measured = ceiling::direct::read(ctx, &path, readers)?;
         let read = measured.bytes;
         return Ok(cache.annotate(measured, read));
     };

@@ -34,9 +34,10 @@ pub fn in_scratch_dir(
     let scratch =
         tempfile::Builder::new().prefix("ringlog-bench-").tempdir_in(&parent).map_err(why)?;
     let outcome = body(scratch.path());
-    match keep {
-        true => note!("kept: {}", scratch.keep().display()),
-        false => scratch.close().map_err(why)?,
+    if keep {
+        note!("kept: {}", scratch.keep().display())
+    } else {
+        scratch.close().map_err(why)?
     }
     outcome
 }
@@ -58,10 +59,10 @@ fn check(dir: &Path) -> Result<(), String> {
             above => return check_name(dir, above.unwrap_or(Path::new(".")), missing),
         }
     }
-    match dir.is_dir() {
-        true => Ok(()),
-        false => Err(format!("--dir {}: this is not a directory", dir.display())),
+    if !dir.is_dir() {
+        return Err(format!("--dir {}: this is not a directory", dir.display()));
     }
+    Ok(())
 }
 
 fn check_name(dir: &Path, above: &Path, missing: &Path) -> Result<(), String> {
@@ -78,11 +79,10 @@ fn check_name(dir: &Path, above: &Path, missing: &Path) -> Result<(), String> {
         return refuse(format!("did you mean {}?", above.join(alike).display()));
     }
     let mounts = std::fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
-    match holds_mounts(&mounts, above) {
-        true => refuse(
-            "disks are mounted next to it, so mount yours or create the directory first".into(),
-        ),
-        false => Ok(()),
+    if holds_mounts(&mounts, above) {
+        refuse("disks are mounted next to it, so mount yours or create the directory first".into())
+    } else {
+        Ok(())
     }
 }
 

@@ -20,16 +20,14 @@ use crate::metrics::row::{RawMetrics, TrialRow};
 use crate::metrics::slices::steady_state_flags;
 use crate::server::Servers;
 use crate::sys;
-use crate::text::counted;
+use crate::text::{at_path, counted};
 
-/// Size of the file for loops that overwrite pre-written blocks.
 const PREWRITTEN_BYTES: u64 = 256 << 20;
 
 /// A topic with this many partitions takes long to create and to remove, so cases that differ only
 /// in their rate share one.
 pub const MANY_PARTITIONS: u32 = 16;
 
-/// The limits of a trial.
 #[derive(Copy, Clone, Debug, PartialEq)]
 pub struct TrialSpan {
     pub seconds: f64,
@@ -48,7 +46,6 @@ pub struct TestbedConfig {
     pub server_flags: Vec<(&'static str, &'static str)>,
     pub threads: ThreadArgs,
     pub write_bytes_max: u64,
-    /// Maximum size of a backlog.
     pub log_bytes_max: u64,
 }
 
@@ -75,10 +72,9 @@ pub struct Testbed {
 }
 
 impl Testbed {
-    pub fn open(dir: &Path, settings: TestbedConfig) -> Result<Testbed, String> {
+    pub fn open(dir: &Path, settings: TestbedConfig) -> Result<Self, String> {
         let TestbedConfig { seed, fill_bytes, server_flags, threads, .. } = settings;
-        let device =
-            TestDevice::open(dir).map_err(|error| format!("{}: {error}", dir.display()))?;
+        let device = TestDevice::open(dir).map_err(at_path(dir))?;
         let allowed = sys::allowed_cpus().map_err(|error| error.to_string())?;
         // An NVMe namespace and a virtio disk differ in how far their PCI function is from them.
         let node = ["device/numa_node", "device/device/numa_node", "device/../numa_node"];
@@ -91,7 +87,7 @@ impl Testbed {
         let env = Env::collect(&device, cores, ring);
         let servers = Servers::new(device.dir().to_path_buf(), cores.server, server_flags);
         let pool = FixturePool::new(servers);
-        Ok(Testbed {
+        Ok(Self {
             write_limit: WriteLimit::new(settings.write_bytes_max, &device),
             log_bytes_max: settings.log_bytes_max,
             device,
@@ -131,7 +127,6 @@ impl Testbed {
         )
     }
 
-    /// Bytes that the run may still write.
     pub fn bytes_left(&self) -> u64 {
         self.write_limit.left(&self.device)
     }
@@ -245,9 +240,9 @@ impl Testbed {
         let at = match self.fixtures.iter().position(|(other, _)| other == case) {
             Some(at) => at,
             None => {
-                let how = (Duration::from_secs_f64(span.warm_up), self.seed);
-                let fixture =
-                    limit.enforce(device, || self.pool.open(&ctx, &case.workload, how))?;
+                let (warm_up, seed) = (Duration::from_secs_f64(span.warm_up), self.seed);
+                let fixture = limit
+                    .enforce(device, || self.pool.open(&ctx, &case.workload, warm_up, seed))?;
                 self.fixtures.push((case.clone(), fixture));
                 self.fixtures.len() - 1
             }

@@ -15,7 +15,6 @@ use crate::units::{parse_bytes, parse_log, parse_rate};
 
 /// Number of partitions for `--beside partitions` with `--smoke`.
 const TINY_CROWD: u32 = 20;
-/// Size of the backlog with `--smoke`.
 const TINY_LOG: u64 = 8 << 20;
 
 /// A named workload: one row of an experiment.
@@ -31,6 +30,10 @@ pub struct Case {
 }
 
 impl Case {
+    pub fn new(name: impl Into<String>, workload: Workload) -> Self {
+        Self { name: name.into(), against: None, workload }
+    }
+
     /// The name, with the rate if there is one: "group at 5000/s".
     pub fn title(&self) -> String {
         let rate = self.workload.rate().map_or(String::new(), |rate| format!(" at {rate}/s"));
@@ -81,6 +84,19 @@ pub struct ProduceWorkload {
     pub by: ProducerKind,
 }
 
+impl ProduceWorkload {
+    /// Evenly spaced, prebuilt frames to one partition.
+    pub fn new(
+        records: RecordSpec,
+        target: ServerSpec,
+        rate: Option<f64>,
+        shape: ConnectionArgs,
+    ) -> Self {
+        let by = ProducerKind::Frames;
+        Self { records, target, rate, poisson: false, shape, partitions: 1, by }
+    }
+}
+
 #[derive(Args, Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConnectionArgs {
     /// Number of connections
@@ -121,7 +137,6 @@ pub struct FetchWorkload {
 pub struct BatchFetches {
     /// The records of each batch in the log.
     pub batch: RecordSpec,
-    /// Requests in flight on each connection.
     pub window: u32,
 }
 
@@ -225,10 +240,10 @@ fn quarter_gib() -> u64 {
 
 impl CeilingWorkload {
     /// A loop for these records and connections, with defaults for everything else.
-    pub fn plain(of: CeilingLoop, records: RecordSpec, shape: ConnectionArgs) -> CeilingWorkload {
+    pub fn plain(of: CeilingLoop, records: RecordSpec, shape: ConnectionArgs) -> Self {
         let (partitions, log, cold, like, slower) = (one(), quarter_gib(), false, None, 0);
         let (depth, threads) = (four(), one());
-        CeilingWorkload { of, records, shape, partitions, log, cold, like, depth, threads, slower }
+        Self { of, records, shape, partitions, log, cold, like, depth, threads, slower }
     }
 }
 
@@ -272,63 +287,21 @@ pub enum CeilingLoop {
 }
 
 impl CeilingLoop {
-    /// The loops that `ringlog-ctx ceiling` runs.
-    pub const ALL: [CeilingLoop; 7] = [
-        CeilingLoop::Append,
-        CeilingLoop::Fdatasync,
-        CeilingLoop::Prewritten,
-        CeilingLoop::Dsync,
-        CeilingLoop::Loopback,
-        CeilingLoop::Serve,
-        CeilingLoop::ServeDurable,
-    ];
-
-    pub fn name(self) -> &'static str {
-        match self {
-            CeilingLoop::Append => "append",
-            CeilingLoop::AppendDirect => "append, direct",
-            CeilingLoop::Fdatasync => "fdatasync",
-            CeilingLoop::Prewritten => "prewritten",
-            CeilingLoop::Dsync => "dsync",
-            CeilingLoop::Loopback => "loopback",
-            CeilingLoop::Serve => "serve",
-            CeilingLoop::ServeEach => "serve, flush each",
-            CeilingLoop::ServeDurable => "serve, durable",
-            CeilingLoop::ServeSyncfs => "serve, syncfs",
-            CeilingLoop::ServeDsync => "serve, dsync",
-            CeilingLoop::Send => "send",
-            CeilingLoop::Sendfile => "sendfile",
-            CeilingLoop::Splice => "splice",
-            CeilingLoop::Read => "read",
-            CeilingLoop::Compact => "compact",
-        }
-    }
-
-    /// True if the loop reads a file instead of appending to one.
     pub fn reads(self) -> bool {
-        matches!(
-            self,
-            CeilingLoop::Send | CeilingLoop::Sendfile | CeilingLoop::Splice | CeilingLoop::Read
-        )
+        matches!(self, Self::Send | Self::Sendfile | Self::Splice | Self::Read)
     }
 
     /// The parts of the machine that the loop's bytes pass through.
     pub fn work(self) -> DataPath {
         match self {
-            CeilingLoop::Loopback => DataPath::Socket,
-            CeilingLoop::Append | CeilingLoop::AppendDirect | CeilingLoop::Fdatasync => {
-                DataPath::File
-            }
-            CeilingLoop::Prewritten
-            | CeilingLoop::Dsync
-            | CeilingLoop::Read
-            | CeilingLoop::Compact => DataPath::File,
+            Self::Loopback => DataPath::Socket,
+            Self::Append | Self::AppendDirect | Self::Fdatasync => DataPath::File,
+            Self::Prewritten | Self::Dsync | Self::Read | Self::Compact => DataPath::File,
             _ => DataPath::Served,
         }
     }
 }
 
-/// Parses a workload that is written as on the command line.
 #[derive(Parser)]
 #[command(no_binary_name = true, disable_help_subcommand = true, args_override_self = true)]
 struct WorkloadParser {
@@ -338,7 +311,7 @@ struct WorkloadParser {
 
 impl Workload {
     /// Reads a workload such as `produce --rate 1000`. If a flag comes twice, the last one counts.
-    pub fn parse(words: impl IntoIterator<Item = String>) -> Result<Workload, String> {
+    pub fn parse(words: impl IntoIterator<Item = String>) -> Result<Self, String> {
         WorkloadParser::try_parse_from(words).map(|words| words.workload).map_err(|error| {
             // Only the first line is kept, which names the mistake. The usage and the tips below it
             // would be those of another command.
@@ -348,8 +321,8 @@ impl Workload {
     }
 
     /// This workload with the flags in `more` overriding its own. Only `produce` supports that.
-    pub fn with(&self, more: &str) -> Result<Workload, String> {
-        let Workload::Produce(produce) = self else {
+    pub fn with(&self, more: &str) -> Result<Self, String> {
+        let Self::Produce(produce) = self else {
             return Err("only appends have other loads".into());
         };
         let ProduceWorkload { records, target, rate, poisson, shape, partitions, by } = produce;
@@ -374,12 +347,12 @@ impl Workload {
                 .filter(|_| !by.is_default())
                 .map(|by| format!("--by={}", by.get_name())),
         ];
-        Workload::parse(own.into_iter().flatten().chain(more.split_whitespace().map(String::from)))
+        Self::parse(own.into_iter().flatten().chain(more.split_whitespace().map(String::from)))
     }
 
     /// Shrinks the background load for `--smoke`.
     pub fn shrink(&mut self) {
-        if let Workload::Endtoend(EndToEndWorkload { crowd, log, behind: None, .. }) = self {
+        if let Self::Endtoend(EndToEndWorkload { crowd, log, behind: None, .. }) = self {
             (*crowd, *log) = (Some(TINY_CROWD), TINY_LOG.min(*log));
         }
     }
@@ -387,17 +360,16 @@ impl Workload {
     /// Records that are due each second, if the workload has a fixed rate.
     pub fn rate(&self) -> Option<f64> {
         match self {
-            Workload::Produce(produce) => produce.rate,
-            Workload::Endtoend(endtoend) => Some(endtoend.rate),
+            Self::Produce(produce) => produce.rate,
+            Self::Endtoend(endtoend) => Some(endtoend.rate),
             _ => None,
         }
     }
 
-    /// True if the workload appends in a closed loop.
     pub fn is_closed_append(&self) -> bool {
         match self {
-            Workload::Produce(produce) => produce.rate.is_none(),
-            Workload::Ceiling(ceiling) => {
+            Self::Produce(produce) => produce.rate.is_none(),
+            Self::Ceiling(ceiling) => {
                 !ceiling.of.reads()
                     && !matches!(ceiling.of, CeilingLoop::Loopback | CeilingLoop::Compact)
             }
@@ -407,34 +379,33 @@ impl Workload {
 
     /// True if the server sends records back to a client.
     pub fn reads(&self) -> bool {
-        matches!(self, Workload::Fetch(_) | Workload::Endtoend(_))
+        matches!(self, Self::Fetch(_) | Self::Endtoend(_))
     }
 
     pub fn target(&self) -> Option<&ServerSpec> {
         match self {
-            Workload::Produce(ProduceWorkload { target, .. })
-            | Workload::Fetch(FetchWorkload { target, .. })
-            | Workload::Endtoend(EndToEndWorkload { target, .. })
-            | Workload::Restart(RestartWorkload { target, .. }) => Some(target),
-            Workload::Ceiling(_) => None,
+            Self::Produce(ProduceWorkload { target, .. })
+            | Self::Fetch(FetchWorkload { target, .. })
+            | Self::Endtoend(EndToEndWorkload { target, .. })
+            | Self::Restart(RestartWorkload { target, .. }) => Some(target),
+            Self::Ceiling(_) => None,
         }
     }
 
     pub fn target_mut(&mut self) -> Option<&mut ServerSpec> {
         match self {
-            Workload::Produce(ProduceWorkload { target, .. })
-            | Workload::Fetch(FetchWorkload { target, .. })
-            | Workload::Endtoend(EndToEndWorkload { target, .. })
-            | Workload::Restart(RestartWorkload { target, .. }) => Some(target),
-            Workload::Ceiling(_) => None,
+            Self::Produce(ProduceWorkload { target, .. })
+            | Self::Fetch(FetchWorkload { target, .. })
+            | Self::Endtoend(EndToEndWorkload { target, .. })
+            | Self::Restart(RestartWorkload { target, .. }) => Some(target),
+            Self::Ceiling(_) => None,
         }
     }
 
-    /// The number of partitions of the measured topic.
     pub fn partitions(&self) -> usize {
         match self {
-            Workload::Produce(ProduceWorkload { partitions, .. })
-            | Workload::Fetch(FetchWorkload { partitions, .. }) => *partitions as usize,
+            Self::Produce(ProduceWorkload { partitions, .. })
+            | Self::Fetch(FetchWorkload { partitions, .. }) => *partitions as usize,
             _ => 1,
         }
     }
@@ -442,14 +413,15 @@ impl Workload {
     /// The size of the log that is written before the workload's first trial, if there is one.
     pub fn log_bytes_mut(&mut self) -> Option<&mut u64> {
         match self {
-            Workload::Fetch(FetchWorkload { log, .. })
-            | Workload::Restart(RestartWorkload { log, .. }) => Some(log),
-            Workload::Endtoend(it)
+            Self::Fetch(FetchWorkload { log, .. }) | Self::Restart(RestartWorkload { log, .. }) => {
+                Some(log)
+            }
+            Self::Endtoend(it)
                 if it.behind.is_some() || it.beside == BackgroundLoad::ColdReader =>
             {
                 Some(&mut it.log)
             }
-            Workload::Ceiling(it) if it.of.reads() || it.of == CeilingLoop::Compact => {
+            Self::Ceiling(it) if it.of.reads() || it.of == CeilingLoop::Compact => {
                 Some(&mut it.log)
             }
             _ => None,
@@ -464,11 +436,11 @@ impl Workload {
         };
         let in_flight = |shape: &ConnectionArgs| many(shape.connections, "connection");
         match self {
-            Workload::Produce(it) => {
+            Self::Produce(it) => {
                 let (records, shape) = (records(&it.records), in_flight(&it.shape));
                 format!("{records}, {shape}, {}", many(it.partitions, "partition"))
             }
-            Workload::Fetch(it) => {
+            Self::Fetch(it) => {
                 let cache = if it.cold { "cold" } else { "hot" };
                 let replies = it.replies.as_ref().map_or(String::new(), |replies| {
                     format!(", {}, {} in flight", records(&replies.batch), replies.window)
@@ -476,7 +448,7 @@ impl Workload {
                 let connections = many(it.connections.max(it.partitions), "connection");
                 format!("{cache}, {} MiB, {connections}{replies}", it.log >> 20)
             }
-            Workload::Endtoend(it) => match it.behind {
+            Self::Endtoend(it) => match it.behind {
                 Some(behind) => {
                     let cache = if it.cold { "cold" } else { "hot" };
                     format!("{} MiB behind, {cache}", behind >> 20)
@@ -487,8 +459,8 @@ impl Workload {
                     format!("{}, {beside}{}", records(&it.records), pace.unwrap_or_default())
                 }
             },
-            Workload::Restart(it) => format!("killed at {} MiB", it.log >> 20),
-            Workload::Ceiling(it) if it.of.reads() => {
+            Self::Restart(it) => format!("killed at {} MiB", it.log >> 20),
+            Self::Ceiling(it) if it.of.reads() => {
                 let cache = if it.cold || it.of == CeilingLoop::Read { "cold" } else { "hot" };
                 format!(
                     "{cache}, {} MiB, {}",
@@ -496,10 +468,10 @@ impl Workload {
                     many(it.shape.connections, "connection")
                 )
             }
-            Workload::Ceiling(it) if it.of == CeilingLoop::Compact => {
+            Self::Ceiling(it) if it.of == CeilingLoop::Compact => {
                 format!("{}, {} MiB", records(&it.records), it.log >> 20)
             }
-            Workload::Ceiling(it) => format!("{}, {}", records(&it.records), in_flight(&it.shape)),
+            Self::Ceiling(it) => format!("{}, {}", records(&it.records), in_flight(&it.shape)),
         }
     }
 }
@@ -526,7 +498,7 @@ mod tests {
             "restart --flags=--flush=os",
             "ceiling --of dsync",
         ] {
-            let case = Case { name: "x".into(), against: None, workload: workload(words).unwrap() };
+            let case = Case::new("x", workload(words).unwrap());
             let text = serde_json::to_string(&case).unwrap();
             assert_eq!(serde_json::from_str::<Case>(&text).unwrap(), case, "{text}");
         }
@@ -540,8 +512,7 @@ mod tests {
     fn an_ack_is_worth_what_its_policy_promises() {
         let loss = |words: &str| workload(words).unwrap().target().unwrap().loss();
         assert_eq!(loss("restart"), Loss::None);
-        let flags =
-            |flags: &str| ServerSpec { flags: flags.into(), ..ServerSpec::default() }.loss();
+        let flags = |flags: &str| ServerSpec::with_flags(flags).loss();
         assert_eq!(flags("--io direct --flush os"), Loss::Unbounded);
         assert_eq!(flags("--flush=bytes:1MiB"), Loss::Bounded);
         assert_eq!(flags("--flush group:50us --flush-method auto"), Loss::None);

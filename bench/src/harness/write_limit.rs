@@ -8,6 +8,7 @@ use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 
 use crate::machine::device::TestDevice;
+use crate::machine::meter::process_io;
 use crate::sys;
 
 /// The watchdog acts at this share of the limit, because appends are still in flight then.
@@ -24,9 +25,9 @@ pub struct WriteLimit {
 }
 
 impl WriteLimit {
-    pub fn new(limit: u64, device: &TestDevice) -> WriteLimit {
+    pub fn new(limit: u64, device: &TestDevice) -> Self {
         let device_before = device.counters().map(|disk| disk.written_bytes);
-        WriteLimit { limit, device_before, payload: 0 }
+        Self { limit, device_before, payload: 0 }
     }
 
     pub fn count_payload(&mut self, bytes: u64) {
@@ -73,10 +74,7 @@ impl WriteLimit {
 /// The `write_bytes` of this process and of the servers that it has started. The kernel adds those
 /// of an ended child to its parent.
 fn by_processes() -> Option<u64> {
-    let write_bytes = |pid: &str| -> Option<u64> {
-        let text = fs::read_to_string(format!("/proc/{pid}/io")).ok()?;
-        text.lines().find_map(|line| line.strip_prefix("write_bytes: ")?.parse().ok())
-    };
+    let write_bytes = |pid: &str| process_io(pid, "write_bytes");
     // Only the main thread starts servers.
     let children = format!("/proc/self/task/{}/children", std::process::id());
     let children = fs::read_to_string(children).ok()?;

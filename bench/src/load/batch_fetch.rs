@@ -14,17 +14,13 @@ use std::time::{Duration, Instant};
 
 use ringlog::types::Handle;
 
-use super::closed_loop::POLL_INTERVAL;
-use super::result::LoadResult;
+use super::result::{LoadResult, LoadTally, Stopwatch};
+use super::threads::on_core;
 use super::wire::{FETCHED_HEAD_LEN, HEAD_LEN, correlation, fetch_request, response_len};
-use super::{Concurrency, on_core};
+use super::{Concurrency, POLL_INTERVAL, SILENCE_MAX};
 use crate::machine::device::TestDevice;
-use crate::machine::meter::MachineSnapshot;
-use crate::metrics::series::LatencySeries;
 use crate::sys::{self, EdgePoller};
 
-/// A server that is silent for this long counts as hung.
-const SILENCE_MAX: Duration = Duration::from_secs(10);
 const INBOX_BYTES: usize = 256 << 10;
 
 pub struct BatchFetchPlan {
@@ -32,8 +28,8 @@ pub struct BatchFetchPlan {
     pub handle: Handle,
     /// The offsets to read, repeatedly.
     pub range: Range<i64>,
-    /// Number of records in each batch of the log, and the size of a batch in bytes.
-    pub batch: (u64, usize),
+    pub records_each: u64,
+    pub bytes_each: usize,
     pub shape: Concurrency,
     pub cpu: Option<usize>,
 }
@@ -43,8 +39,6 @@ pub struct BatchFetchClient {
     conns: Vec<Conn>,
     epoll: EdgePoller,
     inbox: Vec<u8>,
-    latencies: LatencySeries,
-    replies: u64,
 }
 
 struct Conn {
@@ -61,10 +55,10 @@ struct Conn {
 impl BatchFetchClient {
     /// Opens the connections, and sends a request on each, so that the server's lazy setup is not
     /// measured.
-    pub fn connect(plan: BatchFetchPlan) -> io::Result<BatchFetchClient> {
+    pub fn connect(plan: BatchFetchPlan) -> io::Result<Self> {
         let count = plan.shape.connections;
         let epoll = EdgePoller::new(count)?;
-        let batches = (plan.range.end - plan.range.start) / plan.batch.0 as i64;
+        let batches = (plan.range.end - plan.range.start) / plan.records_each as i64;
         if batches == 0 {
             return Err(io::Error::other("the log has no whole batch"));
         }
@@ -74,43 +68,30 @@ impl BatchFetchClient {
             epoll.add(stream.as_raw_fd(), token)?;
             // Each connection starts at a different batch.
             let first = batches * token as i64 / count as i64;
-            let next = plan.range.start + first * plan.batch.0 as i64;
+            let next = plan.range.start + first * plan.records_each as i64;
             let sent_at = VecDeque::with_capacity(plan.shape.window);
             Ok(Conn { stream, next, asked: 0, sent_at, reply: Reply::default() })
         };
         let conns = (0..count).map(open).collect::<io::Result<_>>()?;
-        let (inbox, latencies) = (vec![0; INBOX_BYTES], LatencySeries::over(Duration::ZERO));
-        let mut client = BatchFetchClient { plan, conns, epoll, inbox, latencies, replies: 0 };
-        on_core(client.plan.cpu, || client.pump(Duration::ZERO, 1))?;
+        let mut client = Self { plan, conns, epoll, inbox: vec![0; INBOX_BYTES] };
+        on_core(client.plan.cpu, || {
+            client.pump(Duration::ZERO, 1, &mut LoadTally::over(Duration::ZERO))
+        })?;
         Ok(client)
     }
 
     /// Fetches at peak throughput for `time`.
     pub fn run_trial(&mut self, device: &TestDevice, time: Duration) -> io::Result<LoadResult> {
         on_core(self.plan.cpu, || {
-            (self.latencies, self.replies) = (LatencySeries::over(time), 0);
-            let (begin, cpu) = (MachineSnapshot::take(device), sys::thread_cpu());
-            self.pump(time, self.plan.shape.window)?;
-            let client_cpu = (sys::thread_cpu() - cpu).as_secs_f64();
-            let (requests, (records, bytes)) = (self.replies, self.plan.batch);
-            Ok(LoadResult {
-                begin,
-                end: MachineSnapshot::take(device),
-                requests,
-                bytes: requests * bytes as u64,
-                records: requests * records,
-                latencies: std::mem::replace(
-                    &mut self.latencies,
-                    LatencySeries::over(Duration::ZERO),
-                ),
-                client_cpu,
-            })
+            let (mut tally, watch) = (LoadTally::over(time), Stopwatch::start(device));
+            self.pump(time, self.plan.shape.window, &mut tally)?;
+            Ok(watch.stop(tally))
         })
     }
 
     /// Keeps `window` requests in flight on each connection until the time is up, then waits for
     /// the missing replies.
-    fn pump(&mut self, time: Duration, window: usize) -> io::Result<()> {
+    fn pump(&mut self, time: Duration, window: usize, tally: &mut LoadTally) -> io::Result<()> {
         let start = Instant::now();
         for conn in &mut self.conns {
             conn.send_request(&self.plan, window)?;
@@ -122,18 +103,17 @@ impl BatchFetchClient {
             let now = Instant::now();
             let may_continue = now - start < time && !sys::stopped();
             for &token in &ready {
-                let completed = self.receive(token)?;
-                match may_continue {
-                    true => self.conns[token].send_request(&self.plan, completed)?,
-                    false => missing -= completed,
+                let completed = self.receive(token, tally)?;
+                if may_continue {
+                    self.conns[token].send_request(&self.plan, completed)?
+                } else {
+                    missing -= completed
                 }
             }
-            match ready.is_empty() {
-                true if now - last > SILENCE_MAX => {
-                    return Err(io::Error::other(format!("no reply for {SILENCE_MAX:?}")));
-                }
-                true => {}
-                false => last = now,
+            if !ready.is_empty() {
+                last = now;
+            } else if now - last > SILENCE_MAX {
+                return Err(io::Error::other(format!("no reply for {SILENCE_MAX:?}")));
             }
         }
         Ok(())
@@ -141,9 +121,9 @@ impl BatchFetchClient {
 
     /// Drains the socket, as edge-triggered epoll requires. Returns the number of completed
     /// replies.
-    fn receive(&mut self, token: usize) -> io::Result<usize> {
+    fn receive(&mut self, token: usize, tally: &mut LoadTally) -> io::Result<usize> {
         let Conn { stream, asked, sent_at, reply, .. } = &mut self.conns[token];
-        let want = FETCHED_HEAD_LEN + self.plan.batch.1;
+        let want = FETCHED_HEAD_LEN + self.plan.bytes_each;
         let mut completed = 0;
         loop {
             let n = match stream.read(&mut self.inbox) {
@@ -161,7 +141,8 @@ impl BatchFetchClient {
                 if len != want {
                     return Err(io::Error::other(format!("a reply of {len} bytes, not {want}")));
                 }
-                self.latencies.record(now, now - sent);
+                tally.latencies.record(now, now - sent);
+                tally.add_request(self.plan.records_each, self.plan.bytes_each as u64);
                 completed += 1;
                 Ok(())
             })?;
@@ -170,7 +151,7 @@ impl BatchFetchClient {
                 break;
             }
         }
-        self.replies += completed as u64;
+
         Ok(completed)
     }
 }
@@ -182,10 +163,10 @@ impl Conn {
         if count == 0 {
             return Ok(());
         }
-        let (records, bytes) = plan.batch;
+        let (records, bytes) = (plan.records_each, plan.bytes_each);
         let mut frames = Vec::new();
         for _ in 0..count {
-            fetch_request((plan.handle, self.next), bytes, self.asked, &mut frames);
+            fetch_request(plan.handle, self.next, bytes, self.asked, &mut frames);
             self.asked = self.asked.wrapping_add(1);
             self.next += records as i64;
             if self.next + records as i64 > plan.range.end {
@@ -247,7 +228,7 @@ mod tests {
         let mut stream = Vec::new();
         for (number, len) in [(7, 0), (8, 100), (9, 5)] {
             let mut request = Vec::new();
-            fetch_request((Handle(1), 0), 100, number, &mut request);
+            fetch_request(Handle(1), 0, 100, number, &mut request);
             stream.extend(bare_fetched(&request, len));
             stream.resize(stream.len() + len, 0xff);
         }

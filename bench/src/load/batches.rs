@@ -30,8 +30,8 @@ pub struct BatchSet {
 
 impl BatchSet {
     /// `all` must not be empty. `plain_bytes` is its total size before compression.
-    pub fn new(records: &RecordSpec, all: Vec<Vec<u8>>, plain_bytes: usize) -> BatchSet {
-        BatchSet {
+    pub fn new(records: &RecordSpec, all: Vec<Vec<u8>>, plain_bytes: usize) -> Self {
+        Self {
             records: records.clone(),
             records_each: u64::from(records.batch),
             bytes_each: all.iter().map(Vec::len).sum::<usize>() / all.len(),
@@ -45,7 +45,6 @@ impl BatchSet {
     }
 }
 
-/// Batches of one record each, whose value has `value_len` bytes.
 #[cfg(test)]
 pub fn of_one_record(value_len: usize) -> BatchSet {
     plain(1, value_len)

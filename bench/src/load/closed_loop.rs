@@ -5,55 +5,36 @@
 //! The client must cost less than the server. It therefore sends several small frames per system
 //! call, and reads all available acks at once.
 
-use std::collections::VecDeque;
 use std::io;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{Duration, Instant};
 
-use super::connection::{AckReader, ProduceConnection};
+use super::connection::ProduceConnection;
 use super::frames::ProduceEndpoint;
-use super::result::LoadResult;
-use super::threads::ThreadShare;
-use super::{Concurrency, on_core};
+use super::result::{LoadResult, LoadTally, Stopwatch};
+use super::threads::{ThreadShare, on_core};
+use super::{Concurrency, POLL_INTERVAL, SILENCE_MAX};
 use crate::machine::device::TestDevice;
-use crate::machine::meter::MachineSnapshot;
-use crate::metrics::series::LatencySeries;
 use crate::sys::{self, EdgePoller};
 
-/// The longest wait for a socket, after which a loop checks its deadline.
-pub const POLL_INTERVAL: Duration = Duration::from_millis(100);
-
-/// A server that sends no ack for this long counts as hung.
-const SILENCE_MAX: Duration = Duration::from_secs(10);
 /// Frames that are sent together share one send time. This limit on their bytes keeps it accurate.
 const COALESCE_BYTES: usize = 64 << 10;
 
-struct Conn {
-    lane: ProduceConnection,
-    acked: u64,
-    /// Send times of unacked requests, oldest first. Acks come in the same order.
-    sent_at: VecDeque<Instant>,
-    acks: AckReader,
-}
-
 /// Connections that stay open from one trial to the next.
 pub struct ClosedLoopClient {
-    shape: Concurrency,
+    window: usize,
     cpu: Option<usize>,
-    conns: Vec<Conn>,
+    /// Each unacked frame has its send time.
+    conns: Vec<ProduceConnection<Instant>>,
     epoll: EdgePoller,
-    latencies: LatencySeries,
-    acked: u64,
-    bytes: u64,
-    last_ack: Instant,
 }
 
 /// The bytes that all threads of a trial may still send. The last request may exceed them.
 pub struct ByteBudget(AtomicI64);
 
 impl ByteBudget {
-    pub fn of(bytes: u64) -> ByteBudget {
-        ByteBudget(AtomicI64::new(i64::try_from(bytes).unwrap_or(i64::MAX).max(1)))
+    pub fn of(bytes: u64) -> Self {
+        Self(AtomicI64::new(i64::try_from(bytes).unwrap_or(i64::MAX).max(1)))
     }
 }
 
@@ -61,13 +42,13 @@ impl ByteBudget {
 struct Phase<'a> {
     start: Instant,
     seconds: Duration,
-    allowance: &'a ByteBudget,
+    budget: &'a ByteBudget,
     window: usize,
 }
 
 impl Phase<'_> {
     fn may_send(&self, now: Instant) -> bool {
-        self.allowance.0.load(Ordering::Relaxed) > 0
+        self.budget.0.load(Ordering::Relaxed) > 0
             && now.duration_since(self.start) < self.seconds
             && !sys::stopped()
     }
@@ -77,8 +58,21 @@ impl Phase<'_> {
         if !self.may_send(now) {
             return 0;
         }
-        let left = self.allowance.0.fetch_sub((wanted * bytes_each) as i64, Ordering::Relaxed);
+        let left = self.budget.0.fetch_sub((wanted * bytes_each) as i64, Ordering::Relaxed);
         wanted.min((left.max(0) as usize).div_ceil(bytes_each))
+    }
+
+    /// Sends on one connection until its window or its socket is full, or the phase is over.
+    fn send(&self, conn: &mut ProduceConnection<Instant>) -> io::Result<()> {
+        let coalesced = (COALESCE_BYTES / conn.frames.frame_len).max(1);
+        while conn.push()? && conn.unacked.len() < self.window {
+            let (now, free) = (Instant::now(), self.window - conn.unacked.len());
+            match self.grant(free.min(coalesced), conn.frames.bytes_each, now) {
+                0 => break,
+                count => conn.release(count, now),
+            }
+        }
+        Ok(())
     }
 }
 
@@ -89,8 +83,8 @@ impl ClosedLoopClient {
         shape: Concurrency,
         cpu: Option<usize>,
         endpoints: &[ProduceEndpoint],
-    ) -> io::Result<ClosedLoopClient> {
-        ClosedLoopClient::connect_share(shape, ThreadShare::ALL, cpu, endpoints)
+    ) -> io::Result<Self> {
+        Self::connect_share(shape, ThreadShare::ALL, cpu, endpoints)
     }
 
     /// Like [`ClosedLoopClient::connect`], for one of several threads.
@@ -99,21 +93,16 @@ impl ClosedLoopClient {
         share: ThreadShare,
         cpu: Option<usize>,
         endpoints: &[ProduceEndpoint],
-    ) -> io::Result<ClosedLoopClient> {
+    ) -> io::Result<Self> {
         let epoll = EdgePoller::new(shape.connections.max(endpoints.len()))?;
-        let conn = |lane: ProduceConnection| {
-            let acks = AckReader::of(lane.frames.protocol);
-            Conn { lane, acked: 0, sent_at: VecDeque::with_capacity(shape.window), acks }
-        };
-        let lanes = ProduceConnection::open_all(endpoints, shape.connections, share, &epoll)?;
+        let conns = ProduceConnection::open_all(endpoints, shape.connections, share, &epoll)?;
         let partitions: usize = endpoints.iter().map(|endpoint| endpoint.frames.partitions).sum();
-        let first_uses = lanes.len().max(partitions.div_ceil(share.threads));
-        let first_uses = ByteBudget::of((first_uses * lanes[0].frames.bytes_each) as u64);
-        let conns = lanes.into_iter().map(conn).collect();
-        let (latencies, last_ack) = (LatencySeries::over(Duration::ZERO), Instant::now());
-        let mut client =
-            ClosedLoopClient { shape, cpu, conns, epoll, latencies, acked: 0, bytes: 0, last_ack };
-        on_core(cpu, || client.pump(SILENCE_MAX, &first_uses, 1))?;
+        let warm_up = conns.len().max(partitions.div_ceil(share.threads));
+        let warm_up = ByteBudget::of((warm_up * conns[0].frames.bytes_each) as u64);
+        let mut client = Self { window: shape.window, cpu, conns, epoll };
+        on_core(cpu, || {
+            client.pump(SILENCE_MAX, &warm_up, 1, &mut LoadTally::over(Duration::ZERO))
+        })?;
         Ok(client)
     }
 
@@ -135,103 +124,47 @@ impl ClosedLoopClient {
         time: Duration,
         bytes: &ByteBudget,
     ) -> io::Result<LoadResult> {
-        on_core(self.cpu, || self.load(device, time, bytes))
+        on_core(self.cpu, || {
+            let (mut tally, watch) = (LoadTally::over(time), Stopwatch::start(device));
+            self.pump(time, bytes, self.window, &mut tally)?;
+            Ok(watch.stop(tally))
+        })
     }
 
     /// The endpoint of each connection, and its acks since it was opened.
     pub fn acks_by_endpoint(&self) -> impl Iterator<Item = (usize, u64)> {
-        self.conns.iter().map(|conn| (conn.lane.endpoint, conn.acked))
-    }
-
-    fn load(
-        &mut self,
-        device: &TestDevice,
-        time: Duration,
-        bytes: &ByteBudget,
-    ) -> io::Result<LoadResult> {
-        self.latencies = LatencySeries::over(time);
-        (self.acked, self.bytes) = (0, 0);
-        let begin = MachineSnapshot::take(device);
-        let cpu = sys::thread_cpu();
-        let records_each = self.conns[0].lane.frames.records_each;
-        self.pump(time, bytes, self.shape.window)?;
-        let client_cpu = (sys::thread_cpu() - cpu).as_secs_f64();
-        Ok(LoadResult {
-            begin,
-            end: MachineSnapshot::take(device),
-            requests: self.acked,
-            bytes: self.bytes,
-            records: self.acked * records_each,
-            latencies: std::mem::replace(&mut self.latencies, LatencySeries::over(Duration::ZERO)),
-            client_cpu,
-        })
+        self.conns.iter().map(|conn| (conn.endpoint, conn.acked))
     }
 
     /// Keeps `window` requests in flight on each connection until a limit is reached, then waits
     /// for the missing acks.
-    fn pump(&mut self, seconds: Duration, allowance: &ByteBudget, window: usize) -> io::Result<()> {
-        let phase = Phase { start: Instant::now(), seconds, allowance, window };
-        self.last_ack = phase.start;
+    fn pump(
+        &mut self,
+        seconds: Duration,
+        budget: &ByteBudget,
+        window: usize,
+        tally: &mut LoadTally,
+    ) -> io::Result<()> {
+        let phase = Phase { start: Instant::now(), seconds, budget, window };
+        let mut last_ack = phase.start;
         let mut ready: Vec<usize> = (0..self.conns.len()).collect();
         loop {
             for &token in &ready {
-                self.take_acks(token)?;
-                self.send(token, &phase)?;
+                self.conns[token].read_acks(tally, |latencies, now, sent| {
+                    last_ack = now;
+                    latencies.record(now, now - sent);
+                })?;
+                phase.send(&mut self.conns[token])?;
             }
-            // The phase ends when every released frame is acked.
-            let rests = |conn: &Conn| conn.sent_at.is_empty();
-            if !phase.may_send(Instant::now()) && self.conns.iter().all(rests) {
+            if !phase.may_send(Instant::now())
+                && self.conns.iter().all(|conn| conn.unacked.is_empty())
+            {
                 return Ok(());
             }
-            if self.last_ack.elapsed() > SILENCE_MAX {
+            if last_ack.elapsed() > SILENCE_MAX {
                 return Err(io::Error::other(format!("no ack for {SILENCE_MAX:?}")));
             }
             self.epoll.wait(POLL_INTERVAL, &mut ready)?;
-        }
-    }
-
-    /// Sends on one connection until its window or its socket is full, or the phase is over.
-    fn send(&mut self, token: usize, phase: &Phase<'_>) -> io::Result<()> {
-        let conn = &mut self.conns[token];
-        let together = (COALESCE_BYTES / conn.lane.frames.frame_len).max(1);
-        while conn.lane.push()? {
-            let space = phase.window.saturating_sub(conn.sent_at.len());
-            if space == 0 {
-                return Ok(());
-            }
-            let now = Instant::now();
-            let count = phase.grant(space.min(together), conn.lane.frames.bytes_each, now);
-            if count == 0 {
-                return Ok(());
-            }
-            conn.lane.begin(count as u64);
-            conn.sent_at.extend(std::iter::repeat_n(now, count));
-        }
-        Ok(())
-    }
-
-    /// Drains the socket, as edge-triggered epoll requires.
-    fn take_acks(&mut self, token: usize) -> io::Result<()> {
-        let Conn { lane, acked, sent_at, acks } = &mut self.conns[token];
-        let (first, frames) = (lane.first, &lane.frames);
-        let before = *acked;
-        loop {
-            let emptied = acks.read(&mut lane.stream, |now, correlation| {
-                let want = (first + *acked) % frames.count();
-                let Some(sent) = sent_at.pop_front().filter(|_| u64::from(correlation) == want)
-                else {
-                    return Err(io::Error::other(format!("ack {correlation} in place of {want}")));
-                };
-                *acked += 1;
-                self.bytes += frames.payload(want);
-                self.last_ack = now;
-                self.latencies.record(now, now.duration_since(sent));
-                Ok(())
-            })?;
-            if emptied {
-                self.acked += *acked - before;
-                return Ok(());
-            }
         }
     }
 }

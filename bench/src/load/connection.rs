@@ -1,6 +1,7 @@
 //! A producer's connection, which sends prebuilt frames in order and reads their acks. The open and
 //! closed loops decide when a frame may be sent.
 
+use std::collections::VecDeque;
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
 use std::os::fd::AsRawFd;
@@ -9,24 +10,31 @@ use std::time::Instant;
 
 use super::WireProtocol;
 use super::frames::{ProduceEndpoint, ProduceFrames};
+use super::result::LoadTally;
 use super::threads::ThreadShare;
+use crate::metrics::series::LatencySeries;
 use crate::sys::{self, EdgePoller};
 
-pub struct ProduceConnection {
-    pub stream: TcpStream,
+/// `T` is the time that the client keeps with each unacked frame.
+pub struct ProduceConnection<T> {
+    stream: TcpStream,
     pub frames: Arc<ProduceFrames>,
-    /// The index of its endpoint.
     pub endpoint: usize,
     /// Number of its first frame. It differs between connections, to spread the load over the
     /// partitions.
-    pub first: u64,
+    first: u64,
     /// Number of frames released for sending.
     released: u64,
     /// Bytes written to the socket.
     sent: u64,
+    acks: AckReader,
+    /// Number of frames acked since the connection was opened.
+    pub acked: u64,
+    /// The unacked frames, oldest first. Acks come in the same order.
+    pub unacked: VecDeque<T>,
 }
 
-impl ProduceConnection {
+impl<T: Copy> ProduceConnection<T> {
     /// Opens one thread's share of a load's connections. They are spread over the endpoints, at
     /// least one for each. `epoll` reports a connection by its index in the result.
     pub fn open_all(
@@ -34,7 +42,7 @@ impl ProduceConnection {
         connections: usize,
         share: ThreadShare,
         epoll: &EdgePoller,
-    ) -> io::Result<Vec<ProduceConnection>> {
+    ) -> io::Result<Vec<Self>> {
         let connections = connections.max(endpoints.len());
         let open = |(token, number): (usize, usize)| {
             let endpoint = number % endpoints.len();
@@ -43,21 +51,47 @@ impl ProduceConnection {
             stream.set_nonblocking(true)?;
             epoll.add(stream.as_raw_fd(), token)?;
             let first = number as u64 * frames.count() / connections as u64;
-            Ok(ProduceConnection {
+            let (frames, acks, unacked) =
+                (frames.clone(), AckReader::of(frames.protocol), VecDeque::new());
+            Ok(Self {
                 stream,
-                frames: frames.clone(),
+                frames,
                 endpoint,
                 first,
                 released: 0,
                 sent: 0,
+                acks,
+                acked: 0,
+                unacked,
             })
         };
         share.of(connections).enumerate().map(open).collect()
     }
 
-    /// Releases `count` more frames for sending.
-    pub fn begin(&mut self, count: u64) {
-        self.released += count;
+    pub fn release(&mut self, count: usize, time: T) {
+        self.released += count as u64;
+        self.unacked.extend(std::iter::repeat_n(time, count));
+    }
+
+    /// Drains the socket, as edge-triggered epoll requires, and counts each ack. `on_ack` gets its
+    /// arrival and its frame's time, and records the latency.
+    pub fn read_acks(
+        &mut self,
+        tally: &mut LoadTally,
+        mut on_ack: impl FnMut(&mut LatencySeries, Instant, T),
+    ) -> io::Result<()> {
+        let mut count = |now, correlation: u32| {
+            let want = (self.first + self.acked) % self.frames.count();
+            let time = self.unacked.pop_front().filter(|_| u64::from(correlation) == want);
+            let time = time
+                .ok_or_else(|| io::Error::other(format!("ack {correlation} in place of {want}")))?;
+            self.acked += 1;
+            tally.add_request(self.frames.records_each, self.frames.payload(want));
+            on_ack(&mut tally.latencies, now, time);
+            Ok(())
+        };
+        while !self.acks.read(&mut self.stream, &mut count)? {}
+        Ok(())
     }
 
     /// Sends the released frames. Returns false if the socket is full.
@@ -88,8 +122,8 @@ pub struct AckReader {
 }
 
 impl AckReader {
-    pub fn of(protocol: WireProtocol) -> AckReader {
-        AckReader { protocol, inbox: vec![0; INBOX_BYTES], filled: 0 }
+    pub fn of(protocol: WireProtocol) -> Self {
+        Self { protocol, inbox: vec![0; INBOX_BYTES], filled: 0 }
     }
 
     /// Reads once, and calls `on_ack` with the time and the correlation id of each complete ack.

@@ -8,19 +8,15 @@ use std::time::{Duration, Instant};
 use ringlog::format::batch;
 use ringlog::types::Handle;
 
-use super::result::LoadResult;
+use super::result::{LoadResult, LoadTally, Stopwatch};
+use super::threads::on_core;
 use super::wire::{
     ANY_HANDLE, FETCH_BYTES, FETCH_LEN, HEAD_LEN, RESPONSE_LEN_MAX, correlation, fetch_request,
     fetched,
 };
-use super::{WireProtocol, kafka, on_core};
+use super::{SILENCE_MAX, WireProtocol, kafka};
 use crate::machine::device::TestDevice;
-use crate::machine::meter::MachineSnapshot;
-use crate::metrics::series::LatencySeries;
 use crate::sys;
-
-/// A server that is silent for this long counts as hung.
-const SILENCE_MAX: Duration = Duration::from_secs(10);
 
 pub struct FetchPlan {
     /// The server of each cursor.
@@ -49,44 +45,38 @@ fn load(plan: &FetchPlan, cursors: &[FetchCursor], device: &TestDevice) -> io::R
         Ok(reader)
     };
     let mut readers = cursors.iter().zip(&plan.to).map(connect).collect::<io::Result<Vec<_>>>()?;
-    let (mut bytes, mut requests) = (0u64, 0u64);
-
-    let begin = MachineSnapshot::take(device);
-    let mut latencies = LatencySeries::over(plan.seconds);
-    let cpu = sys::thread_cpu();
-    let mut asked = vec![begin.at; readers.len()];
+    let (mut tally, watch) = (LoadTally::over(plan.seconds), Stopwatch::start(device));
+    let start = watch.begin.at;
+    let mut asked = vec![start; readers.len()];
     for (reader, asked) in readers.iter_mut().zip(&mut asked).skip(1) {
         *asked = Instant::now();
         reader.send_request()?;
     }
     let mut step = 0;
-    while begin.at.elapsed() < plan.seconds && bytes < plan.bytes_max && !sys::stopped() {
+    while start.elapsed() < plan.seconds && tally.bytes < plan.bytes_max && !sys::stopped() {
         let (next, oldest) = (step % readers.len(), (step + 1) % readers.len());
         asked[next] = Instant::now();
         readers[next].send_request()?;
         let payload = readers[oldest].read_whole()?;
         let now = Instant::now();
-        latencies.record(now, now - asked[oldest]);
+        tally.latencies.record(now, now - asked[oldest]);
         if payload == 0 {
             return Err(io::Error::other("a fetch inside the log came back empty"));
         }
-        bytes += payload as u64;
-        requests += 1;
+        tally.add_request(0, payload as u64);
         step += 1;
     }
-    let client_cpu = (sys::thread_cpu() - cpu).as_secs_f64();
-    let end = MachineSnapshot::take(device);
+    tally.records = (tally.bytes as f64 * plan.records_per_byte) as u64;
+    let load = watch.stop(tally);
     // All connections but one still await a response. It must be read, or the server's send would
     // fail.
     let count = readers.len();
     for behind in 1..count {
         readers[(step + behind) % count].read_whole()?;
     }
-    let records = (bytes as f64 * plan.records_per_byte) as u64;
-    Ok(LoadResult { begin, end, requests, bytes, records, latencies, client_cpu })
+    Ok(load)
 }
 
-/// One connection that follows a [`FetchCursor`].
 pub struct FetchConnection {
     pub stream: TcpStream,
     pub cursor: FetchCursor,
@@ -98,10 +88,10 @@ pub struct FetchConnection {
 }
 
 impl FetchConnection {
-    pub fn connect(to: SocketAddr, cursor: FetchCursor) -> io::Result<FetchConnection> {
+    pub fn connect(to: SocketAddr, cursor: FetchCursor) -> io::Result<Self> {
         let stream = sys::connect(to)?;
         let buf = vec![0; RESPONSE_LEN_MAX];
-        Ok(FetchConnection { stream, cursor, buf, filled: 0, want: None, asked: 0 })
+        Ok(Self { stream, cursor, buf, filled: 0, want: None, asked: 0 })
     }
 
     /// Sends the next request. A write cannot block: one request is in flight at a time, and it is
@@ -164,13 +154,13 @@ pub struct FetchCursor {
 
 impl FetchCursor {
     /// Reads the offsets in `range`, and starts again after the last one.
-    pub fn over(log: PartitionRef, range: std::ops::Range<i64>) -> FetchCursor {
-        FetchCursor { log, next: range.start, range: Some(range) }
+    pub fn over(log: PartitionRef, range: std::ops::Range<i64>) -> Self {
+        Self { log, next: range.start, range: Some(range) }
     }
 
     /// Accepts whatever a minimal server sends.
-    pub fn anything() -> FetchCursor {
-        FetchCursor { log: PartitionRef::Ringlog(ANY_HANDLE), next: 0, range: None }
+    pub fn anything() -> Self {
+        Self { log: PartitionRef::Ringlog(ANY_HANDLE), next: 0, range: None }
     }
 
     /// The offset that the next request asks for.
@@ -178,7 +168,6 @@ impl FetchCursor {
         self.next
     }
 
-    /// The next request, as a whole frame.
     pub fn request(&self, correlation: u32) -> Vec<u8> {
         let handle = match &self.log {
             PartitionRef::Ringlog(handle) => *handle,
@@ -187,7 +176,7 @@ impl FetchCursor {
             }
         };
         let mut frame = Vec::with_capacity(FETCH_LEN);
-        fetch_request((handle, self.next), FETCH_BYTES, correlation, &mut frame);
+        fetch_request(handle, self.next, FETCH_BYTES, correlation, &mut frame);
         frame
     }
 

@@ -32,8 +32,8 @@ pub struct ProduceFrames {
 
 impl ProduceFrames {
     /// Frames for ringlog, which go to the partitions of `handles` round-robin.
-    pub fn new(handles: &[Handle], batches: &BatchSet) -> ProduceFrames {
-        ProduceFrames::build(WireProtocol::Ringlog, handles.len(), batches, |number, batch| {
+    pub fn new(handles: &[Handle], batches: &BatchSet) -> Self {
+        Self::build(WireProtocol::Ringlog, handles.len(), batches, |number, batch| {
             let handle = handles[number as usize % handles.len()];
             [&request_head(handle, AckLevel::Policy, number, batch.len())[..], batch].concat()
         })
@@ -46,9 +46,9 @@ impl ProduceFrames {
         partitions: usize,
         batches: &BatchSet,
         frame: impl Fn(u32, &[u8]) -> Vec<u8>,
-    ) -> ProduceFrames {
+    ) -> Self {
         let count = batches.all.len().div_ceil(partitions) * partitions;
-        let mut frames = ProduceFrames {
+        let mut frames = Self {
             tape: Vec::with_capacity(count * (batches.bytes_each + 64)),
             starts: vec![0],
             payloads: Vec::with_capacity(count),
@@ -80,7 +80,6 @@ impl ProduceFrames {
         rounds + self.starts[(number % self.count()) as usize]
     }
 
-    /// Size of the batches in frame `number`, in bytes.
     pub fn payload(&self, number: u64) -> u64 {
         self.payloads[(number % self.count()) as usize]
     }

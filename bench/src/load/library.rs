@@ -10,12 +10,10 @@ use clap::ValueEnum;
 use ringlog_client::{Record, blocking};
 use serde::{Deserialize, Serialize};
 
-use super::on_core;
 use super::records::{RecordGenerator, RecordSpec};
-use super::result::LoadResult;
+use super::result::{LoadResult, LoadTally, Stopwatch};
+use super::threads::on_core;
 use crate::machine::device::TestDevice;
-use crate::machine::meter::MachineSnapshot;
-use crate::metrics::series::LatencySeries;
 use crate::sys;
 
 const RECORDS_BYTES: usize = 4 << 20;
@@ -38,7 +36,7 @@ pub enum ProducerKind {
 
 impl ProducerKind {
     pub fn is_default(&self) -> bool {
-        *self == ProducerKind::default()
+        *self == Self::default()
     }
 }
 
@@ -66,13 +64,11 @@ pub struct LibraryClient {
 struct Progress {
     until: Instant,
     bytes_left: u64,
-    acked: u64,
-    bytes: u64,
-    latencies: LatencySeries,
+    tally: LoadTally,
 }
 
 impl LibraryClient {
-    pub fn connect(plan: &LibraryPlan, addr: SocketAddr, topic: &str) -> io::Result<LibraryClient> {
+    pub fn connect(plan: &LibraryPlan, addr: SocketAddr, topic: &str) -> io::Result<Self> {
         let (addr, failed) = (addr.to_string(), io::Error::other::<ringlog_client::Error>);
         let producer = match plan.sender {
             ProducerKind::LibraryTokio => {
@@ -87,7 +83,7 @@ impl LibraryClient {
                 Producer::Blocking(Box::new(client.producer(topic).open().map_err(failed)?))
             }
         };
-        Ok(LibraryClient { cpu: plan.cpu, records: distinct(&plan.records)?, producer })
+        Ok(Self { cpu: plan.cpu, records: distinct(&plan.records)?, producer })
     }
 
     /// Sends at peak throughput until the time or the bytes are used up.
@@ -97,32 +93,19 @@ impl LibraryClient {
         time: Duration,
         bytes_max: u64,
     ) -> io::Result<LoadResult> {
-        let LibraryClient { cpu, records, producer } = self;
+        let Self { cpu, records, producer } = self;
         on_core(*cpu, || {
-            let (begin, cpu) = (MachineSnapshot::take(device), sys::thread_cpu());
-            let mut count = Progress {
-                until: Instant::now() + time,
-                bytes_left: bytes_max,
-                acked: 0,
-                bytes: 0,
-                latencies: LatencySeries::over(time),
-            };
+            let (tally, watch) = (LoadTally::over(time), Stopwatch::start(device));
+            let mut progress =
+                Progress { until: Instant::now() + time, bytes_left: bytes_max, tally };
             let sent = match producer {
-                Producer::Blocking(producer) => send(producer, records, &mut count),
+                Producer::Blocking(producer) => send(producer, records, &mut progress),
                 Producer::Tokio(runtime, producer) => {
-                    runtime.block_on(send_async(producer, records, &mut count))
+                    runtime.block_on(send_async(producer, records, &mut progress))
                 }
             };
             sent.map_err(io::Error::other)?;
-            Ok(LoadResult {
-                begin,
-                end: MachineSnapshot::take(device),
-                requests: count.acked,
-                bytes: count.bytes,
-                records: count.acked,
-                latencies: count.latencies,
-                client_cpu: (sys::thread_cpu() - cpu).as_secs_f64(),
-            })
+            Ok(watch.stop(progress.tally))
         })
     }
 }
@@ -146,7 +129,7 @@ impl Progress {
     /// send time if this record is timed.
     fn begin(&mut self, number: u64, len: usize) -> Option<Option<Instant>> {
         self.bytes_left = self.bytes_left.checked_sub(len as u64)?;
-        self.bytes += len as u64;
+        self.tally.bytes += len as u64;
         if !number.is_multiple_of(TIMED) {
             return Some(None);
         }
@@ -155,10 +138,10 @@ impl Progress {
     }
 
     fn acked(&mut self, sent: Option<Instant>) {
-        self.acked += 1;
+        self.tally.add_request(1, 0);
         if let Some(sent) = sent {
             let now = Instant::now();
-            self.latencies.record(now, now.duration_since(sent));
+            self.tally.latencies.record(now, now.duration_since(sent));
         }
     }
 }
@@ -171,22 +154,22 @@ fn record((key, value): &(Vec<u8>, Vec<u8>)) -> Record<'_> {
 fn send(
     producer: &mut blocking::Producer,
     records: &[(Vec<u8>, Vec<u8>)],
-    count: &mut Progress,
+    progress: &mut Progress,
 ) -> ringlog_client::Result<()> {
     let mut awaited = VecDeque::with_capacity(AWAITED_MAX);
     for (number, one) in (0..).zip(records.iter().cycle()) {
-        let Some(at) = count.begin(number, one.0.len() + one.1.len()) else { break };
+        let Some(at) = progress.begin(number, one.0.len() + one.1.len()) else { break };
         awaited.push_back((at, producer.queue(record(one))?));
         if awaited.len() == AWAITED_MAX
             && let Some((at, delivery)) = awaited.pop_front()
         {
             producer.wait(delivery)?;
-            count.acked(at);
+            progress.acked(at);
         }
     }
     for (at, delivery) in awaited {
         producer.wait(delivery)?;
-        count.acked(at);
+        progress.acked(at);
     }
     Ok(())
 }
@@ -194,22 +177,22 @@ fn send(
 async fn send_async(
     producer: &ringlog_client::Producer,
     records: &[(Vec<u8>, Vec<u8>)],
-    count: &mut Progress,
+    progress: &mut Progress,
 ) -> ringlog_client::Result<()> {
     let mut awaited = VecDeque::with_capacity(AWAITED_MAX);
     for (number, one) in (0..).zip(records.iter().cycle()) {
-        let Some(at) = count.begin(number, one.0.len() + one.1.len()) else { break };
+        let Some(at) = progress.begin(number, one.0.len() + one.1.len()) else { break };
         awaited.push_back((at, producer.queue(record(one)).await?));
         if awaited.len() == AWAITED_MAX
             && let Some((at, delivery)) = awaited.pop_front()
         {
             delivery.await?;
-            count.acked(at);
+            progress.acked(at);
         }
     }
     for (at, delivery) in awaited {
         delivery.await?;
-        count.acked(at);
+        progress.acked(at);
     }
     Ok(())
 }

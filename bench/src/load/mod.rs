@@ -22,40 +22,17 @@ pub mod threads;
 pub mod wire;
 
 use std::io;
+use std::time::Duration;
 
-use crate::sys;
-
-/// Runs a client or a server loop in a thread of its own, pinned to `cpu` if given.
-pub fn on_core<T: Send>(
-    cpu: Option<usize>,
-    body: impl FnOnce() -> io::Result<T> + Send,
-) -> io::Result<T> {
-    std::thread::scope(|scope| {
-        let thread = scope.spawn(|| {
-            cpu.map_or(Ok(()), sys::pin_to)?;
-            body()
-        });
-        thread.join().unwrap_or_else(|_| Err(io::Error::other("a thread of the load panicked")))
-    })
-}
-
-/// Number of connections, and of requests in flight on each.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Concurrency {
     pub connections: usize,
     pub window: usize,
 }
 
-impl std::fmt::Display for Concurrency {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{} connections, {} in flight on each", self.connections, self.window)
-    }
-}
-
 /// The flag of every row that was measured by a closed loop.
 pub const CLOSED_LOOP: &str = "closed loop: latency omits waiting to send";
 
-/// The protocol of a load.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub enum WireProtocol {
     #[default]
@@ -67,8 +44,8 @@ impl WireProtocol {
     /// Total length of the response whose first bytes are `bytes`; `None` while too few are there.
     pub fn response_len(self, bytes: &[u8]) -> io::Result<Option<usize>> {
         match self {
-            WireProtocol::Ringlog => wire::response_len(bytes),
-            WireProtocol::Kafka => kafka::response_len(bytes),
+            Self::Ringlog => wire::response_len(bytes),
+            Self::Kafka => kafka::response_len(bytes),
         }
     }
 
@@ -76,8 +53,13 @@ impl WireProtocol {
     /// body, so it is checked here; ringlog's is checked by `response_len`.
     pub fn acked(self, ack: &[u8]) -> io::Result<u32> {
         match self {
-            WireProtocol::Ringlog => Ok(wire::correlation(ack)),
-            WireProtocol::Kafka => kafka::acked(ack),
+            Self::Ringlog => Ok(wire::correlation(ack)),
+            Self::Kafka => kafka::acked(ack),
         }
     }
 }
+
+/// The longest wait for a socket, after which a loop checks its deadline.
+pub const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// A server that is silent for this long counts as hung.
+pub const SILENCE_MAX: Duration = Duration::from_secs(10);

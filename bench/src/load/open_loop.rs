@@ -7,19 +7,18 @@
 //! spins. Sleeping longer would add wake-up latency to every record. Never sleeping is no better:
 //! many hypervisors deschedule a core that is always busy, for milliseconds at a time.
 
-use std::collections::VecDeque;
 use std::io;
 use std::time::{Duration, Instant};
 
-use super::connection::{AckReader, ProduceConnection};
+use ringlog::io::sim::Prng;
+
+use super::connection::ProduceConnection;
 use super::frames::ProduceEndpoint;
-use super::on_core;
-use super::result::LoadResult;
-use super::threads::ThreadShare;
-use crate::dice::Dice;
+use super::result::{LoadResult, LoadTally, Stopwatch};
+use super::threads::{ThreadShare, on_core};
 use crate::machine::device::TestDevice;
-use crate::machine::meter::MachineSnapshot;
 use crate::metrics::histogram::Latencies;
+use crate::metrics::row::{OpenLoopMetrics, RawMetrics};
 use crate::metrics::series::LatencySeries;
 use crate::sys::{self, EdgePoller};
 
@@ -39,7 +38,6 @@ pub fn sleep_until(due: Instant, epoll: &mut EdgePoller, ready: &mut Vec<usize>)
     epoll.wait(rest.min(SLEEP_MAX), ready)
 }
 
-/// The arrival process of the records.
 #[derive(Copy, Clone, Debug, PartialEq)]
 pub enum Arrivals {
     /// Evenly spaced.
@@ -59,23 +57,27 @@ pub struct OpenLoopPlan {
 }
 
 pub struct OpenLoopResult {
-    pub load: LoadResult,
+    load: LoadResult,
+    offered: f64,
     /// Time from when a frame's last record was due until the frame was given to the socket.
-    pub lag: Latencies,
+    lag: Latencies,
     /// Records that were due but unacked when the time was up.
-    pub behind: u64,
-    pub warm_up: Latencies,
+    behind: u64,
+    warm_up: Latencies,
 }
 
 impl OpenLoopResult {
-    pub fn merged(mut self, other: OpenLoopResult) -> OpenLoopResult {
+    pub fn merged(mut self, other: Self) -> Self {
         self.lag.merge(&other.lag);
         self.warm_up.merge(&other.warm_up);
-        OpenLoopResult {
-            load: self.load.merged(other.load),
-            behind: self.behind + other.behind,
-            ..self
-        }
+        Self { load: self.load.merged(other.load), behind: self.behind + other.behind, ..self }
+    }
+
+    pub fn into_metrics(self) -> RawMetrics {
+        let Self { load, offered, behind, .. } = self;
+        let (lag, warm_up) = (self.lag.summary(), self.warm_up.summary());
+        let measured = load.into_open_loop_metrics(&lag);
+        RawMetrics { open: Some(OpenLoopMetrics { offered, behind, lag, warm_up }), ..measured }
     }
 }
 
@@ -84,9 +86,8 @@ type Due = (Instant, Instant);
 
 struct Schedule {
     start: Instant,
-    /// Mean time between records.
     gap_ns: f64,
-    rng: Option<Dice>,
+    rng: Option<Prng>,
     records_each: u64,
     /// When the first and the last record of the next frame are due, in nanoseconds since `start`.
     next: (f64, f64),
@@ -98,21 +99,21 @@ struct Schedule {
 }
 
 impl Schedule {
-    fn new(start: Instant, plan: &OpenLoopPlan, records_each: u64) -> Schedule {
+    fn new(start: Instant, plan: &OpenLoopPlan, records_each: u64) -> Self {
         let rng = match plan.arrivals {
             Arrivals::Constant => None,
-            Arrivals::Poisson(seed) => Some(Dice::new(seed)),
+            Arrivals::Poisson(seed) => Some(Prng::new(seed)),
         };
         let gap_ns = 1e9 / plan.records_per_second;
         let (share, connections, next) = (plan.share, plan.connections, (0.0, 0.0));
         let mut schedule =
-            Schedule { start, gap_ns, rng, records_each, next, share, connections, drawn: 0 };
+            Self { start, gap_ns, rng, records_each, next, share, connections, drawn: 0 };
         schedule.draw();
         schedule
     }
 
     fn gap(&mut self) -> f64 {
-        const STEPS: i64 = 1 << 53;
+        const STEPS: u64 = 1 << 53;
         match &mut self.rng {
             None => self.gap_ns,
             Some(rng) => -((rng.below(STEPS) + 1) as f64 / STEPS as f64).ln() * self.gap_ns,
@@ -151,168 +152,96 @@ impl Schedule {
     }
 }
 
-struct Conn {
-    lane: ProduceConnection,
-    heard: u64,
-    /// Unacked frames, oldest first.
-    waiting: VecDeque<Due>,
-    acks: AckReader,
-}
-
 /// Connections that stay open from one trial to the next.
 pub struct OpenLoopClient {
     plan: OpenLoopPlan,
-    conns: Vec<Conn>,
+    conns: Vec<ProduceConnection<Due>>,
     epoll: EdgePoller,
-    latencies: LatencySeries,
     /// Latencies of the warm-up before the next trial.
     warm_up: Latencies,
-    lag: Latencies,
-    records_each: u64,
-    acked: u64,
-    bytes: u64,
 }
 
 impl OpenLoopClient {
-    pub fn connect(
-        mut plan: OpenLoopPlan,
-        endpoints: &[ProduceEndpoint],
-    ) -> io::Result<OpenLoopClient> {
+    pub fn connect(mut plan: OpenLoopPlan, endpoints: &[ProduceEndpoint]) -> io::Result<Self> {
         plan.connections = plan.connections.max(endpoints.len());
         let epoll = EdgePoller::new(plan.connections)?;
-        let conn = |lane: ProduceConnection| {
-            let acks = AckReader::of(lane.frames.protocol);
-            Conn { lane, heard: 0, waiting: VecDeque::new(), acks }
-        };
-        let lanes = ProduceConnection::open_all(endpoints, plan.connections, plan.share, &epoll)?;
-        let records_each = lanes.first().map_or(1, |lane| lane.frames.records_each);
-        let conns = lanes.into_iter().map(conn).collect();
-        Ok(OpenLoopClient {
-            plan,
-            conns,
-            epoll,
-            latencies: LatencySeries::over(Duration::ZERO),
-            warm_up: Latencies::default(),
-            lag: Latencies::default(),
-            records_each,
-            acked: 0,
-            bytes: 0,
-        })
+        let conns = ProduceConnection::open_all(endpoints, plan.connections, plan.share, &epoll)?;
+        Ok(Self { plan, conns, epoll, warm_up: Latencies::default() })
     }
 
     /// Sends at the plan's rate for `time`, without counting that for the next trial.
     pub fn warm_up(&mut self, time: Duration) -> io::Result<()> {
         on_core(self.plan.cpu, || {
-            self.latencies = LatencySeries::over(time);
-            self.phase(time)?;
-            self.warm_up = self.latencies.whole();
+            let mut tally = LoadTally::over(Duration::ZERO);
+            self.send_for(time, &mut tally, &mut Latencies::default())?;
+            self.warm_up = tally.latencies.whole();
             Ok(())
         })
     }
 
-    /// Sends at the plan's rate for `time`.
     pub fn run_trial(&mut self, device: &TestDevice, time: Duration) -> io::Result<OpenLoopResult> {
-        on_core(self.plan.cpu, || self.pace(device, time))
+        on_core(self.plan.cpu, || {
+            let (mut lag, warm_up) = (Latencies::default(), std::mem::take(&mut self.warm_up));
+            let (mut tally, watch) = (LoadTally::over(time), Stopwatch::start(device));
+            let behind = self.send_for(time, &mut tally, &mut lag)?;
+            let offered = self.plan.records_per_second;
+            Ok(OpenLoopResult { load: watch.stop(tally), offered, lag, behind, warm_up })
+        })
     }
 
     /// The endpoint of each connection, and its acks since it was opened.
     pub fn acks_by_endpoint(&self) -> impl Iterator<Item = (usize, u64)> {
-        self.conns.iter().map(|conn| (conn.lane.endpoint, conn.heard))
+        self.conns.iter().map(|conn| (conn.endpoint, conn.acked))
     }
 
     /// True if acks of an earlier trial are outstanding. They would distort the next trial.
     pub fn is_stuck(&self) -> bool {
-        self.conns.iter().any(|conn| !conn.waiting.is_empty())
-    }
-
-    fn pace(&mut self, device: &TestDevice, time: Duration) -> io::Result<OpenLoopResult> {
-        self.lag = Latencies::default();
-        (self.acked, self.bytes) = (0, 0);
-        let begin = MachineSnapshot::take(device);
-        self.latencies = LatencySeries::over(time);
-        let cpu = sys::thread_cpu();
-        let behind = self.phase(time)?;
-        let client_cpu = (sys::thread_cpu() - cpu).as_secs_f64();
-        let load = LoadResult {
-            begin,
-            end: MachineSnapshot::take(device),
-            requests: self.acked,
-            bytes: self.bytes,
-            records: self.acked * self.records_each,
-            latencies: std::mem::replace(&mut self.latencies, LatencySeries::over(Duration::ZERO)),
-            client_cpu,
-        };
-        let (lag, warm_up) = (std::mem::take(&mut self.lag), std::mem::take(&mut self.warm_up));
-        Ok(OpenLoopResult { load, lag, behind, warm_up })
+        self.conns.iter().any(|conn| !conn.unacked.is_empty())
     }
 
     /// Sends on schedule for `time`, then waits for the acks. Returns the number of records that
     /// were unacked when the time was up.
-    fn phase(&mut self, time: Duration) -> io::Result<u64> {
+    fn send_for(
+        &mut self,
+        time: Duration,
+        tally: &mut LoadTally,
+        lag: &mut Latencies,
+    ) -> io::Result<u64> {
+        let records = self.conns.first().map_or(1, |conn| conn.frames.records_each);
+        let record_frame = |latencies: &mut LatencySeries, now: Instant, (first, last): Due| {
+            let gap = (last - first) / (records - 1).max(1) as u32;
+            for record in 0..records as u32 {
+                latencies.record(now, now.saturating_duration_since(first + gap * record));
+            }
+        };
         let start = Instant::now();
-        let mut schedule = Schedule::new(start, &self.plan, self.records_each);
+        let mut schedule = Schedule::new(start, &self.plan, records);
         let mut behind = None;
-        let (mut ready, mut number) = (Vec::with_capacity(self.conns.len()), 0);
+        let (mut ready, mut next) = (Vec::with_capacity(self.conns.len()), 0);
         loop {
             let now = Instant::now();
             while let Some(due) = schedule.due(now.min(start + time)) {
-                self.lag.record(now - due.1);
-                let index = number % self.conns.len();
-                number += 1;
-                let conn = &mut self.conns[index];
-                conn.waiting.push_back(due);
-                conn.lane.begin(1);
-                conn.lane.push()?;
+                lag.record(now - due.1);
+                self.conns[next].release(1, due);
+                self.conns[next].push()?;
+                next = (next + 1) % self.conns.len();
             }
             sleep_until(schedule.next_due(), &mut self.epoll, &mut ready)?;
             for &token in &ready {
-                self.conns[token].lane.push()?;
-                self.receive(token)?;
+                self.conns[token].push()?;
+                self.conns[token].read_acks(tally, record_frame)?;
             }
             if now < start + time && !sys::stopped() {
                 continue;
             }
-            let waiting = self.conns.iter().map(|conn| conn.waiting.len() as u64).sum::<u64>();
-            let behind = *behind.get_or_insert(waiting * self.records_each);
-            if waiting == 0 || now > start + time + DRAIN_MAX || sys::stopped() {
-                self.count_unanswered(now);
-                return Ok(behind);
-            }
-        }
-    }
-
-    /// Counts unacked records with their wait so far. Omitting them would hide the slowest ones.
-    fn count_unanswered(&mut self, now: Instant) {
-        let records = self.records_each;
-        for (first, last) in self.conns.iter().flat_map(|conn| &conn.waiting) {
-            let gap = (*last - *first) / (records - 1).max(1) as u32;
-            for record in 0..records as u32 {
-                self.latencies.record(now, now.saturating_duration_since(*first + gap * record));
-            }
-        }
-    }
-
-    /// Drains the socket, as edge-triggered epoll requires.
-    fn receive(&mut self, token: usize) -> io::Result<()> {
-        let Conn { lane, heard, waiting, acks } = &mut self.conns[token];
-        let records = self.records_each;
-        loop {
-            let emptied = acks.read(&mut lane.stream, |now, _| {
-                let Some((first, last)) = waiting.pop_front() else {
-                    return Err(io::Error::other("an ack without a request"));
-                };
-                let gap = (last - first) / (records - 1).max(1) as u32;
-                for record in 0..records as u32 {
-                    let due = first + gap * record;
-                    self.latencies.record(now, now.saturating_duration_since(due));
+            let unacked = self.conns.iter().map(|conn| conn.unacked.len() as u64).sum::<u64>();
+            let behind = *behind.get_or_insert(unacked * records);
+            if unacked == 0 || now > start + time + DRAIN_MAX || sys::stopped() {
+                // Omitting the unacked records would hide the slowest ones.
+                for due in self.conns.iter().flat_map(|conn| &conn.unacked) {
+                    record_frame(&mut tally.latencies, now, *due);
                 }
-                self.bytes += lane.frames.payload(lane.first + *heard);
-                *heard += 1;
-                self.acked += 1;
-                Ok(())
-            })?;
-            if emptied {
-                return Ok(());
+                return Ok(behind);
             }
         }
     }
@@ -321,9 +250,10 @@ impl OpenLoopClient {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::load::closed_loop::ClosedLoopClient;
     use crate::load::frames::ProduceFrames;
     use crate::load::wire::{ANY_HANDLE, bare_ack};
-    use crate::load::{Concurrency, batches, closed_loop};
+    use crate::load::{Concurrency, batches};
     use std::io::{Read, Write};
     use std::net::TcpListener;
     use std::sync::Arc;
@@ -377,7 +307,7 @@ mod tests {
             drop(client);
             (server.join().unwrap(), paced)
         });
-        let latency = paced.load.latencies.whole().summary();
+        let latency = paced.load.tally.latencies.whole().summary();
         // The slowest hundredth of all records waited at least this long.
         let expected = stalled.as_secs_f64() - 0.01 * latency.n as f64 / PER_SECOND;
         let p99 = latency.p99_us.unwrap() / 1e6;
@@ -386,12 +316,11 @@ mod tests {
         let closed = std::thread::scope(|scope| {
             let server = scope.spawn(server);
             let shape = Concurrency { connections: 1, window: 4 };
-            let mut client =
-                closed_loop::ClosedLoopClient::connect(shape, None, &endpoints).unwrap();
+            let mut client = ClosedLoopClient::connect(shape, None, &endpoints).unwrap();
             let load = client.run_trial(&device, seconds, u64::MAX).unwrap();
             drop(client);
             server.join().unwrap();
-            load.latencies.whole().summary()
+            load.tally.latencies.whole().summary()
         });
         assert!(closed.p99_us.unwrap() / 1e6 < expected / 4.0, "{closed:?}");
     }

@@ -15,7 +15,6 @@ use crate::text::significant;
 
 /// Seed of the random payload, which is the same in every run.
 const SEED: u64 = 0x7269_6e67_6c6f_6721;
-/// Maximum bytes that are read from a payload file.
 const FILE_BYTES_MAX: u64 = 64 << 20;
 /// Longer lines of a payload file are cut to this length. It is also the largest record size.
 const LINE_BYTES_MAX: usize = 64 << 10;
@@ -37,11 +36,11 @@ impl SizeRange {
 impl FromStr for SizeRange {
     type Err = String;
 
-    fn from_str(text: &str) -> Result<SizeRange, String> {
+    fn from_str(text: &str) -> Result<Self, String> {
         let (low, high) = text.split_once('-').unwrap_or((text, text));
         match (low.trim().parse(), high.trim().parse()) {
             (Ok(low), Ok(high)) if low <= high && high <= LINE_BYTES_MAX as u32 => {
-                Ok(SizeRange { low, high })
+                Ok(Self { low, high })
             }
             _ => {
                 Err(format!("'{text}' is neither a size up to 65536 nor a range such as 100-2000"))
@@ -53,16 +52,17 @@ impl FromStr for SizeRange {
 impl TryFrom<String> for SizeRange {
     type Error = String;
 
-    fn try_from(text: String) -> Result<SizeRange, String> {
+    fn try_from(text: String) -> Result<Self, String> {
         text.parse()
     }
 }
 
 impl From<SizeRange> for String {
     fn from(sizes: SizeRange) -> String {
-        match sizes.low == sizes.high {
-            true => sizes.low.to_string(),
-            false => format!("{}-{}", sizes.low, sizes.high),
+        if sizes.low == sizes.high {
+            sizes.low.to_string()
+        } else {
+            format!("{}-{}", sizes.low, sizes.high)
         }
     }
 }
@@ -101,9 +101,9 @@ pub struct PayloadFile {
 }
 
 impl PayloadFile {
-    fn read(path: PathBuf) -> Result<PayloadFile, String> {
+    fn read(path: PathBuf) -> Result<Self, String> {
         let lines = read_lines(&path).map_err(|error| error.to_string())?;
-        Ok(PayloadFile { sizes: sizes_of(&lines), path })
+        Ok(Self { sizes: sizes_of(&lines), path })
     }
 }
 
@@ -115,10 +115,10 @@ impl From<PayloadFile> for PathBuf {
 
 impl From<PathBuf> for PayloadFile {
     /// Reads the settings of an earlier result. Its payload file may no longer exist.
-    fn from(path: PathBuf) -> PayloadFile {
+    fn from(path: PathBuf) -> Self {
         let sizes =
             read_lines(&path).map_or(SizeRange { low: 0, high: 0 }, |lines| sizes_of(&lines));
-        PayloadFile { path, sizes }
+        Self { path, sizes }
     }
 }
 
@@ -151,10 +151,10 @@ impl RecordSpec {
     }
 
     /// Records with random values of one size, without keys or compression.
-    pub fn plain(record: u32, batch: u32) -> RecordSpec {
+    pub fn plain(record: u32, batch: u32) -> Self {
         let of = |size| SizeRange { low: size, high: size };
         let (payload_file, compressible, codec) = (None, 0, "none".to_string());
-        RecordSpec { record: of(record), key: of(0), batch, payload_file, compressible, codec }
+        Self { record: of(record), key: of(0), batch, payload_file, compressible, codec }
     }
 
     /// Sizes of the values: those of the payload file's lines, if there is one.
@@ -166,7 +166,6 @@ impl RecordSpec {
         Codec::from_name(&self.codec).unwrap_or(Codec::None)
     }
 
-    /// Describes the payload and its codec.
     pub fn payload(&self) -> String {
         let what = match (&self.payload_file, self.compressible) {
             (Some(PayloadFile { path, sizes }), _) => {
@@ -184,7 +183,6 @@ impl RecordSpec {
     }
 }
 
-/// Generates the keys and values of a load, one after the other.
 pub struct RecordGenerator<'a> {
     records: &'a RecordSpec,
     noise: Xorshift,
@@ -193,10 +191,10 @@ pub struct RecordGenerator<'a> {
 }
 
 impl<'a> RecordGenerator<'a> {
-    pub fn open(records: &'a RecordSpec) -> io::Result<RecordGenerator<'a>> {
+    pub fn open(records: &'a RecordSpec) -> io::Result<Self> {
         let file = records.payload_file.as_ref();
         let lines = file.map_or(Ok(Vec::new()), |lines| read_lines(&lines.path))?;
-        Ok(RecordGenerator { records, noise: Xorshift(SEED), lines, next: 0 })
+        Ok(Self { records, noise: Xorshift(SEED), lines, next: 0 })
     }
 
     pub fn key(&mut self, out: &mut Vec<u8>) {
@@ -228,10 +226,10 @@ fn read_lines(path: &Path) -> io::Result<Vec<Vec<u8>>> {
         Ok(line)
     });
     let lines = lines.collect::<io::Result<Vec<_>>>().map_err(why)?;
-    match lines.iter().any(|line| !line.is_empty()) {
-        true => Ok(lines),
-        false => Err(why(io::Error::other("the file has no lines"))),
+    if !lines.iter().any(|line| !line.is_empty()) {
+        return Err(why(io::Error::other("the file has no lines")));
     }
+    Ok(lines)
 }
 
 /// A xorshift64 generator. Its bytes hardly compress, and are the same on every machine.

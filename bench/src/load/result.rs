@@ -1,53 +1,105 @@
-//! The result of a client in one trial.
+//! Counts and times what a client does in one trial.
+
+use std::time::Duration;
 
 use super::CLOSED_LOOP;
+use crate::machine::device::TestDevice;
 use crate::machine::meter::{MachineSnapshot, MachineUsage};
+use crate::metrics::histogram::LatencySummary;
 use crate::metrics::row::RawMetrics;
 use crate::metrics::series::LatencySeries;
+use crate::sys;
 
-/// The result of one trial of a client.
+/// A trial is invalid if the client's median lag exceeds this fraction of the median latency,
+/// because it then measured the client. The median ignores a few records that a host stall delayed.
+const LATE_SHARE_MAX: f64 = 0.5;
+
+pub struct LoadTally {
+    pub requests: u64,
+    pub records: u64,
+    pub bytes: u64,
+    pub latencies: LatencySeries,
+}
+
+impl LoadTally {
+    /// This allocates the histograms, so call it before [`Stopwatch::start`].
+    pub fn over(time: Duration) -> Self {
+        Self { requests: 0, records: 0, bytes: 0, latencies: LatencySeries::over(time) }
+    }
+
+    pub fn add_request(&mut self, records: u64, bytes: u64) {
+        self.requests += 1;
+        self.records += records;
+        self.bytes += bytes;
+    }
+}
+
+/// Measures the machine and the calling thread's CPU time while a client runs.
+pub struct Stopwatch<'a> {
+    device: &'a TestDevice,
+    pub begin: MachineSnapshot,
+    cpu: Duration,
+}
+
+impl Stopwatch<'_> {
+    pub fn start(device: &TestDevice) -> Stopwatch<'_> {
+        Stopwatch { device, begin: MachineSnapshot::take(device), cpu: sys::thread_cpu() }
+    }
+
+    pub fn stop(self, tally: LoadTally) -> LoadResult {
+        let client_cpu = (sys::thread_cpu() - self.cpu).as_secs_f64();
+        LoadResult { begin: self.begin, end: MachineSnapshot::take(self.device), tally, client_cpu }
+    }
+}
+
 pub struct LoadResult {
     pub begin: MachineSnapshot,
     pub end: MachineSnapshot,
-    pub requests: u64,
-    pub bytes: u64,
-    pub records: u64,
-    pub latencies: LatencySeries,
+    pub tally: LoadTally,
     pub client_cpu: f64,
 }
 
 impl LoadResult {
     /// Merges two threads' results, from the earlier start to the later end.
-    pub fn merged(mut self, other: LoadResult) -> LoadResult {
-        self.latencies.merge(other.latencies);
-        LoadResult {
-            begin: if other.begin.at < self.begin.at { other.begin } else { self.begin },
-            end: if other.end.at > self.end.at { other.end } else { self.end },
-            requests: self.requests + other.requests,
-            bytes: self.bytes + other.bytes,
-            records: self.records + other.records,
-            latencies: self.latencies,
-            client_cpu: self.client_cpu + other.client_cpu,
+    pub fn merged(mut self, other: Self) -> Self {
+        self.begin = std::cmp::min_by_key(self.begin, other.begin, |snapshot| snapshot.at);
+        self.end = std::cmp::max_by_key(self.end, other.end, |snapshot| snapshot.at);
+        self.tally.requests += other.tally.requests;
+        self.tally.records += other.tally.records;
+        self.tally.bytes += other.tally.bytes;
+        self.tally.latencies.merge(other.tally.latencies);
+        self.client_cpu += other.client_cpu;
+        self
+    }
+
+    pub fn sum(loads: Vec<Self>) -> Self {
+        loads.into_iter().reduce(Self::merged).expect("a load has at least one thread")
+    }
+
+    /// The raw metrics of a closed loop.
+    pub fn into_metrics(self) -> RawMetrics {
+        RawMetrics {
+            bytes: self.tally.bytes,
+            records: self.tally.records,
+            requests: self.tally.requests,
+            latencies: self.tally.latencies.whole(),
+            series: Some(self.tally.latencies),
+            began: Some(self.begin),
+            accepted: MachineUsage::between(&self.begin, &self.end),
+            client_cpu: self.client_cpu,
+            flags: vec![CLOSED_LOOP.into()],
+            ..RawMetrics::default()
         }
     }
 
-    pub fn sum(loads: Vec<LoadResult>) -> LoadResult {
-        loads.into_iter().reduce(LoadResult::merged).expect("a load has at least one thread")
-    }
-}
-
-/// Converts a client's result into a trial's raw metrics.
-pub fn from_load(load: LoadResult) -> RawMetrics {
-    RawMetrics {
-        bytes: load.bytes,
-        records: load.records,
-        requests: load.requests,
-        latencies: load.latencies.whole(),
-        series: Some(load.latencies),
-        began: Some(load.begin),
-        accepted: MachineUsage::between(&load.begin, &load.end),
-        client_cpu: load.client_cpu,
-        flags: vec![CLOSED_LOOP.into()],
-        ..RawMetrics::default()
+    /// The raw metrics of an open loop, which are invalid if its client lagged too much.
+    pub fn into_open_loop_metrics(self, lag: &LatencySummary) -> RawMetrics {
+        let measured = self.into_metrics();
+        let medians = lag.p50_us.zip(measured.latencies.summary().p50_us);
+        let invalid_reason =
+            medians.filter(|(late, p50)| *late > p50 * LATE_SHARE_MAX).map(|(late, p50)| {
+                format!("the client sent late: p50 {late:.0} us of a latency of {p50:.0} us")
+            });
+        RawMetrics { flags: vec!["open loop".into()], invalid_reason, ..measured }
     }
 }

@@ -15,13 +15,11 @@ use std::time::{Duration, Instant};
 use super::connection::AckReader;
 use super::fetch::{FetchConnection, FetchCursor};
 use super::frames::{ProduceEndpoint, ProduceFrames};
-use super::on_core;
 use super::open_loop::sleep_until;
-use super::result::LoadResult;
+use super::result::{LoadResult, LoadTally, Stopwatch};
+use super::threads::on_core;
 use crate::machine::device::TestDevice;
-use crate::machine::meter::MachineSnapshot;
 use crate::metrics::histogram::Latencies;
-use crate::metrics::series::LatencySeries;
 use crate::sys::{self, EdgePoller};
 
 /// Maximum bytes per step of the background load. A step takes a few microseconds.
@@ -36,12 +34,10 @@ const CAUGHT_UP_LAG: Duration = Duration::from_millis(10);
 
 pub struct TailPlan<'a> {
     pub to: SocketAddr,
-    /// The position where the live consumer starts.
     pub live: FetchCursor,
     /// The offset of the first live record.
     pub first: i64,
     pub frames: &'a ProduceFrames,
-    /// Live records to produce per second.
     pub per_second: f64,
     pub seconds: Duration,
     /// The limit for a trial whose consumer has not caught up after `seconds`.
@@ -52,7 +48,6 @@ pub struct TailPlan<'a> {
     pub cpu: Option<usize>,
 }
 
-/// The background load.
 pub enum BackgroundPlan<'a> {
     Nothing,
     /// A consumer reads from this position. The trial ends once it has read this many bytes.
@@ -82,76 +77,67 @@ pub fn run(plan: TailPlan<'_>, device: &TestDevice) -> io::Result<TailResult> {
 
 fn follow(plan: TailPlan<'_>, device: &TestDevice) -> io::Result<TailResult> {
     let mut consumer = Consumer::connect(&plan)?;
-    let mut other = Background::connect(plan.beside, RateLimit::of(plan.pace))?;
-    let begin = MachineSnapshot::take(device);
-    consumer.latencies = LatencySeries::over(plan.seconds);
-    let cpu = sys::thread_cpu();
+    let mut background = Background::connect(plan.beside, RateLimit::of(plan.pace))?;
+    let (mut tally, watch) = (LoadTally::over(plan.seconds), Stopwatch::start(device));
     let mut producer = Producer::connect(plan.to, plan.frames, plan.per_second)?;
     consumer.reader.send_request()?;
     let (mut epoll, mut ready) = (EdgePoller::new(3)?, Vec::new());
-    let sockets = [Some(&producer.stream), Some(&consumer.reader.stream), other.stream()];
+    let sockets =
+        [Some(&producer.socket.stream), Some(&consumer.reader.stream), background.stream()];
     for (token, socket) in sockets.into_iter().flatten().enumerate() {
         epoll.add(socket.as_raw_fd(), token)?;
     }
+    let start = watch.begin.at;
     let has_time =
-        |is_behind| begin.at.elapsed() < if is_behind { plan.seconds_max } else { plan.seconds };
-    while !sys::stopped() && !other.is_done() && has_time(consumer.is_behind) {
+        |is_behind| start.elapsed() < if is_behind { plan.seconds_max } else { plan.seconds };
+    while !sys::stopped() && !background.is_done() && has_time(consumer.is_behind) {
         producer.step()?;
-        let has_moved = consumer.step(&producer)?;
-        if !other.step()? && !has_moved {
+        let has_moved = consumer.step(&producer, &mut tally)?;
+        if !background.step()? && !has_moved {
             sleep_until(producer.next_due(), &mut epoll, &mut ready)?;
         }
     }
-    let client_cpu = (sys::thread_cpu() - cpu).as_secs_f64();
-    let end = MachineSnapshot::take(device);
-    consumer.drain(&mut producer, (&mut epoll, &mut ready))?;
-    let Consumer { bytes, requests, records, latencies, caught_up, .. } = consumer;
-    let load = LoadResult { begin, end, requests, bytes, records, latencies, client_cpu };
-    Ok(TailResult { load, lag: producer.lag, beside_bytes: other.bytes(), caught_up })
+    let mut load = watch.stop(tally);
+    consumer.drain(&mut producer, &mut epoll, &mut load.tally)?;
+    Ok(TailResult {
+        load,
+        lag: producer.lag,
+        beside_bytes: background.bytes(),
+        caught_up: consumer.caught_up,
+    })
 }
 
 /// The live consumer. It always has a fetch in flight, so it gets each record as soon as the server
 /// can send it.
 struct Consumer {
     reader: FetchConnection,
-    /// The offset of the first live record.
     first: i64,
     began: Instant,
     is_behind: bool,
     caught_up: Option<Duration>,
-    latencies: LatencySeries,
-    requests: u64,
-    bytes: u64,
-    records: u64,
 }
 
 impl Consumer {
-    fn connect(plan: &TailPlan<'_>) -> io::Result<Consumer> {
+    fn connect(plan: &TailPlan<'_>) -> io::Result<Self> {
         let reader = FetchConnection::connect(plan.to, plan.live.clone())?;
         reader.stream.set_nonblocking(true)?;
-        Ok(Consumer {
+        Ok(Self {
             is_behind: reader.cursor.next() < plan.first,
             reader,
             first: plan.first,
             began: Instant::now(),
             caught_up: None,
-            latencies: LatencySeries::over(plan.seconds),
-            requests: 0,
-            bytes: 0,
-            records: 0,
         })
     }
 
     /// Reads once, and sends the next fetch after a complete response. Returns true if bytes
     /// arrived.
-    fn step(&mut self, producer: &Producer<'_>) -> io::Result<bool> {
+    fn step(&mut self, producer: &Producer<'_>, tally: &mut LoadTally) -> io::Result<bool> {
         let from = self.reader.cursor.next();
         let (has_moved, whole) = unless_empty(self.reader.read(usize::MAX))?;
         let Some(payload) = whole else { return Ok(has_moved) };
         let (now, to) = (Instant::now(), self.reader.cursor.next());
-        self.requests += 1;
-        self.bytes += payload as u64;
-        self.records += (to - from) as u64;
+        tally.add_request((to - from) as u64, payload as u64);
         let live = |offset: i64| u64::try_from(offset - self.first).ok();
         if let Some(newest) = live(to - 1).filter(|_| self.is_behind)
             && now.saturating_duration_since(producer.due(newest)) < CAUGHT_UP_LAG
@@ -162,7 +148,7 @@ impl Consumer {
         // Records have no latency while the consumer catches up; only `caught_up` counts.
         for record in (from..to).filter_map(live).filter(|_| !self.is_behind) {
             if record >= WARM_UP_RECORDS {
-                self.latencies.record(now, now.saturating_duration_since(producer.due(record)));
+                tally.latencies.record(now, now.saturating_duration_since(producer.due(record)));
             }
         }
         self.reader.send_request()?;
@@ -173,20 +159,22 @@ impl Consumer {
     fn drain(
         &mut self,
         producer: &mut Producer<'_>,
-        (epoll, ready): (&mut EdgePoller, &mut Vec<usize>),
+        epoll: &mut EdgePoller,
+        tally: &mut LoadTally,
     ) -> io::Result<()> {
-        let sent = producer.released * producer.frames.records_each;
+        let mut ready = Vec::new();
+        let sent = producer.released * producer.socket.frames.records_each;
         let (end, until) = (self.first + sent as i64, Instant::now() + DRAIN_MAX);
         while self.reader.cursor.next() < end && Instant::now() < until && !sys::stopped() {
             producer.send()?;
-            if !self.step(producer)? {
-                sleep_until(until, epoll, ready)?;
+            if !self.step(producer, tally)? {
+                sleep_until(until, epoll, &mut ready)?;
             }
         }
         let (now, first) = (Instant::now(), self.reader.cursor.next().max(self.first));
         let missing = (first..end).map(|offset| (offset - self.first) as u64);
         for record in missing.filter(|record| *record >= WARM_UP_RECORDS && !self.is_behind) {
-            self.latencies.record(now, now.saturating_duration_since(producer.due(record)));
+            tally.latencies.record(now, now.saturating_duration_since(producer.due(record)));
         }
         Ok(())
     }
@@ -200,48 +188,66 @@ fn unless_empty<T>(read: io::Result<Option<T>>) -> io::Result<(bool, Option<T>)>
     }
 }
 
-/// The live producer. It sends records when they are due, however late the acks are.
-struct Producer<'a> {
+/// A non-blocking socket that sends the cyclic stream of frames, with one write per step.
+struct FrameSocket<'a> {
     stream: TcpStream,
     frames: &'a ProduceFrames,
     acks: AckReader,
+    /// The position of the next byte to send.
+    pos: u64,
+    acked: u64,
+}
+
+impl<'a> FrameSocket<'a> {
+    fn connect(to: SocketAddr, frames: &'a ProduceFrames, first: u64) -> io::Result<Self> {
+        let (stream, acks) = (sys::connect(to)?, AckReader::of(frames.protocol));
+        stream.set_nonblocking(true)?;
+        Ok(Self { stream, frames, acks, pos: frames.start(first), acked: 0 })
+    }
+
+    /// Writes once, at most `len` bytes. Returns false if the socket is full.
+    fn write(&mut self, len: u64) -> io::Result<bool> {
+        match self.stream.write(self.frames.slice(self.pos, len)) {
+            Ok(n) => self.pos += n as u64,
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(false),
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            Err(error) => return Err(error),
+        }
+        Ok(true)
+    }
+
+    fn read_acks(&mut self) -> io::Result<bool> {
+        self.acks.read(&mut self.stream, |_, _| {
+            self.acked += 1;
+            Ok(())
+        })
+    }
+}
+
+/// The live producer. It sends records when they are due, however late the acks are.
+struct Producer<'a> {
+    socket: FrameSocket<'a>,
     start: Instant,
     /// Nanoseconds between two records.
     every: f64,
     /// Number of frames that were due so far.
     released: u64,
-    sent_bytes: u64,
     lag: Latencies,
 }
 
 impl<'a> Producer<'a> {
-    fn connect(
-        to: SocketAddr,
-        frames: &'a ProduceFrames,
-        per_second: f64,
-    ) -> io::Result<Producer<'a>> {
-        let stream = sys::connect(to)?;
-        stream.set_nonblocking(true)?;
-        Ok(Producer {
-            stream,
-            frames,
-            acks: AckReader::of(frames.protocol),
-            start: Instant::now(),
-            every: 1e9 / per_second,
-            released: 0,
-            sent_bytes: 0,
-            lag: Latencies::default(),
-        })
+    fn connect(to: SocketAddr, frames: &'a ProduceFrames, per_second: f64) -> io::Result<Self> {
+        let (socket, lag) = (FrameSocket::connect(to, frames, 0)?, Latencies::default());
+        Ok(Self { socket, start: Instant::now(), every: 1e9 / per_second, released: 0, lag })
     }
 
-    /// The moment when record `number` is due.
     fn due(&self, number: u64) -> Instant {
         self.start + Duration::from_nanos((self.every * number as f64) as u64)
     }
 
     /// The moment when the last record of the next frame is due, so that the frame can be sent.
     fn next_due(&self) -> Instant {
-        self.due((self.released + 1) * self.frames.records_each - 1)
+        self.due((self.released + 1) * self.socket.frames.records_each - 1)
     }
 
     fn step(&mut self) -> io::Result<()> {
@@ -255,17 +261,10 @@ impl<'a> Producer<'a> {
 
     /// Sends what is due, and reads acks.
     fn send(&mut self) -> io::Result<()> {
-        let end = self.frames.start(self.released);
-        if self.sent_bytes == end {
-            return self.acks.read(&mut self.stream, |_, _| Ok(())).map(|_| ());
+        match self.socket.frames.start(self.released) - self.socket.pos {
+            0 => self.socket.read_acks().map(drop),
+            left => self.socket.write(left).map(drop),
         }
-        match self.stream.write(self.frames.slice(self.sent_bytes, end - self.sent_bytes)) {
-            Ok(n) => self.sent_bytes += n as u64,
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Err(error) => return Err(error),
-        }
-        Ok(())
     }
 }
 
@@ -275,12 +274,12 @@ impl<'a> Producer<'a> {
 struct RateLimit(Instant, Option<u64>);
 
 impl RateLimit {
-    fn of(per_second: Option<u64>) -> RateLimit {
-        RateLimit(Instant::now(), per_second)
+    fn of(per_second: Option<u64>) -> Self {
+        Self(Instant::now(), per_second)
     }
 
     fn allows(self, bytes: u64) -> bool {
-        let RateLimit(since, per_second) = self;
+        let Self(since, per_second) = self;
         per_second.is_none_or(|most| bytes as f64 <= most as f64 * since.elapsed().as_secs_f64())
     }
 }
@@ -298,7 +297,7 @@ enum Background<'a> {
 }
 
 impl<'a> Background<'a> {
-    fn connect(what: BackgroundPlan<'a>, pace: RateLimit) -> io::Result<Background<'a>> {
+    fn connect(what: BackgroundPlan<'a>, pace: RateLimit) -> io::Result<Self> {
         Ok(match what {
             BackgroundPlan::Nothing => Background::Nothing,
             BackgroundPlan::Consumer(to, cursor, bytes_max) => {
@@ -307,20 +306,8 @@ impl<'a> Background<'a> {
                 Background::Consumer { reader, bytes: 0, bytes_max, pace, is_waiting: false }
             }
             BackgroundPlan::Producer { endpoint, window, first } => {
-                let frames = &*endpoint.frames;
-                let stream = sys::connect(endpoint.addr)?;
-                stream.set_nonblocking(true)?;
-                let acks = AckReader::of(frames.protocol);
-                Background::Producer(Flood {
-                    stream,
-                    frames,
-                    window,
-                    acks,
-                    first,
-                    acked: 0,
-                    sent_bytes: 0,
-                    pace,
-                })
+                let socket = FrameSocket::connect(endpoint.addr, &endpoint.frames, first)?;
+                Background::Producer(Flood { socket, window, first, pace })
             }
         })
     }
@@ -333,7 +320,9 @@ impl<'a> Background<'a> {
         match self {
             Background::Nothing => 0,
             Background::Consumer { bytes, .. } => *bytes,
-            Background::Producer(flood) => flood.acked * flood.frames.bytes_each as u64,
+            Background::Producer(flood) => {
+                flood.socket.acked * flood.socket.frames.bytes_each as u64
+            }
         }
     }
 
@@ -341,7 +330,7 @@ impl<'a> Background<'a> {
         match self {
             Background::Nothing => None,
             Background::Consumer { reader, .. } => Some(&reader.stream),
-            Background::Producer(flood) => Some(&flood.stream),
+            Background::Producer(flood) => Some(&flood.socket.stream),
         }
     }
 
@@ -371,35 +360,19 @@ impl<'a> Background<'a> {
 
 /// A producer that keeps as many requests in flight as its window and rate limit allow.
 struct Flood<'a> {
-    stream: TcpStream,
-    frames: &'a ProduceFrames,
+    socket: FrameSocket<'a>,
     window: u64,
-    acks: AckReader,
     first: u64,
-    acked: u64,
-    sent_bytes: u64,
     pace: RateLimit,
 }
 
 impl Flood<'_> {
     fn step(&mut self) -> io::Result<bool> {
-        let acked = &mut self.acked;
-        self.acks.read(&mut self.stream, |_, _| {
-            *acked += 1;
-            Ok(())
-        })?;
-        let at = self.frames.start(self.first) + self.sent_bytes;
-        let left = self.frames.start(self.first + self.acked + self.window) - at;
-        if left == 0 || !self.pace.allows(self.sent_bytes) {
-            return Ok(false);
-        }
-        match self.stream.write(self.frames.slice(at, left.min(STEP_BYTES as u64))) {
-            Ok(n) => self.sent_bytes += n as u64,
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(false),
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Err(error) => return Err(error),
-        }
-        Ok(true)
+        self.socket.read_acks()?;
+        let FrameSocket { frames, pos, acked, .. } = self.socket;
+        let left = frames.start(self.first + acked + self.window) - pos;
+        let may_send = left > 0 && self.pace.allows(pos - frames.start(self.first));
+        Ok(may_send && self.socket.write(left.min(STEP_BYTES as u64))?)
     }
 }
 
@@ -425,7 +398,7 @@ mod tests {
         producer.start -= Duration::from_micros(9500);
         let began = Instant::now();
         producer.step().unwrap();
-        assert!(producer.released >= 10 && producer.sent_bytes > 0);
+        assert!(producer.released >= 10 && producer.socket.pos > 0);
         let lag = producer.lag.summary();
         assert_eq!(lag.n, producer.released);
         assert!(lag.max_us.unwrap() >= 9400.0 || began.elapsed() > Duration::from_millis(9));
@@ -442,13 +415,13 @@ mod tests {
         let frames = Arc::new(ProduceFrames::new(&handles, &batches::of_one_record(100)));
         let endpoint = ProduceEndpoint { addr: listener.local_addr().unwrap(), frames };
         let what = BackgroundPlan::Producer { endpoint: &endpoint, window: 2, first: 7 };
-        let mut other = Background::connect(what, RateLimit::of(pace)).unwrap();
+        let mut background = Background::connect(what, RateLimit::of(pace)).unwrap();
         let (mut server, _) = listener.accept().unwrap();
         server.set_read_timeout(Some(Duration::from_millis(100))).unwrap();
         let mut frame = vec![0; endpoint.frames.frame_len];
-        let mut take = |other: &mut Background<'_>, answers: bool| {
+        let mut take = |background: &mut Background<'_>, answers: bool| {
             for _ in 0..3 {
-                other.step().unwrap();
+                background.step().unwrap();
             }
             let mut taken = Vec::new();
             while server.read_exact(&mut frame).is_ok() {
@@ -459,9 +432,9 @@ mod tests {
             }
             taken
         };
-        let before = take(&mut other, true);
-        let after = take(&mut other, false);
-        assert_eq!(other.bytes(), 2 * endpoint.frames.bytes_each as u64);
+        let before = take(&mut background, true);
+        let after = take(&mut background, false);
+        assert_eq!(background.bytes(), 2 * endpoint.frames.bytes_each as u64);
         (before, after)
     }
 

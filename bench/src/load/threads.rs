@@ -1,7 +1,10 @@
 //! Spreads a load over several threads. Each has its own connections and histograms, which are
 //! merged after the trial without loss.
 
+use crate::sys;
+
 use std::io;
+use std::thread::ScopedJoinHandle;
 
 /// One thread's part of a load: the connections `thread`, `thread + threads`, and so on.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -11,12 +14,12 @@ pub struct ThreadShare {
 }
 
 impl ThreadShare {
-    pub const ALL: ThreadShare = ThreadShare { thread: 0, threads: 1 };
+    pub const ALL: Self = Self { thread: 0, threads: 1 };
 
     /// One share for each CPU, but none without a connection.
-    pub fn each(cpus: &[usize], connections: usize) -> impl Iterator<Item = (ThreadShare, usize)> {
+    pub fn each(cpus: &[usize], connections: usize) -> impl Iterator<Item = (Self, usize)> {
         let threads = cpus.len().min(connections);
-        (0..threads).map(move |thread| (ThreadShare { thread, threads }, cpus[thread]))
+        (0..threads).map(move |thread| (Self { thread, threads }, cpus[thread]))
     }
 
     /// The numbers of this thread's connections.
@@ -31,10 +34,22 @@ pub fn in_parallel<C: Send, T: Send>(
     body: impl Fn(&mut C) -> io::Result<T> + Sync,
 ) -> io::Result<Vec<T>> {
     std::thread::scope(|scope| {
-        let body = &body;
-        let threads: Vec<_> =
-            clients.iter_mut().map(|one| scope.spawn(move || body(one))).collect();
-        let panicked = |_| Err(io::Error::other("a load thread panicked"));
-        threads.into_iter().map(|thread| thread.join().unwrap_or_else(panicked)).collect()
+        let threads: Vec<_> = clients.iter_mut().map(|one| scope.spawn(|| body(one))).collect();
+        threads.into_iter().map(join).collect()
     })
+}
+
+/// Runs `body` in a thread of its own, pinned to `cpu` if given.
+pub fn on_core<T: Send>(
+    cpu: Option<usize>,
+    body: impl FnOnce() -> io::Result<T> + Send,
+) -> io::Result<T> {
+    std::thread::scope(|scope| {
+        join(scope.spawn(|| cpu.map_or(Ok(()), sys::pin_to).and_then(|()| body())))
+    })
+}
+
+/// Waits for a thread, and turns its panic into an error.
+pub fn join<T>(thread: ScopedJoinHandle<'_, io::Result<T>>) -> io::Result<T> {
+    thread.join().unwrap_or_else(|_| Err(io::Error::other("a thread of the load panicked")))
 }

@@ -14,7 +14,6 @@ use ringlog::types::{AckLevel, Handle, Offset};
 
 /// Bytes before the body, in requests and in responses.
 pub const HEAD_LEN: usize = BODY_AT;
-/// Position of the batches in a produce frame.
 pub const BATCH_AT: usize = BATCHES_AT;
 const CORRELATION: std::ops::Range<usize> = 8..12;
 
@@ -75,7 +74,8 @@ pub fn bare_fetched(request: &[u8], len: usize) -> [u8; FETCHED_HEAD_LEN] {
 
 /// Appends a request to `out` that fetches up to `bytes` bytes from an offset of a partition.
 pub fn fetch_request(
-    (handle, offset): (Handle, i64),
+    handle: Handle,
+    offset: i64,
     bytes: usize,
     correlation: u32,
     out: &mut Vec<u8>,
@@ -119,7 +119,6 @@ pub fn response_len(bytes: &[u8]) -> io::Result<Option<usize>> {
     }
 }
 
-/// Name and meaning of an error code that a server sent.
 pub fn describe_error(code: i16) -> String {
     match ErrorCode::from_code(code) {
         Some(known) => format!("{} ({})", known.name(), known.message()),

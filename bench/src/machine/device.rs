@@ -50,7 +50,6 @@ pub struct Mount {
 }
 
 impl Mount {
-    /// True if the file system is on a local disk.
     pub fn is_disk(&self) -> bool {
         !NOT_A_DISK.contains(&self.fs.as_str())
             && !self.fs.starts_with("fuse.")
@@ -104,8 +103,8 @@ pub struct DiskCounters {
 
 impl DiskCounters {
     /// The difference to `earlier`; `in_flight` keeps its current value.
-    pub fn since(&self, earlier: &DiskCounters) -> DiskCounters {
-        DiskCounters {
+    pub fn since(&self, earlier: &Self) -> Self {
+        Self {
             reads: self.reads.saturating_sub(earlier.reads),
             read_bytes: self.read_bytes.saturating_sub(earlier.read_bytes),
             writes: self.writes.saturating_sub(earlier.writes),
@@ -140,14 +139,10 @@ pub fn parse_dirty(meminfo: &str) -> Option<u64> {
     Some(meminfo_bytes(meminfo, "Dirty")?.saturating_add(meminfo_bytes(meminfo, "Writeback")?))
 }
 
-/// The value of one line of `/proc/meminfo`, in bytes.
 pub fn meminfo_bytes(meminfo: &str, key: &str) -> Option<u64> {
-    let value = meminfo.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix(':'))?;
-    let kib: u64 = value.split_whitespace().next()?.parse().ok()?;
-    kib.checked_mul(1024)
+    field_of(meminfo, key)?.split_whitespace().next()?.parse::<u64>().ok()?.checked_mul(1024)
 }
 
-/// The directory under test and the device below it.
 pub struct TestDevice {
     dir: PathBuf,
     dir_file: File,
@@ -160,7 +155,7 @@ pub struct TestDevice {
 }
 
 impl TestDevice {
-    pub fn open(dir: &Path) -> io::Result<TestDevice> {
+    pub fn open(dir: &Path) -> io::Result<Self> {
         let dir = dir.canonicalize()?;
         let dir_file = File::open(&dir)?;
         let major_minor = device_number(dir_file.metadata()?.dev());
@@ -168,7 +163,7 @@ impl TestDevice {
         let mount = find_mount(&mountinfo, &major_minor, &dir);
         let (disk, volume) = find_block_device(&major_minor, mount.as_ref());
         let flush_probe = FlushProbe::create(&dir.join("flush_probe"))?;
-        Ok(TestDevice { dir, dir_file, mount, disk, volume, flush_probe })
+        Ok(Self { dir, dir_file, mount, disk, volume, flush_probe })
     }
 
     pub fn dir(&self) -> &Path {
@@ -224,11 +219,6 @@ impl TestDevice {
         (!rested).then(|| "the device was busy at the start".to_string())
     }
 
-    /// Reads a file of the disk's `queue` directory in sysfs.
-    pub fn queue_fact(&self, name: &str) -> Option<String> {
-        read_trimmed(&Path::new("/sys/block").join(self.disk.as_deref()?).join("queue").join(name))
-    }
-
     /// Reads a file of the disk's sysfs directory, such as `device/model`.
     pub fn disk_fact(&self, name: &str) -> Option<String> {
         read_trimmed(&Path::new("/sys/block").join(self.disk.as_deref()?).join(name))
@@ -238,10 +228,11 @@ impl TestDevice {
 fn evict_pages(dir: &Path) -> io::Result<()> {
     for found in fs::read_dir(dir)? {
         let path = found?.path();
-        match path.is_dir() {
-            true => evict_pages(&path)?,
-            // A server may have renamed or deleted the file in the meantime.
-            false => File::open(&path).map_or(Ok(()), |file| sys::drop_cache(&file))?,
+        // A server may have renamed or deleted a file in the meantime.
+        if path.is_dir() {
+            evict_pages(&path)?;
+        } else if let Ok(file) = File::open(&path) {
+            sys::drop_cache(&file)?;
         }
     }
     Ok(())
@@ -277,10 +268,8 @@ fn block_names(by_number: &Path, major_minor: &str) -> (Option<String>, Option<S
     let Ok(real) = by_number.join(major_minor).canonicalize() else { return (None, None) };
     let name = |path: &Path| path.file_name().map(|name| name.to_string_lossy().into_owned());
     let volume = name(&real);
-    let disk = match real.join("partition").exists() {
-        true => real.parent().and_then(name),
-        false => volume.clone(),
-    };
+    let disk =
+        if real.join("partition").exists() { real.parent().and_then(name) } else { volume.clone() };
     (disk, volume)
 }
 
@@ -291,11 +280,11 @@ struct FlushProbe {
 }
 
 impl FlushProbe {
-    fn create(path: &Path) -> io::Result<FlushProbe> {
+    fn create(path: &Path) -> io::Result<Self> {
         let file = OpenOptions::new().write(true).create(true).truncate(true).open(path)?;
         file.write_all_at(&vec![0x5a; PROBE_BLOCK * PROBE_BLOCKS as usize], 0)?;
         file.sync_all()?;
-        Ok(FlushProbe { file, next: 0 })
+        Ok(Self { file, next: 0 })
     }
 
     /// The median time of [`PROBE_FLUSHES`] overwrites of 4 KiB, each with its own fdatasync.
@@ -312,6 +301,12 @@ impl FlushProbe {
         }
         Ok(median(&mut took).unwrap_or(0.0))
     }
+}
+
+/// The value of the line `key: value` in a text of such lines.
+pub fn field_of(text: &str, key: &str) -> Option<String> {
+    let value = text.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix(':'))?;
+    Some(value.trim().to_string()).filter(|value| !value.is_empty())
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::device::{TestDevice, read_trimmed};
+use super::device::{TestDevice, field_of, read_trimmed};
 use crate::sys;
 
 const UNREADABLE: &str = "not readable";
@@ -21,7 +21,6 @@ pub struct Env {
     pub warnings: Vec<String>,
 }
 
-/// The cores that the server and the client of a row run on.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cores {
     pub server: Option<usize>,
@@ -30,9 +29,9 @@ pub struct Cores {
 
 impl Cores {
     /// Takes the first two CPUs that this process may use. If there is only one, both share it.
-    pub fn choose(allowed: &[usize]) -> Cores {
+    pub fn choose(allowed: &[usize]) -> Self {
         let server = allowed.first().copied();
-        Cores { server, client: allowed.get(1).copied().or(server) }
+        Self { server, client: allowed.get(1).copied().or(server) }
     }
 
     pub fn shared(&self) -> bool {
@@ -49,8 +48,8 @@ impl Env {
         self.warnings.iter().map(String::as_str).find(|warning| warning.ends_with(NO_DISK))
     }
 
-    pub fn collect(device: &TestDevice, cores: Cores, uring: Result<(), String>) -> Env {
-        let mut env = Env { facts: BTreeMap::new(), warnings: Vec::new() };
+    pub fn collect(device: &TestDevice, cores: Cores, uring: Result<(), String>) -> Self {
+        let mut env = Self { facts: BTreeMap::new(), warnings: Vec::new() };
         env.machine(cores);
         env.warn_if_small(std::thread::available_parallelism().map_or(1, usize::from));
         env.limits();
@@ -177,7 +176,7 @@ impl Env {
         self.put("device model", device.disk_fact("device/model"));
         self.put("device numa node", device.disk_fact("device/numa_node"));
         for name in QUEUE_FACTS {
-            self.put(&format!("queue {name}"), device.queue_fact(name));
+            self.put(&format!("queue {name}"), device.disk_fact(&format!("queue/{name}")));
         }
         self.file(
             "nvme apst latency",
@@ -209,12 +208,6 @@ const QUEUE_FACTS: [&str; 10] = [
     "read_ahead_kb",
     "physical_block_size",
 ];
-
-/// The value of the line `key: value` in a text of such lines.
-fn field_of(text: &str, key: &str) -> Option<String> {
-    let value = text.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix(':'))?;
-    Some(value.trim().to_string()).filter(|value| !value.is_empty())
-}
 
 /// The kernel's own boot options: without the choice of the init program, and without the options
 /// that are passed on to it.

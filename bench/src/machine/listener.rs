@@ -7,7 +7,6 @@ use std::path::Path;
 /// Docker's userland proxy. It holds the port, but the server is in the container.
 const DOCKER_PROXY: &str = "docker-proxy";
 
-/// True if an address belongs to this machine.
 pub fn is_local(ip: IpAddr) -> bool {
     UdpSocket::bind((ip, 0)).is_ok()
 }

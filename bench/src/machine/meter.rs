@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::{Duration, Instant};
 
-use super::device::{DiskCounters, TestDevice};
+use super::device::{DiskCounters, TestDevice, field_of};
 use crate::sys;
 
 /// Other programs' CPU seconds up to this are ignored, because the kernel counts in 10 ms ticks.
@@ -23,8 +23,8 @@ pub struct CpuTimes {
 }
 
 impl CpuTimes {
-    pub fn since(&self, earlier: &CpuTimes) -> CpuTimes {
-        CpuTimes {
+    pub fn since(&self, earlier: &Self) -> Self {
+        Self {
             busy: (self.busy - earlier.busy).max(0.0),
             user: (self.user - earlier.user).max(0.0),
             idle: (self.idle - earlier.idle).max(0.0),
@@ -69,15 +69,14 @@ pub fn parse_user_with_children(stat: &str, ticks_per_second: u64) -> Option<f64
 /// have no user time, and are rightly excluded: they work for the server under test.
 pub struct ForeignCpu {
     at: Instant,
-    /// The servers that are measured.
     subjects: Vec<u32>,
     user: Option<f64>,
 }
 
 impl ForeignCpu {
-    pub fn watch(subjects: Vec<u32>) -> ForeignCpu {
-        let user = ForeignCpu::user_now(&subjects);
-        ForeignCpu { at: Instant::now(), subjects, user }
+    pub fn watch(subjects: Vec<u32>) -> Self {
+        let user = Self::user_now(&subjects);
+        Self { at: Instant::now(), subjects, user }
     }
 
     fn user_now(subjects: &[u32]) -> Option<f64> {
@@ -95,7 +94,7 @@ impl ForeignCpu {
     /// A lower bound for the CPU use of other programs since `watch`, in cores.
     pub fn share(&self) -> Option<f64> {
         let seconds = self.at.elapsed().as_secs_f64();
-        let user = ForeignCpu::user_now(&self.subjects)? - self.user?;
+        let user = Self::user_now(&self.subjects)? - self.user?;
         Some((user - OTHERS_SLACK).max(0.0) / seconds.max(1e-3))
     }
 }
@@ -107,7 +106,6 @@ pub fn pressure_some(what: &str) -> Option<f64> {
     line.split_whitespace().find_map(|word| word.strip_prefix("avg10=")?.parse().ok())
 }
 
-/// The time and the counters at one moment.
 #[derive(Copy, Clone, Debug)]
 pub struct MachineSnapshot {
     pub at: Instant,
@@ -116,13 +114,17 @@ pub struct MachineSnapshot {
 }
 
 impl MachineSnapshot {
-    pub fn take(device: &TestDevice) -> MachineSnapshot {
+    pub fn take(device: &TestDevice) -> Self {
         let stat = fs::read_to_string("/proc/stat").unwrap_or_default();
-        MachineSnapshot {
+        Self {
             at: Instant::now(),
             cpu: parse_cpu(&stat, sys::ticks_per_second()),
             disk: device.counters(),
         }
+    }
+
+    pub fn until_now(&self, device: &TestDevice) -> MachineUsage {
+        MachineUsage::between(self, &Self::take(device))
     }
 }
 
@@ -135,8 +137,8 @@ pub struct MachineUsage {
 }
 
 impl MachineUsage {
-    pub fn between(begin: &MachineSnapshot, end: &MachineSnapshot) -> MachineUsage {
-        MachineUsage {
+    pub fn between(begin: &MachineSnapshot, end: &MachineSnapshot) -> Self {
+        Self {
             wall: end.at.duration_since(begin.at),
             cpu: end.cpu.zip(begin.cpu).map(|(end, begin)| end.since(&begin)),
             disk: end.disk.zip(begin.disk).map(|(end, begin)| end.since(&begin)),
@@ -155,13 +157,13 @@ pub struct IdleBaseline {
 
 impl IdleBaseline {
     /// Measures the machine without load for `span`.
-    pub fn observe(device: &TestDevice, span: Duration) -> IdleBaseline {
+    pub fn observe(device: &TestDevice, span: Duration) -> Self {
         let others = ForeignCpu::watch(Vec::new());
         let begin = MachineSnapshot::take(device);
         std::thread::sleep(span);
-        let window = MachineUsage::between(&begin, &MachineSnapshot::take(device));
+        let window = begin.until_now(device);
         let seconds = window.wall.as_secs_f64().max(1e-9);
-        IdleBaseline {
+        Self {
             busy: window
                 .cpu
                 .filter(|_| others.share().is_some_and(|share| share <= OTHERS_CORE_MAX))
@@ -169,6 +171,11 @@ impl IdleBaseline {
             written: window.disk.map_or(0.0, |disk| disk.written_bytes as f64 / seconds),
         }
     }
+}
+
+/// A counter of `/proc/<pid>/io`, such as `rchar`.
+pub fn process_io(pid: &str, name: &str) -> Option<u64> {
+    field_of(&fs::read_to_string(format!("/proc/{pid}/io")).ok()?, name)?.parse().ok()
 }
 
 #[cfg(test)]

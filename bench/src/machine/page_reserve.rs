@@ -18,12 +18,12 @@ pub struct PageReserve {
 impl PageReserve {
     /// Reserves up to `bytes`, but at most an eighth of the available memory, and nothing on bare
     /// metal.
-    pub fn new(bytes: u64) -> PageReserve {
+    pub fn new(bytes: u64) -> Self {
         let cpuinfo = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
         let is_virtual = cpuinfo.split_whitespace().any(|word| word == "hypervisor");
         let meminfo = std::fs::read_to_string("/proc/meminfo").unwrap_or_default();
         let free = meminfo_bytes(&meminfo, "MemAvailable").unwrap_or(0);
-        PageReserve { bytes: if is_virtual { bytes.min(free / 8) } else { 0 }, held: None }
+        Self { bytes: if is_virtual { bytes.min(free / 8) } else { 0 }, held: None }
     }
 
     /// Allocates the pages. If the kernel refuses, for example because of a limit, the trial runs

@@ -11,7 +11,6 @@ use crate::text::counted;
 /// The server's limit.
 pub const SHARDS_MAX: usize = 64;
 
-/// The threads to place.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Demand {
     pub shards: usize,

@@ -23,7 +23,6 @@ const STALLS_MAX: usize = 10_000;
 /// The start and the end of a stall of one core.
 pub type StallSpan = (Instant, Instant);
 
-/// The host stalls during a trial.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Stalls {
     /// Number of stalls of the machine or of one core.
@@ -33,7 +32,7 @@ pub struct Stalls {
 
 impl Stalls {
     /// Overlapping stalls of several cores count once.
-    pub fn of(stops: &[StallSpan]) -> Stalls {
+    pub fn of(stops: &[StallSpan]) -> Self {
         let mut sorted = stops.to_vec();
         sorted.sort_unstable();
         let mut apart: Vec<StallSpan> = Vec::new();
@@ -44,7 +43,7 @@ impl Stalls {
             }
         }
         let longest = apart.iter().map(|(from, to)| to.duration_since(*from)).max();
-        Stalls {
+        Self {
             stops: apart.len() as u32,
             longest_ms: longest.map_or(0.0, |longest| longest.as_secs_f64() * 1e3),
         }
@@ -59,14 +58,14 @@ pub struct StallDetector {
 }
 
 impl StallDetector {
-    pub fn over(cores: &[usize]) -> StallDetector {
+    pub fn over(cores: &[usize]) -> Self {
         let (is_over, stops) = (Arc::new(AtomicBool::new(false)), Arc::default());
         let watch = |core: &usize| {
             let (core, is_over, stops) = (*core, is_over.clone(), Arc::clone(&stops));
             std::thread::spawn(move || detect(core, &is_over, &stops))
         };
         let threads = cores.iter().map(watch).collect();
-        StallDetector { is_over, stops, threads }
+        Self { is_over, stops, threads }
     }
 
     /// Takes the stalls recorded since the last call.

@@ -26,18 +26,17 @@ pub struct Topology {
 
 impl Topology {
     /// A CPU that sysfs does not describe counts as a core of its own on node 0.
-    pub fn read(allowed: &[usize], drive_node: Option<usize>) -> Topology {
+    pub fn read(allowed: &[usize], drive_node: Option<usize>) -> Self {
         let root = Path::new("/sys/devices/system/cpu");
         // The standard library takes the lower of the affinity mask and the cgroup's quota.
         let parallelism = std::thread::available_parallelism().map(usize::from).ok();
-        Topology {
+        Self {
             cpus: allowed.iter().map(|&id| read_cpu(root, id)).collect(),
             quota: parallelism.filter(|cpus| *cpus < allowed.len()),
             drive_node,
         }
     }
 
-    /// The number of physical cores.
     pub fn cores(&self) -> usize {
         let mut cores: Vec<usize> = self.cpus.iter().map(|cpu| cpu.core).collect();
         cores.sort_unstable();

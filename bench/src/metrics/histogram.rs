@@ -35,12 +35,12 @@ impl From<Latencies> for String {
 impl TryFrom<String> for Latencies {
     type Error = String;
 
-    fn try_from(text: String) -> Result<Latencies, String> {
+    fn try_from(text: String) -> Result<Self, String> {
         let bytes = STANDARD.decode(text).map_err(|error| error.to_string())?;
         let inner: hdrhistogram::Histogram<u64> =
             Deserializer::new().deserialize(&mut &bytes[..]).map_err(|error| error.to_string())?;
         // `merge` needs equal bounds, so the values are copied into a histogram with ours.
-        let mut latencies = Latencies::default();
+        let mut latencies = Self::default();
         latencies.0.add(&inner).map_err(|error| error.to_string())?;
         Ok(latencies)
     }
@@ -55,7 +55,7 @@ impl std::fmt::Debug for Latencies {
 impl Default for Latencies {
     fn default() -> Self {
         let inner = hdrhistogram::Histogram::new_with_bounds(1, LATENCY_NS_MAX, 3);
-        Latencies(inner.expect("constant bounds that the library accepts"))
+        Self(inner.expect("constant bounds that the library accepts"))
     }
 }
 
@@ -65,7 +65,7 @@ impl Latencies {
         self.0.saturating_record(ns);
     }
 
-    pub fn merge(&mut self, other: &Latencies) {
+    pub fn merge(&mut self, other: &Self) {
         self.0.add(&other.0).expect("all histograms have the same bounds");
     }
 
@@ -75,7 +75,7 @@ impl Latencies {
     }
 
     /// Subtracts `others`, which must be a subset of these latencies.
-    pub fn without(&self, others: &Latencies) -> Latencies {
+    pub fn without(&self, others: &Self) -> Self {
         let mut rest = self.clone();
         match rest.0.subtract(&others.0) {
             Ok(()) => rest,
@@ -84,10 +84,10 @@ impl Latencies {
     }
 
     /// Reads the histogram of one of the server's stages, which counts microseconds.
-    pub fn from_server(data: &[u8]) -> Option<Latencies> {
+    pub fn from_server(data: &[u8]) -> Option<Self> {
         let theirs: hdrhistogram::Histogram<u64> =
             Deserializer::new().deserialize(&mut &*data).ok()?;
-        let mut latencies = Latencies::default();
+        let mut latencies = Self::default();
         for at in theirs.iter_recorded() {
             let ns = at.value_iterated_to().saturating_mul(1000);
             latencies.0.saturating_record_n(ns, at.count_at_value());

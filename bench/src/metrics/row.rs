@@ -27,7 +27,6 @@ pub enum RowKind {
     Server,
 }
 
-/// The resource that limited a trial.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Bottleneck {
@@ -63,9 +62,9 @@ pub struct Throughput {
 }
 
 impl Throughput {
-    pub fn of(bytes: u64, records: u64, seconds: f64) -> Throughput {
+    pub fn of(bytes: u64, records: u64, seconds: f64) -> Self {
         let seconds = seconds.max(1e-9);
-        Throughput { bytes_per_s: bytes as f64 / seconds, records_per_s: records as f64 / seconds }
+        Self { bytes_per_s: bytes as f64 / seconds, records_per_s: records as f64 / seconds }
     }
 }
 
@@ -126,7 +125,6 @@ pub struct SyscallCounts {
     pub sleeps: u64,
 }
 
-/// The metrics that only an open loop has.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct OpenLoopMetrics {
     /// Records that were due per second.
@@ -157,7 +155,6 @@ pub struct RawMetrics {
     pub latencies: Latencies,
     /// Latencies over time, for loads that keep them.
     pub series: Option<LatencySeries>,
-    /// Periodic samples of the server's counters.
     pub samples: Vec<CounterSample>,
     pub open: Option<OpenLoopMetrics>,
     pub exposed_bytes: Option<[u64; 2]>,
@@ -181,7 +178,6 @@ pub struct RawMetrics {
     pub served: Option<ServerCounters>,
     pub calls: Option<SyscallCounts>,
     pub flags: Vec<String>,
-    /// The reason why the trial is invalid, if it is.
     pub invalid_reason: Option<String>,
 }
 
@@ -302,14 +298,14 @@ pub struct RowLabel {
 }
 
 impl TrialRow {
-    pub fn new(label: RowLabel, measured: RawMetrics, idle: &IdleBaseline) -> TrialRow {
+    pub fn new(label: RowLabel, measured: RawMetrics, idle: &IdleBaseline) -> Self {
         let seconds = measured.accepted.wall.as_secs_f64();
         let whole = measured.drained.unwrap_or(measured.accepted);
         let shares = shares(&measured, seconds);
         let written = whole.disk.map(|disk| disk.written_bytes);
         let series = measured.series.as_ref();
         let slices = series.map_or(Vec::new(), |series| slices(series, &measured.samples));
-        let mut row = TrialRow {
+        let mut row = Self {
             name: label.name,
             arm: label.arm,
             work: label.work,
@@ -374,16 +370,13 @@ impl TrialRow {
     }
 
     /// An invalid row for a trial that could not be measured at all.
-    pub fn left_out(label: RowLabel, reason: String) -> TrialRow {
+    pub fn left_out(label: RowLabel, reason: String) -> Self {
         let nothing = RawMetrics {
             engine: "-".into(),
             invalid_reason: Some(reason),
             ..RawMetrics::default()
         };
-        TrialRow {
-            bound: Bottleneck::Unknown,
-            ..TrialRow::new(label, nothing, &IdleBaseline::default())
-        }
+        Self { bound: Bottleneck::Unknown, ..Self::new(label, nothing, &IdleBaseline::default()) }
     }
 
     pub fn is_valid(&self) -> bool {
@@ -427,7 +420,7 @@ impl TrialRow {
     }
 
     /// Sets this row's share of `ceiling`, if both are valid and of the same block.
-    pub fn compare(&mut self, ceiling: &TrialRow) {
+    pub fn compare(&mut self, ceiling: &Self) {
         let usable = self.is_valid() && ceiling.is_valid() && ceiling.rate() > 0.0;
         if !usable || ceiling.block != self.block {
             return;

@@ -25,11 +25,11 @@ pub struct LatencySeries {
 
 impl LatencySeries {
     /// A series for a trial that begins now and should last for `seconds`.
-    pub fn over(seconds: Duration) -> LatencySeries {
+    pub fn over(seconds: Duration) -> Self {
         let step = (seconds / SLICES).max(SLICE_MIN);
         let count = (seconds.as_nanos() / step.as_nanos()).clamp(1, SLICES.into()) as usize;
         let slices = vec![Latencies::default(); count];
-        LatencySeries { start: Instant::now(), step, slices, slow: Vec::new() }
+        Self { start: Instant::now(), step, slices, slow: Vec::new() }
     }
 
     /// Adds a latency that ended at `now`. The last slice also takes whatever ends after it.
@@ -58,7 +58,7 @@ impl LatencySeries {
     }
 
     /// Adds the series of another thread of the same trial.
-    pub fn merge(&mut self, other: LatencySeries) {
+    pub fn merge(&mut self, other: Self) {
         self.slices.iter_mut().zip(&other.slices).for_each(|(own, other)| own.merge(other));
         self.slow.extend(other.slow);
     }

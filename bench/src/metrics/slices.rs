@@ -40,7 +40,6 @@ pub struct TimeSlice {
     pub max_us: Option<f64>,
     pub flushes: u64,
     pub segments_rolled: u64,
-    /// Bytes written to the device during the slice.
     pub device_written: u64,
 }
 
@@ -123,9 +122,10 @@ pub fn steady_state_flags(slices: &[TimeSlice]) -> Vec<String> {
     if slices.len() < 2 * WINDOWS {
         return flags;
     }
-    flags.push(match is_steady(&windows(|slice| slice.device_written)) {
-        true => "sustained: the device's write rate had settled".to_string(),
-        false => "burst: the device's write rate had not settled".to_string(),
+    flags.push(if is_steady(&windows(|slice| slice.device_written)) {
+        "sustained: the device's write rate had settled".to_string()
+    } else {
+        "burst: the device's write rate had not settled".to_string()
     });
     let rates = windows(|slice| slice.n);
     let (peak, last) = (rates.iter().copied().fold(0.0, f64::max), rates[WINDOWS - 1]);

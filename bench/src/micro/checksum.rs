@@ -79,13 +79,7 @@ pub fn main(flags: &ChecksumArgs) -> Result<(), String> {
         rows: &rows,
         ratios,
     };
-    match flags.json {
-        true => {
-            let text = serde_json::to_string_pretty(&report).map_err(|error| error.to_string())?;
-            output::print(&(text + "\n"))
-        }
-        false => output::print(&(render(&report) + "\n")),
-    }
+    output::print_either(flags.json, &report, |report| render(report) + "\n")
 }
 
 fn measure(flags: &ChecksumArgs, bytes: &[u8], size: usize) -> Result<[Row; 2], String> {
@@ -114,9 +108,10 @@ fn measure(flags: &ChecksumArgs, bytes: &[u8], size: usize) -> Result<[Row; 2], 
         row.ticks_per_byte = median(ticks);
     }
     let sums = CRATES.map(|(_, crc)| crc(&bytes[..size]));
-    match sums[0] == sums[1] {
-        true => Ok(rows),
-        false => Err(format!("the crates disagree about {size} bytes: {sums:08x?}")),
+    if sums[0] == sums[1] {
+        Ok(rows)
+    } else {
+        Err(format!("the crates disagree about {size} bytes: {sums:08x?}"))
     }
 }
 

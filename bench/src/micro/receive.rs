@@ -16,6 +16,7 @@ use clap::Args;
 use comfy_table::{Table, presets};
 use serde::Serialize;
 
+use crate::load::threads::join;
 use crate::machine::env::Cores;
 use crate::stats::median;
 use crate::sys::receive::{ReceiveMode, serve};
@@ -87,13 +88,7 @@ pub fn main(flags: &ReceiveArgs) -> Result<(), String> {
     }
     let report =
         Report { experiment: "receive", settings: flags, connections: CONNECTIONS, rows: &rows };
-    match flags.json {
-        true => {
-            let text = serde_json::to_string_pretty(&report).map_err(|error| error.to_string())?;
-            output::print(&(text + "\n"))
-        }
-        false => output::print(&(render(&report) + "\n")),
-    }
+    output::print_either(flags.json, &report, |report| render(report) + "\n")
 }
 
 /// CPU time of the receiving thread for each request, in nanoseconds.
@@ -114,10 +109,8 @@ fn one(bytes: usize, mode: ReceiveMode, cores: Cores, seconds: f64) -> io::Resul
             let served = serve(&sockets, bytes, mode)?;
             Ok((sys::thread_cpu() - before).as_nanos() as f64 / served.max(1) as f64)
         });
-        let panicked = || io::Error::other("a thread panicked");
-        let ns = served.join().map_err(|_| panicked())?;
-        clients.join().map_err(|_| panicked())??;
-        ns
+        let ns = join(served);
+        join(clients).and(ns)
     })
 }
 

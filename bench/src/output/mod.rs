@@ -10,16 +10,15 @@ pub mod verbose;
 use std::io::{self, Write};
 use std::path::PathBuf;
 
-use crate::report::RunReport;
+use crate::text::at_path;
 use crate::trials::Trial;
+use serde::Serialize;
 use summary::RunSummary;
 
 #[derive(Clone, Debug, Default)]
 pub struct OutputOptions {
     pub json: bool,
-    /// Show every case, every comparison and the environment below the report.
     pub verbose: bool,
-    /// The result directory.
     pub out: Option<PathBuf>,
 }
 
@@ -48,26 +47,29 @@ pub fn print(text: &str) -> Result<(), String> {
 /// Prints a result, and writes it to a directory if the user asked for one.
 pub fn print_result(
     summary: &RunSummary,
-    report: &RunReport,
     trials: &[Trial],
     options: &OutputOptions,
 ) -> Result<(), String> {
-    let screen = terminal::render(report);
-    let text = match options.verbose {
-        true => format!("{screen}\n{}", verbose::render(summary, trials)),
-        false => format!("{screen}{}", options.more()),
-    };
-    match options.json {
-        true => print(&result_dir::json(summary, trials)?)?,
-        false => print(&text)?,
-    }
-    match &options.out {
-        // An interrupted run is not finalized. Its trials are already saved, so a later run can
-        // resume it.
-        Some(out) if !summary.interrupted => {
-            let run = result_dir::CompleteRun { summary, report, trials };
-            run.write(out).map_err(|error| format!("{}: {error}", out.display()))
-        }
-        _ => Ok(()),
-    }
+    let screen = terminal::render(&summary.verdict);
+    print(&match options {
+        OutputOptions { json: true, .. } => result_dir::json(summary, trials)?,
+        OutputOptions { verbose: true, .. } => screen + "\n" + &verbose::render(summary, trials),
+        _ => screen + &options.more(),
+    })?;
+    // An interrupted run is not finalized. Its trials are already saved, so a later run can resume.
+    let Some(out) = options.out.as_ref().filter(|_| !summary.interrupted) else { return Ok(()) };
+    result_dir::finalize(out, summary, trials).map_err(at_path(out))
+}
+
+pub fn to_json(value: &impl Serialize) -> Result<String, String> {
+    serde_json::to_string_pretty(value).map(|text| text + "\n").map_err(|error| error.to_string())
+}
+
+/// Prints `value` as JSON, or else as the text from `render`.
+pub fn print_either<T: Serialize>(
+    json: bool,
+    value: &T,
+    render: impl FnOnce(&T) -> String,
+) -> Result<(), String> {
+    print(&if json { to_json(value)? } else { render(value) })
 }

@@ -3,18 +3,19 @@
 //! Results are never overwritten, so the directory must be new or belong to an interrupted run.
 
 use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, BufWriter, Write};
+use std::io::{self, BufWriter, Write};
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 use serde::Serialize;
 
+use super::html::{self, PageContent, SvgFile};
 use super::summary::RunSummary;
-use super::{html, readme, verbose};
+use super::{readme, to_json, verbose};
 use crate::harness::workload::Case;
 use crate::metrics::histogram::{LogInterval, write_log};
-use crate::metrics::row::TrialRow;
 use crate::report::RunReport;
+use crate::text::at_path;
 use crate::trials::Trial;
 use crate::trials::search::SEARCH_BLOCK;
 
@@ -29,16 +30,11 @@ struct Document<'a, R> {
     rows: Vec<&'a R>,
 }
 
-/// The summary and every trial as one JSON document.
 pub fn json(summary: &RunSummary, trials: &[Trial]) -> Result<String, String> {
-    let text = match summary.has_flat_rows {
-        true => {
-            let rows: Vec<&TrialRow> = trials.iter().map(|trial| &trial.row).collect();
-            serde_json::to_string_pretty(&Document { summary, rows })
-        }
-        false => serde_json::to_string_pretty(&Document { summary, rows: trials.iter().collect() }),
-    };
-    text.map(|text| text + "\n").map_err(|error| error.to_string())
+    if summary.has_flat_rows {
+        return to_json(&Document { summary, rows: trials.iter().map(|it| &it.row).collect() });
+    }
+    to_json(&Document { summary, rows: trials.iter().collect() })
 }
 
 /// Creates the directory. An existing one must be empty.
@@ -69,9 +65,9 @@ pub fn create_or_resume(
     }
     // The interrupted run may have left a partial last line.
     let path = dir.join(ROWS);
-    let text = fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))?;
+    let text = fs::read_to_string(&path).map_err(at_path(&path))?;
     let whole = text.rfind('\n').map_or("", |end| &text[..=end]);
-    fs::write(&path, whole).map_err(|error| format!("{}: {error}", path.display()))?;
+    fs::write(&path, whole).map_err(at_path(&path))?;
     let trials = read_trials(dir)?;
     let has_search =
         has_search && trials.first().is_some_and(|trial| trial.row.block == SEARCH_BLOCK);
@@ -123,44 +119,29 @@ pub fn has_trials(dir: &Path) -> bool {
 
 pub fn read_trials(dir: &Path) -> Result<Vec<Trial>, String> {
     let path = dir.join(ROWS);
-    let why = |what: String| format!("{}: {what}", path.display());
-    let lines = BufReader::new(File::open(&path).map_err(|error| why(error.to_string()))?).lines();
-    let parse = |(number, line): (usize, io::Result<String>)| {
-        let line = line.map_err(|error| why(error.to_string()))?;
-        parse_line(&line).map_err(|error| why(format!("line {}: {error}", number + 1)))
+    let text = fs::read_to_string(&path).map_err(at_path(&path))?;
+    let parse = |(line, number): (&str, u32)| {
+        parse_line(line).map_err(|error| format!("line {number}: {error}"))
     };
-    lines.enumerate().map(parse).collect()
+    text.lines().zip(1..).map(parse).collect::<Result<_, _>>().map_err(at_path(&path))
 }
 
 pub fn read_summary(dir: &Path) -> Result<RunSummary, String> {
     let path = dir.join(ENV);
-    let text = fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))?;
-    serde_json::from_str(&text).map_err(|error| format!("{}: {error}", path.display()))
+    let text = fs::read_to_string(&path).map_err(at_path(&path))?;
+    serde_json::from_str(&text).map_err(at_path(&path))
 }
 
-/// Everything that a complete run writes to its directory.
-pub struct CompleteRun<'a> {
-    pub summary: &'a RunSummary,
-    pub report: &'a RunReport,
-    pub trials: &'a [Trial],
-}
-
-impl CompleteRun<'_> {
-    pub fn write(&self, dir: &Path) -> io::Result<()> {
-        let CompleteRun { summary, report, trials } = self;
-        let line = if summary.has_flat_rows { flat_line } else { line::<Trial> };
-        let lines: Vec<Vec<u8>> = trials.iter().map(line).collect::<io::Result<_>>()?;
-        fs::write(dir.join(ROWS), lines.concat())?;
-        write_histograms(trials, BufWriter::new(File::create(dir.join("latencies.hlog"))?))?;
-        write_page(summary, report, trials, &dir.join(PAGE))?;
-        fs::write(
-            dir.join("README.md"),
-            readme::render(summary, report, &html::svg_files(report)),
-        )?;
-        // This file comes last: if it exists, the run is complete.
-        let env = serde_json::to_string_pretty(summary).map_err(io::Error::other)?;
-        fs::write(dir.join(ENV), env + "\n")
-    }
+pub fn finalize(dir: &Path, summary: &RunSummary, trials: &[Trial]) -> io::Result<()> {
+    let line = if summary.has_flat_rows { flat_line } else { line::<Trial> };
+    let lines: Vec<Vec<u8>> = trials.iter().map(line).collect::<io::Result<_>>()?;
+    fs::write(dir.join(ROWS), lines.concat())?;
+    write_histograms(trials, BufWriter::new(File::create(dir.join("latencies.hlog"))?))?;
+    let report = &summary.verdict;
+    write_page(summary, report, trials, &dir.join(PAGE))?;
+    fs::write(dir.join("README.md"), readme::render(summary, report, &html::svg_files(report)))?;
+    // This file comes last: if it exists, the run is complete.
+    fs::write(dir.join(ENV), to_json(summary).map_err(io::Error::other)?)
 }
 
 /// Writes the page, and each chart as an SVG file beside it.
@@ -170,13 +151,13 @@ pub fn write_page(
     trials: &[Trial],
     path: &Path,
 ) -> io::Result<()> {
-    for html::SvgFile { name, svg, .. } in html::svg_files(report) {
+    for SvgFile { name, svg, .. } in html::svg_files(report) {
         fs::write(path.with_file_name(format!("{name}.svg")), svg)?;
     }
     let title = report.sentences.first().map_or(&summary.question, |sentence| &sentence.lead);
     let machine: Vec<(String, String)> =
         summary.env.facts.iter().map(|(name, value)| (name.clone(), value.clone())).collect();
-    let sheet = html::PageContent {
+    let sheet = PageContent {
         title,
         report,
         command: &summary.command,

@@ -70,7 +70,6 @@ pub struct PairResult {
 pub struct ConfidenceInterval {
     pub low: f64,
     pub high: f64,
-    /// The confidence level.
     pub confidence: f64,
 }
 
@@ -90,7 +89,7 @@ impl PairResult {
         metric: Metric,
         ratios: Vec<f64>,
         compared: BlockComparison,
-    ) -> PairResult {
+    ) -> Self {
         let difference = match compared.certainty {
             Certainty::Sure if compared.times > 1.0 => Difference::Higher,
             Certainty::Sure => Difference::Lower,
@@ -100,7 +99,7 @@ impl PairResult {
         let confidence = metric.confidence(compared.certainty);
         let interval =
             compared.range.map(|at| ConfidenceInterval { low: at.low, high: at.high, confidence });
-        PairResult {
+        Self {
             case,
             against,
             metric: metric.name().to_string(),

@@ -32,9 +32,10 @@ pub fn render(report: &RunReport) -> String {
     for sentence in &report.next {
         // A command stays on one line, however long, so that it can be copied.
         let whole = line(sentence);
-        match whole.chars().count() <= COLUMNS {
-            true => out.push_str(&whole),
-            false => out.push_str(&format!("{}:\n  {}", sentence.lead, sentence.text)),
+        if whole.chars().count() <= COLUMNS {
+            out.push_str(&whole)
+        } else {
+            out.push_str(&format!("{}:\n  {}", sentence.lead, sentence.text))
         }
         out.push('\n');
     }
@@ -104,10 +105,8 @@ fn lines(table: &ReportTable) -> String {
     push(&head.name, &titles.collect::<Vec<_>>(), "");
     for entry in &table.entries {
         let cells: Vec<&str> = entry.cells.iter().map(|cell| cell.text.as_str()).collect();
-        let remark = match entry.is_best {
-            true => format!("<- {}", entry.remark),
-            false => entry.remark.clone(),
-        };
+        let remark =
+            if entry.is_best { format!("<- {}", entry.remark) } else { entry.remark.clone() };
         push(&entry.name, &cells, &remark);
     }
     out
@@ -119,12 +118,11 @@ mod tests {
     use crate::report::{TableCell, TableColumn};
 
     fn entry(name: &str, cells: [&str; 2], remark: &str, is_best: bool) -> TableRow {
-        let cells = cells.map(|text| TableCell { text: text.into(), fails: false }).to_vec();
+        let cells = cells.map(TableCell::new).to_vec();
         TableRow { name: name.into(), cells, remark: remark.into(), is_best }
     }
 
     fn report() -> RunReport {
-        let column = |title: &str| TableColumn { title: title.into(), is_minor: false };
         RunReport {
             disturbed: Some("Other programs use 1.1 of your 2 cores: close them.".into()),
             sentences: vec![
@@ -133,7 +131,7 @@ mod tests {
             ],
             table: ReportTable {
                 of: "policy".into(),
-                columns: vec![column("p99"), column("a power cut can take")],
+                columns: vec![TableColumn::new("p99"), TableColumn::new("a power cut can take")],
                 entries: vec![
                     entry("group", ["3.3 ms", "nothing"], "use this", true),
                     entry("interval:10ms", ["1.5 ms", "10 ms of records"], "loses too much", false),

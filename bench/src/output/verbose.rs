@@ -2,11 +2,12 @@
 
 use std::fmt::Write as _;
 
-use super::html::{Head as Heading, TrialTable};
+use super::html::TrialTable;
 use super::summary::{PairResult, RunSummary};
 use crate::harness::workload::{Case, Workload};
 use crate::machine::meter::OTHERS_CORE_MAX;
 use crate::metrics::row::TrialRow;
+use crate::report::TableColumn;
 use crate::stats::median;
 use crate::text::{cpu, latency, push_wrapped, rounded, significant, thousands};
 use crate::trials::Trial;
@@ -169,7 +170,6 @@ fn disturbed_by(row: &TrialRow, trials: &[Trial]) -> String {
     causes.join(", ")
 }
 
-/// The table of all trials for the page.
 pub fn measurements(trials: &[Trial]) -> TrialTable {
     let heads = [
         ("row", false),
@@ -188,9 +188,10 @@ pub fn measurements(trials: &[Trial]) -> TrialTable {
     let shown = |value: Option<f64>| value.map_or("-".to_string(), rounded);
     let row = |Trial { case, row }: &Trial| {
         let latency = &row.latency;
-        let why = match row.is_valid() {
-            true => disturbed_by(row, trials),
-            false => format!("not measured: {}", row.invalid.join(", ")),
+        let why = if row.is_valid() {
+            disturbed_by(row, trials)
+        } else {
+            format!("not measured: {}", row.invalid.join(", "))
         };
         vec![
             case.name.clone(),
@@ -206,6 +207,7 @@ pub fn measurements(trials: &[Trial]) -> TrialTable {
             why,
         ]
     };
-    let heads = heads.map(|(title, is_minor)| Heading { title: title.into(), is_minor }).to_vec();
+    let heads =
+        heads.map(|(title, is_minor)| TableColumn { title: title.into(), is_minor }).to_vec();
     TrialTable { heads, rows: trials.iter().map(row).collect() }
 }

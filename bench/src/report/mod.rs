@@ -9,7 +9,6 @@ pub mod ratio;
 
 use serde::{Deserialize, Serialize};
 
-/// The report of one run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RunReport {
@@ -38,8 +37,8 @@ pub struct Sentence {
 }
 
 impl Sentence {
-    pub fn new(lead: impl Into<String>, text: impl Into<String>) -> Sentence {
-        Sentence { lead: lead.into(), text: text.into() }
+    pub fn new(lead: impl Into<String>, text: impl Into<String>) -> Self {
+        Self { lead: lead.into(), text: text.into() }
     }
 }
 
@@ -61,6 +60,12 @@ pub struct TableColumn {
     pub is_minor: bool,
 }
 
+impl TableColumn {
+    pub fn new(title: &str) -> Self {
+        Self { title: title.into(), is_minor: false }
+    }
+}
+
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct TableRow {
     pub name: String,
@@ -70,11 +75,23 @@ pub struct TableRow {
     pub is_best: bool,
 }
 
+impl TableRow {
+    pub fn new(name: impl Into<String>, cells: Vec<TableCell>) -> Self {
+        Self { name: name.into(), cells, ..Self::default() }
+    }
+}
+
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct TableCell {
     pub text: String,
     /// True if the value breaks a limit that the experiment sets, such as the longest p99.
     pub fails: bool,
+}
+
+impl TableCell {
+    pub fn new(text: impl Into<String>) -> Self {
+        Self { text: text.into(), fails: false }
+    }
 }
 
 /// A chart. Its title states its single message.
@@ -106,7 +123,6 @@ pub struct LineChart {
     pub lines: Vec<ChartLine>,
 }
 
-/// The scale of the x axis.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum AxisScale {
@@ -136,6 +152,12 @@ pub struct ChartLine {
     pub has_dots: bool,
     /// The policy's peak throughput in records/s. A dotted line extends the curve to it.
     pub stops_at: Option<f64>,
+}
+
+impl ChartLine {
+    pub fn new(name: impl Into<String>, points: Vec<(f64, f64)>) -> Self {
+        Self { name: name.into(), points, ..Self::default() }
+    }
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -195,7 +217,6 @@ pub struct HeatmapCell {
     /// A secondary value, which is dropped on a narrow screen.
     pub more: String,
     pub tone: Tone,
-    /// True if the cell is highlighted.
     pub is_marked: bool,
 }
 

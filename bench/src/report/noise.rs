@@ -36,7 +36,6 @@ fn fast_syncs(trials: &[&Trial]) -> Option<String> {
     })
 }
 
-/// Warns if other programs used enough CPU time to affect the results.
 fn other_programs(trials: &[Trial], cores: usize) -> Option<String> {
     let shares: Vec<f64> = trials.iter().filter_map(|trial| trial.row.others_core).collect();
     let share = mean(&shares);

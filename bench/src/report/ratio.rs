@@ -35,7 +35,6 @@ pub fn noun(metric: Metric) -> &'static str {
     }
 }
 
-/// The unit in which reports show a metric.
 pub fn unit(metric: Metric) -> &'static str {
     match metric {
         Metric::Throughput => "MB/s",
@@ -112,9 +111,10 @@ impl Ratio {
         let percent = (self.metric.confidence(certainty) * 1000.0).round() / 10.0;
         let text = format!("{percent} % confidence interval {}", interval(range));
         let is_near = (times / self.times()).ln().abs() <= EFFECT_MIN.ln_1p();
-        match is_near && (range.low..=range.high).contains(&self.times()) {
-            true => text,
-            false => format!("mean of the per-block ratios {}, {text}", factor(times)),
+        if is_near && (range.low..=range.high).contains(&self.times()) {
+            text
+        } else {
+            format!("mean of the per-block ratios {}, {text}", factor(times))
         }
     }
 
@@ -132,7 +132,6 @@ impl Ratio {
     }
 }
 
-/// The comparison of a row with its baseline by several metrics.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Comparison {
     pub primary: Ratio,
@@ -141,9 +140,9 @@ pub struct Comparison {
 
 impl Comparison {
     /// Takes the first ratio as the primary one. Returns `None` if there is no ratio.
-    pub fn of(ratios: impl IntoIterator<Item = Ratio>) -> Option<Comparison> {
+    pub fn of(ratios: impl IntoIterator<Item = Ratio>) -> Option<Self> {
         let mut ratios = ratios.into_iter();
-        Some(Comparison { primary: ratios.next()?, secondary: ratios.collect() })
+        Some(Self { primary: ratios.next()?, secondary: ratios.collect() })
     }
 
     /// The secondary ratios that the primary one would hide: those that point the other way, and

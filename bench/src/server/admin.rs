@@ -2,6 +2,7 @@
 
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
+use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use ringlog::client::{Backoff, Client, Options};
@@ -20,21 +21,12 @@ use crate::metrics::slices::CounterSample;
 /// The request timeout. It is enough to create a thousand partitions.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The server's description of itself.
 #[derive(Clone, Debug)]
 pub struct ServerIdentity {
     pub engine: String,
     /// Its version and its write method.
     pub server: String,
-    /// The address of each of its shards.
     pub shards: Vec<SocketAddr>,
-}
-
-/// The offsets that a partition holds; `end` is exclusive.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct OffsetEnds {
-    pub start: i64,
-    pub end: i64,
 }
 
 /// Asks the server to describe itself, and checks that each shard's address leads to that shard.
@@ -62,9 +54,10 @@ pub fn create_topic(
     let placed: Vec<(Handle, usize)> = call(addr, &request, |made: CreateResponse<'_>| {
         made.partitions.iter().map(|placed| (placed.handle, placed.shard.0.into())).collect()
     })?;
-    match placed.len() == partitions as usize {
-        true => Ok(placed),
-        false => Err(io::Error::other(format!("{} of {partitions} partitions", placed.len()))),
+    if placed.len() == partitions as usize {
+        Ok(placed)
+    } else {
+        Err(io::Error::other(format!("{} of {partitions} partitions", placed.len())))
     }
 }
 
@@ -74,21 +67,13 @@ pub fn delete_topic(addr: SocketAddr, name: &str) -> io::Result<()> {
 
 /// Samples the counters that change during a trial. The device's are read on this machine.
 pub fn sample(addr: SocketAddr, device: &TestDevice) -> io::Result<CounterSample> {
-    call(
-        addr,
-        &StatsRequest { flags: flags::COUNTERS, partitions_max: None },
-        |stats: StatsResponse<'_>| {
-            let of =
-                |name| stats.counters.iter().find(|one| one.name == name).map_or(0, |c| c.value);
-            CounterSample {
-                at: Instant::now(),
-                flushes: of("flushes"),
-                segments_rolled: of("segments_rolled"),
-                unflushed_bytes: of("unflushed_bytes"),
-                device_written: device.counters().map_or(0, |disk| disk.written_bytes),
-            }
-        },
-    )
+    stats(addr, flags::COUNTERS, |stats| CounterSample {
+        at: Instant::now(),
+        flushes: find_counter(&stats, "flushes"),
+        segments_rolled: find_counter(&stats, "segments_rolled"),
+        unflushed_bytes: find_counter(&stats, "unflushed_bytes"),
+        device_written: device.counters().map_or(0, |disk| disk.written_bytes),
+    })
 }
 
 /// The server's cumulative counters and stage histograms at one moment.
@@ -107,7 +92,7 @@ pub struct CounterSnapshot {
 impl CounterSnapshot {
     /// The difference to `earlier`, which was read `seconds` before, and the latencies of the
     /// flushes since then.
-    pub fn since(&self, earlier: &CounterSnapshot, seconds: f64) -> (ServerCounters, Latencies) {
+    pub fn since(&self, earlier: &Self, seconds: f64) -> (ServerCounters, Latencies) {
         let writes = self.write.without(&earlier.write);
         let served = ServerCounters {
             records: self.records.saturating_sub(earlier.records),
@@ -124,13 +109,13 @@ impl CounterSnapshot {
     /// syncs. The wait for an `fdatasync` is in the stage `produce.flush`. A write with `RWF_DSYNC`
     /// and a write-behind journal commit are in `produce.write`, so durable appends use the slower
     /// of the two stages.
-    pub fn sync_wait_since(&self, earlier: &CounterSnapshot, is_durable: bool) -> Latencies {
+    pub fn sync_wait_since(&self, earlier: &Self, is_durable: bool) -> Latencies {
         let write = self.write.without(&earlier.write);
         let flush = self.flush.without(&earlier.flush);
         if is_durable && write.sum_s() > flush.sum_s() { write } else { flush }
     }
 
-    pub fn calls_since(&self, earlier: &CounterSnapshot) -> SyscallCounts {
+    pub fn calls_since(&self, earlier: &Self) -> SyscallCounts {
         SyscallCounts {
             enters: self.calls.enters.saturating_sub(earlier.calls.enters),
             others: self.calls.others.saturating_sub(earlier.calls.others),
@@ -141,9 +126,8 @@ impl CounterSnapshot {
 
 /// Reads the server's counters, which start at 0 when it starts.
 pub fn counts(addr: SocketAddr) -> io::Result<CounterSnapshot> {
-    let request = StatsRequest { flags: flags::COUNTERS | flags::HISTOGRAMS, partitions_max: None };
-    call(addr, &request, |stats: StatsResponse<'_>| {
-        let of = |name| stats.counters.iter().find(|one| one.name == name).map_or(0, |c| c.value);
+    stats(addr, flags::COUNTERS | flags::HISTOGRAMS, |stats| {
+        let of = |name| find_counter(&stats, name);
         let stage = |name| {
             let found = stats.histograms.iter().find(|one| one.name == name);
             found.and_then(|one| Latencies::from_server(one.data)).unwrap_or_default()
@@ -166,10 +150,19 @@ pub fn counts(addr: SocketAddr) -> io::Result<CounterSnapshot> {
 }
 
 pub fn counter(addr: SocketAddr, name: &str) -> io::Result<u64> {
-    let request = StatsRequest { flags: flags::COUNTERS, partitions_max: None };
-    call(addr, &request, |stats: StatsResponse<'_>| {
-        stats.counters.iter().find(|one| one.name == name).map_or(0, |one| one.value)
-    })
+    stats(addr, flags::COUNTERS, |stats| find_counter(&stats, name))
+}
+
+fn stats<T>(
+    addr: SocketAddr,
+    flags: u32,
+    take: impl FnOnce(StatsResponse<'_>) -> T,
+) -> io::Result<T> {
+    call(addr, &StatsRequest { flags, partitions_max: None }, take)
+}
+
+fn find_counter(stats: &StatsResponse<'_>, name: &str) -> u64 {
+    stats.counters.iter().find(|one| one.name == name).map_or(0, |one| one.value)
 }
 
 /// The metadata of a topic's first partition. Only the shard that owns it knows its offsets.
@@ -193,12 +186,12 @@ pub fn handle(addr: SocketAddr, topic: &str) -> io::Result<Handle> {
 }
 
 /// The offsets in a topic's first partition. `shard` must be the one that owns it.
-pub fn ends(shard: SocketAddr, topic: &str) -> io::Result<OffsetEnds> {
+pub fn ends(shard: SocketAddr, topic: &str) -> io::Result<Range<i64>> {
     match first_partition(shard, topic)? {
         meta if meta.start < 0 => {
             Err(io::Error::other(format!("topic {topic} moved to another shard")))
         }
-        meta => Ok(OffsetEnds { start: meta.start, end: meta.high_watermark }),
+        meta => Ok(meta.start..meta.high_watermark),
     }
 }
 
@@ -296,7 +289,7 @@ mod tests {
         assert_eq!(before.since(&before, 1.0).0.records_per_write(), None);
     }
 
-    fn find(start: i64, high_watermark: i64, error: i16) -> io::Result<OffsetEnds> {
+    fn find(start: i64, high_watermark: i64, error: i16) -> io::Result<Range<i64>> {
         let (index, handle, shard) = (0, Handle(5), ShardId(0));
         let meta = PartitionMeta { index, handle, shard, start, high_watermark, error };
         let topic = TopicMeta { name: TOPIC, id: [1; 16], error: 0, partitions: vec![meta] };
@@ -309,7 +302,7 @@ mod tests {
 
     #[test]
     fn a_topic_gives_its_ends_or_says_what_is_wrong() {
-        assert_eq!(find(3, 90, 0).unwrap(), OffsetEnds { start: 3, end: 90 });
+        assert_eq!(find(3, 90, 0).unwrap(), 3..90);
         assert!(find(-1, -1, 0).unwrap_err().to_string().contains("another shard"));
         assert!(find(0, 90, 56).unwrap_err().to_string().contains("storage"));
     }

@@ -76,7 +76,7 @@ impl BenchTopic {
         locations: Vec<PartitionAddr>,
         dir: Option<PathBuf>,
         batches: &BatchSet,
-    ) -> io::Result<BenchTopic> {
+    ) -> io::Result<Self> {
         let handle = |location: &PartitionAddr| match location.log {
             PartitionRef::Ringlog(handle) => Some((location.addr, handle)),
             PartitionRef::Kafka { .. } => None,
@@ -95,17 +95,17 @@ impl BenchTopic {
             }
             None => return Err(io::Error::other("the server created a topic without partitions")),
         };
-        Ok(BenchTopic { endpoints, locations, dir })
+        Ok(Self { endpoints, locations, dir })
     }
 
-    /// The name of the topic and an address of its server, where that is known.
-    pub fn name(&self) -> Option<(SocketAddr, &str)> {
-        self.locations.first().map(|location| (location.addr, location.topic.as_str()))
+    /// The address of the first partition, and the topic's name.
+    pub fn name(&self) -> (SocketAddr, &str) {
+        (self.locations[0].addr, &self.locations[0].topic)
     }
 
     /// The same topic, with frames of other batches.
-    pub fn with(self, batches: &BatchSet) -> io::Result<BenchTopic> {
-        BenchTopic::new(self.locations, self.dir, batches)
+    pub fn with(self, batches: &BatchSet) -> io::Result<Self> {
+        Self::new(self.locations, self.dir, batches)
     }
 }
 
@@ -113,7 +113,6 @@ impl BenchTopic {
 /// accepted.
 const NAMES_TRIED: usize = 8;
 
-/// A running server under test.
 pub struct ServerUnderTest {
     pub identity: ServerIdentity,
     addr: SocketAddr,
@@ -128,11 +127,7 @@ pub struct ServerUnderTest {
 impl ServerUnderTest {
     /// Starts the server, or finds the one that runs already. `data_dir` and `cpu` are only for a
     /// server that is started.
-    pub fn start(
-        target: &ServerSpec,
-        data_dir: &Path,
-        cpu: Option<usize>,
-    ) -> io::Result<ServerUnderTest> {
+    pub fn start(target: &ServerSpec, data_dir: &Path, cpu: Option<usize>) -> io::Result<Self> {
         let (kind, child) = match target {
             ServerSpec { kafka: Some(_), .. } => (ServerKind::Kafka, None),
             ServerSpec { server: Some(_), .. } => (ServerKind::Ringlog, None),
@@ -175,24 +170,15 @@ impl ServerUnderTest {
         };
         let data_dir = child.as_ref().map(|_| data_dir.to_path_buf());
         let made = RefCell::default();
-        Ok(ServerUnderTest { identity, addr, kind, pid, child, data_dir, made })
+        Ok(Self { identity, addr, kind, pid, child, data_dir, made })
     }
 
+    /// Creates a topic with the settings of `target`, and `more`.
     pub fn topic(
         &self,
         target: &ServerSpec,
         name: &str,
         partitions: u32,
-        batches: &BatchSet,
-    ) -> io::Result<BenchTopic> {
-        self.topic_with(target, (name, partitions), batches, &[])
-    }
-
-    /// Like [`Self::topic`], with more settings.
-    pub fn topic_with(
-        &self,
-        target: &ServerSpec,
-        (name, partitions): (&str, u32),
         batches: &BatchSet,
         more: &[(&str, &str)],
     ) -> io::Result<BenchTopic> {
@@ -200,7 +186,16 @@ impl ServerUnderTest {
         let own = settings.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let settings: Vec<(&str, &str)> = own.chain(more.iter().copied()).collect();
         match self.kind {
-            ServerKind::Ringlog => self.ringlog_topic(name, partitions, &settings, batches),
+            ServerKind::Ringlog => {
+                let (name, placed) = self.begin_on_first_shard(name, partitions, &settings)?;
+                let location = |(handle, shard): (Handle, usize)| PartitionAddr {
+                    addr: self.identity.shards.get(shard).copied().unwrap_or(self.addr),
+                    log: PartitionRef::Ringlog(handle),
+                    topic: name.clone(),
+                };
+                let dir = self.data_dir.as_ref().map(|dir| dir.join(format!("{name}-0")));
+                BenchTopic::new(placed.into_iter().map(location).collect(), dir, batches)
+            }
             ServerKind::Kafka => {
                 let name = unique(name);
                 // The name is recorded first, because creating the topic may fail halfway.
@@ -222,24 +217,6 @@ impl ServerUnderTest {
                 Err(io::Error::other("the tokio-uring server has only one partition"))
             }
         }
-    }
-
-    fn ringlog_topic(
-        &self,
-        name: &str,
-        partitions: u32,
-        settings: &[(&str, &str)],
-        batches: &BatchSet,
-    ) -> io::Result<BenchTopic> {
-        let (name, placed) = self.begin_on_first_shard(name, partitions, settings)?;
-        let shards = &self.identity.shards;
-        let shard = |at: usize| shards.get(at).copied().unwrap_or(self.addr);
-        let location = |(handle, at): &(_, usize)| {
-            let log = PartitionRef::Ringlog(*handle);
-            PartitionAddr { addr: shard(*at), log, topic: name.clone() }
-        };
-        let dir = self.data_dir.as_ref().map(|dir| dir.join(format!("{name}-0")));
-        BenchTopic::new(placed.iter().map(location).collect(), dir, batches)
     }
 
     /// A topic's name decides the shard of its first partition. Two servers get the same load only
@@ -272,9 +249,7 @@ impl ServerUnderTest {
             PartitionRef::Kafka { topic, partition } => {
                 kafka::offsets(location.addr, topic, *partition)
             }
-            PartitionRef::Ringlog(_) => {
-                admin::ends(location.addr, &location.topic).map(|ends| ends.start..ends.end)
-            }
+            PartitionRef::Ringlog(_) => admin::ends(location.addr, &location.topic),
         }
     }
 
@@ -299,7 +274,6 @@ impl ServerUnderTest {
         self.kind == ServerKind::Kafka
     }
 
-    /// True if the server runs on this machine.
     pub fn is_local(&self) -> bool {
         listener::is_local(self.addr.ip())
     }
@@ -315,18 +289,12 @@ impl ServerUnderTest {
     }
 
     pub fn counts(&self) -> io::Result<Option<CounterSnapshot>> {
-        match self.kind {
-            ServerKind::Ringlog => admin::counts(self.addr).map(Some),
-            ServerKind::Kafka | ServerKind::Loop => Ok(None),
-        }
+        (self.kind == ServerKind::Ringlog).then(|| admin::counts(self.addr)).transpose()
     }
 
     /// One of the server's counters; 0 if it has none of this name.
     pub fn counter(&self, name: &str) -> io::Result<u64> {
-        match self.kind {
-            ServerKind::Ringlog => admin::counter(self.addr, name),
-            ServerKind::Kafka | ServerKind::Loop => Ok(0),
-        }
+        if self.kind == ServerKind::Ringlog { admin::counter(self.addr, name) } else { Ok(0) }
     }
 
     /// Returns a function that reads the server's counters, and may be called from any thread.
@@ -335,10 +303,7 @@ impl ServerUnderTest {
         device: &'d TestDevice,
     ) -> impl Fn() -> Option<CounterSample> + Sync + use<'d> {
         let (addr, kind) = (self.addr, self.kind);
-        move || match kind {
-            ServerKind::Ringlog => admin::sample(addr, device).ok(),
-            ServerKind::Kafka | ServerKind::Loop => None,
-        }
+        move || (kind == ServerKind::Ringlog).then(|| admin::sample(addr, device).ok())?
     }
 
     /// True for a ringlog that this run has started. Only its files can be dropped from the page
@@ -371,19 +336,19 @@ impl ServerUnderTest {
                 left.push(format!("{name} ({error})"));
             }
         }
-        match left.is_empty() {
-            true => Ok(()),
-            false => Err(io::Error::other(format!(
+        if !left.is_empty() {
+            return Err(io::Error::other(format!(
                 "topics left behind at {}: {}",
                 self.addr,
                 left.join(", ")
-            ))),
+            )));
         }
+        Ok(())
     }
 
     /// Kills a server that was started here with SIGKILL.
     pub fn kill(mut self) {
-        self.child.take().into_iter().for_each(ServerProcess::kill);
+        self.child = None;
     }
 }
 

@@ -25,12 +25,8 @@ pub struct Servers {
 
 impl Servers {
     /// The servers keep their data below `dir`, and run on core `cpu`.
-    pub fn new(
-        dir: PathBuf,
-        cpu: Option<usize>,
-        flags: Vec<(&'static str, &'static str)>,
-    ) -> Servers {
-        Servers { dir, cpu, flags, running: Vec::new(), started: 0 }
+    pub fn new(dir: PathBuf, cpu: Option<usize>, flags: Vec<(&'static str, &'static str)>) -> Self {
+        Self { dir, cpu, flags, running: Vec::new(), started: 0 }
     }
 
     /// The server for a target. It is started if it does not run yet.

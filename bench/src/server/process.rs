@@ -25,14 +25,12 @@ const STDERR_LINES: usize = 8;
 /// Prefix of the environment variables that configure the server.
 const SETTINGS: &str = "RINGLOG_";
 
-/// Arguments of the child process that runs the server.
 #[derive(clap::Args)]
 pub struct ChildServerArgs {
     #[command(flatten)]
     flags: Flags,
 }
 
-/// Runs the server in the child process.
 pub fn serve(ChildServerArgs { mut flags }: ChildServerArgs) -> Result<(), String> {
     sys::end_with_parent().map_err(|error| format!("prctl: {error}"))?;
     pin(&mut flags).map_err(|error| format!("--cores {:?}: {error}", flags.cores))?;
@@ -59,6 +57,7 @@ pub struct LaunchConfig<'a> {
     pub cpu: Option<usize>,
 }
 
+/// Dropping it kills the server with SIGKILL.
 pub struct ServerProcess {
     child: Child,
     pub addr: SocketAddr,
@@ -66,7 +65,7 @@ pub struct ServerProcess {
 }
 
 impl ServerProcess {
-    pub fn start(setup: &LaunchConfig<'_>) -> io::Result<ServerProcess> {
+    pub fn start(setup: &LaunchConfig<'_>) -> io::Result<Self> {
         std::fs::create_dir_all(setup.data_dir)?;
         let flags = setup.flags.split_whitespace();
         let mut command = match setup.binary {
@@ -82,20 +81,20 @@ impl ServerProcess {
         }
         command.args(["--listen", "127.0.0.1:0"]).args(flags);
         command.arg("--data-dir").arg(setup.data_dir);
-        ServerProcess::spawn(command).map_err(|error| match setup.binary {
+        Self::spawn(command).map_err(|error| match setup.binary {
             Some(binary) => io::Error::new(error.kind(), format!("{}: {error}", binary.display())),
             None => error,
         })
     }
 
     /// Starts the baseline server on tokio-uring, which appends to `file`.
-    pub fn start_loop(file: &Path, cpu: Option<usize>) -> io::Result<ServerProcess> {
+    pub fn start_loop(file: &Path, cpu: Option<usize>) -> io::Result<Self> {
         let mut command = own_command("__loop", cpu)?;
         command.arg(file);
-        ServerProcess::spawn(command)
+        Self::spawn(command)
     }
 
-    fn spawn(mut command: Command) -> io::Result<ServerProcess> {
+    fn spawn(mut command: Command) -> io::Result<Self> {
         // The run alone decides how its server is configured, not the user's environment.
         for (name, _) in std::env::vars_os() {
             if name.to_string_lossy().starts_with(SETTINGS) {
@@ -105,10 +104,12 @@ impl ServerProcess {
         sys::end_with_this(&mut command);
         let mut child =
             command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
-        let lines = read_lines(child.stdout.take());
+        let (sender, lines) = channel();
+        // Sending fails once the server listens, because nobody receives any more.
+        read_lines(child.stdout.take(), move |line| drop(sender.send(line)));
         let stderr_tail = tail_stderr(child.stderr.take());
         let nowhere = SocketAddr::from(([127, 0, 0, 1], 0));
-        let mut server = ServerProcess { child, addr: nowhere, stderr_tail };
+        let mut server = Self { child, addr: nowhere, stderr_tail };
         server.addr = server.wait_until_listening(&lines)?;
         Ok(server)
     }
@@ -142,20 +143,12 @@ impl ServerProcess {
     fn stderr_text(&self) -> String {
         // The server's last line may still be in the pipe.
         std::thread::sleep(Duration::from_millis(20));
-        let lines = self.stderr_tail.lock().map(|lines| lines.iter().cloned().collect::<Vec<_>>());
-        lines
-            .ok()
-            .filter(|lines| !lines.is_empty())
-            .map_or("it printed nothing".into(), |all| all.join("; "))
+        let lines = self.stderr_tail.lock().map_or(Vec::new(), |tail| Vec::from(tail.clone()));
+        if lines.is_empty() { "it printed nothing".into() } else { lines.join("; ") }
     }
 
     pub fn pid(&self) -> u32 {
         self.child.id()
-    }
-
-    /// Ends the server with SIGKILL, as if it had crashed.
-    pub fn kill(self) {
-        drop(self);
     }
 
     /// Asks the server to stop (SIGTERM), and waits until it has.
@@ -164,9 +157,10 @@ impl ServerProcess {
         let deadline = Instant::now() + STOP_MAX;
         while Instant::now() < deadline {
             if let Some(status) = self.child.try_wait()? {
-                return match status.success() {
-                    true => Ok(()),
-                    false => Err(io::Error::other(format!("{status}: {}", self.stderr_text()))),
+                return if status.success() {
+                    Ok(())
+                } else {
+                    Err(io::Error::other(format!("{status}: {}", self.stderr_text())))
                 };
             }
             std::thread::sleep(Duration::from_millis(5));
@@ -190,34 +184,24 @@ fn own_command(role: &str, cpu: Option<usize>) -> io::Result<Command> {
     Ok(command)
 }
 
-/// Forwards lines to a channel. It reads to the end, because a full pipe would block the server.
-fn read_lines(from: Option<impl Read + Send + 'static>) -> Receiver<String> {
-    let (sender, lines) = channel();
+/// Passes each line to `take`, in a thread. It reads to the end, since a full pipe blocks the server.
+fn read_lines(from: Option<impl Read + Send + 'static>, take: impl FnMut(String) + Send + 'static) {
     if let Some(from) = from {
-        std::thread::spawn(move || {
-            for line in BufReader::new(from).lines().map_while(Result::ok) {
-                let _ = sender.send(line); // nobody listens once the server has started
-            }
-        });
+        std::thread::spawn(|| BufReader::new(from).lines().map_while(Result::ok).for_each(take));
     }
-    lines
 }
 
 fn tail_stderr(from: Option<impl Read + Send + 'static>) -> Arc<Mutex<VecDeque<String>>> {
-    let lines = Arc::new(Mutex::new(VecDeque::new()));
-    let kept = Arc::clone(&lines);
-    if let Some(from) = from {
-        std::thread::spawn(move || {
-            for line in BufReader::new(from).lines().map_while(Result::ok) {
-                let Ok(mut lines) = kept.lock() else { return };
-                if lines.len() == STDERR_LINES {
-                    lines.pop_front();
-                }
-                lines.push_back(line);
-            }
-        });
-    }
-    lines
+    let tail = Arc::new(Mutex::new(VecDeque::new()));
+    let shared = Arc::clone(&tail);
+    read_lines(from, move |line| {
+        let Ok(mut lines) = shared.lock() else { return };
+        if lines.len() == STDERR_LINES {
+            lines.pop_front();
+        }
+        lines.push_back(line);
+    });
+    tail
 }
 
 #[cfg(test)]

@@ -54,17 +54,19 @@ pub fn flag_value<'a>(flags: &'a str, name: &str) -> Option<&'a str> {
 }
 
 impl ServerSpec {
+    pub fn with_flags(flags: impl Into<String>) -> Self {
+        Self { flags: flags.into(), ..Self::default() }
+    }
+
     /// True if the run starts the server, false if it runs already.
     pub fn is_managed(&self) -> bool {
         self.server.is_none() && self.kafka.is_none()
     }
 
-    /// True if the server appends with `O_DIRECT`.
     pub fn is_direct(&self) -> bool {
         flag_value(&self.flags, "--io") == Some("direct")
     }
 
-    /// Describes the server in a few words.
     pub fn describe(&self) -> String {
         let settings = self.topic_config.join(" ");
         match (&self.server, &self.kafka, &self.binary) {
@@ -92,11 +94,10 @@ impl ServerSpec {
     }
 
     /// The settings that concern the whole server. Targets that agree in them share a server.
-    pub fn server(&self) -> ServerSpec {
-        ServerSpec { flags: self.server_flags(), topic_config: Vec::new(), ..self.clone() }
+    pub fn server(&self) -> Self {
+        Self { flags: self.server_flags(), topic_config: Vec::new(), ..self.clone() }
     }
 
-    /// Settings of each topic that is created for this target.
     pub(super) fn topic_settings(&self) -> Vec<(String, String)> {
         let policy = flag_value(&self.flags, "--flush");
         let policy = policy.map(|policy| ("flush.policy".to_string(), policy.to_string()));
@@ -131,31 +132,31 @@ pub enum Loss {
 
 impl Loss {
     /// The loss under a flush policy, which is written as for `--flush` and `flush.policy`.
-    pub fn of_policy(policy: &str) -> Loss {
+    pub fn of_policy(policy: &str) -> Self {
         match policy.split(':').next().unwrap_or_default() {
-            "os" => Loss::Unbounded,
-            "interval" | "bytes" | "records" => Loss::Bounded,
-            _ => Loss::None,
+            "os" => Self::Unbounded,
+            "interval" | "bytes" | "records" => Self::Bounded,
+            _ => Self::None,
         }
     }
 
     /// Describes the most that a power cut can lose under a policy.
     pub fn most_of(policy: &str) -> String {
-        match (Loss::of_policy(policy), policy.split_once(':')) {
-            (Loss::None, _) => "nothing".to_string(),
-            (Loss::Bounded, Some(("interval", time))) => format!("the last {time}"),
-            (Loss::Bounded, Some(("records", count))) => format!("{count} records"),
-            (Loss::Bounded, Some((_, size))) => format!("the last {size}"),
-            (Loss::Bounded, None) => "a bounded part".to_string(),
-            (Loss::Unbounded, _) => "no limit".to_string(),
+        match (Self::of_policy(policy), policy.split_once(':')) {
+            (Self::None, _) => "nothing".to_string(),
+            (Self::Bounded, Some(("interval", time))) => format!("the last {time}"),
+            (Self::Bounded, Some(("records", count))) => format!("{count} records"),
+            (Self::Bounded, Some((_, size))) => format!("the last {size}"),
+            (Self::Bounded, None) => "a bounded part".to_string(),
+            (Self::Unbounded, _) => "no limit".to_string(),
         }
     }
 
     pub fn words(self) -> &'static str {
         match self {
-            Loss::None => "a power cut takes nothing",
-            Loss::Bounded => "a power cut takes a bounded part",
-            Loss::Unbounded => "a power cut takes what was not written back",
+            Self::None => "a power cut takes nothing",
+            Self::Bounded => "a power cut takes a bounded part",
+            Self::Unbounded => "a power cut takes what was not written back",
         }
     }
 }
@@ -166,7 +167,7 @@ mod tests {
 
     #[test]
     fn a_flush_policy_is_the_topics_and_the_rest_the_servers() {
-        let target = |flags: &str| ServerSpec { flags: flags.into(), ..ServerSpec::default() };
+        let target = |flags: &str| ServerSpec::with_flags(flags);
         let one = target("--io direct --flush group:50us --flush-method auto");
         assert_eq!(one.server_flags(), "--io direct --flush-method auto");
         assert_eq!(one.topic_settings(), [("flush.policy".to_string(), "group:50us".to_string())]);

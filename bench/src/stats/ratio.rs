@@ -26,7 +26,6 @@ const ALPHA_RANKS: f64 = ALPHA / 3.0;
 /// The correction of the standard error for a lag-1 autocorrelation of 0.2: sqrt(1.2 / 0.8).
 const AUTOCORRELATION_FACTOR: f64 = 1.22;
 
-/// The ends of a confidence interval.
 #[derive(Copy, Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ValueRange {
     pub low: f64,
@@ -50,9 +49,9 @@ impl Certainty {
     /// The confidence level of such a comparison's interval.
     pub fn confidence(self) -> f64 {
         match self {
-            Certainty::Sure => 1.0 - ALPHA,
-            Certainty::Likely => 0.8,
-            Certainty::NoDifference | Certainty::TooClose => 0.95,
+            Self::Sure => 1.0 - ALPHA,
+            Self::Likely => 0.8,
+            Self::NoDifference | Self::TooClose => 0.95,
         }
     }
 }

@@ -4,9 +4,10 @@
 //! microseconds, for 60 blocks of a second each. They come from a machine with two shared cores:
 //! mostly quiet, with a few outliers.
 
+use ringlog::io::sim::Prng;
+
 use super::ratio::{BlockComparison, Certainty, compare};
 use super::tail::{TailCounts, compare_p99};
-use crate::dice::Dice;
 
 const RUNS: usize = 1000;
 /// Blocks that fit into a minute, with two trials of a second each and some overhead.
@@ -23,25 +24,25 @@ enum Noise {
 }
 
 impl Noise {
-    fn recorded(times: f64) -> Noise {
+    fn recorded(times: f64) -> Self {
         let ratio = |line: &str| {
             let (one, other) = line.split_once(',').unwrap();
             (one.parse::<f64>().unwrap() / other.parse::<f64>().unwrap()).ln()
         };
-        Noise::Recorded(include_str!("recorded.csv").lines().map(ratio).collect(), times)
+        Self::Recorded(include_str!("recorded.csv").lines().map(ratio).collect(), times)
     }
 
-    fn blocks(&self, rng: &mut Dice) -> Vec<f64> {
+    fn blocks(&self, rng: &mut Prng) -> Vec<f64> {
         let mut all = Vec::new();
         match self {
-            Noise::Recorded(logs, times) => {
+            Self::Recorded(logs, times) => {
                 while all.len() < BLOCKS {
-                    let start = rng.below(logs.len() as i64) as usize;
+                    let start = rng.below(logs.len() as u64) as usize;
                     let side = if rng.below(2) == 0 { *times } else { -times };
                     all.extend((start..start + STRETCH).map(|at| side * logs[at % logs.len()]));
                 }
             }
-            Noise::Normal(deviation) => {
+            Self::Normal(deviation) => {
                 let mut own = [0.0; 2];
                 for _ in 0..BLOCKS {
                     own = own.map(|before| 0.2 * before + deviation * normal(rng));
@@ -55,7 +56,7 @@ impl Noise {
 }
 
 /// A random number from the normal distribution, as the sum of twelve uniform ones.
-fn normal(rng: &mut Dice) -> f64 {
+fn normal(rng: &mut Prng) -> f64 {
     (0..12).map(|_| rng.below(1 << 30) as f64 / f64::from(1 << 30)).sum::<f64>() - 6.0
 }
 
@@ -70,7 +71,7 @@ fn tail(p99_ms: f64) -> TailCounts {
 /// of 0.65, and half of that remains in the next block.
 fn share_of_p99(times: f64) -> f64 {
     const P99_RUNS: usize = 200;
-    let mut rng = Dice::new(99);
+    let mut rng = Prng::new(99);
     let mut run = || {
         let mut own = [0.0; 2];
         let mut blocks = Vec::new();
@@ -91,7 +92,7 @@ fn share(
     comparisons: usize,
     is_it: fn(&BlockComparison) -> bool,
 ) -> f64 {
-    let mut rng = Dice::new(2026);
+    let mut rng = Prng::new(2026);
     let mut run = || {
         let logs = noise.blocks(&mut rng);
         let ratios: Vec<f64> = logs.iter().map(|log| log.exp() * (1.0 + slower)).collect();

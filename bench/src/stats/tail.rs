@@ -5,10 +5,10 @@
 //! never averaged: the records of all trials are pooled. The confidence comes from batches of
 //! consecutive blocks, because single records are far from independent.
 
+use ringlog::io::sim::Prng;
 use serde::{Deserialize, Serialize};
 
 use super::ratio::{BlockComparison, Certainty, EFFECT_MIN, ValueRange, mean, t_quantile};
-use crate::dice::Dice;
 
 /// The share of records that may be slower than a p99.
 pub const SLOW: f64 = 0.01;
@@ -20,7 +20,6 @@ const LIMITS: usize = 300;
 const LOWEST_LIMIT_US: f64 = 10.0;
 /// Each limit is higher than the one before by this factor.
 const STEP: f64 = 1.05;
-/// Number of bootstrap resamples.
 const RESAMPLES: usize = 1000;
 const SEED: u64 = 0x7461_696c;
 /// The confidence level of a significant difference between two p99.
@@ -38,8 +37,8 @@ pub struct TailCounts {
 
 impl TailCounts {
     /// `counts` gives latencies in microseconds, each with the number of records that took so long.
-    pub fn of(counts: impl Iterator<Item = (f64, u64)>) -> TailCounts {
-        let mut tail = TailCounts::empty();
+    pub fn of(counts: impl Iterator<Item = (f64, u64)>) -> Self {
+        let mut tail = Self::empty();
         for (us, count) in counts {
             tail.records += count;
             let slower_than = ((us / LOWEST_LIMIT_US).ln() / STEP.ln()).ceil().max(0.0) as usize;
@@ -48,11 +47,11 @@ impl TailCounts {
         tail
     }
 
-    fn empty() -> TailCounts {
-        TailCounts { records: 0, above: vec![0; LIMITS] }
+    fn empty() -> Self {
+        Self { records: 0, above: vec![0; LIMITS] }
     }
 
-    fn add(&mut self, other: &TailCounts) {
+    fn add(&mut self, other: &Self) {
         self.records += other.records;
         self.above.iter_mut().zip(&other.above).for_each(|(sum, more)| *sum += more);
     }
@@ -71,7 +70,6 @@ fn limit_us(at: usize) -> f64 {
     LOWEST_LIMIT_US * STEP.powi(at as i32)
 }
 
-/// The result of testing a p99 against a limit.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct LimitCheck {
     /// The fraction of records over the limit.
@@ -105,9 +103,12 @@ pub fn within(slower: &[f64], records: u64, is_last: bool) -> Option<LimitCheck>
         return Some(result(Certainty::Sure, Some(sure)));
     }
     let likely = t_quantile(0.8, freedom) * error;
-    is_last.then(|| match is_clear(likely) {
-        true => result(Certainty::Likely, Some(likely)),
-        false => result(Certainty::TooClose, Some(likely)),
+    is_last.then(|| {
+        if is_clear(likely) {
+            result(Certainty::Likely, Some(likely))
+        } else {
+            result(Certainty::TooClose, Some(likely))
+        }
     })
 }
 
@@ -155,12 +156,12 @@ pub fn compare_p99(blocks: &[(TailCounts, TailCounts)], comparisons: usize) -> B
         return found(times, Certainty::TooClose, None);
     }
     let times = ratio(&mut (0..count));
-    let mut rng = Dice::new(SEED);
+    let mut rng = Prng::new(SEED);
     // Resamples runs of blocks, because noise comes in bursts, and keeps the two cases of a block
     // paired.
     let mut draw = || {
         let stretches = count.div_ceil(BATCH_BLOCKS);
-        let starts: Vec<usize> = (0..stretches).map(|_| rng.below(count as i64) as usize).collect();
+        let starts: Vec<usize> = (0..stretches).map(|_| rng.below(count as u64) as usize).collect();
         let all = starts
             .iter()
             .flat_map(|start| (0..BATCH_BLOCKS).map(move |next| (start + next) % count));
@@ -181,8 +182,9 @@ pub fn compare_p99(blocks: &[(TailCounts, TailCounts)], comparisons: usize) -> B
     if excludes_equal(&sure) && times.ln().abs() >= EFFECT_MIN.ln_1p() {
         return found(times, Certainty::Sure, Some(sure));
     }
-    match excludes_equal(&likely) {
-        true => found(times, Certainty::Likely, Some(likely)),
-        false => found(times, Certainty::TooClose, Some(sure)),
+    if excludes_equal(&likely) {
+        found(times, Certainty::Likely, Some(likely))
+    } else {
+        found(times, Certainty::TooClose, Some(sure))
     }
 }

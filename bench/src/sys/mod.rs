@@ -16,6 +16,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use io_uring::{IoUring, opcode, types};
+use ringlog::io::sim::Prng;
 
 pub use process::*;
 
@@ -36,23 +37,23 @@ unsafe impl Sync for AlignedBuf {}
 
 impl AlignedBuf {
     /// A buffer of random bytes, since some drives and hypervisors store zeros faster than data.
-    pub fn random(len: usize) -> AlignedBuf {
-        let (mut buf, mut rng) = (AlignedBuf::zeroed(len), crate::dice::Dice::new(len as u64));
+    pub fn random(len: usize) -> Self {
+        let (mut buf, mut rng) = (Self::zeroed(len), Prng::new(len as u64));
         for word in buf.chunks_exact_mut(8) {
-            word.copy_from_slice(&rng.below(i64::MAX).to_le_bytes());
+            word.copy_from_slice(&rng.draw().to_le_bytes());
         }
         buf
     }
 
     /// # Panics
     /// When `len` is zero or memory is exhausted.
-    pub fn zeroed(len: usize) -> AlignedBuf {
+    pub fn zeroed(len: usize) -> Self {
         assert!(len > 0, "an aligned buffer holds at least one byte");
         let layout = Layout::from_size_align(len, DIRECT_ALIGN).expect("a size below isize::MAX");
         // SAFETY: `layout` has a size above zero, asserted two lines up.
         let raw = unsafe { alloc_zeroed(layout) };
         let Some(ptr) = std::ptr::NonNull::new(raw) else { std::alloc::handle_alloc_error(layout) };
-        AlignedBuf { ptr, layout }
+        Self { ptr, layout }
     }
 }
 
@@ -234,12 +235,12 @@ pub struct SplicePipe {
 
 impl SplicePipe {
     /// A pipe with a capacity of `bytes`, or the default capacity if this user's limit is lower.
-    pub fn new(bytes: usize) -> io::Result<SplicePipe> {
+    pub fn new(bytes: usize) -> io::Result<Self> {
         let (reader, writer) = io::pipe()?;
         let capacity = libc::c_int::try_from(bytes).map_err(io::Error::other)?;
         // SAFETY: takes a descriptor and a number. A refusal leaves the pipe as it was.
         unsafe { libc::fcntl(writer.as_raw_fd(), libc::F_SETPIPE_SZ, capacity) };
-        Ok(SplicePipe { reader, writer })
+        Ok(Self { reader, writer })
     }
 
     /// Moves bytes from the file into the pipe, which must be empty. It may move fewer.
@@ -277,15 +278,12 @@ pub struct EdgePoller {
 }
 
 impl EdgePoller {
-    pub fn new(capacity: usize) -> io::Result<EdgePoller> {
+    pub fn new(capacity: usize) -> io::Result<Self> {
         // SAFETY: takes a flag only.
         let raw = check(unsafe { libc::epoll_create1(libc::EPOLL_CLOEXEC) }.into())?;
         // SAFETY: the kernel has just made this descriptor; nobody else owns it.
         let fd = unsafe { OwnedFd::from_raw_fd(raw as RawFd) };
-        Ok(EdgePoller {
-            fd,
-            events: vec![libc::epoll_event { events: 0, u64: 0 }; capacity.max(1)],
-        })
+        Ok(Self { fd, events: vec![libc::epoll_event { events: 0, u64: 0 }; capacity.max(1)] })
     }
 
     /// Watches `fd` for input and output. [`EdgePoller::wait`] reports it as `token`.
@@ -341,7 +339,6 @@ pub struct BlockRange {
     pub len: usize,
 }
 
-/// A ring with an aligned buffer for each operation in flight.
 pub struct DirectRing {
     ring: IoUring,
     bufs: Vec<AlignedBuf>,
@@ -355,10 +352,10 @@ pub fn ring_available() -> io::Result<()> {
 
 impl DirectRing {
     /// A ring with queue depth `depth`, for ranges of at most `len_max` bytes.
-    pub fn new(op: DirectOp, len_max: usize, depth: usize) -> io::Result<DirectRing> {
+    pub fn new(op: DirectOp, len_max: usize, depth: usize) -> io::Result<Self> {
         let entries = u32::try_from(depth.max(1).next_power_of_two()).map_err(io::Error::other)?;
         let bufs = (0..depth.max(1)).map(|_| AlignedBuf::random(len_max)).collect();
-        Ok(DirectRing { ring: IoUring::new(entries)?, bufs, op })
+        Ok(Self { ring: IoUring::new(entries)?, bufs, op })
     }
 
     /// Keeps the ring full with ranges from `next` until that returns `None`. Calls `done` with
@@ -428,19 +425,18 @@ impl DirectRing {
     }
 }
 
-/// A ring that syncs many files in parallel.
 pub struct SyncRing(IoUring);
 
 impl SyncRing {
     const ENTRIES: u32 = 1024;
 
-    pub fn new() -> io::Result<SyncRing> {
-        IoUring::new(SyncRing::ENTRIES).map(SyncRing)
+    pub fn new() -> io::Result<Self> {
+        IoUring::new(Self::ENTRIES).map(Self)
     }
 
     /// Submits an fdatasync for each file, and returns when all have succeeded.
     pub fn fdatasync(&mut self, files: &[&File]) -> io::Result<()> {
-        for some in files.chunks(SyncRing::ENTRIES as usize) {
+        for some in files.chunks(Self::ENTRIES as usize) {
             for file in some {
                 let flush = opcode::Fsync::new(types::Fd(file.as_raw_fd()))
                     .flags(types::FsyncFlags::DATASYNC)

@@ -39,7 +39,6 @@ pub fn confine_to(cpus: &[usize]) -> io::Result<()> {
     check(unsafe { libc::sched_setaffinity(0, size, &set) }.into()).map(|_| ())
 }
 
-/// CPU time of the calling thread so far.
 pub fn thread_cpu() -> Duration {
     cpu_clock(libc::CLOCK_THREAD_CPUTIME_ID)
 }

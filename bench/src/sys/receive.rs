@@ -35,14 +35,14 @@ struct Buffers {
 }
 
 impl Buffers {
-    fn register(ring: &IoUring) -> io::Result<Buffers> {
+    fn register(ring: &IoUring) -> io::Result<Self> {
         let entries = AlignedBuf::zeroed(usize::from(BUFFERS) * size_of::<BufRingEntry>());
         let bytes = AlignedBuf::zeroed(usize::from(BUFFERS) * BUFFER_BYTES);
         let at = entries.as_ptr() as u64;
         // SAFETY: the memory has the size that the kernel is told, is aligned to a page, and
         // outlives the ring, which `serve` drops first.
         unsafe { ring.submitter().register_buf_ring_with_flags(at, BUFFERS, GROUP, 0) }?;
-        let mut buffers = Buffers { entries, bytes, tail: 0 };
+        let mut buffers = Self { entries, bytes, tail: 0 };
         (0..BUFFERS).for_each(|id| buffers.give(id));
         Ok(buffers)
     }
@@ -80,7 +80,7 @@ pub fn serve(sockets: &[TcpStream], len: usize, mode: ReceiveMode) -> io::Result
         ReceiveMode::Single => None,
         ReceiveMode::Multishot => Some(Buffers::register(&ring)?),
     };
-    let mut requests = vec![(vec![0u8; len], 0); sockets.len()];
+    let mut requests = vec![Request { bytes: vec![0; len], filled: 0 }; sockets.len()];
     let (mut open, mut served) = (sockets.len(), 0);
     for (at, socket) in sockets.iter().enumerate() {
         push(&mut ring, &receive(socket, at, mode, &mut requests[at]))?;
@@ -94,7 +94,7 @@ pub fn serve(sockets: &[TcpStream], len: usize, mode: ReceiveMode) -> io::Result
                 continue;
             }
             let at = token as usize;
-            let (request, have) = &mut requests[at];
+            let Request { bytes: request, filled: have } = &mut requests[at];
             let Some(buffers) = &mut buffers else {
                 if result <= 0 {
                     open -= 1;
@@ -133,12 +133,12 @@ fn receive(
     socket: &TcpStream,
     at: usize,
     mode: ReceiveMode,
-    (request, have): &mut (Vec<u8>, usize),
+    request: &mut Request,
 ) -> squeue::Entry {
     let fd = types::Fd(socket.as_raw_fd());
     let entry = match mode {
         ReceiveMode::Single => {
-            let space = &mut request[*have..];
+            let space = &mut request.bytes[request.filled..];
             opcode::Recv::new(fd, space.as_mut_ptr(), space.len() as u32).build()
         }
         ReceiveMode::Multishot => opcode::RecvMulti::new(fd, GROUP).build(),
@@ -167,4 +167,11 @@ fn push(ring: &mut IoUring, entry: &squeue::Entry) -> io::Result<()> {
         }
         ring.submit()?;
     }
+}
+
+/// The buffer of a connection's request, and the bytes that have arrived.
+#[derive(Clone)]
+struct Request {
+    bytes: Vec<u8>,
+    filled: usize,
 }

@@ -28,16 +28,16 @@ impl Metric {
     pub fn of(self, row: &TrialRow) -> Option<f64> {
         let value = match self {
             // The median of few samples is good enough for one block of many.
-            Metric::P50 => row.latency.p50_us.or_else(|| {
+            Self::P50 => row.latency.p50_us.or_else(|| {
                 let latencies =
                     row.without_stalls().filter(|all| all.summary().n >= P50_RECORDS_MIN)?;
                 Some(latencies.percentile_ms(0.5) * 1e3)
             }),
-            Metric::P99 => row.latency.p99_us,
-            Metric::Throughput => Some(row.accepted.bytes_per_s),
-            Metric::Cpu => row.cpu_s_per_gb.server,
-            Metric::CatchingUp => row.caught_up_s,
-            Metric::FirstAck => row.restart.map(|restart| restart.first_produce_ms),
+            Self::P99 => row.latency.p99_us,
+            Self::Throughput => Some(row.accepted.bytes_per_s),
+            Self::Cpu => row.cpu_s_per_gb.server,
+            Self::CatchingUp => row.caught_up_s,
+            Self::FirstAck => row.restart.map(|restart| restart.first_produce_ms),
         };
         value.filter(|value| *value > 0.0)
     }
@@ -45,38 +45,38 @@ impl Metric {
     /// The name of the metric in JSON and in tables.
     pub fn name(self) -> &'static str {
         match self {
-            Metric::P50 => "p50",
-            Metric::P99 => "p99",
-            Metric::Throughput => "throughput",
-            Metric::Cpu => "CPU a GB",
-            Metric::CatchingUp => "time to catch up",
-            Metric::FirstAck => "time to the first ack",
+            Self::P50 => "p50",
+            Self::P99 => "p99",
+            Self::Throughput => "throughput",
+            Self::Cpu => "CPU a GB",
+            Self::CatchingUp => "time to catch up",
+            Self::FirstAck => "time to the first ack",
         }
     }
 
     pub fn less_is_better(self) -> bool {
-        self != Metric::Throughput
+        self != Self::Throughput
     }
 
     /// The level of the confidence interval on which a comparison by this metric rests.
     pub fn confidence(self, certainty: Certainty) -> f64 {
         match (self, certainty) {
-            (Metric::P99, Certainty::Sure) => tail::CONFIDENCE,
+            (Self::P99, Certainty::Sure) => tail::CONFIDENCE,
             _ => certainty.confidence(),
         }
     }
 
     /// The metrics by which cases with this workload are compared, the most important one first.
-    pub fn of_workload(workload: &Workload) -> Vec<Metric> {
+    pub fn of_workload(workload: &Workload) -> Vec<Self> {
         match workload {
             Workload::Produce(produce) if produce.rate.is_some() => {
-                vec![Metric::P50, Metric::P99, Metric::Cpu]
+                vec![Self::P50, Self::P99, Self::Cpu]
             }
-            Workload::Produce(_) | Workload::Fetch(_) => vec![Metric::Throughput, Metric::Cpu],
-            Workload::Endtoend(row) if row.behind.is_some() => vec![Metric::CatchingUp],
-            Workload::Endtoend(_) => vec![Metric::P50, Metric::P99],
-            Workload::Restart(_) => vec![Metric::FirstAck],
-            Workload::Ceiling(_) => vec![Metric::Throughput],
+            Workload::Produce(_) | Workload::Fetch(_) => vec![Self::Throughput, Self::Cpu],
+            Workload::Endtoend(row) if row.behind.is_some() => vec![Self::CatchingUp],
+            Workload::Endtoend(_) => vec![Self::P50, Self::P99],
+            Workload::Restart(_) => vec![Self::FirstAck],
+            Workload::Ceiling(_) => vec![Self::Throughput],
         }
     }
 }

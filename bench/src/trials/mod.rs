@@ -22,7 +22,6 @@ const BEHIND_P50_MAX: f64 = 1.5;
 /// itself a sign of overload.
 const OVERLOAD_SHARE: f64 = 0.2;
 
-/// A case and the metrics of one of its trials.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Trial {
     pub case: Case,
@@ -30,7 +29,6 @@ pub struct Trial {
 }
 
 impl Trial {
-    /// True if the server kept up with the offered rate.
     pub fn kept_up(&self) -> bool {
         let Some(open) = &self.row.open else { return true };
         let p50_s = Metric::P50.of(&self.row).unwrap_or_default() / 1e6;
@@ -67,7 +65,7 @@ mod tests {
             exposure: None,
         };
         let workload = Workload::parse(["produce".to_string()]).expect("a task");
-        let case = Case { name: "a".into(), against: None, workload };
+        let case = Case::new("a", workload);
         Trial { case, row: TrialRow::new(label, measured, &IdleBaseline::default()) }
     }
 

@@ -4,16 +4,15 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
+use ringlog::io::sim::Prng;
 
 use super::Trial;
 use super::metric::Metric;
 use super::trial_set::TrialSet;
-use crate::dice::Dice;
 use crate::harness::testbed::{Testbed, TrialSpan};
 use crate::harness::workload::{Case, Workload};
 use crate::sys;
 
-/// A case, and how to schedule its trials.
 #[derive(Clone, Debug)]
 pub struct PlannedCase {
     pub case: Case,
@@ -22,6 +21,12 @@ pub struct PlannedCase {
     pub trials_min: u32,
     /// Cases are compared within a group, so a group's trials run consecutively.
     pub group: u32,
+}
+
+impl PlannedCase {
+    pub fn new(case: Case, span: TrialSpan, trials_min: u32) -> Self {
+        Self { case, span, trials_min, group: 0 }
+    }
 }
 
 /// The cases to measure, and the tests to decide: which cases differ, and which keep a latency
@@ -35,14 +40,12 @@ pub struct TrialPlan {
     pub limits: Vec<(Case, f64)>,
 }
 
-/// The length of a run, and the order of its trials.
-#[derive(Copy, Clone, Debug)]
+#[derive(Copy, Clone, Debug, Default)]
 pub struct RunSchedule {
     /// With a budget, the run ends when everything is decided or when the time is used up.
     pub budget: Option<Duration>,
     /// Maximum blocks. Without a budget, every case has a trial in each.
     pub blocks: u32,
-    /// Seed for the random order of the trials.
     pub seed: u64,
     /// True if there are so many cases that most get only one trial. Each server then warms up
     /// first, connections close after each trial, and the budget may end the run within a block.
@@ -76,12 +79,13 @@ impl<'a> BlockRunner<'a> {
         testbed: &'a mut Testbed,
         plan: &'a TrialPlan,
         schedule: RunSchedule,
-        (began, trials): (Instant, Vec<Trial>),
-    ) -> BlockRunner<'a> {
+        began: Instant,
+        trials: Vec<Trial>,
+    ) -> Self {
         let took = plan.cases.iter().map(|planned| planned.span.seconds).collect();
         let bar = bar(&schedule, plan, began);
         let wrote = vec![0; plan.cases.len()];
-        BlockRunner { testbed, plan, schedule, began, trials, bar, took, wrote, settled: None }
+        Self { testbed, plan, schedule, began, trials, bar, took, wrote, settled: None }
     }
 
     /// Runs all blocks, then rechecks the cases that `recheck` chooses. `keep` saves each trial
@@ -163,7 +167,7 @@ impl<'a> BlockRunner<'a> {
 
     /// Shuffles the trials of a block, and keeps those of a group together.
     fn shuffle(&self, order: &mut [usize], block: u32) {
-        let mut rng = Dice::new(self.schedule.seed.wrapping_add(u64::from(block)));
+        let mut rng = Prng::new(self.schedule.seed.wrapping_add(u64::from(block)));
         let group = |at: &usize| self.plan.cases[*at].group;
         let mut groups: Vec<u32> = order.iter().map(group).collect();
         groups.sort_unstable();
@@ -250,12 +254,16 @@ const RECHECK_BLOCKS_MAX: u32 = 8;
 const FAILURES_MAX: usize = 2;
 
 impl TrialPlan {
+    pub fn new(cases: Vec<PlannedCase>, pairs: Vec<(Case, Case, Metric)>) -> Self {
+        Self { cases, pairs, limits: Vec::new() }
+    }
+
     /// The cases with an undecided test.
     fn open(&self, trials: TrialSet<'_>, settled: &[Case]) -> Vec<&Case> {
         let mut open = Vec::new();
         for (case, against, metric) in &self.pairs {
             let comparisons = self.comparisons(case, against, *metric);
-            if trials.compare((case, against), *metric, comparisons, false).is_none() {
+            if trials.compare(case, against, *metric, comparisons, false).is_none() {
                 open.extend([case, against]);
             }
         }
@@ -292,4 +300,31 @@ fn bar(schedule: &RunSchedule, plan: &TrialPlan, began: Instant) -> ProgressBar 
     };
     let style = ProgressStyle::with_template(template).expect("a constant template");
     ProgressBar::new(length).with_style(style).with_elapsed(began.elapsed())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn random_numbers_lie_inside_and_repeat_with_their_seed() {
+        let draw = |seed| {
+            let mut rng = Prng::new(seed);
+            (0..1000).map(|_| rng.below(77)).collect::<Vec<_>>()
+        };
+        assert!(draw(1).iter().all(|at| (0..77).contains(at)));
+        assert_eq!(draw(1), draw(1));
+        assert_ne!(draw(1), draw(2));
+    }
+
+    #[test]
+    fn a_shuffle_keeps_all_and_reaches_every_order() {
+        let mut seen = std::collections::HashSet::new();
+        for seed in 0..200 {
+            let mut items = [1, 2, 3];
+            Prng::new(seed).shuffle(&mut items);
+            seen.insert(items);
+        }
+        assert_eq!(seen.len(), 6);
+    }
 }

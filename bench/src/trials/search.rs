@@ -34,8 +34,8 @@ impl<'a> Search<'a> {
         deadline: Option<Instant>,
         trials: Vec<Trial>,
         keep: &'a mut dyn FnMut(&Trial) -> io::Result<()>,
-    ) -> Search<'a> {
-        Search { testbed, deadline, trials, keep, kept: Ok(()) }
+    ) -> Self {
+        Self { testbed, deadline, trials, keep, kept: Ok(()) }
     }
 
     /// Measures a case once; a second call returns the same trial. Returns `None` if the trial is
@@ -61,7 +61,6 @@ impl<'a> Search<'a> {
         self.testbed
     }
 
-    /// Returns true if no further trial will run.
     pub fn is_over(&self) -> bool {
         self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
             || self.kept.is_err()

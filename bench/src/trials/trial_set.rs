@@ -58,7 +58,8 @@ impl<'t> TrialSet<'t> {
     /// `None`.
     pub fn compare(
         self,
-        (case, against): (&Case, &Case),
+        case: &Case,
+        against: &Case,
         metric: Metric,
         comparisons: usize,
         is_last: bool,

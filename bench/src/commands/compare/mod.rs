@@ -3,16 +3,14 @@
 
 mod report;
 
-use std::path::PathBuf;
+use std::path::Path;
 use std::str::FromStr;
 
 use clap::Args;
 
 use super::flags::{CommonArgs, LimitArgs, TimeArgs};
 use super::{CommandOutput, Experiment, PEAK_TRIAL, run_experiment, schedule};
-use crate::harness::testbed::TrialSpan;
 use crate::harness::workload::{Case, ConnectionArgs, ProduceWorkload, Workload};
-use crate::load::library::ProducerKind;
 use crate::load::records::RecordSpec;
 use crate::server::target::ServerSpec;
 use crate::trials::metric::Metric;
@@ -62,7 +60,6 @@ pub struct CompareArgs {
     pub common: CommonArgs,
 }
 
-/// One of the two servers to compare, with its name.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Contender {
     name: String,
@@ -72,7 +69,7 @@ pub struct Contender {
 impl FromStr for Contender {
     type Err = String;
 
-    fn from_str(text: &str) -> Result<Contender, String> {
+    fn from_str(text: &str) -> Result<Self, String> {
         let is_name = |name: &str| {
             !name.is_empty() && name.chars().all(|c| c.is_alphanumeric() || "-_.".contains(c))
         };
@@ -80,44 +77,32 @@ impl FromStr for Contender {
             Some((name, what)) if is_name(name) && !name.starts_with('-') => (Some(name), what),
             _ => (None, text),
         };
-        let what = what.trim();
-        let named = |default: String, target: ServerSpec| {
-            let name = name.map_or(default, String::from);
-            Contender { name: name.chars().take(NAME_MAX).collect(), target }
-        };
-        if what.is_empty() || what.starts_with('-') {
-            let flags = what.split_whitespace().collect::<Vec<_>>().join(" ");
-            let default = if flags.is_empty() { "no flags".into() } else { flags.clone() };
-            return Ok(named(default, ServerSpec { flags, ..ServerSpec::default() }));
-        }
-        if let Some(at) = what.strip_prefix("kafka:") {
-            return Ok(named(
-                what.to_string(),
-                ServerSpec { kafka: Some(at.into()), ..ServerSpec::default() },
-            ));
-        }
-        let (first, flags) = what.split_once(' ').unwrap_or((what, ""));
-        let binary = PathBuf::from(first);
-        if binary.is_file() {
-            let target = ServerSpec {
-                binary: Some(binary),
-                flags: flags.trim().into(),
-                ..ServerSpec::default()
-            };
-            return Ok(named(what.to_string(), target));
-        }
-        let is_address =
-            first.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
-        match is_address && !first.contains('/') && flags.is_empty() {
-            true => Ok(named(
-                what.to_string(),
-                ServerSpec { server: Some(what.into()), ..ServerSpec::default() },
-            )),
-            false => Err(format!(
-                "'{text}' is neither flags (they begin with a dash), nor a file, nor HOST:PORT"
-            )),
-        }
+
+        let (default, target) = parse_target(what.trim()).ok_or_else(|| {
+            format!("'{text}' is neither flags (they begin with a dash), nor a file, nor HOST:PORT")
+        })?;
+        Ok(Self { name: name.unwrap_or(&default).chars().take(NAME_MAX).collect(), target })
     }
+}
+
+/// Returns the server that `text` describes, and its default name.
+fn parse_target(text: &str) -> Option<(String, ServerSpec)> {
+    if text.is_empty() || text.starts_with('-') {
+        let flags = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        let name = if flags.is_empty() { "no flags".into() } else { flags.clone() };
+        return Some((name, ServerSpec::with_flags(flags)));
+    }
+    let (first, flags) = text.split_once(' ').unwrap_or((text, ""));
+    let target = if let Some(at) = text.strip_prefix("kafka:") {
+        ServerSpec { kafka: Some(at.into()), ..ServerSpec::default() }
+    } else if Path::new(first).is_file() {
+        ServerSpec { binary: Some(first.into()), ..ServerSpec::with_flags(flags.trim()) }
+    } else {
+        first.rsplit_once(':')?.1.parse::<u16>().ok()?;
+        let is_address = !first.contains('/') && flags.is_empty();
+        is_address.then(|| ServerSpec { server: Some(text.into()), ..ServerSpec::default() })?
+    };
+    Some((text.to_string(), target))
 }
 
 impl CompareArgs {
@@ -142,17 +127,16 @@ impl CompareArgs {
 
     fn case(&self, side: &Contender, rate: Option<f64>) -> Case {
         let records = RecordSpec { record: self.record, ..RecordSpec::plain(0, self.batch) };
-        let (target, shape, partitions) = (side.target.clone(), self.shape, self.partitions);
-        let (poisson, by) = (false, ProducerKind::Frames);
-        let produce = ProduceWorkload { records, target, rate, poisson, shape, partitions, by };
-        Case { name: side.name.clone(), against: None, workload: Workload::Produce(produce) }
+        let produce = ProduceWorkload::new(records, side.target.clone(), rate, self.shape);
+        let produce = ProduceWorkload { partitions: self.partitions, ..produce };
+        Case::new(side.name.clone(), Workload::Produce(produce))
     }
 }
 
 pub fn main(flags: &CompareArgs) -> Result<(), String> {
     let sides = flags.both()?;
     let experiment = define(flags, &sides);
-    run_experiment(experiment, (&flags.common, &flags.limits), |run| CommandOutput {
+    run_experiment(experiment, &flags.common, &flags.limits, |run| CommandOutput {
         report: report::build(flags, &sides, run),
         ..CommandOutput::default()
     })
@@ -160,27 +144,23 @@ pub fn main(flags: &CompareArgs) -> Result<(), String> {
 
 fn define(flags: &CompareArgs, sides: &[Contender; 2]) -> Experiment {
     let seconds = flags.time.seconds.unwrap_or(1.0);
-    let span = TrialSpan { seconds, bytes_max: u64::MAX, warm_up: flags.limits.warm_up };
+    let span = flags.limits.span(seconds);
     let mut plan = TrialPlan::default();
     for side in sides {
         for (rate, span) in [(Some(flags.rate), span), (None, PEAK_TRIAL)] {
-            plan.cases.push(PlannedCase {
-                case: flags.case(side, rate),
-                span,
-                trials_min: 2,
-                group: 0,
-            });
+            plan.cases.push(PlannedCase::new(flags.case(side, rate), span, 2));
         }
     }
     let [one, other] = sides;
     let pair = |rate, metric| (flags.case(other, rate), flags.case(one, rate), metric);
     plan.pairs = vec![pair(Some(flags.rate), Metric::P50), pair(None, Metric::Throughput)];
     Experiment {
+        name: "compare".into(),
         question: format!("Which is faster, '{}' or '{}'?", one.name, other.name),
         plan,
         schedule: schedule(&flags.time, &flags.common),
         rate: Some(flags.rate),
-        ..Experiment::named("compare")
+        ..Experiment::default()
     }
 }
 

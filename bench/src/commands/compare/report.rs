@@ -3,13 +3,11 @@
 use super::{CompareArgs, Contender};
 use crate::commands::RunResults;
 use crate::commands::values::{
-    INCONCLUSIVE_LEGEND, METHOD, RowPair, bars, cell, is_overloaded, missing, value,
+    INCONCLUSIVE_LEGEND, METHOD, RowPair, bars, cell, is_overloaded, latency_chart, missing, value,
 };
 use crate::harness::workload::Case;
 use crate::report::ratio::{Comparison, Ratio, noun};
-use crate::report::{
-    AxisScale, Chart, ChartLine, LineChart, ReportTable, RunReport, Sentence, TableColumn, TableRow,
-};
+use crate::report::{Chart, LineChart, ReportTable, RunReport, Sentence, TableColumn, TableRow};
 use crate::stats::ratio::Certainty;
 use crate::text::thousands;
 use crate::trials::metric::Metric;
@@ -127,35 +125,27 @@ fn table(sides: &[Loads; 2], trials: TrialSet<'_>) -> ReportTable {
             trials.median(&side.peak, |row| Some(row.accepted.records_per_s)),
             value(trials, &side.paced, Metric::Cpu),
         ];
-        TableRow {
-            name: side.name.clone(),
-            cells: values.map(cell).to_vec(),
-            ..TableRow::default()
-        }
+        TableRow::new(side.name.clone(), values.map(cell).to_vec())
     };
-    let column = |title: &str| TableColumn { title: title.into(), is_minor: false };
     let cpu = TableColumn { title: "CPU, s/GB".into(), is_minor: true };
     ReportTable {
         title: "Both sides under the same loads".into(),
         of: "side".into(),
-        columns: vec![column("p50, ms"), column("p99, ms"), column("peak records/s"), cpu],
+        columns: vec![
+            TableColumn::new("p50, ms"),
+            TableColumn::new("p99, ms"),
+            TableColumn::new("peak records/s"),
+            cpu,
+        ],
         entries: sides.iter().map(entry).collect(),
     }
 }
 
 fn curves(flags: &CompareArgs, sides: [&Loads; 2], trials: TrialSet<'_>) -> LineChart {
-    let line = |side: &Loads| {
-        let points = trials.latencies(&side.paced).curve();
-        ChartLine { name: side.name.clone(), points, ..ChartLine::default() }
-    };
+    let cases = sides.map(|side| (side.name.clone(), &side.paced));
     LineChart {
-        name: "latency".into(),
-        title: "Latency until the ack, by percentile".into(),
         note: format!("{} records/s.", thousands(flags.rate as i64)),
-        spoken: "Latency by percentile, with a line for each side.".into(),
         up: "milliseconds until the ack".into(),
-        scale: AxisScale::Percentiles,
-        lines: sides.map(line).into_iter().filter(|line| !line.points.is_empty()).collect(),
-        ..LineChart::default()
+        ..latency_chart(trials, "Latency until the ack, by percentile", cases)
     }
 }

@@ -12,7 +12,6 @@ pub enum Advice<'a> {
     Use(&'a PolicyResult),
     /// No policy meets the limits, and this one is nearest.
     Nearest(&'a PolicyResult),
-    /// No policy was measured.
     NoResults,
 }
 

@@ -8,7 +8,6 @@ use super::policy::Policy;
 use crate::commands::PEAK_TRIAL;
 use crate::harness::testbed::{MANY_PARTITIONS, TrialSpan};
 use crate::harness::workload::{Case, ProduceWorkload, RestartWorkload, Workload};
-use crate::load::library::ProducerKind;
 use crate::server::target::ServerSpec;
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
 
@@ -52,7 +51,7 @@ pub fn other_rates(flags: &FlushArgs) -> Vec<f64> {
 /// The cases that are known before the search.
 pub fn plan(flags: &FlushArgs) -> Result<TrialPlan, String> {
     let span = span(flags, 1.0);
-    let planned = |case, span, trials_min| PlannedCase { case, span, trials_min, group: 0 };
+
     let mut plan = TrialPlan::default();
     for policy in &policies(flags) {
         let case = at_rate(flags, policy, flags.rate);
@@ -60,16 +59,16 @@ pub fn plan(flags: &FlushArgs) -> Result<TrialPlan, String> {
             plan.limits.push((case.clone(), flags.p99));
         }
         let cases = &mut plan.cases;
-        cases.push(planned(case, span, FEW_TRIALS));
-        cases.push(planned(closed_loop(flags, policy), closed_loop_span(flags), 1));
+        cases.push(PlannedCase::new(case, span, FEW_TRIALS));
+        cases.push(PlannedCase::new(closed_loop(flags, policy), closed_loop_span(flags), 1));
         for rate in other_rates(flags) {
-            cases.push(planned(at_rate(flags, policy, rate), span, FEW_TRIALS));
+            cases.push(PlannedCase::new(at_rate(flags, policy, rate), span, FEW_TRIALS));
         }
         for load in &flags.also {
-            cases.push(planned(other_load(flags, policy, load)?, span, FEW_TRIALS));
+            cases.push(PlannedCase::new(other_load(flags, policy, load)?, span, FEW_TRIALS));
         }
         if is_long(flags) {
-            cases.push(planned(restart(policy), span, 1));
+            cases.push(PlannedCase::new(restart(policy), span, 1));
         }
     }
     Ok(plan)
@@ -78,7 +77,7 @@ pub fn plan(flags: &FlushArgs) -> Result<TrialPlan, String> {
 /// An open-loop trial that takes `share` of the time of a trial at the user's rate.
 pub fn span(flags: &FlushArgs, share: f64) -> TrialSpan {
     let seconds = trial_seconds(flags) * share;
-    TrialSpan { seconds, bytes_max: u64::MAX, warm_up: flags.limits.warm_up }
+    flags.limits.span(seconds)
 }
 
 pub fn closed_loop_span(flags: &FlushArgs) -> TrialSpan {
@@ -110,27 +109,22 @@ fn produce(
     rate: Option<f64>,
     topic_config: Vec<String>,
 ) -> Case {
-    let workload = Workload::Produce(ProduceWorkload {
-        records: flags.records.clone(),
-        target: ServerSpec { flags: policy.flags.clone(), topic_config, ..ServerSpec::default() },
-        rate,
-        poisson: flags.poisson,
-        by: ProducerKind::Frames,
-        shape: flags.shape,
-        partitions: flags.partitions,
-    });
-    Case { name: policy.row_name(), against: None, workload }
+    let target = ServerSpec { topic_config, ..ServerSpec::with_flags(&policy.flags) };
+    let produce = ProduceWorkload::new(flags.records.clone(), target, rate, flags.shape);
+    let (poisson, partitions) = (flags.poisson, flags.partitions);
+    let workload = Workload::Produce(ProduceWorkload { poisson, partitions, ..produce });
+    Case::new(policy.row_name(), workload)
 }
 
 /// A load of `--also`, whose flags replace those of the user's load.
 fn other_load(flags: &FlushArgs, policy: &Policy, load: &str) -> Result<Case, String> {
     let base = at_rate(flags, policy, flags.rate);
     let workload = base.workload.with(load).map_err(|why| format!("--also \"{load}\": {why}"))?;
-    Ok(Case { name: format!("{} {load}", base.name), against: None, workload })
+    Ok(Case::new(format!("{} {load}", base.name), workload))
 }
 
 fn restart(policy: &Policy) -> Case {
-    let target = ServerSpec { flags: policy.flags.clone(), ..ServerSpec::default() };
+    let target = ServerSpec::with_flags(policy.flags.clone());
     let workload = Workload::Restart(RestartWorkload { target, log: 256 << 20 });
-    Case { name: policy.row_name(), against: None, workload }
+    Case::new(policy.row_name(), workload)
 }

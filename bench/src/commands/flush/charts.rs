@@ -8,7 +8,6 @@ use crate::report::{AxisScale, Bar, BarChart, Chart, ChartLine, LimitLine, LineC
 use crate::server::target::Loss;
 use crate::text::{rounded, thousands};
 
-/// The fewest rates that make a curve.
 const RATES_MIN: usize = 2;
 
 pub fn all(flags: &FlushArgs, results: &FlushResults, advice: Advice<'_>) -> Vec<Chart> {
@@ -34,11 +33,7 @@ struct Painter<'a> {
 impl Painter<'_> {
     fn percentiles(&self) -> LineChart {
         let (limit_ms, p99) = (self.flags.p99, self.subject.p99);
-        let line = |it: &&PolicyResult| ChartLine {
-            name: it.policy.label(),
-            points: it.percentiles.clone(),
-            ..ChartLine::default()
-        };
+        let line = |it: &&PolicyResult| ChartLine::new(it.policy.label(), it.percentiles.clone());
         let each_p99 = |it: &&PolicyResult| {
             format!("{} {} ms", it.policy.label(), rounded(it.p99.measured_ms))
         };

@@ -19,13 +19,13 @@ pub struct Percentile {
 }
 
 impl Percentile {
-    pub fn new(trial_set: TrialSet<'_>, case: &Case, quantile: f64) -> Percentile {
+    pub fn new(trial_set: TrialSet<'_>, case: &Case, quantile: f64) -> Self {
         let measured_ms = trial_set.latencies_with_stalls(case).percentile_ms(quantile);
         let rest = trial_set.latencies(case);
         // A stall may have covered all records of a short trial.
         let without_stalls_ms =
             if rest.summary().n > 0 { rest.percentile_ms(quantile) } else { measured_ms };
-        Percentile { measured_ms, without_stalls_ms }
+        Self { measured_ms, without_stalls_ms }
     }
 
     pub fn stalls_matter(self) -> bool {

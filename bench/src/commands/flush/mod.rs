@@ -36,7 +36,6 @@ use policy::Policy;
 use results::FlushResults;
 use search::RateSearch;
 
-/// The exit code of `--check` if no policy meets the limits.
 const LIMITS_NOT_MET: u8 = 3;
 
 #[derive(Args, Clone, Debug)]
@@ -86,11 +85,12 @@ pub struct FlushArgs {
 pub fn main(flags: &FlushArgs) -> Result<ExitCode, String> {
     let searches = Rc::new(RefCell::new(Vec::new()));
     let mut experiment = Experiment {
+        name: "flush".into(),
         question: "Which flush policy should I use on this disk, for this load?".into(),
         plan: cases::plan(flags)?,
         schedule: schedule(&flags.time, &flags.common),
         rate: Some(flags.rate),
-        ..Experiment::named("flush")
+        ..Experiment::default()
     };
     if flags.rates.is_empty() {
         let (flags, searches) = (flags.clone(), Rc::clone(&searches));
@@ -99,7 +99,7 @@ pub fn main(flags: &FlushArgs) -> Result<ExitCode, String> {
         }));
     }
     let mut meets_limits = false;
-    run_experiment(experiment, (&flags.common, &flags.limits), |run| {
+    run_experiment(experiment, &flags.common, &flags.limits, |run| {
         let searches: &[RateSearch] = &searches.borrow();
         let results = FlushResults::new(flags, run.trial_set(), searches);
         let advice = advise(&results);

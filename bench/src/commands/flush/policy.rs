@@ -10,7 +10,6 @@ const NAME_MAX: usize = 14;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Policy {
     pub name: String,
-    /// The flags of `ringlog serve`.
     pub flags: String,
     /// The flush method, for built-in policies that share their name.
     method: Option<Method>,
@@ -25,13 +24,10 @@ struct Method {
 
 impl Policy {
     /// The policies that are compared unless the user names others.
-    pub fn built_in(partitions: u32) -> Vec<Policy> {
-        let plain = |name: &str, flags: &str| Policy {
-            name: name.into(),
-            flags: flags.into(),
-            method: None,
-        };
-        let group = |name, is_default| Policy {
+    pub fn built_in(partitions: u32) -> Vec<Self> {
+        let plain =
+            |name: &str, flags: &str| Self { name: name.into(), flags: flags.into(), method: None };
+        let group = |name, is_default| Self {
             method: Some(Method { name, is_default }),
             ..plain("group", &format!("--flush group --flush-method {name}"))
         };
@@ -72,7 +68,6 @@ impl Policy {
         Loss::of_policy(self.setting())
     }
 
-    /// Returns true for the server's default policy.
     pub fn is_default(&self) -> bool {
         self.setting() == "group" && self.method.is_none_or(|method| method.is_default)
     }
@@ -88,7 +83,7 @@ impl FromStr for Policy {
     type Err = String;
 
     /// Parses `NAME=FLAGS`. The flags are those of `ringlog serve`, and must include `--flush`.
-    fn from_str(text: &str) -> Result<Policy, String> {
+    fn from_str(text: &str) -> Result<Self, String> {
         let (name, flags) =
             text.split_once('=').ok_or("give NAME=FLAGS, such as 'g=--flush os'")?;
         let is_name = |c: char| c.is_ascii_alphanumeric() || "-_.:".contains(c);
@@ -99,7 +94,7 @@ impl FromStr for Policy {
             return Err(format!("{name}: its flags need a policy, such as --flush group"));
         }
         let flags = flags.split_whitespace().collect::<Vec<_>>().join(" ");
-        Ok(Policy { name: name.to_string(), flags, method: None })
+        Ok(Self { name: name.to_string(), flags, method: None })
     }
 }
 

@@ -84,7 +84,7 @@ pub struct MaxRate {
 
 impl MaxRate {
     /// Without a search, only the rates that the user named are known.
-    pub fn new(flags: &FlushArgs, by_rate: &[RateResult], search: Option<&RateSearch>) -> MaxRate {
+    pub fn new(flags: &FlushArgs, by_rate: &[RateResult], search: Option<&RateSearch>) -> Self {
         let passes = |it: &&RateResult| it.keeps_up && it.p99.judged_ms() <= flags.p99;
         let failures = || by_rate.iter().filter(|it| !passes(it)).map(|it| it.rate);
         // The user's rate has the most trials, so a higher one that passed did so by chance.
@@ -105,18 +105,14 @@ impl MaxRate {
             }
             _ => Some(Cutoff::Unconfirmed),
         };
-        MaxRate { rate, broke_at, cutoff }
+        Self { rate, broke_at, cutoff }
     }
 }
 
 impl FlushResults {
     /// `searches` is empty, or has one search for each policy.
-    pub fn new(
-        flags: &FlushArgs,
-        trial_set: TrialSet<'_>,
-        searches: &[RateSearch],
-    ) -> FlushResults {
-        let mut results = FlushResults::default();
+    pub fn new(flags: &FlushArgs, trial_set: TrialSet<'_>, searches: &[RateSearch]) -> Self {
+        let mut results = Self::default();
         for (index, policy) in cases::policies(flags).into_iter().enumerate() {
             let case = cases::at_rate(flags, &policy, flags.rate);
             if trial_set.valid(&case).iter().any(|trial| trial.row.latency.n > 0) {

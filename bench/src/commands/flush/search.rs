@@ -73,7 +73,6 @@ pub struct RateSearch {
     is_finished: bool,
 }
 
-/// The limits of one policy's next step.
 #[derive(Copy, Clone, Debug)]
 struct Bounds {
     rate_min: f64,
@@ -225,7 +224,6 @@ pub fn trial_json(trial: &Trial) -> Value {
     })
 }
 
-/// The number of interleaved trials at each rate to confirm.
 fn confirmations(flags: &FlushArgs) -> u32 {
     flags.time.rounds.unwrap_or(cases::FEW_TRIALS * if cases::is_long(flags) { 2 } else { 1 })
 }
@@ -250,7 +248,7 @@ fn add_confirmation(
             let is_important = search.passed == Some(*rate) && policy.loss() <= flags.max_loss;
             let trials_min = confirmations(flags).div_ceil(if is_important { 1 } else { 2 });
             let span = cases::span(flags, CONFIRM_TRIAL_SHARE);
-            plan.cases.push(PlannedCase { case, span, trials_min, group: 0 });
+            plan.cases.push(PlannedCase::new(case, span, trials_min));
         }
     }
     // More trials of an overloaded policy would take the time that the others need.

@@ -34,7 +34,7 @@ fn title(results: &FlushResults) -> String {
 }
 
 fn entry(candidate: &PolicyResult, advice: Advice<'_>) -> TableRow {
-    let plain = |text: Option<String>| TableCell { text: text.unwrap_or("-".into()), fails: false };
+    let plain = |text: Option<String>| TableCell::new(text.unwrap_or("-".into()));
     let cells = vec![
         plain(Some(latency(candidate.p50))),
         TableCell { text: latency(candidate.p99), fails: !candidate.is_fast() },
@@ -56,7 +56,7 @@ fn entry(candidate: &PolicyResult, advice: Advice<'_>) -> TableRow {
 }
 
 fn empty_entry(unmeasured: &Unmeasured) -> TableRow {
-    let cells = vec![TableCell { text: "-".into(), fails: false }; TITLES.len()];
+    let cells = vec![TableCell::new("-"); TITLES.len()];
     TableRow { name: unmeasured.policy.label(), cells, remark: "no result".into(), is_best: false }
 }
 

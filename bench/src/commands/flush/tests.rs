@@ -44,10 +44,10 @@ fn latencies(count: u32, ms: f64) -> Latencies {
 }
 
 impl Run {
-    fn new(more: &[&str]) -> Run {
+    fn new(more: &[&str]) -> Self {
         let words = [&["flush", "--partitions", "200"], more].concat();
         let flags = CommandLine::parse_from(words).flags;
-        Run { flags, trials: Vec::new(), searches: vec![RateSearch::default(); 6] }
+        Self { flags, trials: Vec::new(), searches: vec![RateSearch::default(); 6] }
     }
 
     /// Adds a trial of a second, in which every record took `ms`.

@@ -5,7 +5,6 @@ mod report;
 
 use super::flags::ExperimentArgs;
 use super::{CommandOutput, Experiment, run_experiment, schedule};
-use crate::harness::testbed::TrialSpan;
 use crate::harness::workload::{Case, Workload};
 use crate::trials::metric::Metric;
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
@@ -45,15 +44,15 @@ struct Rows {
 }
 
 impl Rows {
-    fn new(smoke: bool) -> Rows {
+    fn new(smoke: bool) -> Self {
         let (log_mib, behind_mib) = if smoke { (8, 4) } else { (512, 256) };
         let cases = ROWS.map(|(name, words)| {
             let words = words.replace("LOG", &format!("{log_mib}MiB"));
             let words = words.replace("BEHIND", &format!("{behind_mib}MiB"));
             let workload = Workload::parse(words.split_whitespace().map(String::from));
-            Case { name: name.into(), against: None, workload: workload.expect("rows of our own") }
+            Case::new(name, workload.expect("rows of our own"))
         });
-        Rows { cases, log_mib, behind_mib }
+        Self { cases, log_mib, behind_mib }
     }
 
     fn of(&self, name: &str) -> &Case {
@@ -65,7 +64,7 @@ impl Rows {
 pub fn main(set: &ExperimentArgs) -> Result<(), String> {
     let rows = Rows::new(set.common.smoke);
     let experiment = define(set, &rows);
-    run_experiment(experiment, (&set.common, &set.limits), |run| {
+    run_experiment(experiment, &set.common, &set.limits, |run| {
         let report = HotColdResults { trials: run.trial_set(), rows: &rows }.build();
         CommandOutput { report, ..CommandOutput::default() }
     })
@@ -73,8 +72,8 @@ pub fn main(set: &ExperimentArgs) -> Result<(), String> {
 
 fn define(set: &ExperimentArgs, rows: &Rows) -> Experiment {
     let seconds = set.time.seconds.unwrap_or(0.7);
-    let span = TrialSpan { seconds, bytes_max: u64::MAX, warm_up: set.limits.warm_up };
-    let planned = |case: &Case| PlannedCase { case: case.clone(), span, trials_min: FEW, group: 0 };
+    let span = set.limits.span(seconds);
+    let planned = |case: &Case| PlannedCase::new(case.clone(), span, FEW);
     let pair = |case: &str, against: &str, metric| {
         (rows.of(case).clone(), rows.of(against).clone(), metric)
     };
@@ -84,17 +83,14 @@ fn define(set: &ExperimentArgs, rows: &Rows) -> Experiment {
         pair("behind, cold", "behind, hot", Metric::CatchingUp),
     ];
     Experiment {
+        name: "hotcold".into(),
         question: QUESTION.into(),
         guess: "Hot reads cost one copy, cold ones are bound by the disk; a live consumer hardly \
                 notices a cold reader beside it."
             .into(),
-        plan: TrialPlan {
-            cases: rows.cases.iter().map(planned).collect(),
-            pairs,
-            limits: Vec::new(),
-        },
+        plan: TrialPlan::new(rows.cases.iter().map(planned).collect(), pairs),
         schedule: schedule(&set.time, &set.common),
-        ..Experiment::named("hotcold")
+        ..Experiment::default()
     }
 }
 

@@ -2,12 +2,10 @@
 
 use super::Rows;
 use crate::commands::values::{
-    INCONCLUSIVE_LEGEND, METHOD, RowPair, bars, cell, is_overloaded, missing, value,
+    INCONCLUSIVE_LEGEND, METHOD, RowPair, bars, cell, is_overloaded, latency_chart, missing, value,
 };
 use crate::report::ratio::{Comparison, Ratio};
-use crate::report::{
-    AxisScale, Chart, ChartLine, LineChart, ReportTable, RunReport, Sentence, TableColumn, TableRow,
-};
+use crate::report::{Chart, LineChart, ReportTable, RunReport, Sentence, TableColumn, TableRow};
 use crate::stats::ratio::Certainty;
 use crate::trials::metric::Metric;
 use crate::trials::trial_set::TrialSet;
@@ -45,7 +43,6 @@ const DONTCACHE: Source = Source {
 };
 const SOURCES: [Source; 3] = [MEMORY, CACHED, DONTCACHE];
 
-/// The trials of the run, in which a row is looked up by its name.
 pub struct HotColdResults<'a> {
     pub trials: TrialSet<'a>,
     pub rows: &'a Rows,
@@ -162,11 +159,10 @@ impl HotColdResults<'_> {
             let cells = values.map(cell).to_vec();
             TableRow { name: source.name.into(), cells, remark: remarks.join(": "), is_best }
         };
-        let column = |title: &str| TableColumn { title: title.into(), is_minor: false };
         ReportTable {
             title: "Reads by their source, and a live consumer beside them".into(),
             of: "records come from".into(),
-            columns: ["MB/s", "live p99, ms", "catching up, s"].map(column).to_vec(),
+            columns: ["MB/s", "live p99, ms", "catching up, s"].map(TableColumn::new).to_vec(),
             entries: SOURCES.iter().map(entry).collect(),
         }
     }
@@ -179,21 +175,13 @@ impl HotColdResults<'_> {
             speed.note = format!("One reader, a log of {} MiB.", self.rows.log_mib);
             all.push(Chart::Bars(speed));
         }
-        let line = |name: &str| {
-            let points = self.trials.latencies(self.rows.of(name)).curve();
-            ChartLine { name: name.into(), points, ..ChartLine::default() }
-        };
-        let lines = [CACHED.live, MEMORY.live, DONTCACHE.live].map(line).into_iter();
+        let live =
+            [CACHED.live, MEMORY.live, DONTCACHE.live].map(|row| (row.into(), self.rows.of(row)));
         all.push(Chart::Curves(LineChart {
-            name: "latency".into(),
-            title: "Latency of a live consumer by percentile".into(),
             note: "10,000 records/s, ten per request; a cold reader takes at most 400 MiB/s."
                 .into(),
-            spoken: "Latency of a live consumer by percentile.".into(),
             up: "milliseconds until the consumer has the record".into(),
-            scale: AxisScale::Percentiles,
-            lines: lines.filter(|line| !line.points.is_empty()).collect(),
-            ..LineChart::default()
+            ..latency_chart(self.trials, "Latency of a live consumer by percentile", live)
         }));
         all
     }

@@ -17,55 +17,48 @@ pub enum PeakKind {
 }
 
 impl PeakKind {
-    pub const ALL: [PeakKind; 6] = [
-        PeakKind::Durable,
-        PeakKind::Small,
-        PeakKind::Single,
-        PeakKind::Os,
-        PeakKind::Cached,
-        PeakKind::Cold,
-    ];
+    pub const ALL: [Self; 6] =
+        [Self::Durable, Self::Small, Self::Single, Self::Os, Self::Cached, Self::Cold];
 
     /// The name of its trials, for `--rows`, `--verbose` and JSON.
     pub fn name(self) -> &'static str {
         match self {
-            PeakKind::Durable => "peak durable",
-            PeakKind::Small => "peak small",
-            PeakKind::Single => "one append",
-            PeakKind::Os => "peak os",
-            PeakKind::Cached => "peak cached",
-            PeakKind::Cold => "peak cold",
+            Self::Durable => "peak durable",
+            Self::Small => "peak small",
+            Self::Single => "one append",
+            Self::Os => "peak os",
+            Self::Cached => "peak cached",
+            Self::Cold => "peak cold",
         }
     }
 
     pub fn title(self) -> &'static str {
         match self {
-            PeakKind::Durable => "durable throughput",
-            PeakKind::Small => "durable, small",
-            PeakKind::Single => "one durable append",
-            PeakKind::Os => "not durable (os)",
-            PeakKind::Cached => "cached reads",
-            PeakKind::Cold => "cold reads",
+            Self::Durable => "durable throughput",
+            Self::Small => "durable, small",
+            Self::Single => "one durable append",
+            Self::Os => "not durable (os)",
+            Self::Cached => "cached reads",
+            Self::Cold => "cold reads",
         }
     }
 
     pub fn ceiling_name(self) -> Option<&'static str> {
         match self {
-            PeakKind::Durable => Some("drive write"),
-            PeakKind::Single => Some("drive latency"),
-            PeakKind::Cached => Some("loopback read"),
-            PeakKind::Cold => Some("drive read"),
-            PeakKind::Small | PeakKind::Os => None,
+            Self::Durable => Some("drive write"),
+            Self::Single => Some("drive latency"),
+            Self::Cached => Some("loopback read"),
+            Self::Cold => Some("drive read"),
+            Self::Small | Self::Os => None,
         }
     }
 
-    /// The load with which a search begins.
     pub fn first_load(self, shards: u32, log_bytes: u64) -> PeakLoad {
         let (kib, depth) = match self {
-            PeakKind::Durable | PeakKind::Os => (256, 16),
-            PeakKind::Small => (1, 256),
-            PeakKind::Single => (1, 1),
-            PeakKind::Cached | PeakKind::Cold => (1024, 2),
+            Self::Durable | Self::Os => (256, 16),
+            Self::Small => (1, 256),
+            Self::Single => (1, 1),
+            Self::Cached | Self::Cold => (1024, 2),
         };
         PeakLoad { kind: self, shards, kib, depth, partitions: 1, direct: false, log_bytes }
     }
@@ -81,7 +74,6 @@ pub struct PeakLoad {
     pub depth: u32,
     /// Partitions for each shard. Small appends have [`SMALL_PARTITIONS`] in all.
     pub partitions: u32,
-    /// The server runs with `--io direct`.
     pub direct: bool,
     pub log_bytes: u64,
 }
@@ -175,5 +167,5 @@ fn size(kib: u32) -> String {
 /// `flags` is one word that may have spaces.
 pub fn case(name: &str, words: &str, flags: Option<String>) -> Case {
     let workload = Workload::parse(words.split_whitespace().map(String::from).chain(flags));
-    Case { name: name.into(), against: None, workload: workload.expect("these words are our own") }
+    Case::new(name, workload.expect("these words are our own"))
 }

@@ -12,7 +12,7 @@ use std::rc::Rc;
 
 use clap::Args;
 use serde::{Serialize, Serializer};
-use serde_json::{Map, json};
+use serde_json::json;
 
 use super::flags::{CommonArgs, EngineArg, LimitArgs, TimeArgs};
 use super::{CommandOutput, Experiment, RunResults, quoted, run_experiment, schedule};
@@ -31,7 +31,6 @@ use rows::ROWS;
 
 /// Maximum bytes that a trial may write, and the size of the logs that are read.
 const BYTES_MAX: u64 = 256 << 20;
-/// Number of trials for a row of the table.
 const TRIALS: u32 = 7;
 
 #[derive(Args, Clone, Debug, Serialize)]
@@ -111,7 +110,6 @@ impl QuickArgs {
         }
     }
 
-    /// The commands to run next on the same disk.
     fn next(&self) -> Vec<Sentence> {
         let dir = self
             .dir
@@ -143,7 +141,7 @@ pub fn main(flags: &QuickArgs) -> Result<(), String> {
         found.get_or_init(|| peaks::search(search, plan, bounds));
     }));
     let limits = LimitArgs { max_write: Some(flags.max_write), ..LimitArgs::default() };
-    run_experiment(experiment, (&flags.common(), &limits), |run| {
+    run_experiment(experiment, &flags.common(), &limits, |run| {
         output(flags, run, peaks.get().expect("the search comes first"))
     })
 }
@@ -154,8 +152,7 @@ fn all_cases(flags: &QuickArgs, bounds: Bounds) -> Vec<PlannedCase> {
         let load = kind.first_load(1, bounds.log_bytes);
         [load.case()].into_iter().chain(load.ceilings().into_iter().take(1).map(|one| one.case))
     });
-    let planned =
-        |case: Case| PlannedCase { case, span: bounds.span, trials_min: TRIALS, group: 0 };
+    let planned = |case: Case| PlannedCase::new(case, bounds.span, TRIALS);
     // These rows are many, so by default each gets one short trial.
     let is_screening = flags.rows.is_empty() && !flags.ceilings && flags.passes.is_none();
     let fixed = |row: &rows::FixedRow| {
@@ -186,11 +183,12 @@ fn define(flags: &QuickArgs, bounds: Bounds) -> Result<Experiment, String> {
     let pairs = pair.map(|(group, each)| (group, each, Metric::Throughput)).into_iter().collect();
     let time = TimeArgs { budget: flags.budget, rounds: flags.passes, ..TimeArgs::default() };
     Ok(Experiment {
+        name: "quick".into(),
         question: "How fast can records be appended and read on this machine?".into(),
-        plan: TrialPlan { cases, pairs, limits: Vec::new() },
+        plan: TrialPlan::new(cases, pairs),
         schedule: schedule(&time, &flags.common()),
         bounds: rows::bounds(),
-        ..Experiment::named("quick")
+        ..Experiment::default()
     })
 }
 
@@ -205,14 +203,10 @@ fn output(flags: &QuickArgs, run: &RunResults<'_>, peaks: &Peaks) -> CommandOutp
         "prewritten_bytes": BYTES_MAX, "fetch_range_bytes": BYTES_MAX,
         "total_bytes": bytes, "scale": 1.0,
     });
-    let fields = [
-        ("label", json!("screening")),
-        ("settings", json!(flags)),
-        ("budget", budget),
-        ("usual_sentinel_us", json!(median(&mut flushes))),
-    ];
-    let more: Map<_, _> =
-        fields.map(|(name, value)| (name.to_string(), value)).into_iter().collect();
+    let more = json!({
+        "label": "screening", "settings": flags, "budget": budget,
+        "usual_sentinel_us": median(&mut flushes),
+    });
     let details = json!({ "peaks": verdict.rows });
     CommandOutput { report, details, more, has_flat_rows: true }
 }

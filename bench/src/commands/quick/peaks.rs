@@ -36,7 +36,6 @@ pub struct Peak {
     pub ceiling: Option<CeilingCase>,
 }
 
-/// The result of the search.
 #[derive(Clone, Debug, Default)]
 pub struct Peaks {
     /// Such as "ext4 on vda, Linux 6.18, 2 cores".
@@ -48,7 +47,6 @@ pub struct Peaks {
     pub by_shards: Vec<(u32, Case)>,
     /// Small appends at rising depths.
     pub by_depth: Vec<Case>,
-    /// The search ended because its time was used up.
     pub is_incomplete: bool,
 }
 

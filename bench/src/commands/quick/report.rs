@@ -118,9 +118,9 @@ impl Measurement {
 }
 
 impl<'a> PeakReport<'a> {
-    pub fn new(run: &'a RunResults<'a>, peaks: &'a Peaks) -> PeakReport<'a> {
+    pub fn new(run: &'a RunResults<'a>, peaks: &'a Peaks) -> Self {
         let rows = peaks.rows.iter().filter_map(|peak| measurement(run, peak)).collect();
-        PeakReport { run, peaks, rows }
+        Self { run, peaks, rows }
     }
 
     pub fn build(&self) -> RunReport {
@@ -184,9 +184,10 @@ impl<'a> PeakReport<'a> {
         let (knee, _) = points.iter().find(|point| point.1 >= ENOUGH * peak)?;
         let each: Vec<_> =
             points.iter().map(|(at, speed)| format!("{at}: {}", rounded(*speed))).collect();
-        let knee = match *knee < points[points.len() - 1].0 {
-            true => format!("more than {knee} gain little"),
-            false => "it still rises".to_string(),
+        let knee = if *knee < points[points.len() - 1].0 {
+            format!("more than {knee} gain little")
+        } else {
+            "it still rises".to_string()
         };
         Some(Sentence::new("MB/s by shards", format!("{}; {knee}.", each.join(", "))))
     }
@@ -236,12 +237,11 @@ impl<'a> PeakReport<'a> {
                 ceiling,
                 row.limited_by.into(),
             ];
-            let cells = cells.map(|text| TableCell { text, fails: false }).to_vec();
-            TableRow { name: row.kind.title().into(), cells, ..TableRow::default() }
+            let cells = cells.map(TableCell::new).to_vec();
+            TableRow::new(row.kind.title(), cells)
         };
         let columns = ["size x depth", "shards", "ringlog", "ceiling", "limited by"];
-        let columns =
-            columns.map(|title| TableColumn { title: title.into(), is_minor: false }).to_vec();
+        let columns = columns.map(TableColumn::new).to_vec();
         let title = "ringlog beside the ceilings of this machine".into();
         ReportTable {
             title,
@@ -283,11 +283,9 @@ impl<'a> PeakReport<'a> {
     fn shards_curve(&self) -> Option<Chart> {
         let (points, row) = (self.shard_points(), self.row(PeakKind::Durable)?);
         let ends = [points.first()?.0, points.last()?.0];
-        let drive = row.ceiling.map(|ceiling| ChartLine {
-            name: "drive".into(),
-            points: ends.map(|shards| (shards, ceiling)).to_vec(),
-            ..ChartLine::default()
-        });
+        let drive = row
+            .ceiling
+            .map(|ceiling| ChartLine::new("drive", ends.map(|shards| (shards, ceiling)).to_vec()));
         let ringlog = ChartLine { name: "ringlog".into(), points, has_dots: true, stops_at: None };
         (ends[0] < ends[1]).then_some(Chart::Curves(LineChart {
             name: "by-shards".into(),

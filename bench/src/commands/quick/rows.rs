@@ -14,7 +14,6 @@ impl FixedRow {
     }
 }
 
-/// The rows that measure a server, each with its ceiling loops.
 pub fn bounds() -> Vec<(String, Vec<String>)> {
     let of = |row: &FixedRow| {
         let loops = match row.name.split_once(' ') {

@@ -2,7 +2,6 @@
 //! targets.
 
 use crate::harness::workload::{Case, Workload};
-use crate::report::ratio::noun;
 use crate::trials::metric::Metric;
 
 /// The kinds of work with their descriptions, in the order of the report.
@@ -74,7 +73,7 @@ const GROUP: &str = "--flush group --flush-method fdatasync --io buffered";
 
 impl RowSpec {
     /// Builds this row's case. `durable` has the server's flags for durable work.
-    pub fn case(&self, (durable, fetch_path): (&str, &str), smoke: bool) -> Result<Case, String> {
+    pub fn case(&self, durable: &str, fetch_path: &str, smoke: bool) -> Result<Case, String> {
         let words = self.words.split_whitespace().map(|word| match word {
             "DURABLE" => format!("--flags={durable}"),
             "FETCH" => format!("--flags=--fetch-path {fetch_path}"),
@@ -84,29 +83,7 @@ impl RowSpec {
             "1000" if smoke => "20".to_string(),
             word => word.to_string(),
         });
-        Ok(Case { name: self.name.into(), against: None, workload: Workload::parse(words)? })
-    }
-}
-
-/// The metric of a row that is compared.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum RatioMetric {
-    Bytes,
-    P50,
-    P99,
-    /// CPU time of the serving process or loop for each GB.
-    Cpu,
-}
-
-impl RatioMetric {
-    /// The name of the metric in a sentence.
-    pub fn noun(self) -> &'static str {
-        noun(match self {
-            RatioMetric::Bytes => Metric::Throughput,
-            RatioMetric::P50 => Metric::P50,
-            RatioMetric::P99 => Metric::P99,
-            RatioMetric::Cpu => Metric::Cpu,
-        })
+        Ok(Case::new(self.name, Workload::parse(words)?))
     }
 }
 
@@ -127,14 +104,13 @@ pub enum Baseline {
 impl Baseline {
     pub fn names(&self) -> Vec<&'static str> {
         match self {
-            Baseline::Best(names) => names.to_vec(),
-            Baseline::Lowest(shares) => shares.iter().map(|(_, name)| *name).collect(),
-            Baseline::Writes(name) | Baseline::Records(_, name) => vec![name],
+            Self::Best(names) => names.to_vec(),
+            Self::Lowest(shares) => shares.iter().map(|(_, name)| *name).collect(),
+            Self::Writes(name) | Self::Records(_, name) => vec![name],
         }
     }
 }
 
-/// The ratio that a row should reach.
 #[derive(Copy, Clone, Debug, PartialEq)]
 pub enum RatioTarget {
     AtLeast(f64),
@@ -149,7 +125,7 @@ pub struct RatioCheck {
     /// Describes the baseline.
     pub against_what: &'static str,
     pub row: &'static str,
-    pub metric: RatioMetric,
+    pub metric: Metric,
     pub against: Baseline,
     /// Without a target, the ratio is shown but not judged.
     pub target: Option<RatioTarget>,
@@ -162,7 +138,7 @@ const fn check(
     work: &'static str,
     against_what: &'static str,
     row: &'static str,
-    metric: RatioMetric,
+    metric: Metric,
     against: Baseline,
     target: Option<RatioTarget>,
 ) -> RatioCheck {
@@ -183,38 +159,39 @@ const fn at_most(share: f64) -> Option<RatioTarget> {
 
 #[rustfmt::skip]
 pub const CHECKS: [RatioCheck; 16] = [
-    check("os", "recv, crc, pwrite loop", "os", RatioMetric::Bytes,
+    check("os", "recv, crc, pwrite loop", "os", Metric::Throughput,
         Baseline::Best(&["min os"]), at_least(1.0)),
     named("durable-vs-limit", check("durable", "lower: .8 os, .9 device", "durable",
-        RatioMetric::Bytes, Baseline::Lowest(&[(0.8, "os"), (0.9, "device durable")]), at_least(1.0))),
-    named("durable-vs-os", check("durable", "os", "durable", RatioMetric::Bytes,
+        Metric::Throughput, Baseline::Lowest(&[(0.8, "os"), (0.9, "device durable")]),
+        at_least(1.0))),
+    named("durable-vs-os", check("durable", "os", "durable", Metric::Throughput,
         Baseline::Best(&["os"]), None)),
     named("durable-vs-device", check("durable", "device's dsync writes", "durable",
-        RatioMetric::Bytes, Baseline::Best(&["device durable"]), None)),
+        Metric::Throughput, Baseline::Best(&["device durable"]), None)),
     named("durable-vs-group", check("durable", "group, not pre-written", "durable",
-        RatioMetric::Bytes, Baseline::Best(&["group grows"]), at_least(1.5))),
+        Metric::Throughput, Baseline::Best(&["group grows"]), at_least(1.5))),
     // Requests of 100 bytes are CPU-bound, so the device's throughput is not a target for them.
-    named("small-vs-device", check("small", "device's dsync writes", "small", RatioMetric::Bytes,
+    named("small-vs-device", check("small", "device's dsync writes", "small", Metric::Throughput,
         Baseline::Writes("device small"), None)),
-    named("small-vs-100k", check("small", "100,000 acks a second", "small", RatioMetric::Bytes,
+    named("small-vs-100k", check("small", "100,000 acks a second", "small", Metric::Throughput,
         Baseline::Records(100_000.0, "device small"), at_least(1.0))),
-    check("single", "recv, dsync, send loop", "single", RatioMetric::P50,
+    check("single", "recv, dsync, send loop", "single", Metric::P50,
         Baseline::Best(&["min single"]), at_most(1.15)),
-    check("prealloc", "segments that grow", "group ahead 1K", RatioMetric::P50,
+    check("prealloc", "segments that grow", "group ahead 1K", Metric::P50,
         Baseline::Best(&["group grows 1K"]), at_most(0.65)),
-    check("hot", "best minimal loop", "hot", RatioMetric::Bytes,
+    check("hot", "best minimal loop", "hot", Metric::Throughput,
         Baseline::Best(HOT_LOOPS), at_least(1.0)),
-    check("cold", "lower: device, loopback", "cold", RatioMetric::Bytes,
+    check("cold", "lower: device, loopback", "cold", Metric::Throughput,
         Baseline::Lowest(&[(1.0, "direct read"), (1.0, "loopback")]), at_least(0.9)),
-    check("tail", "the same alone", "tail beside", RatioMetric::P99,
+    check("tail", "the same alone", "tail beside", Metric::P99,
         Baseline::Best(&["tail alone"]), at_most(2.0)),
-    check("fair", "the same alone", "tail flood", RatioMetric::P99,
+    check("fair", "the same alone", "tail flood", Metric::P99,
         Baseline::Best(&["tail alone"]), at_most(3.0)),
-    check("partitions", "best loop, 1,000 files", "partitions", RatioMetric::Bytes,
+    check("partitions", "best loop, 1,000 files", "partitions", Metric::Throughput,
         Baseline::Best(&["min fdatasync", "min syncfs"]), at_least(0.9)),
-    named("cpu-produce", check("cpu", "produced: min os", "os", RatioMetric::Cpu,
+    named("cpu-produce", check("cpu", "produced: min os", "os", Metric::Cpu,
         Baseline::Best(&["min os"]), at_most(1.15))),
-    named("cpu-fetch", check("cpu", "fetched: best loop", "hot", RatioMetric::Cpu,
+    named("cpu-fetch", check("cpu", "fetched: best loop", "hot", Metric::Cpu,
         Baseline::Best(HOT_LOOPS), at_most(1.15))),
 ];
 
@@ -259,7 +236,7 @@ mod tests {
         }
         for entry in &ROWS {
             for smoke in [false, true] {
-                let case = entry.case(("--flush dsync --io direct", "auto"), smoke);
+                let case = entry.case("--flush dsync --io direct", "auto", smoke);
                 assert!(case.is_ok(), "{}: {case:?}", entry.name);
             }
         }

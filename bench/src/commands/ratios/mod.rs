@@ -7,13 +7,14 @@ mod report;
 
 use clap::Args;
 use serde::Serialize;
-use serde_json::{Map, json};
+use serde_json::json;
 
 use super::flags::{CommonArgs, LimitArgs, TimeArgs};
 use super::{CommandOutput, Experiment, RunResults, WRITES_IN_ROUNDS, run_experiment, schedule};
 use crate::harness::testbed::TrialSpan;
 use crate::harness::workload::Case;
 use crate::output;
+use crate::report::ratio::noun;
 use crate::text::push_wrapped;
 use crate::trials::metric::Metric;
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
@@ -22,8 +23,7 @@ use checks::{RatioCheck, RatioTarget, RowSpec, WORKS};
 use outcomes::{RatioOutcome, outcome};
 
 /// Time that a work usually needs for a verdict, in seconds.
-const SECONDS_A_WORK: f64 = 30.0;
-/// Maximum bytes that a closed-loop trial may write.
+const SECONDS_PER_CHECK: f64 = 30.0;
 const BYTES_MAX: u64 = 512 << 20;
 
 #[derive(Args, Clone, Debug, Serialize)]
@@ -73,14 +73,14 @@ pub fn main(flags: &RatiosArgs) -> Result<(), String> {
     // Buffered loads write gigabytes in each block.
     let max_write = Some(flags.max_write.unwrap_or(WRITES_IN_ROUNDS));
     let limits = LimitArgs { max_write, ..LimitArgs::default() };
-    run_experiment(experiment, (&flags.common, &limits), |run| output(flags, &checks, run))
+    run_experiment(experiment, &flags.common, &limits, |run| output(flags, &checks, run))
 }
 
 fn define(flags: &RatiosArgs, checks: &[&RatioCheck]) -> Result<Experiment, String> {
     let entries = checks::entries(checks);
     let span = TrialSpan { seconds: flags.seconds, bytes_max: BYTES_MAX, warm_up: 0.2 };
     let planned = |entry: &&RowSpec| {
-        let case = entry.case((&flags.durable, &flags.fetch_path), flags.common.smoke)?;
+        let case = entry.case(&flags.durable, &flags.fetch_path, flags.common.smoke)?;
         Ok(PlannedCase { case, span, trials_min: 2, group: entry.group })
     };
     let cases = entries.iter().map(planned).collect::<Result<Vec<_>, String>>()?;
@@ -97,17 +97,18 @@ fn define(flags: &RatiosArgs, checks: &[&RatioCheck]) -> Result<Experiment, Stri
     let pairs = checks.iter().filter_map(pair).flatten().collect();
     let mut works: Vec<&str> = checks.iter().map(|check| check.work).collect();
     works.dedup();
-    let budget = flags.budget.unwrap_or((works.len() as f64 * SECONDS_A_WORK).max(60.0));
+    let budget = flags.budget.unwrap_or((works.len() as f64 * SECONDS_PER_CHECK).max(60.0));
     let time = TimeArgs {
         budget: flags.budget.or((flags.rounds.is_none()).then_some(budget)),
         rounds: flags.rounds,
         seconds: None,
     };
     Ok(Experiment {
+        name: "ratios".into(),
         question: "How near does ringlog come to minimal programs that do the same work?".into(),
-        plan: TrialPlan { cases, pairs, limits: Vec::new() },
+        plan: TrialPlan::new(cases, pairs),
         schedule: schedule(&time, &flags.common),
-        ..Experiment::named("ratios")
+        ..Experiment::default()
     })
 }
 
@@ -121,14 +122,8 @@ fn output(flags: &RatiosArgs, checks: &[&RatioCheck], run: &RunResults<'_>) -> C
         "seconds": flags.seconds, "rounds": blocks, "rounds_max": blocks, "log_bytes": BYTES_MAX,
         "prewritten_bytes": BYTES_MAX, "total_bytes": writes, "scale": 1.0,
     });
-    let fields = [
-        ("label", json!(if screening { "screening" } else { "measured" })),
-        ("settings", json!(flags)),
-        ("budget", budget),
-        ("answers", json!(outcomes)),
-    ];
-    let more: Map<_, _> =
-        fields.map(|(name, value)| (name.to_string(), value)).into_iter().collect();
+    let label = if screening { "screening" } else { "measured" };
+    let more = json!({ "label": label, "settings": flags, "budget": budget, "answers": outcomes });
     CommandOutput {
         report: report::build(&outcomes, run),
         more,
@@ -153,7 +148,7 @@ fn list(checks: &[&RatioCheck]) -> String {
                 Some(RatioTarget::AtMost(share)) => format!("at most {share:.2}x"),
                 None => "no target".to_string(),
             };
-            out += &format!("    {name:<19}{:<13}{against_what:<25}{target}\n", metric.noun());
+            out += &format!("    {name:<19}{:<13}{against_what:<25}{target}\n", noun(*metric));
         }
     }
     out

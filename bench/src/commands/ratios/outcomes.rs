@@ -2,11 +2,13 @@
 
 use serde::Serialize;
 
-use super::checks::{Baseline, RatioCheck, RatioMetric, RatioTarget};
+use super::checks::{Baseline, RatioCheck, RatioTarget};
 use crate::metrics::row::{RowKind, TrialRow};
 use crate::output::summary::ConfidenceInterval;
+use crate::report::ratio::noun;
 use crate::stats::median;
 use crate::stats::ratio::{interval_95, mean};
+use crate::trials::metric::Metric;
 
 /// With fewer blocks than this, a result is only a screening.
 const BLOCKS_MIN: usize = 5;
@@ -86,16 +88,18 @@ impl RatioOutcome {
         self.meets(SLACK)
     }
 
-    /// The ratio that the target asks for.
     pub fn target_ratio(&self) -> Option<f64> {
         self.target.as_deref()?.trim_start_matches(['>', '<', '=']).parse().ok()
     }
 
     fn meets(&self, slack: f64) -> bool {
         let is_minimum = self.target.as_deref().is_some_and(|target| target.starts_with('>'));
-        self.median.zip(self.target_ratio()).is_some_and(|(ratio, target)| match is_minimum {
-            true => ratio >= target * (1.0 - slack),
-            false => ratio <= target * (1.0 + slack),
+        self.median.zip(self.target_ratio()).is_some_and(|(ratio, target)| {
+            if is_minimum {
+                ratio >= target * (1.0 - slack)
+            } else {
+                ratio <= target * (1.0 + slack)
+            }
         })
     }
 }
@@ -130,15 +134,15 @@ pub fn outcome(check: &RatioCheck, rows: &[&TrialRow]) -> RatioOutcome {
     let minimal = bounds.iter().any(|bound| bound.arm == RowKind::Ceiling);
     let above = |ratio: f64| match check.metric {
         // `ratio` is relative to a fraction of the baseline; the product is relative to all of it.
-        RatioMetric::Bytes => ratio * share > 1.0 + ABOVE_BOUND_MAX,
-        RatioMetric::P50 | RatioMetric::P99 | RatioMetric::Cpu => ratio < 1.0 - ABOVE_BOUND_MAX,
+        Metric::Throughput => ratio * share > 1.0 + ABOVE_BOUND_MAX,
+        _ => ratio < 1.0 - ABOVE_BOUND_MAX,
     };
     let asks_for_a_number = matches!(check.against, Baseline::Records(..));
     let allowed = !pairs.is_empty() || !asks_for_a_number;
     let target = check.target.filter(|_| allowed || own.is_empty() || bounds.is_empty());
     RatioOutcome {
         name: check.name,
-        metric: check.metric.noun(),
+        metric: noun(check.metric),
         work: check.work,
         row: check.row,
         against: check.against_what,
@@ -234,15 +238,14 @@ fn values(check: &RatioCheck, row: &TrialRow, bound: &TrialRow) -> Option<(f64, 
         Baseline::Records(asked, _) => (allowed()? >= asked).then_some((acks, asked)),
         Baseline::Best(_) | Baseline::Lowest(_) => {
             let of = |row: &TrialRow| match check.metric {
-                RatioMetric::Bytes => Some(row.rate()),
-                RatioMetric::P50 => row.latency.p50_us,
+                Metric::P50 => row.latency.p50_us,
                 // A short trial has few slow records, so the ratio is averaged over many trials.
-                RatioMetric::P99 => {
+                Metric::P99 => {
                     let latencies = row.without_stalls()?;
                     (latencies.summary().n >= P99_RECORDS_MIN)
                         .then(|| latencies.percentile_ms(0.99))
                 }
-                RatioMetric::Cpu => row.cpu_s_per_gb.server,
+                other => other.of(row),
             };
             Some((of(row)?, of(bound)?))
         }

@@ -92,15 +92,15 @@ fn target(outcome: &RatioOutcome) -> String {
 fn table(outcomes: &[RatioOutcome]) -> ReportTable {
     let entry = |outcome: &RatioOutcome| {
         let interval = outcome.interval.map(|at| format!("{:.2}-{:.2}x", at.low, at.high));
-        let cell = |text: String| TableCell { text, fails: false };
+
         let cells = vec![
-            cell(outcome.against.to_string()),
+            TableCell::new(outcome.against),
             TableCell {
                 text: phrase(outcome),
                 fails: outcome.verdict == TargetVerdict::NotReached,
             },
-            cell(interval.unwrap_or("-".into())),
-            cell(target(outcome)),
+            TableCell::new(interval.unwrap_or("-".into())),
+            TableCell::new(target(outcome)),
         ];
         TableRow { name: outcome.name.into(), cells, remark: outcome.words(), is_best: false }
     };

@@ -8,9 +8,12 @@ pub fn decode(bytes: &[u8]) -> Result<String, String> {
         [0xfe, 0xff, text @ ..] => utf16(text, u16::from_be_bytes),
         _ => utf8(bytes),
     }
-    .and_then(|text| match text.contains('\0') {
-        true => Err("it has zero bytes, as UTF-16 without a byte-order mark or UTF-32 has".into()),
-        false => Ok(text),
+    .and_then(|text| {
+        if text.contains('\0') {
+            Err("it has zero bytes, as UTF-16 without a byte-order mark or UTF-32 has".into())
+        } else {
+            Ok(text)
+        }
     })
     .map_err(|why| format!("{why}; save the file as UTF-8"))
 }

@@ -10,7 +10,6 @@ use super::encoding::decode;
 use super::rows::Descriptions;
 use crate::harness::workload::{Case, Workload};
 
-/// Names and texts of the built-in experiments.
 pub const BUILT_IN: [(&str, &str); 10] = [
     ("scale", include_str!("../../../experiments/scale.toml")),
     ("ceiling", include_str!("../../../experiments/ceiling.toml")),
@@ -70,9 +69,9 @@ fn one() -> f64 {
 
 impl ExperimentFile {
     /// Opens a built-in experiment by its name, or a file by its path.
-    pub fn open(name: &str) -> Result<ExperimentFile, String> {
+    pub fn open(name: &str) -> Result<Self, String> {
         if let Some((name, text)) = BUILT_IN.iter().find(|(built_in, _)| *built_in == name) {
-            return ExperimentFile::parse(name, text);
+            return Self::parse(name, text);
         }
         let bytes = std::fs::read(name).map_err(|error| {
             let known = BUILT_IN.map(|(name, _)| name).join(", ");
@@ -82,10 +81,10 @@ impl ExperimentFile {
         })?;
         let text = decode(&bytes).map_err(|why| format!("{name}: {why}"))?;
         let stem = Path::new(name).file_stem().unwrap_or_default().to_string_lossy();
-        ExperimentFile::parse(&stem, &text)
+        Self::parse(&stem, &text)
     }
 
-    fn parse(name: &str, text: &str) -> Result<ExperimentFile, String> {
+    fn parse(name: &str, text: &str) -> Result<Self, String> {
         let form: FileFormat = toml::from_str(text).map_err(|error| format!("{name}: {error}"))?;
         let rounds = form.rounds.unwrap_or(1);
         if !(1..=1000).contains(&rounds) || !(0.05..=3600.0).contains(&form.seconds) {
@@ -113,7 +112,7 @@ impl ExperimentFile {
         }
         let FileFormat { question, guess, rounds, seconds, .. } = form;
         let name = name.to_string();
-        Ok(ExperimentFile { name, question, guess, rounds, seconds, cases, descriptions })
+        Ok(Self { name, question, guess, rounds, seconds, cases, descriptions })
     }
 }
 
@@ -166,9 +165,10 @@ impl FileFormat {
                     words.extend(word(key, one)?);
                     // Rows that differ only in their rate make one curve, so they share a name.
                     // Values of other lists become part of the name.
-                    let suffix = match values.len() > 1 && key != "rate" {
-                        true => format!("{suffix}, {key} {}", plain(one)),
-                        false => suffix.clone(),
+                    let suffix = if values.len() > 1 && key != "rate" {
+                        format!("{suffix}, {key} {}", plain(one))
+                    } else {
+                        suffix.clone()
                     };
                     longer.push((words, suffix));
                 }

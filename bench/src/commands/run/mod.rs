@@ -40,7 +40,6 @@ pub struct RunArgs {
     pub part: ShapeFilter,
 }
 
-/// A single load.
 #[derive(Args)]
 pub struct LoadArgs<T: Args> {
     #[command(flatten)]
@@ -91,36 +90,39 @@ fn from_file(name: &str, set: &ExperimentArgs) -> Result<(), String> {
     let short = if time.budget.is_some() { seconds.min(1.0) } else { seconds };
     let seconds = time.seconds.unwrap_or(short);
     let schedule = schedule(&time, &set.common);
-    let plan = plan(cases, TrialSpan { seconds, bytes_max: u64::MAX, warm_up: set.limits.warm_up });
-    let experiment = Experiment { question, guess, plan, schedule, ..Experiment::named(&name) };
-    run_experiment(experiment, (&set.common, &set.limits), |run| describe(run, &descriptions))
+    let plan = plan(cases, set.limits.span(seconds));
+    let experiment = Experiment { name, question, guess, plan, schedule, ..Experiment::default() };
+    run_experiment(experiment, &set.common, &set.limits, |run| describe(run, &descriptions))
 }
 
-/// Measures one load from the command line.
-pub fn run_single(
+pub fn run_single<T: Args + Clone>(
     name: &str,
-    workload: Workload,
-    (seconds, rounds): (f64, u32),
-    (common, limits): (&CommonArgs, &LimitArgs),
+    flags: &LoadArgs<T>,
+    workload: fn(T) -> Workload,
 ) -> Result<(), String> {
+    let workload = workload(flags.workload.clone());
     let question = format!("How does the server take this load: {}?", workload.load());
-    let cases = vec![Case { name: name.to_string(), against: None, workload }];
-    run_cases(name, question, cases, (seconds, rounds), (common, limits))
+    run_cases(name, question, vec![Case::new(name, workload)], flags)
 }
 
-/// Measures several cases, interleaved, each `rounds` times.
-pub fn run_cases(
+/// Measures the cases of the command `name`, interleaved, each `--rounds` times.
+pub fn run_cases<T: Args>(
     name: &str,
     question: String,
     cases: Vec<Case>,
-    (seconds, rounds): (f64, u32),
-    (common, limits): (&CommonArgs, &LimitArgs),
+    flags: &LoadArgs<T>,
 ) -> Result<(), String> {
-    let time = TimeArgs { rounds: Some(rounds), ..TimeArgs::default() };
-    let plan = plan(cases, TrialSpan { seconds, bytes_max: u64::MAX, warm_up: limits.warm_up });
+    let seconds = flags.seconds.unwrap_or(match name {
+        "soak" => 900.0,
+        "ceiling" => 2.0,
+        _ => 10.0,
+    });
+    let time = TimeArgs { rounds: Some(flags.rounds), ..TimeArgs::default() };
+    let (plan, schedule) =
+        (plan(cases, flags.limits.span(seconds)), schedule(&time, &flags.common));
     let experiment =
-        Experiment { question, plan, schedule: schedule(&time, common), ..Experiment::named(name) };
-    run_experiment(experiment, (common, limits), output)
+        Experiment { name: name.into(), question, plan, schedule, ..Experiment::default() };
+    run_experiment(experiment, &flags.common, &flags.limits, output)
 }
 
 /// Builds the plan: each case with a baseline is compared with it by its workload's metrics.
@@ -135,9 +137,8 @@ fn plan(cases: Vec<Case>, span: TrialSpan) -> TrialPlan {
     }
     // Without comparisons, a case gets only its minimum of trials.
     let trials_min = if pairs.is_empty() { TRIALS } else { 2 };
-    let cases =
-        cases.into_iter().map(|case| PlannedCase { case, span, trials_min, group: 0 }).collect();
-    TrialPlan { cases, pairs, limits: Vec::new() }
+    let cases = cases.into_iter().map(|case| PlannedCase::new(case, span, trials_min)).collect();
+    TrialPlan::new(cases, pairs)
 }
 
 /// Builds the report for rows without descriptions.

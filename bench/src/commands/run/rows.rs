@@ -26,12 +26,10 @@ pub struct RowResult<'s> {
     /// `None` if one of the two rows was not measured, or did not keep up with its rate.
     pub comparison: Option<Comparison>,
     pub is_overloaded: bool,
-    /// True if the throughput fell during a long trial.
     pub is_slowing_down: bool,
 }
 
 impl RowResult<'_> {
-    /// The metric by which the row is judged.
     pub fn metric(&self) -> Metric {
         Metric::of_workload(&self.case.workload).first().copied().unwrap_or(Metric::Throughput)
     }

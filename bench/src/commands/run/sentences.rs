@@ -94,7 +94,6 @@ fn results(rows: &[RowResult<'_>], trials: TrialSet<'_>) -> Vec<Sentence> {
     all
 }
 
-/// The other metrics of a single row.
 fn details(row: &RowResult<'_>, trials: TrialSet<'_>) -> String {
     let case = row.case;
     if let Some(ms) = trials.median(case, |row| Some(row.restart?.first_fetch_ms)) {

@@ -1,10 +1,10 @@
 //! The table and the charts of an experiment file's report.
 
 use super::rows::RowResult;
-use crate::commands::values::{bars, cell, value};
+use crate::commands::values::{bars, cell, latency_chart, value};
 use crate::harness::workload::Workload;
 use crate::report::ratio::unit;
-use crate::report::{AxisScale, Chart, ChartLine, LineChart, ReportTable, TableColumn, TableRow};
+use crate::report::{Chart, LineChart, ReportTable, TableColumn, TableRow};
 use crate::trials::metric::Metric;
 use crate::trials::trial_set::TrialSet;
 
@@ -100,19 +100,8 @@ pub fn charts(rows: &[RowResult<'_>], trials: TrialSet<'_>) -> Vec<Chart> {
 fn curves(rows: &[&RowResult<'_>], trials: TrialSet<'_>) -> Option<LineChart> {
     let paced = rows.iter().map(|row| row.case).filter(|case| case.workload.rate().is_some());
     let has_one_rate = paced.clone().map(|case| case.workload.rate()).is_sorted_by(|a, b| a == b);
-    let lines = paced.map(|case| ChartLine {
-        name: if has_one_rate { case.name.clone() } else { case.title() },
-        points: trials.latencies(case).curve(),
-        ..ChartLine::default()
-    });
-    let lines: Vec<ChartLine> = lines.filter(|line| !line.points.is_empty()).collect();
-    (!lines.is_empty()).then(|| LineChart {
-        name: "latency".into(),
-        title: "Latency by percentile, at a fixed rate".into(),
-        spoken: "Latency by percentile, with a line for each row.".into(),
-        up: "milliseconds".into(),
-        scale: AxisScale::Percentiles,
-        lines,
-        ..LineChart::default()
-    })
+    let cases =
+        paced.map(|case| (if has_one_rate { case.name.clone() } else { case.title() }, case));
+    let chart = latency_chart(trials, "Latency by percentile, at a fixed rate", cases);
+    (!chart.lines.is_empty()).then_some(chart)
 }

@@ -7,7 +7,6 @@ use crate::commands::flags::EngineArg;
 use crate::harness::workload::{
     BatchFetches, Case, ConnectionArgs, FetchWorkload, ProduceWorkload, Workload,
 };
-use crate::load::library::ProducerKind;
 use crate::load::records::RecordSpec;
 use crate::server::target::ServerSpec;
 
@@ -63,21 +62,21 @@ pub enum LoadKind {
 }
 
 impl LoadKind {
-    pub const ALL: [LoadKind; 3] = [LoadKind::ProduceOs, LoadKind::ProduceGroup, LoadKind::Fetch];
+    pub const ALL: [Self; 3] = [Self::ProduceOs, Self::ProduceGroup, Self::Fetch];
 
     pub fn name(self) -> &'static str {
         match self {
-            LoadKind::ProduceOs => "os",
-            LoadKind::ProduceGroup => "group",
-            LoadKind::Fetch => "fetch",
+            Self::ProduceOs => "os",
+            Self::ProduceGroup => "group",
+            Self::Fetch => "fetch",
         }
     }
 
     pub fn title(self) -> &'static str {
         match self {
-            LoadKind::ProduceOs => "Appends, flush policy os",
-            LoadKind::ProduceGroup => "Appends, flush policy group (durable)",
-            LoadKind::Fetch => "Fetches from the page cache",
+            Self::ProduceOs => "Appends, flush policy os",
+            Self::ProduceGroup => "Appends, flush policy group (durable)",
+            Self::Fetch => "Fetches from the page cache",
         }
     }
 }
@@ -91,9 +90,9 @@ pub struct Cell {
 }
 
 impl Cell {
-    pub fn all() -> impl Iterator<Item = Cell> {
+    pub fn all() -> impl Iterator<Item = Self> {
         let rows = |load| (0..CLIENTS.len()).map(move |clients| (load, clients));
-        let row = |(load, clients)| (0..SIZES.len()).map(move |size| Cell { load, size, clients });
+        let row = |(load, clients)| (0..SIZES.len()).map(move |size| Self { load, size, clients });
         LoadKind::ALL.into_iter().flat_map(rows).flat_map(row)
     }
 
@@ -112,28 +111,14 @@ impl Cell {
         format!("{connections}x{window}")
     }
 
-    /// The cell on a server with this engine.
     pub fn case(self, engine: EngineArg, is_smoke: bool) -> Case {
         let (size, shape) = (SIZES[self.size], CLIENTS[self.clients]);
         let records = RecordSpec::plain(size.record, size.batch);
         let engine = engine.name();
         let log_max = if is_smoke { LOG_BYTES_MAX_SMOKE } else { LOG_BYTES_MAX };
-        let target = |policy: &str| {
-            let flags = format!("--engine {engine}{policy}");
-            ServerSpec { flags, ..ServerSpec::default() }
-        };
+        let target = |policy: &str| ServerSpec::with_flags(format!("--engine {engine}{policy}"));
         let produce = |policy| {
-            let (target, records) = (target(policy), records.clone());
-            let (rate, poisson, partitions, by) = (None, false, 1, ProducerKind::Frames);
-            Workload::Produce(ProduceWorkload {
-                records,
-                target,
-                rate,
-                poisson,
-                shape,
-                partitions,
-                by,
-            })
+            Workload::Produce(ProduceWorkload::new(records.clone(), target(policy), None, shape))
         };
         let workload = match self.load {
             LoadKind::ProduceOs => produce(" --flush os"),
@@ -147,7 +132,7 @@ impl Cell {
                 replies: Some(BatchFetches { batch: records.clone(), window: shape.window }),
             }),
         };
-        Case { name: format!("{} {engine}", self.name()), against: None, workload }
+        Case::new(format!("{} {engine}", self.name()), workload)
     }
 }
 

@@ -41,7 +41,6 @@ pub fn all(map: &ShapeMap, results: &[CellResult]) -> Vec<Chart> {
     vec![Chart::Squares(rates), Chart::Squares(cpu)]
 }
 
-/// One grid for each load.
 fn grids(
     map: &ShapeMap,
     results: &[CellResult],

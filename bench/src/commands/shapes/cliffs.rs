@@ -14,10 +14,10 @@ pub type RateGrid = Vec<Vec<Option<f64>>>;
 ///   should be no slower, and a larger one should move as many bytes.
 /// - Across clients: the rate should reach that of the slower neighbour. Nothing is predicted for a
 ///   single request in flight, whose rate follows from its latency.
-pub fn expected(rates: &RateGrid, bytes: &[u64], (row, column): (usize, usize)) -> Option<f64> {
+pub fn expected(rates: &RateGrid, bytes: &[u64], row: usize, column: usize) -> Option<f64> {
     let rate = rates[row][column]?;
     let by_size = among_sizes(&rates[row], bytes, column);
-    let by_clients = among_clients(rates, (row, column));
+    let by_clients = among_clients(rates, row, column);
     let expected = by_size.into_iter().chain(by_clients).reduce(f64::max)?;
     (rate < expected * CLIFF).then_some(expected)
 }
@@ -37,7 +37,7 @@ fn among_sizes(row: &[Option<f64>], bytes: &[u64], at: usize) -> Option<f64> {
     }
 }
 
-fn among_clients(rates: &RateGrid, (row, column): (usize, usize)) -> Option<f64> {
+fn among_clients(rates: &RateGrid, row: usize, column: usize) -> Option<f64> {
     let fewer = rates[row.checked_sub(1)?][column];
     let more = rates.get(row + 1).and_then(|row| row[column]);
     fewer.into_iter().chain(more).reduce(f64::min)
@@ -58,7 +58,7 @@ mod tests {
 
     fn cliffs(rates: &RateGrid) -> Vec<(usize, usize)> {
         let all = (0..rates.len()).flat_map(|row| (0..BYTES.len()).map(move |at| (row, at)));
-        all.filter(|at| expected(rates, &BYTES, *at).is_some()).collect()
+        all.filter(|&(row, at)| expected(rates, &BYTES, row, at).is_some()).collect()
     }
 
     #[test]

@@ -29,7 +29,6 @@ use results::{CellResult, ShapeMap, cliffs};
 pub const QUESTION: &str = "In which shapes of load is io_uring slower than plain system calls, or \
                             slower than the shapes next to them?";
 
-/// The default of `--seconds`.
 const SECONDS: f64 = 0.3;
 const SECONDS_SMOKE: f64 = 0.05;
 /// Maximum bytes that a trial appends: four times the maximum in flight.
@@ -81,10 +80,10 @@ impl ShapeFilter {
         }
         let cells: Vec<Cell> =
             Cell::all().filter(|cell| self.has(*cell) && cell.is_measurable()).collect();
-        match cells.is_empty() {
-            true => Err("no shape is left: so many bytes are never in flight".into()),
-            false => Ok(cells),
+        if cells.is_empty() {
+            return Err("no shape is left: so many bytes are never in flight".into());
         }
+        Ok(cells)
     }
 }
 
@@ -99,7 +98,7 @@ pub fn main(set: &ExperimentArgs, part: &ShapeFilter) -> Result<(), String> {
         max_write: set.limits.max_write.or(Some(WRITES_IN_ROUNDS)),
         ..set.limits.clone()
     };
-    run_experiment(define(set, &map), (&set.common, &limits), |run| build(&map, run))
+    run_experiment(define(set, &map), &set.common, &limits, |run| build(&map, run))
 }
 
 /// The engines to compare: both, unless the user wants one or this machine has no io_uring.
@@ -132,22 +131,21 @@ fn define(set: &ExperimentArgs, map: &Rc<ShapeMap>) -> Experiment {
     // With '--rounds' every case gets as many trials as the user wants.
     let rechecks = set.time.rounds.is_none() && !set.common.smoke;
     Experiment {
+        name: "shapes".into(),
         question: QUESTION.into(),
         guess: "io_uring is faster with many requests in flight, and system calls are with one."
             .into(),
-        plan: TrialPlan {
-            cases: map.cases().map(planned).collect(),
-            pairs: map.cells.iter().filter_map(pair).collect(),
-            limits: Vec::new(),
-        },
+        plan: TrialPlan::new(
+            map.cases().map(planned).collect(),
+            map.cells.iter().filter_map(pair).collect(),
+        ),
         schedule: RunSchedule { is_sweep: true, ..schedule(&time, &set.common) },
         left_out: left_out.map(|cell| format!("{}: too much in flight", cell.name())).collect(),
         recheck: rechecks.then(|| Box::new(recheck) as Box<Recheck>),
-        ..Experiment::named("shapes")
+        ..Experiment::default()
     }
 }
 
-/// The cases of the worst cliffs that are not confirmed yet.
 fn unconfirmed(map: &ShapeMap, trials: &[Trial]) -> Vec<Case> {
     let results = map.results(TrialSet(trials));
     let suspects = cliffs(&results).into_iter().filter(|one| one.trials() < TRIALS_TO_CONFIRM);

@@ -93,9 +93,10 @@ fn worst(results: &[CellResult]) -> Sentence {
     let (confirmed, unconfirmed): (Vec<&CellResult>, Vec<&CellResult>) =
         cliffs(results).into_iter().partition(is_confirmed);
     let words = |one: &&CellResult| {
-        let baseline = match one.is_behind_neighbours() {
-            true => "that its neighbours suggest",
-            false => "of plain system calls",
+        let baseline = if one.is_behind_neighbours() {
+            "that its neighbours suggest"
+        } else {
+            "of plain system calls"
         };
         format!("'{}' has {} the throughput {baseline}", one.name, factor(one.depth()))
     };
@@ -208,14 +209,10 @@ fn table(map: &ShapeMap, results: &[CellResult]) -> ReportTable {
                 None => "no".to_string(),
                 Some(one) => one.rate_text(),
             };
-            TableCell { text, fails: false }
+            TableCell::new(text)
         };
         let name = Cell { load, size: 0, clients }.clients_name();
-        TableRow {
-            name: format!("{} {name}", load.name()),
-            cells: sizes.iter().map(cell).collect(),
-            ..TableRow::default()
-        }
+        TableRow::new(format!("{} {name}", load.name()), sizes.iter().map(cell).collect())
     };
     ReportTable {
         title: "Requests/s, by the size of a request".into(),

@@ -26,13 +26,13 @@ pub struct ShapeMap {
 }
 
 impl ShapeMap {
-    pub fn new(cells: Vec<Cell>, engines: Vec<EngineArg>, is_smoke: bool) -> ShapeMap {
+    pub fn new(cells: Vec<Cell>, engines: Vec<EngineArg>, is_smoke: bool) -> Self {
         let of_cell = |cell: &Cell| {
             let cell = *cell;
             engines.iter().map(move |engine| cell.case(*engine, is_smoke))
         };
         let cases = cells.iter().flat_map(of_cell).collect();
-        ShapeMap { cells, engines, cases }
+        Self { cells, engines, cases }
     }
 
     /// Each case, with the number of its cell.
@@ -48,7 +48,6 @@ impl ShapeMap {
         self.cases.get(at * self.engines.len() + of_cell)
     }
 
-    /// Indexes of the sizes that some cell has.
     pub fn sizes(&self) -> Vec<usize> {
         let has = |size: &usize| self.cells.iter().any(|cell| cell.size == *size);
         (0..SIZES.len()).filter(has).collect()
@@ -73,7 +72,7 @@ impl ShapeMap {
                 median(&mut trials.ratios(uring, syscall, metric))
             };
             let (rate_times, cpu_times) = (times(Metric::Throughput), times(Metric::Cpu));
-            let compared = |metric| trials.compare(both?, metric, 1, true);
+            let compared = |metric| trials.compare(both?.0, both?.1, metric, 1, true);
             all.push(CellResult {
                 name: cell.name(),
                 cell: *cell,
@@ -106,7 +105,6 @@ impl ShapeMap {
     }
 }
 
-/// Fills in the rate that each cell's neighbours predict.
 fn predict(all: &mut [CellResult]) {
     let bytes = SIZES.map(|size| size.bytes);
     for load in LoadKind::ALL {
@@ -118,7 +116,7 @@ fn predict(all: &mut [CellResult]) {
         let row = |clients| (0..SIZES.len()).map(|size| rate(clients, size)).collect();
         let rates: RateGrid = (0..CLIENTS.len()).map(row).collect();
         for one in all.iter_mut().filter(|one| one.cell.load == load) {
-            one.expected = expected(&rates, &bytes, (one.cell.clients, one.cell.size));
+            one.expected = expected(&rates, &bytes, one.cell.clients, one.cell.size);
         }
     }
 }
@@ -133,20 +131,20 @@ pub enum Standing {
 }
 
 impl Standing {
-    fn if_sure(compared: &BlockComparison, is_better: bool) -> Standing {
+    fn if_sure(compared: &BlockComparison, is_better: bool) -> Self {
         match (compared.certainty, is_better) {
-            (Certainty::Sure, true) => Standing::Ahead,
-            (Certainty::Sure, false) => Standing::Behind,
-            _ => Standing::Equal,
+            (Certainty::Sure, true) => Self::Ahead,
+            (Certainty::Sure, false) => Self::Behind,
+            _ => Self::Equal,
         }
     }
 
     /// `times` is the factor by which io_uring is better.
-    fn of(times: f64) -> Standing {
+    fn of(times: f64) -> Self {
         match times {
-            ALIKE.. => Standing::Ahead,
-            times if times > 1.0 / ALIKE => Standing::Equal,
-            _ => Standing::Behind,
+            ALIKE.. => Self::Ahead,
+            times if times > 1.0 / ALIKE => Self::Equal,
+            _ => Self::Behind,
         }
     }
 }
@@ -158,7 +156,6 @@ pub struct EngineResult {
     pub trials: usize,
     pub requests_per_s: f64,
     pub bytes_per_s: f64,
-    /// The server's CPU time per request, in microseconds.
     pub cpu_us: Option<f64>,
     /// System calls per request that submit operations or wait for them.
     pub enters: Option<f64>,
@@ -166,21 +163,20 @@ pub struct EngineResult {
     pub other_calls: Option<f64>,
     /// Times per request that a shard's thread slept and had to be woken.
     pub sleeps: Option<f64>,
-    /// True if the client's core was the bottleneck.
     pub is_limited_by_client: bool,
     /// Number of requests in a trial.
     pub requests: f64,
 }
 
 impl EngineResult {
-    fn of(trials: TrialSet<'_>, case: &Case) -> Option<EngineResult> {
+    fn of(trials: TrialSet<'_>, case: &Case) -> Option<Self> {
         let median = |metric: fn(&TrialRow, f64) -> Option<f64>| {
             let of_row = |row: &TrialRow| metric(row, row.requests.max(1) as f64);
             trials.median(case, of_row)
         };
         let own = trials.valid(case);
         let limited = own.iter().filter(|trial| trial.row.bound == Bottleneck::ClientCpu).count();
-        Some(EngineResult {
+        Some(Self {
             trials: own.len(),
             requests_per_s: median(|row, requests| Some(requests / row.seconds.max(1e-9)))?,
             bytes_per_s: median(|row, _| Some(row.accepted.bytes_per_s))?,
@@ -201,7 +197,6 @@ pub struct CellResult {
     pub name: String,
     #[serde(skip)]
     pub cell: Cell,
-    /// The engine whose metrics are shown.
     #[serde(skip)]
     shown: EngineArg,
     load: LoadKind,
@@ -214,14 +209,13 @@ pub struct CellResult {
     pub rate_times: Option<f64>,
     /// CPU time of io_uring as a multiple of that of system calls.
     pub cpu_times: Option<f64>,
-    /// The same two comparisons with their intervals, judged as `ringlog-testbed compare` does.
+    /// The same two comparisons with their intervals, judged as `ringlog-bench compare` does.
     pub rate_compared: Option<BlockComparison>,
     pub cpu_compared: Option<BlockComparison>,
     pub rate: Option<Standing>,
     pub cpu: Option<Standing>,
     /// The requests per second that the neighbours predict, if the cell is far below that.
     pub expected: Option<f64>,
-    /// The reason why a trial was invalid, if one was.
     pub failure: Option<String>,
 }
 

@@ -35,7 +35,6 @@ pub struct KafkaCluster {
 }
 
 impl KafkaCluster {
-    /// The addresses of all brokers.
     pub fn brokers(self) -> io::Result<Vec<SocketAddr>> {
         self.metadata(None)?.brokers.iter().map(address).collect()
     }

@@ -29,13 +29,13 @@ impl BrokerError {
     pub fn check(code: Code, action: impl FnOnce() -> String) -> io::Result<()> {
         match code {
             Code::NONE => Ok(()),
-            _ => Err(BrokerError { code, action: action(), message: None }.into()),
+            _ => Err(Self { code, action: action(), message: None }.into()),
         }
     }
 
     /// True for errors that end once all brokers know the current leaders and controller.
     pub fn is_retriable(error: &io::Error) -> bool {
-        let refusal = error.get_ref().and_then(|inner| inner.downcast_ref::<BrokerError>());
+        let refusal = error.get_ref().and_then(|inner| inner.downcast_ref::<Self>());
         matches!(
             refusal.map(|refusal| refusal.code),
             Some(

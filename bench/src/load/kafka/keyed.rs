@@ -23,7 +23,6 @@ const RECORDS_BYTES_MAX: usize = 256 << 20;
 /// A leader counts as unreachable by keys if none of this many in a row belongs to it.
 const KEYS_TRIED: usize = 1 << 20;
 
-/// The distinct requests to one leader.
 pub struct Requests {
     /// Each entry has all batches of one request, one after another.
     pub payloads: BatchSet,
@@ -33,7 +32,6 @@ pub struct Requests {
 
 pub struct Splitter<'a> {
     batches: &'a BatchSet,
-    /// The address of each partition's leader.
     leaders: &'a [SocketAddr],
     source: RecordGenerator<'a>,
     /// Number of records without a key so far. They go to the partitions round-robin.
@@ -42,13 +40,8 @@ pub struct Splitter<'a> {
 
 impl<'a> Splitter<'a> {
     /// The requests get the same kind of records as `batches`.
-    pub fn new(batches: &'a BatchSet, leaders: &'a [SocketAddr]) -> io::Result<Splitter<'a>> {
-        Ok(Splitter {
-            batches,
-            leaders,
-            source: RecordGenerator::open(&batches.records)?,
-            unkeyed: 0,
-        })
+    pub fn new(batches: &'a BatchSet, leaders: &'a [SocketAddr]) -> io::Result<Self> {
+        Ok(Self { batches, leaders, source: RecordGenerator::open(&batches.records)?, unkeyed: 0 })
     }
 
     pub fn requests(&mut self, leader: SocketAddr) -> io::Result<Requests> {

@@ -27,7 +27,6 @@ use error::BrokerError;
 const CLIENT_ID: &str = "ringlog-bench";
 /// The ack waits for all in-sync replicas. The benchmark's topics have one replica.
 const ACKS_ALL: i16 = -1;
-/// The longest time that a broker may take for a request.
 const TIMEOUT_MS: i32 = 30_000;
 /// The longest time that a broker may wait for records before it answers a fetch.
 const FETCH_WAIT_MS: i32 = 1000;
@@ -125,7 +124,6 @@ fn produce(
     frame
 }
 
-/// A whole Fetch request for one partition.
 pub fn fetch(topic: &str, partition: i32, fetch_offset: i64, correlation: u32) -> Vec<u8> {
     let max_bytes = FETCH_BYTES as i32;
     let partitions = vec![FetchPartition {
@@ -144,14 +142,13 @@ pub fn fetch(topic: &str, partition: i32, fetch_offset: i64, correlation: u32) -
     encode(request, correlation).bytes
 }
 
-/// The length of a response, like [`super::wire::response_len`].
 pub fn response_len(bytes: &[u8]) -> io::Result<Option<usize>> {
     let Some(raw) = bytes.first_chunk::<4>() else { return Ok(None) };
     let total = (u32::from_be_bytes(*raw) as usize).saturating_add(4);
-    match (8..=RESPONSE_LEN_MAX).contains(&total) {
-        true => Ok(Some(total)),
-        false => Err(io::Error::other(format!("a response of {total} bytes"))),
+    if !(8..=RESPONSE_LEN_MAX).contains(&total) {
+        return Err(io::Error::other(format!("a response of {total} bytes")));
     }
+    Ok(Some(total))
 }
 
 /// The correlation id of the request that a Produce response answers. An error of any partition

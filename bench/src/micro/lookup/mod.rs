@@ -18,16 +18,16 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use indicatif::{ProgressBar, ProgressStyle};
+use ringlog::io::sim::Prng;
 use serde::Serialize;
 
-use crate::dice::Dice;
 use crate::drivers::page_cache::{self, CacheState, DirectPasses};
 use crate::harness::scratch_dir::in_scratch_dir;
 use crate::machine::device::TestDevice;
 use crate::machine::env::{Cores, Env};
 use crate::machine::meter::{ForeignCpu, OTHERS_CORE_MAX};
 use crate::metrics::histogram::{Latencies, LatencySummary};
-use crate::text::push_wrapped;
+use crate::text::{at_path, push_wrapped};
 use crate::units::parse_segment;
 use crate::{output, sys};
 use segment::{FIRST_TIME_MS, ReadCount, SegmentShape, TestSegment};
@@ -53,9 +53,9 @@ enum State {
 impl State {
     fn name(self) -> &'static str {
         match self {
-            State::Hot => "hot",
-            State::Cold => "cold",
-            State::First => "first",
+            Self::Hot => "hot",
+            Self::Cold => "cold",
+            Self::First => "first",
         }
     }
 }
@@ -122,9 +122,7 @@ pub struct LookupArgs {
 }
 
 pub fn main(flags: &LookupArgs) -> Result<(), String> {
-    in_scratch_dir(flags.dir.as_deref(), false, |dir| {
-        run(flags, dir).map_err(|error| format!("{}: {error}", dir.display()))
-    })
+    in_scratch_dir(flags.dir.as_deref(), false, |dir| run(flags, dir).map_err(at_path(dir)))
 }
 
 fn run(flags: &LookupArgs, dir: &Path) -> io::Result<()> {
@@ -168,7 +166,7 @@ fn run(flags: &LookupArgs, dir: &Path) -> io::Result<()> {
         interrupted: sys::stopped(),
         rows: &rows,
     };
-    print(flags, &report)
+    output::print_either(flags.json, &report, table).map_err(io::Error::other)
 }
 
 /// Bytes that are read twice with `O_DIRECT`, to detect a cache in the host or the controller.
@@ -196,7 +194,7 @@ fn measure(
     by: By,
     state: State,
 ) -> io::Result<Row> {
-    let mut rng = Dice::new(flags.seed ^ (state as u64) << 8 ^ by as u64);
+    let mut rng = Prng::new(flags.seed ^ (state as u64) << 8 ^ by as u64);
     let (mut latencies, mut all) = (Latencies::default(), ReadCount::default());
     let mut before = CacheState::Cold;
     let mut invalid = Vec::new();
@@ -209,7 +207,7 @@ fn measure(
         State::First => flags.first_lookups,
     };
     // Loads the indexes. `State::First` discards them again before each lookup.
-    find(segment, by, rng.below(segment.records()))?;
+    find(segment, by, rng.below(segment.records() as u64) as i64)?;
     let (counters, others) = (device.counters(), ForeignCpu::watch(Vec::new()));
     for _ in 0..count {
         if sys::stopped() {
@@ -222,7 +220,7 @@ fn measure(
         if state != State::Hot && before == CacheState::Cold {
             before = page_cache::evict(files)?;
         }
-        let at = rng.below(segment.records());
+        let at = rng.below(segment.records() as u64) as i64;
         let start = Instant::now();
         let reads = find(segment, by, at)?;
         latencies.record(start.elapsed());
@@ -253,14 +251,6 @@ fn find(segment: &mut TestSegment, by: By, record: i64) -> io::Result<ReadCount>
         By::Offset => segment.by_offset(record),
         By::Time => segment.by_time(FIRST_TIME_MS + record),
     }
-}
-
-fn print(flags: &LookupArgs, report: &Report<'_>) -> io::Result<()> {
-    let text = match flags.json {
-        true => serde_json::to_string_pretty(report).map_err(io::Error::other)? + "\n",
-        false => table(report),
-    };
-    output::print(&text).map_err(io::Error::other)
 }
 
 fn table(report: &Report<'_>) -> String {

@@ -57,7 +57,7 @@ fn other(what: impl std::fmt::Display) -> io::Error {
 
 impl TestSegment {
     /// Writes the segment and the start of the next one, which seals it. Then reopens the log.
-    pub fn write(dir: &Path, shape: SegmentShape, wrote: impl Fn(u64)) -> io::Result<TestSegment> {
+    pub fn write(dir: &Path, shape: SegmentShape, wrote: impl Fn(u64)) -> io::Result<Self> {
         let config = LogConfig {
             segment_bytes: shape.segment_bytes,
             flush: FlushPolicy::Os,
@@ -72,7 +72,7 @@ impl TestSegment {
         create(&mut Blocking::new(&mut io, pool.clone()), &dir, id, 0).map_err(other)?;
         let log = opened(&mut io, &pool, &dir, &config, false)?;
         let (sink, done) = (OpSink::new(), Vec::new());
-        let mut segment = TestSegment { io, pool, log, dir, config, sink, done, records: 0 };
+        let mut segment = Self { io, pool, log, dir, config, sink, done, records: 0 };
         segment.fill(shape, wrote)?;
         segment.reopen()?;
         Ok(segment)

@@ -17,9 +17,10 @@ pub struct Axis {
 impl Axis {
     pub fn at(&self, value: f64) -> f64 {
         let ((low, high), (from, to)) = (self.values, self.pixels);
-        let part = match self.is_linear {
-            true => (value - low) / (high - low),
-            false => (value / low).ln() / (high / low).ln(),
+        let part = if self.is_linear {
+            (value - low) / (high - low)
+        } else {
+            (value / low).ln() / (high / low).ln()
         };
         from + part * (to - from)
     }

@@ -18,7 +18,6 @@ const ELLIPSIS: char = '\u{2026}';
 
 pub type PlotPoint = (f64, f64);
 
-/// Estimates the width of a text in pixels.
 pub fn width(text: &str, font: f64) -> f64 {
     let hundredths = |letter: char| match letter {
         '\u{a0}' => 35.0,
@@ -108,7 +107,7 @@ pub fn short_names(names: &[&str], font: f64, max_width: f64) -> Vec<String> {
 }
 
 /// Moves labels vertically until they are `apart`, each as little as possible.
-pub fn spread(wanted: &[f64], apart: f64, (low, high): (f64, f64)) -> Vec<f64> {
+pub fn spread(wanted: &[f64], apart: f64, low: f64, high: f64) -> Vec<f64> {
     let mut order: Vec<usize> = (0..wanted.len()).collect();
     order.sort_by(|a, b| wanted[*a].total_cmp(&wanted[*b]));
     // Labels that would overlap form a block, centred on their wanted positions. Positions exclude
@@ -145,7 +144,7 @@ impl Area {
         (self.x..self.x + self.width).contains(&x) && (self.y..self.y + self.height).contains(&y)
     }
 
-    fn touches(&self, other: &Area) -> bool {
+    fn touches(&self, other: &Self) -> bool {
         self.x < other.x + other.width
             && other.x < self.x + self.width
             && self.y < other.y + other.height

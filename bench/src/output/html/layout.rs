@@ -64,7 +64,7 @@ pub struct ChartLayout {
 }
 
 impl ChartLayout {
-    pub fn new(curves: &LineChart, extent: &DataExtent, size: Viewport) -> ChartLayout {
+    pub fn new(curves: &LineChart, extent: &DataExtent, size: Viewport) -> Self {
         let title = wrap(&keep_units(&curves.up), size.font * REGULAR, size.width);
         let lines = title.len().max(1) as f64 - 1.0;
         let top = 32.0 + LINE_HEIGHT * lines + FLAG_HEIGHT * extent.stops.len() as f64;
@@ -89,7 +89,7 @@ impl ChartLayout {
         let caption = wrap(&caption(curves, size, unit), size.font * REGULAR, size.width);
         let rows_of_ticks = ticks.iter().map(|tick| tick.text.len()).max().unwrap_or(0);
         let caption_at = bottom + LINE_HEIGHT * rows_of_ticks as f64 + 26.0;
-        ChartLayout {
+        Self {
             size,
             top,
             bottom,

@@ -52,7 +52,6 @@ pub fn draw(curves: &LineChart, names: &[&str], size: Viewport) -> Option<Drawin
     Some(Drawing { width: size.width, height: chart.layout.height().ceil(), svg: chart.svg.0 })
 }
 
-/// A line, prepared for drawing.
 struct Trace {
     name: String,
     /// The number of its colour, from 1 on.
@@ -109,10 +108,8 @@ fn traces(curves: &LineChart, names: &[&str], size: Viewport) -> Vec<Trace> {
         let is_free = |color: &usize| traces.iter().all(|trace| trace.color != *color);
         let own = names.iter().position(|name| *name == line.name).map(|at| at + 1);
         let own = own.filter(|color| (2..=LINES_MAX).contains(color) && is_free(color));
-        let color = match is_best {
-            true => 1,
-            false => own.or_else(|| (2..=LINES_MAX).find(is_free)).unwrap_or(1),
-        };
+        let color =
+            if is_best { 1 } else { own.or_else(|| (2..=LINES_MAX).find(is_free)).unwrap_or(1) };
         let (runs, stop) = (runs(line, curves.scale), stop(line, curves.scale));
         traces.push(Trace { name, color, is_best, has_dots: line.has_dots, runs, stop });
     }
@@ -226,7 +223,7 @@ impl Canvas<'_> {
         let ends: Vec<(&Trace, PlotPoint)> = ends.collect();
         let wanted: Vec<f64> = ends.iter().map(|(_, (_, y))| y + 5.0).collect();
         let ChartLayout { top, bottom, right, .. } = self.layout;
-        let places = spread(&wanted, LINE_HEIGHT, (top + 5.0, bottom));
+        let places = spread(&wanted, LINE_HEIGHT, top + 5.0, bottom);
         for ((trace, end), y) in ends.into_iter().zip(places) {
             if right - end.0 > 3.0 * GAP {
                 let guide = [end, (right + GAP / 2.0, y - 5.0)];
@@ -252,9 +249,10 @@ impl Canvas<'_> {
         let is_long = stops.iter().all(|stop| width(&long(stop), font) <= place(stop.0) + 12.0);
         let top = self.layout.top;
         for (row, (stop, trace)) in stops.iter().enumerate() {
-            let text = match is_long {
-                true => long(&(*stop, *trace)),
-                false => format!("{}: {}", trace.name, number(*stop, 2)),
+            let text = if is_long {
+                long(&(*stop, *trace))
+            } else {
+                format!("{}: {}", trace.name, number(*stop, 2))
             };
             let y = top + 8.0 - FLAG_HEIGHT * (stops.len() - row) as f64;
             let x = self.layout.x_axis.at(*stop);
@@ -322,7 +320,6 @@ impl Canvas<'_> {
     }
 }
 
-/// The SVG elements of a chart.
 #[derive(Default)]
 struct Svg(String);
 

@@ -12,7 +12,7 @@ mod text;
 
 use std::fmt::Write as _;
 
-use crate::report::{Chart, LineChart, RunReport, Sentence};
+use crate::report::{Chart, LineChart, RunReport, Sentence, TableColumn};
 pub use standalone::SvgFile;
 use text::{capitalized, escape, plain, prose};
 
@@ -28,7 +28,6 @@ pub struct PageContent<'a> {
     /// The name of the browser's tab.
     pub title: &'a str,
     pub report: &'a RunReport,
-    /// The command that repeats the run.
     pub command: &'a str,
     pub machine: &'a [(String, String)],
     pub warnings: &'a [String],
@@ -37,18 +36,10 @@ pub struct PageContent<'a> {
     pub day: &'a str,
 }
 
-/// The table of all trials.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct TrialTable {
-    pub heads: Vec<Head>,
+    pub heads: Vec<TableColumn>,
     pub rows: Vec<Vec<String>>,
-}
-
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct Head {
-    pub title: String,
-    /// A phone shows the table without this column.
-    pub is_minor: bool,
 }
 
 pub fn page(content: &PageContent<'_>) -> String {
@@ -127,9 +118,10 @@ fn heading(title: &str) -> String {
 }
 
 fn paragraph(class: &str, text: &str) -> String {
-    match text.is_empty() {
-        true => String::new(),
-        false => format!("<p class=\"{class}\">{}</p>\n", prose(text)),
+    if text.is_empty() {
+        String::new()
+    } else {
+        format!("<p class=\"{class}\">{}</p>\n", prose(text))
     }
 }
 
@@ -258,7 +250,7 @@ mod tests {
     }
 
     fn line(name: &str, points: &[(f64, f64)]) -> ChartLine {
-        ChartLine { name: name.into(), points: points.to_vec(), ..ChartLine::default() }
+        ChartLine::new(name, points.to_vec())
     }
 
     fn chart(scale: AxisScale, lines: Vec<ChartLine>) -> LineChart {
@@ -409,7 +401,7 @@ mod tests {
             charts: vec![Chart::Curves(curves), Chart::Bars(bars)],
             method: vec![text()],
         };
-        let head = Head { title: text(), is_minor: true };
+        let head = TableColumn { title: text(), is_minor: true };
         let html = page(&PageContent {
             title: evil,
             report: &report,

@@ -146,7 +146,6 @@ fn squares(chart: &Heatmap) -> Option<Drawing> {
     (!svg.is_empty()).then_some(Drawing { width: WIDE.width, height: top, svg })
 }
 
-/// The name of the CSS variable with a cell's colour.
 fn colour(tone: Tone) -> &'static str {
     match tone {
         Tone::MuchBetter => "much-better",

@@ -144,9 +144,8 @@ fn in_two_lines(title: &str) -> String {
         None => vec![title],
     };
     // Only long lines may break again on a narrow screen.
-    let line = |line: &str| match line.len() <= WORD_MAX {
-        true => escape(&line.replace(' ', "\u{a0}")),
-        false => breakable(line),
+    let line = |line: &str| {
+        if line.len() <= WORD_MAX { escape(&line.replace(' ', "\u{a0}")) } else { breakable(line) }
     };
     lines.into_iter().map(line).collect::<Vec<String>>().join("<br>")
 }

@@ -1,5 +1,7 @@
 //! Escapes and formats text for HTML and SVG. Names in single quotes are set as code.
 
+use crate::text::with_commas;
+
 /// Units that stay on one line with their number.
 const UNITS: [&str; 17] = [
     "%", "s", "ms", "us", "B", "KB", "MB", "GB", "TB", "KiB", "MiB", "GiB", "TiB", "KB/s", "MB/s",
@@ -33,13 +35,8 @@ pub fn prose(sentence: &str) -> String {
     let mut html = String::new();
     for (text, is_name) in pieces(sentence) {
         let text = escape(&keep_units(text));
-        match is_name {
-            true if text.len() > SHORT => {
-                html.push_str(&format!("<code class=\"long\">{text}</code>"))
-            }
-            true => html.push_str(&format!("<code>{text}</code>")),
-            false => html.push_str(&text),
-        }
+        let class = if text.len() > SHORT { " class=\"long\"" } else { "" };
+        html += &if is_name { format!("<code{class}>{text}</code>") } else { text };
     }
     html
 }
@@ -68,10 +65,7 @@ pub fn keep_units(text: &str) -> String {
 /// Makes the first letter upper case, unless the text begins with a name in quotes.
 pub fn capitalized(text: &str) -> String {
     let mut letters = text.chars();
-    match letters.next() {
-        Some(first) => first.to_uppercase().chain(letters).collect(),
-        None => String::new(),
-    }
+    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
 }
 
 /// Writes a number with `digits` significant digits and its thousands separated: "210,000", "5.3".
@@ -89,20 +83,9 @@ pub fn number(value: f64, digits: i32) -> String {
         }
     };
     let (whole, fraction) = rounded.split_once('.').unwrap_or((&rounded, ""));
-    let mut text = String::new();
-    for (at, digit) in whole.chars().enumerate() {
-        let is_boundary = (whole.len() - at).is_multiple_of(3);
-        if is_boundary && text.ends_with(|last: char| last.is_ascii_digit()) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    let fraction = fraction.trim_end_matches('0');
-    if !fraction.is_empty() {
-        text.push('.');
-        text.push_str(fraction);
-    }
-    text
+    let sign = if whole.starts_with('-') { "-" } else { "" };
+    let text = format!("{sign}{}.{fraction}", with_commas(whole.trim_start_matches('-')));
+    text.trim_end_matches('0').trim_end_matches('.').to_string()
 }
 
 /// Splits a sentence into text and quoted names. An apostrophe, as in "the policies' cost", quotes
