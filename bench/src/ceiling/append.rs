@@ -10,7 +10,7 @@ use crate::load::batches::BatchSet;
 use crate::machine::meter::{MachineSnapshot, MachineUsage};
 use crate::metrics::histogram::Latencies;
 use crate::metrics::row::RawMetrics;
-use crate::sys::{self, AlignedBuf};
+use crate::sys;
 
 /// Appends batches with one `pwrite` each, then times their write-back.
 pub fn buffered(ctx: &TrialContext<'_>, name: &str, batches: &BatchSet) -> io::Result<RawMetrics> {
@@ -25,7 +25,7 @@ pub fn buffered(ctx: &TrialContext<'_>, name: &str, batches: &BatchSet) -> io::R
 /// Appends aligned blocks with `O_DIRECT`, without syncing.
 pub fn direct(ctx: &TrialContext<'_>, name: &str, block: usize) -> io::Result<RawMetrics> {
     let file = sys::open_direct(&ctx.path(name), true)?;
-    let buf = AlignedBuf::zeroed(block.next_multiple_of(sys::DIRECT_ALIGN));
+    let buf = sys::zeroed_buf(block.next_multiple_of(sys::DIRECT_ALIGN));
     write_loop(ctx, |done| file.write_all_at(&buf, done.bytes).map(|()| buf.len()))
 }
 
@@ -76,7 +76,7 @@ pub fn fill(path: &Path, bytes: u64, batches: &BatchSet) -> io::Result<()> {
 }
 
 #[derive(Default)]
-pub struct IoTally {
+pub(super) struct IoTally {
     pub count: u64,
     pub bytes: u64,
     pub latencies: Latencies,

@@ -158,7 +158,7 @@ impl<'a> WriteCursor<'a> {
     fn write_zeros(&self, ended: &AtomicBool) -> io::Result<()> {
         let written = pinned(self.ctx.server_cpu, || {
             let file = sys::open_direct(&self.ctx.path("zeros"), true)?;
-            let buf = AlignedBuf::zeroed(ZEROS_STEP);
+            let buf = sys::zeroed_buf(ZEROS_STEP);
             let period = (self.ctx.prewritten_bytes / ZEROS_STEP as u64).max(1);
             let mut steps = 0;
             while !ended.load(Ordering::Relaxed) {
@@ -198,7 +198,7 @@ impl InFlight {
         if sys::ring_available().is_ok() {
             return Ok(Self::Ring(Box::new(DirectRing::new(what, len_max, depth)?)));
         }
-        let bufs = (0..depth.max(1)).map(|_| AlignedBuf::random(len_max));
+        let bufs = (0..depth.max(1)).map(|_| sys::random_buf(len_max));
         Ok(Self::Threads(what, bufs.collect()))
     }
 

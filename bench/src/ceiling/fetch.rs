@@ -4,7 +4,6 @@
 use std::fs::File;
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
-use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
 
 use serde::{Deserialize, Serialize};
@@ -115,15 +114,13 @@ fn serve(listener: &TcpListener, range: ServedFile<'_>, via: FetchMethod) -> io:
             }
             FetchMethod::Sendfile => {
                 send_head(stream, &head)?;
-                in_parts(pos, take, |pos, len| {
-                    sys::sendfile(stream.as_raw_fd(), range.file, pos, len)
-                })?;
+                in_parts(pos, take, |pos, len| sys::sendfile(stream, range.file, pos, len))?;
             }
             FetchMethod::Splice => {
                 send_head(stream, &head)?;
                 in_parts(pos, take, |pos, len| {
                     let filled = pipe.fill(range.file, pos, len)?;
-                    in_parts(0, filled, |_, len| pipe.drain(stream.as_raw_fd(), len))?;
+                    in_parts(0, filled, |_, len| pipe.drain(stream, len))?;
                     Ok(filled)
                 })?;
             }
@@ -134,7 +131,7 @@ fn serve(listener: &TcpListener, range: ServedFile<'_>, via: FetchMethod) -> io:
 }
 
 fn send_head(stream: &TcpStream, head: &[u8]) -> io::Result<()> {
-    match sys::send_more(stream.as_raw_fd(), head)? {
+    match sys::send_more(stream, head)? {
         n if n == head.len() => Ok(()),
         n => Err(io::Error::other(format!("a blocking socket took {n} bytes of a head"))),
     }

@@ -3,7 +3,6 @@
 
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
-use std::os::fd::AsRawFd;
 use std::sync::Arc;
 
 use ringlog::format::batch;
@@ -91,7 +90,7 @@ impl<'a> EventLoop<'a> {
             let mut capacity = frame_len;
             if shape.connections > 1 {
                 stream.set_nonblocking(true)?;
-                epoll.add(stream.as_raw_fd(), token)?;
+                epoll.add(&stream, token)?;
                 capacity *= shape.window;
             }
             conns.push(Conn {

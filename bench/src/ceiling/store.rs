@@ -39,7 +39,7 @@ impl AckAfter {
     }
 }
 
-pub struct BatchStore<'a> {
+pub(super) struct BatchStore<'a> {
     ctx: &'a TrialContext<'a>,
     ack_after: AckAfter,
     files: Vec<DataFile>,
@@ -181,7 +181,7 @@ impl DirectFile {
     fn open(ctx: &TrialContext<'_>) -> io::Result<Self> {
         sys::drop_cache(&ctx.prewritten()?)?;
         let file = sys::open_direct(&ctx.prewritten_path(), true)?;
-        let stage = AlignedBuf::zeroed(Self::STAGE_BYTES);
+        let stage = sys::zeroed_buf(Self::STAGE_BYTES);
         Ok(Self { file, len: ctx.prewritten_bytes, pos: 0, stage })
     }
 
@@ -215,7 +215,7 @@ mod tests {
         let path = dir.path().join("x");
         std::fs::write(&path, vec![0; 1 << 20]).unwrap();
         let Ok(file) = sys::open_direct(&path, true) else { return };
-        let stage = AlignedBuf::zeroed(DirectFile::STAGE_BYTES);
+        let stage = sys::zeroed_buf(DirectFile::STAGE_BYTES);
         let mut direct = DirectFile { file, len: 1 << 20, pos: 0, stage };
         let batches: Vec<Vec<u8>> = [100, 4096, 5000, 3092, 1]
             .iter()

@@ -43,7 +43,7 @@ pub fn is_overloaded(trials: TrialSet<'_>, case: &Case) -> bool {
 }
 
 #[derive(Copy, Clone)]
-pub struct RowPair<'a> {
+pub(super) struct RowPair<'a> {
     pub row: &'a Case,
     pub baseline: &'a Case,
     /// Number of comparisons in which one of the two takes part.

@@ -26,7 +26,7 @@ const CROWD_BYTES: usize = 256;
 /// Connections that send the first batch to each of many partitions.
 const WARM_UP: Concurrency = Concurrency { connections: 64, window: 1 };
 
-pub struct Neighbour {
+pub(super) struct Neighbour {
     topic: Rc<BenchTopic>,
     window: u64,
     /// Number of batches that the server has acked in earlier trials.

@@ -11,7 +11,7 @@ use std::time::Instant;
 use serde::{Deserialize, Serialize};
 
 use crate::metrics::row::RawMetrics;
-use crate::sys::{self, AlignedBuf, CachedPages};
+use crate::sys;
 
 /// If a second direct pass is faster by this factor, a cache below this kernel has answered it.
 const CACHED_BELOW_FACTOR: f64 = 1.2;
@@ -40,7 +40,7 @@ pub fn evict(files: &[File]) -> io::Result<CacheState> {
         sys::drop_cache(file)?;
     }
     for file in files {
-        match judge(sys::residency(file, file.metadata()?.len())) {
+        match judge(sys::cached_pages(file, file.metadata()?.len())) {
             CacheState::Cold => {}
             CacheState::Cached(pages) => cached += pages,
             unknown => return Ok(unknown),
@@ -49,10 +49,10 @@ pub fn evict(files: &[File]) -> io::Result<CacheState> {
     Ok(if cached == 0 { CacheState::Cold } else { CacheState::Cached(cached) })
 }
 
-fn judge(residency: io::Result<CachedPages>) -> CacheState {
+fn judge(residency: io::Result<u64>) -> CacheState {
     match residency {
-        Ok(pages) if pages.cached == 0 => CacheState::Cold,
-        Ok(pages) => CacheState::Cached(pages.cached),
+        Ok(0) => CacheState::Cold,
+        Ok(pages) => CacheState::Cached(pages),
         Err(error) => CacheState::Unknown(format!("cachestat: {error}")),
     }
 }
@@ -66,7 +66,7 @@ pub fn warm(files: &[File]) -> io::Result<Option<f64>> {
     for file in files {
         let len = file.metadata()?.len();
         let is_there =
-            sys::residency(file, len).is_ok_and(|on| on.cached >= len.div_ceil(PAGE_BYTES));
+            sys::cached_pages(file, len).is_ok_and(|pages| pages >= len.div_ceil(PAGE_BYTES));
         let mut pos = if is_there { len } else { 0 };
         while pos < len && !sys::stopped() {
             match file.read_at(&mut buf, pos)? {
@@ -75,8 +75,8 @@ pub fn warm(files: &[File]) -> io::Result<Option<f64>> {
             }
         }
         all += len.div_ceil(PAGE_BYTES);
-        match sys::residency(file, len) {
-            Ok(pages) => cached += pages.cached,
+        match sys::cached_pages(file, len) {
+            Ok(pages) => cached += pages,
             Err(_) => return Ok(None),
         }
     }
@@ -122,7 +122,7 @@ impl DirectPasses {
 /// Reads up to `len` bytes twice with `O_DIRECT`; `None` if the file system refuses that.
 pub fn probe_below(path: &Path, len: u64) -> Option<DirectPasses> {
     let file = sys::open_direct(path, false).ok()?;
-    let mut buf = AlignedBuf::zeroed(STEP_BYTES);
+    let mut buf = sys::zeroed_buf(STEP_BYTES);
     let mut pass = || -> Option<f64> {
         let start = Instant::now();
         let mut pos = 0;
@@ -218,9 +218,8 @@ mod tests {
 
     #[test]
     fn one_cached_page_is_not_cold() {
-        let pages = |cached| Ok(CachedPages { cached, dirty: 0, writeback: 0 });
-        assert_eq!(judge(pages(0)), CacheState::Cold);
-        assert_eq!(judge(pages(1)), CacheState::Cached(1));
+        assert_eq!(judge(Ok(0)), CacheState::Cold);
+        assert_eq!(judge(Ok(1)), CacheState::Cached(1));
     }
 
     #[test]

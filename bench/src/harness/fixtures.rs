@@ -1,5 +1,5 @@
-//! Sets up the driver or the ceiling loop of a workload, and runs its trials. A [`Fixture`] keeps its
-//! server, topic and connections between trials.
+//! Sets up the driver or the ceiling loop of a workload, and runs its trials. A [`Fixture`] keeps
+//! its server, topic and connections between trials.
 
 use std::collections::HashMap;
 use std::io;
@@ -86,7 +86,7 @@ struct BacklogSpec {
 
 /// The resources that cases share: servers, backlogs, topics, and the write shapes that ceiling
 /// loops replay.
-pub struct FixturePool {
+pub(super) struct FixturePool {
     servers: Servers,
     logs: Vec<(ServerSpec, BacklogSpec, Rc<Backlog>)>,
     /// Topics of closed fixtures, with their targets and partition counts, for reuse.

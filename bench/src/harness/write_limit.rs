@@ -17,7 +17,7 @@ const HALT_SHARE: f64 = 0.9;
 const BYTES_PER_SECOND_MAX: f64 = 20e9;
 const PAUSE_MIN: Duration = Duration::from_millis(5);
 
-pub struct WriteLimit {
+pub(super) struct WriteLimit {
     limit: u64,
     device_before: Option<u64>,
     /// Bytes of the records that finished trials have appended.

@@ -9,7 +9,6 @@ use std::collections::VecDeque;
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::ops::Range;
-use std::os::fd::AsRawFd;
 use std::time::{Duration, Instant};
 
 use ringlog::types::Handle;
@@ -65,7 +64,7 @@ impl BatchFetchClient {
         let open = |token: usize| {
             let stream = sys::connect(plan.to)?;
             stream.set_nonblocking(true)?;
-            epoll.add(stream.as_raw_fd(), token)?;
+            epoll.add(&stream, token)?;
             // Each connection starts at a different batch.
             let first = batches * token as i64 / count as i64;
             let next = plan.range.start + first * plan.records_each as i64;
@@ -189,8 +188,8 @@ struct Reply {
 }
 
 impl Reply {
-    /// Takes the next bytes of the stream. Calls `completed` with the length and the correlation id of
-    /// each reply that they complete.
+    /// Takes the next bytes of the stream. Calls `completed` with the length and the correlation
+    /// id of each reply that they complete.
     fn take(
         &mut self,
         mut bytes: &[u8],

@@ -4,7 +4,6 @@
 use std::collections::VecDeque;
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
-use std::os::fd::AsRawFd;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -16,7 +15,7 @@ use crate::metrics::series::LatencySeries;
 use crate::sys::{self, EdgePoller};
 
 /// `T` is the time that the client keeps with each unacked frame.
-pub struct ProduceConnection<T> {
+pub(super) struct ProduceConnection<T> {
     stream: TcpStream,
     pub frames: Arc<ProduceFrames>,
     pub endpoint: usize,
@@ -49,7 +48,7 @@ impl<T: Copy> ProduceConnection<T> {
             let ProduceEndpoint { addr, frames } = &endpoints[endpoint];
             let stream = sys::connect(*addr)?;
             stream.set_nonblocking(true)?;
-            epoll.add(stream.as_raw_fd(), token)?;
+            epoll.add(&stream, token)?;
             let first = number as u64 * frames.count() / connections as u64;
             let (frames, acks, unacked) =
                 (frames.clone(), AckReader::of(frames.protocol), VecDeque::new());

@@ -82,7 +82,8 @@ pub struct RecordSpec {
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub batch: u32,
     /// Use the lines of this file as values, over and over, instead of random bytes
-    #[arg(long, value_name = "FILE", value_parser = PathBufValueParser::new().try_map(PayloadFile::read))]
+    #[arg(long, value_name = "FILE")]
+    #[arg(value_parser = PathBufValueParser::new().try_map(PayloadFile::read))]
     pub payload_file: Option<PayloadFile>,
     /// Share of each random value that a codec can compress away, in percent
     #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u8).range(0..=100))]
@@ -183,7 +184,7 @@ impl RecordSpec {
     }
 }
 
-pub struct RecordGenerator<'a> {
+pub(super) struct RecordGenerator<'a> {
     records: &'a RecordSpec,
     noise: Xorshift,
     lines: Vec<Vec<u8>>,

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::CLOSED_LOOP;
 use crate::machine::device::TestDevice;
 use crate::machine::meter::{MachineSnapshot, MachineUsage};
-use crate::metrics::histogram::LatencySummary;
+use crate::metrics::histogram::LatencyPercentiles;
 use crate::metrics::row::RawMetrics;
 use crate::metrics::series::LatencySeries;
 use crate::sys;
@@ -93,7 +93,7 @@ impl LoadResult {
     }
 
     /// The raw metrics of an open loop, which are invalid if its client lagged too much.
-    pub fn into_open_loop_metrics(self, lag: &LatencySummary) -> RawMetrics {
+    pub fn into_open_loop_metrics(self, lag: &LatencyPercentiles) -> RawMetrics {
         let measured = self.into_metrics();
         let medians = lag.p50_us.zip(measured.latencies.summary().p50_us);
         let invalid_reason =

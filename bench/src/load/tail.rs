@@ -9,7 +9,7 @@
 
 use std::io::{self, Write};
 use std::net::{SocketAddr, TcpStream};
-use std::os::fd::AsRawFd;
+use std::os::fd::AsFd;
 use std::time::{Duration, Instant};
 
 use super::connection::AckReader;
@@ -85,7 +85,7 @@ fn follow(plan: TailPlan<'_>, device: &TestDevice) -> io::Result<TailResult> {
     let sockets =
         [Some(&producer.socket.stream), Some(&consumer.reader.stream), background.stream()];
     for (token, socket) in sockets.into_iter().flatten().enumerate() {
-        epoll.add(socket.as_raw_fd(), token)?;
+        epoll.add(socket.as_fd(), token)?;
     }
     let start = watch.begin.at;
     let has_time =

@@ -180,7 +180,7 @@ impl TestDevice {
     }
 
     pub fn syncfs(&self) -> io::Result<()> {
-        sys::syncfs(&self.dir_file)
+        Ok(rustix::fs::syncfs(&self.dir_file)?)
     }
 
     /// Evicts the clean pages of earlier trials' files from the page cache.

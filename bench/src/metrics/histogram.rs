@@ -119,9 +119,9 @@ impl Latencies {
         steps.filter_map(point).collect()
     }
 
-    pub fn summary(&self) -> LatencySummary {
+    pub fn summary(&self) -> LatencyPercentiles {
         let n = self.0.len();
-        LatencySummary {
+        LatencyPercentiles {
             n,
             p50_us: self.percentile_us(0.5),
             p99_us: self.percentile_us(0.99),
@@ -171,7 +171,7 @@ fn enough_beyond(n: u64, quantile: f64) -> bool {
 
 /// The percentiles of a trial. Each is `None` if there were too few samples for it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct LatencySummary {
+pub struct LatencyPercentiles {
     pub n: u64,
     pub p50_us: Option<f64>,
     pub p99_us: Option<f64>,
@@ -216,7 +216,7 @@ mod tests {
     #[test]
     fn the_maximum_is_always_told_and_absent_without_samples() {
         assert!(near(of(7..=7).summary().max_us, 7.0));
-        assert_eq!(Latencies::default().summary(), LatencySummary::default());
+        assert_eq!(Latencies::default().summary(), LatencyPercentiles::default());
     }
 
     #[test]

@@ -6,7 +6,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::histogram::{Latencies, LatencySummary};
+use super::histogram::{Latencies, LatencyPercentiles};
 use super::series::LatencySeries;
 use super::slices::{CounterSample, TimeSlice, by_rolls, slices};
 use crate::machine::meter::{IdleBaseline, MachineSnapshot, MachineUsage};
@@ -132,9 +132,9 @@ pub struct OpenLoopMetrics {
     /// Records that were due and had no ack when the time was up.
     pub behind: u64,
     /// The client's lag: the time from when records were due until it sent them.
-    pub lag: LatencySummary,
+    pub lag: LatencyPercentiles,
     /// Latencies of the warm-up, which are excluded from the row.
-    pub warm_up: LatencySummary,
+    pub warm_up: LatencyPercentiles,
 }
 
 /// Recovery times after SIGKILL.
@@ -221,7 +221,7 @@ pub struct TrialRow {
     pub drained: Option<Throughput>,
     /// Time from the last ack until write-back ended.
     pub drain_seconds: Option<f64>,
-    pub latency: LatencySummary,
+    pub latency: LatencyPercentiles,
     pub ceiling: Option<CeilingShare>,
     pub cpu_s_per_gb: CpuPerGb,
     pub shares: Utilization,
@@ -259,7 +259,7 @@ pub struct TrialRow {
     pub stopped: Option<Latencies>,
     /// The time from each append's completed write until its ack was released.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub flush_latency: Option<LatencySummary>,
+    pub flush_latency: Option<LatencyPercentiles>,
     /// The time that each append of an open loop waited in the server for a sync.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sync_wait: Option<Latencies>,
@@ -277,7 +277,7 @@ pub struct TrialRow {
     pub slices: Vec<TimeSlice>,
     /// Latencies while a segment was rolled, and at all other times.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub by_rolls: Option<[LatencySummary; 2]>,
+    pub by_rolls: Option<[LatencyPercentiles; 2]>,
     /// All latencies, for curves and for merging with those of other runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub histogram: Option<Latencies>,

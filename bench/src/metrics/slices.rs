@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
-use super::histogram::{Latencies, LatencySummary};
+use super::histogram::{Latencies, LatencyPercentiles};
 use super::series::LatencySeries;
 
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
@@ -101,7 +101,7 @@ pub fn slices(series: &LatencySeries, samples: &[CounterSample]) -> Vec<TimeSlic
 
 /// Latencies of the slices in which a segment was rolled, and of all other slices; `None` if no
 /// segment was rolled.
-pub fn by_rolls(series: &LatencySeries, slices: &[TimeSlice]) -> Option<[LatencySummary; 2]> {
+pub fn by_rolls(series: &LatencySeries, slices: &[TimeSlice]) -> Option<[LatencyPercentiles; 2]> {
     let mut parts = [Latencies::default(), Latencies::default()];
     for (latencies, slice) in series.slices.iter().zip(slices) {
         parts[usize::from(slice.segments_rolled == 0)].merge(latencies);

@@ -58,7 +58,7 @@ pub struct LaunchConfig<'a> {
 }
 
 /// Dropping it kills the server with SIGKILL.
-pub struct ServerProcess {
+pub(super) struct ServerProcess {
     child: Child,
     pub addr: SocketAddr,
     stderr_tail: Arc<Mutex<VecDeque<String>>>,
@@ -184,7 +184,7 @@ fn own_command(role: &str, cpu: Option<usize>) -> io::Result<Command> {
     Ok(command)
 }
 
-/// Passes each line to `take`, in a thread. It reads to the end, since a full pipe blocks the server.
+/// Passes each line to `take`, in a thread. It reads to the end, as a full pipe blocks the server.
 fn read_lines(from: Option<impl Read + Send + 'static>, take: impl FnMut(String) + Send + 'static) {
     if let Some(from) = from {
         std::thread::spawn(|| BufReader::new(from).lines().map_while(Result::ok).for_each(take));

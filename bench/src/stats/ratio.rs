@@ -71,8 +71,8 @@ pub struct BlockComparison {
 }
 
 /// Tests the ratios of two cases, one from each block. Returns `None` while more blocks could still
-/// decide it, unless `is_last`. `comparisons` is the number of comparisons that a case is in, for the
-/// Bonferroni correction.
+/// decide it, unless `is_last`. `comparisons` is the number of comparisons that a case is in, for
+/// the Bonferroni correction.
 pub fn compare(ratios: &[f64], comparisons: usize, is_last: bool) -> Option<BlockComparison> {
     let logs: Vec<f64> =
         ratios.iter().map(|ratio| ratio.ln()).filter(|log| log.is_finite()).collect();
@@ -136,7 +136,7 @@ fn large_in_all(ratios: &[f64]) -> Option<ValueRange> {
     (is_large && ratios.len() > 1).then_some(ValueRange { low, high })
 }
 
-fn excludes_equal(range: ValueRange) -> bool {
+pub(super) fn excludes_equal(range: ValueRange) -> bool {
     range.low > 1.0 || range.high < 1.0
 }
 

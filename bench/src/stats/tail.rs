@@ -8,7 +8,9 @@
 use ringlog::io::sim::Prng;
 use serde::{Deserialize, Serialize};
 
-use super::ratio::{BlockComparison, Certainty, EFFECT_MIN, ValueRange, mean, t_quantile};
+use super::ratio::{
+    BlockComparison, Certainty, EFFECT_MIN, ValueRange, excludes_equal, mean, t_quantile,
+};
 
 /// The share of records that may be slower than a p99.
 pub const SLOW: f64 = 0.01;
@@ -131,9 +133,9 @@ fn error(numbers: &[f64]) -> Option<(f64, f64)> {
     Some((squared.sqrt(), (1.5 * (n / length - 1.0)).max(2.0)))
 }
 
-/// Compares the p99 of two cases by a block bootstrap. `comparisons` is as in [`super::ratio::compare`].
-/// A p99 varies so much that 95 % confidence counts as significant here. Each call risks a false
-/// result, so call this only at the end of the run.
+/// Compares the p99 of two cases by a block bootstrap. `comparisons` is as in
+/// [`super::ratio::compare`]. A p99 varies so much that 95 % confidence counts as significant here.
+/// Each call risks a false result, so call this only at the end of the run.
 pub fn compare_p99(blocks: &[(TailCounts, TailCounts)], comparisons: usize) -> BlockComparison {
     let ratio = |chosen: &mut dyn Iterator<Item = usize>| {
         let mut both = (TailCounts::empty(), TailCounts::empty());
@@ -178,11 +180,10 @@ pub fn compare_p99(blocks: &[(TailCounts, TailCounts)], comparisons: usize) -> B
     };
     let wrong = (1.0 - CONFIDENCE) / comparisons.max(1) as f64;
     let (sure, likely) = (range(1.0 - wrong), range(0.8));
-    let excludes_equal = |range: &ValueRange| range.low > 1.0 || range.high < 1.0;
-    if excludes_equal(&sure) && times.ln().abs() >= EFFECT_MIN.ln_1p() {
+    if excludes_equal(sure) && times.ln().abs() >= EFFECT_MIN.ln_1p() {
         return found(times, Certainty::Sure, Some(sure));
     }
-    if excludes_equal(&likely) {
+    if excludes_equal(likely) {
         found(times, Certainty::Likely, Some(likely))
     } else {
         found(times, Certainty::TooClose, Some(sure))

@@ -5,18 +5,22 @@
 mod process;
 pub mod receive;
 
-use std::alloc::{Layout, alloc_zeroed, dealloc};
 use std::fs::{File, OpenOptions};
 use std::io;
 use std::net::{SocketAddr, TcpStream};
-use std::ops::{Deref, DerefMut};
-use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
+use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 use io_uring::{IoUring, opcode, types};
+use memmap2::{MmapMut, MmapOptions};
 use ringlog::io::sim::Prng;
+use rustix::event::epoll::{self, EventData, EventFlags};
+use rustix::fs::{self, Advice, FallocateFlags};
+use rustix::io::{ReadWriteFlags, pwritev2};
+use rustix::net::{self, SendFlags};
+use rustix::pipe::{SpliceFlags, fcntl_setpipe_size, splice};
 
 pub use process::*;
 
@@ -24,60 +28,21 @@ pub use process::*;
 /// block size of all common devices.
 pub const DIRECT_ALIGN: usize = 4096;
 
-/// Zeroed memory whose address is a multiple of [`DIRECT_ALIGN`].
-pub struct AlignedBuf {
-    ptr: std::ptr::NonNull<u8>,
-    layout: Layout,
+/// Anonymous memory, which is page-aligned and so suits `O_DIRECT`.
+pub type AlignedBuf = MmapMut;
+
+/// An aligned buffer of zeros. Its pages are faulted in now, and not during a trial.
+pub fn zeroed_buf(len: usize) -> AlignedBuf {
+    MmapOptions::new().len(len).populate().map_anon().expect("memory for an aligned buffer")
 }
 
-// SAFETY: the buffer is plain memory with one owner; nothing in it is tied to a thread.
-unsafe impl Send for AlignedBuf {}
-// SAFETY: a shared reference only reads; writing takes `&mut`.
-unsafe impl Sync for AlignedBuf {}
-
-impl AlignedBuf {
-    /// A buffer of random bytes, since some drives and hypervisors store zeros faster than data.
-    pub fn random(len: usize) -> Self {
-        let (mut buf, mut rng) = (Self::zeroed(len), Prng::new(len as u64));
-        for word in buf.chunks_exact_mut(8) {
-            word.copy_from_slice(&rng.draw().to_le_bytes());
-        }
-        buf
+/// An aligned buffer of random bytes, since some drives and hypervisors store zeros faster.
+pub fn random_buf(len: usize) -> AlignedBuf {
+    let (mut buf, mut rng) = (zeroed_buf(len), Prng::new(len as u64));
+    for word in buf.chunks_exact_mut(8) {
+        word.copy_from_slice(&rng.draw().to_le_bytes());
     }
-
-    /// # Panics
-    /// When `len` is zero or memory is exhausted.
-    pub fn zeroed(len: usize) -> Self {
-        assert!(len > 0, "an aligned buffer holds at least one byte");
-        let layout = Layout::from_size_align(len, DIRECT_ALIGN).expect("a size below isize::MAX");
-        // SAFETY: `layout` has a size above zero, asserted two lines up.
-        let raw = unsafe { alloc_zeroed(layout) };
-        let Some(ptr) = std::ptr::NonNull::new(raw) else { std::alloc::handle_alloc_error(layout) };
-        Self { ptr, layout }
-    }
-}
-
-impl Deref for AlignedBuf {
-    type Target = [u8];
-
-    fn deref(&self) -> &[u8] {
-        // SAFETY: `ptr` holds `layout.size()` initialised (zeroed) bytes until `drop`.
-        unsafe { std::slice::from_raw_parts(self.ptr.as_ptr(), self.layout.size()) }
-    }
-}
-
-impl DerefMut for AlignedBuf {
-    fn deref_mut(&mut self) -> &mut [u8] {
-        // SAFETY: as in `deref`; `&mut self` makes this the only reference.
-        unsafe { std::slice::from_raw_parts_mut(self.ptr.as_ptr(), self.layout.size()) }
-    }
-}
-
-impl Drop for AlignedBuf {
-    fn drop(&mut self) {
-        // SAFETY: `ptr` came from `alloc_zeroed(layout)` in `zeroed` and is freed only here.
-        unsafe { dealloc(self.ptr.as_ptr(), self.layout) }
-    }
+    buf
 }
 
 fn check(ret: libc::c_long) -> io::Result<usize> {
@@ -98,9 +63,7 @@ pub fn open_direct(path: &Path, write: bool) -> io::Result<File> {
 
 /// Allocates `len` bytes with `fallocate`, and extends the file to them.
 pub fn reserve(file: &File, len: u64) -> io::Result<()> {
-    let len = libc::off64_t::try_from(len).map_err(io::Error::other)?;
-    // SAFETY: fallocate(2) takes no memory.
-    check(unsafe { libc::fallocate64(file.as_raw_fd(), 0, 0, len) }.into()).map(drop)
+    Ok(fs::fallocate(file, FallocateFlags::empty(), 0, len)?)
 }
 
 pub fn connect(to: SocketAddr) -> io::Result<TcpStream> {
@@ -114,63 +77,30 @@ pub fn connect(to: SocketAddr) -> io::Result<TcpStream> {
 pub fn set_up_connection(socket: &TcpStream) -> io::Result<()> {
     socket.set_nodelay(true)?;
     if socket.peer_addr()?.ip() == socket.local_addr()?.ip() {
-        let name = b"reno";
-        // SAFETY: `name` is a constant, and the call reads as many bytes of it as it is told.
-        unsafe {
-            let (at, len) = (name.as_ptr().cast(), name.len() as libc::socklen_t);
-            libc::setsockopt(socket.as_raw_fd(), libc::IPPROTO_TCP, libc::TCP_CONGESTION, at, len);
-        }
+        // The default remains if the kernel refuses.
+        let _ = net::sockopt::set_tcp_congestion(socket, "reno");
     }
     Ok(())
 }
 
 /// One `pwritev2` with RWF_DSYNC, which returns once the bytes are durable. It may write less.
 pub fn pwrite_dsync(file: &File, bytes: &[u8], pos: u64) -> io::Result<usize> {
-    let iov = libc::iovec { iov_base: bytes.as_ptr() as *mut _, iov_len: bytes.len() };
-    // SAFETY: `iov` points at `bytes`, borrowed across this synchronous call; the kernel only
-    // reads from it.
-    let ret =
-        unsafe { libc::pwritev2(file.as_raw_fd(), &iov, 1, pos as libc::off_t, libc::RWF_DSYNC) };
-    check(ret as libc::c_long)
+    Ok(pwritev2(file, &[io::IoSlice::new(bytes)], pos, ReadWriteFlags::DSYNC)?)
 }
 
 /// One `pwritev` of all `parts` at `pos`. It may write fewer bytes.
 pub fn pwritev(file: &File, parts: &[io::IoSlice<'_>], pos: u64) -> io::Result<usize> {
-    let count = libc::c_int::try_from(parts.len()).map_err(io::Error::other)?;
-    // SAFETY: `IoSlice` has the layout of `iovec` (std guarantees it) and `parts` outlives the
-    // synchronous call, which only reads.
-    let ret = unsafe {
-        libc::pwritev(file.as_raw_fd(), parts.as_ptr().cast(), count, pos as libc::off_t)
-    };
-    check(ret as libc::c_long)
-}
-
-/// Writes back everything dirty on the file system that holds `file`.
-pub fn syncfs(file: &File) -> io::Result<()> {
-    // SAFETY: takes a descriptor only, open for as long as `file` is borrowed.
-    check(unsafe { libc::syncfs(file.as_raw_fd()) }.into()).map(|_| ())
+    Ok(rustix::io::pwritev(file, parts, pos)?)
 }
 
 /// Asks the kernel to drop the clean cached pages of the whole file.
 pub fn drop_cache(file: &File) -> io::Result<()> {
-    // SAFETY: takes a descriptor and numbers only.
-    match unsafe { libc::posix_fadvise(file.as_raw_fd(), 0, 0, libc::POSIX_FADV_DONTNEED) } {
-        0 => Ok(()),
-        errno => Err(io::Error::from_raw_os_error(errno)),
-    }
+    Ok(fs::fadvise(file, 0, None, Advice::DontNeed)?)
 }
 
-/// The number of a file's pages in the page cache.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct CachedPages {
-    pub cached: u64,
-    pub dirty: u64,
-    pub writeback: u64,
-}
-
-/// `cachestat(2)` for the first `len` bytes. Fails with ENOSYS before Linux 6.5, and where a
-/// sandbox forbids it.
-pub fn residency(file: &File, len: u64) -> io::Result<CachedPages> {
+/// Counts the cached pages of the first `len` bytes with `cachestat(2)`. Fails with ENOSYS before
+/// Linux 6.5, and where a sandbox forbids it.
+pub fn cached_pages(file: &File, len: u64) -> io::Result<u64> {
     const SYS_CACHESTAT: libc::c_long = 451; // the same number on every architecture
     let range: [u64; 2] = [0, len];
     let mut stat = [0u64; 5];
@@ -179,8 +109,7 @@ pub fn residency(file: &File, len: u64) -> io::Result<CachedPages> {
     let ret = unsafe {
         libc::syscall(SYS_CACHESTAT, file.as_raw_fd(), range.as_ptr(), stat.as_mut_ptr(), 0)
     };
-    check(ret)?;
-    Ok(CachedPages { cached: stat[0], dirty: stat[1], writeback: stat[2] })
+    check(ret).map(|_| stat[0])
 }
 
 /// Number of extents of a file (FIEMAP); `None` if the file system does not tell.
@@ -211,20 +140,13 @@ pub fn extents(file: &File) -> Option<u32> {
 
 /// Bytes that an unprivileged user may still write below `path`.
 pub fn free_bytes(path: &Path) -> io::Result<u64> {
-    let dir = File::open(path)?;
-    // SAFETY: all-zero is a valid value of the plain C struct statvfs.
-    let mut stat: libc::statvfs = unsafe { std::mem::zeroed() };
-    // SAFETY: `stat` is a whole statvfs that outlives the call.
-    check(unsafe { libc::fstatvfs(dir.as_raw_fd(), &mut stat) }.into())?;
+    let stat = fs::statvfs(path)?;
     Ok(stat.f_bavail.saturating_mul(stat.f_frsize))
 }
 
 /// `sendfile(2)` from position `pos`. It may send fewer bytes.
-pub fn sendfile(to: RawFd, from: &File, pos: u64, len: usize) -> io::Result<usize> {
-    let mut at = pos as libc::off_t;
-    // SAFETY: `at` outlives the call; the rest are descriptors and numbers.
-    let ret = unsafe { libc::sendfile(to, from.as_raw_fd(), &mut at, len) };
-    check(ret as libc::c_long)
+pub fn sendfile(to: &TcpStream, from: &File, mut pos: u64, len: usize) -> io::Result<usize> {
+    Ok(fs::sendfile(to, from, Some(&mut pos), len)?)
 }
 
 /// A pipe through which `splice(2)` moves a file's pages to a socket.
@@ -237,37 +159,24 @@ impl SplicePipe {
     /// A pipe with a capacity of `bytes`, or the default capacity if this user's limit is lower.
     pub fn new(bytes: usize) -> io::Result<Self> {
         let (reader, writer) = io::pipe()?;
-        let capacity = libc::c_int::try_from(bytes).map_err(io::Error::other)?;
-        // SAFETY: takes a descriptor and a number. A refusal leaves the pipe as it was.
-        unsafe { libc::fcntl(writer.as_raw_fd(), libc::F_SETPIPE_SZ, capacity) };
+        let _ = fcntl_setpipe_size(&writer, bytes);
         Ok(Self { reader, writer })
     }
 
     /// Moves bytes from the file into the pipe, which must be empty. It may move fewer.
-    pub fn fill(&self, from: &File, pos: u64, len: usize) -> io::Result<usize> {
-        let mut at = pos as libc::off64_t;
-        let (from, to) = (from.as_raw_fd(), self.writer.as_raw_fd());
-        let no_offset = std::ptr::null_mut();
-        // SAFETY: `at` outlives the call; a pipe takes no offset; the rest are numbers.
-        let ret = unsafe { libc::splice(from, &mut at, to, no_offset, len, libc::SPLICE_F_MOVE) };
-        check(ret as libc::c_long)
+    pub fn fill(&self, from: &File, mut pos: u64, len: usize) -> io::Result<usize> {
+        Ok(splice(from, Some(&mut pos), &self.writer, None, len, SpliceFlags::MOVE)?)
     }
 
     /// Moves bytes from the pipe into a socket. It may move fewer.
-    pub fn drain(&self, to: RawFd, len: usize) -> io::Result<usize> {
-        let (from, none) = (self.reader.as_raw_fd(), std::ptr::null_mut());
-        // SAFETY: neither a pipe nor a socket takes an offset; the rest are numbers.
-        let ret = unsafe { libc::splice(from, none, to, none, len, libc::SPLICE_F_MOVE) };
-        check(ret as libc::c_long)
+    pub fn drain(&self, to: &impl AsFd, len: usize) -> io::Result<usize> {
+        Ok(splice(&self.reader, None, to, None, len, SpliceFlags::MOVE)?)
     }
 }
 
 /// `send(2)` with MSG_MORE: the bytes are sent together with what follows. It may take less.
-pub fn send_more(to: RawFd, bytes: &[u8]) -> io::Result<usize> {
-    let flags = libc::MSG_MORE | libc::MSG_NOSIGNAL;
-    // SAFETY: `bytes` is borrowed across this synchronous call, which only reads it.
-    let ret = unsafe { libc::send(to, bytes.as_ptr().cast(), bytes.len(), flags) };
-    check(ret as libc::c_long)
+pub fn send_more(to: &TcpStream, bytes: &[u8]) -> io::Result<usize> {
+    Ok(net::send(to, bytes, SendFlags::MORE | SendFlags::NOSIGNAL)?)
 }
 
 /// An edge-triggered epoll: a ready socket must be read and written until it would block, or it is
@@ -279,21 +188,14 @@ pub struct EdgePoller {
 
 impl EdgePoller {
     pub fn new(capacity: usize) -> io::Result<Self> {
-        // SAFETY: takes a flag only.
-        let raw = check(unsafe { libc::epoll_create1(libc::EPOLL_CLOEXEC) }.into())?;
-        // SAFETY: the kernel has just made this descriptor; nobody else owns it.
-        let fd = unsafe { OwnedFd::from_raw_fd(raw as RawFd) };
+        let fd = epoll::create(epoll::CreateFlags::CLOEXEC)?;
         Ok(Self { fd, events: vec![libc::epoll_event { events: 0, u64: 0 }; capacity.max(1)] })
     }
 
     /// Watches `fd` for input and output. [`EdgePoller::wait`] reports it as `token`.
-    pub fn add(&self, fd: RawFd, token: usize) -> io::Result<()> {
-        let flags = libc::EPOLLIN | libc::EPOLLOUT | libc::EPOLLRDHUP | libc::EPOLLET;
-        let mut event = libc::epoll_event { events: flags as u32, u64: token as u64 };
-        // SAFETY: `event` is a whole epoll_event that outlives the call.
-        let ret =
-            unsafe { libc::epoll_ctl(self.fd.as_raw_fd(), libc::EPOLL_CTL_ADD, fd, &mut event) };
-        check(ret.into()).map(|_| ())
+    pub fn add(&self, fd: impl AsFd, token: usize) -> io::Result<()> {
+        let flags = EventFlags::IN | EventFlags::OUT | EventFlags::RDHUP | EventFlags::ET;
+        Ok(epoll::add(&self.fd, fd, EventData::new_u64(token as u64), flags)?)
     }
 
     /// Waits until a socket is ready, and fills `ready` with tokens. It stays empty after `timeout`
@@ -307,7 +209,7 @@ impl EdgePoller {
         };
         // SAFETY: `events` holds `max` whole epoll_event for the kernel to fill, and the timeout is
         // a local; no signal mask is given. The call goes by number, because C libraries before
-        // glibc 2.35 have no function for it.
+        // glibc 2.35 have no function for it, and rustix rounds the timeout up to milliseconds.
         let ret = unsafe {
             let (fd, events) = (self.fd.as_raw_fd(), self.events.as_mut_ptr());
             let (timeout, no_mask) = (std::ptr::from_ref(&timeout), std::ptr::null::<u8>());
@@ -322,8 +224,6 @@ impl EdgePoller {
         Ok(())
     }
 }
-
-// Direct I/O with several operations in flight.
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum DirectOp {
@@ -354,7 +254,7 @@ impl DirectRing {
     /// A ring with queue depth `depth`, for ranges of at most `len_max` bytes.
     pub fn new(op: DirectOp, len_max: usize, depth: usize) -> io::Result<Self> {
         let entries = u32::try_from(depth.max(1).next_power_of_two()).map_err(io::Error::other)?;
-        let bufs = (0..depth.max(1)).map(|_| AlignedBuf::random(len_max)).collect();
+        let bufs = (0..depth.max(1)).map(|_| random_buf(len_max)).collect();
         Ok(Self { ring: IoUring::new(entries)?, bufs, op })
     }
 
@@ -405,7 +305,7 @@ impl DirectRing {
     fn push(&mut self, file: &File, range: BlockRange, slot: usize) -> io::Result<()> {
         let fd = types::Fd(file.as_raw_fd());
         let buf = &mut self.bufs[slot];
-        assert!(range.len <= buf.len(), "a piece of {} bytes for {}", range.len, buf.len());
+        assert!(range.len <= buf.len(), "a range of {} bytes for {}", range.len, buf.len());
         let len = range.len as u32;
         let entry = match self.op {
             DirectOp::Read => {
@@ -470,7 +370,7 @@ mod tests {
 
     #[test]
     fn aligned_memory_is_aligned_zeroed_and_writable() {
-        let mut buf = AlignedBuf::zeroed(8192);
+        let mut buf = zeroed_buf(8192);
         assert_eq!(buf.as_ptr() as usize % DIRECT_ALIGN, 0);
         assert!(buf.iter().all(|&byte| byte == 0));
         buf[8191] = 7;
@@ -514,7 +414,7 @@ mod tests {
         let (to, mut from) = std::os::unix::net::UnixStream::pair().unwrap();
         let pipe = SplicePipe::new(1 << 20).unwrap();
         assert_eq!(pipe.fill(&file, 3, 5).unwrap(), 5);
-        assert_eq!(pipe.drain(to.as_raw_fd(), 5).unwrap(), 5);
+        assert_eq!(pipe.drain(&to, 5).unwrap(), 5);
         let mut got = [0; 5];
         io::Read::read_exact(&mut from, &mut got).unwrap();
         assert_eq!(&got, b"34567");

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use io_uring::types::BufRingEntry;
 use io_uring::{IoUring, cqueue, opcode, squeue, types};
 
-use super::AlignedBuf;
+use super::{AlignedBuf, zeroed_buf};
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum ReceiveMode {
@@ -36,8 +36,8 @@ struct Buffers {
 
 impl Buffers {
     fn register(ring: &IoUring) -> io::Result<Self> {
-        let entries = AlignedBuf::zeroed(usize::from(BUFFERS) * size_of::<BufRingEntry>());
-        let bytes = AlignedBuf::zeroed(usize::from(BUFFERS) * BUFFER_BYTES);
+        let entries = zeroed_buf(usize::from(BUFFERS) * size_of::<BufRingEntry>());
+        let bytes = zeroed_buf(usize::from(BUFFERS) * BUFFER_BYTES);
         let at = entries.as_ptr() as u64;
         // SAFETY: the memory has the size that the kernel is told, is aligned to a page, and
         // outlives the ring, which `serve` drops first.

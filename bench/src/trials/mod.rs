@@ -45,7 +45,7 @@ mod tests {
     use super::*;
     use crate::harness::workload::Workload;
     use crate::machine::meter::{IdleBaseline, MachineUsage};
-    use crate::metrics::histogram::{Latencies, LatencySummary};
+    use crate::metrics::histogram::{Latencies, LatencyPercentiles};
     use crate::metrics::row::{DataPath, OpenLoopMetrics, RawMetrics, RowKind, RowLabel};
 
     /// A trial of a second at 10,000 records per second, all with this latency.
@@ -53,7 +53,7 @@ mod tests {
         let mut latencies = Latencies::default();
         (0..10_000).for_each(|_| latencies.record(Duration::from_millis(latency_ms)));
         let accepted = MachineUsage { wall: Duration::from_secs(1), ..MachineUsage::default() };
-        let (lag, warm_up) = (LatencySummary::default(), LatencySummary::default());
+        let (lag, warm_up) = (LatencyPercentiles::default(), LatencyPercentiles::default());
         let open = Some(OpenLoopMetrics { offered: 10_000.0, behind, lag, warm_up });
         let measured = RawMetrics { latencies, accepted, open, ..RawMetrics::default() };
         let label = RowLabel {

@@ -54,8 +54,8 @@ impl<'t> TrialSet<'t> {
         self.valid(case).iter().filter_map(partner).collect()
     }
 
-    /// Compares `case` with `against` block by block. [`compare`] explains `comparisons`, `is_last` and
-    /// `None`.
+    /// Compares `case` with `against` block by block. [`compare`] explains `comparisons`,
+    /// `is_last` and `None`.
     pub fn compare(
         self,
         case: &Case,

@@ -43,7 +43,7 @@ const DONTCACHE: Source = Source {
 };
 const SOURCES: [Source; 3] = [MEMORY, CACHED, DONTCACHE];
 
-pub struct HotColdResults<'a> {
+pub(super) struct HotColdResults<'a> {
     pub trials: TrialSet<'a>,
     pub rows: &'a Rows,
 }

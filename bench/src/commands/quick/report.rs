@@ -40,7 +40,7 @@ pub struct Measurement {
     limited_by: &'static str,
 }
 
-pub struct PeakReport<'a> {
+pub(super) struct PeakReport<'a> {
     run: &'a RunResults<'a>,
     peaks: &'a Peaks,
     pub rows: Vec<Measurement>,

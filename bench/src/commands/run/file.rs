@@ -28,7 +28,7 @@ const ROWS_MAX: usize = 1000;
 const WORKS: [&str; 5] = ["produce", "fetch", "endtoend", "restart", "ceiling"];
 
 #[derive(Clone, Debug)]
-pub struct ExperimentFile {
+pub(super) struct ExperimentFile {
     pub name: String,
     pub question: String,
     pub guess: String,

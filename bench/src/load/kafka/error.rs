@@ -16,7 +16,7 @@ const TOPIC_DELETION_DISABLED: Code = Code(73);
 const OFFSET_NOT_AVAILABLE: Code = Code(78);
 
 #[derive(Debug)]
-pub struct BrokerError {
+pub(super) struct BrokerError {
     pub code: Code,
     /// The request and its subject, such as "Produce to bench-3".
     pub action: String,

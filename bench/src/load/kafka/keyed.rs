@@ -30,7 +30,7 @@ pub struct Requests {
     pub partition_data: Vec<Vec<PartitionProduceData>>,
 }
 
-pub struct Splitter<'a> {
+pub(super) struct Splitter<'a> {
     batches: &'a BatchSet,
     leaders: &'a [SocketAddr],
     source: RecordGenerator<'a>,

@@ -26,7 +26,7 @@ use crate::harness::scratch_dir::in_scratch_dir;
 use crate::machine::device::TestDevice;
 use crate::machine::env::{Cores, Env};
 use crate::machine::meter::{ForeignCpu, OTHERS_CORE_MAX};
-use crate::metrics::histogram::{Latencies, LatencySummary};
+use crate::metrics::histogram::{Latencies, LatencyPercentiles};
 use crate::text::{at_path, push_wrapped};
 use crate::units::parse_segment;
 use crate::{output, sys};
@@ -64,7 +64,7 @@ impl State {
 struct Row {
     by: By,
     state: State,
-    latency: LatencySummary,
+    latency: LatencyPercentiles,
     reads_per_lookup: f64,
     bytes_per_lookup: f64,
     /// Bytes that the device read per lookup, including read-ahead.

@@ -154,7 +154,7 @@ impl Area {
 
 /// Records what has been drawn, so that a label can find free space.
 #[derive(Default)]
-pub struct Occupancy {
+pub(super) struct Occupancy {
     points: Vec<PlotPoint>,
     areas: Vec<Area>,
 }

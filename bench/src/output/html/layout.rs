@@ -18,13 +18,13 @@ pub const GAP: f64 = 8.0;
 
 /// The width of a chart and the size of its text, in pixels.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Viewport {
+pub struct ChartSize {
     pub width: f64,
     pub font: f64,
 }
 
-pub const WIDE: Viewport = Viewport { width: 780.0, font: 14.0 };
-pub const NARROW: Viewport = Viewport { width: 358.0, font: 15.0 };
+pub const WIDE: ChartSize = ChartSize { width: 780.0, font: 14.0 };
+pub const NARROW: ChartSize = ChartSize { width: 358.0, font: 15.0 };
 
 /// The data that determines the ranges of the axes.
 pub struct DataExtent {
@@ -44,8 +44,8 @@ pub struct Tick {
 }
 
 /// The layout of a chart, in pixels from its upper left corner.
-pub struct ChartLayout {
-    pub size: Viewport,
+pub(super) struct ChartLayout {
+    pub size: ChartSize,
     pub top: f64,
     pub bottom: f64,
     pub left: f64,
@@ -64,7 +64,7 @@ pub struct ChartLayout {
 }
 
 impl ChartLayout {
-    pub fn new(curves: &LineChart, extent: &DataExtent, size: Viewport) -> Self {
+    pub fn new(curves: &LineChart, extent: &DataExtent, size: ChartSize) -> Self {
         let title = wrap(&keep_units(&curves.up), size.font * REGULAR, size.width);
         let lines = title.len().max(1) as f64 - 1.0;
         let top = 32.0 + LINE_HEIGHT * lines + FLAG_HEIGHT * extent.stops.len() as f64;
@@ -175,13 +175,13 @@ fn range(values: impl Iterator<Item = f64>) -> Option<(f64, f64)> {
 }
 
 /// The divisor of the x labels: a narrow screen shows large rates in thousands.
-fn unit(x_axis: &Axis, scale: AxisScale, size: Viewport) -> f64 {
+fn unit(x_axis: &Axis, scale: AxisScale, size: ChartSize) -> f64 {
     let is_large = x_axis.values.0 >= 1e3 && x_axis.values.1 >= 1e5;
     if size == NARROW && scale == AxisScale::Rates && is_large { 1e3 } else { 1.0 }
 }
 
 /// The title of the x axis, with the value that the user asked about.
-fn caption(curves: &LineChart, size: Viewport, unit: f64) -> String {
+fn caption(curves: &LineChart, size: ChartSize, unit: f64) -> String {
     let text = match curves.scale {
         AxisScale::Percentiles if size == NARROW => "of the records take longer",
         AxisScale::Percentiles => "of the records take longer than the line shows",
@@ -204,7 +204,7 @@ fn ticks(
     curves: &LineChart,
     extent: &DataExtent,
     x_axis: &Axis,
-    size: Viewport,
+    size: ChartSize,
     unit: f64,
 ) -> Vec<Tick> {
     let mut ticks: Vec<Tick> = Vec::new();

@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 
 use super::axis::{Axis, DRAWABLE};
 use super::labels::{Area, Occupancy, PlotPoint, short_names, spread, width, wrap};
-use super::layout::{self, ChartLayout, DataExtent, FLAG_HEIGHT, GAP, LINE_HEIGHT, Viewport};
+use super::layout::{self, ChartLayout, ChartSize, DataExtent, FLAG_HEIGHT, GAP, LINE_HEIGHT};
 use super::text::{escape, keep_units, number};
 use crate::report::{AxisScale, ChartLine, LineChart};
 
@@ -31,7 +31,7 @@ pub fn drawn(curves: &LineChart) -> impl Iterator<Item = &ChartLine> {
 
 /// Draws a chart, or returns `None` if it would be empty. `names` lists the lines of all charts, so
 /// that a policy has the same colour in each.
-pub fn draw(curves: &LineChart, names: &[&str], size: Viewport) -> Option<Drawing> {
+pub fn draw(curves: &LineChart, names: &[&str], size: ChartSize) -> Option<Drawing> {
     let traces = traces(curves, names, size);
     if traces.is_empty() {
         return None;
@@ -98,7 +98,7 @@ fn stop(line: &ChartLine, scale: AxisScale) -> Option<f64> {
 }
 
 /// Gives each line its short name and its colour.
-fn traces(curves: &LineChart, names: &[&str], size: Viewport) -> Vec<Trace> {
+fn traces(curves: &LineChart, names: &[&str], size: ChartSize) -> Vec<Trace> {
     let lines: Vec<&ChartLine> = drawn(curves).collect();
     let full: Vec<&str> = lines.iter().map(|line| line.name.as_str()).collect();
     let short = short_names(&full, size.font, size.width * 0.25);
