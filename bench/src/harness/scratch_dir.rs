@@ -3,6 +3,8 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use ringlog::io::host::mounts::{self, Mount};
+
 use crate::sys;
 
 /// The share of the free space that a run may use. Other programs need some, too.
@@ -78,8 +80,7 @@ fn check_name(dir: &Path, above: &Path, missing: &Path) -> Result<(), String> {
     if let Some(alike) = alike {
         return refuse(format!("did you mean {}?", above.join(alike).display()));
     }
-    let mounts = std::fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
-    if holds_mounts(&mounts, above) {
+    if holds_mounts(&mounts::read(), above) {
         refuse("disks are mounted next to it, so mount yours or create the directory first".into())
     } else {
         Ok(())
@@ -87,9 +88,8 @@ fn check_name(dir: &Path, above: &Path, missing: &Path) -> Result<(), String> {
 }
 
 /// True if disks are mounted directly below a directory, as below `/mnt`.
-fn holds_mounts(mountinfo: &str, above: &Path) -> bool {
-    let points = mountinfo.lines().filter_map(|line| line.split(' ').nth(4));
-    above != Path::new("/") && points.map(Path::new).any(|point| point.parent() == Some(above))
+fn holds_mounts(mounts: &[Mount], above: &Path) -> bool {
+    above != Path::new("/") && mounts.iter().any(|mount| mount.point.parent() == Some(above))
 }
 
 /// Bytes that a run may write below `dir`: at most `max_write`, and no more than fit there.
@@ -116,9 +116,10 @@ mod tests {
 
     #[test]
     fn a_directory_beside_mounted_disks_is_asked_about() {
-        let mounts = "31 22 8:1 / /mnt/nvme rw - xfs /dev/sda1 rw\n";
-        assert!(holds_mounts(mounts, Path::new("/mnt")));
-        assert!(!holds_mounts(mounts, Path::new("/mnt/nvme")) && !holds_mounts("", Path::new("/")));
+        let mounts = mounts::parse("31 22 8:1 / /mnt/nvme rw - xfs /dev/sda1 rw\n");
+        assert!(holds_mounts(&mounts, Path::new("/mnt")));
+        assert!(!holds_mounts(&mounts, Path::new("/mnt/nvme")));
+        assert!(!holds_mounts(&[], Path::new("/")));
     }
 
     #[test]

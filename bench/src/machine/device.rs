@@ -6,6 +6,8 @@ use std::os::unix::fs::{FileExt, FileTypeExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use ringlog::io::host::mounts::{self, Mount};
+
 use crate::stats::median;
 use crate::sys;
 
@@ -39,54 +41,8 @@ const NOT_A_DISK: [&str; 14] = [
     "glusterfs",
 ];
 
-/// The place of a directory: its file system, and where that is mounted from.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Mount {
-    pub fs: String,
-    pub source: String,
-    pub point: PathBuf,
-    pub options: String,
-    pub super_options: String,
-}
-
-impl Mount {
-    pub fn is_disk(&self) -> bool {
-        !NOT_A_DISK.contains(&self.fs.as_str())
-            && !self.fs.starts_with("fuse.")
-            && !self.fs.is_empty()
-    }
-}
-
-/// The mount that `path` lies on, from the text of `/proc/self/mountinfo`. `major_minor` is the
-/// number of the path's device.
-pub fn find_mount(mountinfo: &str, major_minor: &str, path: &Path) -> Option<Mount> {
-    let mut best: Option<Mount> = None;
-    for line in mountinfo.lines() {
-        let Some((left, right)) = line.split_once(" - ") else { continue };
-        let left: Vec<&str> = left.split(' ').collect();
-        let right: Vec<&str> = right.split(' ').collect();
-        let (Some(dev), Some(point), Some(options)) = (left.get(2), left.get(4), left.get(5))
-        else {
-            continue;
-        };
-        let point = PathBuf::from(point.replace("\\040", " "));
-        // Files on btrfs and overlay have another device number than their mount.
-        let same = *dev == major_minor || dev.starts_with("0:");
-        if !same || !path.starts_with(&point) {
-            continue;
-        }
-        let longer = |other: &Mount| point.as_os_str().len() >= other.point.as_os_str().len();
-        if best.as_ref().is_none_or(longer) {
-            best = Some(Mount {
-                fs: right.first().unwrap_or(&"").to_string(),
-                source: right.get(1).unwrap_or(&"").replace("\\040", " "),
-                point,
-                options: options.to_string(),
-                super_options: right.get(2).unwrap_or(&"").to_string(),
-            });
-        }
-    }
-    best
+fn is_disk(fs: &str) -> bool {
+    !NOT_A_DISK.contains(&fs) && !fs.starts_with("fuse.") && !fs.is_empty()
 }
 
 /// Counters of a block device since boot, except that `in_flight` is a gauge.
@@ -159,8 +115,7 @@ impl TestDevice {
         let dir = dir.canonicalize()?;
         let dir_file = File::open(&dir)?;
         let major_minor = device_number(dir_file.metadata()?.dev());
-        let mountinfo = fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
-        let mount = find_mount(&mountinfo, &major_minor, &dir);
+        let mount = mounts::containing(&mounts::read(), &dir).cloned();
         let (disk, volume) = find_block_device(&major_minor, mount.as_ref());
         let flush_probe = FlushProbe::create(&dir.join("flush_probe"))?;
         Ok(Self { dir, dir_file, mount, disk, volume, flush_probe })
@@ -171,7 +126,7 @@ impl TestDevice {
     }
 
     pub fn is_disk(&self) -> bool {
-        self.mount.as_ref().is_some_and(Mount::is_disk)
+        self.mount.as_ref().is_some_and(|mount| is_disk(&mount.fs))
     }
 
     pub fn counters(&self) -> Option<DiskCounters> {
@@ -254,7 +209,7 @@ fn device_number(dev: u64) -> String {
 /// files an anonymous device number, and then the source of the mount leads to the device.
 fn find_block_device(major_minor: &str, mount: Option<&Mount>) -> (Option<String>, Option<String>) {
     // The source of a tmpfs or an overlay is free text, which may look like a device.
-    let source = mount.filter(|mount| mount.is_disk()).and_then(|it| fs::metadata(&it.source).ok());
+    let source = mount.filter(|it| is_disk(&it.fs)).and_then(|it| fs::metadata(&it.source).ok());
     let source = source.filter(|source| source.file_type().is_block_device());
     let numbers =
         [Some(major_minor.to_string()), source.map(|source| device_number(source.rdev()))];
@@ -313,6 +268,10 @@ pub fn field_of(text: &str, key: &str) -> Option<String> {
 mod tests {
     use super::*;
 
+    fn find_mount(mountinfo: &str, path: &str) -> Option<Mount> {
+        mounts::containing(&mounts::parse(mountinfo), Path::new(path)).cloned()
+    }
+
     #[test]
     fn diskstats_of_new_and_old_kernels() {
         let text = " 254 0 vda 10 1 200 3 20 2 400 5 1 60 70 8 9 10 11 12 13\n\
@@ -341,15 +300,15 @@ mod tests {
                     junk\n\
                     30 22 0:40 / /tmp rw - tmpfs none rw,size=1g\n\
                     31 22 8:1 / /tmp/deep rw - xfs /dev/sda1 rw\n";
-        let root = find_mount(info, "254:0", Path::new("/data/x")).unwrap();
+        let root = find_mount(info, "/data/x").unwrap();
         assert_eq!((root.fs.as_str(), root.options.as_str()), ("ext4", "rw,relatime"));
         assert_eq!(root.super_options, "rw,discard");
-        assert!(root.is_disk());
-        let tmp = find_mount(info, "0:40", Path::new("/tmp/y")).unwrap();
+        assert!(is_disk(&root.fs));
+        let tmp = find_mount(info, "/tmp/y").unwrap();
         assert_eq!(tmp.fs, "tmpfs");
-        assert!(!tmp.is_disk());
-        assert_eq!(find_mount(info, "8:1", Path::new("/tmp/deep/z")).unwrap().fs, "xfs");
-        assert_eq!(find_mount("", "8:1", Path::new("/")), None);
+        assert!(!is_disk(&tmp.fs));
+        assert_eq!(find_mount(info, "/tmp/deep/z").unwrap().fs, "xfs");
+        assert_eq!(find_mount("", "/"), None);
     }
 
     #[test]
@@ -360,7 +319,7 @@ mod tests {
         let Some(name) = names.find(|name| Path::new("/dev").join(name).exists()) else { return };
         let found = |fs: &str, source: &str| {
             let info = format!("30 22 0:40 / /data rw - {fs} {source} rw\n");
-            find_block_device("0:41", find_mount(&info, "0:41", Path::new("/data/x")).as_ref()).1
+            find_block_device("0:41", find_mount(&info, "/data/x").as_ref()).1
         };
         assert_eq!(found("btrfs", &format!("/dev/{name}")), Some(name.clone()));
         assert_eq!(found("tmpfs", &format!("/dev/{name}")), None);
@@ -369,8 +328,7 @@ mod tests {
 
     #[test]
     fn network_and_memory_file_systems_get_no_verdict() {
-        let of = |fs: &str| Mount { fs: fs.into(), ..Mount::default() }.is_disk();
-        assert!(of("ext4") && of("xfs") && of("btrfs"));
-        assert!(!of("overlay") && !of("nfs4") && !of("fuse.sshfs") && !of(""));
+        assert!(is_disk("ext4") && is_disk("xfs") && is_disk("btrfs"));
+        assert!(!is_disk("overlay") && !is_disk("nfs4") && !is_disk("fuse.sshfs") && !is_disk(""));
     }
 }

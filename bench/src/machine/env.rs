@@ -128,13 +128,11 @@ impl Env {
     fn limits(&mut self) {
         let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
         self.put("cpus allowed", field_of(&status, "Cpus_allowed_list"));
-        self.put(
-            "memlock",
-            sys::memlock_limit().ok().map(|bytes| match bytes {
-                u64::MAX => "unlimited".to_string(),
-                bytes => format!("{bytes} bytes"),
-            }),
-        );
+        let memlock = match ringlog::io::host::kernel::memlock().soft {
+            None => "unlimited".to_string(),
+            Some(bytes) => format!("{bytes} bytes"),
+        };
+        self.put("memlock", Some(memlock));
         let meminfo = fs::read_to_string("/proc/meminfo").unwrap_or_default();
         self.put("memory", field_of(&meminfo, "MemTotal"));
         for name in ["dirty_ratio", "dirty_background_ratio", "dirty_bytes"] {

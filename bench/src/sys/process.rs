@@ -8,14 +8,7 @@ use super::check;
 
 /// CPUs this process may run on, ascending.
 pub fn allowed_cpus() -> io::Result<Vec<usize>> {
-    // SAFETY: all-zero is a valid (empty) cpu_set_t.
-    let mut set: libc::cpu_set_t = unsafe { std::mem::zeroed() };
-    let size = std::mem::size_of::<libc::cpu_set_t>();
-    // SAFETY: `set` is a whole cpu_set_t of the size given; 0 is the calling thread.
-    check(unsafe { libc::sched_getaffinity(0, size, &mut set) }.into())?;
-    let max = libc::CPU_SETSIZE as usize;
-    // SAFETY: CPU_ISSET reads a bit below CPU_SETSIZE of an initialised set.
-    Ok((0..max).filter(|&cpu| unsafe { libc::CPU_ISSET(cpu, &set) }).collect())
+    Ok(ringlog::io::process::affinity::allowed_cores()?)
 }
 
 /// Pins the calling thread, and every thread it starts later, to one CPU.
@@ -65,14 +58,6 @@ fn cpu_clock(clock: libc::clockid_t) -> Duration {
     // Once another process has ended, its clock is gone, and its time is reported as 0.
     debug_assert!(ret == 0 || clock < 0, "every Linux has the two CPU clocks");
     Duration::new(spec.tv_sec as u64, spec.tv_nsec as u32)
-}
-
-/// Soft limit of lockable memory in bytes; `u64::MAX` when unlimited.
-pub fn memlock_limit() -> io::Result<u64> {
-    let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
-    // SAFETY: `limit` is a whole rlimit that outlives the call.
-    check(unsafe { libc::getrlimit(libc::RLIMIT_MEMLOCK, &mut limit) }.into())?;
-    Ok(limit.rlim_cur)
 }
 
 /// Clock ticks per second, the unit of times in `/proc/<pid>/stat` and `/proc/stat`.
