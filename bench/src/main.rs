@@ -35,7 +35,7 @@ mod units;
 use std::process::ExitCode;
 
 use clap::FromArgMatches;
-use ringlog::io::signal;
+use ringlog::io::process::signal;
 
 use cli::{BenchCli, Command, command_line};
 use commands::run::{self, run_single};

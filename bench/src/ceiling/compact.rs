@@ -6,13 +6,13 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
-use ringlog::compaction::filter::Rules;
-use ringlog::compaction::{self, Alone, Job, OldSegment};
+use ringlog::compaction::filter::FilterRules;
+use ringlog::compaction::{self, CompactionJob, OfflineHost, OldSegment};
 use ringlog::format::batch::{self, Codec};
 use ringlog::format::builder::BatchBuilder;
 use ringlog::format::index::IndexLimits;
 use ringlog::format::name::{FileKind, file_name};
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
 use ringlog::io::syscall::{SyscallIo, SyscallOptions};
 
@@ -36,11 +36,11 @@ pub fn run(
     let (segments, end) = write(&dir, log_bytes, records_each, value_len)?;
     ctx.device.syncfs()?;
     let keys = end as usize / 2;
-    let job = Job {
+    let job = CompactionJob {
         dir: &dir,
         segments: &segments,
         first_dirty: 0,
-        rules: Rules { now_ms: 0, delete_retention_ms: 0, end },
+        rules: FilterRules { now_ms: 0, delete_retention_ms: 0, end },
         producers: &HashMap::new(),
         segment_bytes: log_bytes / SEGMENTS,
         index_limits: IndexLimits { interval_bytes: 4096, index_bytes_max: 10 << 20 },
@@ -51,8 +51,8 @@ pub fn run(
     let begin = MachineSnapshot::take(ctx.device);
     let (done, cpu) = pinned(ctx.server_cpu, || {
         let mut io = SyscallIo::new(SyscallOptions::inline())?;
-        let b = &mut Blocking::patient(&mut io, Pool::new(8 << 20));
-        compaction::run(b, &job, &mut Alone(&dir)).map_err(io::Error::other)
+        let b = &mut BlockingFs::with_retries(&mut io, Pool::new(8 << 20));
+        compaction::run(b, &job, &mut OfflineHost(&dir)).map_err(io::Error::other)
     })?;
     let accepted = begin.until_now(ctx.device);
     fs::remove_dir_all(&dir)?;

@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 use ringlog::format::batch::{self, BASE_TIMESTAMP, Codec, MAX_TIMESTAMP};
 use ringlog::format::builder::BatchBuilder;
 use ringlog::format::identity::parse_uuid;
-use ringlog::io::blocking::Blocking;
+use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::{Pool, Window};
 use ringlog::io::syscall::{SyscallIo, SyscallOptions};
-use ringlog::io::{Done, Errno, FileId, Io, Op, Outcome, Tag, Wait};
+use ringlog::io::{Completion, Errno, FileId, Io, Op, Outcome, Tag, Wait};
 use ringlog::log::{
     AppendBatches, AppendError, LocalTag, Located, LogConfig, LookupStep, OffsetLookup, OpSink,
     OpenParams, Partition, TimeLookup, TimeMatch, TimeQuery, View, Waiter, create, open,
@@ -47,7 +47,7 @@ pub(super) struct TestSegment {
     dir: PathBuf,
     config: LogConfig,
     sink: OpSink,
-    done: Vec<Done>,
+    done: Vec<Completion>,
     records: i64,
 }
 
@@ -69,7 +69,7 @@ impl TestSegment {
         let pool = Pool::new(POOL_BYTES);
         let dir = dir.join("lookup-0");
         let id = parse_uuid(TOPIC_ID).ok_or_else(|| other("no topic id"))?;
-        create(&mut Blocking::new(&mut io, pool.clone()), &dir, id, 0).map_err(other)?;
+        create(&mut BlockingFs::new(&mut io, pool.clone()), &dir, id, 0).map_err(other)?;
         let log = opened(&mut io, &pool, &dir, &config, false)?;
         let (sink, done) = (OpSink::new(), Vec::new());
         let mut segment = Self { io, pool, log, dir, config, sink, done, records: 0 };
@@ -186,7 +186,7 @@ impl TestSegment {
                     answer = Some(self.read(Op::Read { file, pos, max, into }, &mut reads)?);
                 }
                 LookupStep::Open { path, how } => {
-                    let opened = Blocking::new(&mut self.io, self.pool.clone()).open(&path, how);
+                    let opened = BlockingFs::new(&mut self.io, self.pool.clone()).open(&path, how);
                     lookup.opened(&mut self.log, opened);
                     answer = None;
                 }
@@ -204,7 +204,7 @@ impl TestSegment {
     }
 
     fn read(&mut self, op: Op, reads: &mut ReadCount) -> io::Result<Window> {
-        match Blocking::new(&mut self.io, self.pool.clone()).run(op) {
+        match BlockingFs::new(&mut self.io, self.pool.clone()).run(op) {
             Ok((Outcome::Bytes(bytes), Op::Read { into, .. })) => {
                 reads.reads += 1;
                 reads.bytes += u64::from(bytes);
@@ -255,7 +255,7 @@ fn opened(
     clean: bool,
 ) -> io::Result<Partition> {
     let params = OpenParams { clean, ..OpenParams::unknown(config.clone()) };
-    let mut blocking = Blocking::new(io, pool.clone());
+    let mut blocking = BlockingFs::new(io, pool.clone());
     open(&mut blocking, dir, &params, pool).map(|(log, _)| log).map_err(other)
 }
 
