@@ -1,29 +1,33 @@
-//! ringlog: an append-log server on io_uring. Its log files are those of a Kafka broker, byte for
-//! byte.
+//! ringlog is a thread-per-core log server on io_uring. Its log files are those of a Kafka broker,
+//! byte for byte.
 //!
-//! **To talk to a server, use the crate [`ringlog-client`](ringlog_client) instead.** This one has
-//! the server and the command line. Its modules are listed in dependency order; `ARCHITECTURE.md`
-//! shows how an append and a fetch pass through them.
+//! **To talk to a server, use the crate [`ringlog-client`](ringlog_client) instead.** This crate
+//! starts a server inside a program ([`server`]) and reads Kafka's files ([`format`](mod@format)).
+//! The hidden modules are the server's internals, which its tests and the benchmark use;
+//! `ARCHITECTURE.md` describes them.
 
-pub use ringlog_client::raw as client;
 pub use ringlog_wire::{errors, protocol, types};
+
+pub mod format;
+pub mod server;
+
+#[doc(hidden)]
+pub use ringlog_client::raw as client;
+#[doc(hidden)]
+pub mod cli;
+#[doc(hidden)]
+pub mod compaction;
+#[doc(hidden)]
+pub mod io;
+#[doc(hidden)]
+pub mod log;
+#[doc(hidden)]
+pub mod policy;
+#[doc(hidden)]
+pub mod shard;
+#[doc(hidden)]
+pub mod tools;
 
 mod compat;
 mod text;
 mod throttle;
-
-pub mod format;
-pub mod io;
-pub mod policy;
-
-pub mod compaction;
-
-pub mod log;
-
-pub mod shard;
-
-pub mod server;
-
-pub mod tools;
-
-pub mod cli;

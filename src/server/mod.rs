@@ -7,18 +7,22 @@
 mod cleaner;
 pub mod config;
 pub(crate) mod context;
+#[doc(hidden)]
 pub mod control;
+#[doc(hidden)]
 pub mod dirs;
 pub(crate) mod error;
 mod groups;
 mod kafka;
 mod metrics;
+#[doc(hidden)]
 pub mod producer_ids;
 mod run;
 mod shard_threads;
 mod state_store;
 mod topic_config;
 pub(crate) mod topic_file;
+#[doc(hidden)]
 pub mod topics;
 pub(crate) mod tuning;
 
