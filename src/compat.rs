@@ -3,9 +3,6 @@
 //! A module with renamed or moved items re-exports its section of this file:
 //! `#[doc(hidden)] pub use crate::compat::io::*;`. Nothing else imports from here.
 
-// Aliases in `format`.
-
-// Aliases in `io`.
 pub mod io {
     use crate::io::Errno;
     use crate::io::buffers::Pool;
@@ -78,7 +75,6 @@ pub mod io {
     }
 }
 
-// Aliases in `policy`.
 pub mod policy {
     pub use crate::policy::ack::{AckCondition as Answer, UnflushedAcks as Exposure};
     pub use crate::policy::compaction::{CleanerOffsets as Ends, CleanerSegment as Segment};
@@ -89,7 +85,6 @@ pub mod policy {
     pub use crate::policy::{group_commit as company, prealloc as ahead};
 }
 
-// Aliases in `compaction`.
 pub mod compaction {
     pub use crate::compaction::filter::{
         FilterRules as Rules, RecordDecision as Answer, RetainedBatch as Left,
@@ -100,7 +95,6 @@ pub mod compaction {
     };
 }
 
-// Aliases in `log`.
 pub mod log {
     use crate::log::{Partition, Waiter};
     use crate::types::Micros;
@@ -143,16 +137,12 @@ pub mod log_datadir {
     }
 }
 
-// Aliases in `shard`.
-
 pub mod shard {
     pub use crate::shard::histograms::CounterKind as Kind;
     pub use crate::shard::mailbox::{
         CalibrationUpdate as Learnt, MetricsSnapshot as Figures, TopicSettings as Settings,
     };
 }
-
-// Aliases in `server`.
 
 pub mod server {
     pub use crate::server::RunningServer as Running;
@@ -162,10 +152,11 @@ pub mod server {
     }
 
     pub mod measured {
+        pub use crate::compat::io::Figures;
+        pub use crate::server::tuning::calibration::FILE_NAME;
         pub use crate::server::tuning::calibration::{
             Calibration as Trials, CalibrationThread as Measuring,
         };
-        pub use crate::server::tuning::calibration::{FILE_NAME, Figures};
 
         pub fn known<I: crate::io::Io>(
             b: &mut crate::io::blocking::Blocking<'_, I>,
@@ -211,7 +202,6 @@ impl crate::server::dirs::DataDirs {
     }
 }
 
-// Aliases in `tools`.
 pub mod tools {
     pub use crate::tools::explore::{
         CutSummary as CutAside, PartitionSummary as Picture, SegmentSummary as Segment,
@@ -226,5 +216,3 @@ pub mod tools {
     pub use crate::tools::source::{FileWindow as Window, ReadAt as Source};
     pub use crate::tools::walk::{InvalidRange as Bad, ScannedBatch as Batch};
 }
-
-// Aliases in `cli`.

@@ -253,7 +253,19 @@ const METHODS_STAND_IN: &[(&str, &str, &[&str])] = &[
 const CRATE_DIRS: &[&str] = &["src", "wire/src", "kafka/src", "client/src", "bench/src"];
 
 /// Names that several public or crate-wide types may have, each with the reason.
-const SHARED_TYPE_NAMES: &[(&str, &str)] = &[];
+const SHARED_TYPE_NAMES: &[(&str, &str)] = &[
+    ("Client", "one for each API of the client: async, blocking and raw"),
+    ("Consumer", "likewise"),
+    ("Delivery", "likewise"),
+    ("Producer", "likewise"),
+    ("Start", "a consumer's first offset, in the library and in raw"),
+    ("Error", "the error type of a module"),
+    ("Record", "a Kafka record: owned in the client, borrowed in a batch"),
+    ("Reader", "a cursor over a message, in each of the two protocols"),
+    ("Writer", "likewise"),
+    ("Request", "a request message, in each of the two protocols"),
+    ("SplicePipe", "the pipe of a splice, in the server and in the benchmark's baseline"),
+];
 
 struct Source {
     path: String,

@@ -20,3 +20,7 @@ pub mod unpack {
 pub mod cursor {
     pub use crate::protocol::cursor::FixedWriter as Head;
 }
+
+pub mod codec {
+    pub use crate::format::codec::Decompressor as Decoder;
+}

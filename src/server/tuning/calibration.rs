@@ -27,7 +27,7 @@ use crate::io::{Errno, Io};
 use crate::server::config::ServerConfig;
 use crate::shard::mailbox::FromShard;
 
-pub use crate::io::probe::Figures;
+use crate::io::probe::ProbeResults;
 
 pub const FILE_NAME: &str = "ringlog-measured.toml";
 const FILE_BYTES_MAX: usize = 64 << 10;
@@ -55,7 +55,7 @@ struct File {
     again: Vec<String>,
     machine: Machine,
     #[serde(flatten)]
-    figures: Figures,
+    figures: ProbeResults,
 }
 
 /// The name of the only measurement in `again`.
@@ -68,9 +68,9 @@ pub(crate) fn load<I: Io>(
     engine: EngineKind,
     dir: &Path,
     facts: Option<&DirFacts>,
-) -> (Figures, Option<Calibration>) {
+) -> (ProbeResults, Option<Calibration>) {
     if config.fetch_path != FetchPathFlag::Auto || !config.autotune.is_on() {
-        return (Figures::default(), None);
+        return (ProbeResults::default(), None);
     }
     let machine = Machine::of(engine, facts);
     let file = if config.recalibrate { None } else { read(b, &dir.join(FILE_NAME)) };
@@ -78,7 +78,7 @@ pub(crate) fn load<I: Io>(
     let fetch = file.as_ref().and_then(|file| file.figures.fetch).filter(ProbeSample::is_possible);
     let is_due =
         fetch.is_none() || file.is_some_and(|file| file.again.iter().any(|one| one == FETCH));
-    let figures = Figures { fetch, ..Figures::default() };
+    let figures = ProbeResults { fetch, ..ProbeResults::default() };
     let calibration = Calibration { dir: dir.to_path_buf(), engine, machine, figures };
     (figures, is_due.then_some(calibration))
 }
@@ -91,7 +91,7 @@ pub struct Calibration {
     dir: PathBuf,
     engine: EngineKind,
     machine: Machine,
-    figures: Figures,
+    figures: ProbeResults,
 }
 
 impl Calibration {
@@ -113,7 +113,7 @@ impl Calibration {
         CalibrationThread { stop: Some(stop), thread: thread.ok() }
     }
 
-    fn run(mut self, stop: &Receiver<()>) -> Result<Figures, Stopped> {
+    fn run(mut self, stop: &Receiver<()>) -> Result<ProbeResults, Stopped> {
         let measured = run_trials(stop, || sending::measure(self.engine, &self.dir))?;
         self.figures.fetch = measured.map(|(rates, _)| rates).or(self.figures.fetch);
         // A stopped server has released the directory lock and must not write there.

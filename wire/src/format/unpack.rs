@@ -4,7 +4,7 @@
 use super::batch::{
     BatchError, BatchHeader, BatchRef, Codec, MAGIC_V0, MAGIC_V1, RECORDS, TimestampType,
 };
-use super::codec::{CodecError, Decoder, Workspace};
+use super::codec::{CodecError, Decompressor, Workspace};
 use super::legacy;
 use super::record::{self, Headers, Record, RecordError, RecordFault};
 use super::stored;
@@ -134,7 +134,7 @@ impl Unpacker {
             return Ok(Bytes::Plain(payload));
         }
         let (bytes_max, workspace) = (self.bytes_max, &mut self.workspace);
-        let decoder = Decoder::of_magic(magic, codec, payload, bytes_max, workspace)?;
+        let decoder = Decompressor::of_magic(magic, codec, payload, bytes_max, workspace)?;
         Ok(Bytes::Stream { decoder, window: &mut self.window, begin: 0, end: 0 })
     }
 
@@ -281,7 +281,7 @@ enum Bytes<'a> {
     Plain(&'a [u8]),
     /// A decoder and the window of its latest output.
     Stream {
-        decoder: Decoder<'a>,
+        decoder: Decompressor<'a>,
         window: &'a mut Vec<u8>,
         /// `begin..end` is the part of the window that is decompressed and not read yet.
         begin: usize,

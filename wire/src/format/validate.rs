@@ -6,7 +6,7 @@
 use super::batch::{
     self, ATTRIBUTES, BatchError, BatchHeader, Codec, NO_TIMESTAMP, RECORDS, TimestampType,
 };
-use super::codec::{CodecError, Decoder, Workspace};
+use super::codec::{CodecError, Decompressor, Workspace};
 use super::record::{self, RecordError, RecordFault, RecordSummary, Source};
 use super::varint;
 use crate::errors::ErrorCode;
@@ -283,7 +283,7 @@ fn walk_compressed(
     scratch: &mut Scratch,
 ) -> Result<RecordSummary, InvalidBatch> {
     let bytes_max = limits.decompressed_bytes_max;
-    let decoder = Decoder::new(codec, payload, bytes_max, &mut scratch.workspace);
+    let decoder = Decompressor::new(codec, payload, bytes_max, &mut scratch.workspace);
     let mut source = StreamSource {
         decoder: decoder.map_err(InvalidBatch::Codec)?,
         window: &mut scratch.window,
@@ -309,7 +309,7 @@ enum StreamFault {
 
 /// Decompresses a batch for `record::walk_source`, a window at a time.
 struct StreamSource<'a> {
-    decoder: Decoder<'a>,
+    decoder: Decompressor<'a>,
     window: &'a mut [u8],
     /// `begin..end` is the part of the window that is decompressed and not read yet.
     begin: usize,

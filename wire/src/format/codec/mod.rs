@@ -21,6 +21,9 @@ use snappy::SnappyReader;
 
 pub use self::zstd::ZSTD_WINDOW_LOG_MAX;
 
+#[doc(hidden)]
+pub use crate::compat::codec::*;
+
 /// A block buffer that has grown beyond this many bytes is freed before the next batch.
 const BLOCK_KEPT_MAX: usize = 1 << 20;
 
@@ -61,7 +64,7 @@ impl std::fmt::Debug for Workspace {
 }
 
 /// Streams the decompressed bytes of one payload, and fails beyond `bytes_max`.
-pub struct Decoder<'a> {
+pub struct Decompressor<'a> {
     codec: Codec,
     stream: Stream<'a>,
     bytes_max: u64,
@@ -76,15 +79,15 @@ enum Stream<'a> {
     Zstd(zstd::ZstdReader<'a>),
 }
 
-impl<'a> Decoder<'a> {
+impl<'a> Decompressor<'a> {
     /// Opens the payload of a record batch.
     pub fn new(
         codec: Codec,
         payload: &'a [u8],
         bytes_max: u64,
         workspace: &'a mut Workspace,
-    ) -> Result<Decoder<'a>, CodecError> {
-        Decoder::of_magic(MAGIC_V2, codec, payload, bytes_max, workspace)
+    ) -> Result<Decompressor<'a>, CodecError> {
+        Decompressor::of_magic(MAGIC_V2, codec, payload, bytes_max, workspace)
     }
 
     /// Opens the payload of a batch or message of any `magic`. In messages of magic 0, LZ4 frames
@@ -95,7 +98,7 @@ impl<'a> Decoder<'a> {
         payload: &'a [u8],
         bytes_max: u64,
         workspace: &'a mut Workspace,
-    ) -> Result<Decoder<'a>, CodecError> {
+    ) -> Result<Decompressor<'a>, CodecError> {
         if workspace.block.capacity() > BLOCK_KEPT_MAX {
             workspace.block = Vec::new();
         }
@@ -108,7 +111,7 @@ impl<'a> Decoder<'a> {
             Codec::Zstd if magic < MAGIC_V2 => return Err(CodecError::Unknown { id: codec.id() }),
             Codec::Zstd => Stream::Zstd(zstd::ZstdReader::new(payload, &mut workspace.zstd)?),
         };
-        Ok(Decoder { codec, stream, bytes_max, produced: 0 })
+        Ok(Decompressor { codec, stream, bytes_max, produced: 0 })
     }
 
     /// Reads into `out` and returns the byte count. 0 means end of payload, unless `out` is empty.
@@ -129,7 +132,7 @@ impl<'a> Decoder<'a> {
     }
 }
 
-impl Read for Decoder<'_> {
+impl Read for Decompressor<'_> {
     fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
         Ok(self.read_some(out)?)
     }
@@ -144,7 +147,7 @@ pub fn decompress(
     out: &mut Vec<u8>,
 ) -> Result<(), CodecError> {
     let mut step = [0; 8192];
-    let mut decoder = Decoder::new(codec, payload, bytes_max, workspace)?;
+    let mut decoder = Decompressor::new(codec, payload, bytes_max, workspace)?;
     loop {
         let len = decoder.read_some(&mut step)?;
         if len == 0 {
