@@ -769,7 +769,9 @@ fn public_and_crate_wide_types_have_unique_names() {
         }
     }
     let mut faults = Vec::new();
-    for (name, files) in files_by_name {
+    for (name, mut files) in files_by_name {
+        // Definitions in one file are alternatives under `cfg`.
+        files.dedup();
         let is_allowed = SHARED_TYPE_NAMES.iter().any(|(shared, _)| *shared == name);
         if (files.len() > 1) != is_allowed {
             let note = if is_allowed { " (unique now: remove it from the list)" } else { "" };
