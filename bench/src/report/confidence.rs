@@ -30,9 +30,9 @@ fn budget(seconds: f64) -> String {
 /// The sentence that says whether the p99 is within `limit`, and with what confidence.
 pub fn limit_sentence(within: &LimitCheck, limit: &str) -> Sentence {
     let lead = match within.certainty {
-        Certainty::Sure | Certainty::NoDifference => "Sure",
+        Certainty::Sure | Certainty::NoDifference => "Conclusive",
         Certainty::Likely => "Likely",
-        Certainty::TooClose => "Not sure",
+        Certainty::TooClose => "Inconclusive",
     };
     let range = within.range.map_or(String::new(), |range| {
         format!(" ({} to {})", percent(range.low).trim_end_matches(" %"), percent(range.high))

@@ -99,9 +99,9 @@ fn headroom(flags: &FlushArgs, results: &FlushResults, best: &PolicyResult) -> S
         text.push_str(&format!(" '{label}' keeps it at {rival_rate}."));
     }
     let lead = match best.max_rate.cutoff {
-        _ if rate > flags.rate => "Room to grow",
-        Some(_) => "Room to grow is unknown",
-        None => "Little room to grow",
+        _ if rate > flags.rate => "Headroom",
+        Some(_) => "Headroom is unknown",
+        None => "Little headroom",
     };
     Sentence::new(lead, text)
 }

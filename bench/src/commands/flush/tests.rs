@@ -165,9 +165,7 @@ fn room_to_grow_is_a_rate_that_kept_the_limit_in_the_interleaved_trials() {
     run.searched(JOURNAL, &[42_000.0, 25_000.0]).failed = Some(50_000.0);
     run.trial(JOURNAL, 42_000.0, 30.0);
     run.trial(JOURNAL, 25_000.0, 8.0);
-    run.assert_says(&[
-        "Room to grow: it keeps the limit up to 25,000 records/s, and broke it at 42",
-    ]);
+    run.assert_says(&["Headroom: it keeps the limit up to 25,000 records/s, and broke it at 42"]);
     let is_title = |chart: &Chart| match chart {
         Chart::Curves(curves) => curves.title.ends_with("up to 25,000 records/s"),
         _ => false,
@@ -175,7 +173,7 @@ fn room_to_grow_is_a_rate_that_kept_the_limit_in_the_interleaved_trials() {
     assert!(run.build().charts.iter().any(is_title));
     run.trials.pop();
     run.trial(JOURNAL, 25_000.0, 12.0);
-    run.assert_says(&["Room to grow is unknown", "did not confirm", "10,000+"]);
+    run.assert_says(&["Headroom is unknown", "did not confirm", "10,000+"]);
 }
 
 #[test]
