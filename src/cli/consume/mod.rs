@@ -114,11 +114,12 @@ impl StartOffsets {
         self.by_partition.get(&partition).unwrap_or(others).clone()
     }
 
-    /// Like [`Self::of`], for a partition that was offline: `latest` means the command's start.
-    fn after_outage(&self, partition: u32) -> Start {
-        match self.of(partition) {
-            Start::Latest => Start::Time(self.started),
-            start => start,
+    /// Replaces `latest` by the command's start time, so that no record is skipped in a partition
+    /// that is opened later: after an outage, or after a rebalance.
+    fn pin_latest(&mut self) {
+        let starts = self.by_partition.values_mut().chain([&mut self.others]);
+        for start in starts.filter(|start| matches!(start, Start::Latest)) {
+            *start = Start::Time(self.started);
         }
     }
 }

@@ -85,6 +85,9 @@ impl TopicReader<'_> {
         {
             self.take_offline(error)?;
         }
+        if self.args.follow {
+            self.start.pin_latest();
+        }
         while self.args.follow && !self.must_stop() {
             self.follow().or_else(|error| self.take_offline(error))?;
         }
@@ -92,26 +95,15 @@ impl TopicReader<'_> {
     }
 
     fn scan(&mut self, partitions: &[u32]) -> Result<(), ReadError> {
-        let Some(mut consumer) = self.open(partitions.to_vec(), true)? else { return Ok(()) };
+        let Some(mut consumer) = self.open_with_retries(partitions, true)? else { return Ok(()) };
         while !self.must_stop() && self.print(&mut consumer)? {}
         Ok(())
     }
 
     /// Prints new records until the set of online partitions grows.
     fn follow(&mut self) -> Result<(), ReadError> {
-        let began = Instant::now();
-        let mut consumer = loop {
-            match self.open(self.progress.positions().into_keys().collect(), false) {
-                Err(error)
-                    if error.is_retriable
-                        && began.elapsed() < RESTART_TIMEOUT
-                        && !self.must_stop() =>
-                {
-                    thread::sleep(POLL_INTERVAL);
-                }
-                opened => break opened?,
-            }
-        };
+        let partitions: Vec<u32> = self.progress.positions().into_keys().collect();
+        let mut consumer = self.open_with_retries(&partitions, false)?;
         let (mut probed_at, mut counted_at) = (Instant::now(), Instant::now());
         while !self.must_stop() {
             match &mut consumer {
@@ -123,6 +115,23 @@ impl TopicReader<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Like [`Self::open`], but with `--follow` it waits for a server that is restarting.
+    fn open_with_retries(
+        &self,
+        partitions: &[u32],
+        is_scan: bool,
+    ) -> Result<Option<Consumer>, ReadError> {
+        let began = Instant::now();
+        let may_wait =
+            || self.args.follow && began.elapsed() < RESTART_TIMEOUT && !self.must_stop();
+        loop {
+            match self.open(partitions.to_vec(), is_scan) {
+                Err(error) if error.is_retriable && may_wait() => thread::sleep(POLL_INTERVAL),
+                opened => return opened,
+            }
+        }
     }
 
     /// Opens a consumer of those `partitions` that are online; `None` if there are none.
@@ -248,7 +257,7 @@ impl TopicReader<'_> {
         find(Start::Earliest)?;
         match self.progress.positions().remove(&partition) {
             Some(position) => Ok(position),
-            None => Ok((find(self.start.after_outage(partition))?, -1)),
+            None => Ok((find(self.start.of(partition))?, -1)),
         }
     }
 
