@@ -5,6 +5,7 @@
 //! - Keyless batches may fail over to another partition after a storage error.
 //! - Without idempotence, a sole writer recovers from a lost connection by the log end offset.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,6 +16,7 @@ use crate::net::admin::OffsetSpec;
 use crate::net::backoff::Backoff;
 use crate::net::session::Session;
 use crate::record::Appended;
+use ringlog_wire::types::ShardId;
 
 /// The server may still be appending batches from a lost connection, so its log end offset counts
 /// only after standing still for this long.
@@ -75,30 +77,42 @@ pub enum LoadEvent<'a> {
 /// The task's state in a bulk load.
 pub(super) struct Loader {
     pub(super) load: BulkLoad,
-    attempts: u32,
+    /// Reconnect attempts since the last ack.
+    attempts: HashMap<ShardId, u32>,
     /// The error that ended the last connection or attempt.
     pub(super) last_error: Option<Cause>,
 }
 
 impl Loader {
     pub(super) fn new(load: BulkLoad) -> Loader {
-        Loader { load, attempts: 0, last_error: None }
+        Loader { load, attempts: HashMap::new(), last_error: None }
     }
 
     pub(super) fn acked(&mut self, batch: LoadedBatch, at: Appended, first_pending: u64) {
         let log_end = self.load.log_end.filter(|end| at.offset == Some(*end));
         self.load.log_end = log_end.map(|end| end + i64::from(batch.records));
-        self.attempts = 0;
+        self.attempts.clear();
         (self.load.listener)(LoadEvent::Acked { batch, at, first_pending });
     }
 
+    /// Ends the recovery by the log end offset: it would resend batches behind the rejected one.
+    pub(super) fn rejected(&mut self, batch: LoadedBatch, error: &Error) {
+        self.load.log_end = None;
+        (self.load.listener)(LoadEvent::Rejected { batch, error });
+    }
+
     /// The delay before the next reconnect attempt, or the last error if there must be none.
-    pub(super) fn next_attempt(&mut self, is_idempotent: bool) -> Result<Duration, Cause> {
+    pub(super) fn next_attempt(
+        &mut self,
+        shard: ShardId,
+        is_idempotent: bool,
+    ) -> Result<Duration, Cause> {
         let Some(cause) = self.last_error.take() else { return Ok(Duration::ZERO) };
         let can_resume = is_idempotent || self.load.log_end.is_some();
         let attempts_max = self.load.retries.saturating_add(1);
-        self.attempts += 1;
-        let delay = Backoff { attempts_max, ..Backoff::default() }.delay(self.attempts);
+        let attempts = self.attempts.entry(shard).or_default();
+        *attempts += 1;
+        let delay = Backoff { attempts_max, ..Backoff::default() }.delay(*attempts);
         delay.filter(|_| can_resume && cause.asks_to_reconnect()).ok_or(cause)
     }
 }

@@ -346,9 +346,9 @@ impl<N: Net> SendTask<N> {
         self.buffer.partitioner(|it| it.is_excluded(receipt.partition))
     }
 
-    fn reject(&self, receipt: Receipt, error: Error) {
-        if self.loader.is_some() {
-            self.emit(LoadEvent::Rejected { batch: receipt.summary, error: &error });
+    fn reject(&mut self, receipt: Receipt, error: Error) {
+        if let Some(loader) = &mut self.loader {
+            loader.rejected(receipt.summary, &error);
             self.buffer.fail_from(receipt.summary.first, &error, true);
         }
         self.buffer.complete(&receipt, Err(error));
@@ -410,7 +410,7 @@ impl<N: Net> SendTask<N> {
     async fn connect(&mut self, shard: ShardId) {
         self.sending.lost(shard); // nothing is in flight without a connection
         loop {
-            if let Err(cause) = self.back_off().await {
+            if let Err(cause) = self.back_off(shard).await {
                 let is_fatal = self.loader.is_some() || !is_retriable(&cause);
                 return self.give_up(cause, is_fatal);
             }
@@ -422,11 +422,11 @@ impl<N: Net> SendTask<N> {
         }
     }
 
-    async fn back_off(&mut self) -> Result<(), Cause> {
+    async fn back_off(&mut self, shard: ShardId) -> Result<(), Cause> {
         let Some(loader) = &mut self.loader else {
             return self.reconnect_state.back_off(&self.session).await;
         };
-        let delay = loader.next_attempt(self.config.is_idempotent)?;
+        let delay = loader.next_attempt(shard, self.config.is_idempotent)?;
         self.session.net().timer(delay).await;
         Ok(())
     }

@@ -172,7 +172,8 @@ impl Tally {
         let text = format!(
             "{message}\nEvery line before {line} is in the log, and perhaps some later ones"
         );
-        let Some(initial_end) = self.initial_end else {
+        // After a rejected batch, the log's end no longer tells the line.
+        let Some(initial_end) = self.initial_end.filter(|_| self.rejected.is_none()) else {
             let command = self.resume_command(line);
             return format!("{text}, which the next run will store again. To go on: {command}");
         };
