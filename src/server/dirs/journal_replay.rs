@@ -183,11 +183,8 @@ impl<I: Io> Replay<'_, '_, I> {
     fn run(&mut self, files: &[PathBuf]) -> DirResult<ReplayedJournal> {
         let (mut ends, mut named) = (Vec::new(), Vec::new());
         files.iter().try_for_each(|path| self.free_space(path))?;
-        for (at, path) in files.iter().enumerate() {
+        for path in files {
             let bytes = read(&mut self.b, path)?;
-            if let Some(next) = files.get(at + 1) {
-                self.read_ahead(next);
-            }
             match JournalFile::parse(&bytes) {
                 Ok(file) if file.commits.is_empty() && file.damage.is_none() => {
                     self.b.unlink(path).map_err(io("removing", path))?;
@@ -226,14 +223,6 @@ impl<I: Io> Replay<'_, '_, I> {
             applied: std::mem::take(&mut self.live),
             damaged: std::mem::take(&mut self.damaged),
         })
-    }
-
-    /// Starts to read a file while its predecessor is applied. The real read reports any error.
-    fn read_ahead(&mut self, path: &Path) {
-        if let Ok(file) = self.b.open(path, OpenHow::default()) {
-            let _ = self.b.run(Op::ReadAhead { file, pos: 0, len: FILE_BYTES_MAX as u32 });
-            let _ = self.b.close(file);
-        }
     }
 
     /// On a nearly full disk, truncates a journal file after its last commit.
