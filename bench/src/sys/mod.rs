@@ -27,6 +27,7 @@ pub use process::*;
 /// The alignment of positions, lengths and memory for `O_DIRECT`. It is a multiple of the logical
 /// block size of all common devices.
 pub const DIRECT_ALIGN: usize = 4096;
+const HUGE_PAGE_BYTES: usize = 2 << 20;
 
 /// Anonymous memory, which is page-aligned and so suits `O_DIRECT`.
 pub type AlignedBuf = MmapMut;
@@ -36,10 +37,23 @@ pub fn zeroed_buf(len: usize) -> AlignedBuf {
     MmapOptions::new().len(len).populate().map_anon().expect("memory for an aligned buffer")
 }
 
-/// An aligned buffer of random bytes, since some drives and hypervisors store zeros faster.
+/// An aligned buffer that begins with `len` random bytes, since some drives and hypervisors store
+/// zeros faster.
+///
+/// A large one lies in transparent huge pages. A request into scattered 4 KiB pages needs a segment
+/// for each, which can cost a virtual disk three quarters of its throughput.
 pub fn random_buf(len: usize) -> AlignedBuf {
-    let (mut buf, mut rng) = (zeroed_buf(len), Prng::new(len as u64));
-    for word in buf.chunks_exact_mut(8) {
+    let mut buf = if len < HUGE_PAGE_BYTES / 8 {
+        zeroed_buf(len)
+    } else {
+        let buf = MmapMut::map_anon(len.next_multiple_of(HUGE_PAGE_BYTES));
+        let buf = buf.expect("memory for an aligned buffer");
+        // A kernel without transparent huge pages refuses the advice.
+        let _ = buf.advise(memmap2::Advice::HugePage);
+        buf
+    };
+    let mut rng = Prng::new(len as u64);
+    for word in buf[..len].chunks_exact_mut(8) {
         word.copy_from_slice(&rng.draw().to_le_bytes());
     }
     buf
