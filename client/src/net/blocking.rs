@@ -1,5 +1,5 @@
 //! Blocking sockets, for `raw`. A round trip costs one `writev` and one `read`, and needs no epoll
-//! instance. Futures over [`BlockingNet`] wait inside these calls, so one poll completes them.
+//! instance. Futures over `BlockingNet` wait inside these calls, so one poll completes them.
 
 use std::io::{self, IoSlice, Read, Write};
 use std::net::{Shutdown, TcpStream};
