@@ -201,6 +201,13 @@ impl ConsumerBuilder<Client> {
         self
     }
 
+    /// Ends the [`scan`](Self::scan) of one partition before this offset.
+    #[doc(hidden)]
+    pub fn partition_until(mut self, partition: u32, end: i64) -> Self {
+        self.config.ends.insert(partition, end);
+        self
+    }
+
     /// Reads the partitions one after the other, in large fetches, up to their current ends.
     #[doc(hidden)]
     pub fn scan(mut self) -> Self {

@@ -23,6 +23,8 @@ pub struct ConsumerConfig {
     pub start: Start,
     /// Per-partition overrides of `start`.
     pub starts: BTreeMap<u32, Start>,
+    /// Per-partition offsets before which `stop_at_end` stops, unless the log ends earlier.
+    pub ends: BTreeMap<u32, i64>,
     pub partitions: Option<Vec<u32>>,
     pub stop_at_end: bool,
     pub is_scan: bool,
@@ -35,6 +37,7 @@ impl Default for ConsumerConfig {
         ConsumerConfig {
             start: Start::Earliest,
             starts: BTreeMap::new(),
+            ends: BTreeMap::new(),
             partitions: None,
             stop_at_end: false,
             is_scan: false,
@@ -84,7 +87,8 @@ pub async fn open<N: Net>(
         let mut end = None;
         if config.stop_at_end {
             let found = session.find_for(isolation, topic, partition, OffsetSpec::Latest).await;
-            end = Some(found.map_err(failed)?);
+            let until = config.ends.get(&partition).map_or(i64::MAX, |until| offset.max(*until));
+            end = Some(found.map_err(failed)?.min(until));
         }
         let mut cursor = LogCursor::new(topic, partition, offset, rules);
         cursor.seek(offset, epoch);
