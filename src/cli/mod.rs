@@ -50,7 +50,7 @@ enum Command {
     /// Send the lines of a file or of standard input as records.
     Produce(produce::ProduceArgs),
     /// Print records, up to the end of the log or as they arrive.
-    Consume(consume::ConsumeArgs),
+    Consume(Box<consume::ConsumeArgs>),
     /// Look up an offset by time, or the start or end of the log.
     Offsets(offsets::OffsetsArgs),
     /// Show consumer groups: their members, offsets and lag.

@@ -2,6 +2,7 @@
 
 mod away;
 mod compact;
+mod consume;
 mod cut;
 mod dirs;
 mod dump;

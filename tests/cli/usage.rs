@@ -23,7 +23,7 @@ fn wrong_usage_exits_2_and_names_the_argument() {
         (&["produce", "t", "--in-flight", "0"], "--in-flight"),
         (&["produce", "t", "--from-line", "0"], "--from-line"),
         (&["produce", "t", "--key-separator", ""], "--key-separator"),
-        (&["consume", "t", "--offset=-1"], "--offset"),
+        (&["consume", "t", "--offset=-x"], "--offset"),
         (&["consume", "t", "--offset", "3", "--time", "4"], "--time"),
         (&["consume", "t", "--server", "nowhere"], "HOST:PORT"),
         (&["offsets", "t", "--time", "late"], "earliest, latest, max"),

@@ -2,19 +2,23 @@
 //!
 //! This file has the flags and the exit messages; [`reader`] has the main loop.
 
+mod bounds;
 mod member;
 mod progress;
 mod reader;
+mod template;
 
 use std::collections::BTreeMap;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use clap::Args;
-use ringlog_client::{Isolation, Start};
+use ringlog_client::Isolation;
 
+use self::bounds::PartitionBounds;
 use self::member::GroupMember;
 use self::progress::ReadProgress;
 use self::reader::{ReadError, TopicReader};
+use self::template::RecordTemplate;
 use super::args::time::{self, TimeArg};
 use super::connection::partitions::{self, SelectedPartitions};
 use super::connection::{RESTART_TIMEOUT, ServerArgs, failed};
@@ -29,10 +33,12 @@ const RECONNECT_BRIEFLY: Duration = Duration::from_millis(150);
 #[command(after_help = "\
 Examples:
   ringlog consume events > events.txt
-  ringlog consume events --offset latest --follow
-  ringlog consume events --partition 1 --offset 1000 --count 10 --json
+  ringlog consume events -o -10 --follow
+  ringlog consume events -p 1 -o 1000 -c 10 --json
+  ringlog consume events -p 1 -o 1000 --until 2000 -K :
+  ringlog consume events -f '%p:%o %k [%h] %s\\n'
   ringlog consume events --group billing
-  ringlog consume events --time -1h
+  ringlog consume events --time -1h --until-time -30min
   ringlog consume events --time 2026-01-01T00:00:00Z
 
 It prints each record's value and a newline. Without --partition it reads all
@@ -50,29 +56,49 @@ committed every second and on exit, so kill -9 repeats some. A pipe to `head`
 discards committed records: use --count instead. The command waits 8 seconds for
 a server restart.
 
+The tokens of --format, which adds no newline:
+  %t  topic      %k      key       %K      its length, -1 for null
+  %p  partition  %s, %v  value     %S, %V  its length; %R as big-endian int32
+  %o  offset     %h      headers   %H      their number
+  %T, %d         timestamp in milliseconds since 1970
+  %k{hex}        a key or value in {hex} or {base64}
+  %h{%k: %v\\n}   a format for each header, instead of a=1,b=NULL
+  %% %{ %} \\\\ \\n \\r \\t \\0 \\xNN
+
 With --json each line is an object with partition, offset, timestamp, key, value
 and headers. Bytes that are not UTF-8 are {\"base64\": \"..\"}; null is distinct
 from the empty string.")]
 pub struct ConsumeArgs {
     topic: String,
     /// Read only this partition.
-    #[arg(long, value_name = "N")]
+    #[arg(short, long, value_name = "N")]
     partition: Option<u32>,
     /// Resume from this consumer group's offsets, and commit progress to it. --offset and --time
     /// then apply only to partitions without a committed offset.
-    #[arg(long, value_name = "NAME", conflicts_with_all = ["partition", "epoch"])]
+    #[arg(short, short_alias = 'G', long, value_name = "NAME",
+          conflicts_with_all = ["partition", "epoch"])]
     group: Option<String>,
-    /// Start here: earliest, latest or an offset. 0:500,3:latest applies to partitions 0 and 3
-    /// only.
-    #[arg(long, default_value = "earliest", value_name = "WHERE", value_parser = begin)]
-    offset: StartOffsets,
+    /// Start here: earliest, latest, an offset, or -N for the last N offsets of each partition.
+    /// 0:500,3:latest applies to partitions 0 and 3 only.
+    // The last value wins, here and in --count: a resume hint may follow a joined `-o5`.
+    #[arg(short, long, default_value = "earliest", value_name = "WHERE", allow_hyphen_values = true,
+          value_parser = PartitionBounds::parse_starts, overrides_with = "offset")]
+    offset: PartitionBounds,
     /// Start at the first record with this timestamp or later: 2026-01-31T12:00+01:00, 2026-01-31,
     /// -1h, or seconds or milliseconds since 1970.
     #[arg(long, value_name = "T", value_parser = time::parse, allow_hyphen_values = true,
           conflicts_with = "offset")]
     time: Option<TimeArg>,
+    /// Stop before this offset, or at the end of the log. It takes the same values as --offset.
+    #[arg(long, default_value = "latest", value_name = "WHERE", allow_hyphen_values = true,
+          value_parser = PartitionBounds::parse_ends, conflicts_with = "follow")]
+    until: PartitionBounds,
+    /// Stop before each partition's first record with this timestamp or later.
+    #[arg(long, value_name = "T", value_parser = time::parse, allow_hyphen_values = true,
+          conflicts_with_all = ["until", "follow"])]
+    until_time: Option<TimeArg>,
     /// Stop after this many records.
-    #[arg(long, value_name = "N")]
+    #[arg(short, visible_short_alias = 'n', long, value_name = "N", overrides_with = "count")]
     count: Option<u64>,
     /// Wait for new records at the end of the log.
     #[arg(long)]
@@ -93,65 +119,16 @@ pub struct ConsumeArgs {
     /// Print one line of JSON for each record.
     #[arg(long)]
     json: bool,
+    /// Print each record in this format, with the tokens below.
+    #[arg(short, long, value_parser = RecordTemplate::parse, allow_hyphen_values = true,
+          conflicts_with = "json")]
+    format: Option<RecordTemplate>,
+    /// Print each record's key and this separator before its value.
+    #[arg(short = 'K', long, value_name = "TEXT", value_parser = RecordTemplate::keyed,
+          conflicts_with_all = ["json", "format"])]
+    key_separator: Option<RecordTemplate>,
     #[command(flatten)]
     server: ServerArgs,
-}
-
-/// The start position in each partition.
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct StartOffsets {
-    by_partition: BTreeMap<u32, Start>,
-    others: Start,
-    /// The topic's partition count when the command started.
-    partitions: u32,
-    started: SystemTime,
-}
-
-impl StartOffsets {
-    /// All records of a partition that was added later are new, so it is read from its start.
-    fn of(&self, partition: u32) -> Start {
-        let others = if partition < self.partitions { &self.others } else { &Start::Earliest };
-        self.by_partition.get(&partition).unwrap_or(others).clone()
-    }
-
-    /// Replaces `latest` by the command's start time, so that no record is skipped in a partition
-    /// that is opened later: after an outage, or after a rebalance.
-    fn pin_latest(&mut self) {
-        let starts = self.by_partition.values_mut().chain([&mut self.others]);
-        for start in starts.filter(|start| matches!(start, Start::Latest)) {
-            *start = Start::Time(self.started);
-        }
-    }
-}
-
-fn begin(text: &str) -> Result<StartOffsets, String> {
-    let (by_partition, started) = (BTreeMap::new(), SystemTime::now());
-    let mut begin =
-        StartOffsets { by_partition, others: Start::Earliest, partitions: u32::MAX, started };
-    for one in text.split(',') {
-        match one.split_once(':') {
-            None => begin.others = offset(one)?,
-            Some((partition, at)) => {
-                let partition = partition.parse().map_err(|_| WRONG_OFFSET.to_owned())?;
-                begin.by_partition.insert(partition, offset(at)?);
-            }
-        }
-    }
-    Ok(begin)
-}
-
-const WRONG_OFFSET: &str = "give earliest, latest, or an offset from 0 up; or a list like \
-                            0:500,3:latest, with the partition before each colon";
-
-fn offset(text: &str) -> Result<Start, String> {
-    match text {
-        "earliest" => Ok(Start::Earliest),
-        "latest" => Ok(Start::Latest),
-        number => match number.parse() {
-            Ok(offset) if offset >= 0 => Ok(Start::Offset(offset)),
-            _ => Err(WRONG_OFFSET.to_owned()),
-        },
-    }
 }
 
 fn isolation(text: &str) -> Result<Isolation, String> {
@@ -167,11 +144,16 @@ pub fn run(args: &ConsumeArgs) -> Result<(), Failure> {
     let reconnect = if args.follow { RESTART_TIMEOUT } else { RECONNECT_BRIEFLY };
     let client = args.server.builder().reconnect(reconnect).connect(&args.server.address);
     let progress = ReadProgress::default();
+    let bounds = |flag: &str, given: &PartitionBounds, time: &Option<TimeArg>| {
+        let bounds = given.for_topic(&args.topic, selected.count, time.as_ref());
+        bounds.map_err(|Failure(why)| Failure(format!("{flag}: {why}")))
+    };
     let mut reader = TopicReader {
         args,
         client: client.map_err(failed)?,
         topic_id: selected.topic_id,
-        start: args.start_offsets(selected.count)?,
+        start: bounds("--offset", &args.offset, &args.time)?,
+        until: bounds("--until", &args.until, &args.until_time)?,
         out: StdoutWriter::stdout()?,
         left: args.count.unwrap_or(u64::MAX),
         offline: selected.offline,
@@ -240,8 +222,8 @@ impl ConsumeArgs {
         if let Err(ReadError { message, .. }) = read {
             self.select_partitions()?; // a deleted topic takes the group's offsets with it
             return Err(Failure(format!(
-                "{message}\nGroup {group:?} keeps its offsets. To move them, note them (`ringlog \
-                 groups GROUP`), delete the group (--delete), and consume with --offset."
+                "{message}\nGroup {group:?} keeps its offsets. To move them: `ringlog groups GROUP \
+                 --reset earliest`, or latest."
             )));
         }
         left?;
@@ -249,39 +231,5 @@ impl ConsumeArgs {
             return Err(Failure(format!("stopped. {HINT}")));
         }
         reader.offline.end()
-    }
-
-    fn start_offsets(&self, partitions: u32) -> Result<StartOffsets, Failure> {
-        let mut start = StartOffsets { partitions, ..self.offset.clone() };
-        if let Some(unknown) = start.by_partition.keys().find(|one| **one >= partitions) {
-            return Err(Failure(format!(
-                "--offset: topic {} has no partition {unknown}: it has {partitions}, counted from \
-                 0",
-                self.topic
-            )));
-        }
-        if let Some(time) = &self.time {
-            let since = Duration::from_millis(time.resolve_ms().unsigned_abs());
-            start.others = Start::Time(UNIX_EPOCH + since);
-        }
-        Ok(start)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn where_to_begin() {
-        let everywhere = |text: &str| begin(text).map(|begin| (begin.of(0), begin.of(7)));
-        assert_eq!(everywhere("earliest"), Ok((Start::Earliest, Start::Earliest)));
-        assert_eq!(everywhere("latest"), Ok((Start::Latest, Start::Latest)));
-        assert_eq!(everywhere("12"), Ok((Start::Offset(12), Start::Offset(12))));
-        assert_eq!(everywhere("7:12"), Ok((Start::Earliest, Start::Offset(12))));
-        assert_eq!(everywhere("latest,0:3"), Ok((Start::Offset(3), Start::Latest)));
-        for wrong in ["", "-1", "first", "1.5", "0:", ":3", "0:3,", "0:-1", "x:3"] {
-            assert!(begin(wrong).is_err(), "{wrong}");
-        }
     }
 }

@@ -82,7 +82,7 @@ impl ReadProgress {
         if has_count {
             with.push(("--count", state.left.to_string()));
         }
-        let without = ["--offset", "--time", "--epoch", "--count"];
+        let without = ["--offset", "-o", "--time", "--epoch", "--count", "-c", "-n"];
         format!(" To go on: `{}`", resume_hint::command(&without, &with))
     }
 }

@@ -9,11 +9,12 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use ringlog_client::blocking::{Client, Consumer};
-use ringlog_client::{Error, ErrorKind, Position, Start};
+use ringlog_client::{Error, ErrorKind, Isolation, Position, Start};
 
+use super::ConsumeArgs;
+use super::bounds::{PartitionBounds, ReadBound};
 use super::member::GroupMember;
 use super::progress::ReadProgress;
-use super::{ConsumeArgs, StartOffsets};
 use crate::cli::connection::partitions::OfflinePartitions;
 use crate::cli::connection::{RESTART_TIMEOUT, failed};
 use crate::cli::interrupt;
@@ -56,7 +57,8 @@ pub(super) struct TopicReader<'a> {
     pub(super) client: Client,
     /// Detects a topic that was recreated under the same name.
     pub(super) topic_id: [u8; 16],
-    pub(super) start: StartOffsets,
+    pub(super) start: PartitionBounds,
+    pub(super) until: PartitionBounds,
     pub(super) out: StdoutWriter,
     /// Number of records that may still be printed.
     pub(super) left: u64,
@@ -147,12 +149,15 @@ impl TopicReader<'_> {
         let mut known = self.progress.positions();
         let mut builder = self.client.consumer(topic).partitions(&partitions).isolation(*isolation);
         for &partition in &partitions {
-            let mut start = self.start.of(partition);
+            let (bound, until) = (self.start.of(partition), self.until.of(partition));
+            let mut start = bound.anchor.clone();
             if !known.contains_key(&partition)
-                && (epoch.is_some() || matches!(start, Start::Offset(_)))
+                && (epoch.is_some() || bound.back > 0 || matches!(start, Start::Offset(_)))
             {
-                let offset = self.client.offset_at(topic, partition, &start)?;
-                known.insert(partition, (offset, epoch.unwrap_or(-1)));
+                known.insert(partition, (self.offset_of(partition, bound)?, epoch.unwrap_or(-1)));
+            }
+            if until.anchor != Start::Latest || until.back > 0 {
+                builder = builder.partition_until(partition, self.offset_of(partition, until)?);
             }
             if let Some(&(offset, epoch)) = known.get(&partition) {
                 start = Start::Positions(vec![Position { partition, offset, epoch }]);
@@ -175,25 +180,45 @@ impl TopicReader<'_> {
         Ok(Some(consumer))
     }
 
+    fn offset_of(&self, partition: u32, bound: &ReadBound) -> Result<i64, Error> {
+        let ConsumeArgs { topic, isolation, .. } = self.args;
+        let find = |start| self.client.offset_at(topic, partition, start);
+        if bound.back == 0 {
+            return find(&bound.anchor);
+        }
+        let mut anchor = find(&bound.anchor)?;
+        if *isolation == Isolation::ReadCommitted {
+            // The log ends at the last stable offset, which only a consumer looks up.
+            let stable = self.client.consumer(topic).partitions(&[partition]).isolation(*isolation);
+            let ends = stable.from(Start::Latest).open()?.positions();
+            anchor = ends.iter().fold(anchor, |anchor, end| anchor.min(end.offset));
+        }
+        Ok(anchor.saturating_sub_unsigned(bound.back).max(find(&Start::Earliest)?))
+    }
+
     /// Prints the records of one fetch. Returns false at the end of a scan.
     fn print(&mut self, consumer: &mut Consumer) -> Result<bool, Error> {
-        let (out, left, is_json) = (&mut self.out, &mut self.left, self.args.json);
+        let ConsumeArgs { topic, json: is_json, format, key_separator, .. } = self.args;
+        let template = format.as_ref().or(key_separator.as_ref());
+        let (out, left) = (&mut self.out, &mut self.left);
         let moved = consumer.visit_within(POLL_INTERVAL, |partition, record| {
             if *left == 0 || out.is_closed() {
                 return false;
             }
             *left -= 1;
-            if is_json {
-                out.json(&json::consumed(partition, record));
-            } else {
-                out.bytes(record.value.unwrap_or_default());
+            match template {
+                Some(template) => template.print(out, topic, partition, record),
+                None if *is_json => {
+                    out.json(&json::consumed(partition, record));
+                    out.bytes(b"\n");
+                }
+                None => out.line(record.value.unwrap_or_default()),
             }
-            out.bytes(b"\n");
             true
         });
         self.out.flush();
         for (partition, offsets) in consumer.skipped() {
-            let (topic, first, last) = (&self.args.topic, offsets.start, offsets.end - 1);
+            let (first, last) = (offsets.start, offsets.end - 1);
             eprint_line(&format!(
                 "{topic}-{partition}: offsets {first} to {last} are damaged: skipped"
             ));
@@ -253,11 +278,10 @@ impl TopicReader<'_> {
 
     /// The offset and leader epoch at which to resume a partition. Fails while it is offline.
     fn resume_position(&self, partition: u32) -> Result<(i64, i32), Error> {
-        let find = |start| self.client.offset_at(&self.args.topic, partition, &start);
-        find(Start::Earliest)?;
+        self.client.offset_at(&self.args.topic, partition, &Start::Earliest)?;
         match self.progress.positions().remove(&partition) {
             Some(position) => Ok(position),
-            None => Ok((find(self.start.of(partition))?, -1)),
+            None => Ok((self.offset_of(partition, self.start.of(partition))?, -1)),
         }
     }
 
