@@ -15,6 +15,7 @@ pub(crate) mod error;
 mod groups;
 mod kafka;
 mod metrics;
+mod notify;
 #[doc(hidden)]
 pub mod producer_ids;
 mod run;

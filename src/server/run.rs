@@ -5,6 +5,7 @@
 
 use std::io::Write;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
@@ -15,6 +16,7 @@ use super::control::{Control, Phase};
 use super::dirs::DataDirs;
 use super::error::RunError;
 use super::metrics::{self, MetricsEndpoint};
+use super::notify::Notifier;
 use super::shard_threads::{ShardThreads, ShardTuning};
 use super::tuning::calibration;
 use super::tuning::descriptors::DescriptorBudget;
@@ -69,11 +71,15 @@ impl RunningServer {
     }
 }
 
-/// Runs the server until SIGTERM, SIGINT or SIGHUP. Prints its addresses on standard output.
+/// Runs the server until SIGTERM, SIGINT or SIGHUP. Prints its addresses on standard output, and
+/// reports its state to the service manager if `NOTIFY_SOCKET` is set.
 pub fn run(flags: Flags) -> Result<(), RunError> {
+    let notifier = Arc::new(Notifier::starting());
+    let on_signal = Arc::clone(&notifier);
     let running = launch(flags, |control| {
         signal::on_stop(move |stop| {
             tracing::info!("stopping: {stop}");
+            on_signal.stopping();
             // This fails only if the control thread has already exited.
             let _ = control.send(FromShard::StopAsked);
         })
@@ -90,6 +96,7 @@ pub fn run(flags: Flags) -> Result<(), RunError> {
         let _unread = writeln!(out, "metrics on http://{address}/metrics");
     }
     drop(out);
+    notifier.ready();
     running.wait()
 }
 
