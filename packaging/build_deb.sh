@@ -1,0 +1,32 @@
+#!/usr/bin/env bash
+# Builds the Debian package, and prints its path. [package.metadata.deb] in Cargo.toml lists the
+# contents; this script makes those that the programs generate.
+#
+# Needs: cargo-deb, dpkg-dev, and cargo build --release --workspace (or programs in RINGLOG_BIN_DIR)
+set -euo pipefail
+cd "$(dirname "$0")/.."
+bin=${RINGLOG_BIN_DIR:-target/release}
+for program in ringlog ringlog-bench; do
+  [ -x "$bin/$program" ] || { echo "build first: cargo build --release --workspace" >&2; exit 2; }
+done
+cargo deb --version >/dev/null 2>&1 ||
+  { echo "install cargo-deb first: cargo install --locked cargo-deb" >&2; exit 2; }
+
+stage=target/deb-assets
+rm -rf "$stage"
+mkdir -p "$stage"/{bin,man}
+for program in ringlog ringlog-bench; do
+  strip --remove-section=.comment -o "$stage/bin/$program" "$bin/$program"
+done
+
+# The builder's RINGLOG_* variables must not end up in the files.
+generate() { env -i "$stage/bin/$1" "${@:2}"; }
+generate ringlog man --dir "$stage/man"
+generate ringlog-bench man >"$stage/man/ringlog-bench.1"
+gzip -9n "$stage"/man/*.1
+for shell in bash zsh fish; do generate ringlog completions "$shell" >"$stage/completions.$shell"; done
+# Nor must its cores: dpkg would ask about a changed settings file at every upgrade.
+generate ringlog serve --print-config |
+  sed -E 's/^# shards = .*/# shards = 4/; s/^# cores = .*/# cores = "0,1,2,3"/' >"$stage/ringlog.toml"
+
+cargo deb --package ringlog --no-build --no-strip "$@"
