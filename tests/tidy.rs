@@ -80,9 +80,16 @@ const CLIENT_LAYERS: &[(&str, &[&str])] = &[
     ("raw", &["core", "net"]),
     ("produce", &["core", "error", "record", "net"]),
     ("consume", &["core", "error", "record", "net", "produce"]),
+    ("group", &["core", "error", "record", "net", "produce", "consume"]),
     ("builder", &["core", "raw", "error", "record", "net", "produce", "consume"]),
-    ("client", &["core", "raw", "error", "record", "net", "produce", "consume", "builder"]),
-    ("blocking", &["core", "raw", "error", "record", "net", "produce", "consume", "builder"]),
+    (
+        "client",
+        &["core", "raw", "error", "record", "net", "produce", "consume", "group", "builder"],
+    ),
+    (
+        "blocking",
+        &["core", "raw", "error", "record", "net", "produce", "consume", "group", "builder"],
+    ),
 ];
 
 /// The same for the benchmark, from its system calls to its command line.

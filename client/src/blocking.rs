@@ -1,8 +1,8 @@
 //! The blocking API: the same as the async one, without a runtime.
 //!
-//! It has no background thread, so it makes progress only during calls. In particular, only
-//! [`Producer::flush`], or dropping the producer, guarantees that queued records are sent. Inside
-//! an async program it blocks the thread like any other blocking call.
+//! It makes progress only during calls: the only background thread is that of a group's member. In
+//! particular, only [`Producer::flush`], or dropping the producer, guarantees that queued records
+//! are sent. Inside an async program it blocks the thread like any other blocking call.
 
 use std::future::{Future, poll_fn};
 use std::ops::Range;
@@ -11,12 +11,13 @@ use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
 use crate::builder::{ClientBuilder, ConsumerBuilder, ProducerBuilder};
-use crate::consume::{self, RecordQueue};
 use crate::core::error::Error as Cause;
 use crate::error::{About, Error, ErrorKind, Fate, Result};
+use crate::group::RecordSource;
+use crate::group::member::OnDrop;
 use crate::net::Net;
 use crate::net::admin::OffsetSpec;
-use crate::net::polled::{EpollNet, Executor};
+use crate::net::polled::{EpollNet, Executor, Wakers};
 use crate::net::session::Session;
 use crate::produce::buffer::{Accumulator, Pushed};
 use crate::produce::delivery::Delivery as Pending;
@@ -26,6 +27,8 @@ use crate::raw::admin::{Altered, Stats, TopicDescription};
 use crate::record::{Appended, AsRecord, ConsumerRecord, Position, Start};
 use ringlog_wire::format::record::Record as RecordView;
 
+#[doc(hidden)]
+pub use crate::group::member::{GroupAssignment, GroupMember};
 #[doc(hidden)]
 pub use crate::produce::bulk::{BulkLoad, LoadEvent, LoadedBatch};
 
@@ -44,8 +47,8 @@ struct Calls {
     executor: Executor,
 }
 
-fn executor() -> Result<(Executor, EpollNet)> {
-    let executor = Executor::new().map_err(|error| {
+fn executor(wakers: Wakers) -> Result<(Executor, EpollNet)> {
+    let executor = Executor::new(wakers).map_err(|error| {
         let text = format!("the process can't wait for another connection: {error}");
         Error::new(ErrorKind::Connect, None, text)
     })?;
@@ -84,6 +87,14 @@ impl Client {
     /// Returns a builder for a consumer.
     pub fn consumer(&self, topic: &str) -> ConsumerBuilder<Client> {
         ConsumerBuilder::new(self.clone(), topic)
+    }
+
+    /// Starts a group member for `ringlog consume`, which opens its consumers itself.
+    #[doc(hidden)]
+    pub fn group_member(&self, topic: &str, group: &str) -> Result<GroupMember> {
+        let mut calls = self.calls.lock().unwrap_or_else(PoisonError::into_inner);
+        let Calls { session, executor } = &mut *calls;
+        executor.wait(GroupMember::start(session, topic, group, OnDrop::Wait))
     }
 
     /// Creates a topic unless it exists; an existing topic is left unchanged. `configs` are
@@ -167,7 +178,7 @@ impl Client {
 impl ClientBuilder<Client> {
     /// Connects to a server, at the address of any shard.
     pub fn connect(&self, address: &str) -> Result<Client> {
-        let (mut executor, net) = executor()?;
+        let (mut executor, net) = executor(Wakers::SameThread)?;
         let session = executor.wait(self.session(net, address))?;
         Ok(Client { calls: Arc::new(Mutex::new(Calls { session, executor })) })
     }
@@ -182,7 +193,7 @@ impl ProducerBuilder<Client> {
 
     /// Looks up the topic and opens the producer.
     pub fn open(self) -> Result<Producer> {
-        let (own, net) = executor()?;
+        let (own, net) = executor(Wakers::SameThread)?;
         let mut calls = self.client.calls.lock().unwrap_or_else(PoisonError::into_inner);
         let Calls { session, executor } = &mut *calls;
         let drop_timeout = session.settings().options.request_timeout;
@@ -217,10 +228,13 @@ impl ConsumerBuilder<Client> {
 
     /// Looks up the topic and the start offsets.
     pub fn open(self) -> Result<Consumer> {
-        let (own, net) = executor()?;
+        let wakers =
+            if self.config.group.is_some() { Wakers::AnyThread } else { Wakers::SameThread };
+        let (own, net) = executor(wakers)?;
         let mut calls = self.client.calls.lock().unwrap_or_else(PoisonError::into_inner);
         let Calls { session, executor } = &mut *calls;
-        let opened = consume::open::open(session, net.clone(), &self.topic, &self.config);
+        let opened =
+            RecordSource::open(session, net.clone(), &self.topic, &self.config, OnDrop::Wait);
         let reader = executor.wait(opened)?;
         Ok(Consumer { reader, executor: own, net, is_over: false })
     }
@@ -359,7 +373,7 @@ impl Drop for Producer {
 /// It reconnects automatically. Truncation of records that it has read, and replacement of the
 /// topic, are always reported as errors.
 pub struct Consumer {
-    reader: RecordQueue<EpollNet>,
+    reader: RecordSource<EpollNet>,
     executor: Executor,
     net: EpollNet,
     is_over: bool,
@@ -389,15 +403,31 @@ impl Consumer {
     }
 
     /// The position in each partition. Store it with your results, and resume with
-    /// [`Start::Positions`].
+    /// [`Start::Positions`]. In a group, these are the partitions now assigned to the consumer.
     pub fn positions(&self) -> Vec<Position> {
         self.reader.positions().to_vec()
     }
 
     /// The partitions and offsets that [`skip_damage`](ConsumerBuilder::skip_damage) has skipped
-    /// since the last call.
+    /// since the last call. In a group, also those that were deleted before it resumed there.
     pub fn skipped(&mut self) -> Vec<(u32, Range<i64>)> {
         self.reader.take_skipped()
+    }
+
+    /// Commits all records returned so far to the consumer's [group](crate#consumer-groups), and
+    /// waits until the commit is durable. Fails with [`ErrorKind::Rebalanced`] if the partitions
+    /// now belong to others, and always without a group.
+    pub fn commit(&mut self) -> Result<()> {
+        self.reader.commit()?.wait()
+    }
+
+    /// Commits all records returned so far, unless [`auto_commit`](ConsumerBuilder::auto_commit) is
+    /// off, and leaves the group. Without a group, it only closes the connections.
+    ///
+    /// Dropping the consumer does the same, except for the last record, whose processing may have
+    /// failed. It waits for at most one request timeout, and reports no error.
+    pub fn close(mut self) -> Result<()> {
+        self.reader.close().map_or(Ok(()), |left| left.wait())
     }
 
     /// A zero-copy alternative to `recv` for `ringlog consume`; the two must not be mixed.
@@ -411,7 +441,11 @@ impl Consumer {
         time: Duration,
         mut visit: impl FnMut(u32, &RecordView<'_>) -> bool,
     ) -> Result<Option<Vec<Position>>> {
-        let (reader, mut timer) = (&mut self.reader, self.net.timer(time));
+        let RecordSource::Standalone(reader) = &mut self.reader else {
+            let text = "a consumer in a group reads with `recv`".to_owned();
+            return Err(Error::new(ErrorKind::Refused, None, text));
+        };
+        let mut timer = self.net.timer(time);
         self.executor.wait(poll_fn(|cx| match reader.poll_visit(cx, &mut visit) {
             Poll::Pending => timer.as_mut().poll(cx).map(|()| Ok(Some(Vec::new()))),
             visited => visited,

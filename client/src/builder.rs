@@ -72,6 +72,9 @@ impl<C> ClientBuilder<C> {
 
     /// Calls `tell` with a warning if a server accepts the connection but stays silent for three
     /// seconds. The client keeps waiting, because a busy server may still respond.
+    ///
+    /// A group's member also warns, from its own thread, if it has lost an automatic commit to a
+    /// rebalance, or if records were deleted before the group read them.
     pub fn tell(mut self, tell: fn(&str)) -> Self {
         self.settings.tell = tell;
         self
@@ -184,7 +187,26 @@ impl<C> ConsumerBuilder<C> {
         self
     }
 
-    /// Stops at the current end of the log instead of waiting for new records.
+    /// Makes the consumer a member of a [consumer group](crate#consumer-groups), which assigns its
+    /// partitions and stores its offsets. [`from`](Self::from) then applies only to partitions
+    /// without a committed offset, and [`partitions`](Self::partitions) is an error.
+    pub fn group(mut self, name: &str) -> Self {
+        self.config.group = Some(name.to_owned());
+        self
+    }
+
+    /// Turns a group's automatic commits on or off; on by default. Turn them off if a record is
+    /// not yet processed when you ask for the next, for example because you collect batches.
+    ///
+    /// Only `commit` then counts records as processed. After a rebalance, those since the last
+    /// commit are read again, by this member or another.
+    pub fn auto_commit(mut self, is_on: bool) -> Self {
+        self.config.auto_commit = is_on;
+        self
+    }
+
+    /// Stops at the current end of the log instead of waiting for new records. In a group, that is
+    /// the end of the member's partitions when they were assigned.
     pub fn stop_at_end(mut self) -> Self {
         self.config.stop_at_end = true;
         self

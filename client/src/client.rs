@@ -8,9 +8,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::{Mutex, MutexGuard};
 
 use crate::builder::{ClientBuilder, ConsumerBuilder, ProducerBuilder};
-use crate::consume::{self, RecordQueue};
 use crate::core::error::Error as Cause;
 use crate::error::{About, Error, Fate, Result};
+use crate::group::RecordSource;
+use crate::group::member::OnDrop;
 use crate::net::admin::OffsetSpec;
 use crate::net::session::Session;
 use crate::net::tokio::Tokio;
@@ -159,7 +160,8 @@ impl ConsumerBuilder<Client> {
     /// Looks up the topic and the start offsets.
     pub async fn open(self) -> Result<Consumer> {
         let mut session = self.client.session().await;
-        let reader = consume::open::open(&mut session, Tokio, &self.topic, &self.config).await?;
+        let (topic, config) = (&self.topic, &self.config);
+        let reader = RecordSource::open(&mut session, Tokio, topic, config, OnDrop::Detach).await?;
         Ok(Consumer { reader })
     }
 }
@@ -229,7 +231,7 @@ impl Drop for Producer {
 /// It reconnects automatically. Truncation of records that it has read, and replacement of the
 /// topic, are always reported as errors.
 pub struct Consumer {
-    reader: RecordQueue<Tokio>,
+    reader: RecordSource<Tokio>,
 }
 
 impl Consumer {
@@ -242,14 +244,33 @@ impl Consumer {
     }
 
     /// The position in each partition. Store it with your results, and resume with
-    /// [`Start::Positions`].
+    /// [`Start::Positions`]. In a group, these are the partitions now assigned to the consumer.
     pub fn positions(&self) -> Vec<Position> {
         self.reader.positions().to_vec()
     }
 
     /// The partitions and offsets that [`skip_damage`](ConsumerBuilder::skip_damage) has skipped
-    /// since the last call.
+    /// since the last call. In a group, also those that were deleted before it resumed there.
     pub fn skipped(&mut self) -> Vec<(u32, Range<i64>)> {
         self.reader.take_skipped()
+    }
+
+    /// Commits all records returned so far to the consumer's [group](crate#consumer-groups), and
+    /// waits until the commit is durable. Fails with [`Rebalanced`](crate::ErrorKind::Rebalanced)
+    /// if the partitions now belong to others, and always without a group.
+    pub async fn commit(&mut self) -> Result<()> {
+        self.reader.commit()?.await
+    }
+
+    /// Commits all records returned so far, unless [`auto_commit`](ConsumerBuilder::auto_commit) is
+    /// off, and leaves the group. Without a group, it only closes the connections.
+    ///
+    /// Dropping the consumer does the same, except for the last record, whose processing may have
+    /// failed. It does so in the background, so the process may exit first.
+    pub async fn close(mut self) -> Result<()> {
+        match self.reader.close() {
+            Some(left) => left.await,
+            None => Ok(()),
+        }
     }
 }

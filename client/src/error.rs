@@ -44,6 +44,9 @@ pub enum ErrorKind {
     /// A connection reached another server than the client's first one, or the wrong shard, usually
     /// because of a forwarded port. No records were sent over it.
     WrongServer,
+    /// A commit was refused, because the group has rebalanced without this consumer. The records
+    /// since its last commit will be read again. The next `recv` rejoins the group.
+    Rebalanced,
 }
 
 /// Whether the records of a failed send may be in the log.

@@ -62,12 +62,46 @@
 //!
 //! # Consuming
 //!
-//! A consumer reads all partitions of a topic, each in offset order. It commits no offsets: store
-//! its [`positions`](blocking::Consumer::positions) with your results, and resume with
-//! [`Start::Positions`]. Log truncation after a crash and a recreated topic are reported as errors.
+//! A consumer reads all partitions of a topic, each in offset order. Without a group it commits no
+//! offsets: store its [`positions`](blocking::Consumer::positions) with your results, and resume
+//! with [`Start::Positions`]. Log truncation after a crash and a recreated topic are reported as
+//! errors.
 //!
-//! The crate's `examples/` has a producer, a consumer that stores its positions, and a program that
-//! tails a log file.
+//! # Consumer groups
+//!
+//! The members of a [`group`](ConsumerBuilder::group) share the partitions of a topic, and the
+//! server stores their offsets. Kafka's consumers and `ringlog consume --group` can be members of
+//! the same group, if they offer the `range` assignor.
+//!
+//! ```no_run
+//! # fn main() -> ringlog_client::Result<()> {
+//! let client = ringlog_client::blocking::Client::connect("127.0.0.1:7440")?;
+//! let mut consumer = client.consumer("orders").group("billing").open()?;
+//! while let Some(record) = consumer.recv()? {
+//!     println!("{}", record.text());
+//! }
+//! consumer.close()
+//! # }
+//! ```
+//!
+//! - **Delivery is at least once.** A record counts as processed when you call `recv` again, or
+//!   `commit` or `close`. Processed records are committed every second, before a rebalance, and
+//!   when the consumer is closed or dropped. If you process records later or concurrently, turn
+//!   [`auto_commit`](ConsumerBuilder::auto_commit) off.
+//! - **The consumer joins and rebalances inside `recv`.** Once it has learnt of a rebalance, within
+//!   a second, it returns no further record until it has its new partitions. The other members wait
+//!   up to 60 s for its next `recv`, and then continue without it.
+//! - **A thread sends the heartbeats**, in both APIs, so a slow record does not end the session.
+//!   The partitions of a dead process are reassigned after 10 s. A consumer that has had no
+//!   heartbeat answered for that long rejoins before it returns another record.
+//! - **A server restart** needs no action, if it is shorter than
+//!   [`reconnect`](ClientBuilder::reconnect).
+//! - **Lost records are reported once**, and the consumer then continues with those that are left:
+//!   by [`ErrorKind::Cut`] or [`ErrorKind::OutOfRange`] while it reads, and by
+//!   [`skipped`](blocking::Consumer::skipped) if the group's offset was deleted before.
+//!
+//! The crate's `examples/` has a producer, a consumer that stores its positions, a member of a
+//! group, and a program that tails a log file.
 //!
 //! # Features
 //!
@@ -87,6 +121,7 @@ mod compat;
 mod consume;
 mod core;
 mod error;
+mod group;
 mod net;
 mod produce;
 pub mod raw;

@@ -1,5 +1,5 @@
-//! A codec for the Kafka protocol, without I/O. This crate is internal to the ringlog server; its
-//! API may change with any version.
+//! A codec for the Kafka protocol, without I/O. This crate is internal to ringlog's server and
+//! client; its API may change with any version.
 //!
 //! [`messages`] declares each field once, for both directions. A server calls
 //! [`ParsedRequest::read`] and [`RequestHead::respond`], a client [`RequestHead::request`] and

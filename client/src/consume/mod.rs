@@ -116,6 +116,17 @@ impl<N: Net> RecordQueue<N> {
         }
     }
 
+    /// True if all decoded records are handed out.
+    pub fn is_drained(&self) -> bool {
+        self.ready.is_empty()
+    }
+
+    /// Moves a partition. Call it only right after an error, when no fetched record is left.
+    pub fn seek(&mut self, position: Position) {
+        self.task.as_mut().expect("an error comes from the task").seek(position);
+        self.advance(position);
+    }
+
     pub fn positions(&self) -> &[Position] {
         &self.positions
     }

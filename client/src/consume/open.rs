@@ -30,6 +30,8 @@ pub struct ConsumerConfig {
     pub is_scan: bool,
     pub skip_damage: bool,
     pub isolation: Isolation,
+    pub group: Option<String>,
+    pub auto_commit: bool,
 }
 
 impl Default for ConsumerConfig {
@@ -43,6 +45,8 @@ impl Default for ConsumerConfig {
             is_scan: false,
             skip_damage: false,
             isolation: Isolation::ReadUncommitted,
+            group: None,
+            auto_commit: true,
         }
     }
 }

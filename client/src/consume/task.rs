@@ -133,6 +133,13 @@ impl<N: Net> FetchTask<N> {
         self.readers.iter().map(PartitionReader::position).collect()
     }
 
+    /// A fetch in flight has the old position, so its response will be ignored.
+    pub(super) fn seek(&mut self, Position { partition, offset, epoch }: Position) {
+        for reader in self.readers.iter_mut().filter(|one| one.cursor.partition() == partition) {
+            reader.cursor.seek(offset, epoch);
+        }
+    }
+
     pub(super) fn take_skipped(&mut self) -> Vec<(u32, Range<i64>)> {
         let mut skipped = Vec::new();
         for PartitionReader { cursor, skipped: ranges, .. } in &mut self.readers {

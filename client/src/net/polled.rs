@@ -114,12 +114,27 @@ fn polled(mut call: impl FnMut() -> io::Result<usize>) -> Poll<io::Result<usize>
 }
 
 /// A waker that records that the future must be polled again.
-struct WakeFlag(AtomicBool);
+struct WakeFlag {
+    is_woken: AtomicBool,
+    /// An `eventfd` that ends `epoll_wait`, if other threads wake the future.
+    event: Option<mio::Waker>,
+}
 
 impl Wake for WakeFlag {
     fn wake(self: Arc<Self>) {
-        self.0.store(true, Ordering::Release);
+        self.is_woken.store(true, Ordering::Release);
+        if let Some(event) = &self.event {
+            let _ = event.wake(); // a write to an `eventfd` fails only if it is already readable
+        }
     }
+}
+
+/// The threads that may wake an executor's futures.
+#[derive(Copy, Clone)]
+pub enum Wakers {
+    SameThread,
+    /// This costs a file descriptor, and a system call for each wake-up.
+    AnyThread,
 }
 
 /// The executor of one client, producer or consumer.
@@ -133,10 +148,14 @@ pub struct Executor {
 
 impl Executor {
     /// Fails if the process is out of file descriptors.
-    pub fn new() -> io::Result<Executor> {
-        let flag = Arc::new(WakeFlag(AtomicBool::new(false)));
-        let waker = Waker::from(Arc::clone(&flag));
+    pub fn new(wakers: Wakers) -> io::Result<Executor> {
         let poll = mio::Poll::new()?;
+        let event = match wakers {
+            Wakers::SameThread => None,
+            Wakers::AnyThread => Some(mio::Waker::new(poll.registry(), Token(0))?),
+        };
+        let flag = Arc::new(WakeFlag { is_woken: AtomicBool::new(false), event });
+        let waker = Waker::from(Arc::clone(&flag));
         let shared = Shared { registry: poll.registry().try_clone()?, sleeps: AtomicU64::new(0) };
         Ok(Executor {
             poll,
@@ -153,7 +172,7 @@ impl Executor {
 
     /// True if a future that was polled here has been woken.
     pub fn is_woken(&self) -> bool {
-        self.flag.0.load(Ordering::Acquire)
+        self.flag.is_woken.load(Ordering::Acquire)
     }
 
     /// Polls a future until it completes or would block.
@@ -162,7 +181,7 @@ impl Executor {
         mut future: Pin<&mut (impl Future<Output = T> + ?Sized)>,
     ) -> Poll<T> {
         loop {
-            self.flag.0.store(false, Ordering::Release);
+            self.flag.is_woken.store(false, Ordering::Release);
             NEXT_DEADLINE.set(None);
             match future.as_mut().poll(&mut Context::from_waker(&self.waker)) {
                 Poll::Pending if self.is_woken() => {}

@@ -81,7 +81,7 @@ impl<N: Net> Session<N> {
     }
 
     /// Returns a session with the same server, no connections yet, and the default retry policy.
-    pub fn fork(&self, net: N) -> Session<N> {
+    pub fn fork<M: Net>(&self, net: M) -> Session<M> {
         let (retries, links, metadata) = Default::default();
         let (settings, routes) = (self.settings.clone(), self.routes.clone());
         Session { net, settings, retries, routes, links, metadata }

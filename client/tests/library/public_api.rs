@@ -16,6 +16,7 @@ const CLIENT: &[(&str, &str)] = &[
     ("produce/delivery.rs", ""),
     ("produce/partitioner.rs", ""),
     ("blocking.rs", "blocking"),
+    ("group/member.rs", "blocking"),
     ("compat.rs", "raw::transport"),
     ("net/backoff.rs", "raw::backoff"),
     ("net/blocking.rs", "raw::blocking"),

@@ -1,5 +1,7 @@
 //! The scenarios through the blocking API.
 
+use std::time::Duration;
+
 face!(ringlog_client::blocking, ());
 pub use super::face::run;
 
@@ -7,5 +9,14 @@ pub async fn wait(producer: &mut Producer, delivery: Delivery) -> Result<Appende
     producer.wait(delivery)
 }
 
+pub async fn recv_within(
+    consumer: &mut Consumer,
+    time: Duration,
+) -> Result<Option<ConsumerRecord>> {
+    consumer.recv_within(time)
+}
+
+#[path = "groups.rs"]
+mod groups;
 #[path = "scenarios.rs"]
 mod scenarios;

@@ -47,6 +47,14 @@ macro_rules! face {
         pub async fn recv(consumer: &mut Consumer) -> Result<Option<ConsumerRecord>> {
             consumer.recv()$($wait)*
         }
+
+        pub async fn commit(consumer: &mut Consumer) -> Result<()> {
+            consumer.commit()$($wait)*
+        }
+
+        pub async fn close(consumer: Consumer) -> Result<()> {
+            consumer.close()$($wait)*
+        }
     };
 }
 

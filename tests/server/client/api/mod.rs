@@ -75,7 +75,12 @@ fn everything_can_be_spawned() {
         is_send(producer.send(("key", vec![1u8])));
         is_send(producer.flush());
     }
-    let _ = all;
+    fn in_group(mut consumer: ringlog_client::Consumer) {
+        is_send(consumer.recv());
+        is_send(consumer.commit());
+        is_send(consumer.close());
+    }
+    let _ = (all, in_group);
     fn is_shared<T: Send + Sync>() {}
     is_shared::<ringlog_client::blocking::Client>();
     is_shared::<ringlog_client::Producer>();

@@ -1,5 +1,7 @@
 //! The scenarios through the async API.
 
+use std::time::Duration;
+
 face!(ringlog_client, (.await));
 pub use super::face::run;
 
@@ -7,5 +9,14 @@ pub async fn wait(_: &mut Producer, delivery: Delivery) -> Result<Appended> {
     delivery.await
 }
 
+pub async fn recv_within(
+    consumer: &mut Consumer,
+    time: Duration,
+) -> Result<Option<ConsumerRecord>> {
+    tokio::time::timeout(time, consumer.recv()).await.unwrap_or(Ok(None))
+}
+
+#[path = "groups.rs"]
+mod groups;
 #[path = "scenarios.rs"]
 mod scenarios;
