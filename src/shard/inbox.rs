@@ -2,7 +2,6 @@
 //! forwarded requests, internal requests, and requests for metrics.
 
 use super::error::RequestError;
-use super::histograms::Stages;
 use super::ids::RequestId;
 use super::internal::{InternalCall, InternalError, InternalReply, InternalRequest};
 use super::internal_requests::{InternalRead, epoch_ends};
@@ -93,7 +92,9 @@ impl<I: Io> Shard<I> {
             ToShard::Groups(mailbox) => parts.forwarder.groups_started(mailbox),
             ToShard::Reply { to, error, body } => self.forwarded_reply(to, error, body),
             ToShard::Internal(call) => self.internal_call(*call),
-            ToShard::Snapshot(empty) => self.snapshot(empty),
+            ToShard::Snapshot(empty) => {
+                cx.metrics.request_snapshot(partitions.begin_refresh(), empty)
+            }
             ToShard::Stop => self.begin_stop(),
         }
     }
@@ -137,8 +138,20 @@ impl<I: Io> Shard<I> {
         refs.connections.fail(&mut refs.cx, request, error);
     }
 
+    /// Works on a requested snapshot. With many changed partitions it takes several iterations.
+    #[inline]
+    pub(super) fn step_snapshot(&mut self) {
+        let Some(refresh) = self.metrics.awaited_refresh() else { return };
+        if self.partitions.step_refresh(refresh) {
+            self.send_snapshot();
+        }
+        if self.metrics.awaited_refresh().is_some() {
+            self.events.stay_awake();
+        }
+    }
+
     /// Sends the histograms and a copy of the counters to the control thread.
-    fn snapshot(&mut self, empty: Stages) {
+    fn send_snapshot(&mut self) {
         let mut counters = self.metrics.counters();
         counters.add(&self.partitions.totals());
         counters.connections_open = self.connections.open() as u64;
@@ -157,7 +170,7 @@ impl<I: Io> Shard<I> {
         counters.io_refused = io.refused;
         self.control.send(FromShard::Snapshot {
             shard: self.config.id,
-            stages: self.metrics.swap_stages(empty),
+            stages: self.metrics.swap_stages(),
             counters: Box::new(counters),
         });
     }

@@ -25,6 +25,7 @@ impl<I: Io> Shard<I> {
         self.reap()?;
         self.dispatch_completions();
         self.read_inbox();
+        self.step_snapshot();
         self.wake_due();
         self.stage_internal_appends();
         self.handle_requests();

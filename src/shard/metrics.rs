@@ -1,12 +1,17 @@
 //! A shard's counters and latency histograms. The control thread asks for snapshots of them.
 
+use std::collections::VecDeque;
+
 use super::histograms::{Counters, Stage, Stages};
+use super::partitions::TotalsRefresh;
 use crate::types::Micros;
 
 #[derive(Default)]
 pub(super) struct ShardMetrics {
     counters: Counters,
     stages: Stages,
+    /// Requested snapshots, oldest first: the refresh that each waits for, and its histograms.
+    requested: VecDeque<(TotalsRefresh, Stages)>,
 }
 
 impl ShardMetrics {
@@ -36,8 +41,20 @@ impl ShardMetrics {
         self.counters
     }
 
-    /// Swaps the histograms for `empty` ones. Copying their megabyte would stall clients.
-    pub fn swap_stages(&mut self, empty: Stages) -> Stages {
+    pub fn request_snapshot(&mut self, refresh: TotalsRefresh, empty: Stages) {
+        self.requested.push_back((refresh, empty));
+    }
+
+    /// The refresh that the oldest requested snapshot waits for.
+    #[inline]
+    pub fn awaited_refresh(&self) -> Option<TotalsRefresh> {
+        self.requested.front().map(|(refresh, _)| *refresh)
+    }
+
+    /// Swaps the histograms for the empty ones of the oldest request. Copying their megabyte would
+    /// stall clients.
+    pub fn swap_stages(&mut self) -> Stages {
+        let (_, empty) = self.requested.pop_front().expect("a snapshot was requested");
         std::mem::replace(&mut self.stages, empty)
     }
 }

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use super::Partitions;
+use super::totals::TotalsRefresh;
 use crate::errors::ErrorCode;
 use crate::format::batch::scan;
 
@@ -26,6 +27,8 @@ pub(super) struct LogMemory {
     producers_max: usize,
     is_full_of_producers: bool,
     check_at: Micros,
+    /// The refresh that a due check is waiting for.
+    refresh: Option<TotalsRefresh>,
     sweep_at: Micros,
 }
 
@@ -36,6 +39,7 @@ impl Default for LogMemory {
             producers_max: usize::MAX,
             is_full_of_producers: false,
             check_at: Micros::NEVER,
+            refresh: None,
             sweep_at: Micros(0),
         }
     }
@@ -71,9 +75,19 @@ impl Partitions {
         Err(RequestError::new(ErrorCode::PolicyViolation, why))
     }
 
+    /// True while a check needs more iterations.
+    pub(super) fn is_checking_memory(&self) -> bool {
+        self.memory.refresh.is_some()
+    }
+
     /// Checks the totals periodically, and frees memory if one is over its bound.
     pub(super) fn bound_log_memory(&mut self, now: Micros, wall: WallMs) {
         if now < self.memory.check_at {
+            return;
+        }
+        let refresh = self.memory.refresh.take().unwrap_or_else(|| self.begin_refresh());
+        if !self.step_refresh(refresh) {
+            self.memory.refresh = Some(refresh);
             return;
         }
         let interval = Micros((self.memory.index_bytes_max / INDEX_BYTES_PER_US) as u64);
@@ -95,6 +109,8 @@ impl Partitions {
             partition.log.forget_silent_producers(now, PRODUCER_SILENCE_MS);
             self.mark_changed(slot);
         }
+        let refresh = self.begin_refresh();
+        while !self.step_refresh(refresh) {}
         let producers = self.totals().producers_known as usize;
         self.memory.is_full_of_producers = producers >= self.memory.producers_max;
     }

@@ -45,6 +45,7 @@ use totals::Totals;
 
 pub use journal::JournalConfig;
 pub(super) use open_partition::OpenPartition;
+pub(super) use totals::TotalsRefresh;
 
 /// The waiter of a flush that no request asked for. Its ack is dropped.
 const NOBODY: Waiter = Waiter(u64::MAX);

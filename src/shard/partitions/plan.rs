@@ -73,7 +73,7 @@ impl Partitions {
     }
 
     pub fn has_work(&self) -> bool {
-        !self.scheduled.is_empty()
+        !self.scheduled.is_empty() || self.is_checking_memory()
     }
 
     /// The earliest deadline of any log or journal.

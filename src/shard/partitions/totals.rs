@@ -1,10 +1,23 @@
-//! The totals of all logs' counters, maintained incrementally: a snapshot costs time in proportion
-//! to the partitions that have changed. A deleted partition keeps its counters in the totals, but
-//! not its gauges.
+//! The totals of all logs' counters, maintained incrementally: a refresh visits the partitions that
+//! have changed, a slice of them in each event-loop iteration. A deleted partition keeps its
+//! counters in the totals, but not its gauges.
+
+use std::collections::VecDeque;
 
 use super::Partitions;
 use crate::log::{LogCounters, Partition};
 use crate::shard::histograms::Counters;
+
+/// The most partitions that one step of a refresh visits. Each costs several cache misses.
+const REFRESH_SLICE: usize = 32;
+
+/// A refresh of the totals in progress. It covers the changes before its start, so it ends even if
+/// partitions change faster than it visits them.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct TotalsRefresh {
+    /// The value of `Totals::visited` at which the refresh is finished.
+    until: u64,
+}
 
 /// One partition's contribution to the totals.
 #[derive(Copy, Clone, Debug, Default)]
@@ -28,8 +41,10 @@ struct Gauges {
 pub(super) struct Totals {
     counters: Counters,
     index_bytes: usize,
-    /// The slots whose share is stale, without duplicates.
-    changed: Vec<u32>,
+    /// The slots whose share is stale, oldest first and without duplicates.
+    changed: VecDeque<u32>,
+    /// The number of slots ever taken from `changed`.
+    visited: u64,
 }
 
 impl PartitionTotals {
@@ -80,7 +95,7 @@ impl Totals {
         self.changed.reserve(slots.saturating_sub(self.changed.len()));
     }
 
-    /// Memory of all indexes, as of the last [`Partitions::totals`].
+    /// Memory of all indexes, as of the last refresh.
     pub fn index_bytes(&self) -> usize {
         self.index_bytes
     }
@@ -97,21 +112,33 @@ impl Partitions {
         if let Some(partition) = self.get(slot)
             && !std::mem::replace(&mut partition.is_changed, true)
         {
-            self.totals.changed.push(slot);
+            self.totals.changed.push_back(slot);
         }
     }
 
-    /// Updates the stale shares, and returns the totals.
-    pub fn totals(&mut self) -> Counters {
-        let mut changed = std::mem::take(&mut self.totals.changed);
-        for slot in changed.drain(..) {
+    pub fn begin_refresh(&self) -> TotalsRefresh {
+        TotalsRefresh { until: self.totals.visited + self.totals.changed.len() as u64 }
+    }
+
+    /// Updates one slice of the stale shares. Returns true if the refresh is finished.
+    pub fn step_refresh(&mut self, refresh: TotalsRefresh) -> bool {
+        for _ in 0..REFRESH_SLICE {
+            if self.totals.visited >= refresh.until {
+                break;
+            }
+            let Some(slot) = self.totals.changed.pop_front() else { return true };
+            self.totals.visited += 1;
             let Some(partition) = self.get(slot) else { continue };
             partition.is_changed = false;
             let new = PartitionTotals::of(&partition.log);
             let old = std::mem::replace(&mut partition.share, new);
             self.totals.replace(&old, &new);
         }
-        self.totals.changed = changed;
+        self.totals.visited >= refresh.until
+    }
+
+    /// The totals as of the last refresh.
+    pub fn totals(&self) -> Counters {
         let mut counters = self.totals.counters;
         self.journals.add_gauges(&mut counters);
         counters

@@ -1,6 +1,8 @@
-//! One connection that floods a shard does not starve another.
+//! One connection that floods a shard does not starve another, nor does a snapshot of its metrics.
 
 use ringlog::protocol::metadata::MetadataRequest;
+use ringlog::shard::histograms::Stages;
+use ringlog::shard::mailbox::{FromShard, ToShard};
 use ringlog::types::AckLevel;
 
 use ringlog::io::sim::Order;
@@ -59,4 +61,26 @@ fn a_producer_with_many_partitions_does_not_hold_up_the_flushes_of_others() {
     let served = 1 + std::iter::from_fn(|| crowd.poll()).count();
     assert!(served < CROWD * 2 / 3, "{served} flushes of the crowd came first");
     (served..CROWD).for_each(|_| assert!(server.response(&mut crowd).header.is_ok()));
+}
+
+#[test]
+fn a_snapshot_of_many_changed_partitions_takes_several_iterations_and_misses_none() {
+    let mut server = SimShard::create(SEED, &Setup { partitions: 100, ..Setup::default() });
+    let mut wire = server.connect();
+    for handle in server.handles.clone() {
+        wire.produce(handle, AckLevel::Written, &batch(&[b"value"]));
+    }
+    (0..100).for_each(|_| _ = server.response(&mut wire));
+    let batches = |server: &SimShard| -> Vec<u64> {
+        let snapshots = server.heard.iter().filter_map(|message| match message {
+            FromShard::Snapshot { counters, .. } => Some(counters.batches),
+            _ => None,
+        });
+        snapshots.collect()
+    };
+    (0..2).for_each(|_| server.mail.send(ToShard::Snapshot(Stages::default())));
+    server.turns(1);
+    assert!(batches(&server).is_empty(), "one iteration visited all partitions");
+    server.turns(10);
+    assert_eq!(batches(&server), [100, 100]);
 }
