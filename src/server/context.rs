@@ -26,6 +26,16 @@ pub struct Requester {
     pub waiter: Waiter,
 }
 
+impl Requester {
+    pub(super) fn respond(self, shards: &[ShardBox], result: AdminResult<Vec<u8>>) {
+        let (error, body) = match result {
+            Ok(body) => (ErrorCode::None, body),
+            Err((code, why)) => (code, why.into_bytes()),
+        };
+        shards[usize::from(self.shard.0)].send(ToShard::Reply { to: self.waiter, error, body });
+    }
+}
+
 impl<I> Context<I> {
     pub fn send(&self, shard: ShardId, message: ToShard) {
         self.shards[usize::from(shard.0)].send(message);
@@ -36,11 +46,7 @@ impl<I> Context<I> {
     }
 
     pub fn respond(&self, to: Requester, result: AdminResult<Vec<u8>>) {
-        let (error, body) = match result {
-            Ok(body) => (ErrorCode::None, body),
-            Err((code, why)) => (code, why.into_bytes()),
-        };
-        self.send(to.shard, ToShard::Reply { to: to.waiter, error, body });
+        to.respond(&self.shards, result);
     }
 }
 

@@ -15,7 +15,7 @@ use super::config::{EngineFlag, Flags, ServerConfig, Storage};
 use super::control::{Control, Phase};
 use super::dirs::DataDirs;
 use super::error::RunError;
-use super::metrics::{self, MetricsEndpoint};
+use super::metrics::{self, MetricsEndpoint, Readiness};
 use super::notify::Notifier;
 use super::shard_threads::{ShardThreads, ShardTuning};
 use super::tuning::calibration;
@@ -124,13 +124,14 @@ fn launch(
     }
     raise_limits(&config);
     let (to_control, from_shards) = sync_channel(MAILBOX_MESSAGES_MAX);
-    let metrics = config.metrics.as_deref();
-    let metrics = metrics.map(|at| MetricsEndpoint::start(at, to_control.clone())).transpose()?;
+    let readiness = Readiness::default();
+    let endpoint = |at| MetricsEndpoint::start(at, to_control.clone(), readiness.clone());
+    let metrics = config.metrics.as_deref().map(endpoint).transpose()?;
     let (ready, is_ready) = sync_channel(1);
     let sender = to_control.clone();
     let thread = std::thread::Builder::new()
         .name("control".to_string())
-        .spawn(move || serve(config, sender, &from_shards, &ready, before_listening))
+        .spawn(move || serve(config, sender, &from_shards, &ready, &readiness, before_listening))
         .map_err(|e| RunError::Failed(format!("starting the control thread: {e}")))?;
     match is_ready.recv() {
         Ok((addresses, kafka)) => {
@@ -165,6 +166,7 @@ fn serve(
     sender: SyncSender<FromShard>,
     messages: &Receiver<FromShard>,
     ready: &SyncSender<Listeners>,
+    readiness: &Readiness,
     before_listening: impl FnOnce(SyncSender<FromShard>) -> Result<(), RunError>,
 ) -> Result<(), RunError> {
     let mut chosen = choose_engine(&config)?;
@@ -205,6 +207,7 @@ fn serve(
             Err(RecvTimeoutError::Timeout) => control.remove_some(),
             Err(RecvTimeoutError::Disconnected) => break,
         }
+        readiness.set(control.phase() == Phase::Serving);
         if control.phase() == Phase::Serving
             && let Some(begin) = before_listening.take()
         {

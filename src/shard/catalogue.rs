@@ -69,6 +69,8 @@ marks! {
     /// Number of ranges known to be damaged on the disk, and the first offset in the first one.
     damaged,
     damaged_from,
+    /// Records appended since the server's start.
+    records_in,
     /// Bytes appended and fetched since the server's start, and their decayed sum: see `traffic`.
     bytes_in,
     bytes_out,

@@ -132,7 +132,7 @@ pub(crate) struct InternalTopic {
 
 pub(crate) type PreparedTopic = Result<Arc<TopicEntry>, InternalError>;
 
-/// A request to the control thread from the thread that owns an internal topic.
+/// A request to the control thread from the owner of an internal topic, or from the metrics thread.
 #[derive(Debug)]
 pub struct ControlCall(pub(crate) ControlRequest);
 
@@ -142,6 +142,38 @@ pub(crate) enum ControlRequest {
     PrepareTopic { topic: InternalTopic, reply: SyncSender<PreparedTopic> },
     /// The tombstones for all offsets in the deleted topics with these ids are durable.
     OffsetsDeleted(Vec<[u8; 16]>),
+    /// The metrics thread asks for the consumer lag.
+    Lag(oneshot::Sender<LagReport>),
+}
+
+/// The lag of all consumer groups.
+#[derive(Clone, Debug)]
+pub(crate) struct LagReport {
+    /// False if some stored groups are not served, and so are missing here.
+    pub is_complete: bool,
+    pub groups: usize,
+    /// The sum of all lags, listed or not.
+    pub records: u64,
+    /// The largest lags, in descending order.
+    pub largest: Vec<TopicLag>,
+    /// The number of lags that are not in `largest`.
+    pub omitted: usize,
+}
+
+impl LagReport {
+    pub const NO_GROUPS: LagReport =
+        LagReport { is_complete: true, groups: 0, records: 0, largest: Vec::new(), omitted: 0 };
+}
+
+/// The lag of one group in one topic, over the open partitions that have a committed offset.
+#[derive(Clone, Debug)]
+pub(crate) struct TopicLag {
+    pub group: String,
+    pub topic: String,
+    pub members: usize,
+    pub records: u64,
+    /// The sum of the committed offsets.
+    pub committed: u64,
 }
 
 /// A request from the log cleaner. The shard replies on the channel in it.
@@ -313,7 +345,7 @@ pub enum FromShard {
     StopAsked,
     /// The metrics thread asks for a snapshot.
     FiguresAsked(oneshot::Sender<MetricsSnapshot>),
-    /// A request from the thread that owns an internal topic.
+    /// A request from a thread that is not a shard.
     Internal(ControlCall),
 }
 
@@ -328,6 +360,8 @@ pub struct MetricsSnapshot {
     pub dirs: Vec<(std::path::PathBuf, bool)>,
     /// By shard; buckets in the order of [`crate::shard::histograms::STAGES`].
     pub shards: Vec<(Counters, Vec<Buckets>)>,
+    /// The source of the metrics of topics.
+    pub catalogue: Arc<Catalogue>,
 }
 
 /// The sending end of a shard's mailbox.

@@ -3,7 +3,7 @@
 use std::io::{BufReader, Read, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::server::Server;
 
@@ -30,6 +30,21 @@ fn an_interval_without_traffic_is_empty() {
     assert!(latencies.iter().any(|one| one["stage"] == "produce.total"), "{told}");
     assert!(latencies.iter().all(|one| one["count"] == 0 && one["p50"].is_null()), "{told}");
     assert!(told["interval_ms"].as_u64().is_some_and(|ms| ms >= 1000), "{told}");
+}
+
+#[test]
+fn lag_is_that_of_the_consumer_groups() {
+    let server = Server::start();
+    server.ok(&["topic", "create", "t"]);
+    assert_eq!(server.fed(&["produce", "t"], &LINES.repeat(100)).0, 0);
+    server.ok(&["consume", "t", "--group", "bill\x1bing", "--count", "20"]);
+    let text = server.command(&["top"]).stdout(Stdio::piped()).spawn().expect("runs");
+    let lag = &json(&server.ok(&["top", "--json"]))["consumer_lag"];
+    let largest = [json!({"group": "bill\x1bing", "topic": "t", "members": 0, "records": 280})];
+    assert_eq!(*lag, json!({"records": 280, "groups": 1, "error": null, "largest": largest}));
+    let text = String::from_utf8(text.wait_with_output().expect("it ends").stdout).expect("text");
+    assert!(text.contains("\nlag      280 records, consumer groups: 1\n"), "{text}");
+    assert!(text.contains(r"bill\u{1b}ing") && !text.contains('\x1b'), "{text:?}");
 }
 
 /// Runs `top` and produces and consumes until it ends.

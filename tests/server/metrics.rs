@@ -3,13 +3,21 @@
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixStream;
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use ringlog::client::{Backoff, Client, Options, Producer, ProducerOptions, Transport};
+use ringlog::protocol::groups::GroupsFrame;
 use ringlog::protocol::produce::ProduceRequest;
 use ringlog::server::config::{FetchPathFlag, Flags};
 use ringlog::server::{RunError, Running, start};
-use ringlog::types::AckLevel;
+use ringlog::types::{AckLevel, ShardId};
+use ringlog_kafka::Code;
+use ringlog_kafka::messages::*;
+
+use super::support::kafka;
 
 /// Longer than the server waits for any peer. A scraper that waits this long is blocked.
 const BLOCKED: Duration = Duration::from_secs(60);
@@ -20,7 +28,7 @@ const CROWD: usize = 300;
 struct Server {
     running: Option<Running>,
     page: SocketAddr,
-    _dir: tempfile::TempDir,
+    dir: tempfile::TempDir,
 }
 
 fn flags(dir: &std::path::Path, metrics: &str) -> Flags {
@@ -39,7 +47,34 @@ impl Server {
         let dir = tempfile::tempdir().unwrap();
         let running = start(flags(dir.path(), "localhost:0")).unwrap();
         let page = running.metrics().unwrap();
-        Server { running: Some(running), page, _dir: dir }
+        Server { running: Some(running), page, dir }
+    }
+
+    fn restart(&mut self) {
+        self.running.take().unwrap().stop().unwrap();
+        let running = self.running.insert(start(flags(self.dir.path(), "127.0.0.1:0")).unwrap());
+        self.page = running.metrics().unwrap();
+    }
+
+    /// Commits offsets for the first partitions of each topic, without joining the group.
+    fn commit(&self, group: &str, topics: &[String], offsets: &[i64]) {
+        let partition = |(partition_index, offset): (i32, &i64)| OffsetCommitRequestPartition {
+            partition_index,
+            committed_offset: *offset,
+            ..Default::default()
+        };
+        let topics = topics.iter().map(|name| OffsetCommitRequestTopic {
+            name: name.clone(),
+            partitions: (0..).zip(offsets).map(partition).collect(),
+            ..Default::default()
+        });
+        let (group_id, topics) = (group.to_owned(), topics.collect());
+        let request = OffsetCommitRequest { group_id, topics, ..Default::default() };
+        let mut connection = self.client().open(ShardId(0)).unwrap();
+        connection.call(&GroupsFrame(&kafka::frame(7, request, &[]))).unwrap();
+        let response = kafka::response::<OffsetCommitRequest>(7, connection.body());
+        let mut results = response.topics.iter().flat_map(|topic| &topic.partitions);
+        assert!(results.all(|one| one.error_code == Code::NONE), "{response:?}");
     }
 
     fn client(&self) -> Client {
@@ -140,6 +175,117 @@ fn the_page_tells_what_each_shard_did() {
     }
 }
 
+#[test]
+fn a_topic_has_its_size_offsets_and_traffic() {
+    let server = Server::start();
+    server.produce(700);
+    server.client().create_topic("idle", 3, &[]).unwrap();
+    let page = server.scrape();
+    let found = samples(&page);
+    let of = |topic: &str, name: &str| found[&*format!("ringlog_topic_{name}{{topic={topic:?}}}")];
+    for (name, busy, idle) in [
+        ("partitions", 2.0, 3.0),
+        ("start_offset", 0.0, 0.0),
+        ("end_offset", 1400.0, 0.0),
+        ("appended_records_total", 1400.0, 0.0),
+        ("fetched_bytes_total", 0.0, 0.0),
+    ] {
+        assert_eq!((of("t", name), of("idle", name)), (busy, idle), "{name}: {page}");
+    }
+    let bytes_in = |shard| found[&*format!("ringlog_bytes_in_total{{shard=\"{shard}\"}}")];
+    assert_eq!(of("t", "appended_bytes_total"), bytes_in(0) + bytes_in(1));
+    assert_eq!(of("t", "size_bytes"), bytes_in(0) + bytes_in(1));
+    // A scrape does not create the topic of the consumer groups.
+    assert_eq!((found["ringlog_topics"], found["ringlog_topics_omitted"]), (2.0, 0.0));
+    assert_eq!((found["ringlog_groups"], found["ringlog_groups_available"]), (0.0, 1.0));
+    assert!(found["process_resident_memory_bytes"] > 1e6, "{page}");
+    assert!((4.0..found["process_max_fds"]).contains(&found["process_open_fds"]), "{page}");
+    assert!(found.contains_key("process_cpu_seconds_total"), "{page}");
+}
+
+#[test]
+fn a_group_without_members_has_a_lag_also_after_a_restart() {
+    let mut server = Server::start();
+    server.produce(700);
+    let topics = ["t".to_owned()];
+    server.commit("a \"b\"\n", &topics, &[100, 650]);
+    // An offset past the end does not cancel the lag of another partition.
+    server.commit("ahead", &topics, &[i64::MAX, 699]);
+    for is_restarted in [false, true] {
+        if is_restarted {
+            server.restart();
+        }
+        let page = server.scrape();
+        let found = samples(&page);
+        let labels = r#"{group="a \"b\"\n",topic="t"}"#;
+        assert_eq!(found[&*format!("ringlog_group_lag_records{labels}")], 650.0, "{page}");
+        assert_eq!(found[&*format!("ringlog_group_committed_offset{labels}")], 750.0, "{page}");
+        assert_eq!(found[r#"ringlog_group_lag_records{group="ahead",topic="t"}"#], 1.0, "{page}");
+        assert_eq!(found[r#"ringlog_group_members{group="ahead"}"#], 0.0, "{page}");
+        assert_eq!((found["ringlog_groups"], found["ringlog_groups_available"]), (2.0, 1.0));
+    }
+}
+
+#[test]
+fn only_the_largest_lags_have_series_and_the_rest_are_counted() {
+    let server = Server::start();
+    server.produce(5);
+    let (topics, mut client): (Vec<_>, _) =
+        ((0..25).map(|n| format!("e{n}")).collect(), server.client());
+    for topic in &topics {
+        client.create_topic(topic, 1, &[]).unwrap();
+    }
+    (0..41).for_each(|group| server.commit(&format!("g{group}"), &topics, &[0]));
+    server.commit("last by name", &["t".to_owned()], &[1]);
+    let page = server.scrape();
+    let found = samples(&page);
+    assert_eq!(
+        found.keys().filter(|name| name.starts_with("ringlog_group_lag_records")).count(),
+        1000
+    );
+    assert_eq!(found["ringlog_group_lags_omitted"], 26.0);
+    assert_eq!(found[r#"ringlog_group_lag_records{group="last by name",topic="t"}"#], 4.0);
+}
+
+/// The test holds the start up: the server blocks on its log, a socket that is full.
+#[test]
+fn a_starting_server_is_alive_but_not_ready() {
+    let (mut log, stderr) = UnixStream::pair().unwrap();
+    stderr.set_nonblocking(true).unwrap();
+    while (&stderr).write(&[0; 4096]).is_ok() {}
+    stderr.set_nonblocking(false).unwrap();
+    let address = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let mut server = Command::new(env!("CARGO_BIN_EXE_ringlog"))
+        .args(["serve", "--listen", "127.0.0.1:0", "--shards", "1", "--fetch-path", "send"])
+        .args(["--metrics", &address.to_string(), "--data-dir"])
+        .arg(dir.path())
+        .env("RINGLOG_LOG", "off,ringlog::server::run=info")
+        .stdout(Stdio::null())
+        .stderr(OwnedFd::from(stderr))
+        .spawn()
+        .unwrap();
+    let status = |path: &str| {
+        let (mut socket, mut line) = (TcpStream::connect(address).ok()?, [0; 12]);
+        socket.set_read_timeout(Some(BLOCKED)).ok()?;
+        socket.write_all(format!("GET {path} HTTP/1.1\r\n\r\n").as_bytes()).ok()?;
+        socket.read_exact(&mut line).ok()?;
+        String::from_utf8_lossy(&line[9..]).parse::<u16>().ok()
+    };
+    let statuses_after = |awaited: &str| {
+        for _ in (0..6_000).take_while(|_| status(awaited) != Some(200)) {
+            std::thread::sleep(Duration::from_millis(5));
+        }
+        ["/healthz", "/readyz", "/metrics"].map(status)
+    };
+    let starting = statuses_after("/healthz");
+    std::thread::spawn(move || std::io::copy(&mut log, &mut std::io::sink()));
+    let serving = statuses_after("/readyz");
+    server.kill().unwrap();
+    server.wait().unwrap();
+    assert_eq!([starting, serving], [[200, 503, 503].map(Some), [Some(200); 3]]);
+}
+
 /// A decreasing counter looks like a server restart, and makes the next rate spike.
 #[test]
 fn what_a_deleted_topic_did_stays_counted() {
@@ -174,7 +320,7 @@ fn the_page_says_what_is_wrong() {
     let begin = || {
         let running = start(flags()).unwrap();
         let page = running.metrics().unwrap();
-        Server { running: Some(running), page, _dir: tempfile::tempdir().unwrap() }
+        Server { running: Some(running), page, dir: tempfile::tempdir().unwrap() }
     };
     let server = begin();
     server.produce(1);
@@ -211,6 +357,11 @@ fn the_page_says_what_is_wrong() {
     assert_eq!(sum("produce_refused_offline"), 1.0, "{page}");
     assert_eq!(sum("produce_refused_invalid"), 1.0, "{page}");
     assert_eq!(sum("produce_refused"), 2.0, "{page}");
+    for (reason, count) in [("offline", 1.0), ("invalid", 1.0), ("no_space", 0.0)] {
+        let name =
+            |shard| format!("ringlog_produce_errors_total{{shard=\"{shard}\",reason={reason:?}}}");
+        assert_eq!(found[&*name(0)] + found[&*name(1)], count, "{reason}: {page}");
+    }
 }
 
 /// Each name has its help text and type once, before its samples. Only names of counters end with

@@ -4,6 +4,7 @@
 use hdrhistogram::Histogram;
 use serde::Serialize;
 
+use super::lag::ConsumerLag;
 use super::sample::{Sample, ShardSample};
 use crate::cli::output::latency::LatencySummary;
 use crate::client::admin::BusyPartition;
@@ -24,6 +25,8 @@ pub struct IntervalMetrics {
     pub partitions_known: u32,
     /// The busiest partitions.
     pub partitions: Vec<PartitionMetrics>,
+    /// The lag at the end of the interval.
+    pub consumer_lag: ConsumerLag,
 }
 
 /// The rates of an interval, and the backlog at its end.
@@ -104,6 +107,7 @@ impl IntervalMetrics {
             shards,
             partitions_known: now.busiest.of,
             partitions: partitions(before, now, partitions_max),
+            consumer_lag: ConsumerLag::default(),
         }
     }
 }

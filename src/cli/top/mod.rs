@@ -1,8 +1,9 @@
-//! `ringlog top`: shows the server's current rates and latencies, live or once.
+//! `ringlog top`: shows the server's current rates, latencies and consumer lag, live or once.
 //!
-//! `sample` reads the server's counters, `metrics` subtracts two samples, `page` formats the
-//! result, and `screen` draws it.
+//! `sample` reads the server's counters, `metrics` subtracts two samples, `lag` reads the consumer
+//! lag, `page` formats the result, and `screen` draws it.
 
+mod lag;
 mod metrics;
 mod page;
 mod sample;
@@ -14,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 
+use self::lag::LagReader;
 use self::metrics::IntervalMetrics;
 use self::sample::Sample;
 use super::Failure;
@@ -30,10 +32,12 @@ Examples:
   ringlog top --json | jq .total.records_in_per_second
 
 All metrics cover the last interval. A percentile needs at least 10 samples
-above it; otherwise it is `-` (null with --json). `unwritten` records have an
-offset but are not in the file yet. `unflushed` records are written but not
-durable yet. `cold` bytes missed the page cache. Press q, Escape or Ctrl-C to
-leave the live view.")]
+above it; otherwise it is `-` (null with --json). `lag` is consumer lag, as in
+`ringlog groups`: the records after the groups' committed offsets. `pending`
+records are on their way to the disk: `unwritten` ones have an offset but are
+not in the file yet, and `unflushed` ones are written but not durable yet.
+`cold` bytes missed the page cache. Press q, Escape or Ctrl-C to leave the live
+view.")]
 pub struct TopArgs {
     /// Length of an interval, in seconds.
     #[arg(long, value_name = "SECONDS", default_value_t = 1)]
@@ -77,6 +81,7 @@ struct Sampler {
     every: Duration,
     partitions: u16,
     last: Sample,
+    lag: LagReader,
     next_at: Instant,
 }
 
@@ -86,7 +91,8 @@ impl Sampler {
         let last = Sample::take(&mut client, args.partitions)?;
         let every = Duration::from_secs(args.every);
         let next_at = Instant::now() + every;
-        Ok(Sampler { client, every, partitions: args.partitions, last, next_at })
+        let lag = LagReader::default();
+        Ok(Sampler { client, every, partitions: args.partitions, last, lag, next_at })
     }
 
     /// Waits for the end of the interval and returns its metrics.
@@ -96,6 +102,6 @@ impl Sampler {
         let now = Sample::take(&mut self.client, self.partitions)?;
         let metrics = IntervalMetrics::between(&self.last, &now, self.partitions);
         self.last = now;
-        Ok(metrics)
+        Ok(IntervalMetrics { consumer_lag: self.lag.read(&mut self.client), ..metrics })
     }
 }

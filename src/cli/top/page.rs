@@ -2,12 +2,17 @@
 
 use std::time::Duration;
 
+use super::lag::{ConsumerLag, LagRow};
 use super::metrics::{IntervalMetrics, IntervalRates, PartitionMetrics, ShardMetrics};
 use crate::cli::output::latency::LatencySummary;
 use crate::cli::output::render;
 
 /// Only this many shards are listed, the busiest ones.
 const SHARDS_SHOWN: usize = 8;
+/// Only this many lags are listed, the largest ones.
+const LAGS_SHOWN: usize = 5;
+/// Width of the metrics beside the names of a group and a topic.
+const LAG_COLUMNS: usize = 26;
 /// Width of the metrics beside a partition's name.
 const METRICS_COLUMNS: usize = 62;
 /// Minimum width of a partition's name, which keeps the layout stable between intervals.
@@ -34,7 +39,13 @@ pub fn lines(metrics: &IntervalMetrics, viewport: Viewport) -> Vec<ScreenLine> {
     let height = viewport.lines;
     let mut lines = vec![head(&title(metrics))];
     lines.extend(flow(&metrics.total).into_iter().map(plain));
+    lines.push(plain(lag_summary(&metrics.consumer_lag)));
     lines.push(plain(String::new()));
+    if !metrics.consumer_lag.largest.is_empty() {
+        let name_columns = (viewport.columns.saturating_sub(LAG_COLUMNS) / 2).max(NAME_COLUMNS);
+        add_table(&mut lines, &lags(&metrics.consumer_lag.largest, name_columns));
+        lines.push(plain(String::new()));
+    }
     add_table(&mut lines, &latencies(&metrics.latencies));
     lines.push(plain(String::new()));
     add_table(&mut lines, &shards(&metrics.shards));
@@ -106,12 +117,36 @@ fn flow(total: &IntervalRates) -> Vec<String> {
             rate(total.flushes_per_second)
         ),
         format!(
-            "lag      records unwritten: {}, unflushed: {} ({})",
+            "pending  records unwritten: {}, unflushed: {} ({})",
             total.records_unwritten,
             total.records_unflushed,
             render::bytes(total.unflushed_bytes)
         ),
     ]
+}
+
+fn lag_summary(lag: &ConsumerLag) -> String {
+    let known = match lag.records.zip(lag.groups) {
+        Some((_, 0)) if lag.error.is_none() => "no consumer groups".to_owned(),
+        Some((records, groups)) => format!("{records} records, consumer groups: {groups}"),
+        None => "unknown".to_owned(),
+    };
+    let error = lag.error.as_ref().map_or(String::new(), |why| format!("; {}", escaped(why)));
+    format!("lag      {known}{error}")
+}
+
+/// Clients choose the names of groups, and could inject terminal commands.
+fn escaped(text: &str) -> String {
+    text.escape_debug().to_string()
+}
+
+fn lags(largest: &[LagRow], name_columns: usize) -> comfy_table::Table {
+    let mut table = render::table(&["group", "topic", "members", "lag"]);
+    for LagRow { group, topic, members, records } in largest.iter().take(LAGS_SHOWN) {
+        let [group, topic] = [group, topic].map(|name| cut_middle(&escaped(name), name_columns));
+        table.add_row([group, topic, members.to_string(), wide(records)]);
+    }
+    table
 }
 
 /// Pads a cell, so that columns do not move between intervals.

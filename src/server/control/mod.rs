@@ -17,6 +17,7 @@ use super::cleaner::Rounds;
 use super::config::ServerConfig;
 use super::context::{Context, Disk, Requester};
 use super::dirs::{DataDirs, Removals};
+use super::groups::LagRecipient;
 use super::kafka::{self, TopicJobs};
 use super::metrics::StatsCollector;
 use super::producer_ids::ProducerIds;
@@ -178,6 +179,10 @@ impl<I: Io> Control<I> {
                 let _ = reply.try_send(prepared);
             }
             ControlRequest::OffsetsDeleted(ids) => self.topics.on_offsets_deleted(ids),
+            ControlRequest::Lag(to) if self.phase() == Phase::Serving => {
+                self.topics.request_lag(&self.cx, LagRecipient::Prometheus(to));
+            }
+            ControlRequest::Lag(_) => {}
         }
     }
 

@@ -4,12 +4,14 @@ use super::Control;
 use crate::io::Io;
 use crate::protocol::api::{Api, Message};
 use crate::protocol::log_dirs::{LogDirsRequest, LogDirsResponse};
+use crate::protocol::stats::LagRequest;
 use crate::protocol::topics::{
     AlterRequest, AlterResponse, ConfigEntry, CreateRequest, CreateResponse, DeleteRequest,
     DeleteResponse, DescribeRequest, DescribeResponse, Notices, PartitionInfo, Placed,
 };
 use crate::server::context::{Requester, encode};
 use crate::server::error::{AdminResult, invalid_request};
+use crate::server::groups::LagRecipient;
 use crate::server::topic_config::{EffectiveSettings, SettingRow};
 use crate::server::topics::{ChangeOutcome, ReplyTo, Topics};
 use crate::shard::catalogue::PartitionEntry;
@@ -53,7 +55,12 @@ impl<I: Io> Control<I> {
                 encode(&LogDirsResponse { dirs }).map(Some)
             }
             Some(Api::Stats) => {
-                stats.on_request(cx, topics.catalogue(), from, parse(body)?);
+                match LagRequest::parse(body) {
+                    Ok(LagRequest { lags_max }) => {
+                        topics.request_lag(cx, LagRecipient::Client { to: from, lags_max });
+                    }
+                    Err(_) => stats.on_request(cx, topics.catalogue(), from, parse(body)?),
+                }
                 Ok(None)
             }
             _ => Err(invalid_request(format!("api {api} is not a control request"))),

@@ -10,6 +10,7 @@ use ringlog_kafka::{Code, Request, Response, TopicId};
 
 use super::DeletedTopic;
 use super::budget::{ADVICE, Budget, ResponseBudget, TooLarge};
+use super::lag;
 use super::loader::Loader;
 use super::member::join_refused;
 use super::members::{JoinCall, JoinCapacity, MemberClaim, NAME_BYTES_MAX};
@@ -26,6 +27,7 @@ use crate::shard::groups_mailbox::{QueuedCall, allocated};
 use crate::shard::internal::InternalError;
 use crate::shard::kafka::named::{NO_ID, Named, once_each};
 use crate::shard::kafka::{Call, Caller};
+use crate::shard::mailbox::LagReport;
 use crate::throttle::log_seldom;
 
 /// Kafka's `offsets.retention.check.interval.ms`.
@@ -131,6 +133,11 @@ impl Coordinator {
     /// The deleted topics that [`Coordinator::take_purged_topics`] has not returned.
     pub(super) fn into_deleted_topics(self) -> Vec<DeletedTopic> {
         self.deleted
+    }
+
+    /// Call this between rounds, when all offsets in memory are durable.
+    pub(super) fn lag(&self, catalogue: &Catalogue) -> LagReport {
+        lag::report(&self.table, catalogue, self.placement.is_complete())
     }
 
     pub(super) fn next_deadline(&self) -> MonotonicMs {

@@ -548,6 +548,10 @@ impl Members {
         Some(topics)
     }
 
+    pub fn count(&self) -> usize {
+        self.members.len()
+    }
+
     pub fn is_stable(&self) -> bool {
         self.state == State::Stable
     }

@@ -11,6 +11,7 @@
 //! | `round.rs`       | the records and responses of one round                      |
 //! | `coordinator.rs` | dispatches requests; expires members and offsets            |
 //! | `queries.rs`     | OffsetFetch, DescribeGroups and ListGroups                  |
+//! | `lag.rs`         | consumer lag, for monitoring                                |
 //! | `table.rs`       | all groups, indexed by name, deadline and topic             |
 //! | `members.rs`     | one group's membership and rebalances                       |
 //! | `member.rs`      | one member and its pending requests                         |
@@ -21,6 +22,7 @@
 
 mod budget;
 mod coordinator;
+mod lag;
 mod loader;
 mod member;
 mod members;
@@ -44,6 +46,11 @@ use crate::shard::groups_mailbox::GroupsMailbox;
 use budget::Budget;
 use worker::Worker;
 
+pub(super) use lag::LagRecipient;
+
+/// The most requests that wait for a report of the lag.
+const LAG_REQUESTS_MAX: usize = 64;
+
 /// A topic whose offsets are to be deleted.
 #[derive(Clone, Debug)]
 pub(crate) struct DeletedTopic {
@@ -56,6 +63,8 @@ pub(crate) struct DeletedTopic {
 struct TopicUpdates {
     catalogue: Arc<Catalogue>,
     deleted: Vec<DeletedTopic>,
+    /// Requests for the lag, which the control thread passes on in the same way.
+    lag_requests: Vec<LagRecipient>,
 }
 
 #[derive(Clone)]
@@ -83,7 +92,8 @@ impl CoordinatorHandle {
     ) -> std::io::Result<CoordinatorHandle> {
         let budget = Budget::new(config.memory.groups_bytes);
         let (mailbox, inbox) = GroupsMailbox::new(budget.queue_bytes());
-        let updates = SharedUpdates(Arc::new(Mutex::new(TopicUpdates { catalogue, deleted })));
+        let updates = TopicUpdates { catalogue, deleted, lag_requests: Vec::new() };
+        let updates = SharedUpdates(Arc::new(Mutex::new(updates)));
         let worker = Worker::new(config, budget, inbox, updates.clone(), mailboxes);
         std::thread::Builder::new().name("groups".into()).spawn(move || worker.run())?;
         Ok(CoordinatorHandle { mailbox, updates })
@@ -95,6 +105,17 @@ impl CoordinatorHandle {
 
     pub fn topics_changed(&self, catalogue: &Arc<Catalogue>) {
         self.updates.lock().catalogue = Arc::clone(catalogue);
+    }
+
+    /// Has the thread report the lag after its round. Gives the request back if too many wait.
+    pub(super) fn request_lag(&self, recipient: LagRecipient) -> Result<(), LagRecipient> {
+        let waiting = &mut self.updates.lock().lag_requests;
+        if waiting.len() == LAG_REQUESTS_MAX {
+            return Err(recipient);
+        }
+        waiting.push(recipient);
+        self.mailbox.wake();
+        Ok(())
     }
 
     /// Call this after [`Self::topics_changed`], so that no commit for the topic can follow.

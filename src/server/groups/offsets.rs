@@ -15,7 +15,7 @@ use ringlog_kafka::{Code, TopicId};
 use super::DeletedTopic;
 use super::budget::{ResponseBudget, TooLarge, btree_entry_bytes};
 use super::round::Round;
-use crate::shard::catalogue::{Catalogue, PartitionEntry};
+use crate::shard::catalogue::{Catalogue, PartitionEntry, TopicEntry};
 use crate::shard::groups_mailbox::allocated;
 use crate::shard::kafka::named::{ANY_EPOCH, NO_ID, Named, epoch, is_open};
 use crate::types::WallMs;
@@ -412,6 +412,19 @@ impl Offsets {
             }
         }
         Ok(topics)
+    }
+
+    /// The visible offsets of each topic that exists, as pairs of partition and offset.
+    pub fn committed<'a>(
+        &'a self,
+        catalogue: &'a Catalogue,
+    ) -> impl Iterator<Item = (&'a TopicEntry, impl Iterator<Item = (i32, i64)>)> {
+        self.topics.chunk_by(|a, b| a.name == b.name).filter_map(|named| {
+            let entry = &**catalogue.topic(&named[0].name)?;
+            let current = named.iter().filter(|topic| topic.belongs_to(entry.id));
+            let visible = current.flat_map(|topic| &topic.offsets).filter(|one| one.is_committed);
+            Some((entry, visible.map(|one| (one.partition, one.offset))))
+        })
     }
 
     pub fn delete(

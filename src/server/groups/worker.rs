@@ -82,6 +82,7 @@ impl Worker {
             while store.is_current(&self.catalogue()) {
                 groups.load(&store, &self.catalogue(), &|| self.clocks());
                 self.run_round(&mut groups, &mut store);
+                self.report_lag(&groups);
                 if self.next.is_none() && !self.wait_for_request(&groups) {
                     return;
                 }
@@ -97,8 +98,10 @@ impl Worker {
 
     /// Waits for a request, a wake-up or the next deadline. Returns false on shutdown.
     fn wait_for_request(&mut self, groups: &Coordinator) -> bool {
-        let has_deletions = !self.updates.lock().deleted.is_empty();
-        let wait_ms = if has_deletions { 0 } else { groups.next_deadline() - self.clocks().now };
+        let updates = self.updates.lock();
+        let has_work = !updates.deleted.is_empty() || !updates.lag_requests.is_empty();
+        drop(updates);
+        let wait_ms = if has_work { 0 } else { groups.next_deadline() - self.clocks().now };
         match self.inbox.recv_timeout(Duration::from_millis(wait_ms.max(0) as u64)) {
             Err(RecvTimeoutError::Disconnected) => return false,
             received => self.next = received.ok().flatten(),
@@ -136,6 +139,15 @@ impl Worker {
         let purged = groups.take_purged_topics();
         if !purged.is_empty() {
             self.mailboxes.tell_control(ControlRequest::OffsetsDeleted(purged));
+        }
+    }
+
+    /// One report serves all waiting requests.
+    fn report_lag(&self, groups: &Coordinator) {
+        let waiting = std::mem::take(&mut self.updates.lock().lag_requests);
+        if !waiting.is_empty() {
+            let report = groups.lag(&self.catalogue());
+            waiting.into_iter().for_each(|one| one.respond(&self.mailboxes.shards, &report));
         }
     }
 

@@ -1,6 +1,7 @@
 //! Collects the shards' counters and histograms for Stats requests and Prometheus scrapes. A shard
 //! swaps its histograms for empty ones, so it never copies them or blocks.
 
+use std::sync::Arc;
 use std::time::Instant;
 
 use tokio::sync::oneshot;
@@ -76,7 +77,7 @@ impl StatsCollector {
     pub fn on_snapshot<I: Io>(
         &mut self,
         cx: &Context<I>,
-        catalogue: &Catalogue,
+        catalogue: &Arc<Catalogue>,
         shard: ShardId,
         mut delta: Stages,
         counters: Counters,
@@ -139,7 +140,7 @@ impl StatsCollector {
         cx.respond(to, encode(&response));
     }
 
-    fn server_metrics<I>(&self, cx: &Context<I>, catalogue: &Catalogue) -> MetricsSnapshot {
+    fn server_metrics<I>(&self, cx: &Context<I>, catalogue: &Arc<Catalogue>) -> MetricsSnapshot {
         let mut states = [0; STATE_NAMES.len()];
         for partition in catalogue.topics().iter().flat_map(|topic| &topic.partitions) {
             states[partition.marks.now().state as usize] += 1;
@@ -147,6 +148,7 @@ impl StatsCollector {
         let (dirs, shards) = (cx.dirs.dirs().iter(), self.totals.iter());
         MetricsSnapshot {
             states,
+            catalogue: Arc::clone(catalogue),
             dirs: dirs.map(|dir| (dir.path.clone(), dir.failure().is_none())).collect(),
             uptime: self.started.elapsed(),
             partitions: states.iter().sum(),

@@ -1,21 +1,23 @@
-//! The Prometheus endpoint (`--metrics`). It has its own thread, so a slow scraper never stalls a
-//! shard.
+//! The HTTP endpoint (`--metrics`): the Prometheus page and the health checks. It has its own
+//! thread, so a slow scraper never stalls a shard, and it answers during recovery.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::SyncSender;
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Mutex, oneshot};
-use tokio::task::{AbortHandle, yield_now};
+use tokio::task::{AbortHandle, spawn_blocking, yield_now};
 use tokio::time::{sleep, timeout};
 
-use super::{http, prometheus};
+use super::http::{self, Resource};
+use super::prometheus;
+use crate::io::process::affinity;
 use crate::server::error::RunError;
-use crate::shard::mailbox::FromShard;
+use crate::shard::mailbox::{ControlCall, ControlRequest, FromShard};
 
 /// At this limit, a new connection evicts the oldest one that is waiting for its client.
 const CONNECTIONS_MAX: usize = 32;
@@ -24,12 +26,29 @@ pub(crate) const DESCRIPTORS_MAX: u64 = CONNECTIONS_MAX as u64 + 8;
 const CONNECTION_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the shards may take to send their metrics.
 const COLLECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// How much longer the group coordinator may take, which waits for flushes. After that the page
+/// goes out without the groups.
+const LAG_TIMEOUT: Duration = Duration::from_secs(2);
 /// A page is cached for this long, which bounds the load that scrapers put on the shards.
 const PAGE_CACHE_TIME: Duration = Duration::from_millis(100);
 /// Retry delay for a new connection while all others are waiting for the page.
 const EVICT_RETRY: Duration = Duration::from_millis(1);
 /// Retry delay after a failed `accept`, such as `EMFILE`.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
+
+/// Whether clients are served. The control thread sets it, and `/readyz` reports it.
+#[derive(Clone, Default)]
+pub(crate) struct Readiness(Arc<AtomicBool>);
+
+impl Readiness {
+    pub fn set(&self, is_ready: bool) {
+        self.0.store(is_ready, Ordering::Relaxed);
+    }
+
+    fn get(&self) -> bool {
+        self.0.load(Ordering::Relaxed)
+    }
+}
 
 /// Dropping this stops the endpoint's thread.
 pub(crate) struct MetricsEndpoint {
@@ -39,12 +58,20 @@ pub(crate) struct MetricsEndpoint {
 }
 
 impl MetricsEndpoint {
-    pub fn start(at: &str, control: SyncSender<FromShard>) -> Result<MetricsEndpoint, RunError> {
+    pub fn start(
+        at: &str,
+        control: SyncSender<FromShard>,
+        readiness: Readiness,
+    ) -> Result<MetricsEndpoint, RunError> {
         let failed = |why| RunError::Metrics { address: at.to_string(), why };
         let listener = std::net::TcpListener::bind(at).map_err(failed)?;
         listener.set_nonblocking(true).map_err(failed)?;
         let address = listener.local_addr().map_err(failed)?;
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .max_blocking_threads(1)
+            .thread_name("metrics-page")
+            .enable_all()
+            .build();
         let runtime = runtime.map_err(failed)?;
         let (stop, stopped) = oneshot::channel::<()>();
         let serve = move || {
@@ -53,7 +80,8 @@ impl MetricsEndpoint {
                     Ok(listener) => listener,
                     Err(error) => return tracing::error!("metrics are not served: {error}"),
                 };
-                let cache = PageCache { control, last: Mutex::new(None) };
+                let (started, pages) = (SystemTime::now(), Mutex::default());
+                let cache = PageCache { control, readiness, started, pages };
                 tokio::spawn(accept_loop(listener, Arc::new(cache)));
                 let _ = stopped.await; // the wait ends when the sender is dropped
             });
@@ -128,12 +156,16 @@ async fn serve_connection(mut socket: TcpStream, cache: &PageCache, awaits_page:
     let Some(request) = http::read(&mut socket).await else { return };
     let response = match request {
         Err(rejection) => http::Response::rejection(rejection),
-        Ok(request) => {
-            awaits_page.store(true, Ordering::Relaxed);
-            let page = cache.page().await;
-            awaits_page.store(false, Ordering::Relaxed);
-            http::Response::page(request, page)
-        }
+        Ok(request) => match request.resource {
+            Resource::Liveness => http::Response::health(request, true),
+            Resource::Readiness => http::Response::health(request, cache.readiness.get()),
+            Resource::Metrics => {
+                awaits_page.store(true, Ordering::Relaxed);
+                let page = cache.page().await;
+                awaits_page.store(false, Ordering::Relaxed);
+                http::Response::page(request, page)
+            }
+        },
     };
     response.write(&mut socket).await;
 }
@@ -141,25 +173,54 @@ async fn serve_connection(mut socket: TcpStream, cache: &PageCache, awaits_page:
 /// Renders one page at a time, shared by all waiting clients.
 struct PageCache {
     control: SyncSender<FromShard>,
-    last: Mutex<Option<(Instant, Arc<str>)>>,
+    readiness: Readiness,
+    started: SystemTime,
+    pages: Mutex<Pages>,
+}
+
+#[derive(Default)]
+struct Pages {
+    last: Option<(Instant, Arc<str>)>,
+    /// While a slow client still reads this page no third one is rendered, which bounds memory.
+    previous: Option<Arc<str>>,
 }
 
 impl PageCache {
-    /// Returns `None` if the control thread does not answer, for example during shutdown.
+    /// Returns `None` if the server is not ready, or the control thread does not answer.
     async fn page(&self) -> Option<Arc<str>> {
-        let mut last = self.last.lock().await;
-        if let Some((begun, page)) = &*last
-            && begun.elapsed() < PAGE_CACHE_TIME
+        if !self.readiness.get() {
+            return None;
+        }
+        let mut pages = self.pages.lock().await;
+        pages.previous.take_if(|page| Arc::strong_count(page) == 1);
+        if let Some((rendered, page)) = &pages.last
+            && (rendered.elapsed() < PAGE_CACHE_TIME || pages.previous.is_some())
         {
             return Some(Arc::clone(page));
         }
         let begun = Instant::now();
-        let (to, metrics) = oneshot::channel();
-        // Blocking on a full mailbox would stall all connections.
-        self.control.try_send(FromShard::FiguresAsked(to)).ok()?;
-        let metrics = timeout(COLLECT_TIMEOUT, metrics).await.ok()?.ok()?;
-        let page: Arc<str> = prometheus::text(metrics).into();
-        *last = Some((begun, Arc::clone(&page)));
+        let page = self.render().await?;
+        let replaced = pages.last.replace((begun, Arc::clone(&page)));
+        pages.previous = replaced.map(|(_, page)| page).filter(|page| Arc::strong_count(page) > 1);
         Some(page)
+    }
+
+    async fn render(&self) -> Option<Arc<str>> {
+        let ((to_lag, lag), (to_metrics, metrics)) = (oneshot::channel(), oneshot::channel());
+        // Blocking on a full mailbox would stall all connections.
+        self.control
+            .try_send(FromShard::Internal(ControlCall(ControlRequest::Lag(to_lag))))
+            .ok()?;
+        self.control.try_send(FromShard::FiguresAsked(to_metrics)).ok()?;
+        let metrics = timeout(COLLECT_TIMEOUT, metrics).await.ok()?.ok()?;
+        let lag = timeout(LAG_TIMEOUT, lag).await.ok().and_then(Result::ok);
+        let started = self.started;
+        // On another thread, a hanging `statvfs` cannot fail the health checks, and the work can
+        // yield its core to a shard.
+        let rendered = spawn_blocking(move || {
+            affinity::lower_priority();
+            prometheus::text(metrics, lag, started).into()
+        });
+        rendered.await.ok()
     }
 }

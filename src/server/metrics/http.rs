@@ -1,4 +1,4 @@
-//! Minimal HTTP/1 for the Prometheus endpoint: one request per connection.
+//! Minimal HTTP/1 for the metrics page and the health checks: one request per connection.
 
 use std::sync::Arc;
 
@@ -13,11 +13,17 @@ const HEADERS_MAX: usize = 64;
 /// and the client might miss the response.
 const DRAIN_BYTES_MAX: usize = 64 << 10;
 
-const PATH: &str = "/metrics";
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(super) enum Resource {
+    Metrics,
+    Liveness,
+    Readiness,
+}
 
-/// A valid GET or HEAD request for the metrics.
+/// A valid GET or HEAD request.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) struct Request {
+    pub resource: Resource,
     head_only: bool,
 }
 
@@ -56,11 +62,16 @@ fn parse(head: &[u8]) -> Option<Result<Request, Rejection>> {
         Err(_) => return Some(Err(Rejection::Malformed)),
     }
     let path = request.path.unwrap_or_default();
-    Some(match (path.split('?').next(), request.method) {
-        (Some(PATH), Some("GET")) => Ok(Request { head_only: false }),
-        (Some(PATH), Some("HEAD")) => Ok(Request { head_only: true }),
-        (Some(PATH), _) => Err(Rejection::Method),
-        _ => Err(Rejection::NotFound),
+    let resource = match path.split('?').next() {
+        Some("/metrics") => Resource::Metrics,
+        Some("/healthz") => Resource::Liveness,
+        Some("/readyz") => Resource::Readiness,
+        _ => return Some(Err(Rejection::NotFound)),
+    };
+    Some(match request.method {
+        Some("GET") => Ok(Request { resource, head_only: false }),
+        Some("HEAD") => Ok(Request { resource, head_only: true }),
+        _ => Err(Rejection::Method),
     })
 }
 
@@ -89,11 +100,21 @@ impl Response {
         }
     }
 
+    /// The result of a health check.
+    pub fn health(request: Request, is_ok: bool) -> Response {
+        let response = if is_ok {
+            Response::text("200 OK", "ok\n")
+        } else {
+            Response::text("503 Service Unavailable", "the server is starting or stopping\n")
+        };
+        Response { head_only: request.head_only, ..response }
+    }
+
     pub fn rejection(rejection: Rejection) -> Response {
         let (status, body) = match rejection {
             Rejection::Malformed => ("400 Bad Request", "this is not an HTTP/1 request\n"),
-            Rejection::NotFound => ("404 Not Found", "metrics are at /metrics\n"),
-            Rejection::Method => ("405 Method Not Allowed", "use GET to read the metrics\n"),
+            Rejection::NotFound => ("404 Not Found", "there are /metrics, /healthz and /readyz\n"),
+            Rejection::Method => ("405 Method Not Allowed", "use GET or HEAD\n"),
             Rejection::TooLong => {
                 ("431 Request Header Fields Too Large", "the headers are too long\n")
             }
@@ -143,7 +164,7 @@ mod tests {
 
     #[test]
     fn requests_are_told_apart() {
-        let page = |head_only| Some(Ok(Request { head_only }));
+        let page = |head_only| Some(Ok(Request { resource: Resource::Metrics, head_only }));
         for (head, want) in [
             ("GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n", page(false)),
             ("GET /metrics?name[]=x HTTP/1.0\r\n\r\n", page(false)),

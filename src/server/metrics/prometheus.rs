@@ -1,5 +1,7 @@
 //! Renders metrics in the Prometheus text format. The shard defines the counters.
 
+use std::time::SystemTime;
+
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric, NoLabelSet};
 use prometheus_client::metrics::MetricType;
@@ -7,14 +9,33 @@ use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
 
+use super::family::{counters, gauge, gauges};
+use super::process::ProcessMetrics;
+use super::{groups, topics};
 use crate::io::host::volume;
 use crate::shard::catalogue::STATE_NAMES;
 use crate::shard::histograms::{BUCKETS_US, Buckets, COUNTERS, CounterKind, STAGES};
-use crate::shard::mailbox::MetricsSnapshot;
+use crate::shard::mailbox::{LagReport, MetricsSnapshot};
 
-pub(super) fn text(metrics: MetricsSnapshot) -> String {
-    let mut registry = Registry::with_prefix("ringlog");
-    registry.register_collector(Box::new(Page(metrics)));
+/// Families of counters whose names differ in their last words, each as one metric with a label:
+/// the prefix of the names, the metric, its label, and its help text.
+const LABELLED: [(&str, &str, &str, &str); 4] = [
+    ("produce_refused_", "produce_errors", "reason", "Produce requests refused, by reason."),
+    ("fetch_bytes_", "fetch_sent_bytes", "path", "Fetched bytes, by fetch path."),
+    ("trial_bytes_", "fetch_trial_bytes", "path", "Bytes of the trials of a fetch path."),
+    ("trial_us_", "fetch_trial_seconds", "path", "CPU time of the trials of a fetch path."),
+];
+
+/// Reads `/proc` and calls `statvfs`, so it may block.
+pub(super) fn text(
+    metrics: MetricsSnapshot,
+    lag: Option<LagReport>,
+    started: SystemTime,
+) -> String {
+    let mut registry = Registry::default();
+    registry.sub_registry_with_prefix("ringlog").register_collector(Box::new(Page(metrics, lag)));
+    let process = Box::new(ProcessMetrics { started });
+    registry.sub_registry_with_prefix("process").register_collector(process);
     let mut text = String::new();
     prometheus_client::encoding::prometheus_text::encode(&mut text, &registry)
         .expect("writing to memory does not fail");
@@ -22,15 +43,17 @@ pub(super) fn text(metrics: MetricsSnapshot) -> String {
 }
 
 #[derive(Debug)]
-struct Page(MetricsSnapshot);
+struct Page(MetricsSnapshot, Option<LagReport>);
 
 impl Collector for Page {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
         self.server(&mut encoder)?;
-        self.states(&mut encoder)?;
         self.dirs(&mut encoder)?;
         self.counters(&mut encoder)?;
-        self.latencies(&mut encoder)
+        self.labelled_counters(&mut encoder)?;
+        self.latencies(&mut encoder)?;
+        topics::encode(&mut encoder, &self.0.catalogue)?;
+        groups::encode(&mut encoder, self.1.as_ref())
     }
 }
 
@@ -39,27 +62,14 @@ impl Page {
         let help = "Version of the running server.";
         let mut build = encoder.encode_descriptor("build", help, None, MetricType::Info)?;
         build.encode_info(&[("version", env!("CARGO_PKG_VERSION"))])?;
-        for (name, help, value) in [
-            ("uptime_seconds", "Time since the server's start.", self.0.uptime.as_secs_f64()),
-            ("partitions", "Partitions of all topics.", self.0.partitions as f64),
-        ] {
-            let gauge = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
-            ConstGauge::new(value).encode(gauge)?;
-        }
-        Ok(())
-    }
-
-    fn states(&self, encoder: &mut DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
+        let uptime = self.0.uptime.as_secs_f64();
+        gauge(encoder, "uptime_seconds", "Time since the server's start.", uptime)?;
+        gauge(encoder, "partitions", "Partitions of all topics.", self.0.partitions as f64)?;
         let help =
             "Partitions by state, as in ringlog topic describe. Any state but open is a fault.";
-        let name = "partitions_by_state";
-        let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
-        for (state, partitions) in STATE_NAMES.iter().zip(self.0.states) {
-            let labels = [("state", *state)];
-            let one = family.encode_family(&labels)?;
-            ConstGauge::new(partitions as u64).encode(one)?;
-        }
-        Ok(())
+        let states = STATE_NAMES.iter().zip(self.0.states);
+        let states = states.map(|(state, count)| ([("state", *state)], count as u64));
+        gauges(encoder, "partitions_by_state", help, states)
     }
 
     /// Skips `statvfs` for offline directories, because a dead disk may hang.
@@ -80,14 +90,10 @@ impl Page {
             }),
         ];
         for (name, help, value_of) in metrics {
-            let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
-            for (path, is_online, space) in &dirs {
-                if let Some(value) = value_of(*is_online, space.as_ref()) {
-                    let labels = [("dir", path.as_str())];
-                    let one = family.encode_family(&labels)?;
-                    ConstGauge::new(value).encode(one)?;
-                }
-            }
+            let samples = dirs.iter().filter_map(|(path, is_online, space)| {
+                Some(([("dir", path.as_str())], value_of(*is_online, space.as_ref())?))
+            });
+            gauges(encoder, name, help, samples)?;
         }
         Ok(())
     }
@@ -112,6 +118,26 @@ impl Page {
                     (CounterKind::Now, value) => ConstGauge::new(value).encode(one)?,
                 }
             }
+        }
+        Ok(())
+    }
+
+    fn labelled_counters(&self, encoder: &mut DescriptorEncoder<'_>) -> std::fmt::Result {
+        for (prefix, name, label, help) in LABELLED {
+            let per_unit = if in_seconds(prefix).1 { 1e6 } else { 1.0 };
+            let mut samples = Vec::new();
+            for (shard, (counters, _)) in self.0.shards.iter().enumerate() {
+                for (counter, value) in counters.named() {
+                    // Cold bytes are not a fetch path: each is also counted for its path.
+                    let Some(kind) = counter.strip_prefix(prefix).filter(|kind| *kind != "cold")
+                    else {
+                        continue;
+                    };
+                    let labels = [("shard", shard.to_string()), (label, kind.to_owned())];
+                    samples.push((labels, value as f64 / per_unit));
+                }
+            }
+            counters(encoder, name, help, samples)?;
         }
         Ok(())
     }

@@ -8,12 +8,13 @@ use std::sync::mpsc::SyncSender;
 use ringlog_kafka::TopicId;
 use ringlog_kafka::stored::OFFSETS_TOPIC;
 
+use crate::errors::ErrorCode;
 use crate::server::context::Context;
-use crate::server::groups::{CoordinatorHandle, DeletedTopic};
+use crate::server::groups::{CoordinatorHandle, DeletedTopic, LagRecipient};
 use crate::server::state_store::Mailboxes;
 use crate::server::topic_file::{TopicFile, topic_id};
 use crate::shard::catalogue::Catalogue;
-use crate::shard::mailbox::{FromShard, ToShard};
+use crate::shard::mailbox::{FromShard, LagReport, ToShard};
 
 #[derive(Default)]
 pub(super) struct GroupsLink {
@@ -50,6 +51,24 @@ impl GroupsLink {
         Ok(self.coordinator.as_ref().expect("it was just started"))
     }
 
+    fn may_have_groups(&self) -> bool {
+        self.coordinator.is_some() || self.catalogue.topic(OFFSETS_TOPIC).is_some()
+    }
+
+    /// Starts the coordinator if groups are stored: they have a lag before any member returns.
+    pub fn request_lag<I>(&mut self, cx: &Context<I>, recipient: LagRecipient) {
+        if !self.may_have_groups() {
+            return recipient.respond(&cx.shards, &LagReport::NO_GROUPS);
+        }
+        match self.coordinator(cx) {
+            Ok(coordinator) => coordinator.request_lag(recipient).unwrap_or_else(|refused| {
+                let why = "the group coordinator is busy: try again".to_owned();
+                refused.fail(&cx.shards, ErrorCode::Overloaded, why);
+            }),
+            Err(why) => recipient.fail(&cx.shards, ErrorCode::UnknownServerError, why),
+        }
+    }
+
     pub fn topics_changed(&mut self, catalogue: &Arc<Catalogue>) {
         self.catalogue = Arc::clone(catalogue);
         self.coordinator.iter().for_each(|coordinator| coordinator.topics_changed(catalogue));
@@ -57,7 +76,7 @@ impl GroupsLink {
 
     /// Has the coordinator delete the offsets of a topic that has left the catalogue.
     pub fn delete_offsets<I>(&mut self, cx: &Context<I>, name: &str, id: TopicId) {
-        if self.coordinator.is_none() && self.catalogue.topic(OFFSETS_TOPIC).is_none() {
+        if !self.may_have_groups() {
             return;
         }
         self.deletions.insert(id, Deletion { name: name.to_owned(), are_dirs_gone: false });

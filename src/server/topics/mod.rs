@@ -28,7 +28,7 @@ use std::sync::mpsc::SyncSender;
 use super::context::{Context, Requester};
 use super::dirs::{DataDirs, DirFailure};
 use super::error::{AdminResult, ControlError};
-use super::groups::CoordinatorHandle;
+use super::groups::{CoordinatorHandle, LagRecipient};
 use super::topic_config::{EffectiveSettings, TopicDefaults};
 use crate::errors::ErrorCode;
 use crate::format::name::check_topic;
@@ -149,6 +149,10 @@ impl Topics {
     /// Returns the group coordinator, which is started on first use.
     pub fn coordinator<I>(&mut self, cx: &Context<I>) -> Result<&CoordinatorHandle, String> {
         self.groups.coordinator(cx)
+    }
+
+    pub fn request_lag<I>(&mut self, cx: &Context<I>, recipient: LagRecipient) {
+        self.groups.request_lag(cx, recipient);
     }
 
     pub fn catalogue(&self) -> &Arc<Catalogue> {

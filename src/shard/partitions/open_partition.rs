@@ -26,6 +26,8 @@ pub(crate) struct OpenPartition {
     pub(super) spec: Box<PartitionSpec>,
     pub(super) marks: Arc<Marks>,
     traffic: Traffic,
+    /// Records appended. Unlike the log's own counter, this survives a reopen.
+    records_in: u64,
     /// The partition's share of the shard's totals, which is stale while `is_changed`.
     pub(super) share: PartitionTotals,
     pub(super) is_changed: bool,
@@ -65,6 +67,7 @@ impl OpenPartition {
             spec,
             link: None,
             traffic: Traffic::default(),
+            records_in: 0,
             share: PartitionTotals::default(),
             is_changed: false,
             watchers: Watchers::new(&log),
@@ -97,7 +100,8 @@ impl OpenPartition {
         format!("{}-{}", self.spec.topic, self.spec.index)
     }
 
-    pub fn count_appended(&mut self, bytes: u64, now: Micros) {
+    pub fn count_appended(&mut self, records: u64, bytes: u64, now: Micros) {
+        self.records_in += records;
         self.traffic.came(bytes, now);
     }
 
@@ -147,6 +151,7 @@ impl OpenPartition {
             recovery_point: log.recovery_point().get(),
             damaged: damaged as i64,
             damaged_from: damaged_from.get(),
+            records_in: self.records_in as i64,
             bytes_in: self.traffic.bytes_in as i64,
             bytes_out: self.traffic.bytes_out as i64,
             heat: self.traffic.heat as i64,

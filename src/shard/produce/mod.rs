@@ -140,7 +140,7 @@ impl Produce {
         // A duplicate reports the append time of its original.
         let append_time = staged.repeats.filter(|_| append_time >= 0).unwrap_or(append_time);
         let (records, bytes) = if staged.repeats.is_none() { (records, bytes) } else { (0, 0) };
-        partition.count_appended(bytes, now);
+        partition.count_appended(records, bytes, now);
         cx.metrics.count(|sum| {
             sum.produce_requests += 1;
             sum.records += records;

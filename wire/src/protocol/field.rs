@@ -76,6 +76,7 @@ macro_rules! fixed {
 }
 
 fixed! {
+    bool: 1, |reader, name| reader.u8(name).map(|byte| byte != 0), |is_set| [u8::from(is_set)];
     u16: 2, Reader::u16, u16::to_be_bytes;
     i16: 2, Reader::i16, i16::to_be_bytes;
     u32: 4, Reader::u32, u32::to_be_bytes;

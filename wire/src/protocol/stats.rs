@@ -1,4 +1,4 @@
-//! Stats (api 12): the server's counters, histograms and busiest partitions.
+//! Stats (api 12): the server's counters, histograms, busiest partitions and consumer lag.
 
 use super::api::{Api, Message, Request};
 use super::cursor::{Reader, WireError, Writer};
@@ -13,6 +13,8 @@ pub mod flags {
     pub const THIS_SHARD: u32 = 4;
     /// Set if the request has a `partitions_max`. The encoder sets it, not the caller.
     pub(super) const PARTITIONS: u32 = 8;
+    /// Makes the request a [`LagRequest`](super::LagRequest). No other flag goes with it.
+    pub(super) const LAG: u32 = 16;
     pub(super) const ASKED: u32 = COUNTERS | HISTOGRAMS | THIS_SHARD;
 }
 
@@ -153,4 +155,69 @@ impl<'a> Message<'a> for StatsResponse<'a> {
         self.histograms.write(&mut writer, "histograms")?;
         self.busiest.as_ref().map_or(Ok(()), |busiest| busiest.write(&mut writer, "busiest"))
     }
+}
+
+/// Asks for the lag of the consumer groups. Versions up to 0.3.0 respond with INVALID_REQUEST.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct LagRequest {
+    /// The response lists up to this many of the largest lags.
+    pub lags_max: u16,
+}
+
+/// The lag of a consumer group in a topic.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct GroupLag<'a> {
+    pub group: &'a str,
+    pub topic: &'a str,
+    /// The members of the group, whichever topics they read.
+    pub members: u32,
+    /// High watermark minus committed offset, summed over the partitions that have both.
+    pub records: u64,
+}
+
+nested!(GroupLag<'a> { group: "group", topic: "topic name", members: "members", records: "lag" });
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LagResponse<'a> {
+    /// False if some stored groups are not served, and so are missing here.
+    pub is_complete: bool,
+    /// The number of groups.
+    pub groups: u32,
+    /// The sum of all lags, listed or not.
+    pub records: u64,
+    /// The largest lags, in descending order.
+    pub lags: Vec<GroupLag<'a>>,
+}
+
+impl<'a> Message<'a> for LagRequest {
+    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
+        let mut reader = Reader::new(body);
+        let flags = reader.u32("stats flags")?;
+        if flags != flags::LAG {
+            return Err(WireError::Value { field: "stats flags", got: u64::from(flags) });
+        }
+        let lags_max = reader.u16("lags max")?;
+        reader.end("lag request").map(|()| LagRequest { lags_max })
+    }
+
+    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
+        let mut writer = Writer::new(out);
+        writer.u32(flags::LAG);
+        writer.u16(self.lags_max);
+        Ok(())
+    }
+}
+
+impl<'a> Request<'a> for LagRequest {
+    const API: Api = Api::Stats;
+    type Response<'r> = LagResponse<'r>;
+}
+
+impl<'a> Message<'a> for LagResponse<'a> {
+    message!("lag response" {
+        is_complete: "complete",
+        groups: "groups",
+        records: "total lag",
+        lags: "lags",
+    });
 }

@@ -1,0 +1,106 @@
+//! Consumer lag for the metrics page and `ringlog top`: committed offsets against the high
+//! watermarks that the shards publish. No shard takes part in it.
+
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+use std::sync::atomic::Ordering::Relaxed;
+
+use tokio::sync::oneshot;
+
+use super::table::GroupTable;
+use crate::errors::ErrorCode;
+use crate::protocol::stats::{GroupLag, LagResponse};
+use crate::server::context::{Requester, encode};
+use crate::shard::catalogue::{Catalogue, TopicEntry};
+use crate::shard::kafka::named::is_open;
+use crate::shard::mailbox::{LagReport, ShardBox, TopicLag};
+
+/// The most lags in a report, which bounds the series of the metrics page.
+const LAGS_MAX: usize = 1000;
+
+/// A request that waits for a report.
+pub(in crate::server) enum LagRecipient {
+    Client { to: Requester, lags_max: u16 },
+    Prometheus(oneshot::Sender<LagReport>),
+}
+
+impl LagRecipient {
+    pub fn respond(self, shards: &[ShardBox], report: &LagReport) {
+        match self {
+            LagRecipient::Client { to, lags_max } => {
+                to.respond(shards, encode(&response(report, usize::from(lags_max))));
+            }
+            // The send fails only if the scrape has timed out.
+            LagRecipient::Prometheus(to) => drop(to.send(report.clone())),
+        }
+    }
+
+    /// A scrape learns of the failure from the dropped sender.
+    pub fn fail(self, shards: &[ShardBox], code: ErrorCode, why: String) {
+        if let LagRecipient::Client { to, .. } = self {
+            to.respond(shards, Err((code, why)));
+        }
+    }
+}
+
+fn response(report: &LagReport, lags_max: usize) -> LagResponse<'_> {
+    let lags = report.largest.iter().take(lags_max).map(|lag| GroupLag {
+        group: &lag.group,
+        topic: &lag.topic,
+        members: lag.members as u32,
+        records: lag.records,
+    });
+    let LagReport { is_complete, groups, records, .. } = *report;
+    LagResponse { is_complete, groups: groups as u32, records, lags: lags.collect() }
+}
+
+/// Ties are broken by the names of group and topic, so that the same series stay on the page.
+pub(super) fn report(table: &GroupTable, catalogue: &Catalogue, is_complete: bool) -> LagReport {
+    let mut report = LagReport { is_complete, ..LagReport::NO_GROUPS };
+    let mut largest = BinaryHeap::new();
+    for (name, group) in table.iter() {
+        report.groups += 1;
+        for (topic, offsets) in group.offsets.committed(catalogue) {
+            let Some(Progress { records, committed }) = progress(topic, offsets) else { continue };
+            report.records = report.records.saturating_add(records);
+            largest.push((
+                Reverse(records),
+                &**name,
+                &topic.name,
+                committed,
+                group.members.count(),
+            ));
+            if largest.len() > LAGS_MAX {
+                largest.pop();
+                report.omitted += 1;
+            }
+        }
+    }
+    for (Reverse(records), group, topic, committed, members) in largest.into_sorted_vec() {
+        let (group, topic) = (group.to_owned(), topic.clone());
+        report.largest.push(TopicLag { group, topic, members, records, committed });
+    }
+    report
+}
+
+#[derive(Default)]
+struct Progress {
+    records: u64,
+    committed: u64,
+}
+
+/// Returns `None` if no open partition has an offset: the lag is then unknown, not 0. Clients may
+/// commit any number, so the sums saturate.
+fn progress(topic: &TopicEntry, offsets: impl Iterator<Item = (i32, i64)>) -> Option<Progress> {
+    let mut found = None;
+    for (index, offset) in offsets {
+        let partition = usize::try_from(index).ok().and_then(|at| topic.partitions.get(at));
+        let Some(partition) = partition.filter(|one| is_open(one)) else { continue };
+        let Ok(offset) = u64::try_from(offset) else { continue };
+        let end = partition.marks.high_watermark.load(Relaxed) as u64;
+        let sum: &mut Progress = found.get_or_insert_default();
+        sum.records = sum.records.saturating_add(end.saturating_sub(offset));
+        sum.committed = sum.committed.saturating_add(offset);
+    }
+    found
+}

@@ -1,0 +1,36 @@
+//! The metrics of consumer groups, from the coordinator's report.
+
+use std::collections::BTreeMap;
+
+use prometheus_client::encoding::DescriptorEncoder;
+
+use super::family::{gauge, gauges};
+use crate::shard::mailbox::{LagReport, TopicLag};
+
+/// Without a report the lag is unknown. Its series are then absent, because 0 would end an alert.
+pub(super) fn encode(
+    encoder: &mut DescriptorEncoder<'_>,
+    report: Option<&LagReport>,
+) -> std::fmt::Result {
+    let help = "1: the coordinator reported in time and serves all stored groups; 0: it did not.";
+    let is_available = report.is_some_and(|report| report.is_complete);
+    gauge(encoder, "groups_available", help, u64::from(is_available))?;
+    let Some(LagReport { groups, largest, omitted, .. }) = report else { return Ok(()) };
+    gauge(encoder, "groups", "Consumer groups, with or without members.", *groups as u64)?;
+    let help = "Pairs of group and topic without series: only the largest lags have them.";
+    gauge(encoder, "group_lags_omitted", help, *omitted as u64)?;
+
+    let help = "High watermark minus committed offset, summed over the topic's partitions.";
+    let lags = largest.iter().map(|lag| (labels(lag), lag.records as f64));
+    gauges(encoder, "group_lag_records", help, lags)?;
+    let help = "Sum of the group's committed offsets in the topic.";
+    let offsets = largest.iter().map(|lag| (labels(lag), lag.committed as f64));
+    gauges(encoder, "group_committed_offset", help, offsets)?;
+    let members: BTreeMap<_, _> = largest.iter().map(|lag| (&*lag.group, lag.members)).collect();
+    let members = members.into_iter().map(|(group, count)| ([("group", group)], count as u64));
+    gauges(encoder, "group_members", "Members of the consumer group.", members)
+}
+
+fn labels(lag: &TopicLag) -> [(&str, &str); 2] {
+    [("group", &lag.group), ("topic", &lag.topic)]
+}
