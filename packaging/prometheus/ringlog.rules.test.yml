@@ -1,0 +1,188 @@
+# Run with: promtool test rules packaging/prometheus/ringlog.rules.test.yml
+rule_files: [ringlog.rules.yml]
+tests:
+  - name: lag alerts unless it is small, or only seconds of a busy topic
+    interval: 1m
+    input_series:
+      - series: ringlog_group_lag_records{group="late",topic="quiet"}
+        values: 59104x20
+      - series: ringlog_group_lag_records{group="near",topic="quiet"}
+        values: 900x20
+      - series: ringlog_group_lag_records{group="fast",topic="busy"}
+        values: 0 0 0 500000x17
+      - series: ringlog_topic_appended_records_total{topic="quiet"}
+        values: 0+100x20
+      - series: ringlog_topic_appended_records_total{topic="busy"}
+        values: 0+6000000x20
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RinglogConsumerLagHigh, exp_alerts: []}
+      - eval_time: 15m
+        alertname: RinglogConsumerLagHigh
+        exp_alerts:
+          - exp_labels: {severity: warning, group: late, topic: quiet}
+            exp_annotations:
+              summary: "Group late is 59104 records behind in quiet."
+
+  - name: lag alerts in a topic that has no series
+    interval: 1m
+    input_series:
+      - series: ringlog_group_lag_records{group="g",topic="t"}
+        values: 20000x20
+      - series: ringlog_topics_omitted
+        values: 3x20
+      - series: ringlog_group_lags_omitted
+        values: 0x20
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: RinglogConsumerLagHigh
+        exp_alerts:
+          - exp_labels: {severity: warning, group: g, topic: t}
+            exp_annotations:
+              summary: "Group g is 20000 records behind in t."
+      - eval_time: 16m
+        alertname: RinglogSeriesOmitted
+        exp_alerts:
+          - exp_labels: {severity: info}
+            exp_annotations:
+              summary: "The smallest topics or lags have no series, so no alert covers them."
+
+  - name: only a group with members and no commits is stalled
+    interval: 1m
+    input_series:
+      - series: ringlog_group_lag_records{group="stuck",topic="t"}
+        values: 5x20
+      - series: ringlog_group_committed_offset{group="stuck",topic="t"}
+        values: 7x20
+      - series: ringlog_group_members{group="stuck"}
+        values: 2x20
+      - series: ringlog_group_lag_records{group="moving",topic="t"}
+        values: 5x20
+      - series: ringlog_group_committed_offset{group="moving",topic="t"}
+        values: 7+1x20
+      - series: ringlog_group_members{group="moving"}
+        values: 2x20
+      - series: ringlog_group_lag_records{group="stopped",topic="t"}
+        values: 5x20
+      - series: ringlog_group_committed_offset{group="stopped",topic="t"}
+        values: 7x20
+      - series: ringlog_group_members{group="stopped"}
+        values: 0x20
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: RinglogConsumerStalled
+        exp_alerts:
+          - exp_labels: {severity: warning, group: stuck, topic: t}
+            exp_annotations:
+              summary: "Group stuck has members but makes no progress in t."
+
+  - name: a restart does not alert, but an outage does
+    interval: 1m
+    input_series:
+      - series: up{job="ringlog",instance="a"}
+        values: 1 0 1 0x9
+      - series: up{job="other",instance="b"}
+        values: 0x12
+      - series: ringlog_groups_available
+        values: 0x12
+    alert_rule_test:
+      - {eval_time: 2m, alertname: RinglogDown, exp_alerts: []}
+      - eval_time: 6m
+        alertname: RinglogDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ringlog, instance: a}
+            exp_annotations:
+              summary: "a is down, unreachable or still recovering."
+      - eval_time: 6m
+        alertname: RinglogGroupsUnavailable
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: "Some consumer groups are not served, and their lag is unknown."
+
+  - name: faults of the storage alert
+    interval: 1m
+    input_series:
+      - series: ringlog_data_dir_online{dir="/a"}
+        values: 1x9
+      - series: ringlog_data_dir_online{dir="/b"}
+        values: 0x9
+      - series: ringlog_data_dir_usable_bytes{dir="/a"}
+        values: 5x9
+      - series: ringlog_data_dir_total_bytes{dir="/a"}
+        values: 100x9
+      - series: ringlog_partitions_by_state{state="open"}
+        values: 8x9
+      - series: ringlog_partitions_by_state{state="poisoned"}
+        values: 2x9
+      - series: ringlog_damaged_ranges{shard="0"}
+        values: 1x9
+      - series: ringlog_journal_failures_total{shard="0"}
+        values: 1x9
+      - series: ringlog_produce_errors_total{shard="0",reason="poisoned"}
+        values: 0+5x9
+      - series: ringlog_produce_errors_total{shard="0",reason="invalid"}
+        values: 0+5x9
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: RinglogDataDirOffline
+        exp_alerts:
+          - exp_labels: {severity: critical, dir: /b}
+            exp_annotations:
+              summary: "/b has failed or is missing. The server's log says why."
+      - eval_time: 8m
+        alertname: RinglogDiskAlmostFull
+        exp_alerts:
+          - exp_labels: {severity: warning, dir: /a}
+            exp_annotations:
+              summary: "/a has 5% free space."
+      - eval_time: 8m
+        alertname: RinglogPartitionsNotOpen
+        exp_alerts:
+          - exp_labels: {severity: critical, state: poisoned}
+            exp_annotations:
+              summary: "Partitions in state poisoned: 2. See ringlog topic describe."
+      - eval_time: 8m
+        alertname: RinglogDamagedRecords
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: "Records are corrupt on disk. Run ringlog verify."
+      - eval_time: 8m
+        alertname: RinglogJournalFailed
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "A journal is out of use until the next start. The server's log says why."
+      - eval_time: 8m
+        alertname: RinglogProduceErrors
+        exp_alerts:
+          - exp_labels: {severity: critical, reason: poisoned}
+            exp_annotations:
+              summary: "Produce requests are refused: poisoned."
+
+  - name: an overloaded server alerts
+    interval: 1m
+    input_series:
+      - series: ringlog_stage_duration_seconds_bucket{shard="0",stage="produce.total",le="1"}
+        values: 0+90x20
+      - series: ringlog_stage_duration_seconds_bucket{shard="0",stage="produce.total",le="2.5"}
+        values: 0+100x20
+      - series: ringlog_stage_duration_seconds_bucket{shard="0",stage="produce.total",le="+Inf"}
+        values: 0+100x20
+      - series: process_open_fds{job="ringlog"}
+        values: 1000x20
+      - series: process_max_fds{job="ringlog"}
+        values: 1024x20
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: RinglogProduceLatencyHigh
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "The p99 of produce requests is above 1 s. See the stages in ringlog top."
+      - eval_time: 15m
+        alertname: RinglogFileDescriptorsLow
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ringlog}
+            exp_annotations:
+              summary: "The server is near its limit on open files. Raise LimitNOFILE or ulimit -n."

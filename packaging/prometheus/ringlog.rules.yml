@@ -1,0 +1,104 @@
+# Prometheus alert rules for ringlog. They expect the scrape job to be named "ringlog".
+# The thresholds of lag, latency and disk space are starting points: adapt them to your load.
+groups:
+  - name: ringlog
+    rules:
+      - alert: RinglogDown
+        expr: up{job="ringlog"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is down, unreachable or still recovering."
+
+      - alert: RinglogDataDirOffline
+        expr: ringlog_data_dir_online == 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.dir }} has failed or is missing. The server's log says why."
+
+      - alert: RinglogPartitionsNotOpen
+        expr: ringlog_partitions_by_state{state!="open"} > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Partitions in state {{ $labels.state }}: {{ $value }}. See ringlog topic describe."
+
+      - alert: RinglogDamagedRecords
+        expr: sum without (shard) (ringlog_damaged_ranges) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Records are corrupt on disk. Run ringlog verify.
+
+      - alert: RinglogJournalFailed
+        expr: sum without (shard) (ringlog_journal_failures_total) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A journal is out of use until the next start. The server's log says why.
+
+      - alert: RinglogDiskAlmostFull
+        expr: ringlog_data_dir_usable_bytes / ringlog_data_dir_total_bytes < 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.dir }} has {{ $value | humanizePercentage }} free space."
+
+      # The other two reasons are the client's: a stale route, or an invalid batch.
+      - alert: RinglogProduceErrors
+        expr: >-
+          sum without (shard) (rate(ringlog_produce_errors_total{reason!~"elsewhere|invalid"}[2m])) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Produce requests are refused: {{ $labels.reason }}."
+
+      - alert: RinglogProduceLatencyHigh
+        expr: >-
+          histogram_quantile(0.99, sum without (shard, stage)
+          (rate(ringlog_stage_duration_seconds_bucket{stage="produce.total"}[5m]))) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The p99 of produce requests is above 1 s. See the stages in ringlog top.
+
+      - alert: RinglogFileDescriptorsLow
+        expr: process_open_fds{job="ringlog"} / process_max_fds > 0.95
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The server is near its limit on open files. Raise LimitNOFILE or ulimit -n.
+
+      # A healthy group on a busy topic is always some seconds behind, because it commits only
+      # periodically. So the lag must also exceed one minute of appends.
+      - alert: RinglogConsumerLagHigh
+        expr: >-
+          ringlog_group_lag_records > 10000
+          unless ringlog_group_lag_records
+          <= ignoring (group) group_left () 60 * rate(ringlog_topic_appended_records_total[5m])
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} is {{ $value }} records behind in {{ $labels.topic }}."
+
+      - alert: RinglogConsumerStalled
+        expr: >-
+          ringlog_group_lag_records > 0
+          and changes(ringlog_group_committed_offset[5m]) == 0
+          and ignoring (topic) ringlog_group_members > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} has members but makes no progress in {{ $labels.topic }}."
+
+      - alert: RinglogGroupsUnavailable
+        expr: ringlog_groups_available == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Some consumer groups are not served, and their lag is unknown.
+
+      - alert: RinglogSeriesOmitted
+        expr: ringlog_topics_omitted + ringlog_group_lags_omitted > 0
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: The smallest topics or lags have no series, so no alert covers them.
