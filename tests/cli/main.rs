@@ -1,6 +1,7 @@
 //! The binary as people run it: arguments, exit codes, and what it prints.
 
 mod away;
+mod backup;
 mod compact;
 mod consume;
 mod cut;
@@ -15,6 +16,7 @@ mod live;
 mod loss;
 mod many;
 mod memory;
+mod notify;
 mod page;
 mod pipes;
 mod rebuild;
