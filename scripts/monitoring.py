@@ -17,6 +17,7 @@ import json
 import os
 import re
 import select
+import shutil
 import socket
 import statistics
 import struct
@@ -198,6 +199,8 @@ def check_page(page: str) -> None:
 
 
 def check(stack: contextlib.ExitStack, home: Path) -> None:
+    for program in ("prometheus", "promtool"):
+        require(shutil.which(program), f"{program} is missing: install Debian's package prometheus")
     subprocess.run(["promtool", "check", "rules", "--lint-fatal", RULES], check=True)
     subprocess.run(["promtool", "test", "rules", RULES.with_suffix(".test.yml")], check=True)
     server = Server(stack, home, [])

@@ -126,8 +126,8 @@ flags! {
     /// Like --advertise, for Kafka clients (advertised.listeners) [default: the host of
     /// --advertise, or the one that the client connected to]
     kafka_advertise: String, "RINGLOG_KAFKA_ADVERTISE" [value_name = "HOST[:PORT]"];
-    /// Serve Prometheus metrics at http://HOST:PORT/metrics; port 0 picks a free port [default:
-    /// off]
+    /// Serve Prometheus metrics at http://HOST:PORT/metrics, and the health checks /healthz and
+    /// /readyz; port 0 picks a free port [default: off]
     metrics: String, "RINGLOG_METRICS" [value_name = "HOST:PORT"];
 
     "Topics":
