@@ -77,14 +77,16 @@ impl GroupMember {
         self.shared.mark(positions);
     }
 
-    /// Commits, gives up the partitions, and waits for those of the next generation.
-    pub fn join(&self) -> Result<GroupAssignment> {
-        self.begin_join().wait()
+    /// Commits, gives up the partitions, and waits for those of the next generation. Returns
+    /// `None` if another thread has made the member leave.
+    pub fn join(&self) -> Result<Option<GroupAssignment>> {
+        let joined = self.begin_join().wait();
+        if self.is_leaving.load(Ordering::Relaxed) { Ok(None) } else { joined.map(Some) }
     }
 
-    /// Commits and leaves the group, which triggers a rebalance.
+    /// Commits and leaves the group, which triggers a rebalance. A second call waits for the first.
     pub fn leave(&self) -> Result<()> {
-        self.begin_leave(Retries::UntilTimeout).wait()
+        self.begin_leave(Retries::UntilTimeout).wait_if_served().unwrap_or(Ok(()))
     }
 
     /// Has the thread wake a task once the member must rejoin.

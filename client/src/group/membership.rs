@@ -72,9 +72,11 @@ impl SharedState {
     }
 
     /// The caller reads the clock itself: after a pause of the whole process, it may run before
-    /// the thread has learnt that the partitions are gone.
+    /// the thread has learnt that the partitions are gone. Only a join resets the answer.
     pub(super) fn must_rejoin(&self) -> bool {
-        self.lock().assigned_until.is_none_or(|end| Instant::now() >= end)
+        let mut state = self.lock();
+        state.assigned_until.take_if(|end| Instant::now() >= *end);
+        state.assigned_until.is_none()
     }
 
     pub(super) fn wake_for_rejoin(&self, waker: &Waker) {

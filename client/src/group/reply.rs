@@ -48,7 +48,12 @@ impl Drop for WakeOnDrop {
 impl<T> Reply<T> {
     /// Blocks the thread until the result is there.
     pub fn wait(self) -> Result<T> {
-        self.result.recv().unwrap_or_else(|_| Err(has_left()))
+        self.wait_if_served().unwrap_or_else(|| Err(has_left()))
+    }
+
+    /// Like [`Self::wait`], but returns `None` if the member left before it saw the request.
+    pub(super) fn wait_if_served(self) -> Option<Result<T>> {
+        self.result.recv().ok()
     }
 
     /// Blocks the thread for at most `time`, and discards the result.

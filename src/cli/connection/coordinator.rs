@@ -1,4 +1,4 @@
-//! The connection to the group coordinator, for `ringlog groups` and `ringlog consume --group`.
+//! The connection to the group coordinator, for `ringlog groups`.
 //! Kafka's requests are tunnelled through the native protocol, so no Kafka listener is needed.
 
 use std::collections::BTreeMap;
@@ -15,9 +15,6 @@ use crate::protocol::groups::GroupsFrame;
 use crate::protocol::hello::features;
 use crate::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta};
 
-/// JoinGroup completes only when the slowest member has joined. Kafka's consumers may take five
-/// minutes.
-const JOIN_TIMEOUT: Duration = Duration::from_secs(330);
 const RECONNECT_EVERY: Duration = Duration::from_millis(200);
 
 /// Committed offsets with their leader epochs, by topic and partition.
@@ -47,9 +44,9 @@ impl CoordinatorClient {
         })
     }
 
-    fn call<'a>(&mut self, request: &impl Request<'a>, within: Duration) -> Result<(), Error> {
+    fn call<'a>(&mut self, request: &impl Request<'a>) -> Result<(), Error> {
         loop {
-            let Err(error) = self.try_call(request, within) else { return Ok(()) };
+            let Err(error) = self.try_call(request) else { return Ok(()) };
             let is_late = self.lost_at.get_or_insert_with(Instant::now).elapsed() > RESTART_TIMEOUT;
             if !error.is_retriable() || is_late || interrupt::is_requested() {
                 return Err(error);
@@ -58,11 +55,11 @@ impl CoordinatorClient {
         }
     }
 
-    fn try_call<'a>(&mut self, request: &impl Request<'a>, within: Duration) -> Result<(), Error> {
+    fn try_call<'a>(&mut self, request: &impl Request<'a>) -> Result<(), Error> {
         if self.lost_at.is_some() {
             self.connection = self.client.open(self.client.info().shard)?;
         }
-        self.connection.call_within(request, within)?;
+        self.connection.call(request)?;
         self.lost_at = None;
         Ok(())
     }
@@ -73,17 +70,15 @@ impl CoordinatorClient {
             ApiKey::OffsetCommit | ApiKey::OffsetFetch => 7,
             api => *api.versions().end(),
         };
-        let waits = matches!(R::API, ApiKey::JoinGroup | ApiKey::SyncGroup);
-        let within = if waits { JOIN_TIMEOUT } else { self.connection.request_timeout() };
         let head = RequestHead { api: R::API, version, correlation: 0 };
-        self.call(&GroupsFrame(&head.request("ringlog", &request.into()).bytes), within)?;
+        self.call(&GroupsFrame(&head.request("ringlog", &request.into()).bytes))?;
         let response = head.read_response(self.connection.body())?;
         Ok(response.try_into().unwrap_or_else(|_| unreachable!("it was read as this API's")))
     }
 
     /// The partitions of a topic; empty if it does not exist.
     pub fn partitions(&mut self, topic: &str) -> Result<Vec<PartitionMeta>, Failure> {
-        self.call(&MetadataRequest::Names(vec![topic]), self.connection.request_timeout())?;
+        self.call(&MetadataRequest::Names(vec![topic]))?;
         let response: MetadataResponse = self.connection.response()?;
         Ok(response.topics.into_iter().flat_map(|topic| topic.partitions).collect())
     }

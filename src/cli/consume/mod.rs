@@ -3,26 +3,25 @@
 //! This file has the flags and the exit messages; [`reader`] has the main loop.
 
 mod bounds;
-mod member;
 mod progress;
 mod reader;
 mod template;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
-use ringlog_client::Isolation;
+use ringlog_client::{Error, ErrorKind, Isolation};
 
 use self::bounds::PartitionBounds;
-use self::member::GroupMember;
 use self::progress::ReadProgress;
 use self::reader::{ReadError, TopicReader};
 use self::template::RecordTemplate;
 use super::args::time::{self, TimeArg};
 use super::connection::partitions::{self, SelectedPartitions};
 use super::connection::{RESTART_TIMEOUT, ServerArgs, failed};
-use super::output::{StdoutWriter, exit_on_hangup};
+use super::output::{StdoutWriter, eprint_line, exit_on_hangup};
 use super::{Failure, args, interrupt};
 use crate::client::Backoff;
 
@@ -195,19 +194,36 @@ impl ConsumeArgs {
         partitions::selected(&mut client, &self.topic, self.partition)
     }
 
+    /// Converts a member's error. A missing topic gets the command line's advice.
+    fn member_failed(&self, error: Error) -> Failure {
+        let missing = (error.kind() == ErrorKind::NoSuchTopic).then(|| self.select_partitions());
+        missing.and_then(Result::err).unwrap_or_else(|| failed(error))
+    }
+
     fn read_in_group(&self, group: &str, mut reader: TopicReader<'_>) -> Result<(), Failure> {
         const HINT: &str = "The same command resumes from the group's offsets.";
         interrupt::defer_signals(|| format!("ended. {HINT}"));
-        let member = GroupMember::start(&self.server, group, &self.topic, reader.progress.clone())?;
-        reader.member = Some(member.clone());
+        // Even without --follow, the member outlasts a restart, so that its commits are not lost.
+        let client = self.server.builder().reconnect(RESTART_TIMEOUT).connect(&self.server.address);
+        let member = client.and_then(|client| client.group_member(&self.topic, group));
+        let member = Arc::new(member.map_err(|error| self.member_failed(error))?);
+        reader.member = Some(Arc::clone(&member));
         if self.follow {
-            let member = member.clone();
+            let member = Arc::clone(&member);
             exit_on_hangup(move || drop(member.leave()))?;
         }
         let read = loop {
-            let assigned = member.join()?;
+            let joined = member.join().map_err(|error| self.member_failed(error))?;
+            let Some(assignment) = joined else { break Ok(()) };
+            if assignment.partitions.is_empty() {
+                let topic = &self.topic;
+                eprint_line(&format!(
+                    "group {group:?}: other members read all partitions of {topic}"
+                ));
+            }
+            reader.progress.reset(&assignment.positions);
             let mut selected = self.select_partitions()?;
-            selected.narrow(&assigned);
+            selected.narrow(&assignment.partitions);
             (reader.topic_id, reader.offline) = (selected.topic_id, selected.offline);
             let read = reader.read(&selected.served);
             if read.is_err() || reader.is_done() || !member.must_rejoin() {
@@ -226,7 +242,10 @@ impl ConsumeArgs {
                  --reset earliest`, or latest."
             )));
         }
-        left?;
+        match left {
+            Err(error) if error.kind() == ErrorKind::Rebalanced => eprint_line(&error.to_string()),
+            left => left.map_err(|error| self.member_failed(error))?,
+        }
         if interrupt::is_requested() {
             return Err(Failure(format!("stopped. {HINT}")));
         }

@@ -1,7 +1,7 @@
-//! The positions up to which `ringlog consume` has printed each partition. The group's thread
-//! commits them, and the signal handler turns them into a resume hint.
+//! The positions up to which `ringlog consume` has printed each partition. The signal handler turns
+//! them into a resume hint.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use ringlog_client::Position;
@@ -19,8 +19,8 @@ struct State {
     positions: Positions,
     /// Number of records that may still be printed.
     left: u64,
-    /// The partitions whose position the server has confirmed.
-    confirmed: BTreeSet<u32>,
+    /// True once a fetch has succeeded. Until then a start offset may be invalid.
+    is_confirmed: bool,
 }
 
 impl ReadProgress {
@@ -36,25 +36,23 @@ impl ReadProgress {
         self.lock().positions.clone()
     }
 
-    /// The positions that are safe to commit: a start offset may be invalid until it is fetched.
-    pub(super) fn confirmed(&self) -> Positions {
-        let state = self.lock();
-        state.confirmed.iter().map(|partition| (*partition, state.positions[partition])).collect()
+    /// Replaces all positions by a group's offsets.
+    pub(super) fn reset(&self, to: &[Position]) {
+        let positions = to.iter().map(|one| (one.partition, (one.offset, one.epoch))).collect();
+        *self.lock() = State { positions, ..State::default() };
     }
 
-    pub(super) fn clear(&self) {
-        *self.lock() = State::default();
-    }
-
-    /// Notes that all records before these positions have been written to standard output.
-    pub(super) fn printed(&self, positions: &[Position], left: u64) {
+    /// Notes that all records before these positions have been written to standard output. A
+    /// position never moves back: one that would is raised to the known one.
+    pub(super) fn printed(&self, positions: &mut [Position], left: u64) {
         let mut state = self.lock();
-        for &Position { partition, offset, epoch } in positions {
-            let known = state.positions.entry(partition).or_insert((offset, epoch));
-            if offset >= known.0 {
-                *known = (offset, epoch);
+        for Position { partition, offset, epoch } in positions {
+            let known = state.positions.entry(*partition).or_insert((*offset, *epoch));
+            if *offset >= known.0 {
+                *known = (*offset, *epoch);
             }
-            state.confirmed.insert(partition);
+            (*offset, *epoch) = *known;
+            state.is_confirmed = true;
         }
         state.left = left;
     }
@@ -62,7 +60,7 @@ impl ReadProgress {
     /// The sentence that says how to resume; empty if nothing was read.
     pub(super) fn resume_hint(&self, is_single: bool, has_count: bool, has_epoch: bool) -> String {
         let state = self.lock();
-        if state.confirmed.is_empty() {
+        if !state.is_confirmed {
             return String::new();
         }
         let mut with = Vec::new();

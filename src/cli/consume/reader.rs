@@ -5,15 +5,15 @@
 //! buffer. The consumer is reopened when a partition goes offline, comes back or is added.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use ringlog_client::blocking::{Client, Consumer};
+use ringlog_client::blocking::{Client, Consumer, GroupMember};
 use ringlog_client::{Error, ErrorKind, Isolation, Position, Start};
 
 use super::ConsumeArgs;
 use super::bounds::{PartitionBounds, ReadBound};
-use super::member::GroupMember;
 use super::progress::ReadProgress;
 use crate::cli::connection::partitions::OfflinePartitions;
 use crate::cli::connection::{RESTART_TIMEOUT, failed};
@@ -64,7 +64,7 @@ pub(super) struct TopicReader<'a> {
     pub(super) left: u64,
     pub(super) offline: OfflinePartitions,
     pub(super) progress: ReadProgress,
-    pub(super) member: Option<GroupMember>,
+    pub(super) member: Option<Arc<GroupMember>>,
     /// The number that the next added partition will have; `None` if those are not read.
     pub(super) next_partition: Option<u32>,
     /// The time and offset at which each partition last came back online.
@@ -78,7 +78,7 @@ impl TopicReader<'_> {
     }
 
     fn must_stop(&self) -> bool {
-        self.is_done() || self.member.as_ref().is_some_and(GroupMember::must_rejoin)
+        self.is_done() || self.member.as_deref().is_some_and(GroupMember::must_rejoin)
     }
 
     pub(super) fn read(&mut self, partitions: &[u32]) -> Result<(), ReadError> {
@@ -227,7 +227,11 @@ impl TopicReader<'_> {
         let has_more = moved.is_some();
         // Only records that reached standard output count as read.
         if !self.out.is_closed() {
-            self.progress.printed(&moved.unwrap_or_else(|| consumer.positions()), self.left);
+            let mut positions = moved.unwrap_or_else(|| consumer.positions());
+            self.progress.printed(&mut positions, self.left);
+            if let Some(member) = &self.member {
+                member.mark(positions);
+            }
         }
         Ok(has_more)
     }
