@@ -230,6 +230,9 @@ fn topics(page: &mut Page) {
     let configs = vec![ConfigEntry { key, value: "os", source, default }];
     let altered = AlterResponse { configs, notices: vec![] };
     check_response("alter", &bytes, Api::AlterTopic, 6, &altered);
+
+    let bytes = page.take("add-partitions.request");
+    check_request("add-partitions", &bytes, 21, &AddPartitionsRequest { name, partitions: 3 });
 }
 
 fn offsets(page: &mut Page) {

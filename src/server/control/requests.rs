@@ -6,8 +6,9 @@ use crate::protocol::api::{Api, Message};
 use crate::protocol::log_dirs::{LogDirsRequest, LogDirsResponse};
 use crate::protocol::stats::LagRequest;
 use crate::protocol::topics::{
-    AlterRequest, AlterResponse, ConfigEntry, CreateRequest, CreateResponse, DeleteRequest,
-    DeleteResponse, DescribeRequest, DescribeResponse, Notices, PartitionInfo, Placed,
+    AddPartitionsRequest, AlterRequest, AlterResponse, ConfigEntry, CreateRequest, CreateResponse,
+    DeleteRequest, DeleteResponse, DescribeRequest, DescribeResponse, Notices, PartitionInfo,
+    Placed,
 };
 use crate::server::context::{Requester, encode};
 use crate::server::error::{AdminResult, invalid_request};
@@ -31,6 +32,11 @@ impl<I: Io> Control<I> {
                 let request: CreateRequest<'_> = parse(body)?;
                 let plan = topics.plan(cx, request.name, request.partitions, &request.configs)?;
                 topics.create(cx, ReplyTo::Native(from), plan).map(|()| None)
+            }
+            Some(Api::AddPartitions) => {
+                let AddPartitionsRequest { name, partitions } = parse(body)?;
+                let (entry, dirs) = topics.plan_growth(cx, name, partitions)?;
+                topics.add_partitions(cx, ReplyTo::Native(from), &entry, &dirs).map(|()| None)
             }
             Some(Api::DeleteTopic) => {
                 let request: DeleteRequest<'_> = parse(body)?;

@@ -219,19 +219,12 @@ fn grow_one<I: Io>(
     asked: &CreatePartitionsTopic,
     reply_to: Option<ReplyTo>,
 ) -> ItemResult {
-    not_internal(&asked.name)?;
-    let entry = admin.topics.get(&asked.name)?;
-    let has = entry.partitions.len() as i32;
-    if asked.count <= has {
-        let why = format!("topic {} has {has} partitions: give a greater number", entry.name);
-        return Err(ItemError(Code::INVALID_PARTITIONS, why));
-    }
-    let more = (asked.count - has) as u32;
+    let total = u32::try_from(asked.count).unwrap_or(0);
+    let (entry, dirs) = admin.topics.plan_growth(admin.cx, &asked.name, total)?;
     if let Some(assigned) = &asked.assignments {
         let brokers = assigned.iter().map(|one| &one.broker_ids[..]);
-        check_replicas(admin.cluster, brokers, assigned.len() == more as usize)?;
+        check_replicas(admin.cluster, brokers, assigned.len() == dirs.len())?;
     }
-    let dirs = admin.topics.plan_partitions(admin.cx, more)?;
     Ok(reply_to.map_or(Ok(()), |reply_to| {
         admin.topics.add_partitions(admin.cx, reply_to, &entry, &dirs)
     })?)

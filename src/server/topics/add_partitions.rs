@@ -2,15 +2,41 @@
 //! file. Startup adopts partitions that the file does not list, so after a crash the topic has a
 //! gapless prefix of the new ones.
 
+use std::sync::Arc;
+
+use ringlog_kafka::stored::OFFSETS_TOPIC;
+
 use super::{ReplyTo, Topics};
+use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::server::context::Context;
-use crate::server::error::{AdminResult, storage_error};
+use crate::server::error::{AdminResult, invalid_request, storage_error};
 use crate::server::topic_file::topic_id;
 use crate::shard::catalogue::TopicEntry;
 
 impl Topics {
-    /// `dirs` comes from [`Topics::plan_partitions`].
+    /// Checks that a topic can grow to `total` partitions. Returns it with the data directory of
+    /// each new partition.
+    pub fn plan_growth<I>(
+        &self,
+        cx: &Context<I>,
+        name: &str,
+        total: u32,
+    ) -> AdminResult<(Arc<TopicEntry>, Vec<usize>)> {
+        if name == OFFSETS_TOPIC {
+            let why = "this internal topic holds the consumer groups and is managed by the server";
+            return Err(invalid_request(why));
+        }
+        let entry = self.get(name)?;
+        let has = entry.partitions.len() as u32;
+        if total <= has {
+            let why = format!("topic {name} has {has} partitions: give a greater number");
+            return Err((ErrorCode::InvalidPartitions, why));
+        }
+        Ok((entry, self.plan_partitions(cx, total - has)?))
+    }
+
+    /// `entry` and `dirs` come from [`Topics::plan_growth`].
     pub fn add_partitions<I: Io>(
         &mut self,
         cx: &mut Context<I>,

@@ -36,6 +36,7 @@ pub enum Api {
     Roll = 15,
     Aborted = 16,
     Groups = 17,
+    AddPartitions = 18,
 }
 
 impl Api {
@@ -59,6 +60,7 @@ impl Api {
         Api::Roll,
         Api::Aborted,
         Api::Groups,
+        Api::AddPartitions,
     ];
 
     /// The apis of version 0.1.0. The array's length is part of its type, so use [`Self::EVERY`].
@@ -99,6 +101,7 @@ impl Api {
             Api::LogDirs => "describe log dirs",
             Api::Aborted => "aborted transactions",
             Api::Groups => "groups",
+            Api::AddPartitions => "add partitions",
         }
     }
 

@@ -1,4 +1,5 @@
-//! Create, delete, describe and alter topic (apis 2 to 5). The server validates names and configs.
+//! Create, delete, describe and alter topic (apis 2 to 5), and add partitions (api 18). The server
+//! validates names and configs.
 
 use super::api::{Api, Message, Request};
 use super::cursor::{Reader, WireError, Writer};
@@ -164,6 +165,23 @@ pub struct AlterRequest<'a> {
 pub struct AlterResponse<'a> {
     pub configs: Vec<ConfigEntry<'a>>,
     pub notices: Notices<'a>,
+}
+
+/// The response is a [`CreateResponse`] that lists all partitions of the topic.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct AddPartitionsRequest<'a> {
+    pub name: &'a str,
+    /// The new total, so that a repeated request adds nothing.
+    pub partitions: u32,
+}
+
+impl<'a> Message<'a> for AddPartitionsRequest<'a> {
+    message!("add partitions request" { name: "topic name", partitions: "partitions" });
+}
+
+impl<'a> Request<'a> for AddPartitionsRequest<'a> {
+    const API: Api = Api::AddPartitions;
+    type Response<'r> = CreateResponse<'r>;
 }
 
 impl<'a> Message<'a> for CreateRequest<'a> {
