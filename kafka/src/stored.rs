@@ -3,6 +3,7 @@
 
 use crate::api::NEVER;
 use crate::field::{Field, Reader, read_versioned, versioned};
+use crate::messages::TopicPartitions;
 use crate::{ITEMS_MAX, Malformed, TopicId};
 
 #[doc(hidden)]
@@ -15,7 +16,7 @@ pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 const OFFSET_KEY: u8 = 1;
 const GROUP_KEY: u8 = 2;
 /// Both kinds of values are flexible from this version on, and are written in it.
-const VALUE_VERSION: i16 = 4;
+pub const VALUE_VERSION: i16 = 4;
 /// Only this version has an expiry time, so a broker uses it for offsets that have one.
 const EXPIRING_OFFSET_VERSION: i16 = 1;
 
@@ -50,6 +51,21 @@ table! {
         session_timeout: i32,
         subscription: Vec<u8>,
         assignment: Vec<u8>,
+    }
+    /// A consumer's [`StoredMember::subscription`] with the fields of all versions. A coordinator
+    /// needs only those of [`Subscription`](crate::consumer::Subscription).
+    StoredSubscription {
+        topics: Vec<String>,
+        user_data: Option<Vec<u8>>,
+        owned_partitions: Vec<TopicPartitions> [1..],
+        generation_id: i32 [2..] = -1,
+        rack_id: Option<String> [3..],
+    }
+}
+
+impl StoredSubscription {
+    pub fn parse(bytes: &[u8]) -> Result<StoredSubscription, Malformed> {
+        read_versioned(bytes, NEVER)
     }
 }
 

@@ -6,6 +6,7 @@
 use serde::Serialize;
 use serde_json::json;
 
+use super::offsets_decoder::DecodedRecord;
 use crate::cli::output::StdoutWriter;
 use crate::cli::output::json::{Base64, StoredRecord};
 use crate::format::batch::{BatchHeader, TimestampType};
@@ -98,6 +99,7 @@ pub fn batch(
     out: &mut StdoutWriter,
     batch: &ScannedBatch<'_>,
     reader: Option<&mut RecordReader>,
+    decodes_offsets: bool,
     see: &mut dyn FnMut(&Record<'_>),
 ) -> Result<(), UnpackError> {
     let text = serde_json::to_string(&head(batch)).unwrap_or_default(); // can't fail: plain fields
@@ -105,7 +107,7 @@ pub fn batch(
     let mut read = Ok(());
     if let Some(reader) = reader {
         out.bytes(b",\"records\":[");
-        read = records(out, batch, reader, see);
+        read = records(out, batch, reader, decodes_offsets, see);
         out.bytes(b"]");
     }
     if let Err(error) = &read {
@@ -124,11 +126,20 @@ pub fn batch(
     read
 }
 
+#[derive(Serialize)]
+struct DumpedRecord<'a> {
+    #[serde(flatten)]
+    stored: StoredRecord<'a>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    decoded: Option<DecodedRecord>,
+}
+
 /// Writes the records with their stored timestamps, plus the log append time if that applies.
 fn records(
     out: &mut StdoutWriter,
     batch: &ScannedBatch<'_>,
     reader: &mut RecordReader,
+    decodes_offsets: bool,
     see: &mut dyn FnMut(&Record<'_>),
 ) -> Result<(), UnpackError> {
     let told = &batch.header;
@@ -142,12 +153,14 @@ fn records(
             out.bytes(b",");
         }
         let append_time = told.timestamp_type() == TimestampType::LogAppendTime;
-        out.json(&StoredRecord {
+        let stored = StoredRecord {
             record,
             append_time: append_time.then_some(told.max_timestamp),
             is_control: told.is_control(),
             own_crc: unpacked.own_crc,
-        });
+        };
+        let decoded = (decodes_offsets && !told.is_control()).then(|| DecodedRecord::of(record));
+        out.json(&DumpedRecord { stored, decoded });
     })
 }
 

@@ -5,6 +5,7 @@ use std::fs::File;
 use std::io;
 use std::path::Path;
 
+use super::offsets_decoder::DecodedRecord;
 use super::{Diagnostics, DumpArgs, OffsetRange, json};
 use crate::cli::output::StdoutWriter;
 use crate::format::dump;
@@ -195,11 +196,12 @@ impl<'a> LogDump<'a> {
         self.shown.uncounted_sets += u64::from(counts_none);
         self.shown.corrupt_batches += u64::from(batch.fault.is_some());
         self.tally.corrupt_batches += u64::from(batch.fault.is_some());
-        let deep = self.args.records || self.args.deep;
+        let deep = self.args.records || self.args.deep || self.args.offsets_decoder;
         if self.args.json {
-            let LogDump { out, reader, tally, shown, .. } = self;
+            let LogDump { args, out, reader, tally, shown } = self;
             let mut seen = |record: &Record<'_>| tally.see(record, shown);
-            let read = json::batch(out, batch, deep.then_some(reader), &mut seen);
+            let read =
+                json::batch(out, batch, deep.then_some(reader), args.offsets_decoder, &mut seen);
             tally.broken_batches += u64::from(read.is_err() && batch.fault.is_none());
             return;
         }
@@ -214,10 +216,12 @@ impl<'a> LogDump<'a> {
         let (data, metadata) = (args.records, !args.skip_record_metadata);
         let read = reader.each(batch, &mut |unpacked| {
             tally.see(&unpacked.record, shown);
-            let line = if metadata {
-                dump::record_line(unpacked, &batch.header, data)
-            } else {
-                dump::data_line(&unpacked.record, &batch.header, data)
+            let decoded = || DecodedRecord::of(&unpacked.record).text();
+            let line = match (metadata, args.offsets_decoder && !batch.header.is_control()) {
+                (true, true) => dump::record_line(unpacked, &batch.header, false) + &decoded(),
+                (false, true) => format!("|{}", decoded()),
+                (true, false) => dump::record_line(unpacked, &batch.header, data),
+                (false, false) => dump::data_line(&unpacked.record, &batch.header, data),
             };
             out.line(line.as_bytes());
         });

@@ -7,6 +7,7 @@ mod index;
 mod journal;
 mod json;
 mod log;
+mod offsets_decoder;
 mod small;
 
 use std::path::{Path, PathBuf};
@@ -29,6 +30,7 @@ Examples:
   ringlog dump d/events-0/*.log --records --json | jq .records
   ringlog dump d/events-0/00000000000000000000.index
   ringlog dump big.log --offset-range 500000.. --max-bytes 1048576
+  ringlog dump d/__consumer_offsets-0/*.log --offsets-decoder
 
 It reads .log, .checkpoint, .index, .timeindex, .txnindex, .snapshot and
 .journal files, offset and leader-epoch checkpoints, and the small text files
@@ -54,6 +56,10 @@ pub struct DumpArgs {
     /// Also print each record, without its key and value.
     #[arg(long, alias = "deep-iteration")]
     pub deep: bool,
+    /// Also print each record of __consumer_offsets, decoded: committed offsets and the metadata of
+    /// classic groups. With --json that is the field "decoded".
+    #[arg(long)]
+    pub offsets_decoder: bool,
     /// With --records: print only keys and values.
     #[arg(long)]
     pub skip_record_metadata: bool,
