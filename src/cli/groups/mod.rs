@@ -1,4 +1,7 @@
 //! `ringlog groups`: lists the consumer groups, or shows one with its members, offsets and lag.
+//! [`reset`] moves its offsets.
+
+mod reset;
 
 use std::collections::BTreeMap;
 
@@ -8,6 +11,7 @@ use ringlog_kafka::consumer::{Assignment, PROTOCOL_TYPE};
 use ringlog_kafka::messages::{DeleteGroupsRequest, DescribeGroupsRequest, ListGroupsRequest};
 use serde::Serialize;
 
+use self::reset::{GroupReset, ResetArgs};
 use super::Failure;
 use super::connection::ServerArgs;
 use super::connection::coordinator::CoordinatorClient;
@@ -18,19 +22,28 @@ use super::output::{eprint_line, print_line, render};
 Examples:
   ringlog groups
   ringlog groups billing
+  ringlog groups billing --reset earliest --dry-run
+  ringlog groups billing --reset-time -1h
+  ringlog groups billing --shift -100 --topic events:0,3
   ringlog groups billing --delete
 
-GroupsArgs are created by `ringlog consume --group` and by Kafka's consumers. A
+Groups are created by `ringlog consume --group` and by Kafka's consumers. A
 committed offset is the next offset to read, and lag is its distance from the
 high watermark. Partitions without a committed offset do not count, and an
-offset past the end has a lag of 0.")]
+offset past the end has a lag of 0.
+
+Offsets can be moved only while the group has no members. Without --topic, all
+partitions of the group's topics are moved. With --topic, the group need not
+exist. New offsets are clamped to the start and the end of each log.")]
 pub struct GroupsArgs {
     /// Show the members and offsets of this group.
     group: Option<String>,
     /// Delete the group and its offsets. It must have no members.
     #[arg(long, requires = "group", conflicts_with = "json")]
     delete: bool,
-    /// Print one line of JSON for each group.
+    #[command(flatten)]
+    reset: ResetArgs,
+    /// Print one line of JSON for each group, or for each partition that is reset.
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -68,6 +81,12 @@ struct PartitionLag {
 
 pub fn run(args: &GroupsArgs) -> Result<(), Failure> {
     let mut coordinator = CoordinatorClient::connect(&args.server)?;
+    if let (Some(name), Some(target)) = (&args.group, args.reset.target()) {
+        let (group, client) = (describe(&mut coordinator, name)?, args.server.connect_raw()?);
+        let group = group.as_ref();
+        let reset = GroupReset { args: &args.reset, name, group, coordinator, client };
+        return reset.run(target, args.json);
+    }
     let mut groups = Vec::new();
     match &args.group {
         Some(name) if args.delete => return delete(&mut coordinator, name),
