@@ -3,8 +3,10 @@
 
 mod log_dirs;
 mod records;
+mod retention;
 
 use std::io::{IsTerminal, Write};
+use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use ringlog_kafka::stored::OFFSETS_TOPIC;
@@ -14,8 +16,12 @@ use super::Failure;
 use super::connection::{ServerArgs, failed};
 use super::output::{eprint_line, print_line, render};
 use crate::client::admin::{Config, PartitionDescription, TopicDescription};
+use crate::errors::ErrorCode;
 use crate::format::identity::render_uuid;
-use crate::protocol::topics::{ConfigSource, STATE_NAMES};
+use crate::protocol::topics::{AddPartitionsRequest, ConfigSource, STATE_NAMES};
+
+/// The time that the server gets to create and sync the files of each added partition.
+const TIMEOUT_PER_PARTITION: Duration = Duration::from_millis(50);
 
 /// The internal topics of ringlog and Kafka, with a description of their contents.
 const INTERNAL_TOPICS: [(&str, &str); 3] = [
@@ -38,7 +44,7 @@ enum Command {
     List(List),
     /// Show a topic's settings and the state of its partitions, or the data directories.
     Describe(Describe),
-    /// Change a topic's settings.
+    /// Change a topic's settings, or add partitions.
     Alter(Alter),
     /// Delete a topic and its records.
     Delete(Delete),
@@ -52,14 +58,21 @@ enum Command {
 #[command(after_help = "\
 Examples:
   ringlog topic create events
+  ringlog topic create events --if-not-exists
   ringlog topic create events --partitions 2 --config flush.policy=group
   ringlog topic create log --config retention.ms=7days --config compression.type=zstd
-  ringlog topic create small --config segment.bytes=16777216 --config segment.ms=86400000")]
+  ringlog topic create small --config segment.bytes=16777216 --config segment.ms=86400000
+
+A note on standard error says when the records expire: after 7 days, unless the
+topic or the server has other settings. retention.ms=-1 keeps them for ever.")]
 struct Create {
     name: String,
     /// Number of partitions.
-    #[arg(long, default_value_t = 1, value_name = "N")]
+    #[arg(short, long, default_value_t = 1, value_name = "N")]
     partitions: u32,
+    /// Succeed if the topic exists, and leave its partitions and settings as they are.
+    #[arg(long)]
+    if_not_exists: bool,
     /// A topic setting. Repeat the flag for more.
     #[arg(long, value_name = "KEY=VALUE", value_parser = key_value)]
     config: Vec<(String, String)>,
@@ -108,12 +121,19 @@ struct Describe {
 #[command(after_help = "\
 Examples:
   ringlog topic alter events --config flush.policy=each
-  ringlog topic alter events --config segment.ms=3600000 --delete-config flush.policy")]
+  ringlog topic alter events --config segment.ms=3600000 --delete-config flush.policy
+  ringlog topic alter events --partitions 8
+
+Added partitions are empty. Producers then map most keys to other partitions, so
+a key's new records are not ordered after its old ones.")]
 struct Alter {
     name: String,
+    /// Add partitions until the topic has this many.
+    #[arg(short, long, value_name = "N")]
+    partitions: Option<u32>,
     /// A topic setting. Repeat the flag for more.
     #[arg(long, value_name = "KEY=VALUE", value_parser = key_value,
-          required_unless_present = "delete_config")]
+          required_unless_present_any = ["delete_config", "partitions"])]
     config: Vec<(String, String)>,
     /// Reset this setting to the server's default. Repeat the flag for more.
     #[arg(long, value_name = "KEY")]
@@ -158,10 +178,27 @@ fn create(args: &Create) -> Result<(), Failure> {
     let configs: Vec<(&str, &str)> =
         args.config.iter().map(|(key, value)| (key.as_str(), value.as_str())).collect();
     let mut client = args.server.connect_raw()?;
-    let (id, notices) = client.create_topic(&args.name, args.partitions, &configs)?;
-    notes(&notices);
-    let id = render_uuid(uuid::Uuid::from_bytes(id));
-    print_line(&format!("created {}, partitions: {}, id: {id}", args.name, args.partitions))
+    let show_id = |id| render_uuid(uuid::Uuid::from_bytes(id));
+    let Create { name, partitions, .. } = args;
+    match client.create_topic(name, *partitions, &configs) {
+        Ok((id, notices)) => {
+            notes(&notices);
+            print_line(&format!("created {name}, partitions: {partitions}, id: {}", show_id(id)))?;
+        }
+        Err(error)
+            if args.if_not_exists && error.server_code() == Some(ErrorCode::TopicAlreadyExists) =>
+        {
+            let topic = client.describe_topic(name)?;
+            let (partitions, id) = (topic.partitions.len(), show_id(topic.id));
+            print_line(&format!("found {name}, partitions: {partitions}, id: {id}"))?;
+        }
+        Err(error) => return Err(error.into()),
+    }
+    // The topic exists, so the command has succeeded even if this request fails.
+    if let Ok(topic) = client.describe_topic(name) {
+        notes(&[retention::summary(&topic.configs)]);
+    }
+    Ok(())
 }
 
 /// Prints the server's notices to standard error, keeping standard output parseable.
@@ -412,9 +449,21 @@ fn alter(args: &Alter) -> Result<(), Failure> {
     let set = args.config.iter().map(|(key, value)| (key.as_str(), Some(value.as_str())));
     let unset = args.delete_config.iter().map(|key| (key.as_str(), None));
     let changes: Vec<(&str, Option<&str>)> = set.chain(unset).collect();
-    let altered = args.server.connect()?.alter_topic(&args.name, &changes).map_err(failed)?;
-    notes(&altered.notices);
-    print_line(&settings(&altered.configs))
+    // The settings go first: unlike added partitions, they can be taken back.
+    if !changes.is_empty() {
+        let altered = args.server.connect()?.alter_topic(&args.name, &changes).map_err(failed)?;
+        notes(&altered.notices);
+        print_line(&settings(&altered.configs))?;
+    }
+    args.partitions.map_or(Ok(()), |partitions| add_partitions(args, partitions))
+}
+
+fn add_partitions(Alter { name, server, .. }: &Alter, partitions: u32) -> Result<(), Failure> {
+    let mut client = server.connect_raw()?;
+    let mut connection = client.open(client.info().shard)?;
+    let timeout = connection.request_timeout() + TIMEOUT_PER_PARTITION * partitions;
+    connection.call_within(&AddPartitionsRequest { name, partitions }, timeout)?;
+    print_line(&format!("altered {name}, partitions: {partitions}"))
 }
 
 #[cfg(test)]
