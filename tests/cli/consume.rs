@@ -10,7 +10,7 @@ use super::run;
 use super::server::Server;
 
 /// A server with topic `t`. Record N of partition P has the value `P.N` and the timestamp N.
-fn numbered(lengths: &[u64]) -> Server {
+pub fn numbered(lengths: &[u64]) -> Server {
     let server = Server::start();
     let partitions = lengths.len().to_string();
     server.ok(&["topic", "create", "t", "--partitions", &partitions, "--config=retention.ms=-1"]);
