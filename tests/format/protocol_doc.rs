@@ -347,6 +347,12 @@ fn stats(page: &mut Page) {
     };
     let bytes = page.take("stats-partitions.response");
     check_response("stats-partitions", &bytes, Api::Stats, 18, &response);
+
+    page.request("stats-lag", 22, LagRequest { lags_max: 1 });
+    let lags = vec![GroupLag { group: "billing", topic: "readings", members: 3, records: 90 }];
+    let response = LagResponse { is_complete: true, groups: 2, records: 100, lags };
+    let bytes = page.take("stats-lag.response");
+    check_response("stats-lag", &bytes, Api::Stats, 22, &response);
 }
 
 fn produce(page: &mut Page) {
