@@ -29,6 +29,7 @@ import time
 import urllib.parse
 import urllib.request
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -83,25 +84,19 @@ def running(command: list[str], **options: Any) -> Iterator["subprocess.Popen[st
 def repeating(work: Callable[[], object], every_s: float) -> Iterator[None]:
     """Runs `work` in a thread during the block, and raises its failure afterwards."""
     stop = threading.Event()
-    failures: list[Exception] = []
 
     def loop() -> None:
-        try:
+        work()
+        while not stop.wait(every_s):
             work()
-            while not stop.wait(every_s):
-                work()
-        except Exception as failure:
-            failures.append(failure)
 
-    thread = threading.Thread(target=loop)
-    thread.start()
-    try:
-        yield
-    finally:
-        stop.set()
-        thread.join()
-    if failures:
-        raise failures[0]
+    with ThreadPoolExecutor() as executor:
+        outcome = executor.submit(loop)
+        try:
+            yield
+        finally:
+            stop.set()
+            outcome.result()
 
 
 class Server:
