@@ -2,6 +2,7 @@
 //! swaps its histograms for empty ones, so it never copies them or blocks.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use tokio::sync::oneshot;
@@ -143,7 +144,7 @@ impl StatsCollector {
     fn server_metrics<I>(&self, cx: &Context<I>, catalogue: &Arc<Catalogue>) -> MetricsSnapshot {
         let mut states = [0; STATE_NAMES.len()];
         for partition in catalogue.topics().iter().flat_map(|topic| &topic.partitions) {
-            states[partition.marks.now().state as usize] += 1;
+            states[partition.marks.state.load(Ordering::Relaxed) as usize] += 1;
         }
         let (dirs, shards) = (cx.dirs.dirs().iter(), self.totals.iter());
         MetricsSnapshot {

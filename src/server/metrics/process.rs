@@ -17,7 +17,7 @@ const TICKS_PER_SECOND: f64 = 100.0;
 
 #[derive(Debug)]
 pub(super) struct ProcessMetrics {
-    /// `/proc` has the start only relative to the boot time, which a sandbox may hide.
+    /// The start of the endpoint, which is the server's first step.
     pub started: SystemTime,
 }
 

@@ -33,7 +33,9 @@ pub(super) fn text(
     started: SystemTime,
 ) -> String {
     let mut registry = Registry::default();
-    registry.sub_registry_with_prefix("ringlog").register_collector(Box::new(Page(metrics, lag)));
+    registry
+        .sub_registry_with_prefix("ringlog")
+        .register_collector(Box::new(Page { metrics, lag }));
     let process = Box::new(ProcessMetrics { started });
     registry.sub_registry_with_prefix("process").register_collector(process);
     let mut text = String::new();
@@ -43,7 +45,10 @@ pub(super) fn text(
 }
 
 #[derive(Debug)]
-struct Page(MetricsSnapshot, Option<LagReport>);
+struct Page {
+    metrics: MetricsSnapshot,
+    lag: Option<LagReport>,
+}
 
 impl Collector for Page {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
@@ -52,8 +57,8 @@ impl Collector for Page {
         self.counters(&mut encoder)?;
         self.labelled_counters(&mut encoder)?;
         self.latencies(&mut encoder)?;
-        topics::encode(&mut encoder, &self.0.catalogue)?;
-        groups::encode(&mut encoder, self.1.as_ref())
+        topics::encode(&mut encoder, &self.metrics.catalogue)?;
+        groups::encode(&mut encoder, self.lag.as_ref())
     }
 }
 
@@ -62,19 +67,19 @@ impl Page {
         let help = "Version of the running server.";
         let mut build = encoder.encode_descriptor("build", help, None, MetricType::Info)?;
         build.encode_info(&[("version", env!("CARGO_PKG_VERSION"))])?;
-        let uptime = self.0.uptime.as_secs_f64();
+        let uptime = self.metrics.uptime.as_secs_f64();
         gauge(encoder, "uptime_seconds", "Time since the server's start.", uptime)?;
-        gauge(encoder, "partitions", "Partitions of all topics.", self.0.partitions as f64)?;
+        gauge(encoder, "partitions", "Partitions of all topics.", self.metrics.partitions as f64)?;
         let help =
             "Partitions by state, as in ringlog topic describe. Any state but open is a fault.";
-        let states = STATE_NAMES.iter().zip(self.0.states);
+        let states = STATE_NAMES.iter().zip(self.metrics.states);
         let states = states.map(|(state, count)| ([("state", *state)], count as u64));
         gauges(encoder, "partitions_by_state", help, states)
     }
 
     /// Skips `statvfs` for offline directories, because a dead disk may hang.
     fn dirs(&self, encoder: &mut DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
-        let dirs = self.0.dirs.iter().map(|(path, is_online)| {
+        let dirs = self.metrics.dirs.iter().map(|(path, is_online)| {
             let space = is_online.then(|| volume::space(path).ok()).flatten();
             (path.display().to_string(), u64::from(*is_online), space)
         });
@@ -99,7 +104,8 @@ impl Page {
     }
 
     fn counters(&self, encoder: &mut DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
-        let shards: Vec<_> = self.0.shards.iter().map(|(counters, _)| counters.named()).collect();
+        let shards: Vec<_> =
+            self.metrics.shards.iter().map(|(counters, _)| counters.named()).collect();
         for (at, (name, kind, help)) in COUNTERS.iter().enumerate() {
             let metric_type = match kind {
                 CounterKind::Total => MetricType::Counter,
@@ -126,7 +132,7 @@ impl Page {
         for (prefix, name, label, help) in LABELLED {
             let per_unit = if in_seconds(prefix).1 { 1e6 } else { 1.0 };
             let mut samples = Vec::new();
-            for (shard, (counters, _)) in self.0.shards.iter().enumerate() {
+            for (shard, (counters, _)) in self.metrics.shards.iter().enumerate() {
                 for (counter, value) in counters.named() {
                     // Cold bytes are not a fetch path: each is also counted for its path.
                     let Some(kind) = counter.strip_prefix(prefix).filter(|kind| *kind != "cold")
@@ -146,7 +152,7 @@ impl Page {
         let help = "Time that requests spent in each stage.";
         let (name, histogram) = ("stage_duration_seconds", MetricType::Histogram);
         let mut family = encoder.encode_descriptor(name, help, None, histogram)?;
-        for (shard, (_, stages)) in self.0.shards.iter().enumerate() {
+        for (shard, (_, stages)) in self.metrics.shards.iter().enumerate() {
             let shard = shard.to_string();
             for (Buckets { count, sum_us, counts }, (_, stage)) in stages.iter().zip(STAGES) {
                 let labels = [("shard", shard.as_str()), ("stage", stage)];
