@@ -1,0 +1,19 @@
+#!/usr/bin/env bash
+# Builds the container image `ringlog` from local files. It needs no registry and no base image.
+#
+# Needs: buildah (or BUILDER=podman, BUILDER=docker), and cargo build --release --workspace (or
+#        programs in RINGLOG_BIN_DIR)
+# Usage: packaging/container/build.sh [IMAGE]
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+ringlog=${RINGLOG_BIN_DIR:-target/release}/ringlog
+[ -x "$ringlog" ] || { echo "build first: cargo build --release --workspace" >&2; exit 2; }
+
+umask 022
+context=$(mktemp -d)
+trap 'rm -rf "$context"' EXIT
+mkdir -p "$context"/{root/usr/bin,data}
+strip -o "$context/root/usr/bin/ringlog" "$ringlog"
+ldd "$ringlog" | grep -o '/[^ ]*' | xargs cp --dereference --parents --target-directory "$context/root"
+cp packaging/container/Containerfile "$context"
+"${BUILDER:-buildah}" build --file "$context/Containerfile" --tag "${1:-ringlog}" "$context"
