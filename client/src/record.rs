@@ -21,7 +21,7 @@ pub struct Record<'a> {
     pub(crate) key: Option<&'a [u8]>,
     pub(crate) value: Option<&'a [u8]>,
     pub(crate) headers: Cow<'a, [NewHeader<'a>]>,
-    pub(crate) time: Option<SystemTime>,
+    pub(crate) timestamp_ms: Option<i64>,
     pub(crate) partition: Option<u32>,
 }
 
@@ -47,10 +47,24 @@ impl<'a> Record<'a> {
         self
     }
 
+    /// Replaces all headers, without allocating. Names may be any bytes, and values may be null.
+    #[inline]
+    pub fn headers(mut self, headers: &'a [(&'a [u8], Option<&'a [u8]>)]) -> Record<'a> {
+        self.headers = Cow::Borrowed(headers);
+        self
+    }
+
     /// The record's timestamp, in millisecond precision. The default is the time of queueing;
     /// records queued in quick succession may share one.
     pub fn time(mut self, time: SystemTime) -> Record<'a> {
-        self.time = Some(time);
+        self.timestamp_ms = Some(to_ms(time));
+        self
+    }
+
+    /// Like [`Self::time`], in milliseconds since 1970. Kafka uses -1 for "no timestamp".
+    #[inline]
+    pub fn timestamp_ms(mut self, timestamp_ms: i64) -> Record<'a> {
+        self.timestamp_ms = Some(timestamp_ms);
         self
     }
 
@@ -59,6 +73,14 @@ impl<'a> Record<'a> {
     pub fn partition(mut self, partition: u32) -> Record<'a> {
         self.partition = Some(partition);
         self
+    }
+}
+
+/// Milliseconds since 1970, as in Kafka's records.
+pub(crate) fn to_ms(time: SystemTime) -> i64 {
+    match time.duration_since(SystemTime::UNIX_EPOCH) {
+        Ok(since) => i64::try_from(since.as_millis()).unwrap_or(i64::MAX),
+        Err(before) => i64::try_from(before.duration().as_millis()).map_or(i64::MIN, |ms| -ms),
     }
 }
 

@@ -6,7 +6,7 @@ use super::Net;
 use super::descriptions::{Altered, Stats, TopicDescription, owned_notices};
 use super::session::Session;
 use crate::core::error::Error;
-use crate::record::Start;
+use crate::record::{Start, to_ms};
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::fetch::Isolation;
 use ringlog_wire::protocol::metadata::PartitionMeta;
@@ -183,13 +183,5 @@ impl<N: Net> Session<N> {
         let request = |owner: PartitionMeta| DeleteRecordsRequest { handle: owner.handle, before };
         let link = self.call_owner(topic, partition, repeatable, request).await?;
         Ok(link.response::<DeleteRecordsResponse>()?.start)
-    }
-}
-
-/// Milliseconds since 1970, as in Kafka's records.
-pub fn to_ms(time: SystemTime) -> i64 {
-    match time.duration_since(SystemTime::UNIX_EPOCH) {
-        Ok(since) => i64::try_from(since.as_millis()).unwrap_or(i64::MAX),
-        Err(before) => i64::try_from(before.duration().as_millis()).map_or(i64::MIN, |ms| -ms),
     }
 }

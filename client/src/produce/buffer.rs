@@ -15,8 +15,7 @@ use super::config::ProducerConfig;
 use super::delivery::{BatchAck, BatchResult, Delivery, UnreportedError};
 use super::partitioner::StickyPartitioner;
 use crate::error::{Error, ErrorKind, Result};
-use crate::net::admin::to_ms;
-use crate::record::{AsRecord, Record};
+use crate::record::{AsRecord, Record, to_ms};
 use ringlog_wire::format::builder::BatchBuilder;
 use ringlog_wire::protocol::metadata::PartitionMeta;
 
@@ -517,9 +516,9 @@ impl State {
         if batch.timestamp == 0 {
             batch.timestamp = to_ms(SystemTime::now());
         }
-        let Record { key, value, ref headers, time, .. } = *record;
+        let Record { key, value, ref headers, timestamp_ms, .. } = *record;
         let before = batch.builder.plain_len();
-        batch.builder.append(key, value, headers, time.map_or(batch.timestamp, to_ms));
+        batch.builder.append(key, value, headers, timestamp_ms.unwrap_or(batch.timestamp));
         let grown = batch.builder.plain_len() - before;
         let Receipt { summary, charge, .. } = &mut batch.receipt;
         (summary.last, summary.records) = (number, summary.records + 1);
