@@ -18,7 +18,7 @@ use super::progress::ReadProgress;
 use crate::cli::connection::partitions::OfflinePartitions;
 use crate::cli::connection::{RESTART_TIMEOUT, failed};
 use crate::cli::interrupt;
-use crate::cli::output::{StdoutWriter, eprint_line, json};
+use crate::cli::output::{StdoutWriter, eprint_line};
 use crate::client::{self, METADATA_MAX_AGE};
 use crate::errors::ErrorCode;
 
@@ -209,7 +209,7 @@ impl TopicReader<'_> {
             match template {
                 Some(template) => template.print(out, topic, partition, record),
                 None if *is_json => {
-                    out.json(&json::consumed(partition, record));
+                    out.json_record(partition, record);
                     out.bytes(b"\n");
                 }
                 None => out.line(record.value.unwrap_or_default()),

@@ -3,33 +3,107 @@
 //! Valid UTF-8 becomes a string, other bytes `{"base64": ".."}`. Null is distinct from the empty
 //! string. Headers are an ordered list, because names may repeat.
 
+use std::io::{self, Write};
+
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde::ser::{Serialize, SerializeMap, SerializeSeq, SerializeStruct, Serializer};
+use serde_json::ser::{CompactFormatter, Formatter};
 
 use crate::format::dump::control_text;
 use crate::format::record::{Header, Record};
 
-/// A record as a consumer sees it.
-#[derive(serde::Serialize)]
-struct ConsumedRecord<'a, H: Serialize> {
-    partition: u32,
-    offset: i64,
-    timestamp: i64,
-    key: Bytes<'a>,
-    value: Bytes<'a>,
-    headers: H,
+/// Writes a record as a consumer sees it, without a newline. `produce --input json` reads it back.
+///
+/// This is the hot path of `consume --json`, so it bypasses serde, which would scan each field name
+/// and each byte of a value for escapes one by one.
+pub fn write_consumed(to: &mut impl Write, partition: u32, record: &Record<'_>) -> io::Result<()> {
+    to.write_all(br#"{"partition":"#)?;
+    CompactFormatter.write_u32(to, partition)?;
+    to.write_all(br#","offset":"#)?;
+    CompactFormatter.write_i64(to, record.offset)?;
+    to.write_all(br#","timestamp":"#)?;
+    CompactFormatter.write_i64(to, record.timestamp)?;
+    to.write_all(br#","key":"#)?;
+    write_bytes(to, record.key)?;
+    to.write_all(br#","value":"#)?;
+    write_bytes(to, record.value)?;
+    to.write_all(br#","headers":["#)?;
+    for (index, header) in record.headers.enumerate() {
+        if index > 0 {
+            to.write_all(b",")?;
+        }
+        to.write_all(br#"{"key":"#)?;
+        write_bytes(to, Some(header.key))?;
+        to.write_all(br#","value":"#)?;
+        write_bytes(to, header.value)?;
+        to.write_all(b"}")?;
+    }
+    to.write_all(b"]}")
 }
 
-pub fn consumed(partition: u32, record: &Record<'_>) -> impl Serialize {
-    ConsumedRecord {
-        partition,
-        offset: record.offset,
-        timestamp: record.timestamp,
-        key: Bytes(record.key),
-        value: Bytes(record.value),
-        headers: HeadersJson(record.headers),
+/// Writes the same text as [`Bytes`].
+#[inline]
+fn write_bytes(to: &mut impl Write, bytes: Option<&[u8]>) -> io::Result<()> {
+    match bytes {
+        None => to.write_all(b"null"),
+        Some(text) if text.is_ascii() || str::from_utf8(text).is_ok() => write_string(to, text),
+        Some(bytes) => write_base64(to, bytes),
     }
+}
+
+fn write_string(to: &mut impl Write, mut text: &[u8]) -> io::Result<()> {
+    to.write_all(b"\"")?;
+    loop {
+        let (run, rest) = text.split_at(unescaped_len(text));
+        to.write_all(run)?;
+        let [byte, behind @ ..] = rest else { return to.write_all(b"\"") };
+        match byte {
+            b'"' | b'\\' => to.write_all(&[b'\\', *byte]),
+            b'\x08' => to.write_all(br"\b"),
+            b'\x0c' => to.write_all(br"\f"),
+            b'\n' => to.write_all(br"\n"),
+            b'\r' => to.write_all(br"\r"),
+            b'\t' => to.write_all(br"\t"),
+            _ => {
+                let low = b"0123456789abcdef"[usize::from(byte & 0xf)];
+                to.write_all(&[b'\\', b'u', b'0', b'0', b'0' + (byte >> 4), low])
+            }
+        }?;
+        text = behind;
+    }
+}
+
+fn write_base64(to: &mut impl Write, bytes: &[u8]) -> io::Result<()> {
+    to.write_all(br#"{"base64":""#)?;
+    let mut text = [0; 256];
+    for chunk in bytes.chunks(text.len() / 4 * 3) {
+        let len = BASE64.encode_slice(chunk, &mut text).map_err(io::Error::other)?;
+        to.write_all(&text[..len])?;
+    }
+    to.write_all(br#""}"#)
+}
+
+/// The number of leading bytes that a JSON string holds verbatim: those before the first quote,
+/// backslash or control character. It tests eight bytes at a time.
+#[inline]
+pub fn unescaped_len(bytes: &[u8]) -> usize {
+    const ONES: u64 = u64::MAX / 0xff;
+    let (words, tail) = bytes.as_chunks::<8>();
+    for (index, word) in words.iter().enumerate() {
+        let word = u64::from_le_bytes(*word);
+        // Each subtraction sets the high bit of a byte that matches. Its borrow can also set those
+        // of later bytes, so only the lowest bit counts. `!word` excludes bytes that are not ASCII.
+        let control = word.wrapping_sub(ONES * 0x20);
+        let quote = (word ^ (ONES * u64::from(b'"'))).wrapping_sub(ONES);
+        let backslash = (word ^ (ONES * u64::from(b'\\'))).wrapping_sub(ONES);
+        let found = (control | quote | backslash) & !word & (ONES << 7);
+        if found != 0 {
+            return index * 8 + found.trailing_zeros() as usize / 8;
+        }
+    }
+    let in_tail = tail.iter().position(|byte| matches!(byte, b'"' | b'\\' | ..0x20));
+    words.len() * 8 + in_tail.unwrap_or(tail.len())
 }
 
 /// A record as it is stored.
@@ -139,7 +213,8 @@ mod tests {
             Just(None),
             Just(Some(Vec::new())),
             "[a-z,\\n\"\\\\]{0,8}".prop_map(|text| Some(text.into_bytes())),
-            prop::collection::vec(any::<u8>(), 0..12).prop_map(Some),
+            "[\\x00-\\x7f\u{e9}\u{a2}\u{71c}]{0,40}".prop_map(|text| Some(text.into_bytes())),
+            prop::collection::vec(any::<u8>(), 0..400).prop_map(Some),
         ]
     }
 
@@ -160,8 +235,12 @@ mod tests {
             let header = batch::verify(&made).expect("sound");
             let record = record::records(&made[batch::HEADER_LEN..], &header)
                 .next().expect("one").expect("sound");
-            let text = serde_json::to_string(&consumed(3, &record));
-            let text = text.expect("a string takes all");
+            let mut text = Vec::new();
+            write_consumed(&mut text, 3, &record).expect("a vector takes all");
+            let text = String::from_utf8(text).expect("UTF-8");
+            let by_serde = serde_json::to_string(&Bytes(record.value)).expect("JSON");
+            let field = format!(r#","value":{by_serde},"headers":["#);
+            prop_assert!(text.contains(&field), "the same text as in a dump");
             prop_assert!(!text.contains('\n'), "one line a record");
             let json: Value = serde_json::from_str(&text).expect("JSON");
             prop_assert_eq!(&json["partition"], 3);

@@ -11,6 +11,7 @@ use std::io::{self, BufWriter, Write};
 use std::os::fd::AsFd;
 
 use super::Failure;
+use crate::format::record::Record;
 use crate::io::process::hangup;
 
 /// Large, because the output may be gigabytes.
@@ -46,6 +47,13 @@ impl StdoutWriter {
     pub fn json(&mut self, value: &impl serde::Serialize) {
         if self.error.is_none() {
             self.error = serde_json::to_writer(&mut self.to, value).err().map(io::Error::from);
+        }
+    }
+
+    /// Writes a consumed record as single-line JSON, without a trailing newline.
+    pub fn json_record(&mut self, partition: u32, record: &Record<'_>) {
+        if self.error.is_none() {
+            self.error = json::write_consumed(&mut self.to, partition, record).err();
         }
     }
 
