@@ -20,6 +20,7 @@ mod notify;
 mod offsets_decoder;
 mod page;
 mod pipes;
+mod produce;
 mod rebuild;
 mod reset;
 mod server;

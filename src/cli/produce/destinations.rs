@@ -10,8 +10,17 @@ use crate::protocol::offsets::special;
 
 pub(super) struct Destinations {
     pub(super) partitions: Vec<u32>,
-    /// Present if keys choose the partition: the topic's partition count, and the offline ones.
+    /// Present if records choose among partitions: the partition count, and the offline ones.
     pub(super) by_key: Option<(u32, OfflinePartitions)>,
+}
+
+/// What decides a record's partition if `--partition` does not.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) enum Routing {
+    RoundRobin,
+    ByKey,
+    /// The partition that a JSON line names, or else its key.
+    ByLine,
 }
 
 /// Polls the metadata of the topic.
@@ -20,16 +29,21 @@ pub(super) struct TopicWatch {
     topic: String,
     /// The value of `--partition`.
     partition: Option<u32>,
-    has_keys: bool,
+    routing: Routing,
     /// The topic's id and partition count at the last choice.
     known: Option<([u8; 16], u32)>,
     polled_at: Instant,
 }
 
 impl TopicWatch {
-    pub(super) fn new(client: Client, topic: &str, partition: Option<u32>, has_keys: bool) -> Self {
+    pub(super) fn new(
+        client: Client,
+        topic: &str,
+        partition: Option<u32>,
+        routing: Routing,
+    ) -> Self {
         let (topic, polled_at) = (topic.to_owned(), Instant::now());
-        TopicWatch { client, topic, partition, has_keys, known: None, polled_at }
+        TopicWatch { client, topic, partition, routing, known: None, polled_at }
     }
 
     pub(super) fn choose(&mut self) -> Result<Destinations, Failure> {
@@ -43,8 +57,13 @@ impl TopicWatch {
             return Err(Failure::told());
         }
         if self.partition.is_none() && count > 1 {
-            if self.has_keys {
-                eprint_line(&format!("{count} partitions: the key chooses among them"));
+            if self.routing != Routing::RoundRobin {
+                let chooser = if self.routing == Routing::ByKey {
+                    "the key"
+                } else {
+                    "each line's partition or key"
+                };
+                eprint_line(&format!("{count} partitions: {chooser} chooses among them"));
                 return Ok(Destinations { partitions, by_key: Some((count, selected.offline)) });
             }
             partitions = writable(&mut self.client, &self.topic, partitions);

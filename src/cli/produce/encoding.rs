@@ -51,13 +51,24 @@ pub struct Transcoder<R> {
     at: usize,
     utf16: Option<Utf16>,
     is_begun: bool,
+    /// A CR before a newline would end up in a record, which deserves a warning.
+    warns_of_cr: bool,
     /// Prints a message for the user.
     tell: fn(&str),
 }
 
 impl<R: Read> Transcoder<R> {
-    pub fn new(from: R, encoding: Encoding, tell: fn(&str)) -> Transcoder<R> {
-        Transcoder { from, encoding, ready: Vec::new(), at: 0, utf16: None, is_begun: false, tell }
+    pub fn new(from: R, encoding: Encoding, warns_of_cr: bool, tell: fn(&str)) -> Transcoder<R> {
+        Transcoder {
+            from,
+            encoding,
+            ready: Vec::new(),
+            at: 0,
+            utf16: None,
+            is_begun: false,
+            warns_of_cr,
+            tell,
+        }
     }
 
     /// Reads the first bytes and detects the encoding.
@@ -85,7 +96,9 @@ impl<R: Read> Transcoder<R> {
             (_, [0xff, 0xfe, text @ ..]) if is_text(text, false) == Some(true) => (false, 2),
             (_, [0xfe, 0xff, text @ ..]) if is_text(text, true) == Some(true) => (true, 2),
             (_, first) => {
-                warn_of_line_endings(first, self.tell);
+                if self.warns_of_cr {
+                    warn_of_line_endings(first, self.tell);
+                }
                 self.at = bom_len(first, self.tell);
                 return Ok(());
             }
@@ -99,7 +112,9 @@ impl<R: Read> Transcoder<R> {
         let mut utf16 = Utf16 { is_big_endian, odd: None, high: None, position: mark as u64 };
         let raw = std::mem::take(&mut self.ready);
         utf16.decode(&raw[mark..], &mut self.ready)?;
-        warn_of_line_endings(&self.ready, self.tell);
+        if self.warns_of_cr {
+            warn_of_line_endings(&self.ready, self.tell);
+        }
         self.utf16 = Some(utf16);
         Ok(())
     }
@@ -272,7 +287,9 @@ mod tests {
 
     fn read(bytes: &[u8], encoding: Encoding, piece: usize) -> io::Result<Vec<u8>> {
         let mut all = Vec::new();
-        Transcoder::new(Pieces(bytes, piece), encoding, |_| {}).read_to_end(&mut all).map(|_| all)
+        Transcoder::new(Pieces(bytes, piece), encoding, true, |_| {})
+            .read_to_end(&mut all)
+            .map(|_| all)
     }
 
     fn wide(text: &str, is_big_endian: bool) -> Vec<u8> {

@@ -1,24 +1,25 @@
 //! The main loop of `ringlog produce`: it turns lines into records for the client library's
 //! producer, which batches, sends and retries them.
 
+use std::fs::File;
+use std::io::Read;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
-use memchr::memmem::Finder;
 use ringlog_client::Record;
 use ringlog_client::blocking::{BulkLoad, Client, Producer};
 
-use super::ProduceArgs;
 use super::destinations::{Destinations, TopicWatch};
-use super::lines::{LineError, LineReader, NextLine};
+use super::json_line::JsonLineParser;
+use super::lines::{CHUNK_BYTES, LineError, LineReader, NextLine};
+use super::records::{BadLine, RecordFactory};
 use super::tally::SharedTally;
+use super::{InputFormat, ProduceArgs};
 use crate::cli::connection::failed;
 use crate::cli::output::eprint_line;
 use crate::cli::{Failure, interrupt};
-use crate::client::partition_for_key;
-use crate::format::batch::HEADER_LEN;
-use crate::format::builder::BatchBuilder;
 
 /// Polling interval for acks, signals and added partitions.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -38,13 +39,29 @@ enum Stop {
     Producer(ringlog_client::Error),
 }
 
+impl Stop {
+    #[cold]
+    fn at(number: u64, bad: BadLine) -> Stop {
+        let (reason, next, when) = match bad {
+            BadLine::Invalid(reason) => (reason, number + 1, ""),
+            BadLine::Unroutable { reason, when } => (reason, number, when),
+        };
+        Stop::Input { message: format!("line {number} {reason}"), next, when }
+    }
+}
+
+pub(super) enum FeedSource<'a> {
+    Lines(Box<LineReader>),
+    /// Each file is one record, and counts as one line.
+    Files(&'a [PathBuf]),
+}
+
 pub(super) struct Feed<'a> {
     args: &'a ProduceArgs,
     client: Client,
     producer: Producer,
     topic: TopicWatch,
     destinations: Destinations,
-    separator: Option<Finder<'a>>,
     tally: SharedTally,
     bar: ProgressBar,
     /// Number of the last queued line, counted from 1.
@@ -59,8 +76,7 @@ impl<'a> Feed<'a> {
         bar: &ProgressBar,
     ) -> Result<Feed<'a>, Failure> {
         let admin = args.server.connect_raw()?;
-        let has_keys = args.key_separator.is_some();
-        let mut topic = TopicWatch::new(admin, &args.topic, args.partition, has_keys);
+        let mut topic = TopicWatch::new(admin, &args.topic, args.partition, args.routing());
         let destinations = topic.choose()?;
         let log_end = topic.log_end(&destinations)?;
         let client = args.server.connect()?;
@@ -73,7 +89,6 @@ impl<'a> Feed<'a> {
             producer,
             topic,
             destinations,
-            separator: args.key_separator.as_ref().map(|separator| Finder::new(&separator.0)),
             tally: tally.clone(),
             bar: bar.clone(),
             line: args.from_line - 1,
@@ -81,18 +96,21 @@ impl<'a> Feed<'a> {
         })
     }
 
-    /// The length of the longest line that fits into a batch.
-    pub(super) fn line_bytes_max(&self) -> Result<usize, Failure> {
-        let (limit, topic) = (self.producer.batch_bytes_max(), &self.args.topic);
-        let overhead = HEADER_LEN + BatchBuilder::record_len_max(Some(&[]), Some(&[]), &[]);
-        limit.checked_sub(overhead).filter(|max| *max > 0).ok_or_else(|| {
-            Failure(format!("topic {topic}: max.message.bytes {limit} is too small for any record"))
-        })
+    pub(super) fn batch_bytes_max(&self) -> usize {
+        self.producer.batch_bytes_max()
     }
 
     /// Sends all lines and waits for their acks. The lines before an invalid one are still sent.
-    pub(super) fn run(mut self, mut lines: LineReader) -> Result<(), Failure> {
-        let stop = self.pump(&mut lines).err();
+    pub(super) fn run(
+        mut self,
+        source: FeedSource<'_>,
+        factory: &RecordFactory<'_>,
+        line_bytes_max: usize,
+    ) -> Result<(), Failure> {
+        let stop = match source {
+            FeedSource::Lines(mut lines) => self.pump(&mut lines, factory).err(),
+            FeedSource::Files(paths) => self.pump_files(paths, factory, line_bytes_max).err(),
+        };
         let _ = self.producer.flush(); // the tally has seen every error
         let tally = self.tally.lock();
         Err(Failure(match (stop, tally.failure()) {
@@ -117,14 +135,20 @@ impl<'a> Feed<'a> {
         }))
     }
 
-    fn pump(&mut self, lines: &mut LineReader) -> Result<(), Stop> {
+    fn pump(&mut self, lines: &mut LineReader, factory: &RecordFactory<'_>) -> Result<(), Stop> {
+        let mut decoded = Vec::new();
         let mut poll_at = Instant::now();
         while !interrupt::is_requested() {
             let deadline = self.producer.linger_deadline().map_or(poll_at, |at| at.min(poll_at));
             match lines.next(Some(deadline)) {
                 Ok(NextLine::Line(line)) => {
-                    self.queue(std::iter::once(line))?;
-                    self.queue(lines.buffered())?;
+                    if self.args.input == InputFormat::Json {
+                        self.queue_json(std::iter::once(line), line.len(), factory, &mut decoded)?;
+                        self.queue_json(lines.buffered(), CHUNK_BYTES, factory, &mut decoded)?;
+                    } else {
+                        self.queue_text(std::iter::once(line), factory)?;
+                        self.queue_text(lines.buffered(), factory)?;
+                    }
                     self.bar.set_position(lines.bytes_skipped() + self.bytes_queued);
                 }
                 Ok(NextLine::Waiting) => {
@@ -146,17 +170,89 @@ impl<'a> Feed<'a> {
         Err(Stop::Interrupted)
     }
 
-    fn queue<'l>(&mut self, lines: impl Iterator<Item = &'l [u8]>) -> Result<(), Stop> {
-        let mut stop = None;
-        let records = lines.map_while(|line| {
-            match to_record(line, self.line + 1, self.separator.as_ref(), &self.destinations) {
+    fn pump_files(
+        &mut self,
+        paths: &[PathBuf],
+        factory: &RecordFactory<'_>,
+        bytes_max: usize,
+    ) -> Result<(), Stop> {
+        let mut bytes = Vec::new();
+        for path in paths.iter().skip(usize::try_from(self.line).unwrap_or(usize::MAX)) {
+            bytes.clear();
+            let read = File::open(path)
+                .and_then(|file| file.take(bytes_max as u64 + 1).read_to_end(&mut bytes));
+            let number = self.line + 1;
+            match read {
+                Ok(len) if len <= bytes_max => {
+                    self.queue_text(std::iter::once(&*bytes), factory)?
+                }
+                Ok(_) => {
+                    let message = format!(
+                        "file {number}, {path:?}, is longer than {bytes_max} bytes, the maximum \
+                         for a batch"
+                    );
+                    return Err(Stop::Input { message, next: number + 1, when: "" });
+                }
+                Err(error) => {
+                    let message = format!("file {number}, {path:?}: {error}");
+                    return Err(Stop::Input {
+                        message,
+                        next: number,
+                        when: " when it can be read",
+                    });
+                }
+            }
+            self.producer.send_ready().map_err(Stop::Producer)?;
+            self.bar.set_position(self.bytes_queued);
+        }
+        Ok(())
+    }
+
+    fn queue_text<'l>(
+        &mut self,
+        lines: impl Iterator<Item = &'l [u8]>,
+        factory: &'l RecordFactory<'_>,
+    ) -> Result<(), Stop> {
+        self.queue(lines.map(|line| (line.len(), line)), |line, to| factory.of_text(line, to))
+    }
+
+    /// Parses all `lines`, which have at most `bytes_max` bytes together, and then queues them.
+    /// Their records can thus borrow from one list of headers.
+    fn queue_json<'l>(
+        &mut self,
+        lines: impl Iterator<Item = &'l [u8]>,
+        bytes_max: usize,
+        factory: &'l RecordFactory<'_>,
+        decoded: &'l mut Vec<u8>,
+    ) -> Result<(), Stop> {
+        let mut parser = JsonLineParser::new(decoded, bytes_max, factory.headers());
+        let parsed: Vec<_> = lines.map(|line| (line.len(), parser.parse(line))).collect();
+        self.queue(parsed.iter().map(|(len, line)| (*len, line)), |line, to| match line {
+            Ok(line) => factory.of_json(line, parser.headers(), to),
+            Err(error) => Err(BadLine::Invalid(format!("is not a JSON record: {error}"))),
+        })
+    }
+
+    /// Queues lines, which come with their lengths, up to the first one that makes no record.
+    fn queue<'l, L>(
+        &mut self,
+        lines: impl Iterator<Item = (usize, L)>,
+        to_record: impl Fn(L, &Destinations) -> Result<Record<'l>, BadLine>,
+    ) -> Result<(), Stop> {
+        let (mut stop, delimiter_len) = (None, self.args.delimiter.0.len());
+        let records = lines.map_while(|(len, line)| {
+            if interrupt::is_requested() {
+                stop = Some(Stop::Interrupted);
+                return None;
+            }
+            match to_record(line, &self.destinations) {
                 Ok(record) => {
                     self.line += 1;
-                    self.bytes_queued += line.len() as u64 + 1;
+                    self.bytes_queued += (len + delimiter_len) as u64;
                     Some(record)
                 }
-                Err(reason) => {
-                    stop = Some(reason);
+                Err(bad) => {
+                    stop = Some(Stop::at(self.line + 1, bad));
                     None
                 }
             }
@@ -221,40 +317,4 @@ fn open_producer(
         .open()?;
     producer.send_ready()?;
     Ok(producer)
-}
-
-/// Splits a line into key and value, and chooses its partition unless any will do.
-#[inline(always)]
-fn to_record<'l>(
-    line: &'l [u8],
-    number: u64,
-    separator: Option<&Finder<'_>>,
-    destinations: &Destinations,
-) -> Result<Record<'l>, Stop> {
-    if interrupt::is_requested() {
-        return Err(Stop::Interrupted);
-    }
-    let Some(separator) = separator else {
-        return Ok(match *destinations.partitions {
-            [only] => Record::new(line).partition(only),
-            _ => Record::new(line),
-        });
-    };
-    let Some(at) = separator.find(line) else {
-        let separator = String::from_utf8_lossy(separator.needle());
-        let message = format!("line {number} has no key: the separator {separator:?} is not in it");
-        return Err(Stop::Input { message, next: number + 1, when: "" });
-    };
-    let key = &line[..at];
-    let record = Record::new(&line[at + separator.needle().len()..]).key(key);
-    let Some((count, offline)) = &destinations.by_key else {
-        return Ok(record.partition(destinations.partitions[0]));
-    };
-    let partition = partition_for_key(key, *count);
-    let Some(why) = offline.why(partition) else { return Ok(record.partition(partition)) };
-    let message = format!(
-        "line {number} was not sent: its key belongs to partition {partition}, which is left out: \
-         {why}"
-    );
-    Err(Stop::Input { message, next: number, when: " when the partition is back" })
 }

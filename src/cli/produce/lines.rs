@@ -1,17 +1,21 @@
 //! Splits the input of `ringlog produce` into lines. A thread reads ahead into recycled buffers.
+//!
+//! A line is whatever ends in the delimiter, which is a newline by default.
 
 use std::io::{self, Read};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, SyncSender, channel, sync_channel};
 use std::thread;
 use std::time::Instant;
 
-const CHUNK_BYTES: usize = 256 << 10;
+use memchr::memmem::Finder;
+
+pub const CHUNK_BYTES: usize = 256 << 10;
 /// One more than the number of buffers: one is being filled, one is being split, and one is queued.
 const CHUNKS: usize = 4;
 
 #[derive(Debug, PartialEq, Eq)]
 pub enum NextLine<'a> {
-    /// A line without its newline.
+    /// A line without its delimiter.
     Line(&'a [u8]),
     /// No complete line arrived before the deadline.
     Waiting,
@@ -28,7 +32,37 @@ pub enum LineError {
 
 type Chunk = io::Result<Vec<u8>>;
 
+/// The bytes that end a line.
+#[derive(Clone)]
+struct Delimiter(Finder<'static>);
+
+impl Delimiter {
+    #[inline]
+    fn len(&self) -> usize {
+        self.0.needle().len()
+    }
+
+    #[inline]
+    fn find(&self, bytes: &[u8]) -> Option<usize> {
+        match self.0.needle() {
+            [byte] => memchr::memchr(*byte, bytes),
+            _ => self.0.find(bytes),
+        }
+    }
+
+    /// The number of bytes at the end of `chunk` in which an incomplete delimiter may begin.
+    fn undecided_len(&self, chunk: &[u8]) -> usize {
+        if self.len() == 1 {
+            return 0;
+        }
+        // A search from the end could find other matches: `||` is twice in `|||`.
+        let end = self.0.find_iter(chunk).last().map_or(0, |at| at + self.len());
+        (chunk.len() - end).min(self.len() - 1)
+    }
+}
+
 pub struct LineReader {
+    delimiter: Delimiter,
     full: Receiver<Chunk>,
     empty: Sender<Vec<u8>>,
     chunk: Vec<u8>,
@@ -49,14 +83,23 @@ pub struct LineReader {
 
 impl LineReader {
     /// Starts the read-ahead thread. Lines before number `first` (counted from 1) are skipped.
-    pub fn new(from: impl Read + Send + 'static, line_bytes_max: usize, first: u64) -> LineReader {
+    pub fn new(
+        from: impl Read + Send + 'static,
+        delimiter: &[u8],
+        line_bytes_max: usize,
+        first: u64,
+    ) -> LineReader {
+        assert!((1..CHUNK_BYTES).contains(&delimiter.len()));
+        let delimiter = Delimiter(Finder::new(delimiter).into_owned());
         let (full_sender, full) = sync_channel(CHUNKS);
         let (empty, empty_receiver) = channel();
         for _ in 1..CHUNKS {
             let _ = empty.send(vec![0; CHUNK_BYTES]); // can't fail: the receiver still exists
         }
-        thread::spawn(move || read_ahead(from, &empty_receiver, &full_sender));
+        let ahead = delimiter.clone();
+        thread::spawn(move || read_ahead(from, &ahead, &empty_receiver, &full_sender));
         LineReader {
+            delimiter,
             full,
             empty,
             chunk: Vec::new(),
@@ -77,7 +120,7 @@ impl LineReader {
     }
 
     /// Returns the next line, waiting for input until `deadline` if there is one. The last line of
-    /// the input needs no newline.
+    /// the input needs no delimiter.
     pub fn next(&mut self, deadline: Option<Instant>) -> Result<NextLine<'_>, LineError> {
         if self.carry_used {
             self.carry.clear();
@@ -86,10 +129,10 @@ impl LineReader {
         loop {
             self.skip_lines();
             let rest = &self.chunk[self.at..];
-            if let Some(len) = memchr::memchr(b'\n', rest) {
+            if let Some(len) = self.delimiter.find(rest) {
                 let line = self.at..self.at + len;
                 self.check_len(len)?;
-                self.at = line.end + 1;
+                self.at = line.end + self.delimiter.len();
                 self.number += 1;
                 if self.carry.is_empty() {
                     return Ok(NextLine::Line(&self.chunk[line]));
@@ -117,12 +160,12 @@ impl LineReader {
     /// Returns the following lines that are complete in the current chunk. Call this only after
     /// [`Self::next`] has returned a line.
     pub fn buffered(&mut self) -> impl Iterator<Item = &[u8]> {
-        let LineReader { chunk, at, number, line_bytes_max, .. } = self;
+        let LineReader { delimiter, chunk, at, number, line_bytes_max, .. } = self;
         let chunk = chunk.as_slice();
         std::iter::from_fn(move || {
             let rest = &chunk[*at..];
-            let len = memchr::memchr(b'\n', rest).filter(|len| len <= line_bytes_max)?;
-            *at += len + 1;
+            let len = delimiter.find(rest).filter(|len| len <= line_bytes_max)?;
+            *at += len + delimiter.len();
             *number += 1;
             Some(&rest[..len])
         })
@@ -132,9 +175,9 @@ impl LineReader {
     fn skip_lines(&mut self) {
         while self.number + 1 < self.first && self.at < self.chunk.len() {
             let rest = &self.chunk[self.at..];
-            let newline = memchr::memchr(b'\n', rest);
-            let len = newline.map_or(rest.len(), |at| at + 1);
-            self.number += u64::from(newline.is_some());
+            let end = self.delimiter.find(rest);
+            let len = end.map_or(rest.len(), |at| at + self.delimiter.len());
+            self.number += u64::from(end.is_some());
             self.at += len;
             self.bytes_skipped += len as u64;
         }
@@ -192,13 +235,23 @@ enum Refilled {
 }
 
 /// Passes each buffer on after a single `read`, so that lines from a slow pipe are not delayed.
-fn read_ahead(mut from: impl Read, empty: &Receiver<Vec<u8>>, full: &SyncSender<Chunk>) {
+/// No delimiter spans two buffers.
+fn read_ahead(
+    mut from: impl Read,
+    delimiter: &Delimiter,
+    empty: &Receiver<Vec<u8>>,
+    full: &SyncSender<Chunk>,
+) {
+    let mut undecided = Vec::new();
     while let Ok(mut chunk) = empty.recv() {
         chunk.resize(CHUNK_BYTES, 0);
-        let sent = match from.read(&mut chunk) {
-            Ok(0) => return,
+        chunk[..undecided.len()].copy_from_slice(&undecided);
+        let sent = match from.read(&mut chunk[undecided.len()..]) {
+            Ok(0) => return drop(full.send(Ok(undecided))),
             Ok(len) => {
-                chunk.truncate(len);
+                chunk.truncate(undecided.len() + len);
+                undecided.clear();
+                undecided.extend(chunk.drain(chunk.len() - delimiter.undecided_len(&chunk)..));
                 full.send(Ok(chunk))
             }
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {
@@ -240,7 +293,7 @@ mod tests {
 
     fn collect(bytes: &[u8], steps: Vec<usize>, max: usize) -> Result<Vec<Vec<u8>>, LineError> {
         let from = Dribble { bytes: bytes.to_vec(), at: 0, steps, turn: 0 };
-        let mut lines = LineReader::new(from, max, 1);
+        let mut lines = LineReader::new(from, b"\n", max, 1);
         let mut all = Vec::new();
         loop {
             match lines.next(None)? {
@@ -273,6 +326,24 @@ mod tests {
         ) {
             prop_assert_eq!(collect(&bytes, steps, 1000).expect("short lines"), expected(&bytes));
         }
+
+        #[test]
+        fn a_delimiter_may_span_reads_and_overlap_itself(
+            text in "[ab]{0,40}",
+            delimiter in "[ab]{1,4}",
+            step in 1usize..9,
+            skipped in 0usize..3,
+        ) {
+            let from = Dribble { bytes: text.clone().into(), at: 0, steps: vec![step], turn: 0 };
+            let mut lines = LineReader::new(from, delimiter.as_bytes(), 100, skipped as u64 + 1);
+            let mut all = Vec::new();
+            while let NextLine::Line(line) = lines.next(None).expect("short lines") {
+                all.push(line.to_vec());
+                all.extend(lines.buffered().map(<[u8]>::to_vec));
+            }
+            let expected = text.split_terminator(&delimiter).skip(skipped).map(str::as_bytes);
+            prop_assert_eq!(all, expected.collect::<Vec<_>>());
+        }
     }
 
     #[test]
@@ -281,7 +352,7 @@ mod tests {
             for (first, wanted) in [(1, None), (3, Some("c d")), (4, Some("d")), (6, Some(""))] {
                 let bytes = format!("a\n{}\nc\nd", "b".repeat(200)).into_bytes();
                 let from = Dribble { bytes, at: 0, steps: steps.clone(), turn: 0 };
-                let mut lines = LineReader::new(from, 10, first);
+                let mut lines = LineReader::new(from, b"\n", 10, first);
                 let mut got = Vec::new();
                 let ended = loop {
                     match lines.next(None) {
@@ -321,7 +392,7 @@ mod tests {
     #[test]
     fn a_quiet_pipe_keeps_to_the_deadline_and_loses_nothing() {
         let (reader, mut writer) = io::pipe().expect("a pipe");
-        let mut lines = LineReader::new(reader, 100, 1);
+        let mut lines = LineReader::new(reader, b"\n", 100, 1);
         io::Write::write_all(&mut writer, b"whole\nhal").expect("room");
         let soon = || Some(Instant::now() + Duration::from_millis(20));
         let mut waits = 0;

@@ -1,27 +1,33 @@
 //! `ringlog produce`: sends the lines of a file or of standard input as records.
 //!
-//! Input passes through [`encoding`], [`lines`] and [`feed`] to the client library's producer. Its
-//! acks go to the [`tally`]. This file has the flags.
+//! Input passes through [`encoding`], [`lines`], [`json_line`] and [`records`] to the client
+//! library's producer, driven by [`feed`]. The acks go to the [`tally`]. This file has the flags.
 
 mod destinations;
 mod encoding;
 mod feed;
+mod json_line;
 mod lines;
+mod records;
 mod summary;
 mod tally;
 
+use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, IsTerminal};
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use clap::Args;
+use clap::{Args, ValueEnum};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use rustix::pipe::{fcntl_getpipe_size, fcntl_setpipe_size};
 
+use self::destinations::Routing;
 use self::encoding::{Encoding, Transcoder};
-use self::feed::Feed;
-use self::lines::LineReader;
+use self::feed::{Feed, FeedSource};
+use self::lines::{CHUNK_BYTES, LineReader};
+use self::records::RecordFactory;
 use self::summary::LoadSummary;
 use self::tally::SharedTally;
 use super::connection::ServerArgs;
@@ -36,12 +42,20 @@ use crate::types::AckLevel;
 Examples:
   ringlog produce events --file access.log --compression zstd --acks durable
   tail -f app.log | ringlog produce events --linger 50ms
-  printf 'kitchen:20.5\\nhall:19\\n' | ringlog produce readings --key-separator :
+  printf 'kitchen:20.5\\nhall:19\\n' | ringlog produce readings -K : -H unit=C
+  echo 'hall:' | ringlog produce readings -K : -Z     # a tombstone
+  find . -print0 | ringlog produce paths -D '\\0'
+  ringlog produce images a.png b.png                  # one record per file
+  ringlog consume events --json | ringlog produce copy --input json
 
 Lines may contain any bytes. The newline is not sent, and the last line needs
 none. Keyed records are partitioned as by Kafka's producers; without keys, whole
 batches go to the partitions round-robin. Added partitions are used within
 seconds.
+
+With --input json, each line is an object as `consume --json` prints it. Only
+its value is required. The record keeps the line's key, headers, partition and
+timestamp, and gets a new offset. Retention counts from the kept timestamp.
 
 After a lost connection or a server restart, the command reconnects and resends
 all unacked batches. It is an idempotent producer, so none is stored twice. If
@@ -53,21 +67,44 @@ partition, by comparing what it sent with the log end offset. Otherwise it exits
 as described above.")]
 pub struct ProduceArgs {
     topic: String,
-    /// Read this file instead of standard input.
+    /// Send each of these files as one record, unchanged. For --from-line and in messages, a file
+    /// counts as a line.
+    #[arg(value_name = "FILE",
+          conflicts_with_all = ["file", "input", "delimiter", "key_separator", "encoding"])]
+    files: Vec<PathBuf>,
+    /// Read the lines of this file instead of standard input.
     #[arg(long, value_name = "F")]
     file: Option<PathBuf>,
+    /// What a line is: a record's value, or a record as `consume --json` prints it.
+    #[arg(long, default_value = "lines", value_name = "FORMAT")]
+    input: InputFormat,
+    /// Ignore these fields of JSON lines: partition by key, or use the current time.
+    #[arg(long, value_name = "FIELD", value_delimiter = ',', requires = "input")]
+    ignore: Vec<IgnoredField>,
+    /// End lines at S instead of at a newline. It may contain '\n', '\r', '\t', '\0' and '\x1e'.
+    #[arg(short = 'D', long, default_value = r"\n", value_name = "S", value_parser = delimiter)]
+    delimiter: Separator,
     /// Send to this partition only.
-    #[arg(long, value_name = "N")]
+    #[arg(short, long, value_name = "N")]
     partition: Option<u32>,
     /// Use the text before the first S in a line as the record's key. '\t' is a tab, '\x1f' a byte
     /// in hex.
-    #[arg(long, value_name = "S", value_parser = separator)]
+    #[arg(short = 'K', long, value_name = "S", value_parser = separator)]
     key_separator: Option<Separator>,
+    /// The key of every record that has none of its own.
+    #[arg(short, long)]
+    key: Option<OsString>,
+    /// Add this header to every record. Without '=' its value is null. May be repeated.
+    #[arg(short = 'H', long, value_name = "NAME=VALUE", value_parser = header)]
+    header: Vec<HeaderArg>,
+    /// Send empty values as null. In a compacted topic, that deletes the key.
+    #[arg(short = 'Z', long)]
+    tombstone: bool,
     /// Input encoding: auto, bytes, utf-16le or utf-16be. UTF-16 is converted to UTF-8. With auto,
     /// a byte-order mark selects the encoding; without one, bytes are sent unchanged.
     #[arg(long, default_value = "auto", value_name = "E", value_parser = Encoding::parse)]
     encoding: Encoding,
-    #[arg(long, default_value = "none", value_name = "CODEC", value_parser = codec,
+    #[arg(short = 'z', long, default_value = "none", value_name = "CODEC", value_parser = codec,
           help = "none, gzip, snappy, lz4 or zstd")]
     compression: Codec,
     #[arg(long, default_value = "policy", value_name = "LEVEL", value_parser = ack_level,
@@ -102,35 +139,90 @@ pub struct ProduceArgs {
     server: ServerArgs,
 }
 
-/// The bytes between a key and its value.
+impl ProduceArgs {
+    /// True if a record goes to the partition that its JSON line names.
+    fn keeps_partitions(&self) -> bool {
+        self.partition.is_none() && !self.ignore.contains(&IgnoredField::Partition)
+    }
+
+    fn routing(&self) -> Routing {
+        match self.input {
+            InputFormat::Json if self.keeps_partitions() => Routing::ByLine,
+            InputFormat::Lines if self.key.is_none() && self.key_separator.is_none() => {
+                Routing::RoundRobin
+            }
+            _ => Routing::ByKey,
+        }
+    }
+}
+
+#[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum)]
+enum InputFormat {
+    Lines,
+    Json,
+}
+
+#[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum)]
+enum IgnoredField {
+    Partition,
+    Timestamp,
+}
+
+#[derive(Clone, Debug)]
+struct HeaderArg {
+    name: Vec<u8>,
+    value: Option<Vec<u8>>,
+}
+
+fn header(text: &str) -> Result<HeaderArg, String> {
+    match text.split_once('=') {
+        Some((name, value)) => Ok(HeaderArg { name: name.into(), value: Some(value.into()) }),
+        // `name:value` is rpk's form, and would silently become a name without a value.
+        None if text.is_empty() || text.contains(':') => Err("write it as NAME=VALUE".to_owned()),
+        None => Ok(HeaderArg { name: text.into(), value: None }),
+    }
+}
+
+/// The bytes between a key and its value, or between two lines.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Separator(Vec<u8>);
 
-/// Parses `--key-separator`, including the escapes `\t` and `\x1f`, which shells pass on verbatim.
-fn separator(text: &str) -> Result<Separator, String> {
+/// Replaces the escapes that shells pass on verbatim: `\x1f`, and a backslash before one of
+/// `letters`, which maps each letter to its byte.
+fn unescape(text: &str, letters: &[(u8, u8)]) -> Result<Separator, String> {
     let mut bytes = Vec::new();
     let mut rest = text.as_bytes();
     while let [first, behind @ ..] = rest {
         let escaped = match rest {
-            [b'\\', b't', ..] => Some((b'\t', 2)),
             [b'\\', b'x', high, low, ..] => {
-                let digits = [*high, *low];
-                let is_hex = digits.iter().all(u8::is_ascii_hexdigit);
-                let byte = std::str::from_utf8(&digits).ok().filter(|_| is_hex);
-                byte.and_then(|digits| u8::from_str_radix(digits, 16).ok()).map(|byte| (byte, 4))
+                let digit = |byte: &u8| char::from(*byte).to_digit(16);
+                digit(high).zip(digit(low)).map(|(high, low)| ((high << 4 | low) as u8, 4))
+            }
+            [b'\\', letter, ..] => {
+                letters.iter().find(|known| known.0 == *letter).map(|known| (known.1, 2))
             }
             _ => None,
         };
         bytes.push(escaped.map_or(*first, |(byte, _)| byte));
         rest = escaped.map_or(behind, |(_, len)| &rest[len..]);
     }
-    match bytes.as_slice() {
-        [] => Err("a separator has at least one character".to_owned()),
-        bytes if bytes.contains(&b'\n') || text == r"\n" => {
-            Err("it can't contain a newline, because that ends a line".to_owned())
-        }
+    match bytes.len() {
+        0 => Err("a separator has at least one character".to_owned()),
+        CHUNK_BYTES.. => Err(format!("a separator is shorter than {CHUNK_BYTES} bytes")),
         _ => Ok(Separator(bytes)),
     }
+}
+
+fn separator(text: &str) -> Result<Separator, String> {
+    let separator = unescape(text, &[(b't', b'\t')])?;
+    if separator.0.contains(&b'\n') || text == r"\n" {
+        return Err("it can't contain a newline, because that ends a line".to_owned());
+    }
+    Ok(separator)
+}
+
+fn delimiter(text: &str) -> Result<Separator, String> {
+    unescape(text, &[(b't', b'\t'), (b'n', b'\n'), (b'r', b'\r'), (b'0', 0)])
 }
 
 fn codec(name: &str) -> Result<Codec, String> {
@@ -155,17 +247,28 @@ fn time(text: &str) -> Result<Duration, String> {
 }
 
 pub fn run(args: &ProduceArgs) -> Result<(), Failure> {
-    let input = Input::open(args)?;
-    let bar = progress(input.len);
-    let tally = SharedTally::new(args.from_line, args.file.is_none(), &bar);
+    if args.input == InputFormat::Json && args.key_separator.is_some() {
+        let message =
+            "--key-separator can't be used with --input json, whose lines have a key field\n";
+        clap::Error::raw(clap::error::ErrorKind::ArgumentConflict, message).exit();
+    }
+    let input = args.files.is_empty().then(|| Input::open(args)).transpose()?;
+    let bar = progress(input.as_ref().and_then(|input| input.len));
+    let is_piped = args.file.is_none() && args.files.is_empty();
+    let tally = SharedTally::new(args.from_line, is_piped, &bar);
     let feed = Feed::open(args, &tally, &bar)?;
-    let line_bytes_max = feed.line_bytes_max()?;
+    let factory = RecordFactory::new(args, feed.batch_bytes_max());
+    let line_bytes_max = factory.line_bytes_max(args)?;
     interrupt::defer_signals({
         let tally = tally.clone();
         move || tally.lock().final_message()
     });
     let started = Instant::now();
-    let fed = feed.run(LineReader::new(input.from, line_bytes_max, args.from_line));
+    let source = input.map_or(FeedSource::Files(&args.files), |input| {
+        let lines = LineReader::new(input.from, &args.delimiter.0, line_bytes_max, args.from_line);
+        FeedSource::Lines(Box::new(lines))
+    });
+    let fed = feed.run(source, &factory, line_bytes_max);
     bar.finish_and_clear();
     let (topic, seconds) = (args.topic.clone(), started.elapsed().as_secs_f64());
     let summary = LoadSummary { topic, seconds, ..tally.lock().summary() };
@@ -180,11 +283,17 @@ struct Input {
 
 impl Input {
     fn open(args: &ProduceArgs) -> Result<Input, Failure> {
+        let warns_of_cr = args.input == InputFormat::Lines && args.delimiter.0 == b"\n";
         let Some(path) = &args.file else {
             if io::stdin().is_terminal() {
                 eprint_line("reading lines from the terminal; end with Ctrl-D");
             }
-            let from = Box::new(Transcoder::new(io::stdin(), args.encoding, eprint_line));
+            // A pipe's default 64 KiB would cost four times the reads and context switches.
+            if fcntl_getpipe_size(io::stdin()).is_ok_and(|size| size < CHUNK_BYTES) {
+                let _refused = fcntl_setpipe_size(io::stdin(), CHUNK_BYTES);
+            }
+            let from =
+                Box::new(Transcoder::new(io::stdin(), args.encoding, warns_of_cr, eprint_line));
             return Ok(Input { from, len: None });
         };
         let say = |error| Failure(format!("{}: {error}", path.display()));
@@ -196,20 +305,23 @@ impl Input {
                 .read_at(&mut first, 0)
                 .is_ok_and(|len| args.encoding.keeps_length(&first[..len]));
         let len = is_size_known.then_some(about.len());
-        Ok(Input { from: Box::new(Transcoder::new(file, args.encoding, eprint_line)), len })
+        Ok(Input {
+            from: Box::new(Transcoder::new(file, args.encoding, warns_of_cr, eprint_line)),
+            len,
+        })
     }
 }
 
 /// A progress bar on standard error, hidden unless that is a terminal.
 fn progress(len: Option<u64>) -> ProgressBar {
-    let (bar, template) = match len {
+    let (bar, factory) = match len {
         Some(len) => {
             (ProgressBar::new(len), "{bar:30} {bytes}/{total_bytes} {bytes_per_sec} {eta}")
         }
         None => (ProgressBar::no_length(), "{spinner} {bytes} {bytes_per_sec}"),
     };
     bar.set_draw_target(ProgressDrawTarget::stderr());
-    match ProgressStyle::with_template(template) {
+    match ProgressStyle::with_template(factory) {
         Ok(style) => bar.with_style(style),
         Err(_) => bar,
     }
