@@ -15,6 +15,7 @@ use ringlog_kafka::{ApiRequest, RequestHead};
 use super::*;
 use crate::client::api::{serve, server, topic};
 use crate::kafka::eventually;
+use crate::support::process::Server;
 use crate::support::proxy::Proxy;
 
 const MOMENT: Duration = Duration::from_millis(20);
@@ -236,6 +237,38 @@ fn a_member_continues_after_a_restart_of_the_server() {
         close(member).await.unwrap();
         assert_eq!(group.committed(), [4]);
         running.stop().unwrap();
+    });
+}
+
+#[test]
+fn a_truncation_is_reported_once_and_the_new_records_at_those_offsets_are_read() {
+    run(async {
+        let dir = tempfile::tempdir().unwrap();
+        let data = dir.path().join("data");
+        let start = || Server::start(&data, 1, &["--flush=os"], |_| {});
+        let running = start();
+        let proxy = Proxy::start(running.addresses[0].parse().unwrap(), None);
+        let group = Group::on(proxy.address().parse().unwrap(), 1);
+        group.append(0, 0..2);
+        let kept_bytes = group.admin.describe_topic(&group.name).unwrap().partitions[0].bytes;
+        group.append(0, 2..4);
+        let mut member = group.member().await;
+        take(&mut member, 4).await;
+        commit(&mut member).await.unwrap();
+
+        running.kill();
+        // A journal replay would undo the truncation.
+        let _ = std::fs::remove_dir_all(data.join("ringlog-journal"));
+        let log = data.join(format!("{}-0/00000000000000000000.log", group.name));
+        std::fs::File::options().write(true).open(log).unwrap().set_len(kept_bytes).unwrap();
+        let running = start();
+        *proxy.server.lock().unwrap() = running.addresses[0].parse().unwrap();
+        group.append(0, 10..13);
+        let error = recv_within(&mut member, TIMEOUT).await.unwrap_err();
+        assert!(matches!(error.kind(), ErrorKind::Cut { end: 2, .. }), "{error}");
+        assert_eq!(take(&mut member, 3).await, [10, 11, 12]);
+        close(member).await.unwrap();
+        assert_eq!(group.committed(), [5]);
     });
 }
 
