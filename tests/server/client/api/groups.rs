@@ -178,13 +178,15 @@ fn a_successor_does_not_skip_to_its_own_latest() {
     run(async {
         let group = Group::on(server(), 2);
         (0..2).for_each(|partition| group.append(partition, 0..5));
-        let mut first = consume(group.builder().await.from(Start::Latest)).await.unwrap();
+        let builder = group.builder().await.from(Start::Latest);
+        let mut first = consume(builder.clone().auto_commit(false)).await.unwrap();
         group.append(0, 5..6);
         assert_eq!(take(&mut first, 1).await, [5], "latest is the time of `open`");
         close(first).await.unwrap();
         group.append(1, 6..7);
-        let mut second = consume(group.builder().await.from(Start::Latest)).await.unwrap();
-        assert_eq!(take(&mut second, 1).await, [6]);
+        let mut numbers = take(&mut consume(builder).await.unwrap(), 2).await;
+        numbers.sort_unstable();
+        assert_eq!(numbers, [5, 6]);
     });
 }
 
