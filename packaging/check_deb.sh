@@ -95,7 +95,7 @@ END
   chmod 777 /run/systemd/notify || fail "systemd did not start"
 }
 
-# `systemctl start` returns on READY=1, after which each listener must answer at the first attempt.
+# `systemctl start` returns on READY=1, by when the server must have printed all its addresses.
 start_service() { # SETTING...
   printf '%s\n' RINGLOG_KAFKA=localhost:9092 RINGLOG_METRICS=127.0.0.1:9440 "$@" >"$WORK/settings"
   : >"$WORK/log"
