@@ -264,7 +264,6 @@ impl SendQueues {
         self.parts[at].in_flight -= 1;
         match answer {
             Ok(response) => {
-                self.parts[at].attempts = 0;
                 self.parts[at].confirm(&batch);
                 self.release(at, &response);
                 self.finish(batch, Ok(met(&response, Some(response.base))));
@@ -391,6 +390,7 @@ impl SendQueues {
     /// Acks a partition's held batches at the level of a later batch. They precede it in the log,
     /// so they have reached that level too.
     fn release(&mut self, part: usize, later: &ProduceResponse) {
+        self.parts[part].attempts = 0;
         let mut held = std::mem::take(&mut self.parts[part].held);
         for (batch, refused) in held.drain(..) {
             self.finish(batch, refused.map_or(Ok(met(later, None)), Err));

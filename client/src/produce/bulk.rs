@@ -5,7 +5,6 @@
 //! - Keyless batches may fail over to another partition after a storage error.
 //! - Without idempotence, a sole writer recovers from a lost connection by the log end offset.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,7 +15,6 @@ use crate::net::admin::OffsetSpec;
 use crate::net::backoff::Backoff;
 use crate::net::session::Session;
 use crate::record::Appended;
-use ringlog_wire::types::ShardId;
 
 /// The server may still be appending batches from a lost connection, so its log end offset counts
 /// only after standing still for this long.
@@ -77,21 +75,18 @@ pub enum LoadEvent<'a> {
 /// The task's state in a bulk load.
 pub(super) struct Loader {
     pub(super) load: BulkLoad,
-    /// Reconnect attempts since the last ack.
-    attempts: HashMap<ShardId, u32>,
     /// The error that ended the last connection or attempt.
     pub(super) last_error: Option<Cause>,
 }
 
 impl Loader {
     pub(super) fn new(load: BulkLoad) -> Loader {
-        Loader { load, attempts: HashMap::new(), last_error: None }
+        Loader { load, last_error: None }
     }
 
     pub(super) fn acked(&mut self, batch: LoadedBatch, at: Appended, first_pending: u64) {
         let log_end = self.load.log_end.filter(|end| at.offset == Some(*end));
         self.load.log_end = log_end.map(|end| end + i64::from(batch.records));
-        self.attempts.clear();
         (self.load.listener)(LoadEvent::Acked { batch, at, first_pending });
     }
 
@@ -102,17 +97,17 @@ impl Loader {
     }
 
     /// The delay before the next reconnect attempt, or the last error if there must be none.
+    /// `count_attempt` is called only after an error, and returns the attempts since the last ack.
     pub(super) fn next_attempt(
         &mut self,
-        shard: ShardId,
+        count_attempt: impl FnOnce() -> Option<u32>,
         is_idempotent: bool,
     ) -> Result<Duration, Cause> {
         let Some(cause) = self.last_error.take() else { return Ok(Duration::ZERO) };
         let can_resume = is_idempotent || self.load.log_end.is_some();
         let attempts_max = self.load.retries.saturating_add(1);
-        let attempts = self.attempts.entry(shard).or_default();
-        *attempts += 1;
-        let delay = Backoff { attempts_max, ..Backoff::default() }.delay(*attempts);
+        let backoff = Backoff { attempts_max, ..Backoff::default() };
+        let delay = count_attempt().and_then(|attempts| backoff.delay(attempts));
         delay.filter(|_| can_resume && cause.asks_to_reconnect()).ok_or(cause)
     }
 }
@@ -133,5 +128,26 @@ pub(super) async fn stable_log_end<N: Net>(
             return Ok(end);
         }
         session.net().timer(LOG_END_STABLE_FOR).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::error::ErrorKind;
+
+    #[test]
+    fn the_log_end_resumes_a_load_only_while_no_batch_is_missing() {
+        let (partitions, listener) = (vec![0], Arc::new(|_: LoadEvent<'_>| {}));
+        let load = BulkLoad { partitions, failover: false, retries: 5, log_end: Some(0), listener };
+        let mut loader = Loader::new(load);
+        let reconnects = |loader: &mut Loader| {
+            loader.last_error = Some(Cause::Closed { address: String::new(), unanswered: 1 });
+            loader.next_attempt(|| Some(1), false).is_ok()
+        };
+        assert!(reconnects(&mut loader));
+        let batch = LoadedBatch { first: 0, last: 0, records: 1, payload_bytes: 1 };
+        loader.rejected(batch, &Error::new(ErrorKind::TooLarge, Some(0), String::new()));
+        assert!(!reconnects(&mut loader));
     }
 }

@@ -426,7 +426,8 @@ impl<N: Net> SendTask<N> {
         let Some(loader) = &mut self.loader else {
             return self.reconnect_state.back_off(&self.session).await;
         };
-        let delay = loader.next_attempt(shard, self.config.is_idempotent)?;
+        let count_attempt = || self.sending.count_attempt(shard);
+        let delay = loader.next_attempt(count_attempt, self.config.is_idempotent)?;
         self.session.net().timer(delay).await;
         Ok(())
     }
