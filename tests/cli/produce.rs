@@ -172,21 +172,25 @@ fn flags_that_would_be_ignored_or_misread_are_usage_errors() {
     }
 }
 
-/// The ack and the end of the connection arrive in one poll, and nothing is left to resend.
+/// One poll finds the ack on the first shard's connection and the end of the second one. Nothing is
+/// left to resend, so no later response completes the batch.
 #[test]
-fn a_flush_returns_if_the_last_ack_came_just_before_the_connection_closed() {
-    let mut server = server_with(&["t"], "1");
+fn a_flush_returns_if_the_last_ack_came_just_before_a_connection_closed() {
+    let mut server = Server::with(&["--shards", "2"]);
+    server.ok(&["topic", "create", "t", "--partitions", "2"]);
     let (address, (stopped, is_stopped)) = (server.address.clone(), mpsc::channel());
     let (flushed, is_flushed) = mpsc::channel();
     std::thread::spawn(move || {
         let client = Client::connect(&address).expect("connects");
         let mut producer = client.producer("t").open().expect("opens");
-        producer.send("connects").expect("stored");
-        drop(producer.queue("is sent at once").expect("queued"));
+        for partition in 0..2 {
+            producer.send(Record::new("connects").partition(partition)).expect("stored");
+        }
+        drop(producer.queue(Record::new("is sent at once").partition(0)).expect("queued"));
         is_stopped.recv().expect("the server stops");
         flushed.send(producer.flush()).expect("the test waits");
     });
-    server.wait_for("t", 2);
+    server.wait_for("t", 3);
     server.stop();
     stopped.send(()).expect("the producer waits");
     is_flushed.recv_timeout(Duration::from_secs(20)).expect("no hang").expect("acked");
