@@ -2,27 +2,32 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Output};
 
 use crate::support::process::{Server, ringlog};
 
 const MANUAL: &str = include_str!("../../docs/operating.md");
 const DISKS: [&str; 2] = ["first", "second"];
 
-/// Runs the commands under a heading of the manual for each data directory in `data`. The test
-/// itself stops and starts the server, and owns the files.
-fn follow(heading: &str, data: &Path, backup: &Path) {
-    let block = MANUAL.split_once(heading).unwrap().1.split("```").nth(1).unwrap();
-    let is_for_root = |line: &&str| line.starts_with("systemctl") || line.starts_with("chown");
-    let lines: Vec<&str> = block.lines().skip(1).filter(|line| !is_for_root(line)).collect();
-    let script = lines.join("\n").replace("/var/lib/ringlog", "\"$1\"");
+/// Runs the commands under a heading of the manual as a shell does when they are pasted: without
+/// `-e`. The test itself stops and starts the server, and owns the files.
+fn paste(heading: &str, data: &Path, backup: &Path) -> Output {
+    let block = MANUAL.split_once(heading).unwrap().1.split("```sh").nth(1).unwrap();
+    let script = block.split_once("```").unwrap().0;
+    let script = script.replace("systemctl ", ": ").replace("chown ", ": ");
+    let script = script.replace("/var/lib/ringlog", "\"$1\"");
     let script = script.replace("/backup/ringlog", "\"$2\"").replace("\nringlog ", "\n\"$0\" ");
     assert!(!script.contains(" /"), "a path outside the test's directory: {script}");
+    let mut shell = Command::new("sh");
+    shell.args(["-c", &script, env!("CARGO_BIN_EXE_ringlog")]).args([data, backup]);
+    shell.output().unwrap()
+}
+
+/// Pastes the commands for each data directory in `data`.
+fn follow(heading: &str, data: &Path, backup: &Path) {
     for disk in DISKS {
-        let mut shell = Command::new("sh");
-        shell.args(["-ec", &script, env!("CARGO_BIN_EXE_ringlog")]);
-        let output = shell.arg(data.join(disk)).arg(backup.join(disk)).output().unwrap();
-        assert!(output.status.success(), "{script}: {output:?}");
+        let output = paste(heading, &data.join(disk), &backup.join(disk));
+        assert!(output.status.success(), "{heading}: {output:?}");
     }
 }
 
@@ -103,6 +108,20 @@ fn a_stopped_copy_restores_records_settings_and_offsets_and_nothing_newer() {
 
     follow("### Restore", &data, &backup);
     assert_eq!(contents(&serve(&data)), saved);
+}
+
+#[test]
+fn a_second_backup_or_restore_never_copies_over_existing_files() {
+    let root = tempfile::tempdir().unwrap();
+    let dirs = ["data", "data.old", "backup"].map(|name| root.path().join(name));
+    for (number, dir) in dirs.iter().enumerate() {
+        fs::create_dir(dir).unwrap();
+        fs::write(dir.join(number.to_string()), "").unwrap();
+    }
+    for heading in ["### A copy of a stopped server", "### Restore"] {
+        assert!(!paste(heading, &dirs[0], &dirs[2]).status.success(), "{heading}");
+        assert!(dirs.iter().all(|dir| fs::read_dir(dir).unwrap().count() == 1), "{heading}");
+    }
 }
 
 /// The files of a killed server stand in for a snapshot: they are all of one instant.
