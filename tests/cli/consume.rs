@@ -79,6 +79,16 @@ fn a_group_commits_nothing_past_the_offset_at_which_it_stopped() {
 }
 
 #[test]
+fn a_group_that_starts_before_the_end_skips_nothing_in_partitions_it_had_not_reached() {
+    let server = numbered(&[6, 3]);
+    assert_eq!(consumed(&server, "-g g -o -2 -c 1"), "0.4\n");
+    let client = Client::connect(&server.address).expect("connects");
+    let mut producer = client.producer("t").open().expect("opens");
+    producer.send(Record::new("1.3").partition(1)).expect("stored");
+    assert_eq!(consumed(&server, "-g g -o -2"), values(&[5..6, 1..4]));
+}
+
+#[test]
 fn a_format_prints_every_field_and_tells_null_from_empty() {
     let server = numbered(&[0]);
     let client = Client::connect(&server.address).expect("connects");
@@ -113,6 +123,11 @@ fn a_bad_format_is_a_usage_error_that_names_the_token() {
         ("%h{%h{}}", "inside %h{..}"),
         ("%v{json}", "{hex} or {base64}"),
         ("", "empty"),
+        ("%d{go[15:04]}", "%d takes no modifier"),
+        ("%o{hex64}", "%o takes no modifier"),
+        ("%h{%V{hex8}}", "%V takes no modifier"),
+        ("json", "use --json"),
+        (r"100%%\n", "nothing of a record"),
     ] {
         let (code, _, error) = run(&["consume", "t", "-f", format]);
         assert!(code == 2 && error.contains(named), "{format}: {error}");

@@ -176,6 +176,12 @@ impl TopicReader<'_> {
                 return Err(fatal(client::Error::Records { topic, partition, offset, what }));
             }
             self.progress.start_at(partition, (offset, last_epoch));
+            // The partition's next reader would count back from a later end, and skip records.
+            if let Some(member) = &self.member
+                && self.start.of(partition).back > 0
+            {
+                member.mark([Position { partition, offset, epoch: last_epoch }]);
+            }
         }
         Ok(Some(consumer))
     }

@@ -48,10 +48,13 @@ enum Rendering {
 
 impl RecordTemplate {
     pub(super) fn parse(text: &str) -> Result<RecordTemplate, String> {
-        if text.is_empty() {
-            return Err(format!("it is empty; {TOKENS}"));
+        let tokens = tokens(&mut text.chars(), false)?;
+        match tokens.as_slice() {
+            [] => Err(format!("it is empty; {TOKENS}")),
+            [Token::Literal(_)] if text == "json" => Err("for JSON, use --json".to_owned()),
+            [Token::Literal(_)] => Err(format!("it prints nothing of a record; {TOKENS}")),
+            _ => Ok(RecordTemplate(tokens)),
         }
-        tokens(&mut text.chars(), false).map(RecordTemplate)
     }
 
     /// The template of `--key-separator`: key, separator, value and a newline.
@@ -59,10 +62,10 @@ impl RecordTemplate {
         if separator.is_empty() {
             return Err("a separator has at least one character".to_owned());
         }
-        let mut tokens = vec![Token::Key(Rendering::Raw)];
-        tokens.extend(RecordTemplate::parse(&separator.replace('%', "%%"))?.0);
-        tokens.extend([Token::Value(Rendering::Raw), Token::Literal(b"\n".into())]);
-        Ok(RecordTemplate(tokens))
+        let mut line = vec![Token::Key(Rendering::Raw)];
+        line.extend(tokens(&mut separator.replace('%', "%%").chars(), false)?);
+        line.extend([Token::Value(Rendering::Raw), Token::Literal(b"\n".into())]);
+        Ok(RecordTemplate(line))
     }
 
     pub(super) fn print(
@@ -99,7 +102,7 @@ fn tokens(rest: &mut Chars<'_>, is_header: bool) -> Result<Vec<Token>, String> {
 fn token(rest: &mut Chars<'_>, is_header: bool) -> Result<Token, String> {
     let letter = rest.next().ok_or_else(|| format!("it ends in a lone %; {TOKENS}"))?;
     let unknown = |known| format!("%{} is not a token; {known}", letter.escape_debug());
-    Ok(match letter {
+    let token = match letter {
         '%' | '{' | '}' => Token::Literal(vec![letter as u8]),
         'k' => Token::Key(encoding(rest)?),
         's' | 'v' => Token::Value(encoding(rest)?),
@@ -115,7 +118,12 @@ fn token(rest: &mut Chars<'_>, is_header: bool) -> Result<Token, String> {
         'h' if skip(rest, "{") => Token::EachHeader(tokens(rest, true)?),
         'h' => Token::HeaderList,
         _ => return Err(unknown(TOKENS)),
-    })
+    };
+    // rpk has modifiers for these tokens, as in `%d{go[15:04]}` and `%o{hex64}`.
+    if "tpoTdHKSVR".contains(letter) && skip(rest, "{") {
+        return Err(format!("%{letter} takes no modifier: omit it, or write %{{ for a brace"));
+    }
+    Ok(token)
 }
 
 /// Parses the optional modifier of a key or a value.
