@@ -1,4 +1,5 @@
-//! Stats (api 12): the server's counters, histograms, busiest partitions and consumer lag.
+//! Stats (api 12): the server's counters, histograms, busiest partitions, consumer lag, and the
+//! state of tiered storage.
 
 use super::api::{Api, Message, Request};
 use super::cursor::{Reader, WireError, Writer};
@@ -15,6 +16,8 @@ pub mod flags {
     pub(super) const PARTITIONS: u32 = 8;
     /// Makes the request a [`LagRequest`](super::LagRequest). No other flag goes with it.
     pub(super) const LAG: u32 = 16;
+    /// Makes the request a [`RemoteRequest`](super::RemoteRequest). No other flag goes with it.
+    pub(super) const REMOTE: u32 = 32;
     pub(super) const ASKED: u32 = COUNTERS | HISTOGRAMS | THIS_SHARD;
 }
 
@@ -219,5 +222,103 @@ impl<'a> Message<'a> for LagResponse<'a> {
         groups: "groups",
         records: "total lag",
         lags: "lags",
+    });
+}
+
+/// Asks for the state of tiered storage. A server without `--remote` responds with INVALID_REQUEST.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct RemoteRequest<'a> {
+    /// The response lists only this topic's partitions, or those of all topics if it is empty.
+    pub topic: &'a str,
+}
+
+/// A partition that is copied to the object store.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct CopiedPartition<'a> {
+    pub topic: &'a str,
+    pub partition: u32,
+    pub log_start: i64,
+    /// The first offset on the server's disk.
+    pub local_start: i64,
+    /// End offset of the committed segments.
+    pub segments_end: i64,
+    /// End offset of the committed segments and tail pieces: a restore recovers the log up to here.
+    pub copied_end: i64,
+    /// End offset of the log.
+    pub end: i64,
+    /// Bytes of the committed segments and tail pieces.
+    pub remote_bytes: u64,
+    /// Bytes that wait for their upload.
+    pub pending_bytes: u64,
+    /// The time for which the oldest uncopied record has waited.
+    pub lag_ms: u64,
+    /// The reason why the last upload failed. Empty if it succeeded.
+    pub error: &'a str,
+}
+
+nested!(CopiedPartition<'a> {
+    topic: "topic name",
+    partition: "partition",
+    log_start: "log start",
+    local_start: "local start",
+    segments_end: "segments end",
+    copied_end: "copied end",
+    end: "log end",
+    remote_bytes: "remote bytes",
+    pending_bytes: "pending bytes",
+    lag_ms: "lag ms",
+    error: "upload error",
+});
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RemoteResponse<'a> {
+    /// The value of `--remote`.
+    pub url: &'a str,
+    /// "starting", "ok", "unreachable", "denied", "failed" or "fenced".
+    pub state: &'a str,
+    /// The reason for a state other than "starting" and "ok".
+    pub error: &'a str,
+    /// The greatest lag, and the sum of the pending bytes, of all copied partitions.
+    pub lag_ms: u64,
+    pub pending_bytes: u64,
+    /// The number of partitions that the request matches, listed or not.
+    pub of: u32,
+    /// Up to [`PARTITIONS_MAX`] of them, by topic and index. Those with errors, and then those with
+    /// the greatest lags, are the last to be left out.
+    pub partitions: Vec<CopiedPartition<'a>>,
+}
+
+impl<'a> Message<'a> for RemoteRequest<'a> {
+    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
+        let mut reader = Reader::new(body);
+        let flags = reader.u32("stats flags")?;
+        if flags != flags::REMOTE {
+            return Err(WireError::Value { field: "stats flags", got: u64::from(flags) });
+        }
+        let topic = Field::read(&mut reader, "topic name")?;
+        reader.end("remote request").map(|()| RemoteRequest { topic })
+    }
+
+    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
+        let mut writer = Writer::new(out);
+        writer.u32(flags::REMOTE);
+        self.topic.write(&mut writer, "topic name")
+    }
+}
+
+impl<'a> Request<'a> for RemoteRequest<'a> {
+    const API: Api = Api::Stats;
+    type Response<'r> = RemoteResponse<'r>;
+}
+
+impl<'a> Message<'a> for RemoteResponse<'a> {
+    message!("remote response" {
+        url: "url",
+        state: "state",
+        error: "error",
+        lag_ms: "lag ms",
+        pending_bytes: "pending bytes",
+        of: "partitions",
+        partitions: "copied partitions",
     });
 }
