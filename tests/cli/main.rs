@@ -22,6 +22,7 @@ mod page;
 mod pipes;
 mod produce;
 mod rebuild;
+mod remote;
 mod reset;
 mod server;
 mod shell;

@@ -14,6 +14,7 @@ pub mod log_capture;
 pub mod one_shard;
 pub mod process;
 pub mod proxy;
+pub mod s3;
 pub mod written;
 
 pub use driver::*;

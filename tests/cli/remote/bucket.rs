@@ -1,0 +1,1 @@
+//! The store's client, the probe and the commit.

@@ -1,0 +1,1 @@
+//! Topic settings, retention and eviction.

@@ -1,0 +1,88 @@
+//! A mock store and a temporary directory, in which a test starts servers and runs commands.
+
+use std::path::PathBuf;
+use std::process::Command;
+use std::time::Duration;
+
+use crate::support::process::Server;
+use crate::support::s3::S3;
+
+pub const URL: &str = "s3://bucket/prefix";
+
+/// Defaults that spare the tests time. They are in the environment, so that flags override them.
+const QUICK: [(&str, &str); 5] = [
+    ("RINGLOG_FETCH_PATH", "send"),
+    ("RINGLOG_PREALLOC", "none"),
+    ("RINGLOG_AUTOTUNE", "off"),
+    ("RINGLOG_RETENTION_CHECK_INTERVAL", "20ms"),
+    ("RINGLOG_REMOTE_INTERVAL", "100ms"),
+];
+
+pub struct Site {
+    pub s3: S3,
+    root: tempfile::TempDir,
+}
+
+impl Site {
+    pub fn new() -> Site {
+        Site { s3: S3::start(), root: tempfile::tempdir().unwrap() }
+    }
+
+    pub fn path(&self, name: &str) -> PathBuf {
+        self.root.path().join(name)
+    }
+
+    /// Starts a server with one shard and `--remote`, over the data directory `name`.
+    pub fn serve(&self, name: &str, args: &[&str]) -> Server {
+        Server::start(&self.path(name), 1, args, |command| self.add_store(command.envs(QUICK)))
+    }
+
+    /// Like [`Self::serve`], without `--remote`.
+    pub fn serve_local(&self, name: &str, args: &[&str]) -> Server {
+        Server::start(&self.path(name), 1, args, |command| {
+            command.envs(QUICK.into_iter().filter(|(name, _)| !name.contains("REMOTE")));
+        })
+    }
+
+    /// A `ringlog` command that ends with the flags of the store.
+    pub fn command(&self, args: &[&str]) -> Command {
+        let mut command = crate::ringlog();
+        self.add_store(command.args(args));
+        command
+    }
+
+    /// Runs [`Self::command`]. Returns its exit code, standard output and standard error.
+    pub fn run(&self, args: &[&str]) -> (i32, String, String) {
+        crate::output_of(&self.command(args).output().unwrap())
+    }
+
+    /// The base offsets of the segments in a partition's directory, such as `a/t-0`.
+    pub fn local_segments(&self, partition_dir: &str) -> Vec<i64> {
+        let names = std::fs::read_dir(self.path(partition_dir)).unwrap();
+        let names = names.map(|entry| entry.unwrap().file_name().into_string().unwrap());
+        let mut bases: Vec<_> =
+            names.filter_map(|name| name.strip_suffix(".log")?.parse().ok()).collect();
+        bases.sort_unstable();
+        bases
+    }
+
+    /// Points a command at the mock. The keys are explicit, and no proxy is in the way.
+    fn add_store(&self, command: &mut Command) {
+        command.args(["--remote", URL, "--remote-endpoint", &self.s3.endpoint()]);
+        command.env("AWS_ACCESS_KEY_ID", "dummykey").env("AWS_SECRET_ACCESS_KEY", "dummysecret");
+        command.env_remove("AWS_SESSION_TOKEN").env_remove("RINGLOG_REMOTE_CREDENTIALS");
+        command.env("NO_PROXY", "127.0.0.1");
+    }
+}
+
+/// Polls until `is_done`. Fails with the server's log instead of waiting for ever.
+#[track_caller]
+pub fn wait_until(server: &Server, what: &str, mut is_done: impl FnMut() -> bool) {
+    for _ in 0..3_000 {
+        if is_done() {
+            return;
+        }
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    panic!("timed out waiting until {what}:\n{}", server.log_text());
+}
