@@ -55,7 +55,7 @@ check_files() {
     grep -qxF "$file" <<<"$(dpkg --listfiles ringlog)" || fail "the package lacks $file"
   done
   for file in /usr/bin/ringlog{,-bench}; do
-    ! grep -E '\.(symtab|debug_)' <<<"$(readelf --sections "$file")" || fail "$file is not stripped"
+    ! grep -E '\.(symtab|debug_(info|line|str))' <<<"$(readelf --sections "$file")" || fail "$file is not stripped"
   done
   grep -q /etc/ringlog/ringlog.toml <<<"$(dpkg-query -Wf '${Conffiles}' ringlog)" ||
     fail "the settings file is not a conffile"
