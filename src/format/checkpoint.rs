@@ -116,7 +116,7 @@ pub fn render_offsets(rows: &[OffsetRow]) -> String {
 }
 
 /// A leader epoch and the offset of the first record that was written in it.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
 pub struct EpochStart {
     pub epoch: i32,
     pub start_offset: i64,

@@ -20,6 +20,8 @@ pub mod index;
 pub(crate) mod journal;
 pub mod name;
 pub mod node_file;
+#[doc(hidden)]
+pub mod remote;
 pub mod snapshot;
 pub mod txn_index;
 
