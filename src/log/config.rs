@@ -6,6 +6,7 @@ use crate::policy::flush::FlushMethod;
 use crate::policy::group::{GroupLimits, SLICES_MAX};
 use crate::policy::prealloc::Prealloc;
 use crate::policy::roll::RollLimits;
+use crate::policy::tiering::TieringConfig;
 
 /// The resolved settings of a topic. Their ranges were validated when they were parsed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,6 +40,7 @@ pub struct LogConfig {
     pub retention_ms: i64,
     /// The size to which retention trims the log. Negative means unlimited.
     pub retention_bytes: i64,
+    pub tiering: TieringConfig,
     /// The delay between renaming a deleted segment's files and unlinking them.
     pub file_delete_delay_ms: i64,
     /// Caps `segment_ms` for compacted topics.
@@ -85,6 +87,7 @@ impl Default for LogConfig {
             deletes: true,
             retention_ms: 7 * 24 * 3600 * 1000,
             retention_bytes: -1,
+            tiering: TieringConfig::default(),
             file_delete_delay_ms: 60_000,
             max_compaction_lag_ms: i64::MAX,
             producer_expiration_ms: 24 * 3600 * 1000,

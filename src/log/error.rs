@@ -18,6 +18,10 @@ pub enum AppendError {
     NoMemory,
     #[error("the partition is read-only")]
     ReadOnly,
+    #[error("another server has taken over this one's --remote prefix: append to that server")]
+    Fenced,
+    #[error("uploads lag by more than --remote-lag-max: see `ringlog remote status`")]
+    RemoteLag,
     #[error("the partition is closing")]
     Closing,
     #[error("backpressure: too many bytes are waiting to be written or flushed")]

@@ -20,6 +20,7 @@
 //! | which appends go through the journal | `partition/journaled.rs`, `journal_tail.rs` |
 //! | preallocation | `prealloc/`; `policy::prealloc` |
 //! | which segments are deleted, and when | `retention/`; `policy::retention` |
+//! | which segments are evicted to the object store | `remote/`, `retention/evict.rs` |
 //! | index files and producer snapshots of rolled segments | `seal/` |
 //! | how a fetch finds its bytes | `lookup/` |
 //! | the response to a full disk or a failed write | `health.rs`, `partition/rollback.rs` |
@@ -46,6 +47,7 @@ mod partition;
 mod prealloc;
 mod producers;
 mod recovery;
+mod remote;
 mod retention;
 mod seal;
 mod segments;
@@ -68,12 +70,14 @@ pub use lookup::isolation::View;
 pub use lookup::reader::LookupStep;
 pub use op_sink::{LocalTag, OpSink};
 pub use partition::{ClosedSegments, LogCounters, Partition, Staged};
+pub(crate) use partition::{CopyState, LocalSegment};
 pub use producers::PRODUCER_WINDOW_MAX;
-pub(crate) use recovery::DetachedLog;
 pub use recovery::{
     DamagedFile, Fault, OpenError, OpenParams, OpenReport, RecoveryCut, Visibility, open,
     open_with_visibility,
 };
+pub(crate) use recovery::{DetachedLog, store_with_evicted};
+pub(crate) use remote::AppendRefusal;
 pub use retention::DeleteRecordsError;
 pub use retention::epochs::DivergingEpoch;
 

@@ -13,6 +13,7 @@ pub mod place;
 pub mod prealloc;
 pub mod retention;
 pub mod roll;
+pub mod tiering;
 // Nothing uses this module. It stays because version 0.2.0 exported it.
 #[doc(hidden)]
 pub mod trials;

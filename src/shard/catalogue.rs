@@ -49,6 +49,8 @@ macro_rules! marks {
 marks! {
     /// Log start offset.
     start,
+    /// Records before this offset are only in the object store.
+    local_start,
     /// Base offset of the first segment.
     first_base,
     /// High watermark: the end of the records that a consumer may read.

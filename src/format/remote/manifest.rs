@@ -97,6 +97,13 @@ impl Manifest {
         self.segments.last().map(|segment| segment.end)
     }
 
+    /// The segments that end after `start` and begin before `until`.
+    pub fn segments_between(&self, start: i64, until: i64) -> &[RemoteSegment] {
+        let to = self.segments.partition_point(|segment| segment.base < until);
+        let from = self.segments.partition_point(|segment| segment.end <= start);
+        self.segments.get(from..to).filter(|_| start < until).unwrap_or_default()
+    }
+
     /// The offset after the last copied record: the log end offset after a restore.
     pub fn end(&self) -> i64 {
         let end = self.tail.last().map(|piece| piece.end).or(self.segments_end());

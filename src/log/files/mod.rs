@@ -230,8 +230,21 @@ impl Files {
     pub fn remove_first(&mut self, segments: &mut Segments, wake: &mut Wakeup) -> Segment {
         self.detach(segments, segments.first_number(), wake);
         let segment = segments.remove_first();
-        self.removal.push(segment.base());
+        self.removal.push(segment.base(), false);
         segment
+    }
+
+    /// Like [`Files::remove_first`] for a segment that has a remote copy. Its `.txnindex` stays.
+    pub fn evict_first(&mut self, segments: &mut Segments, wake: &mut Wakeup) -> Segment {
+        self.detach(segments, segments.first_number(), wake);
+        let segment = segments.remove_first();
+        self.removal.push(segment.base(), segment.aborted() > 0);
+        segment
+    }
+
+    /// Queues what is left of an evicted segment for deletion.
+    pub fn remove_evicted(&mut self, base: Offset) {
+        self.removal.push(base, false);
     }
 
     /// Renames and unlinks the files of deleted segments.

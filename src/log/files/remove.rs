@@ -30,6 +30,8 @@ struct Deletion {
     /// The kinds of files that existed and were renamed.
     renamed: [bool; FileKind::ALL.len()],
     unlink_at: Micros,
+    /// The segment is evicted, and committed reads still need its `.txnindex`.
+    keeps_txn_index: bool,
 }
 
 #[derive(Debug, Default)]
@@ -51,9 +53,10 @@ impl Removal {
         self.renaming.front().map(|job| job.base)
     }
 
-    pub fn push(&mut self, base: Offset) {
+    pub fn push(&mut self, base: Offset, keeps_txn_index: bool) {
         let renamed = [false; FileKind::ALL.len()];
-        self.renaming.push_back(Deletion { base, next: 0, renamed, unlink_at: Micros::NEVER });
+        let unlink_at = Micros::NEVER;
+        self.renaming.push_back(Deletion { base, next: 0, renamed, unlink_at, keeps_txn_index });
     }
 
     /// Hands over the next file that is due for unlinking, if it is a `.log`.
@@ -129,6 +132,9 @@ impl Removal {
                     self.halted |= failed.is_some();
                 }
                 job.next += 1;
+                if job.keeps_txn_index && FileKind::ALL.get(job.next) == Some(&FileKind::TxnIndex) {
+                    job.next += 1;
+                }
                 if job.next == FileKind::ALL.len() {
                     let job = self.renaming.pop_front().expect("looked at above");
                     let unlink_at = now.plus(delay);

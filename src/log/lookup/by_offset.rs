@@ -36,6 +36,7 @@ pub enum Located {
     AtEnd,
     /// The first batch exceeds `bytes_max`, and `min_one` is not set.
     NoRoom,
+    /// The offset is outside the local segments. It may still be in an evicted one.
     OutOfRange {
         start: Offset,
         end: Offset,
@@ -299,7 +300,7 @@ impl OffsetLookup {
 impl LogRef<'_> {
     /// Returns the result for an offset that is out of range or not readable yet.
     fn range_check(&self, offset: Offset, view: View) -> Option<Located> {
-        let (start, end) = (self.ends.start, self.ends.staged);
+        let (start, end) = (self.ends.local_start, self.ends.staged);
         if offset < start || offset > end {
             return Some(Located::OutOfRange { start, end });
         }

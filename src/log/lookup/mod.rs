@@ -89,6 +89,8 @@ impl Lookup {
 #[derive(Copy, Clone, Debug)]
 pub(super) struct LogOffsets {
     pub start: Offset,
+    /// The records from `start` up to this offset are only in the object store.
+    pub local_start: Offset,
     pub high: Offset,
     pub flushed: Offset,
     pub staged: Offset,

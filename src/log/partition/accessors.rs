@@ -150,11 +150,13 @@ impl Partition {
         self.segments.index_bytes()
     }
 
-    /// The base offset of the first segment that a restart would find.
+    /// The base offset of the first segment that a restart would find. This is 0 for a tiered log,
+    /// whose saved manifest may list segments of any age.
     pub fn first_base(&self) -> Offset {
-        self.files.first_removed().unwrap_or_else(|| {
-            self.segments.iter().next().map_or(Offset::ZERO, |segment| segment.base())
-        })
+        if self.remote.may_be_saved(&self.common.config) {
+            return Offset::ZERO;
+        }
+        self.files.first_removed().unwrap_or_else(|| self.segments.first_base())
     }
 
     pub fn segment_count(&self) -> usize {

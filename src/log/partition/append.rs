@@ -152,6 +152,7 @@ impl Partition {
     /// Checks the log's state and limits, and returns the last offset that the append would get.
     fn admit(&self, batches: &AppendBatches) -> Result<Offset, AppendError> {
         self.check_accepts_appends()?;
+        self.remote.check_accepts_appends()?;
         let len_max = self.common.config.max_message_bytes;
         let long = batches.checked.iter().map(|s| s.len as usize).find(|len| *len > len_max);
         if let Some(len) = long {

@@ -23,7 +23,7 @@ use crate::types::{Offset, WallMs};
 pub struct ClosedSegments {
     pub segments: Vec<Candidate>,
     pub ends: CleanerOffsets,
-    /// The log is damaged or its disk has failed, so it must not be compacted.
+    /// The log is damaged, has evicted segments or a failed disk, so it must not be compacted.
     pub is_unsound: bool,
 }
 
@@ -46,8 +46,16 @@ impl Partition {
                 growing: growing.unwrap_or_else(|| self.staged_end()).get(),
                 clean_to: None,
             },
-            is_unsound: self.lookup.has_damage() || !self.health.is_open() || self.has_temp_names,
+            is_unsound: !self.may_compact(),
         }
+    }
+
+    /// Evicted segments rule compaction out: it could remove a tombstone and not the older value.
+    fn may_compact(&self) -> bool {
+        self.health.is_open()
+            && !self.lookup.has_damage()
+            && !self.has_temp_names
+            && !self.remote.has_evicted(self.log_start())
     }
 
     /// Returns true if the topic's settings were set since [`Partition::take_new_settings`].
@@ -69,9 +77,7 @@ impl Partition {
     /// is gone, or if the log is closing, damaged or busy.
     pub fn hold(&mut self, old: &[OldSegment]) -> bool {
         let is_quiet = self.common.closing == CloseState::Open
-            && self.health.is_open()
-            && !self.lookup.has_damage()
-            && !self.has_temp_names
+            && self.may_compact()
             && self.reindexer.is_idle();
         self.is_held = is_quiet && !self.is_held && self.position_of(old).is_some();
         self.is_held

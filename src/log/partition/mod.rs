@@ -11,10 +11,12 @@ mod compacted;
 mod journaled;
 mod requests;
 mod rollback;
+mod tiered;
 
 pub use accessors::LogCounters;
 pub use append::Staged;
 pub use compacted::ClosedSegments;
+pub(crate) use tiered::{CopyState, LocalSegment};
 
 use std::path::PathBuf;
 
@@ -29,11 +31,13 @@ use super::lookup::Lookup;
 use super::op_sink::{LocalTag, OpSink, Task};
 use super::prealloc::Preallocation;
 use super::producers::Producers;
+use super::remote::RemoteTier;
 use super::retention::Retention;
 use super::seal::{Reindexer, Sealer};
 use super::segments::Segments;
 use super::write::Writer;
 use crate::format::checkpoint::EpochCache;
+use crate::format::remote::Manifest;
 use crate::io::buffers::Pool;
 use crate::io::{Errno, Op, Outcome, WriteHow};
 use crate::policy::FlushPolicy;
@@ -84,6 +88,7 @@ pub struct Partition {
     seal: Sealer,
     reindexer: Reindexer,
     retention: Retention,
+    remote: RemoteTier,
     lookup: Lookup,
     health: Health,
     /// The counters of appends. The parts keep all others.
@@ -106,6 +111,7 @@ pub(super) struct Recovered {
     pub log_start: Offset,
     pub leader_epoch: i32,
     pub epochs: EpochCache,
+    pub manifest: Option<Manifest>,
     pub read_only: bool,
     pub producers: Producers,
     /// The offset of the newest producer snapshot on disk.
@@ -121,7 +127,7 @@ impl Partition {
         let end = active.point(active.progress().written());
         assert!(log_start <= end.end, "log start {log_start} past its end {}", end.end);
         let open_transaction = producers.first_unstable(None).and_then(Offset::new);
-        Partition {
+        let mut partition = Partition {
             leader_epoch: found.leader_epoch,
             journal: None,
             tail: JournalTail::new(end.end),
@@ -137,6 +143,7 @@ impl Partition {
             seal: Sealer::new(found.snapshot),
             reindexer: Reindexer::default(),
             retention: Retention::new(log_start, epochs, found.read_only),
+            remote: RemoteTier::recovered(found.manifest, log_start, segments.first_base()),
             lookup: Lookup::new(&segments, config.tail_batches_max, open_transaction),
             health: Health::new(found.read_only),
             counters: LogCounters::default(),
@@ -147,7 +154,9 @@ impl Partition {
             segments,
             producers,
             common: Common { dir, config, pool, closing: CloseState::Open, wake: Wakeup::new() },
-        }
+        };
+        partition.drop_remote_if_disabled();
+        partition
     }
 
     /// Pushes the operations that are due to `out`. Call this once per event-loop iteration while
@@ -164,7 +173,7 @@ impl Partition {
         let method = self.prealloc_method(policy);
         let cx = &mut self.common.context(now, policy, method, is_idle, out);
         let Partition { segments, producers, write, durable, acks, .. } = self;
-        let Partition { files, prealloc, retention, health, .. } = self;
+        let Partition { files, prealloc, retention, remote, health, .. } = self;
         files.close_retired(cx);
         if health.is_writable() {
             health.plan(cx);
@@ -173,7 +182,7 @@ impl Partition {
         // Retention also runs on a read-only log, because it may free the missing space.
         let may_change_closed = !self.is_held && !self.has_temp_names;
         if !health.is_poisoned() && may_change_closed {
-            let decision = retention.decide(segments, durable.high(), cx);
+            let decision = retention.decide(segments, remote, durable.high(), cx);
             if let Some(wall) = decision.and_then(|decision| decision.roll_time(segments))
                 && health.check_accepts_appends().is_ok()
             {
@@ -181,7 +190,7 @@ impl Partition {
                 segments.roll(end, snapshot, cx.dir, cx.config, wall);
                 cx.wake.soon();
             }
-            retention.plan(segments, files, decision, durable.high(), cx);
+            retention.plan(segments, files, remote, decision, durable.high(), cx);
         }
         if health.is_writable() {
             self.lookup.damage().plan(segments, cx);
@@ -202,6 +211,9 @@ impl Partition {
             if may_change_closed {
                 self.reindexer.plan(segments, cx);
             }
+        }
+        if cx.config.tiering.copies() || remote.manifest().is_some() {
+            remote.note_staged(retention.start(), durable.staged(), now);
         }
         producers.expire(cx);
         self.plan_close(now, out);

@@ -41,6 +41,7 @@ impl Partition {
     pub fn set_config(&mut self, config: LogConfig) {
         self.common.config = LogConfig { flush: self.common.config.flush, ..config };
         self.has_new_settings = true;
+        self.drop_remote_if_disabled();
     }
 
     /// Rolls the active segment unless it is empty. Returns the active segment's base offset.
@@ -177,6 +178,7 @@ impl Partition {
     pub(in crate::log) fn log_ref(&mut self) -> LogRef<'_> {
         let ends = LogOffsets {
             start: self.retention.start(),
+            local_start: self.local_start(),
             high: self.durable.high(),
             flushed: self.durable.flushed(),
             staged: self.durable.staged(),

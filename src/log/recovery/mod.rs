@@ -21,6 +21,7 @@
 //! | `epochs.rs`      | restores the leader epochs, and starts a new one if needed  |
 //! | `snapshots.rs`   | restores the producer state                                 |
 //! | `aborted.rs`     | restores the aborted-transaction index                      |
+//! | `remote.rs`      | loads the saved manifest of a tiered log                    |
 //! | `detached.rs`    | recovers a log for another thread                           |
 //! | `report.rs`      | logs the findings                                           |
 
@@ -37,6 +38,7 @@ mod load;
 mod missing;
 mod open;
 mod order;
+mod remote;
 mod report;
 mod resync;
 mod scan;
@@ -57,6 +59,7 @@ use crate::types::{Micros, Offset};
 
 pub(crate) use detached::DetachedLog;
 pub use open::{open, open_with_visibility};
+pub(crate) use remote::store_with_evicted;
 
 /// The size up to which an index file is read. A larger offset or time index is rebuilt.
 const INDEX_BYTES_MAX: usize = 64 << 20;
@@ -201,6 +204,18 @@ pub enum OpenError {
         path.display()
     )]
     Swap { path: PathBuf, pos: u64, fault: Fault },
+    #[error(
+        "{}: {why}; it lists the segments that are only in the object store: restore a valid copy, \
+         or run `ringlog remote restore` with an empty data directory",
+        path.display()
+    )]
+    Manifest { path: PathBuf, why: String },
+    #[error(
+        "{}: the local segments end at offset {end}, but the object store has the records up to \
+         {copied_end}: move the .log files away to continue from the store",
+        dir.display()
+    )]
+    BehindRemote { dir: PathBuf, end: Offset, copied_end: Offset },
 }
 
 impl OpenError {

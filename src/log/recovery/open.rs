@@ -12,6 +12,7 @@ use super::index_check::IndexCheck;
 use super::listing::{DirListing, LogFiles};
 use super::load::ScanReason;
 use super::order::OffsetBounds;
+use super::remote::SavedRemote;
 use super::scan::{ScanInput, ScanResult, scan};
 use super::snapshots::Replay;
 use super::{DamagedFile, Fault, OpenError, OpenParams, OpenReport, Visibility};
@@ -70,10 +71,10 @@ pub(super) fn recover<I: Io>(
     let started = b.io.now();
     let wall = b.io.wall_ms();
     let (mut listing, config) = (listing::find(b, dir)?, &params.config);
+    let (remote, params) = SavedRemote::load(b, dir, params, &mut listing)?;
     let mut recovery = Recovery {
         b,
         dir,
-        params: params.clone(),
         report: OpenReport::default(),
         wall,
         segments: VecDeque::new(),
@@ -86,10 +87,12 @@ pub(super) fn recover<I: Io>(
         side_file_bytes: 0,
         damage: None,
         flushed: Offset::ZERO,
-        gaps: GapEvidence::new(&listing, params, visibility),
+        gaps: GapEvidence::new(&listing, &params, visibility),
         producers: Replay::new(&mut listing, wall, started, config.producer_expiration_ms),
         below: Vec::new(),
         scanned: false,
+        remote,
+        params,
     };
     let recovered = recovery.run(listing, active_file)?;
     let mut report = recovery.report;
@@ -132,6 +135,7 @@ struct Recovery<'b, 'a, I: Io> {
     /// list proves that more was flushed.
     flushed: Offset,
     scanned: bool,
+    remote: SavedRemote,
 }
 
 impl<I: Io> Recovery<'_, '_, I> {
@@ -172,6 +176,7 @@ impl<I: Io> Recovery<'_, '_, I> {
         self.find_missing_epochs(stored.as_ref())?;
         self.restart_if_before_start()?;
         self.note_shrunk(point);
+        self.remote.check_end(self.dir, self.end())?;
         self.ensure_active_segment()?;
         self.cut_empty_front(&listing.logs)?;
         self.drop_below_start()?;
@@ -497,7 +502,7 @@ impl<I: Io> Recovery<'_, '_, I> {
             last.snapshot = None;
             return Ok(());
         }
-        let start = self.params.log_start.unwrap_or(Offset::ZERO);
+        let start = self.params.log_start.unwrap_or(Offset::ZERO).max(self.remote.end());
         // An empty last segment is reopened. Otherwise the new one starts after it, with a greater
         // base offset even if all its records are damaged: two segments cannot share a name.
         let reused = self.segments.pop_back_if(|last| !self.keep_closed && last.end.pos == 0);
@@ -549,8 +554,9 @@ impl<I: Io> Recovery<'_, '_, I> {
     ) -> Result<Recovered, OpenError> {
         let first = self.segments.front().map_or(Offset::ZERO, |segment| segment.base);
         let end = self.end().unwrap_or(first);
+        let first = self.remote.first_base(self.params.log_start, first);
         let log_start = self.params.log_start.unwrap_or(first).clamp(first, end);
-        let before = stored.clone().unwrap_or_default();
+        let before = self.remote.with_older_epochs(stored.as_ref());
         let before = epochs::restore_front(self.b, self.dir, &self.segments, before, log_start)?;
         let latest = before.latest().map(|latest| latest.epoch);
         let (cache, epoch) =
@@ -580,6 +586,7 @@ impl<I: Io> Recovery<'_, '_, I> {
             log_start,
             leader_epoch: epoch,
             epochs: cache,
+            manifest: self.remote.take(),
             read_only: self.report.read_only,
             snapshot: self.producers.newest(),
             producers: std::mem::take(&mut self.producers.state),

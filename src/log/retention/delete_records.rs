@@ -30,6 +30,8 @@ pub enum DeleteRecordsError {
 pub(super) struct PendingDeletes {
     /// The checkpointed log start offset.
     saved: Offset,
+    /// The log start offset that retention wants checkpointed before it deletes files.
+    wanted: Offset,
     is_under_way: bool,
     not_before: Micros,
     /// Each waiter with the log start offset after its request.
@@ -39,6 +41,19 @@ pub(super) struct PendingDeletes {
 impl PendingDeletes {
     pub fn new(start: Offset) -> PendingDeletes {
         PendingDeletes { saved: start, ..PendingDeletes::default() }
+    }
+
+    pub fn saved(&self) -> Offset {
+        self.saved
+    }
+
+    pub fn want(&mut self, start: Offset) {
+        self.wanted = start;
+    }
+
+    /// Limits `until` to the offset before which files may be deleted now.
+    pub fn deletable(&self, until: Offset) -> Offset {
+        if self.wanted > self.saved { until.min(self.saved) } else { until }
     }
 
     fn release(&mut self, acks: &mut Acks, now: Micros) {
@@ -76,9 +91,10 @@ impl Retention {
         Ok(())
     }
 
-    /// The log start offset to checkpoint, if a request waits and no checkpoint is in progress.
+    /// The log start offset to checkpoint, if one is needed and none is in progress.
     pub fn start_to_save(&mut self, now: Micros, wake: &mut Wakeup) -> Option<Offset> {
-        if self.saving.waiters.is_empty() || self.saving.is_under_way {
+        let is_needed = !self.saving.waiters.is_empty() || self.saving.wanted > self.saving.saved;
+        if !is_needed || self.saving.is_under_way {
             return None;
         }
         if now < self.saving.not_before {
@@ -99,6 +115,8 @@ impl Retention {
                 self.saving.release(acks, now);
             }
             None => {
+                // Retention continues without it, because it may free the space that is missing.
+                self.saving.wanted = Offset::ZERO;
                 self.saving.not_before = now.plus(Micros(CHECKPOINT_RETRY_US));
                 self.fail_waiters(AckError::StartNotSaved, acks, now);
             }

@@ -4,7 +4,7 @@
 //! open, the cache only loses the epochs that the log start offset has passed.
 
 use super::Retention;
-use crate::format::checkpoint::EpochCache;
+use crate::format::checkpoint::{EpochCache, EpochStart};
 use crate::io::{Errno, Outcome};
 use crate::log::context::Context;
 use crate::log::files::replacement::FileReplacement;
@@ -67,6 +67,10 @@ impl Retention {
     pub fn on_epochs_step(&mut self, result: Result<Outcome, Errno>) {
         let file = self.epochs_file.replacement.as_mut();
         file.expect("a completion belongs to a file").on_done(result);
+    }
+
+    pub fn epochs(&self) -> &[EpochStart] {
+        self.epochs.entries()
     }
 
     /// The greatest known epoch up to `epoch`, and its end offset in a log that ends at `end`.

@@ -3,10 +3,14 @@
 //! `policy::retention` chooses the segments. A retention pass advances the log start offset and
 //! deletes the sealed segments before it. DeleteRecords only advances the offset, and leaves the
 //! segments to the next pass or the next recovery.
+//!
+//! Evicted and local segments are judged as one list, without the object store. The same pass then
+//! judges the local segments by the local retention, and evicts those that have a copy.
 
 pub(super) mod age;
 mod delete_records;
 pub(super) mod epochs;
+mod evict;
 
 pub use delete_records::DeleteRecordsError;
 
@@ -15,10 +19,12 @@ use std::path::Path;
 use super::context::Context;
 use super::files::Files;
 use super::op_sink::Task;
+use super::remote::{RemoteTier, offset};
 use super::segments::Segments;
 use super::segments::segment::{Phase, Segment};
 use crate::format::checkpoint::EpochCache;
 use crate::format::name::{FileKind, file_name};
+use crate::format::remote::RemoteSegment;
 use crate::io::{Errno, Op, Outcome};
 use crate::policy::retention::{
     ExpiredSegments as SegmentsToDelete, LogState, RetentionCandidate, RetentionDecision,
@@ -41,13 +47,17 @@ pub(super) struct Deleted {
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Decision {
     delete: SegmentsToDelete,
+    /// The number of evicted segments, with which the judged list begins.
+    evicted: usize,
+    /// The number of local segments that are beyond the local retention.
+    evict: usize,
     wall: WallMs,
 }
 
 impl Decision {
     /// Returns the wall-clock time for a roll, which is needed if all segments are to be deleted.
     pub fn roll_time(self, segments: &Segments) -> Option<WallMs> {
-        (self.delete.count() == segments.len()).then_some(self.wall)
+        (self.delete.count() == self.evicted + segments.len()).then_some(self.wall)
     }
 }
 
@@ -65,6 +75,7 @@ pub(super) struct Retention {
     /// Segments that end at or before this offset are deleted once they are sealed.
     delete_until: Offset,
     deleted: Deleted,
+    is_read_only: bool,
 }
 
 impl Retention {
@@ -78,6 +89,7 @@ impl Retention {
             asked: None,
             delete_until: Offset::ZERO,
             deleted: Deleted::default(),
+            is_read_only,
         }
     }
 
@@ -102,49 +114,59 @@ impl Retention {
         }
     }
 
-    /// Decides what the pending pass deletes. [`Retention::plan`] applies the decision.
+    /// Decides what the pending pass deletes and evicts. [`Retention::plan`] applies the decision.
     pub fn decide(
         &mut self,
         segments: &Segments,
+        remote: &RemoteTier,
         high: Offset,
         cx: &mut Context<'_>,
     ) -> Option<Decision> {
         let wall = self.pass.filter(|_| self.asked.is_none() && !cx.is_closing())?;
-        match self.judge(segments, high, wall, cx) {
-            RetentionDecision::AskAge(at) => {
-                self.request_stat(segments, at, wall, cx);
-                None
-            }
-            RetentionDecision::Doomed(delete) => {
-                self.pass = None;
-                Some(Decision { delete, wall })
-            }
-        }
-    }
-
-    fn judge(
-        &self,
-        segments: &Segments,
-        high: Offset,
-        wall: WallMs,
-        cx: &Context<'_>,
-    ) -> RetentionDecision {
         let limits = RetentionLimits {
             deletes: cx.config.deletes,
             retention_ms: cx.config.retention_ms,
             retention_bytes: cx.config.retention_bytes,
         };
         let log = LogState { start: self.start.get(), high_watermark: high.get(), now: wall };
-        let first = segments.first_number();
+        let evicted = remote.evicted(self.start, segments.first_base());
+        let delete = self.judge(evicted, segments, &limits, &log, cx)?;
+        let mut evict = 0;
+        if remote.may_evict(cx.config) {
+            evict = self.judge(&[], segments, &cx.config.tiering.local_limits(), &log, cx)?.count();
+        }
+        self.pass = None;
+        Some(Decision { delete, evicted: evicted.len(), evict, wall })
+    }
+
+    /// Applies `limits` to `evicted` and the local segments. Returns `None` if it needs a `stat`.
+    fn judge(
+        &mut self,
+        evicted: &[RemoteSegment],
+        segments: &Segments,
+        limits: &RetentionLimits,
+        log: &LogState,
+        cx: &mut Context<'_>,
+    ) -> Option<SegmentsToDelete> {
         let candidate = |at: usize| {
-            let number = first + at as u32;
+            if let Some(row) = evicted.get(at) {
+                let (newest, modified) = (row.max_timestamp, Some(row.modified_ms));
+                return RetentionCandidate { end: row.end, size: row.bytes, newest, modified };
+            }
+            let number = segments.first_number() + (at - evicted.len()) as u32;
             let segment = segments.get(number).expect("fewer than there are");
             let staged = segment.progress().staged();
             let end = segments.next_base(number).unwrap_or(staged.end);
-            let (newest, modified) = newest_and_modified(segment, wall);
+            let (newest, modified) = newest_and_modified(segment, log.now);
             RetentionCandidate { end: end.get(), size: staged.pos, newest, modified }
         };
-        segments_to_delete(segments.len(), candidate, &limits, &log)
+        match segments_to_delete(evicted.len() + segments.len(), candidate, limits, log) {
+            RetentionDecision::Doomed(expired) => Some(expired),
+            RetentionDecision::AskAge(at) => {
+                self.request_stat(segments, at - evicted.len(), log.now, cx);
+                None
+            }
+        }
     }
 
     fn request_stat(&mut self, segments: &Segments, at: usize, wall: WallMs, cx: &mut Context<'_>) {
@@ -185,6 +207,7 @@ impl Retention {
         &mut self,
         segments: &mut Segments,
         files: &mut Files,
+        remote: &mut RemoteTier,
         decision: Option<Decision>,
         high: Offset,
         cx: &mut Context<'_>,
@@ -193,9 +216,16 @@ impl Retention {
             return self.epochs_file.finish(cx);
         }
         if let Some(decision) = decision {
-            self.move_start_past(decision.delete, segments, high, cx.dir);
+            self.move_start_past(decision, segments, remote, high, cx);
         }
-        self.delete_segments(segments, files, cx);
+        let (first, until) = (segments.first_number(), self.saving.deletable(self.delete_until));
+        self.delete_segments(segments, files, until, cx);
+        if let Some(decision) = decision {
+            evict::evict_before(first + decision.evict as u32, segments, files, remote, cx);
+        }
+        while let Some(base) = remote.pop_txn_index(self.saving.saved()) {
+            files.remove_evicted(base);
+        }
         files.plan_removal(cx);
         self.epochs_file.plan(&self.epochs, cx);
     }
@@ -203,29 +233,45 @@ impl Retention {
     /// Advances the log start offset to the first segment that stays.
     fn move_start_past(
         &mut self,
-        delete: SegmentsToDelete,
+        decision: Decision,
         segments: &Segments,
+        remote: &RemoteTier,
         high: Offset,
-        dir: &Path,
+        cx: &Context<'_>,
     ) {
+        let evicted = remote.evicted(self.start, segments.first_base());
         // A log keeps at least one segment.
-        let count = delete.count().min(segments.len() - 1);
+        let count = decision.delete.count().min(evicted.len() + segments.len() - 1);
+        let is_tiered = remote.may_be_saved(cx.config);
         if count == 0 {
             return;
         }
-        let last = segments.first_number() + count as u32 - 1;
-        let start = segments.next_base(last).expect("one stays");
-        self.move_start(start, high);
-        self.delete_until = self.delete_until.max(start);
-        let SegmentsToDelete { by_start, by_size, by_age } = delete;
+        let local = || segments.iter().nth(count - evicted.len()).expect("one stays").base();
+        self.delete_to(
+            evicted.get(count).map_or_else(local, |row| offset(row.base)),
+            high,
+            is_tiered,
+        );
+        let SegmentsToDelete { by_start, by_size, by_age } = decision.delete;
         tracing::info!(
-            dir = %dir.display(), by_start, by_size, by_age, start = %self.start,
+            dir = %cx.dir.display(), by_start, by_size, by_age, start = %self.start,
             "deleting segments"
         );
     }
 
+    /// Advances the log start offset, and has the files before it deleted. A tiered log first
+    /// checkpoints the offset: after a crash, its saved manifest would otherwise bring older
+    /// segments back, with a hole where the deleted ones were.
+    pub fn delete_to(&mut self, start: Offset, high: Offset, is_tiered: bool) {
+        self.move_start(start, high);
+        self.delete_until = self.delete_until.max(start);
+        if is_tiered && !self.is_read_only {
+            self.saving.want(self.start);
+        }
+    }
+
     /// The log start offset never moves back, and never passes the high watermark.
-    fn move_start(&mut self, to: Offset, high: Offset) {
+    pub fn move_start(&mut self, to: Offset, high: Offset) {
         self.start = self.start.max(to.min(high));
         let before = self.epochs.entries().first().copied();
         self.epochs.truncate_start(self.start.get());
@@ -234,18 +280,19 @@ impl Retention {
         }
     }
 
-    /// Deletes the segments that a pass has chosen, as far as they are sealed.
+    /// Deletes the segments that end at or before `until`, as far as they are sealed.
     fn delete_segments(
         &mut self,
         segments: &mut Segments,
         files: &mut Files,
+        until: Offset,
         cx: &mut Context<'_>,
     ) {
         loop {
             let first = segments.first_number();
             let segment = segments.get(first).expect("there is a first one");
             let next = segments.next_base(first);
-            let is_over = next.is_some_and(|next| next <= self.delete_until);
+            let is_over = next.is_some_and(|next| next <= until);
             if segment.phase() != Phase::Sealed || !is_over {
                 return;
             }

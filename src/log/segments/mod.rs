@@ -70,6 +70,11 @@ impl Segments {
         self.first
     }
 
+    /// The base offset of the first local segment.
+    pub fn first_base(&self) -> Offset {
+        self.list.front().expect("a log has at least one segment").base()
+    }
+
     pub fn get(&self, number: u32) -> Option<&Segment> {
         self.list.get(number.checked_sub(self.first)? as usize)
     }

@@ -3,6 +3,7 @@
 use super::effective::{Layer, Values};
 use super::value::Value;
 use crate::policy::FlushPolicy;
+use crate::policy::tiering::TieringMode;
 use crate::types::Micros;
 
 /// Maps Kafka's `flush.messages` and `flush.ms` to a flush policy. `i64::MAX` means "never".
@@ -69,11 +70,6 @@ pub(super) fn check_conflicts(
     if !values.is_on("remote.storage.enable") {
         return Ok(());
     }
-    let remote = shown(values, "remote.storage.enable");
-    if values.cleans_by("compact") {
-        let policy = shown(values, "cleanup.policy");
-        return Err(format!("{remote} and {policy}: compacted topics cannot be tiered"));
-    }
     for (local, whole) in
         [("local.retention.ms", "retention.ms"), ("local.retention.bytes", "retention.bytes")]
     {
@@ -83,6 +79,32 @@ pub(super) fn check_conflicts(
             let (local, whole) = (shown(values, local), shown(values, whole));
             return Err(format!("{local} is above {whole}, of which it is a part"));
         }
+    }
+    Ok(())
+}
+
+/// Rejects a change that tiered storage cannot follow. `has_evicted` is true if some of the topic's
+/// records are only in the object store.
+pub(super) fn check_tiering_change(
+    before: &Values,
+    after: &Values,
+    has_evicted: bool,
+) -> Result<(), String> {
+    let (enable, deletes) = ("remote.storage.enable", after.tiering_mode() == TieringMode::Delete);
+    if before.is_on(enable) && !after.is_on(enable) && !deletes {
+        return Err(format!(
+            "{}: to delete the topic's copies, and the records that are only there, also set \
+             remote.log.delete.on.disable=true; to stop copying and keep them, set \
+             remote.log.copy.disable=true instead",
+            shown(after, enable)
+        ));
+    }
+    if has_evicted && !deletes && after.cleans_by("compact") && !before.cleans_by("compact") {
+        return Err(format!(
+            "{}: compaction needs all segments on disk, but some are only in the object store; \
+             delete their records first, or copy the topic to a new one",
+            shown(after, "cleanup.policy")
+        ));
     }
     Ok(())
 }

@@ -9,6 +9,7 @@ use crate::log::LogConfig;
 use crate::policy::FlushPolicy;
 use crate::policy::compaction::CompactionConfig;
 use crate::policy::prealloc::Prealloc;
+use crate::policy::tiering::{TieringConfig, TieringMode};
 use crate::protocol::topics::ConfigSource;
 use crate::shard::mailbox::TopicSettings;
 
@@ -94,6 +95,16 @@ impl Values {
         Some(Target { codec, level })
     }
 
+    /// Only the topic itself can ask for the deletion of its copies, as in Kafka.
+    pub fn tiering_mode(&self) -> TieringMode {
+        let deletes = "remote.log.delete.on.disable";
+        if !self.is_on("remote.storage.enable") {
+            let is_asked = self.is_on(deletes) && self.source(deletes) == ConfigSource::Topic;
+            return if is_asked { TieringMode::Delete } else { TieringMode::Keep };
+        }
+        if self.is_on("remote.log.copy.disable") { TieringMode::Keep } else { TieringMode::Copy }
+    }
+
     /// Converts to the shard's settings. Fields that topics cannot set come from `base`.
     pub fn settings(&self, base: &LogConfig) -> TopicSettings {
         // `preallocate` asks for `fallocate` only, so a stronger server-wide method stays.
@@ -113,6 +124,12 @@ impl Values {
             deletes: self.cleans_by("delete"),
             retention_ms: self.int("retention.ms"),
             retention_bytes: self.int("retention.bytes"),
+            tiering: TieringConfig {
+                has_store: base.tiering.has_store,
+                mode: self.tiering_mode(),
+                local_retention_ms: self.int("local.retention.ms"),
+                local_retention_bytes: self.int("local.retention.bytes"),
+            },
             file_delete_delay_ms: self.int("file.delete.delay.ms"),
             max_compaction_lag_ms: self.int("max.compaction.lag.ms"),
             ..base.clone()

@@ -105,7 +105,11 @@ impl TopicDefaults {
 
     /// Notices about defaults that have no effect.
     pub fn notices(&self) -> Vec<String> {
-        notices::of(&merge(&self.given, &Layer::new()), ConfigSource::Server)
+        notices::of(&merge(&self.given, &Layer::new()), ConfigSource::Server, self.has_store())
+    }
+
+    fn has_store(&self) -> bool {
+        self.base.tiering.has_store
     }
 
     /// Applies a topic's overrides. Fails if one is unknown, invalid or contradictory.
@@ -117,8 +121,26 @@ impl TopicDefaults {
         let mut values = merge(&self.given, &topic);
         let mut notices: Vec<String> = values.cap_batch_size().into_iter().collect();
         checks::check_conflicts(&self.given, &topic, &values)?;
-        notices.extend(notices::of(&values, ConfigSource::Topic));
+        notices.extend(notices::of(&values, ConfigSource::Topic, self.has_store()));
         Ok(self.effective(&values, notices))
+    }
+
+    /// Checks that a topic's overrides may change from `before` to `after`. `has_evicted` is true
+    /// if some of its records are only in the object store.
+    pub fn check_change(
+        &self,
+        before: &BTreeMap<String, String>,
+        after: &BTreeMap<String, String>,
+        has_evicted: bool,
+    ) -> Result<(), String> {
+        if !self.has_store() {
+            return Ok(());
+        }
+        let values = |overrides: &BTreeMap<String, String>| {
+            let valid = overrides.iter().filter_map(|(name, text)| parse(name, text).ok());
+            merge(&self.given, &valid.collect())
+        };
+        checks::check_tiering_change(&values(before), &values(after), has_evicted)
     }
 
     fn effective(&self, values: &Values, notices: Vec<String>) -> EffectiveSettings {
@@ -146,7 +168,7 @@ impl TopicDefaults {
         if let Err(why) = checks::check_conflicts(&self.given, &topic, &values) {
             broken.push(format!("settings contradict each other: {why}"));
         }
-        broken.extend(notices::of(&values, ConfigSource::Topic));
+        broken.extend(notices::of(&values, ConfigSource::Topic, self.has_store()));
         self.effective(&values, broken)
     }
 }
@@ -288,10 +310,6 @@ mod tests {
                 ["min.compaction.lag.ms 2 (topic)", "max.compaction.lag.ms 1 (topic)"],
             ),
             (&[("flush.policy", "os"), ("flush.ms", "5")], ["flush.policy os", "flush.ms 5"]),
-            (
-                &[("remote.storage.enable", "true"), ("cleanup.policy", "compact")],
-                ["remote.storage.enable true", "cleanup.policy compact"],
-            ),
             (
                 &[("remote.storage.enable", "true"), ("local.retention.ms", "8days")],
                 ["local.retention.ms 691200000", "retention.ms 604800000"],

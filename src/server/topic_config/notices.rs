@@ -5,8 +5,8 @@ use super::effective::Values;
 use super::table::{Effect, SETTINGS};
 use crate::protocol::topics::ConfigSource;
 
-/// Returns the notices for values that come from `source`.
-pub(super) fn of(values: &Values, source: ConfigSource) -> Vec<String> {
+/// Returns the notices for values that come from `source`. `has_store` is true with `--remote`.
+pub(super) fn of(values: &Values, source: ConfigSource, has_store: bool) -> Vec<String> {
     let mut notices = Vec::new();
     for setting in SETTINGS {
         let (name, value) = (setting.name, values.get(setting.name).to_string());
@@ -18,10 +18,28 @@ pub(super) fn of(values: &Values, source: ConfigSource) -> Vec<String> {
             Effect::None(why) | Effect::Removed(why) => {
                 notices.push(format!("{name}={value} has no effect: {why}"))
             }
+            Effect::Applied if name.starts_with("remote.") || name.starts_with("local.") => {
+                let why = without_tiering(values, name, has_store);
+                notices.extend(why.map(|why| format!("{name}={value} has no effect {why}")));
+            }
             Effect::Applied => notices.extend(without_effect(values, name, &value)),
         }
     }
     notices
+}
+
+/// Returns the reason why a setting of tiered storage has no effect, if any.
+fn without_tiering(values: &Values, name: &str, has_store: bool) -> Option<&'static str> {
+    match name {
+        _ if !has_store => Some("on a server without --remote"),
+        "remote.log.delete.on.disable" => {
+            (values.source(name) != ConfigSource::Topic).then_some("unless a topic sets it")
+        }
+        _ if !values.is_on("remote.storage.enable") => Some("without remote.storage.enable=true"),
+        _ if !name.starts_with("local.") => None,
+        _ if values.is_on("remote.log.copy.disable") => Some("with remote.log.copy.disable=true"),
+        _ => values.cleans_by("compact").then_some("on a compacted topic, which stays on disk"),
+    }
 }
 
 /// Returns a notice if other settings disable this one, or if it deletes data.

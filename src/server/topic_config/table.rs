@@ -23,7 +23,7 @@ pub(super) struct Setting {
 }
 
 const REPLICAS: Effect = Effect::None("a partition has one replica here");
-const TIERED: Effect = Effect::None("there is no remote storage here");
+const COPY_LAG: Effect = Effect::None("a segment is copied as soon as it is sealed");
 const CONVERSION: Effect =
     Effect::Removed("Kafka 4.0 removed it, and batches are never converted to old formats");
 
@@ -75,8 +75,8 @@ pub(super) const SETTINGS: &[Setting] = &[
     of("follower.replication.throttled.replicas", SettingKind::Replicas, "").but(REPLICAS),
     size("index.interval.bytes", 0, I32_MAX, "4096"),
     of("leader.replication.throttled.replicas", SettingKind::Replicas, "").but(REPLICAS),
-    size("local.retention.bytes", -2, i64::MAX, "-2").but(TIERED),
-    time("local.retention.ms", -2, "-2").but(TIERED),
+    size("local.retention.bytes", -2, i64::MAX, "-2"),
+    time("local.retention.ms", -2, "-2"),
     time("max.compaction.lag.ms", 1, NEVER),
     size("max.message.bytes", 0, I32_MAX, "1048588"),
     flag("message.downconversion.enable", "true").but(CONVERSION),
@@ -87,11 +87,11 @@ pub(super) const SETTINGS: &[Setting] = &[
     time("min.compaction.lag.ms", 0, "0"),
     number("min.insync.replicas", 1, I32_MAX, "1").but(REPLICAS),
     flag("preallocate", "false"),
-    size("remote.copy.lag.bytes", -1, i64::MAX, "0").but(TIERED),
-    time("remote.copy.lag.ms", -1, "0").but(TIERED),
-    flag("remote.log.copy.disable", "false").but(TIERED),
-    flag("remote.log.delete.on.disable", "false").but(TIERED),
-    flag("remote.storage.enable", "false").but(TIERED),
+    size("remote.copy.lag.bytes", -1, i64::MAX, "0").but(COPY_LAG),
+    time("remote.copy.lag.ms", -1, "0").but(COPY_LAG),
+    flag("remote.log.copy.disable", "false"),
+    flag("remote.log.delete.on.disable", "false"),
+    flag("remote.storage.enable", "false"),
     size("retention.bytes", i64::MIN, i64::MAX, "-1"),
     time("retention.ms", -1, "604800000"),
     // Kafka requires at least 1 MiB, but can read the smaller segments that tests use.

@@ -14,7 +14,7 @@ type Changes<'a> = [(&'a str, Option<&'a str>)];
 impl Topics {
     /// Validates the changes, and returns the topic as it would be with them.
     pub fn plan_alter(&self, name: &str, changes: &Changes<'_>) -> AdminResult<StoredTopic> {
-        self.get(name)?;
+        let entry = self.get(name)?;
         let before = &self.file().topics[self.file().position(name)];
         let mut topic = before.clone();
         for &(key, value) in changes {
@@ -27,6 +27,10 @@ impl Topics {
                 known_name(key).map_err(invalid_config)?;
             }
         }
+        let mut marks = entry.partitions.iter().map(|partition| partition.marks.now());
+        let has_evicted = marks.any(|marks| marks.local_start > marks.start);
+        let checked = self.defaults.check_change(&before.configs, &topic.configs, has_evicted);
+        checked.map_err(invalid_config)?;
         match self.defaults.resolve(&topic.configs) {
             // Settings that were already invalid, from an edited file, must not block a change.
             Err(why) if self.defaults.resolve(&before.configs).is_ok() => Err(invalid_config(why)),

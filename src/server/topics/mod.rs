@@ -84,6 +84,9 @@ impl Topics {
     /// Reconciles the topic file with the data directories, and replays their journals.
     pub fn recover<I: Io>(cx: &mut Context<I>, mut file: TopicFile) -> Result<Self, ControlError> {
         let defaults = startup::topic_defaults(&cx.config)?;
+        if !defaults.settings().log.tiering.has_store {
+            startup::check_nothing_evicted(cx)?;
+        }
         let mut unservable = startup::reconcile(cx, &mut file, &defaults)?;
         let mut store = TopicStore::open(&mut cx.disk, cx.dirs.first(), file)?;
         startup::replay_journals(cx, &mut store, &mut unservable)?;

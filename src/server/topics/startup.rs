@@ -9,9 +9,10 @@ use ringlog_kafka::stored::OFFSETS_TOPIC;
 use super::adoption;
 use super::store::TopicStore;
 use crate::format::identity::render_uuid;
+use crate::format::remote::SAVED_MANIFEST_FILE;
 use crate::io::Io;
-use crate::log::LogConfig;
 use crate::log::datadir::DataDirError;
+use crate::log::{LogConfig, store_with_evicted};
 use crate::server::config::ServerConfig;
 use crate::server::context::Context;
 use crate::server::dirs::{
@@ -38,6 +39,24 @@ pub(super) fn topic_defaults(config: &ServerConfig) -> Result<TopicDefaults, Con
         .map_err(|why| path_error(Path::new("--topic-default"), why))?;
     defaults.notices().iter().for_each(|notice| tracing::warn!("--topic-default {notice}"));
     Ok(defaults)
+}
+
+/// Fails if a partition has records that a server without `--remote` could not serve. An unreadable
+/// manifest is left to recovery, which takes only its partition offline.
+pub(super) fn check_nothing_evicted<I: Io>(cx: &mut Context<I>) -> Result<(), ControlError> {
+    for (at, FoundPartition { topic, index, .. }) in cx.dirs.found() {
+        let Some(data_dir) = cx.dirs.loaded(at) else { continue };
+        let (dir, start) = (data_dir.log_dir(topic, *index), data_dir.log_start(topic, *index));
+        if let Ok(Some(url)) = store_with_evicted(&mut cx.disk.blocking(), &dir, start) {
+            let why = format!(
+                "its older records are only in the object store: start with --remote {}, or \
+                 remove its {SAVED_MANIFEST_FILE} to give them up",
+                url.escape_debug()
+            );
+            return Err(path_error(&dir, why));
+        }
+    }
+    Ok(())
 }
 
 /// Makes the topic file in memory and the data directories agree.

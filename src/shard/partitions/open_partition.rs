@@ -140,6 +140,7 @@ impl OpenPartition {
         let (damaged, damaged_from) = log.damage();
         self.marks.publish(MarksNow {
             start: log.log_start().get(),
+            local_start: log.local_start().get(),
             first_base: log.first_base().get(),
             high_watermark: log.high_watermark().get(),
             staged: log.staged_end().get(),

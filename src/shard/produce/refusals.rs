@@ -37,6 +37,8 @@ pub(super) fn error(refusal: &AppendError) -> RequestError {
         | AppendError::NoSpace
         | AppendError::NoDescriptors
         | AppendError::NoMemory
+        | AppendError::Fenced
+        | AppendError::RemoteLag
         | AppendError::ReadOnly => ErrorCode::KafkaStorageError,
         AppendError::Closing => ErrorCode::ShuttingDown,
         AppendError::Backpressure => ErrorCode::Overloaded,
@@ -64,7 +66,9 @@ pub(super) fn reason(refusal: &AppendError) -> RefusedFor {
     match refusal {
         AppendError::NoSpace => RefusedFor::NoSpace,
         AppendError::Poisoned => RefusedFor::Poisoned,
-        AppendError::ReadOnly => RefusedFor::ReadOnly,
+        AppendError::ReadOnly | AppendError::Fenced | AppendError::RemoteLag => {
+            RefusedFor::ReadOnly
+        }
         AppendError::NoDescriptors | AppendError::NoMemory => RefusedFor::NoResources,
         AppendError::Closing | AppendError::Backpressure => RefusedFor::Unready,
         _ => RefusedFor::Invalid,

@@ -1,0 +1,136 @@
+//! The log's side of tiered storage: what the uploader should copy, what it has committed, and
+//! which offsets are only in the store.
+
+use std::sync::Arc;
+
+use super::Partition;
+use crate::format::checkpoint::EpochStart;
+use crate::format::remote::{Manifest, RemoteSegment};
+use crate::log::damage::Damage;
+use crate::log::durable::marks::Mark;
+use crate::log::remote::{AppendRefusal, offset};
+use crate::log::segments::segment::{Phase, Segment};
+use crate::policy::tiering::TieringMode;
+use crate::types::{Micros, Offset, WallMs};
+
+/// The part of a local segment that can be copied: whole batches, durable and in its file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct LocalSegment {
+    pub base: i64,
+    /// The offset after that part. For a sealed segment, this is the next one's base offset.
+    pub end: i64,
+    pub bytes: u64,
+    pub max_timestamp: WallMs,
+    /// The number of entries in the `.txnindex` file.
+    pub aborted: u64,
+    pub damage: Vec<Damage>,
+}
+
+/// A log as the uploader sees it.
+#[derive(Clone, Debug)]
+pub(crate) struct CopyState {
+    pub mode: TieringMode,
+    pub is_compacted: bool,
+    pub log_start: i64,
+    /// The records from `log_start` up to this offset are only in the store.
+    pub local_start: i64,
+    pub epochs: Vec<EpochStart>,
+    /// The sealed segments with records at or after `log_start`, oldest first.
+    pub sealed: Vec<LocalSegment>,
+    /// The segment after those.
+    pub tail: LocalSegment,
+    pub staged_end: i64,
+    /// The staged size of `tail` and all later segments.
+    pub unsealed_bytes: u64,
+    pub uncopied_since: Option<Micros>,
+}
+
+impl Partition {
+    /// Takes a manifest that is committed, and durably saved in the log's directory. Starts a
+    /// retention pass, which evicts the segments that are beyond the local retention.
+    #[doc(hidden)]
+    pub fn set_remote(&mut self, manifest: Arc<Manifest>, wall: WallMs) {
+        self.retention.move_start(offset(manifest.log_start), self.durable.high());
+        self.remote.set(manifest, self.segments.first_base());
+        self.drop_remote_if_disabled();
+        self.retain(wall);
+    }
+
+    /// Gives up the evicted records if the topic's settings ask for that.
+    pub(super) fn drop_remote_if_disabled(&mut self) {
+        let is_disabled = self.common.config.tiering.mode == TieringMode::Delete;
+        if is_disabled && self.remote.manifest().is_some() {
+            let (first, high) = (self.segments.first_base(), self.durable.high());
+            self.retention.delete_to(first, high, true);
+            self.remote.forget();
+            self.common.wake.soon();
+        }
+    }
+
+    pub(crate) fn remote_manifest(&self) -> Option<&Arc<Manifest>> {
+        self.remote.manifest()
+    }
+
+    /// The evicted segments with records at or after the log start offset, oldest first.
+    #[doc(hidden)]
+    pub fn remote_segments(&self) -> &[RemoteSegment] {
+        self.remote.evicted(self.log_start(), self.segments.first_base())
+    }
+
+    /// The first offset that can be read without the object store.
+    #[doc(hidden)]
+    #[inline]
+    pub fn local_start(&self) -> Offset {
+        let start = self.log_start();
+        if self.remote.has_evicted(start) { start.max(self.segments.first_base()) } else { start }
+    }
+
+    /// The end offset of the last committed segment.
+    pub(crate) fn copied_end(&self) -> Option<Offset> {
+        self.remote.manifest()?.segments_end().map(offset)
+    }
+
+    /// The time since which the oldest record without a copy has waited in this process.
+    pub(crate) fn uncopied_since(&self) -> Option<Micros> {
+        self.remote.uncopied_since(self.log_start(), self.staged_end())
+    }
+
+    /// Rejects appends for this reason, or accepts them again.
+    pub(crate) fn refuse_appends(&mut self, why: Option<AppendRefusal>) {
+        self.remote.refuse_appends(why);
+    }
+
+    pub(crate) fn to_copy(&self) -> CopyState {
+        let start = self.log_start();
+        let pairs = self.segments.iter().zip(self.segments.iter().skip(1));
+        let sealed = pairs
+            .take_while(|(segment, _)| segment.phase() == Phase::Sealed)
+            .filter(|(_, next)| next.base() > start)
+            .map(|(one, next)| part_of(one, Mark { end: next.base(), ..one.progress().staged() }));
+        let tail = self.segments.live().next().expect("the active segment is live");
+        CopyState {
+            mode: self.common.config.tiering.mode,
+            is_compacted: self.common.config.compacted,
+            log_start: start.get(),
+            local_start: self.local_start().get(),
+            epochs: self.retention.epochs().to_vec(),
+            sealed: sealed.collect(),
+            // Bytes that are durable in the journal may not be in the file yet.
+            tail: part_of(tail, tail.progress().durable().min(tail.progress().written())),
+            staged_end: self.staged_end().get(),
+            unsealed_bytes: self.segments.live().map(|one| one.progress().staged().pos).sum(),
+            uncopied_since: self.uncopied_since(),
+        }
+    }
+}
+
+fn part_of(segment: &Segment, until: Mark) -> LocalSegment {
+    LocalSegment {
+        base: segment.base().get(),
+        end: until.end.get(),
+        bytes: until.pos,
+        max_timestamp: segment.index().max_timestamp().0,
+        aborted: segment.aborted(),
+        damage: segment.damage().ranges().to_vec(),
+    }
+}
