@@ -28,7 +28,10 @@ use crate::record::Position;
 use ringlog_wire::format::record::Record;
 use ringlog_wire::protocol::Api;
 use ringlog_wire::protocol::aborted::AbortedRequest;
-use ringlog_wire::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, PartData, Parts};
+use ringlog_wire::protocol::fetch::{
+    DeferrableFetch, FetchPart, FetchRequest, FetchResponse, PartData, Parts,
+};
+use ringlog_wire::protocol::hello::features::REMOTE_READS;
 use ringlog_wire::protocol::metadata::MetadataRequest;
 use ringlog_wire::types::ShardId;
 
@@ -270,13 +273,15 @@ impl<N: Net> FetchTask<N> {
             asked.push((index, Some((part.offset, part.last_epoch))));
             parts.push(part);
         }
-        link.queue(&FetchRequest {
+        let request = FetchRequest {
             max_bytes,
             min_bytes: 1,
             max_wait_ms: max_wait_ms as u32,
             isolation: self.subscription.rules.isolation,
             parts: Parts::List(&parts),
-        })?;
+        };
+        let may_defer = link.info().features & REMOTE_READS != 0;
+        link.queue(&DeferrableFetch { request, may_defer })?;
         Ok(())
     }
 
@@ -351,6 +356,10 @@ impl<N: Net> FetchTask<N> {
         let Source { link, asked } = &mut self.sources[at];
         let server = (link.info().server.as_str(), link.info().features);
         let response: FetchResponse<'_> = link.response()?;
+        // The first part may be empty during its download, if another one has records or an error.
+        let has_content = |part: &PartData<'_>| part.head.error != 0 || !part.bytes.is_empty();
+        let may_be_deferred = server.1 & REMOTE_READS != 0
+            && response.parts.iter().position(has_content).is_some_and(|number| number > 0);
         let mut moved = None;
         for (number, ((index, from), part)) in asked.drain(..).zip(&response.parts).enumerate() {
             let reader = &mut self.readers[index];
@@ -362,7 +371,7 @@ impl<N: Net> FetchTask<N> {
                 self.last_rank += 1;
                 reader.rank = self.last_rank;
             }
-            match reader.accept(part, number == 0, server) {
+            match reader.accept(part, number == 0 && !may_be_deferred, server) {
                 Ok(true) => take(number, index, part),
                 Ok(false) => {}
                 Err(cause) if cause.asks_to_reconnect() => moved = Some(cause),

@@ -4,7 +4,7 @@
 //! them zero-copy. [`Progress`] parses a response incrementally.
 //!
 //! ```text
-//! request   u32 max bytes | u32 min bytes | u32 max wait ms | u8 isolation | u8 reserved, zero
+//! request   u32 max bytes | u32 min bytes | u32 max wait ms | u8 isolation | u8 may defer
 //!           | u16 count | count x (u32 handle | i64 offset | i32 last epoch | u32 max bytes)
 //! response  u16 count | count x (u32 handle | u16 error | i64 log start | i64 high watermark
 //!           | u32 len | len bytes)
@@ -79,6 +79,16 @@ pub struct FetchRequest<'a> {
     pub max_wait_ms: u32,
     pub isolation: Isolation,
     pub parts: Parts<'a>,
+}
+
+/// A [`FetchRequest`] with the flag that a server with
+/// [`REMOTE_READS`](super::hello::features::REMOTE_READS) accepts.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct DeferrableFetch<'a> {
+    pub request: FetchRequest<'a>,
+    /// While the first part's records are being downloaded, the server may leave that part empty
+    /// and respond with the others. Otherwise the response waits for the download.
+    pub may_defer: bool,
 }
 
 /// The fixed-size head of a response's part.
@@ -184,7 +194,7 @@ impl PartialEq for Parts<'_> {
 
 impl Eq for Parts<'_> {}
 
-impl<'a> Message<'a> for FetchRequest<'a> {
+impl<'a> Message<'a> for DeferrableFetch<'a> {
     #[inline]
     fn parse(body: &'a [u8]) -> Result<Self, WireError> {
         let mut reader = Reader::new(body);
@@ -192,26 +202,48 @@ impl<'a> Message<'a> for FetchRequest<'a> {
         let min_bytes = reader.u32("min bytes")?;
         let max_wait_ms = reader.u32("max wait ms")?;
         let isolation = Isolation::read(&mut reader, "isolation")?;
-        reader.reserved::<1>("reserved")?;
+        let may_defer = reader.bool("may defer")?;
         let count = reader.u16("partitions")?;
         let len = reader.fits("partitions", u32::from(count), PART)?;
         let (parts, _) = reader.take("partitions", len * PART)?.as_chunks::<PART>();
         reader.end("fetch request")?;
         let parts = Parts::Wire(parts);
-        Ok(FetchRequest { max_bytes, min_bytes, max_wait_ms, isolation, parts })
+        let request = FetchRequest { max_bytes, min_bytes, max_wait_ms, isolation, parts };
+        Ok(DeferrableFetch { request, may_defer })
     }
 
     #[inline]
     fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        let mut writer = Writer::new(out);
-        writer.u32(self.max_bytes);
-        writer.u32(self.min_bytes);
-        writer.u32(self.max_wait_ms);
-        self.isolation.write(&mut writer, "isolation")?;
-        writer.u8(0);
-        writer.u16(short("partitions", self.parts.len())?);
-        self.parts.iter().for_each(|part| writer.raw(&part.bytes()));
+        let (request, mut writer) = (&self.request, Writer::new(out));
+        writer.u32(request.max_bytes);
+        writer.u32(request.min_bytes);
+        writer.u32(request.max_wait_ms);
+        request.isolation.write(&mut writer, "isolation")?;
+        writer.u8(u8::from(self.may_defer));
+        writer.u16(short("partitions", request.parts.len())?);
+        request.parts.iter().for_each(|part| writer.raw(&part.bytes()));
         Ok(())
+    }
+}
+
+impl<'a> Request<'a> for DeferrableFetch<'a> {
+    const API: Api = Api::Fetch;
+    type Response<'r> = FetchResponse<'r>;
+}
+
+impl<'a> Message<'a> for FetchRequest<'a> {
+    /// Refuses a request with the flag, which this type would lose.
+    #[inline]
+    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
+        match DeferrableFetch::parse(body)? {
+            DeferrableFetch { request, may_defer: false } => Ok(request),
+            _ => Err(WireError::Value { field: "reserved", got: 1 }),
+        }
+    }
+
+    #[inline]
+    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
+        DeferrableFetch { request: *self, may_defer: false }.encode(out)
     }
 }
 

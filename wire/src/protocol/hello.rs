@@ -17,6 +17,8 @@ pub mod features {
     pub const ABORTED_TRANSACTIONS: u64 = 4;
     /// The server has "groups", which members of consumer groups need.
     pub const GROUPS: u64 = 8;
+    /// The server reads from an object store, and accepts a fetch's `may_defer` flag.
+    pub const REMOTE_READS: u64 = 16;
     /// A random number drawn at startup, which distinguishes a server from one that runs on a copy
     /// of its data directory. Versions up to 0.2.0 send 0.
     pub const RUN_ID: u64 = 0xffff_ffff << 32;

@@ -16,7 +16,7 @@ pub mod special {
     pub const MAX_TIMESTAMP: i64 = -3;
     /// The first local offset. Without tiered storage this is the log start offset.
     pub const EARLIEST_LOCAL: i64 = -4;
-    /// The last offset in remote storage: always -1.
+    /// The last offset in remote storage: -1 if there is none.
     pub const LATEST_TIERED: i64 = -5;
 }
 
