@@ -18,6 +18,7 @@ mod metrics;
 mod notify;
 #[doc(hidden)]
 pub mod producer_ids;
+pub(crate) mod remote;
 mod run;
 mod shard_threads;
 mod state_store;

@@ -172,6 +172,29 @@ flags! {
     /// Limit on compaction I/O, in bytes read and written per second [default: 64MiB]
     compaction_rate: ByteSize, "RINGLOG_COMPACTION_RATE" [value_name = "SIZE"];
 
+    "Tiered storage":
+    /// Copy the topics that have remote.storage.enable=true to this prefix of an S3 bucket
+    /// [default: off]
+    remote: String, "RINGLOG_REMOTE" [value_name = "s3://BUCKET/PREFIX"];
+    /// Address of an S3-compatible store, such as https://HOST:PORT [default: Amazon S3]
+    remote_endpoint: String, "RINGLOG_REMOTE_ENDPOINT" [value_name = "URL"];
+    /// Region of the bucket [default: us-east-1]
+    remote_region: String, "RINGLOG_REMOTE_REGION" [value_name = "NAME"];
+    /// Source of the access keys: env (AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and
+    /// AWS_SESSION_TOKEN), file:PATH (the same as NAME=VALUE lines, read again after a denial) or
+    /// role (of the instance, container or pod) [default: env]
+    remote_credentials: String, "RINGLOG_REMOTE_CREDENTIALS" [value_name = "SOURCE"];
+    /// Interval between uploads of the active segments' new records. Losing the disk loses up to
+    /// two intervals [default: 60s]
+    remote_interval: TimeSpan, "RINGLOG_REMOTE_INTERVAL" [value_name = "TIME"];
+    /// Refuse a partition's appends while it has an uncopied record older than this; at least two
+    /// intervals [default: 0s, no limit]
+    remote_lag_max: TimeSpan, "RINGLOG_REMOTE_LAG_MAX" [value_name = "TIME"];
+    /// Limit on uploads, in bytes per second [default: 0, no limit]
+    remote_rate: ByteSize, "RINGLOG_REMOTE_RATE" [value_name = "SIZE"];
+    /// Disk space for downloaded chunks of remote segments [default: 4GiB]
+    remote_cache: ByteSize, "RINGLOG_REMOTE_CACHE" [value_name = "SIZE"];
+
     "Threads and I/O":
     /// Number of shards. Each is a thread pinned to a core, with its own port and partitions
     /// [default: one per core, at most 64; fewer under a CPU quota or a low memory limit]

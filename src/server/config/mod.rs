@@ -7,6 +7,7 @@ mod file;
 mod flags;
 mod kafka;
 mod memory;
+pub(crate) mod remote;
 mod sample;
 mod storage;
 mod units;
@@ -29,6 +30,7 @@ pub use super::tuning::prealloc::PreallocFlag;
 pub use super::tuning::write_path::WritePathFlag;
 use crate::log::LogConfig;
 use crate::policy::flush::FlushPolicy;
+use remote::RemoteConfig;
 use units::{ByteSize, TimeSpan};
 
 #[doc(hidden)]
@@ -112,6 +114,8 @@ pub struct ServerConfig {
     #[serde(serialize_with = "as_duration")]
     pub stop_timeout: Duration,
     pub allow_unlocked: bool,
+    #[serde(flatten)]
+    remote: RemoteConfig,
 }
 
 fn as_text<T: Display, S: Serializer>(v: &T, s: S) -> Result<S::Ok, S::Error> {
@@ -303,6 +307,7 @@ impl ServerConfig {
             |given: Option<TimeSpan>, secs| given.map_or(Duration::from_secs(secs), |t| t.0);
         Ok(ServerConfig {
             kafka: KafkaConfig::resolve(&flags, cores.len() as u16)?,
+            remote: RemoteConfig::resolve(&flags)?,
             data_dirs: resolve_data_dirs(flags.data_dir.unwrap_or_default())?,
             listen: flags
                 .listen
@@ -348,6 +353,11 @@ impl ServerConfig {
             stop_timeout: or_secs(flags.stop_timeout, 10),
             allow_unlocked: flags.allow_unlocked.unwrap_or(false),
         })
+    }
+
+    /// The settings of tiered storage, if `--remote` is set.
+    pub(crate) fn remote(&self) -> Option<RemoteConfig> {
+        (!self.remote.location.url.is_empty()).then(|| self.remote.clone())
     }
 
     pub(crate) fn advertised(&self) -> Option<AdvertisedAddress<'_>> {

@@ -1,0 +1,16 @@
+//! The ways in which a commit fails.
+
+use crate::server::remote::store::StoreError;
+
+#[derive(Clone, Debug, thiserror::Error)]
+pub(crate) enum CommitError {
+    /// Another server owns the prefix. This is final.
+    #[error("{0}")]
+    Fenced(String),
+    /// Nothing can be committed until an operator has removed the cause.
+    #[error("{0}")]
+    Refused(String),
+    /// A request or the disk failed, and a retry may succeed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}

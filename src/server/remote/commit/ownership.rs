@@ -1,0 +1,71 @@
+//! The file by which a data directory recognizes its own root in the bucket.
+
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+
+use super::error::CommitError;
+use crate::format::remote::{DOCUMENT_BYTES_MAX, Document, Root, UploadId};
+use crate::io::blocking::BlockingFs;
+use crate::io::buffers::Pool;
+use crate::io::op::Errno;
+use crate::io::syscall::{SyscallIo, SyscallOptions};
+use crate::server::remote::store::{StoreError, StoreErrorKind};
+
+/// The file's name in the first data directory.
+pub(crate) const STATE_FILE: &str = "ringlog-remote-owner.json";
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Ownership {
+    pub url: String,
+    /// The id of a root that is known to have been committed. `None` before the first commit.
+    pub committed: Option<UploadId>,
+    /// The root that was to replace it. Only the bucket knows whether it has, so the file needs
+    /// no second write after a commit.
+    pub pending: Option<Root>,
+    /// The id of the foreign root that fenced this directory.
+    pub fenced_by: Option<UploadId>,
+    /// True from a takeover until the restore has written everything.
+    pub is_restoring: bool,
+}
+
+impl Document for Ownership {
+    const KIND: &'static str = "ownership";
+
+    fn validate(&self) -> Result<(), String> {
+        self.pending.as_ref().map_or(Ok(()), Root::validate)
+    }
+}
+
+impl Ownership {
+    pub(super) fn load(data_dir: &Path) -> Result<Option<Ownership>, CommitError> {
+        let path = data_dir.join(STATE_FILE);
+        let bytes = with_fs(&path, |fs| fs.read_file(&path, DOCUMENT_BYTES_MAX))?;
+        bytes.map(|bytes| Ownership::parse(&bytes)).transpose().map_err(|why| {
+            CommitError::Refused(format!(
+                "{}: {why}. Without it this directory cannot prove that it owns its prefix; run \
+                 `ringlog remote restore` into an empty directory",
+                path.display()
+            ))
+        })
+    }
+
+    /// Replaces the file durably. A full disk must not prevent the commit that frees it, so this
+    /// may use the directory's reserve.
+    pub(super) fn save(&self, data_dir: &Path) -> Result<(), StoreError> {
+        let path = data_dir.join(STATE_FILE);
+        with_fs(&path, |fs| fs.replace_file(&path, &self.render()))
+    }
+}
+
+fn with_fs<T>(
+    path: &Path,
+    work: impl FnOnce(&mut BlockingFs<'_, SyscallIo>) -> Result<T, Errno>,
+) -> Result<T, StoreError> {
+    let failed = |why: String| {
+        StoreError::new(StoreErrorKind::Local, format!("cannot access {}: {why}", path.display()))
+    };
+    let mut io = SyscallIo::new(SyscallOptions::inline()).map_err(|why| failed(why.to_string()))?;
+    work(&mut BlockingFs::new(&mut io, Pool::new(2 << 20)).with_reserve())
+        .map_err(|why| failed(why.to_string()))
+}

@@ -1,0 +1,57 @@
+//! Checks that a store honours conditional writes, on which fencing depends. Some stores ignore
+//! the conditions silently, and some check them without a lock.
+
+use futures_util::future::join_all;
+
+use super::error::CommitError;
+use crate::format::remote::UploadId;
+use crate::server::remote::store::{ETag, Store, StoreErrorKind};
+
+const KEY_START: &str = "probe-";
+const RACERS: usize = 3;
+
+/// Returns true for an object that an interrupted probe may have left.
+pub(super) fn is_probe_key(key: &str) -> bool {
+    key.strip_prefix(KEY_START).and_then(UploadId::parse).is_some()
+}
+
+pub(super) async fn probe(store: &Store) -> Result<(), CommitError> {
+    let key = format!("{KEY_START}{}", UploadId::random());
+    let probed = async {
+        let created = race(store, &key, None).await?;
+        race(store, &key, Some(&created)).await.map(drop)
+    };
+    let probed = probed.await;
+    if !matches!(probed, Err(CommitError::Store(_))) {
+        // The sweep removes the object if this fails.
+        let _ = store.delete(vec![key]).await;
+    }
+    probed
+}
+
+/// Sends several writes with the same condition at once, and returns the only winner's version.
+async fn race(store: &Store, key: &str, current: Option<&ETag>) -> Result<ETag, CommitError> {
+    let write = |_| store.put_if(key, UploadId::random().to_string().into(), current);
+    let (mut winners, mut errors) = (Vec::new(), Vec::new());
+    for result in join_all((0..RACERS).map(write)).await {
+        match result {
+            Ok(tag) => winners.push(tag),
+            Err(error) => errors.push(error),
+        }
+    }
+    if winners.len() > 1 {
+        let header = if current.is_some() { "If-Match" } else { "If-None-Match" };
+        return Err(CommitError::Refused(format!(
+            "the store of {} accepted {} racing writes with the same {header}, so it cannot keep \
+             two servers apart; use a store that supports conditional writes",
+            store.url(),
+            winners.len()
+        )));
+    }
+    // A write without a clear answer may have won too. Without any winner, an answer was lost.
+    let unclear = errors.iter().position(|error| error.kind != StoreErrorKind::Precondition);
+    match (winners.pop(), unclear) {
+        (Some(tag), None) => Ok(tag),
+        _ => Err(errors.swap_remove(unclear.unwrap_or(0)).into()),
+    }
+}

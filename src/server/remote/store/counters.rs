@@ -1,0 +1,63 @@
+//! Counts of requests and bytes, shared by the threads that use the store.
+
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+use super::error::StoreErrorKind;
+
+const OPERATIONS: [&str; 4] = ["get", "put", "list", "delete"];
+const RESULTS: [&str; 6] = ["ok", "unreachable", "denied", "not_found", "precondition", "invalid"];
+
+/// The kinds of request, in the order of `OPERATIONS`.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum StoreOperation {
+    Get,
+    Put,
+    List,
+    Delete,
+}
+
+/// A request counts once, whatever `object_store` retries or pages through for it.
+#[derive(Debug, Default)]
+pub(crate) struct StoreCounters {
+    requests: [[AtomicU64; RESULTS.len()]; OPERATIONS.len()],
+    bytes: [AtomicU64; OPERATIONS.len()],
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct StoreCount {
+    pub operation: &'static str,
+    pub result: &'static str,
+    pub requests: u64,
+    /// The bytes of objects that were transferred. Only successful requests count.
+    pub bytes: u64,
+}
+
+impl StoreCounters {
+    pub(super) fn count_request(&self, operation: StoreOperation, failure: Option<StoreErrorKind>) {
+        let result = match failure {
+            None => 0,
+            Some(StoreErrorKind::Unreachable) => 1,
+            Some(StoreErrorKind::Denied) => 2,
+            Some(StoreErrorKind::NotFound) => 3,
+            Some(StoreErrorKind::Precondition) => 4,
+            Some(StoreErrorKind::Invalid | StoreErrorKind::Local) => 5,
+        };
+        self.requests[operation as usize][result].fetch_add(1, Relaxed);
+    }
+
+    pub(super) fn count_bytes(&self, operation: StoreOperation, bytes: usize) {
+        self.bytes[operation as usize].fetch_add(bytes as u64, Relaxed);
+    }
+
+    /// Returns a row for each operation and result.
+    pub(crate) fn rows(&self) -> impl Iterator<Item = StoreCount> {
+        OPERATIONS.into_iter().enumerate().flat_map(move |(row, operation)| {
+            RESULTS.into_iter().enumerate().map(move |(column, result)| StoreCount {
+                operation,
+                result,
+                requests: self.requests[row][column].load(Relaxed),
+                bytes: if column == 0 { self.bytes[row].load(Relaxed) } else { 0 },
+            })
+        })
+    }
+}

@@ -1,0 +1,63 @@
+//! Failures of the store, classed by what a caller can do about them.
+
+use object_store::Error;
+
+/// Length limit for a message, which may quote the body of a response.
+const MESSAGE_CHARS_MAX: usize = 600;
+/// Signs of a denial in errors that `object_store` leaves unclassed: those of listings, and S3's
+/// status 400 for an expired token.
+const DENIALS: [&str; 6] =
+    ["code: 401", "code: 403", "AccessDenied", "ExpiredToken", "InvalidToken", "TokenRefresh"];
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum StoreErrorKind {
+    /// No answer, or a server error. A write may have been applied.
+    Unreachable,
+    Denied,
+    NotFound,
+    /// A conditional write got 412 or 409. An earlier attempt of it may have been applied.
+    Precondition,
+    /// The object or the response is damaged.
+    Invalid,
+    /// Our own disk failed.
+    Local,
+}
+
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("{message}")]
+pub(crate) struct StoreError {
+    pub kind: StoreErrorKind,
+    /// One line without control characters.
+    pub message: String,
+}
+
+impl StoreError {
+    pub(crate) fn new(kind: StoreErrorKind, message: impl AsRef<str>) -> StoreError {
+        let chars = message.as_ref().chars().take(MESSAGE_CHARS_MAX);
+        StoreError { kind, message: chars.map(|c| if c.is_control() { ' ' } else { c }).collect() }
+    }
+}
+
+impl From<Error> for StoreError {
+    fn from(error: Error) -> StoreError {
+        let mut message = error.to_string();
+        // Only the innermost cause says "connection refused" or "invalid certificate".
+        let causes = std::iter::successors(std::error::Error::source(&error), |it| it.source());
+        let cause = causes.last().map(ToString::to_string);
+        if let Some(cause) = cause.filter(|cause| !message.contains(cause)) {
+            message = format!("{message}: {cause}");
+        }
+        let kind = match error {
+            Error::NotFound { .. } => StoreErrorKind::NotFound,
+            Error::Precondition { .. } | Error::AlreadyExists { .. } => {
+                StoreErrorKind::Precondition
+            }
+            Error::PermissionDenied { .. } | Error::Unauthenticated { .. } => {
+                StoreErrorKind::Denied
+            }
+            _ if DENIALS.iter().any(|sign| message.contains(sign)) => StoreErrorKind::Denied,
+            _ => StoreErrorKind::Unreachable,
+        };
+        StoreError::new(kind, message)
+    }
+}

@@ -1,0 +1,282 @@
+//! The object store: S3 requests with deadlines, classed errors and counters.
+//!
+//! Keys are relative to the prefix of `--remote`. Connections belong to the tokio runtime that
+//! opened them, so each thread opens its own [`Store`].
+
+mod client;
+mod counters;
+mod error;
+
+use std::io;
+use std::ops::Range;
+use std::pin::pin;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::{Stream, StreamExt, TryStreamExt, stream};
+use object_store::aws::AmazonS3;
+use object_store::path::Path;
+use object_store::{GetOptions, MultipartUpload, ObjectStore, PutMode, UpdateVersion};
+
+use crate::format::remote::{DOCUMENT_BYTES_MAX, Document};
+use crate::server::config::remote::StoreLocation;
+use counters::StoreOperation;
+
+pub(crate) use counters::StoreCounters;
+pub(crate) use error::{StoreError, StoreErrorKind};
+
+/// The size of a multipart upload's parts. S3 wants at least 5 MiB, except in the last.
+pub(crate) const PART_BYTES: usize = 8 << 20;
+/// Parts in flight per upload, so that reading one overlaps with sending another.
+const PARTS_IN_FLIGHT: usize = 2;
+/// Time limit for a request with all its attempts.
+const DEADLINE: Duration = Duration::from_secs(60);
+/// A listing that takes longer is given up, because a faulty store could page for ever.
+const LIST_DEADLINE: Duration = Duration::from_secs(1800);
+/// S3's limit for one DeleteObjects request.
+const DELETE_KEYS_MAX: usize = 1000;
+
+type StoreResult<T> = Result<T, StoreError>;
+
+/// The version of an object, on which a write can be made conditional.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct ETag(String);
+
+#[derive(Clone, Debug)]
+pub(crate) struct ListedObject {
+    pub key: String,
+    pub bytes: u64,
+}
+
+#[derive(Clone)]
+pub(crate) struct Store {
+    location: Arc<StoreLocation>,
+    /// `None` after a denial. The next request builds a client, which reads the credentials again.
+    client: Arc<Mutex<Option<AmazonS3>>>,
+    counters: Arc<StoreCounters>,
+}
+
+impl Store {
+    /// Sends no request, but fails if the credentials are missing.
+    pub(crate) fn open(
+        location: &StoreLocation,
+        counters: Arc<StoreCounters>,
+    ) -> StoreResult<Store> {
+        let client = Arc::new(Mutex::new(Some(client::build(location)?)));
+        Ok(Store { location: Arc::new(location.clone()), client, counters })
+    }
+
+    pub(crate) fn url(&self) -> &str {
+        &self.location.url
+    }
+
+    /// Reads a whole object of up to 256 MiB.
+    pub(crate) async fn get(&self, key: &str) -> StoreResult<Bytes> {
+        Ok(self.read(key, None).await?.0)
+    }
+
+    /// Reads exactly this range. An object that ends before it is an error.
+    pub(crate) async fn get_range(&self, key: &str, range: Range<u64>) -> StoreResult<Bytes> {
+        if range.is_empty() {
+            return Ok(Bytes::new());
+        }
+        let (bytes, _) = self.read(key, Some(range.clone())).await?;
+        if bytes.len() as u64 != range.end - range.start {
+            return Err(self.invalid(key, format_args!("it ends before byte {}", range.end)));
+        }
+        Ok(bytes)
+    }
+
+    pub(crate) async fn get_document<D: Document>(&self, key: &str) -> StoreResult<D> {
+        D::parse(&self.get(key).await?).map_err(|why| self.invalid(key, why))
+    }
+
+    /// Reads a document with its version. Returns `None` if there is no such object.
+    pub(crate) async fn get_versioned<D: Document>(
+        &self,
+        key: &str,
+    ) -> StoreResult<Option<(D, ETag)>> {
+        let (bytes, tag) = match self.read(key, None).await {
+            Err(error) if error.kind == StoreErrorKind::NotFound => return Ok(None),
+            read => read?,
+        };
+        let document = D::parse(&bytes).map_err(|why| self.invalid(key, why))?;
+        Ok(Some((document, self.require_tag(key, tag)?)))
+    }
+
+    pub(crate) async fn put(&self, key: &str, bytes: Bytes) -> StoreResult<()> {
+        self.write(key, bytes, PutMode::Overwrite).await.map(drop)
+    }
+
+    /// Writes an object only if it has the version `current` (`If-Match`) or, with `None`, if it
+    /// does not exist (`If-None-Match`). Returns the new version.
+    pub(crate) async fn put_if(
+        &self,
+        key: &str,
+        bytes: Bytes,
+        current: Option<&ETag>,
+    ) -> StoreResult<ETag> {
+        let mode = current.map_or(PutMode::Create, |tag| {
+            PutMode::Update(UpdateVersion { e_tag: Some(tag.0.clone()), version: None })
+        });
+        self.require_tag(key, self.write(key, bytes, mode).await?)
+    }
+
+    /// Uploads an object from parts of `PART_BYTES`, the last of which may be shorter. A single
+    /// part takes one plain PUT.
+    pub(crate) async fn put_parts(
+        &self,
+        key: &str,
+        parts: impl Stream<Item = io::Result<Bytes>>,
+    ) -> StoreResult<()> {
+        let unreadable = |error| {
+            StoreError::new(
+                StoreErrorKind::Local,
+                format!("cannot read the file for {key}: {error}"),
+            )
+        };
+        let mut parts = pin!(parts.map_err(unreadable).fuse());
+        let first = parts.try_next().await?.unwrap_or_default();
+        let Some(second) = parts.try_next().await? else { return self.put(key, first).await };
+        let (client, path) = (self.client()?, self.path(key));
+        let begin = client.put_multipart_opts(&path, Default::default());
+        let mut upload = self.request(StoreOperation::Put, key, begin).await?;
+        let parts = stream::iter([Ok(first), Ok(second)]).chain(parts);
+        let sent = self.send_parts(key, &mut *upload, parts).await;
+        if sent.is_err() {
+            // If this fails too, only the bucket's lifecycle rule can remove the parts.
+            let _ = self.request(StoreOperation::Delete, key, upload.abort()).await;
+        }
+        sent
+    }
+
+    /// Lists all objects under the prefix.
+    pub(crate) async fn list(&self) -> StoreResult<Vec<ListedObject>> {
+        let (client, prefix) = (self.client()?, self.path(""));
+        let start = if prefix.as_ref().is_empty() { String::new() } else { format!("{prefix}/") };
+        let objects = client.list(Some(&prefix)).try_filter_map(|object| {
+            let key = object.location.as_ref().strip_prefix(&start).map(str::to_string);
+            std::future::ready(Ok(key.map(|key| ListedObject { key, bytes: object.size })))
+        });
+        self.request_within(LIST_DEADLINE, StoreOperation::List, "", objects.try_collect()).await
+    }
+
+    /// Deletes objects. One that does not exist counts as deleted.
+    pub(crate) async fn delete(&self, keys: Vec<String>) -> StoreResult<()> {
+        for keys in keys.chunks(DELETE_KEYS_MAX) {
+            let paths: Vec<_> = keys.iter().map(|key| Ok(self.path(key))).collect();
+            let deleted = self.client()?.delete_stream(stream::iter(paths).boxed());
+            self.request(StoreOperation::Delete, "", deleted.try_collect::<Vec<_>>()).await?;
+        }
+        Ok(())
+    }
+
+    async fn read(
+        &self,
+        key: &str,
+        range: Option<Range<u64>>,
+    ) -> StoreResult<(Bytes, Option<String>)> {
+        let (client, path) = (self.client()?, self.path(key));
+        let bytes_max = range.as_ref().map_or(DOCUMENT_BYTES_MAX as u64, |it| it.end - it.start);
+        let options = GetOptions { range: range.map(Into::into), ..GetOptions::default() };
+        // The buffer grows with the bytes that arrive, never by the length that the store claims.
+        let download = async {
+            let response = client.get_opts(&path, options).await?;
+            let tag = response.meta.e_tag.clone();
+            let (mut body, mut bytes) = (response.into_stream(), Vec::new());
+            while bytes.len() as u64 <= bytes_max {
+                let Some(piece) = body.try_next().await? else { break };
+                bytes.extend_from_slice(&piece);
+            }
+            Ok((bytes, tag))
+        };
+        let (bytes, tag) = self.request(StoreOperation::Get, key, download).await?;
+        self.counters.count_bytes(StoreOperation::Get, bytes.len());
+        if bytes.len() as u64 > bytes_max {
+            return Err(self.invalid(key, format_args!("it has more than {bytes_max} bytes")));
+        }
+        Ok((bytes.into(), tag))
+    }
+
+    async fn write(&self, key: &str, bytes: Bytes, mode: PutMode) -> StoreResult<Option<String>> {
+        let (client, path, len) = (self.client()?, self.path(key), bytes.len());
+        let put = client.put_opts(&path, bytes.into(), mode.into());
+        let written = self.request(StoreOperation::Put, key, put).await?;
+        self.counters.count_bytes(StoreOperation::Put, len);
+        Ok(written.e_tag)
+    }
+
+    async fn send_parts(
+        &self,
+        key: &str,
+        upload: &mut dyn MultipartUpload,
+        parts: impl Stream<Item = StoreResult<Bytes>>,
+    ) -> StoreResult<()> {
+        let requests = parts.map_ok(|part| {
+            let (len, put) = (part.len(), upload.put_part(part.into()));
+            async move {
+                self.request(StoreOperation::Put, key, put).await?;
+                self.counters.count_bytes(StoreOperation::Put, len);
+                Ok(())
+            }
+        });
+        requests.try_buffer_unordered(PARTS_IN_FLIGHT).try_collect::<()>().await?;
+        self.request(StoreOperation::Put, key, upload.complete()).await.map(drop)
+    }
+
+    async fn request<T>(
+        &self,
+        operation: StoreOperation,
+        key: &str,
+        request: impl Future<Output = object_store::Result<T>>,
+    ) -> StoreResult<T> {
+        self.request_within(DEADLINE, operation, key, request).await
+    }
+
+    /// Runs a request with a deadline, counts it, and names the object in its error.
+    async fn request_within<T>(
+        &self,
+        deadline: Duration,
+        operation: StoreOperation,
+        key: &str,
+        request: impl Future<Output = object_store::Result<T>>,
+    ) -> StoreResult<T> {
+        let result = match tokio::time::timeout(deadline, request).await {
+            Ok(result) => result.map_err(StoreError::from),
+            Err(_) => {
+                let why = format!("no answer within {} s", deadline.as_secs());
+                Err(StoreError::new(StoreErrorKind::Unreachable, why))
+            }
+        };
+        let failure = result.as_ref().err().map(|error| error.kind);
+        self.counters.count_request(operation, failure);
+        if failure == Some(StoreErrorKind::Denied) {
+            *self.client_slot() = None;
+        }
+        result
+            .map_err(|error| StoreError::new(error.kind, format!("{}/{key}: {error}", self.url())))
+    }
+
+    fn client(&self) -> StoreResult<AmazonS3> {
+        let mut slot = self.client_slot();
+        let client = slot.take().map_or_else(|| client::build(&self.location), Ok)?;
+        Ok(slot.insert(client).clone())
+    }
+
+    fn client_slot(&self) -> MutexGuard<'_, Option<AmazonS3>> {
+        self.client.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn path(&self, key: &str) -> Path {
+        Path::from(format!("{}/{key}", self.location.bucket_and_prefix().1))
+    }
+
+    fn require_tag(&self, key: &str, tag: Option<String>) -> StoreResult<ETag> {
+        tag.map(ETag).ok_or_else(|| self.invalid(key, "the store sent no ETag; use another store"))
+    }
+
+    fn invalid(&self, key: &str, why: impl std::fmt::Display) -> StoreError {
+        StoreError::new(StoreErrorKind::Invalid, format!("{}/{key}: {why}", self.url()))
+    }
+}
