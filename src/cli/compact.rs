@@ -19,6 +19,7 @@ use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::policy::compaction::{CleanerOffsets, CleanerSegment, CompactionConfig, cleanable};
+use crate::tools::partition::{CheckpointedState, Checkpoints, Listing};
 
 /// Memory limit of the key map in bytes, large enough for a single pass.
 const MEMORY: usize = 4 << 30;
@@ -50,6 +51,13 @@ pub struct CompactArgs {
 }
 
 pub fn run(args: &CompactArgs) -> Result<(), Failure> {
+    let start = CheckpointedState::read(&args.dir, &mut Checkpoints::default()).log_start;
+    if Listing::read(&args.dir).is_ok_and(|listing| !listing.evicted(start).is_empty()) {
+        return Err(Failure(format!(
+            "{}: its older segments are only in the object store, and compaction needs all of them",
+            args.dir.display()
+        )));
+    }
     let mut io = SyscallIo::new(SyscallOptions::inline())?;
     let b = &mut BlockingFs::new(&mut io, Pool::new(16 << 20));
     let (done, CleanerOffsets { growing: active, end, .. }) = dry_run(b, &args.dir, args.offset)?;

@@ -96,6 +96,11 @@ fn overview(picture: &PartitionSummary) -> String {
     };
     row("state", state.to_owned());
     row("offsets", format!("{} up to {}", picture.log_start, picture.log_end));
+    if let Some(evicted) = &picture.evicted {
+        let (start, end, size) = (evicted.start, evicted.end, bytes(evicted.bytes));
+        let (count, url) = (evicted.segments, evicted.url.escape_debug());
+        row("evicted", format!("{start} up to {end}: {size} in {count} segments, in {url}"));
+    }
     let known = |offset: Option<i64>| offset.map_or("none".to_owned(), |offset| offset.to_string());
     row("high watermark", known(picture.high_watermark));
     row("recovery point", known(picture.recovery_point));

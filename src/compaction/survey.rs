@@ -72,7 +72,9 @@ pub fn survey<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<LogSurvey,
     let entries = b.list(dir).map_err(Error::io("listing", dir))?;
     let mut files: BTreeMap<i64, OldSegment> = BTreeMap::new();
     for file in entries.iter().filter_map(|entry| SegmentFile::parse(&entry.name)) {
-        if file.state != FileState::Live || file.kind == FileKind::Snapshot {
+        // The `.txnindex` of an evicted segment has no `.log`.
+        let is_ignored = matches!(file.kind, FileKind::Snapshot | FileKind::TxnIndex);
+        if file.state != FileState::Live || is_ignored {
             continue;
         }
         let path = dir.join(file.to_string());

@@ -54,6 +54,17 @@ pub struct CutSummary {
     pub reason: String,
 }
 
+/// The segments of a tiered partition that are only in the object store.
+#[derive(Clone, Debug, Serialize)]
+pub struct EvictedSummary {
+    pub url: String,
+    /// The log start offset. The summary's own `log_start` is the first local offset.
+    pub start: i64,
+    pub end: i64,
+    pub segments: usize,
+    pub bytes: u64,
+}
+
 #[derive(Clone, Debug, Serialize)]
 pub struct PartitionSummary {
     pub directory: String,
@@ -77,6 +88,8 @@ pub struct PartitionSummary {
     /// Names of files that were renamed and will soon be deleted.
     pub deleted: Vec<String>,
     pub foreign: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub evicted: Option<EvictedSummary>,
 }
 
 pub fn picture(dir: &Path, listing: &Listing) -> io::Result<PartitionSummary> {
@@ -112,6 +125,18 @@ pub fn picture(dir: &Path, listing: &Listing) -> io::Result<PartitionSummary> {
         cuts: cuts::list(dir)?.into_iter().map(cut_summary).collect(),
         deleted: listing.deleted.iter().map(|(path, _)| base_name(path)).collect(),
         foreign: listing.foreign.iter().map(|path| base_name(path)).collect(),
+        evicted: evicted(listing, state.log_start),
+    })
+}
+
+fn evicted(listing: &Listing, log_start: Option<i64>) -> Option<EvictedSummary> {
+    let (saved, rows) = (listing.remote.as_ref()?.as_ref().ok()?, listing.evicted(log_start));
+    Some(EvictedSummary {
+        url: saved.url.clone(),
+        start: rows.first()?.base.max(saved.manifest.log_start).max(log_start.unwrap_or(0)),
+        end: rows.last()?.end,
+        segments: rows.len(),
+        bytes: rows.iter().map(|row| row.bytes).sum(),
     })
 }
 

@@ -41,6 +41,8 @@ pub enum FindingKind {
     Unreplayed,
     /// A journal file has a bad header, or a bad commit in front of valid ones.
     JournalDamage,
+    /// The saved manifest of a tiered partition is invalid, or contradicts the local files.
+    Manifest,
 }
 
 impl FindingKind {
@@ -67,6 +69,7 @@ impl FindingKind {
             Self::Unreadable => "unreadable",
             Self::Unreplayed => "journal not replayed",
             Self::JournalDamage => "journal damage",
+            Self::Manifest => "saved manifest",
         }
     }
 
@@ -118,12 +121,20 @@ impl FindingKind {
             Self::JournalDamage => {
                 "the next start replays the valid commits; what only the others had is lost"
             }
+            Self::Manifest => {
+                "the partition stays offline, or, for a transaction index, committed reads fail"
+            }
         }
     }
 
     /// The next step in words. `dir` is the directory to use in commands.
     pub fn next_step(self, dir: &str) -> String {
         match self {
+            Self::Manifest => {
+                "restore the file from a copy, or run `ringlog remote restore` with an empty data \
+                 directory"
+                    .to_owned()
+            }
             Self::TornTail => {
                 "if a server is running here, it may be writing this batch: run this again; if \
                  not, start the server, then see `ringlog cuts list`"

@@ -16,6 +16,7 @@ use crate::format::name::{
     FileKind, FileState, PartitionDir, SegmentFile, file_name, is_of_system,
 };
 use crate::format::node_file::NodeFile;
+use crate::format::remote::{Document, RemoteSegment, SAVED_MANIFEST_FILE, SavedManifest};
 
 /// Largest checkpoint or other text file that is read, in bytes.
 const TEXT_BYTES_MAX: u64 = 64 << 20;
@@ -67,10 +68,12 @@ pub struct Listing {
     /// KRaft metadata snapshots, which consist of batches like a log.
     pub metadata_snapshots: Vec<PathBuf>,
     pub foreign: Vec<PathBuf>,
+    /// The saved manifest of a tiered partition, or the reason why it cannot be read.
+    pub remote: Option<Result<SavedManifest, String>>,
 }
 
 impl Listing {
-    /// Lists a directory without opening any file in it.
+    /// Lists a directory without opening any file in it but the saved manifest.
     pub fn read(dir: &Path) -> io::Result<Listing> {
         let mut listing = Listing { dir: dir.to_path_buf(), ..Listing::default() };
         let mut entries = fs::read_dir(dir)?.collect::<io::Result<Vec<_>>>()?;
@@ -85,7 +88,24 @@ impl Listing {
             let Ok(metadata) = entry.metadata() else { continue };
             listing.put(&name, &metadata);
         }
+        let saved = read_small(&dir.join(SAVED_MANIFEST_FILE)).map_err(|error| error.to_string());
+        let parse = |bytes: Vec<u8>| SavedManifest::parse(&bytes).map_err(|why| why.to_string());
+        listing.remote = saved.transpose().map(|bytes| bytes.and_then(parse));
+        // An evicted segment leaves its `.txnindex` behind, which is no orphan.
+        for base in listing.evicted(None).iter().map(|row| row.base).collect::<Vec<_>>() {
+            let is_all_left = |files: &SegmentFiles| files.others.keys().eq([&FileKind::TxnIndex]);
+            if listing.segments.get(&base).is_some_and(is_all_left) {
+                listing.segments.remove(&base);
+            }
+        }
         Ok(listing)
+    }
+
+    /// The segments that are only in the object store, given the checkpointed log start offset.
+    pub(crate) fn evicted(&self, log_start: Option<i64>) -> &[RemoteSegment] {
+        let Some(Ok(SavedManifest { manifest, .. })) = &self.remote else { return &[] };
+        let first_local = self.log_bases().first().copied().unwrap_or(i64::MAX);
+        manifest.segments_between(log_start.unwrap_or(0).max(manifest.log_start), first_local)
     }
 
     fn put(&mut self, name: &str, metadata: &fs::Metadata) {
@@ -98,7 +118,7 @@ impl Listing {
             let modified = metadata.modified().ok();
             return self.cuts.push(ListedCut { path, origin, bytes, modified });
         }
-        let known = [EPOCHS, METADATA, damage::FILE_NAME];
+        let known = [EPOCHS, METADATA, damage::FILE_NAME, SAVED_MANIFEST_FILE];
         let temporary = name.strip_suffix(".tmp").is_some_and(|name| known.contains(&name));
         let Some(file) = SegmentFile::parse(name) else {
             match NodeFile::parse(name) {

@@ -8,6 +8,7 @@ mod epochs;
 mod indexes;
 mod journal;
 mod partition;
+mod remote;
 mod segment;
 
 use std::io;

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use super::epochs::Epochs;
 use super::segment::{self, SegmentContext};
-use super::{Totals, batches, parses, text};
+use super::{Totals, batches, parses, remote, text};
 use crate::format::damage;
 use crate::format::identity::parse_partition_metadata;
 use crate::format::name::{FileKind, deleted_name};
@@ -53,6 +53,7 @@ pub(super) fn check(
     epochs.finish(reporter);
     snapshots(&listing, expected, reporter);
     checkpoints(&listing, &state, expected, reporter);
+    remote::check(&listing, &state, expected, reporter);
     Ok(())
 }
 
