@@ -70,14 +70,16 @@ pub use lookup::isolation::View;
 pub use lookup::reader::LookupStep;
 pub use op_sink::{LocalTag, OpSink};
 pub use partition::{ClosedSegments, LogCounters, Partition, Staged};
-pub(crate) use partition::{CopyState, LocalSegment};
+#[doc(hidden)]
+pub use partition::{CopyState, LocalSegment};
 pub use producers::PRODUCER_WINDOW_MAX;
 pub use recovery::{
     DamagedFile, Fault, OpenError, OpenParams, OpenReport, RecoveryCut, Visibility, open,
     open_with_visibility,
 };
 pub(crate) use recovery::{DetachedLog, store_with_evicted};
-pub(crate) use remote::AppendRefusal;
+#[doc(hidden)]
+pub use remote::AppendRefusal;
 pub use retention::DeleteRecordsError;
 pub use retention::epochs::DivergingEpoch;
 

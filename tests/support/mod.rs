@@ -11,6 +11,7 @@ pub mod golden;
 pub mod kafka;
 pub mod limits;
 pub mod log_capture;
+pub mod model_store;
 pub mod one_shard;
 pub mod process;
 pub mod proxy;

@@ -16,7 +16,7 @@ mod tiered;
 pub use accessors::LogCounters;
 pub use append::Staged;
 pub use compacted::ClosedSegments;
-pub(crate) use tiered::{CopyState, LocalSegment};
+pub use tiered::{CopyState, LocalSegment};
 
 use std::path::PathBuf;
 

@@ -15,7 +15,7 @@ use crate::types::{Micros, Offset, WallMs};
 
 /// The part of a local segment that can be copied: whole batches, durable and in its file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct LocalSegment {
+pub struct LocalSegment {
     pub base: i64,
     /// The offset after that part. For a sealed segment, this is the next one's base offset.
     pub end: i64,
@@ -28,9 +28,11 @@ pub(crate) struct LocalSegment {
 
 /// A log as the uploader sees it.
 #[derive(Clone, Debug)]
-pub(crate) struct CopyState {
+pub struct CopyState {
     pub mode: TieringMode,
     pub is_compacted: bool,
+    /// The cleaner is replacing segments, so the files may not match `sealed`. Copy none of them.
+    pub is_swapping: bool,
     pub log_start: i64,
     /// The records from `log_start` up to this offset are only in the store.
     pub local_start: i64,
@@ -96,11 +98,14 @@ impl Partition {
     }
 
     /// Rejects appends for this reason, or accepts them again.
-    pub(crate) fn refuse_appends(&mut self, why: Option<AppendRefusal>) {
+    #[doc(hidden)]
+    pub fn refuse_appends(&mut self, why: Option<AppendRefusal>) {
         self.remote.refuse_appends(why);
     }
 
-    pub(crate) fn to_copy(&self) -> CopyState {
+    /// Describes what can be copied now.
+    #[doc(hidden)]
+    pub fn to_copy(&self) -> CopyState {
         let start = self.log_start();
         let pairs = self.segments.iter().zip(self.segments.iter().skip(1));
         let sealed = pairs
@@ -111,6 +116,7 @@ impl Partition {
         CopyState {
             mode: self.common.config.tiering.mode,
             is_compacted: self.common.config.compacted,
+            is_swapping: self.is_held || self.has_temp_names,
             log_start: start.get(),
             local_start: self.local_start().get(),
             epochs: self.retention.epochs().to_vec(),

@@ -17,7 +17,7 @@ use lag::UncopiedTimes;
 
 /// The reason why tiered storage rejects a log's appends.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) enum AppendRefusal {
+pub enum AppendRefusal {
     /// Another server owns the bucket's prefix.
     Fenced,
     /// An uncopied record is older than `--remote-lag-max`.

@@ -13,3 +13,4 @@ mod list_offsets;
 mod operations;
 mod process_bounds;
 mod retention;
+mod tiering;
