@@ -13,6 +13,7 @@ use crate::format::remote::SAVED_MANIFEST_FILE;
 use crate::io::Io;
 use crate::log::datadir::DataDirError;
 use crate::log::{LogConfig, store_with_evicted};
+use crate::policy::tiering::TieringConfig;
 use crate::server::config::ServerConfig;
 use crate::server::context::Context;
 use crate::server::dirs::{
@@ -33,6 +34,7 @@ pub(super) fn topic_defaults(config: &ServerConfig) -> Result<TopicDefaults, Con
         cut_bytes_max: config.cut_bytes_max,
         producer_expiration_ms: config.producer_expiration.as_millis() as i64,
         producer_check_interval_ms: config.producer_check_interval.as_millis() as u64,
+        tiering: TieringConfig { has_store: config.remote().is_some(), ..TieringConfig::default() },
         ..config.storage.apply(LogConfig::default())
     };
     let defaults = TopicDefaults::new(log, &config.topic_defaults)
