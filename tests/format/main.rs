@@ -7,5 +7,6 @@ mod props;
 mod protocol;
 mod protocol_doc;
 mod reencode;
+mod remote;
 #[path = "../support/mod.rs"]
 mod support;
