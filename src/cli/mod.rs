@@ -23,6 +23,7 @@ mod man;
 mod offsets;
 mod probe;
 mod produce;
+mod remote;
 mod serve;
 mod stats;
 mod top;
@@ -55,6 +56,8 @@ enum Command {
     Offsets(offsets::OffsetsArgs),
     /// Show consumer groups: their members, offsets and lag.
     Groups(groups::GroupsArgs),
+    /// Show the state of tiered storage, check a bucket, or restore from it.
+    Remote(remote::RemoteArgs),
     /// Print the server's counters, and the latency of each stage of a request.
     Stats(stats::StatsArgs),
     /// Show live rates, latencies and lag of the server.
@@ -84,6 +87,7 @@ const GROUPS: &[help::Group] = &[
     ("Serve", &["serve", "probe"]),
     ("Topics and records", &["topic", "produce", "consume", "offsets", "groups"]),
     ("Monitor a server", &["top", "stats"]),
+    ("Tiered storage", &["remote"]),
     (
         "Inspect files (no server needed)",
         &["verify", "explore", "dump", "compact", "cuts", "index-rebuild"],
@@ -125,6 +129,7 @@ pub fn main() -> ExitCode {
         Command::Consume(args) => consume::run(&args),
         Command::Offsets(args) => offsets::run(&args),
         Command::Groups(args) => groups::run(&args),
+        Command::Remote(args) => remote::run(&args),
         Command::Stats(args) => stats::run(&args),
         Command::Top(args) => top::run(&args),
         Command::Dump(args) => dump::run(&args),

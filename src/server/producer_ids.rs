@@ -67,7 +67,7 @@ impl ProducerIds {
     fn take<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> Result<i64, Errno> {
         if self.next >= self.reserved {
             let next = self.next.checked_add(BLOCK).ok_or(Errno(libc::EOVERFLOW))?;
-            b.replace_file(&self.path, format!("next = {next}\n").as_bytes())?;
+            b.replace_file(&self.path, render(next).as_bytes())?;
             self.reserved = next;
         }
         self.next += 1;
@@ -114,6 +114,11 @@ impl ProducerIds {
     fn was_handed_out(&self, id: i64) -> bool {
         (0..self.next).contains(&id)
     }
+}
+
+/// Renders the reservation file, given the first unreserved id.
+pub(super) fn render(next: i64) -> String {
+    format!("next = {next}\n")
 }
 
 /// Parses the reservation file and returns the first unreserved id.

@@ -33,6 +33,11 @@ pub fn lines(table: &Table) -> String {
     lines.join("\n")
 }
 
+/// Escapes a text that a client or a store has chosen, which could inject terminal commands.
+pub fn escaped(text: &str) -> String {
+    text.escape_debug().to_string()
+}
+
 /// Formats a byte count with SI prefixes: `12.3 MB`.
 pub fn bytes(count: u64) -> String {
     const UNITS: [&str; 4] = ["kB", "MB", "GB", "TB"];

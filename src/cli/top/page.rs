@@ -131,19 +131,16 @@ fn lag_summary(lag: &ConsumerLag) -> String {
         Some((records, groups)) => format!("{records} records, consumer groups: {groups}"),
         None => "unknown".to_owned(),
     };
-    let error = lag.error.as_ref().map_or(String::new(), |why| format!("; {}", escaped(why)));
+    let error =
+        lag.error.as_ref().map_or(String::new(), |why| format!("; {}", render::escaped(why)));
     format!("lag      {known}{error}")
-}
-
-/// Clients choose the names of groups, and could inject terminal commands.
-fn escaped(text: &str) -> String {
-    text.escape_debug().to_string()
 }
 
 fn lags(largest: &[LagRow], name_columns: usize) -> comfy_table::Table {
     let mut table = render::table(&["group", "topic", "members", "lag"]);
     for LagRow { group, topic, members, records } in largest.iter().take(LAGS_SHOWN) {
-        let [group, topic] = [group, topic].map(|name| cut_middle(&escaped(name), name_columns));
+        let [group, topic] =
+            [group, topic].map(|name| cut_middle(&render::escaped(name), name_columns));
         table.add_row([group, topic, members.to_string(), wide(records)]);
     }
     table

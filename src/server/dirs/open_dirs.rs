@@ -5,7 +5,7 @@
 //! guess could damage data:
 //! - directories of different servers;
 //! - a partition in two directories, or one whose directory name is not a partition name;
-//! - a directory locked by another process;
+//! - a directory locked by another process, or with an unfinished restore;
 //! - any error in the first directory, which holds the topic file;
 //! - a lack of file descriptors or memory, which says nothing about the directory.
 
@@ -24,6 +24,7 @@ use crate::io::{Errno, Io};
 use crate::log::datadir::{DataDir, DataDirError};
 use crate::server::config::ServerConfig;
 use crate::server::error::{ControlError, path_error};
+use crate::server::remote::restore::UNFINISHED_MARKER;
 use crate::server::topic_file::{self, TopicFile, change_log, random_id};
 
 /// Locks a directory. Returns `None` if locks are unavailable, as in the simulator.
@@ -212,6 +213,10 @@ fn lock_and_read_meta<I: Io>(
         }
         Err(error) => return Err(path_error(path, error)),
     };
+    if b.stat(&path.join(UNFINISHED_MARKER)).is_ok() {
+        let why = "a restore into it is unfinished: run `ringlog remote restore` again";
+        return Err(path_error(path, why));
+    }
     let meta_state = match DataDir::new(path).read_meta(b) {
         Ok(Some(meta)) => MetaState::Known(meta),
         Ok(None) if remembered => {

@@ -1,4 +1,7 @@
 //! Tiered storage: copies of the logs in an object store.
 
 pub(crate) mod commit;
+mod extents;
+pub(crate) mod restore;
 pub(crate) mod store;
+pub(crate) mod verify;

@@ -23,7 +23,7 @@ use crate::format::remote::{
 use ownership::Ownership;
 
 pub(crate) use error::CommitError;
-pub(crate) use ownership::STATE_FILE;
+pub(crate) use probe::probe;
 
 /// Manifests that are uploaded or downloaded at once.
 const MANIFESTS_IN_FLIGHT: usize = 16;
@@ -74,13 +74,12 @@ impl Committer {
 
     /// Makes `data_dir` the owner of the prefix if its root is still `seen`, which fences the
     /// previous owner. No server starts on the directory before `finish_restore`: it would commit
-    /// an incomplete list of topics, and delete the others.
+    /// an incomplete list of topics, and delete the others. The caller has run `probe`.
     pub(crate) async fn take_over(
         store: Store,
         data_dir: &Path,
         seen: &Root,
     ) -> CommitResult<Committer> {
-        probe::probe(&store).await?;
         let ownership = Ownership {
             url: store.url().to_string(),
             committed: Some(seen.commit),

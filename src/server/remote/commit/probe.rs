@@ -15,7 +15,7 @@ pub(super) fn is_probe_key(key: &str) -> bool {
     key.strip_prefix(KEY_START).and_then(UploadId::parse).is_some()
 }
 
-pub(super) async fn probe(store: &Store) -> Result<(), CommitError> {
+pub(crate) async fn probe(store: &Store) -> Result<(), CommitError> {
     let key = format!("{KEY_START}{}", UploadId::random());
     let probed = async {
         let created = race(store, &key, None).await?;

@@ -1,0 +1,84 @@
+//! `ringlog remote restore`: builds a data directory from a bucket, and shows what it holds.
+
+use std::ops::Range;
+use std::path::PathBuf;
+
+use clap::Args;
+use serde_json::json;
+
+use super::with_store;
+use crate::cli::output::render::{bytes, escaped, lines, table};
+use crate::cli::output::{eprint_line, print_line};
+use crate::cli::{Failure, interrupt};
+use crate::server::config::remote::StoreArgs;
+use crate::server::remote::restore::{RestoreOptions, RestoreReport, restore};
+
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  ringlog remote restore --remote s3://logs/prod --data-dir d
+  ringlog serve --remote s3://logs/prod --data-dir d
+
+It fences the server that owns the prefix: that one refuses appends from its
+next commit on. Topics, settings and group offsets return. Sealed segments stay
+in the bucket, except those of compacted topics. Topics that were not copied
+return empty. If it is interrupted, run it again.")]
+pub struct RemoteRestoreArgs {
+    /// The new data directory. It must be empty or not exist.
+    #[arg(long, value_name = "DIR")]
+    data_dir: PathBuf,
+    /// Restore although the last commit is less than two intervals old.
+    #[arg(long)]
+    force: bool,
+    /// Continue past missing or corrupt objects. Their records are lost.
+    #[arg(long)]
+    accept_damage: bool,
+    /// Print a JSON object.
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    store: StoreArgs,
+}
+
+pub fn run(args: &RemoteRestoreArgs) -> Result<(), Failure> {
+    interrupt::abort_with(|| "the restore is unfinished: run it again".into());
+    let RemoteRestoreArgs { data_dir, force, accept_damage, .. } = args;
+    let options = RestoreOptions { data_dir, force: *force, accept_damage: *accept_damage };
+    let report = with_store(&args.store, async |store| restore(store, &options).await)??;
+    for damage in &report.damage {
+        eprint_line(&format!("ringlog: accepted: {}", escaped(damage)));
+    }
+    if args.json {
+        return print_line(&as_json(&report).to_string());
+    }
+    let mut rows = table(&["topic", "partitions", "with a copy", "offsets"]);
+    for topic in &report.topics {
+        let copies = topic.partitions.iter().flatten();
+        let offsets: i128 = copies.clone().map(|range| i128::from(range.end - range.start)).sum();
+        let (all, copied) = (topic.partitions.len(), copies.count());
+        rows.add_row([
+            topic.name.clone(),
+            all.to_string(),
+            copied.to_string(),
+            offsets.to_string(),
+        ]);
+    }
+    print_line(&format!(
+        "{}\nDownloaded {} into {}. Start the server on it with the same --remote.",
+        lines(&rows),
+        bytes(report.downloaded_bytes),
+        data_dir.display()
+    ))
+}
+
+fn as_json(report: &RestoreReport) -> serde_json::Value {
+    let partitions = report.topics.iter().flat_map(|topic| {
+        topic.partitions.iter().enumerate().map(|(partition, range)| {
+            let Range { start, end } = range.clone().unwrap_or_default();
+            json!({"topic": topic.name, "partition": partition, "has_copy": range.is_some(),
+                "log_start": start, "end": end})
+        })
+    });
+    json!({"partitions": partitions.collect::<Vec<_>>(),
+        "downloaded_bytes": report.downloaded_bytes, "damage": report.damage})
+}

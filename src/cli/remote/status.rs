@@ -1,0 +1,125 @@
+//! `ringlog remote status`: a server's connection to its store, and each partition's ranges and lag.
+
+use std::fmt::Write;
+
+use clap::Args;
+use serde_json::json;
+
+use crate::cli::Failure;
+use crate::cli::connection::ServerArgs;
+use crate::cli::output::print_line;
+use crate::cli::output::render::{bytes, escaped, lines, table};
+use crate::protocol::stats::{CopiedPartition, RemoteRequest, RemoteResponse};
+
+const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(10);
+
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  ringlog remote status
+  ringlog remote status events --json | jq .lag_ms
+
+Offsets below `local` are only in the bucket. Those below `sealed` are there as
+segments, and a restore would recover those below `copied`. The lag is the age
+of the oldest record that is not copied.
+
+Exit codes: 0 if copying works or is starting, 1 if not, 2 for bad usage.")]
+pub struct RemoteStatusArgs {
+    /// List only this topic's partitions.
+    #[arg(value_name = "TOPIC")]
+    topic: Option<String>,
+    /// Print a JSON object.
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    server: ServerArgs,
+}
+
+pub fn run(args: &RemoteStatusArgs) -> Result<(), Failure> {
+    let mut client = args.server.connect_raw()?;
+    let mut connection = client.open(client.info().shard)?;
+    let topic = args.topic.as_deref().unwrap_or_default();
+    connection.call_within(&RemoteRequest { topic }, TIMEOUT)?;
+    let status: RemoteResponse<'_> = connection.response()?;
+    let is_working = ["ok", "starting"].contains(&status.state);
+    if status.state == "ok" && status.of == 0 && !topic.is_empty() {
+        return Err(Failure(format!(
+            "no topic {topic:?} is copied: check its name, and its remote.storage.enable"
+        )));
+    }
+    print_line(&if args.json { as_json(&status).to_string() } else { as_text(&status) })?;
+    let has_failed_upload = status.partitions.iter().any(|one| !one.error.is_empty());
+    if is_working && !has_failed_upload { Ok(()) } else { Err(Failure::told()) }
+}
+
+fn as_text(status: &RemoteResponse<'_>) -> String {
+    let (url, state) = (escaped(status.url), escaped(status.state));
+    let (lag, pending) = (seconds(status.lag_ms), bytes(status.pending_bytes));
+    let mut text = format!("{url}: {state}; lag {lag}, {pending} pending");
+    // Writing to a String cannot fail.
+    if !status.error.is_empty() {
+        let _ = write!(text, "\n{}", escaped(status.error));
+    }
+    let name = |one: &CopiedPartition<'_>| format!("{}-{}", escaped(one.topic), one.partition);
+    let mut rows = table(&[
+        "partition",
+        "start",
+        "local",
+        "sealed",
+        "copied",
+        "end",
+        "in bucket",
+        "pending",
+        "lag",
+    ]);
+    for one in &status.partitions {
+        let offsets = [one.log_start, one.local_start, one.segments_end, one.copied_end, one.end];
+        let amounts = [bytes(one.remote_bytes), bytes(one.pending_bytes), seconds(one.lag_ms)];
+        rows.add_row(
+            [name(one)].into_iter().chain(offsets.map(|it| it.to_string())).chain(amounts),
+        );
+    }
+    if !status.partitions.is_empty() {
+        let _ = write!(text, "\n\n{}", lines(&rows));
+    }
+    for one in status.partitions.iter().filter(|one| !one.error.is_empty()) {
+        let _ = write!(text, "\n{}: {}", name(one), escaped(one.error));
+    }
+    let unlisted = (status.of as usize).saturating_sub(status.partitions.len());
+    if unlisted > 0 {
+        let _ = write!(text, "\n{unlisted} more partitions are not listed: name a topic");
+    }
+    text
+}
+
+fn as_json(status: &RemoteResponse<'_>) -> serde_json::Value {
+    let error = |text: &str| (!text.is_empty()).then(|| text.to_owned());
+    let partitions = status.partitions.iter().map(|one| {
+        json!({
+            "topic": one.topic,
+            "partition": one.partition,
+            "log_start": one.log_start,
+            "local_start": one.local_start,
+            "segments_end": one.segments_end,
+            "copied_end": one.copied_end,
+            "end": one.end,
+            "remote_bytes": one.remote_bytes,
+            "pending_bytes": one.pending_bytes,
+            "lag_ms": one.lag_ms,
+            "error": error(one.error),
+        })
+    });
+    json!({
+        "url": status.url,
+        "state": status.state,
+        "error": error(status.error),
+        "lag_ms": status.lag_ms,
+        "pending_bytes": status.pending_bytes,
+        "partition_count": status.of,
+        "partitions": partitions.collect::<Vec<_>>(),
+    })
+}
+
+fn seconds(ms: u64) -> String {
+    format!("{:.1} s", ms as f64 / 1000.0)
+}
