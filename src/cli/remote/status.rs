@@ -1,4 +1,4 @@
-//! `ringlog remote status`: a server's connection to its store, and each partition's ranges and lag.
+//! `ringlog remote status`: the state of a server's store, and each partition's ranges and lag.
 
 use std::fmt::Write;
 

@@ -107,7 +107,7 @@ impl DownloadPlan {
             if segment.aborted > 0 {
                 add_file(segment.base, FileKind::TxnIndex);
             }
-            // An older snapshot would be stale: recovery cannot replay the remote segments after it.
+            // An older snapshot would be stale: recovery cannot replay remote segments.
             if segment.has_snapshot && Some(segment) == manifest.segments.last() {
                 add_file(segment.end, FileKind::Snapshot);
             }

@@ -102,6 +102,10 @@ fn stored_topic(topic: &RootTopic) -> StoredTopic {
         // The effective policy includes these two, and a topic must not set both.
         configs.retain(|name, _| !["flush.messages", "flush.ms"].contains(&name.as_str()));
     }
+    if configs.get("remote.storage.enable").is_none_or(|value| value != "true") {
+        // As a server's default this deleted nothing, but as the topic's own it would.
+        configs.remove("remote.log.delete.on.disable");
+    }
     StoredTopic {
         name: topic.name.clone(),
         id: topic.id.clone(),
