@@ -7,8 +7,8 @@ use ringlog::cli::help::{Group, grouped};
 use crate::ceiling::tokio::TokioServerArgs;
 use crate::commands::ceiling::CeilingArgs;
 use crate::commands::compare::CompareArgs;
-use crate::commands::flags::ExperimentArgs;
 use crate::commands::flush::FlushArgs;
+use crate::commands::hotcold::HotColdArgs;
 use crate::commands::quick::QuickArgs;
 use crate::commands::ratios::RatiosArgs;
 use crate::commands::report::ReportArgs;
@@ -48,8 +48,9 @@ pub enum Command {
     /// Measure what cold reads cost, which other work they slow down, and how long catching up
     /// takes
     #[command(after_help = "Examples:\n  ringlog-bench hotcold\n  ringlog-bench hotcold --dir \
-                            /mnt/nvme --out results/hotcold")]
-    Hotcold(Box<ExperimentArgs>),
+                            /mnt/nvme --out results/hotcold\n  ringlog-bench hotcold --remote \
+                            s3://logs/bench --remote-region eu-west-1")]
+    Hotcold(Box<HotColdArgs>),
     /// Find out which of two is faster: builds, server flags, or running servers
     #[command(after_help = "Examples:\n  ringlog-bench compare old=./ringlog-0.1 \
                             new=target/release/ringlog\n  ringlog-bench compare \"--flush group\" \

@@ -53,7 +53,7 @@ fn main() -> ExitCode {
             Ok(code) => return code,
             Err(why) => Err(why),
         },
-        Command::Hotcold(flags) => hotcold::main(&flags),
+        Command::Hotcold(flags) => hotcold::main(&flags.set, &flags.bucket),
         Command::Compare(flags) => compare::main(&flags),
         Command::Run(flags) => run::main(&flags),
         Command::Ratios(flags) => ratios::main(&flags),

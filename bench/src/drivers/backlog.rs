@@ -3,7 +3,6 @@
 use std::io;
 use std::ops::Range;
 use std::path::PathBuf;
-use std::rc::Rc;
 use std::time::Duration;
 
 use super::produce::segments;
@@ -15,6 +14,8 @@ use crate::load::frames::ProduceEndpoint;
 use crate::server::instance::{BenchTopic, PartitionAddr, ServerUnderTest};
 use crate::server::target::ServerSpec;
 
+/// Size of the batches in logs that are read, and in the log of a server that is killed, in bytes.
+pub const LOG_BATCH_BYTES: usize = 64 << 10;
 /// Connections and window of the client that fills a log.
 pub const FILLING: Concurrency = Concurrency { connections: 1, window: 16 };
 /// Time after which the filling stops, even if the log is still too small.
@@ -35,17 +36,18 @@ impl Backlog {
     /// Writes about `bytes` bytes to a new topic, and waits until they are on the disk if the
     /// server was started here.
     pub fn write(
-        server: &Rc<ServerUnderTest>,
+        server: &ServerUnderTest,
         ctx: &TrialContext<'_>,
         bytes: u64,
         partitions: u32,
         batches: &BatchSet,
+        settings: &[(&str, &str)],
     ) -> io::Result<Self> {
         // The flush policy makes no difference to readers, so the fastest one is used. Kafka leaves
         // flushing to the kernel anyway, and rejects the setting.
         let flags = if server.is_kafka() { "" } else { "--flush os" }.to_string();
         let topic =
-            server.topic(&ServerSpec::with_flags(flags), "old", partitions, batches, &[])?;
+            server.topic(&ServerSpec::with_flags(flags), "old", partitions, batches, settings)?;
         let bytes_each = bytes / u64::from(partitions);
         for location in &topic.locations {
             let endpoint =

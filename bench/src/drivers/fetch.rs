@@ -6,6 +6,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::backlog::Backlog;
+use super::first_record::{self, SEEKS};
 use super::page_cache::CacheSetup;
 use super::produce::extents_of_first;
 use crate::ceiling::TrialContext;
@@ -14,6 +15,7 @@ use crate::load::batch_fetch::{BatchFetchClient, BatchFetchPlan};
 use crate::load::fetch::{self, FetchCursor, FetchPlan, PartitionRef};
 use crate::load::result::LoadResult;
 use crate::load::threads::{ThreadShare, in_parallel};
+use crate::load::wire::RESPONSE_LEN_MAX;
 use crate::metrics::row::RawMetrics;
 use crate::server::instance::{PartitionAddr, ServerUnderTest};
 
@@ -29,6 +31,8 @@ pub struct FetchDriver {
     /// Requests in flight on each connection, if each reply has one batch. `None` for replies of
     /// 1 MiB, one at a time.
     pub window: Option<usize>,
+    /// True if a trial has only single fetches, at evenly spaced offsets.
+    pub seeks: bool,
 }
 
 impl FetchDriver {
@@ -76,6 +80,15 @@ impl FetchDriver {
             .map(LoadResult::sum)
     }
 
+    fn seek(&self, ctx: &TrialContext<'_>) -> io::Result<RawMetrics> {
+        let (range, records_per_byte) = (&self.backlog.ranges[0], self.backlog.records_per_byte);
+        // Two replies must not overlap, or the second one would not be cold.
+        let apart_min = (RESPONSE_LEN_MAX as f64 * records_per_byte) as usize;
+        let apart = (range.end - range.start) as usize / SEEKS as usize;
+        let offsets: Vec<i64> = range.clone().step_by(apart.max(apart_min)).collect();
+        first_record::seek(ctx, self.backlog.location(), &offsets)
+    }
+
     /// Connects a client that fetches one batch at a time.
     fn connect(&self, ctx: &TrialContext<'_>, window: usize) -> io::Result<BatchFetchClient> {
         let (backlog, cpu) = (&self.backlog, ctx.client_cpu);
@@ -110,12 +123,12 @@ impl FetchDriver {
         let mut client = self.window.map(|window| self.connect(ctx, window)).transpose()?;
         let counts = server.counts()?;
         let cpu = server.cpu_seconds()?;
-        let load = match &mut client {
-            None => self.fetch(ctx),
-            Some(client) => client.run_trial(ctx.device, ctx.seconds),
-        }?;
-        let served = load.tally.bytes;
-        let mut measured = load.into_metrics();
+        let mut measured = match &mut client {
+            None if self.seeks => self.seek(ctx)?,
+            None => self.fetch(ctx)?.into_metrics(),
+            Some(client) => client.run_trial(ctx.device, ctx.seconds)?.into_metrics(),
+        };
+        let served = measured.bytes;
         measured.charge(cpu, server.cpu_seconds()?);
         measured.calls = server.counts()?.zip(counts).map(|(now, then)| now.calls_since(&then));
         measured.engine = server.identity.engine.clone();

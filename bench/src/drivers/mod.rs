@@ -4,7 +4,9 @@
 pub mod backlog;
 pub mod endtoend;
 pub mod fetch;
+pub mod first_record;
 pub mod neighbour;
 pub mod page_cache;
 pub mod produce;
+pub mod remote;
 pub mod restart;

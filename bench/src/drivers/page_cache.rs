@@ -15,8 +15,8 @@ use crate::sys;
 
 /// If a second direct pass is faster by this factor, a cache below this kernel has answered it.
 const CACHED_BELOW_FACTOR: f64 = 1.2;
-/// The device must have read at least this share of the bytes served.
-const READ_SHARE_MIN: f64 = 0.9;
+/// The device or the object store must have delivered at least this share of the bytes served.
+pub const READ_SHARE_MIN: f64 = 0.9;
 const STEP_BYTES: usize = 1 << 20;
 /// Bytes to read when probing for a cache below the kernel.
 const PROBE_BYTES: u64 = 32 << 20;

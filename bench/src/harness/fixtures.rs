@@ -11,18 +11,20 @@ use ringlog::types::Handle;
 
 use super::workload::{
     Case, CeilingLoop, CeilingWorkload, ConnectionArgs, EndToEndWorkload, FetchWorkload,
-    ProduceWorkload, RestartWorkload, Workload,
+    ProduceWorkload, RemoteWorkload, RestartWorkload, Workload,
 };
 use crate::ceiling::direct::{BlockState, WriteShape};
 use crate::ceiling::fetch::{FetchMethod, ServedFile};
 use crate::ceiling::store::AckAfter;
 use crate::ceiling::{self, TrialContext};
-use crate::drivers::backlog::Backlog;
+use crate::drivers::backlog::{Backlog, LOG_BATCH_BYTES};
 use crate::drivers::endtoend::{BackgroundLoad, EndToEndDriver, EndToEndPlan};
 use crate::drivers::fetch::FetchDriver;
 use crate::drivers::neighbour;
 use crate::drivers::page_cache::CacheSetup;
 use crate::drivers::produce::{ProduceDriver, ProduceMode};
+use crate::drivers::remote::RemoteDriver;
+use crate::drivers::remote::tiered_log::TieredLog;
 use crate::drivers::restart::{RestartPlan, restart};
 use crate::load::Concurrency;
 use crate::load::batches::{self, BatchSet};
@@ -36,8 +38,6 @@ use crate::server::Servers;
 use crate::server::instance::BenchTopic;
 use crate::server::target::{Loss, ServerSpec};
 
-/// Size of the batches in logs that are read, and in the log of a server that is killed, in bytes.
-const LOG_BATCH_BYTES: usize = 64 << 10;
 /// A write amplification above this shows that the server uses zero-fill preallocation.
 const ZERO_FILL_AMPLIFICATION: f64 = 1.5;
 /// Number of partitions for `--beside partitions`.
@@ -69,6 +69,7 @@ pub enum Fixture {
     Produce(Box<ProduceDriver>),
     Fetch(FetchDriver),
     EndToEnd(Box<EndToEndDriver>),
+    Remote(RemoteDriver),
     /// These two keep nothing: each of their trials sets up everything.
     Restart(RestartWorkload),
     Ceiling(CeilingWorkload),
@@ -94,6 +95,7 @@ pub(super) struct FixturePool {
     /// Topics with many partitions, with their targets and partition counts. Creating one takes
     /// seconds.
     crowds: Vec<(ServerSpec, u32, Rc<BenchTopic>)>,
+    tiered: Option<Rc<TieredLog>>,
     /// The shape of each case's writes, by its name, for `--like`.
     writes: HashMap<String, WriteShape>,
     trials: u32,
@@ -102,7 +104,7 @@ pub(super) struct FixturePool {
 impl FixturePool {
     pub fn new(servers: Servers) -> Self {
         let (logs, free, crowds, writes) = Default::default();
-        Self { servers, logs, free, crowds, writes, trials: 0 }
+        Self { servers, logs, free, crowds, tiered: None, writes, trials: 0 }
     }
 
     /// IDs of the processes that are measured, so that their work doesn't count as that of other
@@ -151,6 +153,7 @@ impl FixturePool {
 
     pub fn end(&mut self) -> io::Result<()> {
         self.logs.clear();
+        self.tiered = None;
         self.servers.end()
     }
 
@@ -200,30 +203,43 @@ impl FixturePool {
                 let appends = ProduceDriver::new(server, topic, drains, load);
                 Fixture::Produce(Box::new(appends))
             }
-            Workload::Fetch(FetchWorkload {
-                target,
-                log,
-                cold,
-                connections,
-                partitions,
-                replies,
-            }) => {
-                let batch = replies.as_ref().map(|replies| replies.batch.clone());
-                let old =
-                    BacklogSpec { bytes: *log, partitions: *partitions, is_appended: false, batch };
-                let backlog = self.log(ctx, target, old)?;
-                Fixture::Fetch(FetchDriver {
-                    server: self.servers.of(target)?,
-                    backlog,
-                    is_cold: *cold,
-                    readers: *connections as usize,
-                    window: replies.as_ref().map(|replies| replies.window as usize),
-                })
-            }
+            Workload::Fetch(row) => Fixture::Fetch(self.fetch(ctx, row)?),
+            Workload::Remote(row) => Fixture::Remote(self.remote(ctx, row)?),
             Workload::Endtoend(row) => Fixture::EndToEnd(Box::new(self.endtoend(ctx, row)?)),
             Workload::Restart(restart) => Fixture::Restart(restart.clone()),
             Workload::Ceiling(ceiling) => Fixture::Ceiling(ceiling.clone()),
         })
+    }
+
+    fn fetch(&mut self, ctx: &TrialContext<'_>, row: &FetchWorkload) -> io::Result<FetchDriver> {
+        let FetchWorkload { target, log, cold, connections, partitions, replies, seeks } = row;
+        let batch = replies.as_ref().map(|replies| replies.batch.clone());
+        let old = BacklogSpec { bytes: *log, partitions: *partitions, is_appended: false, batch };
+        let backlog = self.log(ctx, target, old)?;
+        Ok(FetchDriver {
+            server: self.servers.of(target)?,
+            backlog,
+            is_cold: *cold,
+            readers: *connections as usize,
+            window: replies.as_ref().map(|replies| replies.window as usize),
+            seeks: *seeks,
+        })
+    }
+
+    /// All remote workloads of a run share one log, which the first of them writes.
+    fn remote(&mut self, ctx: &TrialContext<'_>, row: &RemoteWorkload) -> io::Result<RemoteDriver> {
+        let RemoteWorkload { records, target, bucket, log, load } = row;
+        let log = match self.tiered.clone() {
+            Some(log) => log,
+            None => {
+                // The tiered server takes its calibration from the first server of the run.
+                self.servers.of(target)?;
+                let (data_dir, target) =
+                    (self.servers.new_dir(target), self.servers.complete(target));
+                self.tiered.insert(TieredLog::write(ctx, bucket, &target, data_dir, *log)?).clone()
+            }
+        };
+        Ok(RemoteDriver { log, load: *load, live: batches::from_spec(records)? })
     }
 
     fn endtoend(
@@ -294,7 +310,7 @@ impl FixturePool {
         };
 
         let server = self.servers.of(target)?;
-        let log = Rc::new(Backlog::write(&server, ctx, old.bytes, old.partitions, &batches)?);
+        let log = Rc::new(Backlog::write(&server, ctx, old.bytes, old.partitions, &batches, &[])?);
         self.logs.push((key, old, log.clone()));
         Ok(log)
     }
@@ -309,6 +325,7 @@ impl FixturePool {
             Fixture::Produce(appends) => appends.run_trial(ctx),
             Fixture::Fetch(reads) => reads.run_trial(ctx),
             Fixture::EndToEnd(endtoend) => endtoend.run_trial(ctx),
+            Fixture::Remote(remote) => remote.run_trial(ctx),
             Fixture::Restart(RestartWorkload { target, log }) => {
                 let batches = &batches::build(LOG_BATCH_BYTES);
                 let data_dir = &ctx.path(&format!("killed-{}", self.trials));

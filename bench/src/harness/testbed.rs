@@ -251,7 +251,9 @@ impl Testbed {
         if is_filling {
             self.pages.release();
         }
-        let others = self.pool.pids().map(ForeignCpu::watch);
+        // The tiered server, and perhaps the store, would count as other programs.
+        let is_remote = matches!(case.workload, Workload::Remote(_));
+        let others = self.pool.pids().filter(|_| !is_remote).map(ForeignCpu::watch);
         self.watch.take();
         let measured =
             limit.enforce(device, || self.pool.run_trial(&ctx, &mut self.fixtures[at].1));

@@ -6,6 +6,8 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 use serde::{Deserialize, Serialize};
 
 use crate::drivers::endtoend::BackgroundLoad;
+pub use crate::drivers::remote::{LiveCondition, RemoteLoad};
+use crate::load::bucket::BucketSpec;
 use crate::load::library::ProducerKind;
 use crate::load::records::RecordSpec;
 use crate::metrics::row::DataPath;
@@ -54,6 +56,22 @@ pub enum Workload {
     Restart(RestartWorkload),
     /// Runs a minimal loop without a server, which shows a ceiling of this machine
     Ceiling(CeilingWorkload),
+    // No command: only `hotcold --remote` has such rows.
+    #[command(skip)]
+    Remote(RemoteWorkload),
+}
+
+/// A load on a log whose sealed segments are only in an object store.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct RemoteWorkload {
+    /// The live records.
+    #[serde(flatten)]
+    pub records: RecordSpec,
+    #[serde(flatten)]
+    pub target: ServerSpec,
+    pub bucket: BucketSpec,
+    pub log: u64,
+    pub load: RemoteLoad,
 }
 
 #[derive(Args, Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -130,6 +148,10 @@ pub struct FetchWorkload {
     #[arg(skip)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replies: Option<BatchFetches>,
+    // No flag: only `hotcold --remote` sets it, to measure the time to the first record.
+    #[arg(skip)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub seeks: bool,
 }
 
 /// Fetches of one batch each, in place of those of 1 MiB.
@@ -362,6 +384,7 @@ impl Workload {
         match self {
             Self::Produce(produce) => produce.rate,
             Self::Endtoend(endtoend) => Some(endtoend.rate),
+            Self::Remote(RemoteWorkload { load: RemoteLoad::Live(rate, _), .. }) => Some(*rate),
             _ => None,
         }
     }
@@ -379,7 +402,7 @@ impl Workload {
 
     /// True if the server sends records back to a client.
     pub fn reads(&self) -> bool {
-        matches!(self, Self::Fetch(_) | Self::Endtoend(_))
+        matches!(self, Self::Fetch(_) | Self::Endtoend(_) | Self::Remote(_))
     }
 
     pub fn target(&self) -> Option<&ServerSpec> {
@@ -387,6 +410,7 @@ impl Workload {
             Self::Produce(ProduceWorkload { target, .. })
             | Self::Fetch(FetchWorkload { target, .. })
             | Self::Endtoend(EndToEndWorkload { target, .. })
+            | Self::Remote(RemoteWorkload { target, .. })
             | Self::Restart(RestartWorkload { target, .. }) => Some(target),
             Self::Ceiling(_) => None,
         }
@@ -397,6 +421,7 @@ impl Workload {
             Self::Produce(ProduceWorkload { target, .. })
             | Self::Fetch(FetchWorkload { target, .. })
             | Self::Endtoend(EndToEndWorkload { target, .. })
+            | Self::Remote(RemoteWorkload { target, .. })
             | Self::Restart(RestartWorkload { target, .. }) => Some(target),
             Self::Ceiling(_) => None,
         }
@@ -413,9 +438,9 @@ impl Workload {
     /// The size of the log that is written before the workload's first trial, if there is one.
     pub fn log_bytes_mut(&mut self) -> Option<&mut u64> {
         match self {
-            Self::Fetch(FetchWorkload { log, .. }) | Self::Restart(RestartWorkload { log, .. }) => {
-                Some(log)
-            }
+            Self::Fetch(FetchWorkload { log, .. })
+            | Self::Remote(RemoteWorkload { log, .. })
+            | Self::Restart(RestartWorkload { log, .. }) => Some(log),
             Self::Endtoend(it)
                 if it.behind.is_some() || it.beside == BackgroundLoad::ColdReader =>
             {
@@ -440,6 +465,10 @@ impl Workload {
                 let (records, shape) = (records(&it.records), in_flight(&it.shape));
                 format!("{records}, {shape}, {}", many(it.partitions, "partition"))
             }
+            Self::Fetch(it) if it.seeks => {
+                format!("{}, {} MiB, seeks", if it.cold { "cold" } else { "hot" }, it.log >> 20)
+            }
+            Self::Remote(it) => format!("{}, {} MiB", it.load.words(), it.log >> 20),
             Self::Fetch(it) => {
                 let cache = if it.cold { "cold" } else { "hot" };
                 let replies = it.replies.as_ref().map_or(String::new(), |replies| {

@@ -161,6 +161,8 @@ pub struct RawMetrics {
     pub flushes: Option<Latencies>,
     pub sync_wait: Option<Latencies>,
     pub caught_up_s: Option<f64>,
+    pub first_record_ms: Option<f64>,
+    pub downloaded: Option<u64>,
     pub restart: Option<RestartTimes>,
     pub began: Option<MachineSnapshot>,
     /// From the start to the last ack or byte.
@@ -271,6 +273,12 @@ pub struct TrialRow {
     /// Time that a lagging consumer needed to catch up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caught_up_s: Option<f64>,
+    /// Median time from a fetch at a new offset until its reply.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_record_ms: Option<f64>,
+    /// Bytes that the server downloaded from the object store.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub downloaded: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restart: Option<RestartTimes>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -305,6 +313,8 @@ impl TrialRow {
         let written = whole.disk.map(|disk| disk.written_bytes);
         let series = measured.series.as_ref();
         let slices = series.map_or(Vec::new(), |series| slices(series, &measured.samples));
+        let has_flushed = measured.served.is_some_and(|served| served.flushes > 0);
+        let flushes = measured.flushes.as_ref().filter(|_| has_flushed);
         let mut row = Self {
             name: label.name,
             arm: label.arm,
@@ -345,15 +355,13 @@ impl TrialRow {
             others_core: None,
             stalls: None,
             stopped: None,
-            flush_latency: measured
-                .flushes
-                .as_ref()
-                .filter(|_| measured.served.is_some_and(|served| served.flushes > 0))
-                .map(Latencies::summary),
+            flush_latency: flushes.map(Latencies::summary),
             sync_wait: measured.sync_wait.clone(),
             open: measured.open.clone(),
             exposed_bytes: measured.exposed_bytes,
             caught_up_s: measured.caught_up_s,
+            first_record_ms: measured.first_record_ms,
+            downloaded: measured.downloaded,
             restart: measured.restart,
             by_rolls: series.and_then(|series| by_rolls(series, &slices)),
             slices,

@@ -112,11 +112,14 @@ fn line(out: &mut String, case: &Case, trials: TrialSet<'_>) {
     }
 }
 
-/// Metrics that only some workloads have: the time to catch up, or the times after a restart.
+/// Metrics that only some workloads have: the times to catch up, to seek, and after a restart.
 fn beside(case: &Case, trials: TrialSet<'_>) -> Option<String> {
     let median = |of: fn(&TrialRow) -> Option<f64>| trials.median(case, of).map(significant);
     if let Some(seconds) = median(|row| row.caught_up_s) {
         return Some(format!("caught up after {seconds} s"));
+    }
+    if let Some(ms) = median(|row| row.first_record_ms) {
+        return Some(format!("first record after {ms} ms"));
     }
     let produce = median(|row| Some(row.restart?.first_produce_ms))?;
     let fetch = median(|row| Some(row.restart?.first_fetch_ms))?;

@@ -40,7 +40,7 @@ pub fn unit(metric: Metric) -> &'static str {
         Metric::Throughput => "MB/s",
         Metric::Cpu => "s/GB",
         Metric::CatchingUp => "s",
-        Metric::P50 | Metric::P99 | Metric::FirstAck => "ms",
+        Metric::P50 | Metric::P99 | Metric::FirstAck | Metric::FirstRecord => "ms",
     }
 }
 

@@ -8,8 +8,10 @@ use std::time::{Duration, Instant};
 use ringlog::client::{Backoff, Client, Options};
 use ringlog::protocol::api::{Message, Request, encode_request};
 use ringlog::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta};
-use ringlog::protocol::stats::{StatsRequest, StatsResponse, flags};
-use ringlog::protocol::topics::{CreateRequest, CreateResponse, DeleteRequest, DeleteResponse};
+use ringlog::protocol::stats::{RemoteRequest, RemoteResponse, StatsRequest, StatsResponse, flags};
+use ringlog::protocol::topics::{
+    AlterRequest, AlterResponse, CreateRequest, CreateResponse, DeleteRequest, DeleteResponse,
+};
 use ringlog::types::{Handle, ShardId};
 
 use crate::load::wire::{self, HEAD_LEN};
@@ -63,6 +65,40 @@ pub fn create_topic(
 
 pub fn delete_topic(addr: SocketAddr, name: &str) -> io::Result<()> {
     call(addr, &DeleteRequest { name }, |_: DeleteResponse| ())
+}
+
+pub fn alter_topic(addr: SocketAddr, name: &str, settings: &[(&str, &str)]) -> io::Result<()> {
+    let changes = settings.iter().map(|(key, value)| (*key, Some(*value))).collect();
+    call(addr, &AlterRequest { name, changes }, |_: AlterResponse<'_>| ())
+}
+
+/// Fails if a server with `--remote` cannot use its store.
+pub fn check_uploads(addr: SocketAddr) -> io::Result<()> {
+    call(addr, &RemoteRequest { topic: "" }, |status: RemoteResponse<'_>| match status.state {
+        "starting" | "ok" => Ok(()),
+        state => Err(io::Error::other(format!("uploads are {state}: {}", status.error))),
+    })?
+}
+
+/// The bytes that a server has exchanged with its object store since it started.
+#[derive(Copy, Clone, Debug, Default)]
+pub struct StoreTransfers {
+    pub downloaded: u64,
+    pub uploaded: u64,
+}
+
+/// Reads the transfers from the metrics page at `addr`.
+pub fn transfers(addr: SocketAddr) -> io::Result<StoreTransfers> {
+    let mut stream = TcpStream::connect_timeout(&addr, REQUEST_TIMEOUT)?;
+    stream.set_read_timeout(Some(REQUEST_TIMEOUT))?;
+    stream.write_all(b"GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")?;
+    let page = io::read_to_string(stream)?;
+    let bytes = |operation: &str| {
+        let series = format!("ringlog_remote_bytes_total{{operation=\"{operation}\"}} ");
+        let value = page.lines().find_map(|line| line.strip_prefix(&series)?.parse().ok());
+        value.ok_or_else(|| io::Error::other(format!("the metrics page lacks {series}")))
+    };
+    Ok(StoreTransfers { downloaded: bytes("get")?, uploaded: bytes("put")? })
 }
 
 /// Samples the counters that change during a trial. The device's are read on this machine.

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use ringlog::types::Handle;
 
-use super::admin::{self, CounterSnapshot, ServerIdentity};
+use super::admin::{self, CounterSnapshot, ServerIdentity, StoreTransfers};
 use super::process::{LaunchConfig, ServerProcess};
 use super::target::ServerSpec;
 use crate::load::address::resolve;
@@ -241,6 +241,26 @@ impl ServerUnderTest {
             admin::delete_topic(self.addr, &name)?;
             self.made.borrow_mut().retain(|other| *other != name);
         }
+    }
+
+    /// Changes settings of a ringlog's topic.
+    pub fn alter(&self, topic: &str, settings: &[(&str, &str)]) -> io::Result<()> {
+        admin::alter_topic(self.addr, topic, settings)
+    }
+
+    /// Deletes a ringlog's topic.
+    pub fn delete(&self, topic: &str) -> io::Result<()> {
+        admin::delete_topic(self.addr, topic)
+    }
+
+    pub fn check_uploads(&self) -> io::Result<()> {
+        admin::check_uploads(self.addr)
+    }
+
+    /// The traffic with the object store of a server that was started here with `--metrics`.
+    pub fn transfers(&self) -> io::Result<StoreTransfers> {
+        let page = self.child.as_ref().and_then(|child| child.metrics);
+        admin::transfers(page.ok_or_else(|| io::Error::other("the server has no metrics page"))?)
     }
 
     /// The range of offsets that a partition holds now.

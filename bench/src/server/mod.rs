@@ -35,12 +35,7 @@ impl Servers {
         if let Some((_, server)) = self.running.iter().find(|(other, _)| *other == key) {
             return Ok(server.clone());
         }
-        let folder = |number: usize| self.dir.join(format!("server-{number}"));
-        let data_dir = folder(self.started);
-        self.started += 1;
-        if target.is_managed() && !target.tokio_uring {
-            copy_calibration(&folder(0), &data_dir);
-        }
+        let data_dir = self.new_dir(target);
         let target = self.complete(target);
         let server = Rc::new(ServerUnderTest::start(&target, &data_dir, self.cpu)?);
         let measures = flag_value(&target.flags, "--fetch-path").is_none_or(|path| path == "auto");
@@ -49,6 +44,17 @@ impl Servers {
         }
         self.running.push((key, server.clone()));
         Ok(server)
+    }
+
+    /// A data directory for another server, with the calibration of the first one.
+    pub fn new_dir(&mut self, target: &ServerSpec) -> PathBuf {
+        let folder = |number: usize| self.dir.join(format!("server-{number}"));
+        let data_dir = folder(self.started);
+        self.started += 1;
+        if target.is_managed() && !target.tokio_uring {
+            copy_calibration(&folder(0), &data_dir);
+        }
+        data_dir
     }
 
     /// Forgets servers that have crashed, so that the next trial starts new ones. Returns true if

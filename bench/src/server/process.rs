@@ -18,6 +18,8 @@ use crate::sys;
 
 /// The server prints this, followed by HOST:PORT, once a shard accepts connections.
 const LISTENING: &str = "listening on ";
+/// A server with `--metrics` then prints this, followed by HOST:PORT/metrics.
+const METRICS: &str = "metrics on http://";
 const START_MAX: Duration = Duration::from_secs(15);
 const STOP_MAX: Duration = Duration::from_secs(15);
 /// Number of lines kept from the server's standard error, to explain an exit.
@@ -39,12 +41,13 @@ pub fn serve(ChildServerArgs { mut flags }: ChildServerArgs) -> Result<(), Strin
 
 /// Confines all threads of the server to its shards' CPUs, so that none takes time from a load
 /// thread. Busy polling is decided first, because afterwards the server would think that its
-/// clients need the same cores.
+/// clients need the same cores. With `--remote` only the shards are pinned, as in production:
+/// uploads and downloads have threads of their own so that they take no time from a shard.
 fn pin(flags: &mut Flags) -> io::Result<()> {
     let cpus = flags.cores.iter().flat_map(|list| list.split(','));
     let cpus: Vec<usize> = cpus.filter_map(|cpu| cpu.parse().ok()).collect();
     flags.busy_poll = Some(flags.busy_poll.unwrap_or(BusyPollFlag::Auto).decided());
-    if cpus.is_empty() { Ok(()) } else { sys::confine_to(&cpus) }
+    if cpus.is_empty() || flags.remote.is_some() { Ok(()) } else { sys::confine_to(&cpus) }
 }
 
 pub struct LaunchConfig<'a> {
@@ -61,6 +64,7 @@ pub struct LaunchConfig<'a> {
 pub(super) struct ServerProcess {
     child: Child,
     pub addr: SocketAddr,
+    pub metrics: Option<SocketAddr>,
     stderr_tail: Arc<Mutex<VecDeque<String>>>,
 }
 
@@ -81,9 +85,13 @@ impl ServerProcess {
         }
         command.args(["--listen", "127.0.0.1:0"]).args(flags);
         command.arg("--data-dir").arg(setup.data_dir);
-        Self::spawn(command).map_err(|error| match setup.binary {
-            Some(binary) => io::Error::new(error.kind(), format!("{}: {error}", binary.display())),
-            None => error,
+        Self::spawn(command, flag_value(setup.flags, "--metrics").is_some()).map_err(|error| {
+            match setup.binary {
+                Some(binary) => {
+                    io::Error::new(error.kind(), format!("{}: {error}", binary.display()))
+                }
+                None => error,
+            }
         })
     }
 
@@ -91,10 +99,10 @@ impl ServerProcess {
     pub fn start_loop(file: &Path, cpu: Option<usize>) -> io::Result<Self> {
         let mut command = own_command("__loop", cpu)?;
         command.arg(file);
-        Self::spawn(command)
+        Self::spawn(command, false)
     }
 
-    fn spawn(mut command: Command) -> io::Result<Self> {
+    fn spawn(mut command: Command, has_metrics: bool) -> io::Result<Self> {
         // The run alone decides how its server is configured, not the user's environment.
         for (name, _) in std::env::vars_os() {
             if name.to_string_lossy().starts_with(SETTINGS) {
@@ -109,18 +117,20 @@ impl ServerProcess {
         read_lines(child.stdout.take(), move |line| drop(sender.send(line)));
         let stderr_tail = tail_stderr(child.stderr.take());
         let nowhere = SocketAddr::from(([127, 0, 0, 1], 0));
-        let mut server = Self { child, addr: nowhere, stderr_tail };
-        server.addr = server.wait_until_listening(&lines)?;
+        let mut server = Self { child, addr: nowhere, metrics: None, stderr_tail };
+        server.addr = server.await_address(&lines, LISTENING)?;
+        server.metrics = has_metrics.then(|| server.await_address(&lines, METRICS)).transpose()?;
         Ok(server)
     }
 
-    fn wait_until_listening(&mut self, lines: &Receiver<String>) -> io::Result<SocketAddr> {
+    /// Waits for the line in which an address follows `label`.
+    fn await_address(&mut self, lines: &Receiver<String>, label: &str) -> io::Result<SocketAddr> {
         let deadline = Instant::now() + START_MAX;
         loop {
             match lines.recv_timeout(Duration::from_millis(20)) {
                 Ok(line) => {
-                    if let Some(at) = line.split_once(LISTENING).map(|(_, at)| at) {
-                        return parse_address(at);
+                    if let Some(at) = line.split_once(label).map(|(_, at)| at) {
+                        return parse_address(at.trim_end_matches("/metrics"));
                     }
                 }
                 Err(_) if self.child.try_wait()?.is_some() => {

@@ -19,6 +19,8 @@ pub enum Metric {
     CatchingUp,
     /// Time from a start after kill -9 to the first ack.
     FirstAck,
+    /// Time from a fetch at a new offset until its reply.
+    FirstRecord,
 }
 
 /// A trial with fewer records has no usable p50.
@@ -38,6 +40,7 @@ impl Metric {
             Self::Cpu => row.cpu_s_per_gb.server,
             Self::CatchingUp => row.caught_up_s,
             Self::FirstAck => row.restart.map(|restart| restart.first_produce_ms),
+            Self::FirstRecord => row.first_record_ms,
         };
         value.filter(|value| *value > 0.0)
     }
@@ -51,6 +54,7 @@ impl Metric {
             Self::Cpu => "CPU a GB",
             Self::CatchingUp => "time to catch up",
             Self::FirstAck => "time to the first ack",
+            Self::FirstRecord => "time to the first record",
         }
     }
 
@@ -76,7 +80,7 @@ impl Metric {
             Workload::Endtoend(row) if row.behind.is_some() => vec![Self::CatchingUp],
             Workload::Endtoend(_) => vec![Self::P50, Self::P99],
             Workload::Restart(_) => vec![Self::FirstAck],
-            Workload::Ceiling(_) => vec![Self::Throughput],
+            Workload::Ceiling(_) | Workload::Remote(_) => vec![Self::Throughput],
         }
     }
 }

@@ -1,13 +1,19 @@
 //! The command `hotcold` measures what a cold read costs, which other work it slows down, and how
-//! long catching up takes. Cold records come from the disk, hot ones from the page cache.
+//! long catching up takes. Cold records come from the disk, hot ones from the page cache, and
+//! with `--remote` a third kind from an object store.
 
+mod remote;
 mod report;
+
+use clap::Args;
 
 use super::flags::ExperimentArgs;
 use super::{CommandOutput, Experiment, run_experiment, schedule};
 use crate::harness::workload::{Case, Workload};
+use crate::load::bucket::BucketSpec;
 use crate::trials::metric::Metric;
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
+use remote::BucketArgs;
 use report::HotColdResults;
 
 pub const QUESTION: &str = "What does a cold read cost, what else does it slow down, and how long \
@@ -35,16 +41,27 @@ const ROWS: [(&str, &str); 8] = [
 ];
 /// Number of trials for a row that is in no open comparison.
 const FEW: u32 = 3;
+/// The default budget with `--remote`, which more than doubles the rows.
+const REMOTE_BUDGET_S: f64 = 120.0;
+
+#[derive(Args)]
+pub struct HotColdArgs {
+    #[command(flatten)]
+    pub bucket: BucketArgs,
+    #[command(flatten)]
+    pub set: ExperimentArgs,
+}
 
 struct Rows {
-    cases: [Case; 8],
+    cases: Vec<Case>,
+    has_remote: bool,
     log_mib: u64,
     /// The consumer's lag when it begins to catch up.
     behind_mib: u64,
 }
 
 impl Rows {
-    fn new(smoke: bool) -> Self {
+    fn new(smoke: bool, bucket: Option<&BucketSpec>) -> Self {
         let (log_mib, behind_mib) = if smoke { (8, 4) } else { (512, 256) };
         let cases = ROWS.map(|(name, words)| {
             let words = words.replace("LOG", &format!("{log_mib}MiB"));
@@ -52,7 +69,14 @@ impl Rows {
             let workload = Workload::parse(words.split_whitespace().map(String::from));
             Case::new(name, workload.expect("rows of our own"))
         });
-        Self { cases, log_mib, behind_mib }
+        let mut rows =
+            Self { cases: cases.into(), has_remote: bucket.is_some(), log_mib, behind_mib };
+        let models = (&rows.of("hot").workload, &rows.of("live, cold reader").workload);
+        if let (Some(bucket), (Workload::Fetch(hot), Workload::Endtoend(live))) = (bucket, models) {
+            let more = remote::cases(bucket, hot, live, behind_mib << 20);
+            rows.cases.extend(more);
+        }
+        rows
     }
 
     fn of(&self, name: &str) -> &Case {
@@ -61,11 +85,12 @@ impl Rows {
     }
 }
 
-pub fn main(set: &ExperimentArgs) -> Result<(), String> {
-    let rows = Rows::new(set.common.smoke);
+pub fn main(set: &ExperimentArgs, bucket: &BucketArgs) -> Result<(), String> {
+    let rows = Rows::new(set.common.smoke, bucket.checked()?.as_ref());
     let experiment = define(set, &rows);
     run_experiment(experiment, &set.common, &set.limits, |run| {
-        let report = HotColdResults { trials: run.trial_set(), rows: &rows }.build();
+        let plan = &run.experiment.plan;
+        let report = HotColdResults { trials: run.trial_set(), rows: &rows, plan }.build();
         CommandOutput { report, ..CommandOutput::default() }
     })
 }
@@ -77,11 +102,16 @@ fn define(set: &ExperimentArgs, rows: &Rows) -> Experiment {
     let pair = |case: &str, against: &str, metric| {
         (rows.of(case).clone(), rows.of(against).clone(), metric)
     };
-    let pairs = vec![
+    let mut pairs = vec![
         pair("cold", "hot", Metric::Throughput),
         pair("live, cold reader", "live", Metric::P99),
         pair("behind, cold", "behind, hot", Metric::CatchingUp),
     ];
+    let mut time = set.time.clone();
+    if rows.has_remote {
+        pairs.extend(remote::COMPARISONS.map(|it| pair(it.row, it.baseline, it.metric)));
+        time.budget = time.budget.or(time.rounds.is_none().then_some(REMOTE_BUDGET_S));
+    }
     Experiment {
         name: "hotcold".into(),
         question: QUESTION.into(),
@@ -89,7 +119,7 @@ fn define(set: &ExperimentArgs, rows: &Rows) -> Experiment {
                 notices a cold reader beside it."
             .into(),
         plan: TrialPlan::new(rows.cases.iter().map(planned).collect(), pairs),
-        schedule: schedule(&set.time, &set.common),
+        schedule: schedule(&time, &set.common),
         ..Experiment::default()
     }
 }
@@ -101,7 +131,7 @@ mod tests {
     #[test]
     fn every_row_can_be_measured_and_found() {
         for smoke in [false, true] {
-            let rows = Rows::new(smoke);
+            let rows = Rows::new(smoke, None);
             assert!(ROWS.iter().all(|(name, _)| rows.of(name).name == *name));
         }
     }

@@ -1,21 +1,26 @@
 //! The report of `hotcold`: sentences, a table and charts.
 
 use super::Rows;
+use super::remote::COMPARISONS;
 use crate::commands::values::{
     INCONCLUSIVE_LEGEND, METHOD, RowPair, bars, cell, is_overloaded, latency_chart, missing, value,
 };
 use crate::report::ratio::{Comparison, Ratio};
 use crate::report::{Chart, LineChart, ReportTable, RunReport, Sentence, TableColumn, TableRow};
 use crate::stats::ratio::Certainty;
+use crate::text::factor;
 use crate::trials::metric::Metric;
+use crate::trials::scheduler::TrialPlan;
 use crate::trials::trial_set::TrialSet;
 
 /// A line of the table: where records come from, and the rows that measure it.
 struct Source {
     name: &'static str,
-    /// The value of `--cold-reads`; `None` for reads from memory.
+    /// The value of `--cold-reads`; `None` for reads that are not from the disk.
     setting: Option<&'static str>,
     fetch: &'static str,
+    /// This row exists only with `--remote`.
+    seek: Option<&'static str>,
     live: &'static str,
     behind: Option<&'static str>,
 }
@@ -24,6 +29,7 @@ const MEMORY: Source = Source {
     name: "memory",
     setting: None,
     fetch: "hot",
+    seek: Some("seek, hot"),
     live: "live",
     behind: Some("behind, hot"),
 };
@@ -31,6 +37,7 @@ const CACHED: Source = Source {
     name: "disk, cached",
     setting: Some("cached"),
     fetch: "cold",
+    seek: Some("seek, cold"),
     live: "live, cold reader",
     behind: Some("behind, cold"),
 };
@@ -38,24 +45,35 @@ const DONTCACHE: Source = Source {
     name: "disk, dontcache",
     setting: Some("dontcache"),
     fetch: "cold, dontcache",
+    seek: None,
     live: "live, dontcache",
     behind: None,
 };
-const SOURCES: [Source; 3] = [MEMORY, CACHED, DONTCACHE];
+const STORE: Source = Source {
+    name: "object store",
+    setting: None,
+    fetch: "remote",
+    seek: Some("seek, remote"),
+    live: "live, remote reader",
+    behind: Some("behind, remote"),
+};
 
 pub(super) struct HotColdResults<'a> {
     pub trials: TrialSet<'a>,
     pub rows: &'a Rows,
+    pub plan: &'a TrialPlan,
 }
 
 impl HotColdResults<'_> {
     pub fn build(&self) -> RunReport {
-        let Rows { log_mib, behind_mib, .. } = self.rows;
         let mut sentences: Vec<Sentence> =
             [self.cost(), self.interference(), self.catching_up()].into_iter().flatten().collect();
         if self.value(CACHED.fetch, Metric::Throughput).is_none() {
             sentences
                 .insert(0, Sentence::new("The throughput of cold reads could not be measured", ""));
+        }
+        if self.rows.has_remote {
+            sentences.extend(self.remote());
         }
         sentences.extend(missing(self.trials, &self.rows.cases));
         let best = self.best_setting();
@@ -71,17 +89,29 @@ impl HotColdResults<'_> {
             table: self.table(best),
             next: best.map(command).into_iter().collect(),
             charts: self.charts(),
-            method: vec![
-                METHOD.into(),
-                format!(
-                    "The log has {log_mib} MiB. A cold trial counts only if none of it was in this \
-                     kernel's page cache before, and the device read it. The cold reader beside \
-                     the live consumer reads at most 400 MiB a second. A consumer that catches up \
-                     has missed {behind_mib} MiB."
-                ),
-            ],
+            method: self.method(),
             ..RunReport::default()
         }
+    }
+
+    fn method(&self) -> Vec<String> {
+        let Rows { log_mib, behind_mib, has_remote, .. } = self.rows;
+        let local = format!(
+            "The log has {log_mib} MiB. A cold trial counts only if none of it was in this \
+             kernel's page cache before, and the device read it. The cold reader beside the live \
+             consumer reads at most 400 MiB a second. A consumer that catches up has missed \
+             {behind_mib} MiB."
+        );
+        let remote = format!(
+            "The tiered log has {behind_mib} MiB. A remote trial counts only if a restart had \
+             emptied the chunk cache, and downloads covered 90 % of the bytes served. The time to \
+             the first record is that of one fetch of 1 MiB after a seek."
+        );
+        [METHOD.into(), local].into_iter().chain(has_remote.then_some(remote)).collect()
+    }
+
+    fn sources(&self) -> impl Iterator<Item = Source> {
+        [MEMORY, CACHED, DONTCACHE].into_iter().chain(self.rows.has_remote.then_some(STORE))
     }
 
     fn value(&self, row: &str, metric: Metric) -> Option<f64> {
@@ -89,9 +119,25 @@ impl HotColdResults<'_> {
     }
 
     fn ratio(&self, row: &str, baseline: &str, metric: Metric) -> Option<Ratio> {
-        let pair =
-            RowPair { row: self.rows.of(row), baseline: self.rows.of(baseline), comparisons: 1 };
-        pair.ratio(self.trials, metric)
+        let (row, baseline) = (self.rows.of(row), self.rows.of(baseline));
+        let comparisons = self.plan.comparisons(row, baseline, metric);
+        RowPair { row, baseline, comparisons }.ratio(self.trials, metric)
+    }
+
+    /// One sentence for each comparison with a remote row, and one on the download amplification.
+    fn remote(&self) -> impl Iterator<Item = Sentence> {
+        let compared = COMPARISONS.into_iter().filter_map(|it| {
+            let comparison = Comparison::of(self.ratio(it.row, it.baseline, it.metric))?;
+            let [row, baseline] = it.subjects;
+            Some(Sentence::new(comparison.headline(row, baseline), comparison.evidence()))
+        });
+        let amplification = self.trials.median(self.rows.of(STORE.fetch), |row| {
+            Some(row.downloaded? as f64 / row.bytes as f64)
+        });
+        compared.chain(amplification.map(|times| {
+            let lead = format!("A sequential reader downloads {} the bytes served", factor(times));
+            Sentence::new(lead, "chunks, chunk tables and prefetches together.")
+        }))
     }
 
     /// Compares the throughput of cold reads with that of hot ones.
@@ -141,7 +187,7 @@ impl HotColdResults<'_> {
     }
 
     fn table(&self, best: Option<&str>) -> ReportTable {
-        let entry = |source: &Source| {
+        let entry = |source: Source| {
             let values = [
                 self.value(source.fetch, Metric::Throughput),
                 self.value(source.live, Metric::P99),
@@ -156,27 +202,34 @@ impl HotColdResults<'_> {
                 let comparison = self.settings().and_then(Comparison::of);
                 remarks.extend(comparison.map(|it| format!("{} of 'cached'", it.mark())));
             }
-            let cells = values.map(cell).to_vec();
+            let mut cells = values.map(cell).to_vec();
+            if self.rows.has_remote {
+                cells.push(cell(source.seek.and_then(|row| self.value(row, Metric::FirstRecord))));
+            }
             TableRow { name: source.name.into(), cells, remark: remarks.join(": "), is_best }
         };
+        let columns = ["MB/s", "live p99, ms", "catching up, s"].into_iter();
+        let columns = columns.chain(self.rows.has_remote.then_some("first record, ms"));
         ReportTable {
             title: "Reads by their source, and a live consumer beside them".into(),
             of: "records come from".into(),
-            columns: ["MB/s", "live p99, ms", "catching up, s"].map(TableColumn::new).to_vec(),
-            entries: SOURCES.iter().map(entry).collect(),
+            columns: columns.map(TableColumn::new).collect(),
+            entries: self.sources().map(entry).collect(),
         }
     }
 
     fn charts(&self) -> Vec<Chart> {
-        let sources = SOURCES.map(|source| (source.name.to_string(), self.rows.of(source.fetch)));
+        let bar = |source: Source| (source.name.to_string(), self.rows.of(source.fetch));
+        let sources: Vec<_> = self.sources().map(bar).collect();
         let mut all = Vec::new();
         if let Some(mut speed) = bars(self.trials, Metric::Throughput, &sources) {
             speed.title = "Fetch throughput by the source of the records".into();
             speed.note = format!("One reader, a log of {} MiB.", self.rows.log_mib);
             all.push(Chart::Bars(speed));
         }
-        let live =
-            [CACHED.live, MEMORY.live, DONTCACHE.live].map(|row| (row.into(), self.rows.of(row)));
+        let remote = [STORE.live, "live, uploads"].into_iter().filter(|_| self.rows.has_remote);
+        let live = [CACHED.live, MEMORY.live, DONTCACHE.live].into_iter().chain(remote);
+        let live = live.map(|row| (row.into(), self.rows.of(row)));
         all.push(Chart::Curves(LineChart {
             note: "10,000 records/s, ten per request; a cold reader takes at most 400 MiB/s."
                 .into(),

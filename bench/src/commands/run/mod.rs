@@ -73,7 +73,7 @@ pub fn main(run: &RunArgs) -> Result<(), String> {
         _ if !run.part.is_whole() => {
             Err("--only, --connections and --record choose a part of 'shapes'".into())
         }
-        "hotcold" => hotcold::main(&run.set),
+        "hotcold" => hotcold::main(&run.set, &Default::default()),
         name => from_file(name, &run.set),
     }
 }

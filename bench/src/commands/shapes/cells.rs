@@ -129,6 +129,7 @@ impl Cell {
                 cold: false,
                 connections: shape.connections,
                 partitions: 1,
+                seeks: false,
                 replies: Some(BatchFetches { batch: records.clone(), window: shape.window }),
             }),
         };

@@ -1,0 +1,131 @@
+//! The flags, rows and comparisons that `--remote` adds.
+
+use clap::Args;
+use ringlog::server::config::{Flags, ServerConfig};
+
+use crate::harness::workload::{
+    Case, EndToEndWorkload, FetchWorkload, LiveCondition, RemoteLoad, RemoteWorkload, Workload,
+};
+use crate::load::bucket::{BenchPrefix, BucketSpec};
+use crate::trials::metric::Metric;
+
+// No doc comment: clap would show it as the command's help text.
+#[derive(Args, Clone, Debug, Default)]
+pub struct BucketArgs {
+    /// Also measure reads from this object store, in a new prefix that is removed at the end. The
+    /// keys come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; the default budget is 120s
+    #[arg(long, value_name = "s3://BUCKET/PREFIX")]
+    remote: Option<String>,
+    /// Address of the object store, as for `ringlog serve`
+    #[arg(long, value_name = "URL", requires = "remote")]
+    remote_endpoint: Option<String>,
+    /// Region of the bucket, as for `ringlog serve`
+    #[arg(long, value_name = "REGION", requires = "remote")]
+    remote_region: Option<String>,
+}
+
+impl BucketArgs {
+    /// The store that the flags name, if any. It is contacted once, so that a mistake shows before
+    /// the first trial.
+    pub(super) fn checked(&self) -> Result<Option<BucketSpec>, String> {
+        let Self { remote, remote_endpoint: endpoint, remote_region: region } = self.clone();
+        let Some(url) = remote else { return Ok(None) };
+        // The server's checks come first, because `object_store` panics on an invalid address.
+        let flags = Flags {
+            data_dir: Some(vec![".".into()]),
+            remote: Some(url.clone()),
+            remote_endpoint: endpoint.clone(),
+            remote_region: region.clone(),
+            ..Flags::default()
+        };
+        ServerConfig::resolve(flags, &[0]).map_err(|error| error.to_string())?;
+        // As for the server, an empty value counts as none.
+        let [endpoint, region] = [endpoint, region].map(|it| it.filter(|text| !text.is_empty()));
+        let bucket = BucketSpec { url, endpoint, region };
+        BenchPrefix::open(&bucket).map_err(|error| format!("--remote {}: {error}", bucket.url))?;
+        Ok(Some(bucket))
+    }
+}
+
+pub(super) struct RemoteComparison {
+    pub row: &'static str,
+    pub baseline: &'static str,
+    pub metric: Metric,
+    /// The names of the two rows in a sentence.
+    pub subjects: [&'static str; 2],
+}
+
+pub(super) const COMPARISONS: [RemoteComparison; 7] = [
+    RemoteComparison {
+        row: "remote",
+        baseline: "cold",
+        metric: Metric::Throughput,
+        subjects: ["A fetch from the object store", "one from the disk"],
+    },
+    RemoteComparison {
+        row: "remote",
+        baseline: "range GETs",
+        metric: Metric::Throughput,
+        subjects: ["A fetch from the object store", "eight parallel range GETs"],
+    },
+    RemoteComparison {
+        row: "remote, cached",
+        baseline: "hot",
+        metric: Metric::Throughput,
+        subjects: ["A fetch from the chunk cache", "one from the page cache"],
+    },
+    RemoteComparison {
+        row: "seek, remote",
+        baseline: "two GETs",
+        metric: Metric::FirstRecord,
+        subjects: ["A seek into the object store", "its two GETs alone"],
+    },
+    RemoteComparison {
+        row: "live, remote reader",
+        baseline: "live, tiered",
+        metric: Metric::P99,
+        subjects: ["A live consumer beside a remote reader", "one that is alone"],
+    },
+    RemoteComparison {
+        row: "live, uploads",
+        baseline: "live, tiered",
+        metric: Metric::P99,
+        subjects: ["A live consumer beside uploads", "one that is alone"],
+    },
+    RemoteComparison {
+        row: "behind, remote",
+        baseline: "behind, hot",
+        metric: Metric::CatchingUp,
+        subjects: ["A consumer that is behind in the object store", "one in the page cache"],
+    },
+];
+
+/// The additional rows. They take their records and rates from `hot` and from `live`, the row
+/// with a cold reader. The tiered log has `log` bytes.
+pub(super) fn cases(
+    bucket: &BucketSpec,
+    hot: &FetchWorkload,
+    live: &EndToEndWorkload,
+    log: u64,
+) -> Vec<Case> {
+    let seek = |cold| Workload::Fetch(FetchWorkload { cold, seeks: true, ..hot.clone() });
+    let remote = |load| {
+        let (records, target) = (live.records.clone(), live.target.clone());
+        Workload::Remote(RemoteWorkload { records, target, bucket: bucket.clone(), log, load })
+    };
+    let follow = |condition| remote(RemoteLoad::Live(live.rate, condition));
+    let pace = live.pace.unwrap_or(u64::MAX);
+    vec![
+        Case::new("remote", remote(RemoteLoad::Fetch)),
+        Case::new("remote, cached", remote(RemoteLoad::CachedFetch)),
+        Case::new("range GETs", remote(RemoteLoad::RangeGets)),
+        Case::new("seek, hot", seek(false)),
+        Case::new("seek, cold", seek(true)),
+        Case::new("seek, remote", remote(RemoteLoad::FirstRecord)),
+        Case::new("two GETs", remote(RemoteLoad::TwoGets)),
+        Case::new("live, tiered", follow(LiveCondition::Alone)),
+        Case::new("live, remote reader", follow(LiveCondition::BesideReader(pace))),
+        Case::new("live, uploads", follow(LiveCondition::BesideUploads)),
+        Case::new("behind, remote", follow(LiveCondition::Behind)),
+    ]
+}
