@@ -1,0 +1,19 @@
+#!/usr/bin/env bash
+# Measures tiered storage against a SeaweedFS on 127.0.0.1, in about two minutes: first with
+# `ringlog-bench hotcold --remote`, then what scripts/tiering_targets.py adds.
+#
+# Usage: scripts/tiering_targets.sh [FLAGS of ringlog-bench hotcold]
+# The programs come from RINGLOG_BIN_DIR (default: target/release). Data goes to a temporary
+# directory in SCRATCH (default: target).
+set -euo pipefail
+cd "$(dirname "$0")/.."
+. scripts/seaweedfs.sh
+
+seaweedfs_install || { echo "put weed or micromamba on the PATH" >&2; exit 1; }
+scratch=$(mktemp -d "$(realpath "${SCRATCH:-target}")/tiering-XXXXXX")
+trap 'seaweedfs_stop; rm -rf "$scratch"' EXIT
+seaweedfs_start "$scratch/store"
+
+"${RINGLOG_BIN_DIR:-target/release}/ringlog-bench" hotcold --budget 85s --dir "$scratch" \
+  --remote s3://ringlog --remote-endpoint "$endpoint" "$@"
+scripts/tiering_targets.py "$endpoint" "$seaweedfs_pid" "$scratch"
