@@ -23,8 +23,8 @@ pub use crate::compat::log_datadir::*;
 
 const MARKER: &str = ".kafka_cleanshutdown";
 pub const META: &str = "meta.properties";
-/// A directory of Kafka's tiered storage. It holds no log.
-const NO_LOG: &str = "remote-log-index-cache";
+/// The cache of tiered storage, in Kafka as here. It holds no log.
+pub(crate) const REMOTE_CACHE_DIR: &str = "remote-log-index-cache";
 /// Kafka's KRaft metadata topic, whose directories ringlog leaves alone.
 const METADATA_TOPIC: &str = "__cluster_metadata";
 const TEXT_BYTES_MAX: usize = 64 << 20;
@@ -195,7 +195,7 @@ impl DataDir {
         // Detects two directories for one partition, such as `t-1` and `t-01`.
         let mut current: BTreeMap<(String, i32), usize> = BTreeMap::new();
         for entry in entries {
-            if !entry.is_dir || entry.name == NO_LOG || entry.name == journal::DIR_NAME {
+            if !entry.is_dir || entry.name == REMOTE_CACHE_DIR || entry.name == journal::DIR_NAME {
                 continue;
             }
             let path = self.path.join(&entry.name);

@@ -17,6 +17,8 @@ use super::dirs::DataDirs;
 use super::error::RunError;
 use super::metrics::{self, MetricsEndpoint, Readiness};
 use super::notify::Notifier;
+use super::remote::download::{self, Downloader};
+use super::remote::store::StoreCounters;
 use super::shard_threads::{ShardThreads, ShardTuning};
 use super::tuning::calibration;
 use super::tuning::descriptors::DescriptorBudget;
@@ -176,6 +178,8 @@ fn serve(
     let mut blocking = BlockingFs::new(&mut io, Pool::new(64 << 20));
     let (data_dirs, topics) = DataDirs::open_locked(&mut blocking, &config)?;
     let dirs = probe(&data_dirs);
+    let store_counters = Arc::<StoreCounters>::default();
+    let downloader = Downloader::start(&config, data_dirs.first(), &store_counters)?;
 
     let (results, mut calibration) =
         calibration::load(&mut blocking, &config, chosen.kind, data_dirs.first(), dirs.first());
@@ -186,7 +190,8 @@ fn serve(
     let tuning = ShardTuning { write_path, polls_busily, descriptors, rates: results.fetch };
     let mut threads = start_shards(&config, &mut chosen, tuning, &sender)?;
     let (addresses, mailboxes) = (threads.addresses.clone(), threads.mailboxes.clone());
-    threads.begin_serving(&config, hello(&config, &chosen, &data_dirs, &addresses));
+    let downloads = downloader.as_ref().map(Downloader::link);
+    threads.begin_serving(&config, hello(&config, &chosen, &data_dirs, &addresses), downloads);
     log_partition_count(&config, descriptors, data_dirs.found().count());
     let interval = config.checkpoint_interval;
     let mut control = Control::new(io, config, data_dirs, topics, mailboxes.clone())?;
@@ -222,6 +227,7 @@ fn serve(
     }
     drop((calibrating, cleaner));
     threads.join();
+    drop(downloader);
     // Dropping `control` releases the directory locks.
     control.failure().map_or(Ok(()), |why| Err(RunError::Failed(why)))
 }
@@ -350,7 +356,8 @@ fn hello(
 
 fn descriptors(config: &ServerConfig) -> Result<DescriptorBudget, RunError> {
     let metrics = config.metrics.as_ref().map_or(0, |_| metrics::DESCRIPTORS_MAX);
-    let limit = kernel::nofile().soft.map(|limit| limit.saturating_sub(metrics));
+    let downloads = download::descriptors_max(config);
+    let limit = kernel::nofile().soft.map(|limit| limit.saturating_sub(metrics + downloads));
     let descriptors =
         DescriptorBudget::new(limit, u64::from(config.shards), config.connections_max as u64);
     descriptors.map_err(|few| RunError::Failed(few.to_string()))

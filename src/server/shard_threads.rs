@@ -21,6 +21,7 @@ use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::io::uring::{UringIo, UringOptions, WritePath};
 use crate::io::{Errno, FileId, Io};
 use crate::log::datadir::META;
+use crate::shard::downloads::DownloadLink;
 use crate::shard::kafka::cluster::Cluster;
 use crate::shard::mailbox::{ControlBox, FromShard, ShardBox, ToShard};
 use crate::shard::{ColdReads, FetchConfig, Hello, Shard, ShardConfig, ShardLimits};
@@ -53,7 +54,7 @@ struct ShardReady {
     kafka: Option<SocketAddr>,
 }
 
-type StartSignal = (Hello, Cluster, Receiver<ToShard>);
+type StartSignal = (Hello, Cluster, Option<DownloadLink>, Receiver<ToShard>);
 
 #[derive(Default)]
 pub(super) struct ShardThreads {
@@ -107,7 +108,12 @@ impl ShardThreads {
     }
 
     /// Sends all shards the server's addresses, which starts their event loops.
-    pub fn begin_serving(&mut self, config: &ServerConfig, hello: Hello) {
+    pub fn begin_serving(
+        &mut self,
+        config: &ServerConfig,
+        hello: Hello,
+        downloads: Option<DownloadLink>,
+    ) {
         let (host, first_port) = config.kafka.advertised().unzip();
         let port = |(shard, at): (u16, &SocketAddr)| {
             first_port.flatten().map_or(at.port(), |first| first + shard)
@@ -121,7 +127,7 @@ impl ShardThreads {
         };
         let inboxes = self.inboxes.drain(..);
         for (inbox, start) in inboxes.zip(self.start_senders.drain(..)) {
-            let _ = start.send((hello.clone(), cluster.clone(), inbox));
+            let _ = start.send((hello.clone(), cluster.clone(), downloads.clone(), inbox));
         }
     }
 
@@ -270,7 +276,9 @@ impl ShardThread {
         };
         let _ = self.ready.send(Ok(ShardReady { waker: io.waker(), address, kafka }));
         // The channel closes if startup failed elsewhere.
-        let Ok((hello, cluster, inbox)) = self.start_signal.recv() else { return Ok(()) };
+        let Ok((hello, cluster, downloads, inbox)) = self.start_signal.recv() else {
+            return Ok(());
+        };
 
         let config = self.shard_config(hello);
         let control = ControlBox::new(self.control.clone());
@@ -282,6 +290,9 @@ impl ShardThread {
         }
         if let Some(journal) = self.config.storage.journal() {
             shard.use_journal(journal);
+        }
+        if let Some(link) = downloads {
+            shard.use_downloads(link);
         }
         if !self.config.autotune.is_on() {
             shard.fix_send_path();

@@ -328,6 +328,20 @@ counters! {
     fetch_bytes: Total,
     /// Bytes of batches fetched from the disk.
     fetch_bytes_cold: Total,
+    /// Bytes of batches fetched from cached chunks of remote segments.
+    remote_fetch_bytes: Total,
+    /// Bytes of chunks downloaded into the cache.
+    remote_downloaded_bytes: Total,
+    /// Reads of a chunk that nobody had to wait for.
+    remote_cache_hits: Total,
+    /// Chunks downloaded because a reader lacked them, and not by prefetching.
+    remote_cache_misses: Total,
+    /// Disk space that the chunk cache has reserved.
+    remote_cache_bytes: Now,
+    /// Times that a fetch or a search parked for a download.
+    remote_waits: Total,
+    /// Remote reads that failed, because a download took too long or was damaged.
+    remote_read_errors: Total,
     /// Fetched bytes sent by send (--fetch-path).
     fetch_bytes_send: Total,
     /// Fetched bytes sent by send-zc.

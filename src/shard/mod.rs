@@ -26,6 +26,8 @@
 //! Each folder is a part with private fields. [`Shard`] owns the parts and runs them in order.
 
 pub mod catalogue;
+#[doc(hidden)]
+pub mod downloads;
 pub mod histograms;
 pub mod kafka;
 pub mod mailbox;
@@ -79,6 +81,8 @@ pub use partitions::{JournalConfig, traffic};
 
 /// Receive buffers of idle connections may hold at most one part in this many of the buffer pool.
 const IDLE_PART: usize = 4;
+/// Most files of the chunk cache that stay open.
+const CHUNK_FILES_MAX: usize = 64;
 
 #[derive(Debug)]
 enum Lifecycle {
@@ -189,6 +193,15 @@ impl<I: Io> Shard<I> {
         if files_max >= 2 {
             self.partitions.use_journal(JournalConfig { files_max, ..config });
         }
+    }
+
+    /// Lets the shard read remote segments, before it serves.
+    #[doc(hidden)]
+    pub fn use_downloads(&mut self, link: downloads::DownloadLink) {
+        // The cached chunks take their descriptors from the share of the logs.
+        let files_max = (self.config.files_max / 8).clamp(1, CHUNK_FILES_MAX);
+        self.config.files_max -= files_max;
+        self.fetches.use_downloads(link, files_max);
     }
 
     /// Chooses the send path by a fixed rule, without trials.

@@ -24,7 +24,7 @@ use crate::log::{AppendError, Partition};
 use crate::protocol::aborted::AbortedRequest;
 use crate::protocol::api::{Api, BODY_AT, Message, RequestHeader};
 use crate::protocol::epochs::{EpochEndRequest, EpochEndResponse};
-use crate::protocol::fetch::FetchRequest;
+use crate::protocol::fetch::DeferrableFetch;
 use crate::protocol::frame::{Frame, PREFIX};
 use crate::protocol::hello::{HelloRequest, HelloResponse, Limits, ShardAddress, features};
 use crate::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta, TopicMeta};
@@ -128,7 +128,7 @@ impl<I: Io> Shard<I> {
             }
             Api::Metadata => self.respond(id, header, self.metadata(&parse(api, body)?)),
             Api::Fetch => {
-                let request: FetchRequest<'_> = parse(api, body)?;
+                let request: DeferrableFetch<'_> = parse(api, body)?;
                 let bytes_max = self.config.fetch_bytes_max;
                 let spec = FetchSpec::native(&request, header.correlation, bytes_max);
                 let (refs, parts) = &mut self.split();
@@ -187,6 +187,7 @@ impl<I: Io> Shard<I> {
                 | features::IDEMPOTENCE
                 | features::ABORTED_TRANSACTIONS
                 | features::GROUPS
+                | if self.fetches.reads_remote() { features::REMOTE_READS } else { 0 }
                 | *RUN_ID,
             limits: Limits {
                 frame_bytes_max: self.config.frame_bytes_max,

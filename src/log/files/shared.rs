@@ -31,7 +31,7 @@ impl SharedFile {
         self.id
     }
 
-    pub(in crate::log) fn is_shared(&self) -> bool {
+    pub(crate) fn is_shared(&self) -> bool {
         Arc::strong_count(&self.holds) > 1
     }
 }

@@ -1,4 +1,5 @@
-//! Finds aborted transactions in the `.txnindex` files, segment by segment.
+//! Finds aborted transactions in the `.txnindex` files, segment by segment. Those of evicted
+//! segments stay in the log's directory.
 //!
 //! ringlog has no transactions, so only compaction changes these files, together with their
 //! segments. A file that is shorter than it was, or inconsistent, is therefore damaged. The lookup
@@ -6,16 +7,13 @@
 
 use std::path::PathBuf;
 
-use super::LogRef;
 use crate::format::name::{FileKind, file_name};
 use crate::format::txn_index::{self, AbortedTxn, TXN_ENTRY_LEN};
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId};
 use crate::log::files::shared::SharedFile;
-use crate::log::lookup::isolation::View;
 use crate::log::lookup::reader::LookupStep;
 use crate::log::partition::Partition;
-use crate::log::segments::segment::Segment;
 use crate::types::Offset;
 
 /// The maximum number of transactions that one lookup returns.
@@ -39,13 +37,20 @@ pub struct LostIndex {
     pub path: PathBuf,
 }
 
+/// The `.txnindex` of a local or an evicted segment.
+#[derive(Copy, Clone, Debug)]
+struct TxnIndexFile {
+    base: Offset,
+    entries: u64,
+}
+
 /// Finds the transactions that were aborted at or after an offset. The caller performs the I/O.
 #[derive(Debug)]
 pub struct AbortedLookup {
     from: Offset,
     found: Vec<AbortedTxn>,
-    /// The segment whose index is being read. The number is valid in `generation`.
-    segment: Option<u32>,
+    /// The base offset of the segment whose index is being read, in `generation`.
+    segment: Option<Offset>,
     generation: u32,
     opened: Option<Result<SharedFile, Errno>>,
     /// The next entry to read.
@@ -72,24 +77,27 @@ impl AbortedLookup {
         partition: &mut Partition,
         bytes: Option<&[u8]>,
     ) -> LookupStep<Result<AbortedList, LostIndex>> {
-        let (log, mut bytes) = (partition.log_ref(), bytes);
-        if self.generation != log.segments.generation() {
+        let (generation, mut bytes) = (partition.log_ref().segments.generation(), bytes);
+        if self.generation != generation {
             // Compaction has replaced segments, and may have dropped entries.
             (*self, bytes) = (AbortedLookup::new(self.from), None);
-            self.generation = log.segments.generation();
+            self.generation = generation;
         }
+        let stable = partition.last_stable();
         loop {
-            let number = self.next_index(&log);
-            if number != self.segment {
+            let Some(segment) = self.next_index(partition) else {
+                return LookupStep::Ready(Ok(self.all(stable)));
+            };
+            if Some(segment.base) != self.segment {
                 // Retention may have deleted the segment that was read, so discard its bytes.
-                self.begin(&log, number);
+                self.begin(segment);
                 bytes = None;
             }
-            let Some(segment) = number.and_then(|number| log.segments.get(number)) else {
-                return LookupStep::Ready(Ok(self.all(&log)));
-            };
-            let path = log.dir.join(file_name(segment.base().get(), FileKind::TxnIndex));
-            if let Some(rows) = segment.aborted_rows() {
+            let log = partition.log_ref();
+            let path = log.dir.join(file_name(segment.base.get(), FileKind::TxnIndex));
+            let local = log.segments.get(log.segments.floor(segment.base));
+            let local = local.filter(|local| local.base() == segment.base);
+            if let Some(rows) = local.and_then(|local| local.aborted_rows()) {
                 let (entry, many) = self.next_read(segment);
                 let at = |entry: u64| entry as usize * TXN_ENTRY_LEN;
                 let rows = rows.get(at(entry)..at(entry + many)).unwrap_or_default();
@@ -97,7 +105,7 @@ impl AbortedLookup {
                     return LookupStep::Ready(Err(LostIndex { path }));
                 }
                 if self.found.len() >= FOUND_MAX {
-                    return LookupStep::Ready(Ok(self.first_part(&log)));
+                    return LookupStep::Ready(Ok(self.first_part(stable)));
                 }
                 continue;
             }
@@ -111,9 +119,9 @@ impl AbortedLookup {
                 return LookupStep::Ready(Err(LostIndex { path }));
             }
             if self.found.len() >= FOUND_MAX {
-                return LookupStep::Ready(Ok(self.first_part(&log)));
+                return LookupStep::Ready(Ok(self.first_part(stable)));
             }
-            if self.at < segment.aborted() {
+            if self.at < segment.entries {
                 let (entry, many) = self.next_read(segment);
                 let entry_len = TXN_ENTRY_LEN as u64;
                 let max = u32::try_from(many * entry_len).expect("READ_ENTRIES at most");
@@ -123,29 +131,38 @@ impl AbortedLookup {
     }
 
     /// The current segment if it has unread entries, or else the next one that has any.
-    fn next_index(&self, log: &LogRef<'_>) -> Option<u32> {
-        let has_more = |number: &u32| {
-            let passed = if Some(*number) == self.segment { self.at } else { 0 };
-            log.segments.get(*number).is_some_and(|segment| segment.aborted() > passed)
+    fn next_index(&self, partition: &mut Partition) -> Option<TxnIndexFile> {
+        let has_more = |index: &TxnIndexFile| {
+            index.entries > if Some(index.base) == self.segment { self.at } else { 0 }
         };
-        let from = self.segment.unwrap_or_else(|| log.segments.floor(self.from));
-        (from.max(log.segments.first_number())..=log.segments.active_number()).find(has_more)
+        let from = self.segment.unwrap_or(self.from);
+        let evicted = partition.remote_segments();
+        let first = evicted.partition_point(|segment| segment.end <= from.get());
+        let mut evicted = evicted[first..].iter().filter_map(|segment| {
+            Some(TxnIndexFile { base: Offset::new(segment.base)?, entries: segment.aborted.into() })
+        });
+        if let Some(index) = evicted.find(has_more) {
+            return Some(index);
+        }
+        let segments = &*partition.log_ref().segments;
+        (segments.floor(from)..=segments.active_number())
+            .filter_map(|number| segments.get(number))
+            .map(|segment| TxnIndexFile { base: segment.base(), entries: segment.aborted() })
+            .find(has_more)
     }
 
-    fn begin(&mut self, log: &LogRef<'_>, number: Option<u32>) {
+    fn begin(&mut self, segment: TxnIndexFile) {
+        (self.segment, self.opened) = (Some(segment.base), None);
         // Only the segment that holds `from` has entries before it.
-        let segment = number.and_then(|number| log.segments.get(number));
-        let holds_from = segment.filter(|segment| segment.base() <= self.from);
-        (self.segment, self.opened) = (number, None);
-        (self.at, self.latest) = (0, holds_from.map_or(0, Segment::aborted));
+        (self.at, self.latest) = (0, if segment.base <= self.from { segment.entries } else { 0 });
     }
 
     /// The first entry and the number of entries to read next: one during the binary search.
-    fn next_read(&self, segment: &Segment) -> (u64, u64) {
+    fn next_read(&self, segment: TxnIndexFile) -> (u64, u64) {
         let capacity = (FOUND_MAX - self.found.len()) as u64;
         match self.middle() {
             Some(middle) => (middle, 1),
-            None => (self.at, (segment.aborted() - self.at).min(READ_ENTRIES).min(capacity)),
+            None => (self.at, (segment.entries - self.at).min(READ_ENTRIES).min(capacity)),
         }
     }
 
@@ -155,7 +172,7 @@ impl AbortedLookup {
     }
 
     /// Consumes the entries that were read. Returns `None` if they are inconsistent.
-    fn take(&mut self, bytes: &[u8], segment: &Segment) -> Option<()> {
+    fn take(&mut self, bytes: &[u8], segment: TxnIndexFile) -> Option<()> {
         let mut entries = txn_index::entries(bytes).peekable();
         entries.peek()?;
         let middle = self.middle();
@@ -164,7 +181,7 @@ impl AbortedLookup {
             let is_before =
                 self.found.last().is_some_and(|last| entry.last_offset <= last.last_offset);
             let is_whole = (0..=entry.last_offset).contains(&entry.first_offset);
-            if is_before || !is_whole || entry.last_offset < segment.base().get() {
+            if is_before || !is_whole || entry.last_offset < segment.base.get() {
                 return None;
             }
             let counts = entry.last_offset >= self.from.get();
@@ -182,18 +199,16 @@ impl AbortedLookup {
 
     /// Returns a full, partial list. The omitted transactions start at or after the last stable
     /// offset of its last entry.
-    fn first_part(&mut self, log: &LogRef<'_>) -> AbortedList {
+    fn first_part(&mut self, stable: Offset) -> AbortedList {
         let last = self.found.last().expect("the list is full");
         let next = Offset::new(last.last_offset).map_or(self.from, Offset::next);
-        let stable = Offset::new(last.last_stable_offset).unwrap_or_default();
-        let known_to = stable.min(log.end_for(View::Committed));
+        let known_to = Offset::new(last.last_stable_offset).unwrap_or_default().min(stable);
         AbortedList { transactions: std::mem::take(&mut self.found), next, known_to }
     }
 
     /// Returns the complete list.
-    fn all(&mut self, log: &LogRef<'_>) -> AbortedList {
-        let known_to = log.end_for(View::Committed);
-        let next = known_to.max(self.from);
-        AbortedList { transactions: std::mem::take(&mut self.found), next, known_to }
+    fn all(&mut self, stable: Offset) -> AbortedList {
+        let next = stable.max(self.from);
+        AbortedList { transactions: std::mem::take(&mut self.found), next, known_to: stable }
     }
 }

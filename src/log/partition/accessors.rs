@@ -197,7 +197,12 @@ impl Partition {
 
     /// The leader epoch of the log's first record, or -1 if it is unknown.
     pub fn epoch_at_start(&self) -> i32 {
-        self.retention.epoch_at_start()
+        self.epoch_at(self.log_start())
+    }
+
+    /// The leader epoch of the record at `offset`, or -1 if it is unknown.
+    pub(crate) fn epoch_at(&self, offset: Offset) -> i32 {
+        self.retention.epoch_at(offset)
     }
 
     /// Detects truncation for a reader that fetches `offset` and last read in `last_epoch`.

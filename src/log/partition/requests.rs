@@ -159,6 +159,7 @@ impl Partition {
     /// The bytes of a range, if the `O_DIRECT` writer still caches all of them.
     pub fn in_memory(&self, range: &FileRange) -> Option<Vec<SharedSlice>> {
         let number = self.segments.floor(range.segment);
+        self.segments.get(number).filter(|segment| segment.base() == range.segment)?;
         self.write.read(&self.common.pool, number, range.pos, range.len)
     }
 

@@ -80,11 +80,10 @@ impl Retention {
         Some((epoch, Offset::new(end).expect("epochs begin at offsets")))
     }
 
-    /// The epoch of the log's first record, or -1 if it is unknown.
-    pub fn epoch_at_start(&self) -> i32 {
-        let oldest = self.epochs.entries().first();
-        let start = self.start.get();
-        oldest.filter(|oldest| oldest.start_offset <= start).map_or(-1, |oldest| oldest.epoch)
+    /// The epoch of the record at `offset`, or -1 if it is unknown.
+    pub fn epoch_at(&self, offset: Offset) -> i32 {
+        let found = self.epochs.entries().iter().rfind(|one| one.start_offset <= offset.get());
+        found.map_or(-1, |one| one.epoch)
     }
 
     /// Detects whether a reader that has read up to `offset` in `last_epoch` has diverged from this

@@ -10,6 +10,7 @@
 //! | indexes and producer state                           | 1/32 each          | 8 MiB      |
 //! | consumer groups                                      | 1/8                | 16 MiB     |
 //! | compaction (`--compaction-memory` is half of it)     | 1/16               | 8 MiB      |
+//! | with `--remote`: downloads, and indexes of chunks    | 1/32 and 1/128     | 5 MiB      |
 //! | the program, its threads and rings                   | fixed              | 9 MiB      |
 //!
 //! Each share is an upper bound, and most are capped on large machines. Unused memory serves as
@@ -20,6 +21,7 @@ use super::{
     ConfigError, ConfigResult, FRAME_MAX, Flags, GIB, KIB, MIB, PARTITIONS_MAX, ServerConfig,
 };
 use super::{size_within, within};
+use crate::format::remote::CHUNK_BYTES;
 use crate::shard::ShardLimits;
 
 /// Kafka's default `socket.request.max.bytes`, on which stock clients rely.
@@ -33,6 +35,7 @@ const POOL_BYTES_MAX: u64 = 256 * MIB;
 const GROUPS_BYTES_MAX: u64 = GIB;
 const COMPACTION_KEYS_BYTES_MAX: u64 = 128 * MIB;
 const CONNECTIONS_MAX: u64 = 8192;
+const DOWNLOADS_MAX: u64 = 32;
 
 /// By default there is at most one shard per this much memory.
 const LIMIT_PER_SHARD_BYTES: u64 = 128 * MIB;
@@ -58,6 +61,10 @@ pub(crate) struct MemoryBudget {
     /// Per-shard limits that have no flag.
     pub shard: ShardLimits,
     pub decompressed_bytes_max: u64,
+    /// Most chunks that are being downloaded. Each is in memory until it is checked.
+    pub downloads_max: usize,
+    /// Each shard's memory for the tables and indexes of its chunk cache.
+    pub chunk_index_bytes: u64,
     // `ServerConfig` copies these into the fields of their flags.
     pub(super) pool_bytes: usize,
     pub(super) frame_bytes_max: usize,
@@ -131,19 +138,25 @@ impl MemoryBudget {
             + u64::from(connections) * CONNECTION_BYTES;
         let shared_total =
             PROCESS_BYTES + groups + compaction + u64::from(partitions) * PARTITION_BYTES;
+        let downloads = (limit_bytes / 32 / CHUNK_BYTES).clamp(1, DOWNLOADS_MAX);
+        let chunk_index_bytes = per_shard / 128;
+        let remote_total = downloads * CHUNK_BYTES + shards * chunk_index_bytes;
+        let remote_total = if flags.remote.is_some() { remote_total } else { 0 };
         Ok(MemoryBudget {
             limit_bytes,
             groups_bytes: groups as usize,
             compaction_bytes: compaction as usize,
             shard,
             decompressed_bytes_max: decompressed,
+            downloads_max: downloads as usize,
+            chunk_index_bytes,
             pool_bytes: buffers.pool_bytes as usize,
             frame_bytes_max: buffers.frame_bytes_max as usize,
             fetch_bytes_max: buffers.fetch_bytes_max as usize,
             compaction_keys_bytes: keys as usize,
             connections_max: connections as usize,
             partitions_max: partitions as usize,
-            total_bytes: shared_total + shards * shard_total,
+            total_bytes: shared_total + remote_total + shards * shard_total,
         })
     }
 

@@ -3,5 +3,6 @@
 pub(crate) mod commit;
 mod extents;
 pub(crate) mod restore;
+pub(super) mod download;
 pub(crate) mod store;
 pub(crate) mod verify;

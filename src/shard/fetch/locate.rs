@@ -5,6 +5,9 @@ use std::task::{Poll, ready};
 use super::Fetches;
 use super::lookup::{lost_index_error, poll_lookup};
 use super::part::{PartResult, Source};
+use super::remote::by_offset::{RemoteLookup, RemoteQuery};
+use super::remote::cache::{ChunkCache, Requester, Unavailable};
+use super::remote::cursor::RemoteAccess;
 use super::request::{Fetch, NextPart, Phase};
 use crate::errors::ErrorCode;
 use crate::io::{Completion, Io};
@@ -48,7 +51,8 @@ impl Fetches {
             }
             while fetch.results.len() < fetch.spec.parts.len() || self.add_session_part(refs, fetch)
             {
-                let result = ready!(poll_part(refs, fetch, done.take()));
+                let result =
+                    ready!(poll_part(refs, self.chunks.as_deref_mut(), fetch, done.take()));
                 fetch.push(result);
             }
             if fetch.is_due(now) {
@@ -66,12 +70,13 @@ impl Fetches {
 #[inline]
 pub(super) fn poll_part<I: Io>(
     refs: &mut ShardRefs<'_, I>,
+    chunks: Option<&mut ChunkCache>,
     fetch: &mut Fetch,
-    done: Option<Completion>,
+    mut done: Option<Completion>,
 ) -> Poll<PartResult> {
     let next = fetch.next_part().expect("a part is left to look up");
     let (cx, handle) = (&mut refs.cx, next.part.handle);
-    if fetch.lookup.is_none() && fetch.committed.is_none() {
+    if fetch.lookup.is_none() && fetch.committed.is_none() && fetch.remote.is_none() {
         cx.metrics.count(|sum| sum.fetch_lookups += 1);
         let log = refs.partitions.log(handle);
         if let Some(result) = log.and_then(|log| without_records(log, next, fetch.spec.view)) {
@@ -79,7 +84,14 @@ pub(super) fn poll_part<I: Io>(
         }
     }
     let polled = refs.partitions.with(handle, |open| {
-        let located = ready!(poll_log(cx, fetch, next, open.log(), done));
+        let remote = match chunks {
+            Some(cache) => ready!(poll_remote(cx, cache, fetch, next, open.log(), &mut done)),
+            None => None,
+        };
+        let located = match remote {
+            Some(located) => located,
+            None => ready!(poll_log(cx, fetch, next, open.log(), done)),
+        };
         Poll::Ready(part_result(located, next.part, LogOffsets::of(open.log())))
     });
     polled.unwrap_or_else(|| {
@@ -100,6 +112,56 @@ fn without_records(log: &Partition, next: NextPart, view: View) -> Option<PartRe
     is_empty.then_some(PartResult::Empty { offsets, limited: has_records })
 }
 
+/// Looks up a part in the remote segments. Returns `None` if it is the log's to answer. Eviction
+/// and retention may overtake a lookup of either kind, which is then dropped with `done`.
+fn poll_remote<I: Io>(
+    cx: &mut Context<'_, I>,
+    cache: &mut ChunkCache,
+    fetch: &mut Fetch,
+    NextPart { part, max_bytes, whole_first }: NextPart,
+    log: &mut Partition,
+    done: &mut Option<Completion>,
+) -> Poll<Option<Result<Located, RequestError>>> {
+    let offset = Offset::new(part.offset).filter(|at| log.diverged(*at, part.last_epoch).is_none());
+    let is_remote = |at: &Offset| (log.log_start()..log.local_start()).contains(at);
+    let Some(offset) = fetch.after_gap.or(offset).filter(is_remote) else {
+        if fetch.remote.take().is_some() {
+            *done = None;
+        }
+        return Poll::Ready(None);
+    };
+    let view = fetch.spec.view;
+    if offset >= log.end_for(view) {
+        return Poll::Ready(Some(Ok(Located::AtEnd)));
+    }
+    let kafka = fetch.spec.envelope.kafka_mut().filter(|_| view == View::Committed);
+    let lookup = fetch.remote.get_or_insert_with(|| {
+        (fetch.lookup, fetch.committed, *done) = (None, None, None);
+        let lists_aborted = kafka.is_some();
+        let query = RemoteQuery { offset, max_bytes, whole_first, view, lists_aborted };
+        Box::new(RemoteLookup::new(query))
+    });
+    let requester = Requester { task: fetch.id, handle: part.handle, since: fetch.arrived };
+    let access = &mut RemoteAccess { cx, cache, requester };
+    Poll::Ready(match ready!(lookup.poll(access, log, done.take())) {
+        Ok(Some(located)) => {
+            if let Some(kafka) = kafka.filter(|_| fetch.phase == Phase::Locating) {
+                kafka.add_aborted(fetch.results.len(), lookup.aborted());
+            }
+            Some(Ok(located))
+        }
+        Ok(None) => {
+            (fetch.remote, fetch.after_gap) = (None, Some(log.local_start()));
+            None
+        }
+        Err(Unavailable::Pending(retry_at)) => {
+            fetch.await_download(retry_at, cx.events.now());
+            Some(Ok(Located::AtEnd))
+        }
+        Err(Unavailable::Failed(error)) => Some(Err(error)),
+    })
+}
+
 fn poll_log<I: Io>(
     cx: &mut Context<'_, I>,
     fetch: &mut Fetch,
@@ -111,7 +173,7 @@ fn poll_log<I: Io>(
     if let Some(diverged) = log.diverged(offset, part.last_epoch) {
         return Poll::Ready(Err(diverged_error(part, &diverged)));
     }
-    let view = fetch.spec.view;
+    let (offset, view) = (fetch.after_gap.unwrap_or(offset), fetch.spec.view);
     let Some(kafka) = fetch.spec.envelope.kafka_mut().filter(|_| view == View::Committed) else {
         let new = || OffsetLookup::new(offset, max_bytes, whole_first).with_view(view);
         return poll_lookup(cx, fetch.id, fetch.lookup.get_or_insert_with(new), log, done);

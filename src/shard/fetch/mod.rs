@@ -5,6 +5,7 @@
 //! |-----------------|------------------------------------------------------------|
 //! | `request.rs`    | the state of one fetch; `part.rs` of one partition in it   |
 //! | `locate.rs`     | finds the records in the logs, through `lookup.rs`         |
+//! | `remote/`       | finds them in the object store, through the chunk cache    |
 //! | `wait.rs`       | long polling                                               |
 //! | `reply.rs`      | assembles the response from the records and `envelope.rs`  |
 //! | `send_path.rs`  | chooses send, zero-copy send, sendfile or splice           |
@@ -20,6 +21,7 @@
 pub(super) mod envelope;
 pub(super) mod part;
 pub(super) mod read_ahead;
+pub(super) mod remote;
 pub(super) mod request;
 pub(super) mod search;
 
@@ -37,6 +39,7 @@ use std::task::Poll;
 
 use super::connections::Connections;
 use super::connections::queue::RequestState;
+use super::downloads::DownloadLink;
 use super::error::RequestError;
 use super::ids::{ConnId, RequestId};
 use super::kafka::session_cache::SessionCache;
@@ -47,6 +50,7 @@ use crate::io::{Completion, Errno, FileId, Io, Op, Outcome};
 use crate::protocol::api::RequestHeader;
 use crate::types::{Handle, Micros, ShardId};
 use disk_reads::DiskReadBudget;
+use remote::cache::ChunkCache;
 use request::{Fetch, FetchSpec, Phase};
 use search::Search;
 use send_path::SendPathChooser;
@@ -64,6 +68,8 @@ pub(super) struct Fetches {
     disk_reads: DiskReadBudget,
     /// Each running search by time holds a clone of this.
     search_permits: Rc<()>,
+    /// `None` without an object store.
+    chunks: Option<Box<ChunkCache>>,
 }
 
 impl Fetches {
@@ -75,7 +81,16 @@ impl Fetches {
             send_path: SendPathChooser::new(config, shard),
             disk_reads: DiskReadBudget::default(),
             search_permits: Rc::default(),
+            chunks: None,
         }
+    }
+
+    pub fn use_downloads(&mut self, link: DownloadLink, files_max: usize) {
+        self.chunks = Some(Box::new(ChunkCache::new(link, files_max)));
+    }
+
+    pub fn reads_remote(&self) -> bool {
+        self.chunks.is_some()
     }
 
     pub fn fix_send_path(&mut self) {
@@ -158,7 +173,9 @@ impl Fetches {
 
     /// Handles the completion of a task's read or open.
     pub fn done<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, id: u32, done: Completion) {
-        if !matches!(done.op, Op::Open { .. }) {
+        if !matches!(done.op, Op::Open { .. })
+            || self.chunks.as_mut().is_some_and(|cache| cache.opened(&mut refs.cx, id, &done))
+        {
             return self.poll_task(refs, id, Some(done));
         }
         let opened = done.result.map(|outcome| match outcome {
@@ -196,7 +213,11 @@ impl Fetches {
             Task::Fetch(fetch) => self.poll_fetch(refs, fetch, done),
             Task::Search(search) => {
                 if search.may_run(&self.search_permits, refs.cx.pool.bytes_max()) {
-                    search.poll(refs, id, done)
+                    let polled = search.poll(refs, self.chunks.as_deref_mut(), id, done);
+                    if let Some(retry_at) = search.download_retry_at() {
+                        self.tasks.wake_at(retry_at, id);
+                    }
+                    polled
                 } else {
                     self.tasks.wake_at(refs.cx.events.now().plus(Micros(1000)), id);
                     Poll::Pending
@@ -214,6 +235,9 @@ impl Fetches {
 
     /// Removes a task, and returns its request.
     fn remove(&mut self, id: u32, has_failed: bool) -> Option<RequestId> {
+        if let Some(cache) = &mut self.chunks {
+            cache.forget(id);
+        }
         match self.tasks.remove(id)? {
             Task::Fetch(fetch) => {
                 self.release_session(&fetch, has_failed);

@@ -16,7 +16,7 @@ use super::part::{PartResult, Source};
 use super::request::{Fetch, Phase};
 use crate::io::buffers::{DIRECT_BLOCK, Window, blocks_around};
 use crate::io::send_path::SendPath;
-use crate::io::{Completion, Io, Op, Outcome};
+use crate::io::{Completion, Errno, Io, Op, Outcome};
 use crate::log::FileRange;
 use crate::shard::histograms::Stage;
 use crate::shard::label::Label;
@@ -85,6 +85,9 @@ impl Fetches {
             let handle = fetch.spec.parts[at].handle;
             refs.partitions.with(handle, |partition| partition.count_fetched(range.len, now));
             let log = refs.partitions.log_even_if_deleted(handle);
+            if self.chunks.as_ref().is_some_and(|cache| cache.owns(range.file.id())) {
+                refs.cx.metrics.count(|sum| sum.remote_fetch_bytes += range.len);
+            }
             let unwritten = log.map_or(0, |log| fetch.split_unwritten(at, log));
             refs.cx.metrics.count(|sum| sum.count_sent(SendPath::Send, unwritten));
             let (range, _) = fetch.records(at);
@@ -257,6 +260,12 @@ impl Fetches {
             unreachable!("only reads fill a response");
         };
 
+        if matches!(done.result, Ok(Outcome::Bytes(0)) | Err(Errno::EIO))
+            && let Some(cache) = &mut self.chunks
+            && cache.discard(&mut refs.cx, fetch.records(at).0.file.id())
+        {
+            return Poll::Ready(read_failed(fetch, at, pos, "the cached chunk is unreadable"));
+        }
         let got = match done.result {
             Ok(Outcome::Bytes(0)) => return Poll::Ready(file_ended(refs, fetch, at, pos)),
             Ok(Outcome::Bytes(bytes)) => bytes,

@@ -18,20 +18,24 @@
 //! the response
 //! ```
 //!
+//! A fetch that lacks a remote chunk waits like a long poll, but for its [`RemoteWait`] instead of
+//! its deadline.
+//!
 //! `locate.rs` runs `Locating`, `wait.rs` the long poll, and `reply.rs` the rest.
 
 use std::collections::HashMap;
 
 use super::envelope::Envelope;
 use super::part::{Observation, PartResult, Source, view};
+use super::remote::by_offset::RemoteLookup;
 use crate::io::buffers::Window;
 use crate::io::send_path::SendPath;
 use crate::io::{Errno, FileId};
 use crate::log::{CommittedLookup, FileRange, OffsetLookup, Partition, View};
-use crate::protocol::fetch::{FetchPart, FetchRequest};
+use crate::protocol::fetch::{DeferrableFetch, FetchPart};
 use crate::shard::ids::RequestId;
 use crate::shard::response::{Piece, Response};
-use crate::types::{Handle, Micros};
+use crate::types::{Handle, Micros, Offset};
 
 /// A response counts as full after this many lookups whose first batch did not fit. Each of them
 /// may have wasted a disk read.
@@ -47,12 +51,15 @@ pub(in crate::shard) struct FetchSpec {
     pub min_bytes: u32,
     pub max_wait: Micros,
     pub view: View,
+    /// The first part may stay empty while it is being downloaded.
+    pub may_defer: bool,
     pub parts: Vec<FetchPart>,
     pub envelope: Envelope,
 }
 
 impl FetchSpec {
-    pub fn native(request: &FetchRequest<'_>, correlation: u32, bytes_max: usize) -> FetchSpec {
+    pub fn native(fetch: &DeferrableFetch<'_>, correlation: u32, bytes_max: usize) -> FetchSpec {
+        let request = &fetch.request;
         let wait = Micros::from_ms(u64::from(request.max_wait_ms)).min(WAIT_MAX);
         let parts: Vec<FetchPart> = request.parts.iter().collect();
         FetchSpec {
@@ -60,6 +67,7 @@ impl FetchSpec {
             min_bytes: request.min_bytes,
             max_wait: if parts.is_empty() { Micros(0) } else { wait },
             view: view(request.isolation),
+            may_defer: fetch.may_defer,
             parts,
             envelope: Envelope::Native { correlation },
         }
@@ -109,6 +117,15 @@ pub(super) struct LongPoll {
     pub available_bytes: u64,
 }
 
+/// The wait of a fetch with parts whose chunks are not cached.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct RemoteWait {
+    /// The time at which all parts are looked up again. A finished download brings it forward.
+    pub retry_at: Micros,
+    /// The client needs the missing part, whatever the others have.
+    pub is_blocking: bool,
+}
+
 /// A response that is being assembled.
 #[derive(Debug, Default)]
 pub(super) struct Draft {
@@ -139,6 +156,8 @@ pub(super) struct Fetch {
     pub phase: Phase,
     /// The end of the long poll.
     pub deadline: Micros,
+    /// The start of the fetch. Unlike `began`, it is not reset after a wait.
+    pub arrived: Micros,
     pub began: Micros,
     pub located: Micros,
     pub results: Vec<PartResult>,
@@ -151,6 +170,11 @@ pub(super) struct Fetch {
     pub lookup: Option<OffsetLookup>,
     /// Replaces `lookup` if the response lists aborted transactions.
     pub committed: Option<Box<CommittedLookup>>,
+    /// Replaces both in a remote segment.
+    pub remote: Option<Box<RemoteLookup>>,
+    /// The offset at which the part's lookup continues, if the remote segments end in a gap.
+    pub after_gap: Option<Offset>,
+    pub remote_wait: Option<RemoteWait>,
     pub wait: LongPoll,
     pub draft: Draft,
 }
@@ -162,6 +186,7 @@ impl Fetch {
             request,
             phase: Phase::New,
             deadline: now.plus(spec.max_wait),
+            arrived: now,
             began: now,
             located: now,
             results: Vec::with_capacity(spec.parts.len()),
@@ -170,6 +195,9 @@ impl Fetch {
             misses: 0,
             lookup: None,
             committed: None,
+            remote: None,
+            after_gap: None,
+            remote_wait: None,
             wait: LongPoll::default(),
             draft: Draft::default(),
             spec,
@@ -204,6 +232,29 @@ impl Fetch {
     pub fn restart(&mut self, now: Micros) {
         self.began = now;
         self.phase = Phase::Locating;
+        self.remote_wait = None;
+    }
+
+    /// Notes that the part being looked up lacks a chunk, until `retry_at` at the latest.
+    pub fn await_download(&mut self, retry_at: Micros, now: Micros) {
+        if self.phase == Phase::Locating {
+            let is_blocking = self.results.is_empty() && !self.spec.may_defer;
+            let wait = self.remote_wait.get_or_insert(RemoteWait { retry_at, is_blocking });
+            wait.retry_at = wait.retry_at.min(retry_at);
+        } else if self.remote_wait.is_none() {
+            // A probe has found that its records were evicted during the long poll.
+            self.remote_wait = Some(RemoteWait { retry_at: now, is_blocking: false });
+        }
+    }
+
+    /// The time at which a waiting fetch looks up all parts again.
+    pub fn wakes_at(&self) -> Micros {
+        self.remote_wait.map_or(self.deadline, |wait| wait.retry_at)
+    }
+
+    /// The bytes that end a wait. A part that is being downloaded delays no other.
+    pub fn bytes_wanted(&self) -> u64 {
+        if self.remote_wait.is_some() { 1 } else { u64::from(self.spec.min_bytes) }
     }
 
     /// Returns true if no further part gets records.
@@ -228,6 +279,9 @@ impl Fetch {
 
     /// Passes the result of an open to the lookup that asked for it.
     pub fn opened(&mut self, log: &mut Partition, result: Result<FileId, Errno>) {
+        if let Some(lookup) = &mut self.remote {
+            return lookup.opened(log, result);
+        }
         match &mut self.committed {
             Some(lookup) => lookup.opened(log, result),
             None => self.lookup.as_mut().expect("only a lookup opens files").opened(log, result),
@@ -249,7 +303,7 @@ impl Fetch {
     }
 
     pub fn end_lookup(&mut self) {
-        (self.lookup, self.committed) = (None, None);
+        (self.lookup, self.committed, self.remote, self.after_gap) = (None, None, None, None);
     }
 
     pub fn total_bytes(&self) -> u64 {
@@ -257,12 +311,15 @@ impl Fetch {
     }
 
     /// Returns true if the response is due: `min_bytes` or the deadline is reached, or waiting
-    /// would add nothing.
+    /// would add nothing. The deadline does not end the wait for a download.
     pub fn is_due(&self, now: Micros) -> bool {
+        if self.remote_wait.is_some_and(|wait| wait.is_blocking) {
+            return false;
+        }
         self.cannot_grow
             || self.is_full()
-            || self.total_bytes >= u64::from(self.spec.min_bytes)
-            || now >= self.deadline
+            || self.total_bytes >= self.bytes_wanted()
+            || now >= self.deadline && self.remote_wait.is_none()
             || self.spec.envelope.kafka().is_some_and(|kafka| kafka.is_urgent())
     }
 

@@ -6,10 +6,12 @@ use std::task::{Poll, ready};
 
 use super::lookup::{lost_index_error, poll_lookup};
 use super::part::view;
+use super::remote::by_time::TieredTimeLookup;
+use super::remote::cache::{ChunkCache, Requester, Unavailable};
 use crate::errors::ErrorCode;
 use crate::format::txn_index::AbortedTxn;
 use crate::io::{Completion, Errno, FileId, Io};
-use crate::log::{AbortedList, AbortedLookup, Partition, TimeLookup, TimeQuery, View};
+use crate::log::{AbortedList, AbortedLookup, Partition, TimeQuery, View};
 use crate::protocol::aborted::{AbortedRequest, AbortedResponse, AbortedTransaction};
 use crate::protocol::offsets::{ListOffsetsRequest, ListOffsetsResponse, special};
 use crate::shard::ShardRefs;
@@ -17,7 +19,7 @@ use crate::shard::context::Context;
 use crate::shard::error::RequestError;
 use crate::shard::ids::RequestId;
 use crate::shard::response::Response;
-use crate::types::{Handle, Offset};
+use crate::types::{Handle, Micros, Offset};
 
 /// A lookup by time holds a whole batch and an index, and one request may start one in every
 /// partition. So only one runs for each this many bytes of the buffer pool.
@@ -30,6 +32,10 @@ pub(in crate::shard) struct Search {
     query: Query,
     /// A lookup by time holds this while it runs, so that its shard can count them.
     permit: Option<Rc<()>>,
+    /// The time of the first poll.
+    since: Option<Micros>,
+    /// The search is parked for a download, and looks again at this time. It has no permit then.
+    retry_at: Option<Micros>,
 }
 
 #[derive(Debug)]
@@ -39,24 +45,39 @@ enum Query {
         timestamp: i64,
         view: View,
     },
-    Time(Box<TimeLookup>),
+    /// The offset after the last segment in the object store.
+    PendingUpload,
+    Time(Box<TieredTimeLookup>),
     Aborted(Box<AbortedLookup>),
 }
 
 impl Search {
+    fn new(request: RequestId, handle: Handle, query: Query) -> Search {
+        Search { request, handle, query, permit: None, since: None, retry_at: None }
+    }
+
     pub fn offset(request: RequestId, list: &ListOffsetsRequest) -> Search {
         let view = view(list.isolation);
+        let by_time = |query| Query::Time(Box::new(TieredTimeLookup::new(query, view)));
         let query = match list.timestamp {
-            special::MAX_TIMESTAMP => Query::Time(Box::new(TimeLookup::new(TimeQuery::Max, view))),
-            time @ 0.. => Query::Time(Box::new(TimeLookup::new(TimeQuery::AtOrAfter(time), view))),
+            special::MAX_TIMESTAMP => by_time(TimeQuery::Max),
+            time @ 0.. => by_time(TimeQuery::AtOrAfter(time)),
             timestamp => Query::Special { timestamp, view },
         };
-        Search { request, handle: list.handle, query, permit: None }
+        Search::new(request, list.handle, query)
+    }
+
+    pub fn pending_upload(request: RequestId, handle: Handle) -> Search {
+        Search::new(request, handle, Query::PendingUpload)
     }
 
     pub fn aborted(request: RequestId, aborted: &AbortedRequest) -> Search {
         let query = Query::Aborted(Box::new(AbortedLookup::new(aborted.from)));
-        Search { request, handle: aborted.handle, query, permit: None }
+        Search::new(request, aborted.handle, query)
+    }
+
+    pub fn download_retry_at(&self) -> Option<Micros> {
+        self.retry_at
     }
 
     pub fn needs_permit(&self) -> bool {
@@ -75,20 +96,24 @@ impl Search {
     /// Passes the result of an open to the lookup that asked for it.
     pub fn opened(&mut self, log: &mut Partition, result: Result<FileId, Errno>) {
         match &mut self.query {
-            Query::Special { .. } => unreachable!("only a lookup opens files"),
+            Query::Special { .. } | Query::PendingUpload => {
+                unreachable!("only a lookup opens files")
+            }
             Query::Time(lookup) => lookup.opened(log, result),
             Query::Aborted(lookup) => lookup.opened(log, result),
         }
     }
 
-    pub fn poll<I: Io>(
+    pub(super) fn poll<I: Io>(
         &mut self,
         refs: &mut ShardRefs<'_, I>,
+        chunks: Option<&mut ChunkCache>,
         id: u32,
         done: Option<Completion>,
     ) -> Poll<Response> {
         let (cx, handle) = (&mut refs.cx, self.handle);
-        match refs.partitions.with(handle, |open| self.poll_log(cx, id, open.log(), done)) {
+        self.retry_at = None;
+        match refs.partitions.with(handle, |open| self.poll_log(cx, chunks, id, open.log(), done)) {
             Some(polled) => polled.map(|result| result.unwrap_or_else(Response::from)),
             None => Poll::Ready(refs.partitions.not_open_error(cx, handle).into()),
         }
@@ -97,17 +122,27 @@ impl Search {
     fn poll_log<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
+        chunks: Option<&mut ChunkCache>,
         id: u32,
         log: &mut Partition,
         done: Option<Completion>,
     ) -> Poll<Result<Response, RequestError>> {
         Poll::Ready(match &mut self.query {
             Query::Special { timestamp, view } => special_offset(log, *timestamp, *view),
+            Query::PendingUpload => Ok(listed_at(log, log.copied_end())),
             Query::Time(lookup) => {
-                Ok(match ready!(poll_lookup(cx, id, &mut **lookup, log, done))? {
-                    Some(found) => listed(found.offset.get(), found.timestamp, found.leader_epoch),
-                    None => listed(-1, -1, -1),
-                })
+                let since = *self.since.get_or_insert(cx.events.now());
+                let requester = Requester { task: id, handle: self.handle, since };
+                match ready!(lookup.poll(cx, chunks, requester, log, done)) {
+                    Ok(Some(at)) => Ok(listed(at.offset.get(), at.timestamp, at.leader_epoch)),
+                    Ok(None) => Ok(listed(-1, -1, -1)),
+                    Err(Unavailable::Failed(error)) => Err(error),
+                    Err(Unavailable::Pending(retry_at)) => {
+                        cx.metrics.count(|sum| sum.remote_waits += 1);
+                        (self.permit, self.retry_at) = (None, Some(retry_at));
+                        return Poll::Pending;
+                    }
+                }
             }
             Query::Aborted(lookup) => ready!(poll_lookup(cx, id, &mut **lookup, log, done))?
                 .map(|list| aborted_response(&list))
@@ -119,16 +154,22 @@ impl Search {
 fn special_offset(log: &Partition, timestamp: i64, view: View) -> Result<Response, RequestError> {
     match timestamp {
         special::LATEST => Ok(listed(log.end_for(view).get(), -1, log.leader_epoch())),
-        special::EARLIEST | special::EARLIEST_LOCAL => {
-            Ok(listed(log.log_start().get(), -1, log.epoch_at_start()))
+        special::EARLIEST => Ok(listed_at(log, Some(log.log_start()))),
+        special::EARLIEST_LOCAL => Ok(listed_at(log, Some(log.local_start()))),
+        special::LATEST_TIERED => {
+            Ok(listed_at(log, log.copied_end().and_then(|end| Offset::new(end.get() - 1))))
         }
-        special::LATEST_TIERED => Ok(listed(-1, -1, -1)),
         _ => {
             let message =
                 format!("timestamp {timestamp} is invalid: use -1 to -5, or milliseconds");
             Err(RequestError::new(ErrorCode::UnsupportedVersion, message))
         }
     }
+}
+
+/// The response with an offset and its leader epoch.
+fn listed_at(log: &Partition, offset: Option<Offset>) -> Response {
+    offset.map_or(listed(-1, -1, -1), |offset| listed(offset.get(), -1, log.epoch_at(offset)))
 }
 
 fn listed(offset: i64, timestamp: i64, leader_epoch: i32) -> Response {

@@ -66,11 +66,11 @@ impl Tasks {
         })
     }
 
-    /// The long-polling fetches.
+    /// The tasks that wait for new records or for a download.
     pub fn waiting(&self) -> Vec<u32> {
-        self.ids(|task| {
-            let Task::Fetch(fetch) = task else { return false };
-            matches!(fetch.phase, Phase::LongPolling | Phase::Probing)
+        self.ids(|task| match task {
+            Task::Fetch(fetch) => matches!(fetch.phase, Phase::LongPolling | Phase::Probing),
+            Task::Search(search) => search.download_retry_at().is_some(),
         })
     }
 
@@ -147,6 +147,7 @@ mod tests {
                 min_bytes: 1,
                 max_wait: Micros(1),
                 view: View::Uncommitted,
+                may_defer: false,
                 parts: Vec::new(),
                 envelope: Envelope::Native { correlation: 0 },
             };

@@ -3,6 +3,8 @@
 //! The fetch watches its partitions and remembers how many bytes each has for it. A change costs
 //! one lookup in that partition, a *probe*. All parts are looked up again only when the probes show
 //! that the response is due.
+//!
+//! A fetch that lacks a remote chunk waits in the same way, and is also woken by the download.
 
 use std::task::{Poll, ready};
 
@@ -38,9 +40,38 @@ impl Fetches {
         self.resumed.clear();
     }
 
+    /// Resumes the tasks whose download has ended.
+    #[inline]
+    pub fn receive_downloads<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>) {
+        let Some(cache) = &mut self.chunks else { return };
+        cache.receive(&mut refs.cx, &mut self.resumed);
+        let now = refs.cx.events.now();
+        for id in self.resumed.drain(..) {
+            match self.tasks.get(id) {
+                // A fetch that is busy with another part sees this time before it sleeps.
+                Some(Task::Fetch(fetch)) => {
+                    fetch.remote_wait.iter_mut().for_each(|wait| wait.retry_at = now);
+                }
+                Some(Task::Search(_)) => {}
+                None => continue,
+            }
+            self.tasks.wake_at(now, id);
+        }
+    }
+
     /// Begins or continues the wait, after all parts were looked up and had too few records.
     pub(super) fn park<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, fetch: &mut Fetch) {
-        refs.cx.metrics.count(|sum| sum.fetches_parked += 1);
+        if let Some(wait) = fetch.remote_wait {
+            refs.cx.metrics.count(|sum| sum.remote_waits += 1);
+            self.tasks.wake_at(wait.retry_at, fetch.id);
+            if wait.is_blocking {
+                fetch.clear_results();
+                fetch.phase = Phase::Probing;
+                return;
+            }
+        } else {
+            refs.cx.metrics.count(|sum| sum.fetches_parked += 1);
+        }
         let is_first = !std::mem::replace(&mut fetch.wait.is_registered, true);
         if is_first {
             self.tasks.wake_at(fetch.deadline, fetch.id);
@@ -90,7 +121,7 @@ impl Fetches {
         let now = refs.cx.events.now();
         while let Some((slot, part)) = fetch.wait.probe.or_else(|| self.next_probe(refs, fetch)) {
             fetch.wait.probe = Some((slot, part));
-            let found = ready!(poll_part(refs, fetch, done.take()));
+            let found = ready!(poll_part(refs, self.chunks.as_deref_mut(), fetch, done.take()));
             fetch.end_lookup();
             fetch.wait.probe = None;
             let observation = found.observation(slot, part.handle);
@@ -99,11 +130,11 @@ impl Fetches {
                 fetch.deadline = now;
                 return Poll::Ready(());
             }
+            let bytes_wanted = fetch.bytes_wanted().min(u64::from(fetch.spec.max_bytes.max(1)));
             let wait = &mut fetch.wait;
             wait.available_bytes -= u64::from(wait.available.remove(&slot).unwrap_or(0));
             wait.available_bytes += u64::from(found.bytes());
-            let bytes_wanted = fetch.spec.min_bytes.min(fetch.spec.max_bytes.max(1));
-            if found.cannot_grow() || wait.available_bytes >= u64::from(bytes_wanted) {
+            if found.cannot_grow() || wait.available_bytes >= bytes_wanted {
                 return Poll::Ready(());
             }
             if let PartResult::Range { .. } = found {
@@ -111,7 +142,7 @@ impl Fetches {
             }
         }
         fetch.phase = Phase::LongPolling;
-        if now >= fetch.deadline { Poll::Ready(()) } else { Poll::Pending }
+        if now >= fetch.wakes_at() { Poll::Ready(()) } else { Poll::Pending }
     }
 
     /// A partition that is no longer served here ends the wait.
@@ -126,7 +157,7 @@ impl Fetches {
             None => fetch.spec.parts.get(slot as usize).copied(),
         };
         if part.is_none() {
-            fetch.deadline = refs.cx.events.now();
+            (fetch.deadline, fetch.remote_wait) = (refs.cx.events.now(), None);
         }
         Some((slot, part?))
     }

@@ -128,6 +128,7 @@ fn fetch_spec(origin: Origin<'_>, request: FetchRequest, bytes_max: usize) -> Fe
         min_bytes: request.min_bytes.max(0) as u32,
         max_wait: Micros::from_ms(request.max_wait_ms.max(0) as u64).min(WAIT_MAX),
         view,
+        may_defer: true,
         parts: Vec::new(),
         envelope: Envelope::Kafka(KafkaEnvelope::new(origin, view, request)),
     }

@@ -12,7 +12,7 @@ use super::{Origin, isolation, push, respond};
 use crate::format::snapshot::ProducerEntry;
 use crate::io::Io;
 use crate::log::Partition;
-use crate::protocol::offsets::{self as native, special};
+use crate::protocol::offsets as native;
 use crate::shard::ShardRefs;
 use crate::shard::connections::queue::RequestState;
 use crate::shard::error::RequestError;
@@ -21,7 +21,7 @@ use crate::shard::fetch::search::Search;
 use crate::shard::response::Response;
 use crate::types::Handle;
 
-/// Asks for the first offset that is not in remote storage yet. There is no remote storage.
+/// Asks for the first offset that is not in remote storage yet. The native protocol lacks this.
 const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
 /// Refuses a partition that the request has named before, which bounds the work and the response by
@@ -60,10 +60,12 @@ pub(super) fn list<I: Io>(
             }
             if let Ok(handle) = found {
                 open.push((topics.len(), partitions.len()));
-                let is_remote = timestamp == EARLIEST_PENDING_UPLOAD;
-                let timestamp = if is_remote { special::LATEST_TIERED } else { timestamp };
                 let query = native::ListOffsetsRequest { handle, timestamp, isolation };
-                let search = Search::offset(push(refs, conn, RequestState::Deferred), &query);
+                let queued = push(refs, conn, RequestState::Deferred);
+                let search = match timestamp {
+                    EARLIEST_PENDING_UPLOAD => Search::pending_upload(queued, handle),
+                    _ => Search::offset(queued, &query),
+                };
                 fetches.start_search(refs, search);
             }
             let (error_code, unknown) = (Code::of(found), Default::default());

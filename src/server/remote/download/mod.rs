@@ -1,0 +1,183 @@
+//! The download thread: gets chunk tables and chunks for the shards' caches.
+//!
+//! The shards decide what is downloaded and what is removed. This thread talks to the store, checks
+//! what it gets, and writes and unlinks the cache's files.
+
+use std::io::ErrorKind;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::thread::JoinHandle;
+use std::time::Duration;
+
+use tokio::sync::Semaphore;
+use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
+
+use super::store::{Store, StoreCounters, StoreError, StoreErrorKind};
+use crate::format::checksum::crc32c;
+use crate::format::remote::ChunkTable;
+use crate::log::datadir::REMOTE_CACHE_DIR;
+use crate::server::config::ServerConfig;
+use crate::server::error::RunError;
+use crate::shard::downloads::{ChunkIndex, Download, DownloadLink, DownloadOrder, Downloaded};
+use crate::throttle::log_seldom;
+
+/// Threads that check and write chunks, and resolve the store's name.
+const BLOCKING_THREADS_MAX: usize = 4;
+/// At shutdown, chunks that are being written get this long.
+const STOP_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Stops the thread and removes the cache when it is dropped.
+pub(in crate::server) struct Downloader {
+    link: DownloadLink,
+    stop: tokio::sync::watch::Sender<bool>,
+    thread: Option<JoinHandle<()>>,
+}
+
+impl Downloader {
+    /// Starts with an empty cache in `data_dir`, so that no damaged file outlives a restart.
+    /// Returns `None` without `--remote`.
+    pub fn start(
+        config: &ServerConfig,
+        data_dir: &Path,
+        counters: &Arc<StoreCounters>,
+    ) -> Result<Option<Downloader>, RunError> {
+        let Some(remote) = config.remote() else { return Ok(None) };
+        let failed = |why: String| RunError::Failed(format!("starting the download thread: {why}"));
+        let store = Store::open(&remote.location, Arc::clone(counters));
+        let store = store.map_err(|error| RunError::Failed(error.to_string()))?;
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .max_blocking_threads(BLOCKING_THREADS_MAX)
+            .thread_name("download-file")
+            .build()
+            .map_err(|e| failed(e.to_string()))?;
+        let (dir, downloads_max) = (data_dir.join(REMOTE_CACHE_DIR), config.memory.downloads_max);
+        remove_cache(&dir);
+        let (orders, inbox) = unbounded_channel();
+        let (stop, mut stopped) = tokio::sync::watch::channel(false);
+        let run = move || {
+            runtime.spawn(serve(store, inbox, downloads_max));
+            // An error means that the sender is gone, which asks for the same.
+            let _ = runtime.block_on(stopped.changed());
+            runtime.shutdown_timeout(STOP_TIMEOUT);
+        };
+        let thread = std::thread::Builder::new().name("download".to_owned()).spawn(run);
+        let link = DownloadLink {
+            orders,
+            dir,
+            disk_bytes_max: remote.cache_bytes / u64::from(config.shards),
+            memory_bytes_max: config.memory.chunk_index_bytes,
+            prefetches_max: downloads_max,
+        };
+        let thread = Some(thread.map_err(|e| failed(e.to_string()))?);
+        Ok(Some(Downloader { link, stop, thread }))
+    }
+
+    /// The link for each shard.
+    pub fn link(&self) -> DownloadLink {
+        self.link.clone()
+    }
+}
+
+impl Drop for Downloader {
+    fn drop(&mut self) {
+        self.stop.send_replace(true);
+        // The thread has already reported any panic.
+        let _ = self.thread.take().map(JoinHandle::join);
+        remove_cache(&self.link.dir);
+    }
+}
+
+/// The descriptors that the thread needs: sockets, files being written, and the runtime's own.
+pub(in crate::server) fn descriptors_max(config: &ServerConfig) -> u64 {
+    config.remote().map_or(0, |_| (config.memory.downloads_max + 2 * BLOCKING_THREADS_MAX) as u64)
+}
+
+fn remove_cache(dir: &Path) {
+    warn_unless_missing(dir, std::fs::remove_dir_all(dir));
+}
+
+fn warn_unless_missing(path: &Path, removed: std::io::Result<()>) {
+    if let Some(error) = removed.err().filter(|error| error.kind() != ErrorKind::NotFound) {
+        log_seldom!(warn, "cannot remove {} of the chunk cache: {error}", path.display());
+    }
+}
+
+/// Runs up to `downloads_max` downloads at once, in the order in which they were asked for.
+async fn serve(store: Store, mut orders: UnboundedReceiver<DownloadOrder>, downloads_max: usize) {
+    let permits = Arc::new(Semaphore::new(downloads_max));
+    while let Some(order) = orders.recv().await {
+        match order {
+            DownloadOrder::Remove(path) => warn_unless_missing(&path, std::fs::remove_file(&path)),
+            DownloadOrder::Get(download, reply) => {
+                let (store, permits) = (store.clone(), Arc::clone(&permits));
+                tokio::spawn(async move {
+                    let _permit = permits.acquire().await;
+                    reply.send(get_checked(&store, &download).await);
+                });
+            }
+        }
+    }
+}
+
+/// Downloads a damaged object a second time, because the network may have damaged it.
+async fn get_checked(store: &Store, download: &Download) -> Downloaded {
+    let result = match get(store, download).await {
+        Err(error) if error.kind == StoreErrorKind::Invalid => get(store, download).await,
+        result => result,
+    };
+    result.unwrap_or_else(|error| {
+        log_seldom!(warn, "downloading {}/{}: {error}", store.url(), download.object());
+        let is_lost = matches!(error.kind, StoreErrorKind::Invalid | StoreErrorKind::NotFound);
+        let advice =
+            if is_lost { "; `ringlog remote verify --deep` checks the bucket" } else { "" };
+        Downloaded::Failed { why: format!("{error}{advice}"), is_transient: !is_lost }
+    })
+}
+
+async fn get(store: &Store, download: &Download) -> Result<Downloaded, StoreError> {
+    match download.clone() {
+        Download::Table { object, segment_bytes } => {
+            let table: ChunkTable = store.get_document(&object).await?;
+            if table.bytes != segment_bytes {
+                let bytes = table.bytes;
+                return Err(invalid(format!("it is for {bytes} bytes, not for {segment_bytes}")));
+            }
+            Ok(Downloaded::Table(table))
+        }
+        Download::Chunk { object, range, crc, path } => {
+            let chunk = store.get_range(&object, range.clone()).await?;
+            let saved = tokio::task::spawn_blocking(move || save(&chunk, range, crc, path)).await;
+            saved.map_err(|error| local(error.to_string()))?.map(Downloaded::Chunk)
+        }
+    }
+}
+
+/// Checks a chunk and writes its file. That needs no flush: the cache outlives no restart.
+fn save(
+    chunk: &[u8],
+    range: Range<u64>,
+    crc: u32,
+    path: PathBuf,
+) -> Result<ChunkIndex, StoreError> {
+    if crc32c(chunk) != crc {
+        return Err(invalid(format!("bytes {range:?} do not have their recorded CRC-32C")));
+    }
+    let index = ChunkIndex::build(chunk)
+        .ok_or_else(|| invalid(format!("bytes {range:?} are not a sequence of whole batches")))?;
+    let written = path.parent().map_or(Ok(()), std::fs::create_dir_all);
+    written.and_then(|()| std::fs::write(&path, chunk)).map_err(|error| {
+        warn_unless_missing(&path, std::fs::remove_file(&path));
+        local(format!("{}: {error}", path.display()))
+    })?;
+    Ok(index)
+}
+
+fn invalid(message: String) -> StoreError {
+    StoreError::new(StoreErrorKind::Invalid, message)
+}
+
+fn local(message: String) -> StoreError {
+    StoreError::new(StoreErrorKind::Local, message)
+}
